@@ -164,6 +164,7 @@ unsafe extern "C" fn on_step(signal: c_int, info: *mut libc::siginfo_t, context:
                 if spins {
                     allow_requests();
                     wait::spin(me);
+                    mask_requests(libc::SIG_BLOCK);
                 }
                 spins
             })
@@ -200,10 +201,15 @@ fn is_spin(me: &Thread, found: (u64, u64, u64)) -> bool {
 
 /// Unblocks the signal for the other threads, which run before this handler returns.
 pub(super) fn allow_requests() {
+    mask_requests(libc::SIG_UNBLOCK);
+}
+
+/// Blocks or unblocks the signal until the handler returns. `how` is that of `pthread_sigmask`.
+fn mask_requests(how: c_int) {
     let mut set = MaybeUninit::<libc::sigset_t>::zeroed();
     // SAFETY: a zeroed set is empty, and outside of the simulation this is libc's own function.
     unsafe {
         libc::sigaddset(set.as_mut_ptr(), REQUEST);
-        libc::pthread_sigmask(libc::SIG_UNBLOCK, set.as_ptr(), std::ptr::null_mut());
+        libc::pthread_sigmask(how, set.as_ptr(), std::ptr::null_mut());
     }
 }
