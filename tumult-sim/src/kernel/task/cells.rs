@@ -19,20 +19,30 @@ pub(crate) enum Why {
 
 const NONE: u32 = u32::MAX;
 
+/// The task is in the ready set, or due to enter it when its process resumes.
+const QUEUED: u64 = 1;
+/// The process of the task is paused.
+const FROZEN: u64 = 2;
+const ENDED: u64 = 4;
+
+/// Returns the state of a task with these flags.
+#[inline(always)]
+const fn state(id: TaskId, flags: u64) -> u64 {
+    id.bits() << 3 | flags
+}
+
+/// The state of a task. The fields of each wake and poll come first, so that they share a cache line.
 #[derive(Debug)]
+#[repr(C)]
 struct Cell {
-    generation: u32,
-    process: u32,
-    alive: bool,
-    /// In the ready set, or due to enter it when its process resumes.
-    queued: bool,
-    /// Whether its process is paused.
-    frozen: bool,
+    /// The bits of its ID, and the flags above. One comparison thus tells that an ID is valid and that its task waits.
+    state: u64,
     /// Hash of the spawn path: the random key of its wakes.
     key: Counter,
     wakes: u64,
     /// The trace event that woke it.
     woken_by: u32,
+    process: u32,
     pct: u64,
     children: u64,
     /// Neighbours in the linked list of its process's tasks.
@@ -40,6 +50,27 @@ struct Cell {
     prev: u32,
     name: &'static str,
     site: Site,
+}
+
+impl Cell {
+    const fn id(&self) -> TaskId {
+        TaskId::from_bits(self.state >> 3)
+    }
+
+    const fn is_alive(&self, id: TaskId) -> bool {
+        self.state & !(QUEUED | FROZEN) == state(id, 0)
+    }
+
+    const fn is_queued(&self) -> bool {
+        self.state & QUEUED != 0
+    }
+}
+
+/// Returns the priority of a ready task.
+#[inline(always)]
+fn priority(cells: &[Cell], policy: &mut Policy, id: TaskId) -> u64 {
+    let cell = &cells[id.index() as usize];
+    policy.priority(cell.key, cell.wakes - 1, cell.pct)
 }
 
 /// One row of the task table in stall and deadlock reports.
@@ -60,17 +91,16 @@ pub(crate) struct Tasks {
     free: Vec<u32>,
     ready: Ready,
     policy: Policy,
-    alive: usize,
     causes: Wakes,
     pub(crate) interests: Interests,
-    /// The effect of the running task on others, since it was polled or since the last query.
-    stirred: Stirred,
+    /// Whether the running task has woken another one, and whether it soon will, since it was polled or since the last
+    /// query.
+    stirred: [bool; 2],
 }
 
 /// The effect of a running task on other tasks.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stirred {
-    #[default]
     Nothing,
     /// The task has made another task ready.
     Now,
@@ -85,10 +115,9 @@ impl Tasks {
             free: vec![],
             ready: Ready::default(),
             policy: Policy::new(schedule, key),
-            alive: 0,
             causes: Wakes::new(),
             interests: Interests::default(),
-            stirred: Stirred::Nothing,
+            stirred: [false; 2],
         }
     }
 
@@ -102,12 +131,15 @@ impl Tasks {
         name: &'static str,
         site: Site,
     ) -> TaskId {
+        let id = if let Some(index) = self.free.pop() {
+            TaskId::new(index, self.cells[index as usize].id().generation() + 1)
+        } else {
+            assert!(self.cells.len() < TaskId::SLOTS, "more than {} tasks at once", TaskId::SLOTS);
+            TaskId::new(self.cells.len() as u32, 0)
+        };
         let cell = Cell {
-            generation: 0,
+            state: state(id, 0),
             process: process.0,
-            alive: true,
-            queued: false,
-            frozen: false,
             key,
             wakes: 0,
             woken_by: 0,
@@ -118,78 +150,84 @@ impl Tasks {
             name,
             site,
         };
-        let index = if let Some(index) = self.free.pop() {
-            let slot = &mut self.cells[index as usize];
-            let generation = slot.generation + 1;
-            *slot = Cell { generation, ..cell };
-            index
-        } else {
-            assert!(self.cells.len() < TaskId::SLOTS, "more than {} tasks at once", TaskId::SLOTS);
-            self.cells.push(cell);
-            self.cells.len() as u32 - 1
-        };
-        if *list != NONE {
-            self.cells[*list as usize].prev = index;
+        match self.cells.get_mut(id.index() as usize) {
+            Some(slot) => *slot = cell,
+            None => self.cells.push(cell),
         }
-        *list = index;
-        self.alive += 1;
-        let id = TaskId::new(index, self.cells[index as usize].generation);
+        if *list != NONE {
+            self.cells[*list as usize].prev = id.index();
+        }
+        *list = id.index();
         self.wake(id);
         id
     }
 
     #[inline]
     fn cell(&mut self, id: TaskId) -> Option<&mut Cell> {
-        self.cells.get_mut(id.index() as usize).filter(|c| c.alive && c.generation == id.generation())
+        self.cells.get_mut(id.index() as usize).filter(|c| c.is_alive(id))
     }
 
     pub(crate) fn is_alive(&self, id: TaskId) -> bool {
-        self.cells.get(id.index() as usize).is_some_and(|c| c.alive && c.generation == id.generation())
+        self.cells.get(id.index() as usize).is_some_and(|c| c.is_alive(id))
+    }
+
+    /// Gives the ready tasks their priorities, before something changes from which these follow.
+    fn rank(&mut self) {
+        self.ready.rank(|id| priority(&self.cells, &mut self.policy, id));
     }
 
     /// Derives new random keys from the current ones; later draws use them.
     pub(crate) fn branch(&mut self, salt: u64) {
+        self.rank();
         self.cells.iter_mut().for_each(|cell| cell.key = cell.key.below(salt));
     }
 
     /// Sets whether ready tasks run in the order that the schedule draws, or in the order of their wakes.
     pub(crate) fn draw_order(&mut self, drawn: bool) {
+        self.rank();
         self.policy.draws(drawn);
     }
 
     /// Makes a task ready. Has no effect if the task is ready already or has ended.
     #[inline(always)]
     pub(crate) fn wake(&mut self, id: TaskId) {
-        let Some(cell) = self.cells.get_mut(id.index() as usize) else { return self.fire(id) };
-        // The ID of an interest has a generation that no task has.
-        if !cell.alive || cell.queued || cell.generation != id.generation() {
-            return self.fire(id);
-        }
-        cell.queued = true;
-        self.stirred = self.stirred.max(Stirred::Now);
+        if self.queue(id, 0) { self.ready.push(id) } else { self.wake_other(id) }
+    }
+
+    /// Marks a task as queued if it waits and has these flags. Returns whether it did.
+    #[inline(always)]
+    fn queue(&mut self, id: TaskId, flags: u64) -> bool {
+        let waits = |cell: &&mut Cell| cell.state == state(id, flags);
+        let Some(cell) = self.cells.get_mut(id.index() as usize).filter(waits) else { return false };
+        cell.state |= QUEUED;
         cell.woken_by = self.causes.by;
         cell.wakes += 1;
-        if !cell.frozen {
-            let priority = self.policy.priority(cell.key, cell.wakes - 1, cell.pct);
-            self.ready.push(priority, id);
-        }
+        self.stirred[0] = true;
+        true
     }
 
     /// Notes that the running task soon makes another one ready.
     #[inline]
     pub(crate) fn stir(&mut self) {
-        self.stirred = Stirred::Soon;
+        self.stirred[1] = true;
     }
 
     /// Returns the effect of the running task on others since the last call.
     pub(crate) fn take_stirred(&mut self) -> Stirred {
-        std::mem::take(&mut self.stirred)
+        match std::mem::take(&mut self.stirred) {
+            [_, true] => Stirred::Soon,
+            [true, _] => Stirred::Now,
+            _ => Stirred::Nothing,
+        }
     }
 
-    /// Handles a wake of anything but a sleeping task. If `id` is an interest, the tasks that wait for its set are
-    /// woken.
+    /// Handles a wake of anything but a waiting task of a running process. If `id` is an interest, the tasks that wait
+    /// for its set are woken.
     #[inline(never)]
-    fn fire(&mut self, id: TaskId) {
+    fn wake_other(&mut self, id: TaskId) {
+        if self.queue(id, FROZEN) {
+            return;
+        }
         let Some(set) = self.interests.fire(id) else { return self.causes.again(id.index()) };
         // This iterates by index because `wake` borrows all of `self`. It ends even if sets wait for each other,
         // because an interest fires only once.
@@ -227,23 +265,27 @@ impl Tasks {
     #[inline(always)]
     pub(crate) fn next_ready(&mut self) -> Option<(TaskId, ProcessId, u64, u32)> {
         loop {
-            let next = self.ready.pop()?;
-            if let Some(taken) = self.take_ready(next) {
+            let next = self.ready.pop(|id| priority(&self.cells, &mut self.policy, id))?;
+            if let Some(taken) = self.take(next) {
                 return Some(taken);
             }
         }
     }
 
     /// Takes a task that runs next, like [`next_ready`](Self::next_ready). Returns `None` if it is not ready.
-    #[inline(always)]
     pub(crate) fn take_ready(&mut self, id: TaskId) -> Option<(TaskId, ProcessId, u64, u32)> {
+        self.rank();
+        self.take(id)
+    }
+
+    #[inline(always)]
+    fn take(&mut self, id: TaskId) -> Option<(TaskId, ProcessId, u64, u32)> {
         let cell = &mut self.cells[id.index() as usize];
-        // A task that has ended is not queued.
-        if !cell.queued || cell.frozen || cell.generation != id.generation() {
+        if cell.state != state(id, QUEUED) {
             return None;
         }
-        cell.queued = false;
-        self.stirred = Stirred::Nothing;
+        cell.state &= !QUEUED;
+        self.stirred = [false; 2];
         if let Some(fallen) = self.policy.polled() {
             cell.pct = fallen;
         }
@@ -267,8 +309,7 @@ impl Tasks {
     /// its process.
     pub(crate) fn end(&mut self, id: TaskId, list: &mut u32) -> bool {
         let Some(cell) = self.cell(id) else { return false };
-        cell.alive = false;
-        cell.queued = false;
+        cell.state = state(id, ENDED);
         let (prev, next) = (cell.prev, cell.next);
         while self.causes.take(id.index()).is_some() {}
         if prev == NONE {
@@ -279,7 +320,6 @@ impl Tasks {
         if next != NONE {
             self.cells[next as usize].prev = prev;
         }
-        self.alive -= 1;
         true
     }
 
@@ -296,9 +336,8 @@ impl Tasks {
         let mut at = list;
         std::iter::from_fn(move || {
             let cell = self.cells.get(at as usize)?;
-            let id = TaskId::new(at, cell.generation);
             at = cell.next;
-            Some(id)
+            Some(cell.id())
         })
     }
 
@@ -307,10 +346,9 @@ impl Tasks {
         let mut at = list;
         while at != NONE {
             let cell = &mut self.cells[at as usize];
-            cell.frozen = frozen;
-            if !frozen && cell.queued {
-                let priority = self.policy.priority(cell.key, cell.wakes - 1, cell.pct);
-                self.ready.push(priority, TaskId::new(at, cell.generation));
+            cell.state = if frozen { cell.state | FROZEN } else { cell.state & !FROZEN };
+            if !frozen && cell.is_queued() {
+                self.ready.push(cell.id());
                 // The resumption of its process is a cause of its next poll.
                 self.causes.again(at);
             }
@@ -325,7 +363,7 @@ impl Tasks {
 
     /// Returns these tasks.
     pub(crate) fn queued(&self, list: u32) -> impl Iterator<Item = TaskId> {
-        self.of(list).filter(|id| self.cells[id.index() as usize].queued)
+        self.of(list).filter(|id| self.cells[id.index() as usize].is_queued())
     }
 
     pub(crate) fn process_of(&self, id: TaskId) -> ProcessId {
@@ -334,12 +372,12 @@ impl Tasks {
 
     pub(crate) fn row(&self, id: TaskId) -> Row {
         let c = &self.cells[id.index() as usize];
-        Row { id, process: ProcessId(c.process), name: c.name, site: c.site, wakes: c.wakes, ready: c.queued }
+        Row { id, process: ProcessId(c.process), name: c.name, site: c.site, wakes: c.wakes, ready: c.is_queued() }
     }
 
     /// Returns all living tasks, by slot.
     pub(crate) fn rows(&self) -> impl Iterator<Item = Row> {
-        (0..).zip(&self.cells).filter(|(_, c)| c.alive).map(|(i, c)| self.row(TaskId::new(i, c.generation)))
+        self.cells.iter().filter(|c| c.state & ENDED == 0).map(|c| self.row(c.id()))
     }
 }
 
@@ -384,6 +422,16 @@ mod tests {
         let (mut t, mut list, _) = tasks(Schedule::Random, 20);
         ids.iter().filter(|id| id.index() % 3 == 0).for_each(|id| assert!(t.end(*id, &mut list)));
         assert_eq!(order(&mut t), all.into_iter().filter(|i| i % 3 != 0).collect::<Vec<_>>());
+    }
+
+    #[test]
+    fn priority_of_a_ready_task_does_not_change_with_later_keys_or_policies() {
+        let expected = order(&mut tasks(Schedule::Random, 20).0);
+        for change in [|t: &mut Tasks| t.branch(7), |t: &mut Tasks| t.draw_order(false)] {
+            let (mut t, ..) = tasks(Schedule::Random, 20);
+            change(&mut t);
+            assert_eq!(order(&mut t), expected);
+        }
     }
 
     #[test]

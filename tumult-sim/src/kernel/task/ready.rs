@@ -4,117 +4,123 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use super::id::TaskId;
-use crate::base::Counter;
 
-/// The priority of a ready task; the lowest runs first.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Priority {
-    Fixed(u64),
-    /// The random number for a task's key and its number of wakes. It is drawn only if another task is ready.
-    Drawn(Counter, u64),
-}
-
-/// The ready tasks. Mostly only one is ready, which needs neither a heap nor a priority.
+/// The ready tasks. Mostly only one is ready, which needs no priority. So a task gets its priority only when another
+/// one is ready too, and only when the next task is chosen.
 #[derive(Debug, Default)]
 pub(super) struct Ready {
-    len: usize,
-    /// The ready task, if it has been the only one since it was added.
-    only: Option<(TaskId, Priority)>,
-    /// The tasks that were added since the last `pop`, each as one number: its priority and its ID.
-    new: Vec<Reverse<u128>>,
-    /// A batch of tasks, the next one last. An instant often wakes many tasks, and one sort is faster than a heap.
+    count: Count,
+    /// The tasks that have no priority yet, in the order of their wakes.
+    new: Vec<TaskId>,
+    /// A batch of tasks, the next one last. An instant often wakes many tasks, and one sort is faster than a heap. Each
+    /// is one number: its priority and its ID.
     sorted: Vec<Reverse<u128>>,
     /// The tasks that were added while `sorted` was not empty.
     heap: BinaryHeap<Reverse<u128>>,
 }
 
+#[derive(Clone, Copy, Debug, Default)]
+enum Count {
+    #[default]
+    None,
+    /// This task has been the only one since it was added.
+    One(TaskId),
+    /// The tasks are in the lists.
+    Many,
+}
+
 impl Ready {
     #[inline(always)]
-    pub(super) fn push(&mut self, priority: Priority, id: TaskId) {
-        if self.len == 0 {
-            self.only = Some((id, priority));
-        } else {
-            self.push_another(priority, id);
+    pub(super) fn push(&mut self, id: TaskId) {
+        match self.count {
+            Count::None => self.count = Count::One(id),
+            _ => self.push_another(id),
         }
-        self.len += 1;
     }
 
     #[inline(never)]
-    fn push_another(&mut self, priority: Priority, id: TaskId) {
-        let mut push = |id: TaskId, priority| {
-            let priority = match priority {
-                Priority::Fixed(priority) => priority,
-                Priority::Drawn(key, wakes) => key.draw(wakes, 0),
-            };
-            self.new.push(Reverse(u128::from(priority) << 64 | u128::from(id.bits())));
-        };
-        if let Some((id, priority)) = self.only.take() {
-            push(id, priority);
-        }
-        push(id, priority);
+    fn push_another(&mut self, id: TaskId) {
+        self.list_the_only_one();
+        self.new.push(id);
     }
 
-    /// Takes the task with the lowest priority.
     #[inline(always)]
-    pub(super) fn pop(&mut self) -> Option<TaskId> {
-        self.len = self.len.checked_sub(1)?;
-        match self.only.take() {
-            Some((id, _)) => Some(id),
-            None => self.pop_lowest(),
+    fn list_the_only_one(&mut self) {
+        if let Count::One(only) = self.count {
+            self.count = Count::Many;
+            self.new.push(only);
+        }
+    }
+
+    /// Takes the task with the lowest priority. `priority` is called once for each task, in the order of their wakes.
+    #[inline(always)]
+    pub(super) fn pop(&mut self, priority: impl FnMut(TaskId) -> u64) -> Option<TaskId> {
+        match self.count {
+            Count::None => None,
+            Count::One(only) => {
+                self.count = Count::None;
+                Some(only)
+            }
+            Count::Many => {
+                if !self.new.is_empty() {
+                    self.rank(priority);
+                }
+                let lowest = if self.heap.is_empty() { self.sorted.pop() } else { self.pop_of_both() };
+                if self.sorted.is_empty() && self.heap.is_empty() {
+                    self.count = Count::None;
+                }
+                lowest.map(|Reverse(task)| TaskId::from_bits(task as u64))
+            }
         }
     }
 
     #[inline(never)]
-    fn pop_lowest(&mut self) -> Option<TaskId> {
+    fn pop_of_both(&mut self) -> Option<Reverse<u128>> {
+        if self.sorted.last() < self.heap.peek() { self.heap.pop() } else { self.sorted.pop() }
+    }
+
+    /// Gives all tasks their priorities now.
+    #[inline(never)]
+    pub(super) fn rank(&mut self, mut priority: impl FnMut(TaskId) -> u64) {
+        self.list_the_only_one();
+        let ranked = self.new.iter().map(|id| Reverse(u128::from(priority(*id)) << 64 | u128::from(id.bits())));
         if self.sorted.is_empty() {
-            std::mem::swap(&mut self.sorted, &mut self.new);
+            self.sorted.extend(ranked);
             self.sorted.sort_unstable();
+        } else {
+            self.heap.extend(ranked);
         }
-        while let Some(task) = self.new.pop() {
-            self.heap.push(task);
-        }
-        let lowest = if self.sorted.last() < self.heap.peek() { self.heap.pop() } else { self.sorted.pop() };
-        lowest.map(|Reverse(task)| TaskId::from_bits(task as u64))
+        self.new.clear();
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::base::{Key, Seed};
-
-    fn order(priorities: impl IntoIterator<Item = (Priority, u32)>) -> Vec<u32> {
-        let mut ready = Ready::default();
-        for (priority, index) in priorities {
-            ready.push(priority, TaskId::new(index, 0));
-        }
-        std::iter::from_fn(|| ready.pop()).map(TaskId::index).collect()
-    }
 
     #[test]
     fn tasks_are_taken_by_priority_then_by_id() {
-        let tasks = [(u64::MAX, 0), (7, 3), (9, 1), (7, 2), (0, 4)];
-        assert_eq!(order(tasks.map(|(priority, index)| (Priority::Fixed(priority), index))), [4, 2, 3, 1, 0]);
-    }
-
-    #[test]
-    fn priority_that_is_drawn_late_is_the_same() {
-        let key = Key::root(Seed(1)).counter();
-        let drawn = order((0..20).map(|n| (Priority::Drawn(key, n.into()), n)));
-        assert_eq!(drawn, order((0..20).map(|n| (Priority::Fixed(key.draw(n.into(), 0)), n))));
-        assert!(!drawn.is_sorted());
+        let (mut ready, priorities) = (Ready::default(), [u64::MAX, 9, 7, 7, 0]);
+        for index in [0, 3, 1, 2, 4] {
+            ready.push(TaskId::new(index, 0));
+        }
+        let order = std::iter::from_fn(|| ready.pop(|id| priorities[id.index() as usize]));
+        assert_eq!(order.map(TaskId::index).collect::<Vec<_>>(), [4, 2, 3, 1, 0]);
     }
 
     proptest::proptest! {
         #[test]
         fn lowest_task_is_taken_whenever_it_was_added(script in proptest::collection::vec(0_u64..30, 0..200)) {
             let (mut ready, mut model) = (Ready::default(), std::collections::BTreeSet::new());
-            for (index, priority) in (0..).zip(script) {
-                if priority < 14 {
-                    assert_eq!(ready.pop().map(TaskId::index), model.pop_first().map(|(_, index)| index));
-                } else {
-                    ready.push(Priority::Fixed(priority), TaskId::new(index, 0));
-                    model.insert((priority, index));
+            let of = |id: TaskId| script[id.index() as usize];
+            for (index, &priority) in (0..).zip(&script) {
+                match priority {
+                    0..13 => assert_eq!(ready.pop(of).map(TaskId::index), model.pop_first().map(|(_, index)| index)),
+                    13 => ready.rank(of),
+                    _ => {
+                        ready.push(TaskId::new(index, 0));
+                        model.insert((priority, index));
+                    }
                 }
             }
         }

@@ -3,7 +3,6 @@
 use std::fmt;
 use std::str::FromStr;
 
-use super::ready::Priority;
 use crate::base::{Counter, Error, Key, Kind, Stream};
 
 /// The policy that chooses the next task among those that are ready.
@@ -79,14 +78,14 @@ impl Policy {
 
     /// Returns the priority of a task that becomes ready for the `wakes`th time.
     #[inline(always)]
-    pub(super) fn priority(&mut self, key: Counter, wakes: u64, pct: u64) -> Priority {
+    pub(super) fn priority(&mut self, key: Counter, wakes: u64, pct: u64) -> u64 {
         match self.schedule {
-            Schedule::Random => Priority::Drawn(key, wakes),
+            Schedule::Random => key.draw(wakes, 0),
             Schedule::Fifo => {
                 self.woken += 1;
-                Priority::Fixed(self.woken)
+                self.woken
             }
-            Schedule::Pct(_) => Priority::Fixed(pct),
+            Schedule::Pct(_) => pct,
         }
     }
 
