@@ -81,7 +81,8 @@ impl Sender {
 pub struct UdpSocket {
     id: SocketId,
     process: ProcessId,
-    local: SocketAddr,
+    ip: IpAddr,
+    port: u16,
     /// True for a socket that is connected or bound to the loopback. Details are looked up only then, as such sockets
     /// are rare.
     special: AtomicBool,
@@ -115,8 +116,7 @@ impl UdpSocket {
             return Err(io::Error::from_raw_os_error(EMFILE));
         };
         let special = AtomicBool::new(ip.is_loopback());
-        let local = SocketAddr::new(ip, port);
-        Ok(Self { id, process, local, special, broadcasts: AtomicBool::new(false), _place: place })
+        Ok(Self { id, process, ip, port, special, broadcasts: AtomicBool::new(false), _place: place })
     }
 
     /// Returns the address that the socket is bound to; for a connected socket, the address that its peer sees.
@@ -125,15 +125,15 @@ impl UdpSocket {
     /// Never fails: the signature matches tokio's.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         let ip = match self.peer() {
-            Some(peer) if self.local.ip().is_unspecified() => peer.at.source(self.local.ip()).ip(self.process),
-            _ => self.local.ip(),
+            Some(peer) if self.ip.is_unspecified() => peer.at.source(self.ip).ip(self.process),
+            _ => self.ip,
         };
-        Ok(SocketAddr::new(ip, self.local.port()))
+        Ok(SocketAddr::new(ip, self.port))
     }
 
     /// Returns the address at which other processes reach this socket.
     pub(super) fn address(&self) -> SocketAddr {
-        (address_of(self.process), self.local.port()).into()
+        (address_of(self.process), self.port).into()
     }
 
     // ---- connecting
@@ -148,7 +148,7 @@ impl UdpSocket {
         let world = &mut *current().world.borrow_mut();
         let address = to.resolve(&Names(world))?;
         let process = process_for(self.process, address.ip()).ok_or(io::ErrorKind::NetworkUnreachable)?;
-        if self.local.ip().is_loopback() && !is_own(address.ip()) {
+        if self.ip.is_loopback() && !is_own(address.ip()) {
             return Err(io::ErrorKind::InvalidInput.into());
         }
         world.net.stacks.connect(self.id, Peer { process, port: address.port(), at: Local::of(address.ip()) })?;
@@ -197,35 +197,45 @@ impl UdpSocket {
     #[inline(always)]
     pub fn try_send_to(&self, bytes: &[u8], to: impl Target) -> io::Result<usize> {
         let run = current();
-        let mut guard = run.world.borrow_mut();
-        let address = to.resolve(&Names(&guard))?;
-        if run.is_inert() || !guard.is_living_actor(self.process) {
+        let mut world = run.world.borrow_mut();
+        let address = to.resolve(&Names(&world))?;
+        if run.is_inert() {
             return Err(io::ErrorKind::NotConnected.into());
         }
-        let world = &mut *guard;
-        let process = match address.ip() {
-            IpAddr::V4(ip) => process_at(ip),
-            IpAddr::V6(_) => None,
-        };
-        match process {
-            Some(process) if bytes.len() <= LONGEST && address.port() > 0 && !self.special.load(Ordering::Relaxed) => {
-                let (from, to) = ((self.process, self.local.port()), (process, address.port()));
-                world.net.send(&mut world.core, from, to, bytes);
-            }
-            _ => self.send_elsewhere(world, bytes, address)?,
-        }
+        match address {
+            SocketAddr::V4(to) => self.send_to_process(&mut world, bytes, *to.ip(), to.port()),
+            SocketAddr::V6(to) => self.send_elsewhere(&mut world, bytes, (*to.ip()).into(), to.port()),
+        }?;
         if world.net.ruled {
-            drop(guard);
+            drop(world);
             settle(run);
         }
         Ok(bytes.len())
     }
 
-    /// Handles the rare cases: everything but a datagram from an ordinary socket to one process.
+    /// Handles the usual case: a datagram from an ordinary socket to one process.
+    #[inline(never)]
+    fn send_to_process(&self, world: &mut World, bytes: &[u8], ip: Ipv4Addr, port: u16) -> io::Result<()> {
+        if let Some(process) = process_at(ip)
+            && world.is_living_actor(self.process)
+            && bytes.len() <= LONGEST
+            && port > 0
+            && !self.special.load(Ordering::Relaxed)
+        {
+            world.net.send(&mut world.core, (self.process, self.port), (process, port), bytes);
+            return Ok(());
+        }
+        self.send_elsewhere(world, bytes, ip.into(), port)
+    }
+
+    /// Handles all cases.
     #[cold]
-    fn send_elsewhere(&self, world: &mut World, bytes: &[u8], to: SocketAddr) -> io::Result<()> {
-        let broadcasts = self.broadcasts.load(Ordering::Relaxed);
-        Sender { id: self.id, process: self.process, local: self.local, broadcasts }.send(world, bytes, to)
+    fn send_elsewhere(&self, world: &mut World, bytes: &[u8], ip: IpAddr, port: u16) -> io::Result<()> {
+        if !world.is_living_actor(self.process) {
+            return Err(io::ErrorKind::NotConnected.into());
+        }
+        let (local, broadcasts) = ((self.ip, self.port).into(), self.broadcasts.load(Ordering::Relaxed));
+        Sender { id: self.id, process: self.process, local, broadcasts }.send(world, bytes, (ip, port).into())
     }
 
     /// Sends one datagram to the peer.
@@ -389,18 +399,17 @@ impl UdpSocket {
     fn poll_take<R>(&self, cx: &mut Context<'_>, take: impl FnOnce(&[u8], SocketAddr) -> R) -> Poll<io::Result<R>> {
         let run = current();
         let world = &mut *run.world.borrow_mut();
-        let net = &mut world.net;
-        match net.stacks.take(self.id, &net.packets, || run.waiter(cx.waker())) {
-            Err(e) => Poll::Ready(Err(e)),
-            Ok(Some(slot)) => {
-                let p = net.packets.get(slot);
+        let taken = world.net.stacks.take(
+            self.id,
+            &mut world.net.packets,
+            || run.waiter(cx.waker()),
+            #[inline(always)]
+            |p| {
                 world.core.trace.also(p.cause);
-                let result = take(&p.bytes, p.sender());
-                net.packets.remove(slot);
-                Poll::Ready(Ok(result))
-            }
-            Ok(None) => Poll::Pending,
-        }
+                take(&p.bytes, p.sender())
+            },
+        );
+        taken.transpose().map_or(Poll::Pending, Poll::Ready)
     }
 
     fn poll_first<R>(&self, cx: &mut Context<'_>, look: impl FnOnce(&[u8], SocketAddr) -> R) -> Poll<io::Result<R>> {

@@ -102,9 +102,8 @@ impl UdpSocket {
         w.core.trace.also(p.cause);
         let arrived = self.copy(p, into);
         if !peek {
-            let taken = w.net.stacks.take(id, &w.net.packets, || unreachable!("it is there"));
-            debug_assert_eq!(taken.ok().flatten(), Some(slot));
-            w.net.packets.remove(slot);
+            let taken = w.net.stacks.take(id, &mut w.net.packets, || unreachable!("it is there"), |_| ());
+            debug_assert!(matches!(taken, Ok(Some(()))));
         }
         arrived
     }
@@ -112,11 +111,10 @@ impl UdpSocket {
     /// Takes the first datagram that was refused, with its original destination. Returns `None` if there is none.
     fn take_refused(&self, w: &mut World, into: &mut [u8]) -> Option<Arrived> {
         let id = self.id.get()?;
-        let slot = w.net.stacks.take_refused(id, &w.net.packets)?;
-        let p = w.net.packets.get(slot);
-        w.core.trace.also(p.cause);
-        let arrived = Arrived { refused: true, ..self.copy(p, into) };
-        w.net.packets.remove(slot);
+        let arrived = w.net.stacks.take_refused(id, &mut w.net.packets, |p| {
+            w.core.trace.also(p.cause);
+            Arrived { refused: true, ..self.copy(p, into) }
+        })?;
         if w.net.stacks.has_error(id) {
             // As on Linux, each refused datagram that remains is an event of its own.
             let core = &mut w.core;

@@ -1,6 +1,5 @@
 //! Datagrams: their maximum length, and the replies to those that no socket receives.
 
-use super::packet::Content;
 use super::passage::LOOPBACK;
 use super::{Drop, Local, Net};
 use crate::base::{Bytes, ProcessId, Time};
@@ -46,18 +45,27 @@ impl UdpConfig {
 
 impl Net {
     /// Sends a datagram to a process, which may be the sender itself.
-    #[inline(never)]
+    #[inline(always)]
     pub(crate) fn send(&mut self, core: &mut Core, from: (ProcessId, u16), to: (ProcessId, u16), bytes: &[u8]) {
         let why = match to.0 {
             there if !self.links.has(there) => Drop::Unreachable,
             there if bytes.len() > self.udp.longest && from.0 != there => Drop::TooLong,
             _ => {
-                let packet = self.packets.put(from, to, bytes);
-                return self.offer(core, packet);
+                return self.offer(
+                    core,
+                    #[inline(always)]
+                    |packets| packets.put(from, to, bytes),
+                );
             }
         };
+        self.reject(core, core.pair(from.0.0, to.0.0), why, bytes);
+    }
+
+    /// Drops a datagram that no link carries.
+    #[cold]
+    fn reject(&mut self, core: &mut Core, pair: u64, why: Drop, bytes: &[u8]) {
         self.sent += 1;
-        core.trace.note(core.now, Kind::Drop, core.pair(from.0.0, to.0.0), (why as u64) << 56, bytes);
+        core.trace.note(core.now, Kind::Drop, pair, (why as u64) << 56, bytes);
     }
 
     /// Sends a datagram between two loopback addresses of a process.
@@ -68,9 +76,11 @@ impl Net {
         [from, to]: [(Local, u16); 2],
         bytes: &[u8],
     ) {
-        let packet = self.packets.put((process, from.1), (process, to.1), bytes);
-        self.packets.get_mut(packet).at = [from.0, to.0];
-        self.offer(core, packet);
+        self.offer(core, |packets| {
+            let (slot, p) = packets.put((process, from.1), (process, to.1), bytes);
+            p.at = [from.0, to.0];
+            (slot, p)
+        });
     }
 
     /// Handles a packet that no socket received: sends a "port unreachable" reply if the sender expects one. The reply
@@ -79,9 +89,6 @@ impl Net {
     #[cold]
     pub(super) fn refuse(&mut self, core: &mut Core, slot: u32) {
         let p = self.packets.get_mut(slot);
-        if p.content != Content::Datagram {
-            return self.remove(slot);
-        }
         let (from, to, number) = (p.from, p.to, p.number);
         p.refuse();
         if !self.stacks.wants_refusal(p) {

@@ -7,7 +7,7 @@ use crate::base::ProcessId;
 use crate::trace::NO_EVENT;
 
 /// A packet in flight or in a socket's buffer.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Packet {
     pub(crate) from: ProcessId,
     pub(crate) to: ProcessId,
@@ -21,7 +21,9 @@ pub(crate) struct Packet {
     pub(super) content: Content,
     /// The addresses of the sender and of the receiver.
     pub(crate) at: [Local; 2],
-    /// The next packet in the same list.
+    /// The memory that its socket is charged for it.
+    pub(super) memory: u32,
+    /// The next packet in the same list, if it is in one.
     next: u32,
 }
 
@@ -40,6 +42,15 @@ impl Packet {
         self.at.reverse();
         self.bytes.truncate(if self.at[0].is_v6() { 1280 - 2 * 48 } else { 576 - 2 * 28 });
         self.content = Content::Refusal;
+    }
+
+    /// Links its slot to the free ones, and returns the packet that followed it. A small buffer is kept for reuse.
+    #[inline(always)]
+    fn release(&mut self, free: u32) -> u32 {
+        if self.bytes.capacity() > KEEP_BYTES {
+            self.bytes = vec![];
+        }
+        std::mem::replace(&mut self.next, free)
     }
 }
 
@@ -136,59 +147,36 @@ impl Drop {
 const KEEP_BYTES: usize = 4096;
 
 /// All packets of a run.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Packets {
     slots: Vec<Packet>,
-    /// The first of the free slots, which are linked like those of a list.
+    /// The first of the free slots, which are linked like those of a list. The last one refers to the number of slots.
     free: u32,
 }
 
-impl Default for Packets {
-    fn default() -> Self {
-        Self { slots: vec![], free: NONE }
-    }
-}
-
 impl Packets {
-    /// Stores a datagram. `bytes` are copied into a reused buffer if there is one.
+    /// Stores a datagram, and returns it with its slot. `bytes` are copied into a reused buffer if there is one.
     #[inline(always)]
-    pub(crate) fn put(&mut self, from: (ProcessId, u16), to: (ProcessId, u16), bytes: &[u8]) -> u32 {
-        if self.free as usize >= self.slots.len() {
-            self.grow();
-        }
+    pub(crate) fn put(&mut self, from: (ProcessId, u16), to: (ProcessId, u16), bytes: &[u8]) -> (u32, &mut Packet) {
         let slot = self.free;
-        let p = &mut self.slots[slot as usize];
-        self.free = p.next;
-        ((p.from, p.from_port), (p.to, p.to_port)) = (from, to);
-        (p.content, p.at) = (Content::Datagram, [Local::EXTERNAL; 2]);
+        let p = if (slot as usize) < self.slots.len() { &mut self.slots[slot as usize] } else { grow(&mut self.slots) };
         if p.bytes.len() == bytes.len() {
             copy(bytes, &mut p.bytes);
         } else {
             bytes.clone_into(&mut p.bytes);
         }
-        slot
-    }
-
-    /// Adds a free slot.
-    #[cold]
-    fn grow(&mut self) {
-        let (from, to, content, at) = (ProcessId(0), ProcessId(0), Content::Datagram, [Local::EXTERNAL; 2]);
-        let (bytes, cause, next) = (vec![], NO_EVENT, NONE);
-        self.free = self.slots.len() as u32;
-        self.slots.push(Packet { from, to, from_port: 0, to_port: 0, number: 0, bytes, cause, content, at, next });
+        self.free = std::mem::replace(&mut p.next, NONE);
+        ((p.from, p.from_port), (p.to, p.to_port)) = (from, to);
+        (p.content, p.at) = (Content::Datagram, [Local::EXTERNAL; 2]);
+        (slot, p)
     }
 
     /// Duplicates a packet.
-    pub(super) fn copy(&mut self, slot: u32) -> u32 {
-        let p = &mut self.slots[slot as usize];
-        let bytes = std::mem::take(&mut p.bytes);
-        let (from, to, number, content) = ((p.from, p.from_port), (p.to, p.to_port), p.number, p.content);
-        let (cause, at) = (p.cause, p.at);
-        let copy = self.put(from, to, &bytes);
-        self.slots[slot as usize].bytes = bytes;
-        let c = &mut self.slots[copy as usize];
-        (c.number, c.content, c.cause, c.at) = (number, content, cause, at);
-        copy
+    pub(super) fn copy(&mut self, slot: u32) -> (u32, &mut Packet) {
+        let original = self.get(slot).clone();
+        let (copy, p) = self.put((original.from, 0), (original.to, 0), &[]);
+        *p = original;
+        (copy, p)
     }
 
     #[inline(always)]
@@ -204,7 +192,6 @@ impl Packets {
     /// Appends a packet to a list.
     #[inline(always)]
     pub(crate) fn push(&mut self, list: &mut PacketList, slot: u32) {
-        self.slots[slot as usize].next = NONE;
         if list.first == NONE {
             list.first = slot;
         } else {
@@ -213,31 +200,30 @@ impl Packets {
         list.last = slot;
     }
 
-    /// Removes and returns the first packet of a list.
+    /// Removes the first packet of a list, after `read` has seen it.
     #[inline(always)]
-    pub(crate) fn pop(&self, list: &mut PacketList) -> Option<u32> {
+    pub(crate) fn pop<R>(&mut self, list: &mut PacketList, read: impl FnOnce(&Packet) -> R) -> Option<R> {
         let slot = list.first;
-        let packet = self.slots.get(slot as usize)?;
-        list.first = packet.next;
-        Some(slot)
+        let p = self.slots.get_mut(slot as usize)?;
+        let result = read(p);
+        list.first = p.release(std::mem::replace(&mut self.free, slot));
+        Some(result)
     }
 
-    /// Removes all packets of a list.
-    pub(super) fn clear(&mut self, list: &mut PacketList) {
-        while let Some(slot) = self.pop(list) {
-            self.remove(slot);
-        }
-    }
-
-    /// Removes a packet. Its slot and buffer are reused.
+    /// Removes a packet that is in no list.
     #[inline(always)]
     pub(crate) fn remove(&mut self, slot: u32) {
-        let p = &mut self.slots[slot as usize];
-        p.next = std::mem::replace(&mut self.free, slot);
-        if p.bytes.capacity() > KEEP_BYTES {
-            p.bytes = vec![];
-        }
+        self.slots[slot as usize].release(std::mem::replace(&mut self.free, slot));
     }
+}
+
+/// Adds a free slot.
+#[cold]
+fn grow(slots: &mut Vec<Packet>) -> &mut Packet {
+    let (from, to, content, at) = (ProcessId(0), ProcessId(0), Content::Datagram, [Local::EXTERNAL; 2]);
+    let (bytes, cause, next) = (vec![], NO_EVENT, slots.len() as u32 + 1);
+    slots.push(Packet { from, to, from_port: 0, to_port: 0, number: 0, bytes, cause, content, at, memory: 0, next });
+    &mut slots[next as usize - 1]
 }
 
 /// Copies as many bytes as fit, and returns their number.

@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 
 use super::ephemeral::Ephemeral;
 use super::packet::{Packet, PacketList, Packets};
-use super::{Local, Scope, memory};
+use super::{Drop, Local, Scope, memory};
 use crate::base::ProcessId;
 use crate::kernel::task::{Waiter, Waiters};
 
@@ -17,7 +17,7 @@ pub(crate) struct SocketId {
 }
 
 #[derive(Debug, Default)]
-struct Socket {
+pub(super) struct Socket {
     /// Changes when the socket is closed, so that its ID becomes invalid.
     generation: u32,
     process: u32,
@@ -58,11 +58,36 @@ impl Socket {
         self.keeps_refused[usize::from(reply.at[1].is_v6())]
     }
 
-    /// Takes the first refused datagram.
-    fn take_refused(&mut self, packets: &Packets) -> Option<u32> {
-        let packet = packets.pop(&mut self.refused)?;
-        self.queued_bytes -= memory::of_datagram(packets.get(packet).bytes.len());
-        Some(packet)
+    /// Charges it for the memory of a packet, unless its buffer is full. As on Linux, the last datagram may exceed the
+    /// buffer.
+    #[inline(always)]
+    fn charge(&mut self, p: &mut Packet) -> Result<(), Drop> {
+        if self.queued_bytes > memory::BUFFER {
+            return Err(Drop::BufferFull);
+        }
+        p.memory = memory::of_datagram(p.bytes.len()) as u32;
+        self.queued_bytes += p.memory as usize;
+        Ok(())
+    }
+
+    /// Queues a packet that it has [admitted](Stacks::admit).
+    #[inline(always)]
+    pub(super) fn receive(&mut self, packet: u32, packets: &mut Packets, wake: impl FnMut(Waiter)) {
+        packets.push(&mut self.queue, packet);
+        self.readers.wake(wake);
+    }
+
+    /// Removes the first of its datagrams, or of the `refused` ones, after `read` has seen it.
+    #[inline(always)]
+    fn take<R>(&mut self, refused: bool, packets: &mut Packets, read: impl FnOnce(&Packet) -> R) -> Option<R> {
+        packets.pop(
+            if refused { &mut self.refused } else { &mut self.queue },
+            #[inline(always)]
+            |p| {
+                self.queued_bytes -= p.memory as usize;
+                read(p)
+            },
+        )
     }
 }
 
@@ -132,9 +157,7 @@ impl Stacks {
     fn shut(&mut self, index: u32, packets: &mut Packets) -> Vec<Waiter> {
         let s = &mut self.sockets[index as usize];
         s.generation += 1;
-        s.queued_bytes = 0;
-        packets.clear(&mut s.queue);
-        packets.clear(&mut s.refused);
+        while s.take(false, packets, |_| ()).or_else(|| s.take(true, packets, |_| ())).is_some() {}
         let (process, port) = (s.process as usize, s.port);
         let readers = s.readers.take();
         self.ports[process].bound.retain(|b| *b != (port, index));
@@ -150,37 +173,21 @@ impl Stacks {
         open.into_iter().flat_map(|index| self.shut(index, packets)).collect()
     }
 
-    /// Delivers a packet to the socket at its port. Returns `Err` with the reason if it is dropped.
+    /// Returns the socket at the port of a packet, which is charged for it, or the reason that the packet is dropped.
     #[inline(always)]
-    pub(crate) fn arrive(
-        &mut self,
-        packet: u32,
-        packets: &mut Packets,
-        wake: impl FnMut(Waiter),
-    ) -> Result<(), super::Drop> {
-        let p = packets.get(packet);
+    pub(super) fn admit(&mut self, p: &mut Packet) -> Result<&mut Socket, Drop> {
         let bound = self.ports.get(p.to.index()).map_or(&[][..], |ports| &ports.bound);
         let index = match bound {
-            [(port, index)] if *port == p.to_port => *index,
-            _ => {
-                let at = bound.binary_search_by_key(&p.to_port, |b| b.0).map_err(|_| super::Drop::NoListener)?;
-                bound[at].1
-            }
+            [(port, index), ..] if *port == p.to_port => *index,
+            _ => bound[bound.binary_search_by_key(&p.to_port, |b| b.0).map_err(|_| Drop::NoListener)?].1,
         };
-        let mut s = &mut self.sockets[index as usize];
-        if s.picky || p.at[1].is_v6() {
-            let index = self.choose(p).ok_or(super::Drop::NoListener)?;
-            s = &mut self.sockets[index as usize];
-        }
-        let cost = memory::of_datagram(p.bytes.len());
-        // As on Linux, the last datagram may exceed the buffer.
-        if s.queued_bytes > memory::BUFFER {
-            return Err(super::Drop::BufferFull);
-        }
-        s.queued_bytes += cost;
-        packets.push(&mut s.queue, packet);
-        s.readers.wake(wake);
-        Ok(())
+        let s = if p.at[1].is_v6() || self.sockets[index as usize].picky {
+            let chosen = self.choose(p).ok_or(Drop::NoListener)?;
+            &mut self.sockets[chosen as usize]
+        } else {
+            &mut self.sockets[index as usize]
+        };
+        s.charge(p).map(|()| s)
     }
 
     /// Returns the socket that receives this packet, if there is one.
@@ -248,11 +255,7 @@ impl Stacks {
         let Some(s) = self.socket(id) else { return };
         s.keeps_refused = keeps;
         s.picky |= keeps != [false; 2];
-        while keeps == [false; 2]
-            && let Some(packet) = s.take_refused(packets)
-        {
-            packets.remove(packet);
-        }
+        while keeps == [false; 2] && s.take(true, packets, |_| ()).is_some() {}
     }
 
     /// Returns the socket that is notified of a "port unreachable" reply. As on Linux, only connected sockets are, and
@@ -270,12 +273,11 @@ impl Stacks {
     /// Handles a "port unreachable" reply: its socket gets the error `ConnectionRefused`, and may keep the reply, which
     /// contains the refused datagram.
     pub(crate) fn refused(&mut self, reply: u32, packets: &mut Packets, wake: impl FnMut(Waiter)) {
-        let p = packets.get(reply);
+        let p = packets.get_mut(reply);
         let Some(index) = self.notified(p) else { return packets.remove(reply) };
         let s = &mut self.sockets[index as usize];
         s.error = Some(io::ErrorKind::ConnectionRefused);
-        if s.keeps(p) && s.queued_bytes <= memory::BUFFER {
-            s.queued_bytes += memory::of_datagram(p.bytes.len());
+        if s.keeps(p) && s.charge(p).is_ok() {
             packets.push(&mut s.refused, reply);
         } else {
             packets.remove(reply);
@@ -283,13 +285,18 @@ impl Stacks {
         s.readers.wake(wake);
     }
 
-    /// Takes the first refused datagram that a socket keeps; the caller must remove it from the slab. The pending error
-    /// is then that of the next one.
-    pub(crate) fn take_refused(&mut self, id: SocketId, packets: &Packets) -> Option<u32> {
+    /// Removes the first refused datagram that a socket keeps, after `read` has seen it. The pending error is then that
+    /// of the next one.
+    pub(crate) fn take_refused<R>(
+        &mut self,
+        id: SocketId,
+        packets: &mut Packets,
+        read: impl FnOnce(&Packet) -> R,
+    ) -> Option<R> {
         let s = self.socket(id)?;
-        let packet = s.take_refused(packets)?;
+        let result = s.take(true, packets, read)?;
         s.error = s.refused.first().map(|_| io::ErrorKind::ConnectionRefused);
-        Some(packet)
+        Some(result)
     }
 
     // ---- multicast
@@ -324,27 +331,26 @@ impl Stacks {
         Ok(packet)
     }
 
-    /// Takes the next packet of a socket; the caller must remove it from the slab. If there is none, `waiter` is
-    /// registered.
+    /// Removes the next packet of a socket, after `read` has seen it. If there is none, `waiter` is registered.
     #[inline(always)]
-    pub(crate) fn take(
+    pub(crate) fn take<R>(
         &mut self,
         id: SocketId,
-        packets: &Packets,
+        packets: &mut Packets,
         waiter: impl FnOnce() -> Waiter,
-    ) -> io::Result<Option<u32>> {
+        read: impl FnOnce(&Packet) -> R,
+    ) -> io::Result<Option<R>> {
         let Some(s) = self.socket(id) else { return Err(io::ErrorKind::NotConnected.into()) };
         if s.picky
             && let Some(error) = s.error.take()
         {
             return Err(error.into());
         }
-        let Some(packet) = packets.pop(&mut s.queue) else {
+        let result = s.take(false, packets, read);
+        if result.is_none() {
             s.readers.add(waiter());
-            return Ok(None);
-        };
-        s.queued_bytes -= memory::of_datagram(packets.get(packet).bytes.len());
-        Ok(Some(packet))
+        }
+        Ok(result)
     }
 }
 
@@ -364,8 +370,8 @@ mod tests {
         stacks.close(a, &mut packets);
         let (b, _) = stacks.bind(P, 9).unwrap();
         let waiter = || Waiter::Task(TaskId::from_bits(1));
-        assert!(stacks.take(a, &packets, waiter).is_err(), "the old id is invalid");
-        assert!(stacks.take(b, &packets, waiter).unwrap().is_none());
+        assert!(stacks.take(a, &mut packets, waiter, |_| ()).is_err(), "the old id is invalid");
+        assert!(stacks.take(b, &mut packets, waiter, |_| ()).unwrap().is_none());
     }
 
     #[test]
@@ -386,13 +392,14 @@ mod tests {
         let (id, _) = stacks.bind(P, 9).unwrap();
         let mut arrived = 0;
         loop {
-            let p = packets.put((P, 1), (P, 9), &[0; 1000]);
-            match stacks.arrive(p, &mut packets, drop) {
-                Ok(()) => arrived += 1,
-                Err(why) => break assert_eq!(why, crate::kernel::net::Drop::BufferFull),
+            let (slot, p) = packets.put((P, 1), (P, 9), &[0; 1000]);
+            match stacks.admit(p) {
+                Ok(socket) => socket.receive(slot, &mut packets, drop),
+                Err(why) => break assert_eq!(why, Drop::BufferFull),
             }
+            arrived += 1;
         }
         assert_eq!(arrived, 93);
-        assert!(stacks.take(id, &packets, || unreachable!()).unwrap().is_some());
+        assert!(stacks.take(id, &mut packets, || unreachable!(), |_| ()).unwrap().is_some());
     }
 }

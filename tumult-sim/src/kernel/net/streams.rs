@@ -59,9 +59,12 @@ impl Net {
     }
 
     fn send_segment(&mut self, core: &mut Core, o: &Outgoing) {
-        let packet = self.packets.put(o.from, o.to, &[]);
-        self.packets.get_mut(packet).content = Content::Segment(self.tcp.segments.put(o.segment));
-        self.offer(core, packet);
+        let content = Content::Segment(self.tcp.segments.put(o.segment));
+        self.offer(core, |packets| {
+            let (slot, p) = packets.put(o.from, o.to, &[]);
+            p.content = content;
+            (slot, p)
+        });
     }
 
     /// Reads as [`Tcp::read`] does, without waiting. Returns `None` if the fast path does not apply.

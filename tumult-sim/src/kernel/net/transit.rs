@@ -2,69 +2,74 @@
 
 use super::overlay::Arrival;
 use super::packet::Content;
-use super::{Drop, Fate, Net};
-use crate::base::ProcessId;
+use super::{Drop, Fate, Net, Packet, Packets};
+use crate::base::{ProcessId, Time};
 use crate::kernel::core::Core;
 use crate::kernel::time::Pending;
 use crate::trace::Kind;
 
 impl Net {
-    /// Sends a packet immediately, or queues it for the rules.
+    /// Sends the packet that `put` stores immediately, or queues it for the rules.
     #[inline(always)]
-    pub(super) fn offer(&mut self, core: &mut Core, packet: u32) {
+    pub(super) fn offer(&mut self, core: &mut Core, put: impl FnOnce(&mut Packets) -> (u32, &mut Packet)) {
+        self.put_on_link::<true>(core, put, Fate::default());
+    }
+
+    /// Sends a packet that the calm path does not apply to.
+    #[inline(never)]
+    fn detour(&mut self, core: &mut Core, slot: u32) {
         if self.ruled {
-            core.out.judge.push(packet);
+            core.out.judge.push(slot);
             core.out.any = true;
-        } else if self.rough.is_calm() {
-            self.put_on_link::<true>(core, packet, Fate::default());
         } else {
-            self.launch(core, packet, Fate::default());
+            self.launch(core, slot, Fate::default());
         }
     }
 
     /// Sends a packet that rules, faults or rare settings of its link may affect. `fate` is the decision of the rules.
     #[inline(never)]
     pub(crate) fn launch(&mut self, core: &mut Core, slot: u32, fate: Fate) {
-        self.put_on_link::<false>(core, slot, fate);
+        self.put_on_link::<false>(core, |packets| (slot, packets.get_mut(slot)), fate);
     }
 
-    /// Puts a packet on its link, which decides whether and when it arrives. If the network is known to be `CALM`, the
-    /// compiler removes all steps for faults.
+    /// Puts a packet on its link, which decides whether and when it arrives. The `CALM` instance handles only packets
+    /// that nothing rare affects, so the compiler removes all steps for faults from it.
     #[inline(always)]
-    fn put_on_link<const CALM: bool>(&mut self, core: &mut Core, slot: u32, fate: Fate) {
-        let p = self.packets.get_mut(slot);
-        let (link, settings) = self.links.between(p.from, p.to);
-        if CALM && settings.is_rough {
-            return self.launch(core, slot, fate);
+    fn put_on_link<const CALM: bool>(
+        &mut self,
+        core: &mut Core,
+        packet: impl FnOnce(&mut Packets) -> (u32, &mut Packet),
+        fate: Fate,
+    ) {
+        let (slot, p) = packet(&mut self.packets);
+        let (from, to, content) = (p.from, p.to, p.content);
+        let (link, settings) = self.links.between(from, to);
+        if CALM && (settings.is_rough || self.ruled || !self.rough.is_calm()) {
+            return self.detour(core, slot);
         }
-        let is_rough = !CALM && (settings.is_rough || (p.from != p.to && self.rough.affects(p)));
+        let is_rough = !CALM && (settings.is_rough || (from != to && self.rough.affects(p)));
+        let number = link.sent;
+        (p.number, link.sent) = (number, number + 1);
         self.sent += 1;
-        p.number = link.sent;
-        link.sent += 1;
-        if let Content::Segment(segment) = p.content {
+        let mut payload = &p.bytes[..];
+        if let Content::Segment(segment) = content {
             let is_drawn = CALM || self.rough.luck(core.now, p).latency;
             self.tcp.sent(core, segment, p, link.key, is_drawn);
+            payload = self.tcp.payload(p);
         }
-        let (pair, number, sent) = (core.pair(p.from.0, p.to.0), p.number, core.trace.next());
-        p.cause = sent;
-        core.trace.note(core.now, Kind::Send, pair, number, self.tcp.payload(p));
-        let event = match self.rough.pass(core, (link, settings), p, &self.tcp.segments, (fate, is_rough)) {
+        let mut event = core.trace.next();
+        core.trace.note(core.now, Kind::Send, core.pair(from.0, to.0), number, payload);
+        p.cause = event;
+        match self.rough.pass(core, (link, settings), p, &self.tcp.segments, (fate, is_rough)) {
             Ok(passage) => {
                 core.queue.push(passage.at, Pending::Deliver(slot));
-                for _ in 0..passage.copies {
-                    let copy = self.copy(slot);
-                    core.queue.push(passage.copies_at, Pending::Deliver(copy));
+                if passage.copies > 0 {
+                    self.duplicate(core, slot, passage.copies, passage.copies_at);
                 }
-                sent
             }
-            Err(why) => {
-                let dropped = core.trace.next();
-                core.trace.note_after(sent, core.now, (Kind::Drop, pair, (why as u64) << 56 | number), &[]);
-                self.remove(slot);
-                dropped
-            }
-        };
-        if !CALM && !self.rough.overlays.is_calm() {
+            Err(why) => event = self.drop_packet(core, slot, why),
+        }
+        if !CALM {
             self.rough.overlays.tell(&mut core.trace, event);
         }
     }
@@ -72,53 +77,62 @@ impl Net {
     /// Handles a packet that is due at its destination. `up` returns whether the destination machine is running.
     #[inline(always)]
     pub(crate) fn deliver(&mut self, core: &mut Core, slot: u32, up: impl FnOnce(ProcessId) -> bool) {
-        let p = self.packets.get(slot);
-        let (from, to, number, cause) = (p.from, p.to, p.number, p.cause);
-        let arrival = if self.rough.overlays.is_calm() || from == to {
+        let p = self.packets.get_mut(slot);
+        let arrival = if self.rough.overlays.is_calm() || p.from == p.to {
             Arrival::Free
         } else {
-            self.rough.overlays.arrives(slot, from, to, core.now)
+            self.rough.overlays.arrives(slot, p.from, p.to, core.now)
         };
-        let outcome = match (arrival, p.content) {
-            (Arrival::Held, _) => return self.rough.overlays.tell(&mut core.trace, cause),
-            (Arrival::Cut, _) => Err(Drop::Cut),
-            (Arrival::Free, _) if !up(to) => Err(Drop::Unreachable),
+        let why = match (arrival, p.content) {
+            (Arrival::Held, _) => return self.rough.overlays.tell(&mut core.trace, p.cause),
+            (Arrival::Cut, _) => Drop::Cut,
+            (Arrival::Free, Content::Datagram) => match self.stacks.admit(p) {
+                Ok(socket) => {
+                    let cause = std::mem::replace(&mut p.cause, core.trace.next());
+                    let arrives = (Kind::Deliver, core.pair(p.from.0, p.to.0), p.number);
+                    core.trace.note_after(cause, core.now, arrives, &p.bytes);
+                    return socket.receive(
+                        slot,
+                        &mut self.packets,
+                        #[inline(always)]
+                        |w| core.out.wake(&mut core.tasks, w),
+                    );
+                }
+                // A machine that is off has no sockets.
+                Err(_) if !up(p.to) => Drop::Unreachable,
+                Err(why) => why,
+            },
+            (Arrival::Free, _) if !up(p.to) => Drop::Unreachable,
             (Arrival::Free, Content::Segment(segment)) => return self.deliver_segment(core, slot, segment),
             (Arrival::Free, Content::Refusal) => return self.deliver_refusal(core, slot),
-            (Arrival::Free, Content::Datagram) => self.stacks.arrive(
-                slot,
-                &mut self.packets,
-                #[inline(always)]
-                |w| core.out.wake(&mut core.tasks, w),
-            ),
         };
-        let (pair, event) = (core.pair(from.0, to.0), core.trace.next());
-        match outcome {
-            Ok(()) => {
-                let p = self.packets.get_mut(slot);
-                p.cause = event;
-                core.trace.note_after(cause, core.now, (Kind::Deliver, pair, number), &p.bytes);
-            }
-            Err(why) => {
-                core.trace.note_after(cause, core.now, (Kind::Drop, pair, (why as u64) << 56 | number), &[]);
-                self.rough.overlays.tell(&mut core.trace, event);
-                match why {
-                    Drop::NoListener => self.refuse(core, slot),
-                    _ => self.remove(slot),
-                }
-            }
-        }
+        let event = self.drop_packet(core, slot, why);
+        self.rough.overlays.tell(&mut core.trace, event);
     }
 
-    /// Duplicates a packet, including its segment.
+    /// Drops a packet, and returns the trace event of that.
     #[cold]
-    fn copy(&mut self, slot: u32) -> u32 {
-        let copy = self.packets.copy(slot);
-        if let Content::Segment(segment) = self.packets.get(copy).content {
-            let segment = *self.tcp.segments.get(segment);
-            self.packets.get_mut(copy).content = Content::Segment(self.tcp.segments.put(segment));
+    fn drop_packet(&mut self, core: &mut Core, slot: u32, why: Drop) -> u32 {
+        let (p, event) = (self.packets.get(slot), core.trace.next());
+        let dropped = (Kind::Drop, core.pair(p.from.0, p.to.0), (why as u64) << 56 | p.number);
+        core.trace.note_after(p.cause, core.now, dropped, &[]);
+        match why {
+            Drop::NoListener => self.refuse(core, slot),
+            _ => self.remove(slot),
         }
-        copy
+        event
+    }
+
+    /// Lets `count` copies of a packet, including its segment, arrive at `at`.
+    #[cold]
+    fn duplicate(&mut self, core: &mut Core, slot: u32, count: u32, at: Time) {
+        for _ in 0..count {
+            let (copy, p) = self.packets.copy(slot);
+            if let Content::Segment(segment) = &mut p.content {
+                *segment = self.tcp.segments.put(*self.tcp.segments.get(*segment));
+            }
+            core.queue.push(at, Pending::Deliver(copy));
+        }
     }
 
     /// Removes a packet, including its segment.

@@ -57,7 +57,7 @@ impl Wire {
 
     /// Sends a packet about which a rule has decided.
     fn launch(&mut self, from: ProcessId, to: ProcessId, bytes: &[u8], fate: Fate) {
-        let packet = self.net.packets.put((from, 9), (to, 9), bytes);
+        let packet = self.net.packets.put((from, 9), (to, 9), bytes).0;
         self.net.launch(&mut self.core, packet, fate);
     }
 
@@ -88,8 +88,7 @@ impl Wire {
     fn read_all(&mut self) {
         for id in &self.sockets {
             while self.net.stacks.first(*id).is_some() {
-                let packet = self.net.stacks.take(*id, &self.net.packets, || unreachable!()).unwrap().unwrap();
-                self.net.packets.remove(packet);
+                self.net.stacks.take(*id, &mut self.net.packets, || unreachable!(), |_| ()).unwrap().unwrap();
             }
         }
     }
