@@ -23,6 +23,9 @@ pub(crate) type BoxFuture = Pin<Box<dyn Future<Output = ()>>>;
 /// Calls a process function, once per incarnation.
 pub(crate) type Factory = Rc<dyn Fn() -> BoxFuture>;
 
+/// Checks the invariants of an observed value that has changed.
+type OnChange = Box<dyn Fn(&Run)>;
+
 /// A rule on packets.
 pub(crate) type Rule = Rc<dyn Fn(&PacketView<'_>) -> PacketAction>;
 
@@ -38,8 +41,6 @@ pub(crate) struct MadeRule {
 pub(crate) trait Attendant {
     /// Handles a cue that has come up.
     fn cue(&self, cue: u32);
-    /// Checks the invariants of an observed value that has changed.
-    fn check(&self, changed: u32);
     /// Returns the time since which no fault is active; `None` while one is.
     fn quiet_since(&self) -> Option<Time>;
 }
@@ -77,6 +78,7 @@ pub(crate) struct Run {
     pub(crate) id: u16,
     pub(super) place: own_thread::Place,
     mark: taint::Mark,
+    pub(super) wakers: waker::Wakers,
     pub(crate) world: RefCell<World>,
     /// By task slot.
     pub(crate) futures: RefCell<Vec<Option<BoxFuture>>>,
@@ -85,6 +87,8 @@ pub(crate) struct Run {
     /// Rules on packets, by number, oldest first.
     pub(crate) rules: RefCell<Vec<MadeRule>>,
     pub(crate) attendant: RefCell<Option<Rc<dyn Attendant>>>,
+    /// By observed value.
+    on_change: RefCell<Vec<Option<OnChange>>>,
     /// The unmodified programs of the run.
     pub(crate) guests: RefCell<Option<Rc<dyn Guests>>>,
     /// Whether panics print nothing, because the caller of the run reports them.
@@ -165,11 +169,13 @@ impl Run {
             id,
             place: own_thread::Place::new(),
             mark: taint::Mark::of(id),
+            wakers: waker::Wakers::of(id),
             world: RefCell::new(World::new(config)),
             futures: RefCell::default(),
             factories: RefCell::default(),
             rules: RefCell::default(),
             attendant: RefCell::default(),
+            on_change: RefCell::default(),
             guests: RefCell::default(),
             quiet: Cell::new(false),
             preempts: Cell::new(Preempts { at_allocations: None, at_atomics: true }),
@@ -226,9 +232,9 @@ impl Run {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn waker(&self, id: TaskId) -> Waker {
-        waker::make(self.id, id)
+        self.wakers.make(id)
     }
 
     #[inline]
@@ -252,6 +258,28 @@ impl Run {
     pub(crate) fn unpreempted(&self) -> Unpreempted<'_> {
         self.unpreempted.set(self.unpreempted.get() + 1);
         Unpreempted(&self.unpreempted)
+    }
+
+    /// Has `check` called when an observed value has changed, after the functions that were added before.
+    pub(crate) fn on_change(&self, observed: u32, check: impl Fn(&Self) + 'static) {
+        let mut all = self.on_change.borrow_mut();
+        let len = all.len().max(observed as usize + 1);
+        all.resize_with(len, || None);
+        let earlier = all[observed as usize].take();
+        all[observed as usize] = Some(Box::new(move |run| {
+            if let Some(earlier) = &earlier {
+                earlier(run);
+            }
+            check(run);
+        }));
+    }
+
+    /// Checks the invariants of an observed value that has changed.
+    #[inline(always)]
+    pub(crate) fn check(&self, observed: u32) {
+        if let Some(Some(check)) = self.on_change.borrow_mut().get(observed as usize) {
+            check(self);
+        }
     }
 
     /// Fails the run. Only the first failure is kept.
@@ -382,6 +410,7 @@ impl Drop for Guard {
             }
             self.run.factories.take();
             self.run.rules.take();
+            self.run.on_change.take();
             self.run.attendant.take();
         });
         log::end(self.run.listening.take());

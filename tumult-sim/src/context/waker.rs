@@ -31,14 +31,26 @@ fn functions() -> &'static RawWakerVTable {
     host::original_static(&VTABLE)
 }
 
-/// Returns the waker of a task.
-#[inline]
-pub(super) fn make(run: u16, id: TaskId) -> Waker {
-    let word = u64::from(run) << RUN_SHIFT | id.bits();
-    let data = std::ptr::without_provenance::<()>(word as usize);
-    // SAFETY: the vtable's functions treat the data as a number; they are thread-safe (a wake from another thread or
-    // run only marks the registry) and own nothing.
-    unsafe { Waker::from_raw(RawWaker::new(data, functions())) }
+/// The parts that all wakers of a run have in common.
+pub(super) struct Wakers {
+    functions: &'static RawWakerVTable,
+    /// The bits of the run in their data.
+    run: u64,
+}
+
+impl Wakers {
+    pub(super) fn of(run: u16) -> Self {
+        Self { functions: functions(), run: u64::from(run) << RUN_SHIFT }
+    }
+
+    /// Returns the waker of a task.
+    #[inline(always)]
+    pub(super) fn make(&self, id: TaskId) -> Waker {
+        let data = std::ptr::without_provenance::<()>((self.run | id.bits()) as usize);
+        // SAFETY: the vtable's functions treat the data as a number; they are thread-safe (a wake from another thread
+        // or run only marks the registry) and own nothing.
+        unsafe { Waker::from_raw(RawWaker::new(data, self.functions)) }
+    }
 }
 
 /// Converts a waker into the kernel's representation.
@@ -51,12 +63,17 @@ impl Run {
     /// Converts a waker into the kernel's representation. The calling thread is in this run.
     #[inline(always)]
     pub(crate) fn waiter(&self, waker: &Waker) -> Waiter {
-        let word = waker.data() as usize as u64;
-        if std::ptr::eq(waker.vtable(), functions()) && (word >> RUN_SHIFT) as u16 == self.id {
+        self.task_of(waker).map_or_else(|| Waiter::Foreign(stored(waker)), Waiter::Task)
+    }
+
+    /// Returns the task that a waker wakes, if that is one of this run. The caller is about to make the task wait.
+    #[inline(always)]
+    pub(crate) fn task_of(&self, waker: &Waker) -> Option<TaskId> {
+        let bits = waker.data() as usize as u64 ^ self.wakers.run;
+        (std::ptr::eq(waker.vtable(), self.wakers.functions) && bits >> RUN_SHIFT == 0).then(|| {
             self.note_await();
-            return Waiter::Task(TaskId::from_bits(word));
-        }
-        Waiter::Foreign(stored(waker))
+            TaskId::from_bits(bits)
+        })
     }
 }
 

@@ -121,10 +121,11 @@ pub fn outside<R>(f: impl FnOnce() -> R) -> R {
 /// such a function would be undefined behaviour in the caller, whatever ABI the definition has.
 #[inline]
 pub fn take_panic() -> Option<Payload> {
-    let held = HELD.replace(ptr::null_mut());
+    let held = HELD.get();
     if held.is_null() {
         return None;
     }
+    HELD.set(ptr::null_mut());
     REFUSED_SLEEPS.set(0);
     // SAFETY: `hold` made it by `Box::into_raw`, and taking it left null behind.
     Some(*unsafe { Box::from_raw(held) })

@@ -1,6 +1,7 @@
 //! Runs the checks of invariants over observed state.
 
 use std::cell::{Cell, RefCell};
+use std::rc::Rc;
 use std::time::Duration;
 
 use super::{InvariantInfo, Verdict};
@@ -42,52 +43,63 @@ impl From<&Violation> for Cause {
     }
 }
 
-struct Check {
+/// The time until which a failing check of an observed state must hold again.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Deadline {
+    pub(crate) observed: u32,
+    pub(crate) at: Time,
+}
+
+/// An invariant over one observed state.
+pub(crate) struct Check {
     observed: u32,
     when: When,
     info: &'static InvariantInfo,
     run: Box<dyn Fn() -> Verdict>,
+    /// Number of its evaluations.
+    made: Cell<u64>,
     /// The invariant has been violated. It is not checked again.
-    violated: bool,
+    violated: Cell<bool>,
     /// The time since which the check fails (only for `Eventually`).
-    failing_since: Option<Time>,
-    /// The next check to run when the same state changes.
-    next: Option<u32>,
+    failing_since: Cell<Option<Time>>,
+}
+
+impl Check {
+    /// Evaluates the invariant by `run`, unless it has been violated before. Returns the message if it does not hold.
+    #[inline(always)]
+    pub(crate) fn failure(&self, run: impl FnOnce() -> Verdict) -> Option<String> {
+        if self.violated.get() {
+            return None;
+        }
+        self.made.set(self.made.get() + 1);
+        match run() {
+            Verdict::Holds => self.failing_since.set(None),
+            Verdict::Violated(what) => return Some(what),
+        }
+        None
+    }
 }
 
 /// All checks of a run and the violations that they found.
 #[derive(Default)]
 pub(crate) struct Checks {
-    all: RefCell<Vec<Check>>,
-    /// The first and the last check to run when an observed state changes, indexed by that state.
-    on_change: RefCell<Vec<Option<(u32, u32)>>>,
+    all: RefCell<Vec<Rc<Check>>>,
     found: RefCell<Vec<Violation>>,
-    made: Cell<u64>,
 }
 
 impl Checks {
-    /// Adds a check and returns its number.
+    /// Adds a check, which runs at boundaries and deadlines.
     pub(crate) fn add(
         &self,
         observed: u32,
         when: When,
         info: &'static InvariantInfo,
         run: Box<dyn Fn() -> Verdict>,
-    ) -> u32 {
-        let mut all = self.all.borrow_mut();
-        let number = all.len() as u32;
-        all.push(Check { observed, when, info, run, violated: false, failing_since: None, next: None });
-        if when != When::AtEnd {
-            let mut on_change = self.on_change.borrow_mut();
-            if on_change.len() <= observed as usize {
-                on_change.resize(observed as usize + 1, None);
-            }
-            match &mut on_change[observed as usize] {
-                Some((_, last)) => all[std::mem::replace(last, number) as usize].next = Some(number),
-                none => *none = Some((number, number)),
-            }
-        }
-        number
+    ) -> Rc<Check> {
+        let (made, violated, failing_since) = Default::default();
+        let check = Rc::new(Check { observed, when, info, run, made, violated, failing_since });
+        self.all.borrow_mut().push(Rc::clone(&check));
+        check
     }
 
     /// Returns the invariants that are checked, ordered by ID, without duplicates.
@@ -100,7 +112,7 @@ impl Checks {
 
     /// Returns how many times invariants were evaluated.
     pub(crate) fn made(&self) -> u64 {
-        self.made.get()
+        self.all.borrow().iter().map(|check| check.made.get()).sum()
     }
 
     /// Returns the number of violations.
@@ -114,44 +126,32 @@ impl Checks {
         self.found.borrow().clone()
     }
 
-    /// Runs the checks for which `select` returns `true`. Returns the deadlines that start now, as check and time.
-    fn run(&self, now: Time, select: impl Fn(&Check) -> bool, end: bool) -> Vec<(u32, Time)> {
-        let mut deadlines = vec![];
-        for (n, check) in self.all.borrow_mut().iter_mut().enumerate() {
-            if check.violated || !select(check) {
-                continue;
-            }
-            self.made.set(self.made.get() + 1);
-            let verdict = (check.run)();
-            if verdict.holds() {
-                check.failing_since = None;
-            } else {
-                deadlines.extend(self.failed(now, n as u32, check, verdict, end));
-            }
-        }
-        deadlines
+    /// Runs the checks for which `select` returns `true`. Returns the deadlines that start now.
+    fn run(&self, now: Time, select: impl Fn(&Check) -> bool, end: bool) -> Vec<Deadline> {
+        let all = self.all.borrow();
+        let deadline = |check: &Rc<Check>| self.failed(now, check, check.failure(&check.run)?, end);
+        all.iter().filter(|check| select(check)).filter_map(deadline).collect()
     }
 
     /// Handles a check that does not hold. Returns its deadline if that starts now.
     #[cold]
-    fn failed(&self, now: Time, n: u32, check: &mut Check, verdict: Verdict, end: bool) -> Option<(u32, Time)> {
-        let Verdict::Violated(mut what) = verdict else { return None };
+    pub(crate) fn failed(&self, now: Time, check: &Check, mut what: String, end: bool) -> Option<Deadline> {
         let mut deadline = None;
         match check.when {
             When::AtEnd if !end => return None,
             When::AtEnd | When::Always => {}
             When::Eventually(within) => {
-                let since = *check.failing_since.get_or_insert_with(|| {
-                    deadline = Some((n, now + within));
-                    now
-                });
+                let since = check.failing_since.get().unwrap_or(now);
+                if check.failing_since.replace(Some(since)).is_none() {
+                    deadline = Some(Deadline { observed: check.observed, at: now + within });
+                }
                 if now < since + within {
                     return deadline;
                 }
                 what = format!("{what} (for {within:?}, since {since})");
             }
         }
-        check.violated = true;
+        check.violated.set(true);
         let mut found = self.found.borrow_mut();
         if !found.iter().any(|v| v.invariant.id == check.info.id) {
             found.push(Violation { invariant: check.info, what, at: now });
@@ -159,36 +159,13 @@ impl Checks {
         deadline
     }
 
-    /// Runs the checks of an observed state that has changed. For each one that fails, `failed` gets its deadline
-    /// if that starts now.
-    #[inline(always)]
-    pub(crate) fn changed(&self, observed: u32, now: impl Fn() -> Time, mut failed: impl FnMut(Option<(u32, Time)>)) {
-        let Some(&Some((mut n, _))) = self.on_change.borrow().get(observed as usize) else { return };
-        let mut all = self.all.borrow_mut();
-        loop {
-            let check = &mut all[n as usize];
-            if !check.violated {
-                self.made.set(self.made.get() + 1);
-                match (check.run)() {
-                    Verdict::Holds => check.failing_since = None,
-                    verdict @ Verdict::Violated(_) => failed(self.failed(now(), n, check, verdict, false)),
-                }
-            }
-            let Some(next) = check.next else { return };
-            n = next;
-        }
-    }
-
-    /// Handles the deadline of a check.
-    pub(crate) fn deadline(&self, now: Time, check: u32) {
-        let all = self.all.borrow();
-        let observed = all[check as usize].observed;
-        drop(all);
+    /// Handles a deadline of the checks of an observed state.
+    pub(crate) fn deadline(&self, now: Time, observed: u32) {
         self.run(now, |c| matches!(c.when, When::Eventually(_)) && c.observed == observed, false);
     }
 
     /// Runs the checks at a phase boundary, or at the end of the run if `end`.
-    pub(crate) fn boundary(&self, now: Time, end: bool) -> Vec<(u32, Time)> {
+    pub(crate) fn boundary(&self, now: Time, end: bool) -> Vec<Deadline> {
         self.run(now, |c| end || c.when != When::AtEnd, end)
     }
 }

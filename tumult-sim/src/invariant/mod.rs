@@ -28,7 +28,7 @@ pub use crate::context::Stuck;
 pub use catalogue::Catalogue;
 pub(crate) use catalogue::site_of_hash;
 pub use checks::Violation;
-pub(crate) use checks::{Checks, When};
+pub(crate) use checks::{Check, Checks, Deadline, When};
 pub use coverage::{Coverage, Covered, Gap, SiteCount, SiteCounts};
 pub(crate) use goodput::History;
 pub use goodput::{Goodput, Load, LoadRate, Request};

@@ -100,7 +100,14 @@ impl<T: Send + 'static> Observed<T> {
     #[inline]
     #[track_caller]
     pub fn read<R>(&self, read: impl FnOnce(&T) -> R) -> R {
-        let _borrow = self.access(try_current());
+        self.read_in(try_current(), read)
+    }
+
+    /// Reads the state on a thread that is in `run`.
+    #[inline(always)]
+    #[track_caller]
+    pub(crate) fn read_in<'a, R>(&self, run: impl Into<Option<&'a Run>>, read: impl FnOnce(&T) -> R) -> R {
+        let _borrow = self.access(run.into());
         // SAFETY: as in `update`.
         read(unsafe { &*self.cell.value.get() })
     }

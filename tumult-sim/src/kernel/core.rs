@@ -4,7 +4,7 @@
 use std::task::Waker;
 
 use super::task::{Schedule, TaskId, Tasks, Waiter};
-use super::time::{Entry, EventQueue, Timers};
+use super::time::{Entry, EventQueue, TimerKey, Timers};
 use crate::base::{Incarnation, Key, ProcessId, Time};
 use crate::trace::{NO_EVENT, Trace};
 
@@ -112,7 +112,6 @@ impl Core {
     pub(crate) fn follow(&mut self, event: u32) {
         self.trace.follow(event);
         self.tasks.follow(event);
-        self.queue.follow(event);
     }
 
     /// Makes the event that is recorded next the cause of everything that happens from now on.
@@ -135,6 +134,12 @@ impl Core {
     #[expect(clippy::unused_self, reason = "reads as the trace's own packing where it is used")]
     pub(crate) const fn pair(&self, high: u32, low: u32) -> u64 {
         (high as u64) << 32 | low as u64
+    }
+
+    /// Sets a timer that wakes `waiter` at `at`. Without a waiter, the world looks up its number when it fires.
+    #[inline(always)]
+    pub(crate) fn set_timer(&mut self, at: Time, waiter: Option<Waiter>) -> TimerKey {
+        self.timers.set(&mut self.queue, at, waiter, self.trace.step())
     }
 
     /// Takes the next event, if it is due at `limit` or before.

@@ -4,9 +4,9 @@ use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};
 
 use crate::base::Time;
-use crate::context::{Attendant, Cause, current};
+use crate::context::{Attendant, Cause, Run, current};
 use crate::fault::Injector;
-use crate::invariant::Checks;
+use crate::invariant::{Check, Checks, Deadline, Invariant, Observed, When};
 use crate::trace::NO_EVENT;
 
 /// Calls the handler of each cue, and runs the invariant checks.
@@ -40,27 +40,50 @@ impl Hub {
         cues.len() as u32 - 1
     }
 
-    pub(crate) fn boundary(&self, end: bool) {
-        let now = current().world.borrow().now();
-        let deadlines = self.checks.boundary(now, end);
-        self.arm(deadlines);
-        self.report();
+    /// Adds the check of an invariant.
+    pub(crate) fn check<T: Send + 'static>(
+        self: &Rc<Self>,
+        run: &Run,
+        invariant: Invariant<T>,
+        of: &Observed<T>,
+        when: When,
+    ) {
+        let (hub, observed) = (Rc::clone(self), of.clone());
+        let check = self.checks.add(of.id(), when, invariant.info, {
+            let observed = of.clone();
+            Box::new(move || observed.read(invariant.check))
+        });
+        if when != When::AtEnd {
+            run.on_change(of.id(), move |run| {
+                if let Some(what) = check.failure(|| observed.read_in(run, invariant.check)) {
+                    hub.failed(&check, what);
+                }
+            });
+        }
     }
 
-    /// Registers cues for the deadlines of `eventually` checks.
     #[cold]
-    fn arm(&self, deadlines: impl IntoIterator<Item = (u32, Time)>) {
-        for (check, at) in deadlines {
+    fn failed(&self, check: &Check, what: String) {
+        self.conclude(Vec::from_iter(self.checks.failed(now(), check, what, false)));
+    }
+
+    pub(crate) fn boundary(&self, end: bool) {
+        self.conclude(self.checks.boundary(now(), end));
+    }
+
+    /// Registers cues for the deadlines of `eventually` checks, and reports new violations.
+    fn conclude(&self, deadlines: Vec<Deadline>) {
+        for Deadline { observed, at } in deadlines {
             let hub = Weak::clone(&self.me);
             let cue = self.on_cue(move || {
                 if let Some(hub) = hub.upgrade() {
-                    let now = current().world.borrow().now();
-                    hub.checks.deadline(now, check);
+                    hub.checks.deadline(now(), observed);
                     hub.report();
                 }
             });
             current().world.borrow_mut().cue_at(at, cue);
         }
+        self.report();
     }
 
     /// Records new violations in the trace. Each fails the run unless violations are collected.
@@ -108,19 +131,8 @@ impl Attendant for Hub {
             f();
         }
     }
+}
 
-    fn check(&self, changed: u32) {
-        let mut has_failed = false;
-        self.checks.changed(
-            changed,
-            || current().world.borrow().now(),
-            |deadline| {
-                has_failed = true;
-                self.arm(deadline);
-            },
-        );
-        if has_failed {
-            self.report();
-        }
-    }
+fn now() -> Time {
+    current().world.borrow().now()
 }

@@ -354,22 +354,17 @@ impl Sim {
 
     /// Requires that the invariant holds at all times. It is checked whenever the observed value has changed.
     pub fn always<T: Send + 'static>(&mut self, invariant: Invariant<T>, of: &Observed<T>) {
-        self.check(invariant, of, When::Always);
+        self.hub.check(&self.run, invariant, of, When::Always);
     }
 
     /// Requires that the invariant holds when the run ends.
     pub fn at_end<T: Send + 'static>(&mut self, invariant: Invariant<T>, of: &Observed<T>) {
-        self.check(invariant, of, When::AtEnd);
+        self.hub.check(&self.run, invariant, of, When::AtEnd);
     }
 
     /// Requires that the invariant, once violated, holds again after at most `within`.
     pub fn eventually<T: Send + 'static>(&mut self, invariant: Invariant<T>, of: &Observed<T>, within: Duration) {
-        self.check(invariant, of, When::Eventually(within));
-    }
-
-    fn check<T: Send + 'static>(&mut self, invariant: Invariant<T>, of: &Observed<T>, when: When) {
-        let observed = of.clone();
-        self.hub.checks.add(of.id(), when, invariant.info, Box::new(move || observed.read(invariant.check)));
+        self.hub.check(&self.run, invariant, of, When::Eventually(within));
     }
 
     // ---- for the upper layers and their tests

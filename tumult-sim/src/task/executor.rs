@@ -82,9 +82,7 @@ fn steps(run: &Run, limit: Time, mut until: Until<'_>) -> Stop {
             }
             Next::Check(observed) => {
                 drop(world);
-                if let Some(attendant) = &*run.attendant.borrow() {
-                    attendant.check(observed);
-                }
+                run.check(observed);
             }
             Next::Attend => {
                 drop(world);
@@ -130,14 +128,20 @@ fn steps(run: &Run, limit: Time, mut until: Until<'_>) -> Stop {
 /// Polls one task once.
 #[inline(always)]
 fn poll(run: &Run, id: TaskId) {
-    match run.poll(id) {
-        // The task may have ended itself during the poll. Then its future is dropped later, like any other.
-        Some(Poll::Pending) => {}
-        Some(Poll::Ready(())) => finished(run, id),
-        None => {
-            let process = run.world.borrow().core.tasks.process_of(id);
-            panicked(run, process, id, take_panic());
-        }
+    // A task that waits may have ended itself during the poll. Then its future is dropped later, like any other.
+    let polled = run.poll(id);
+    if polled != Some(Poll::Pending) {
+        ended(run, id, polled.is_none());
+    }
+}
+
+#[inline(never)]
+fn ended(run: &Run, id: TaskId, has_panicked: bool) {
+    if has_panicked {
+        let process = run.world.borrow().core.tasks.process_of(id);
+        panicked(run, process, id, take_panic());
+    } else {
+        finished(run, id);
     }
 }
 
@@ -164,7 +168,6 @@ pub(crate) fn run_others(run: &Run, draws: Counter) {
 }
 
 /// Handles a task that has returned its output.
-#[inline(never)]
 fn finished(run: &Run, id: TaskId) {
     let future = run.futures.borrow_mut()[id.index() as usize].take();
     // The destructors of a finished task still have effects, because the task ended by itself.
@@ -248,10 +251,9 @@ fn attend(run: &Run) {
 
 /// Checks the invariants of the observed values that have changed.
 fn check(run: &Run) {
-    let Some(attendant) = run.attendant.borrow().clone() else { return };
     loop {
         let Some(observed) = run.world.borrow_mut().core.out.dirty.pop() else { return };
-        attendant.check(observed);
+        run.check(observed);
     }
 }
 

@@ -8,6 +8,7 @@ use std::time::Duration;
 use super::Instant;
 use crate::base::Time;
 use crate::context::{Run, current, try_current, with};
+use crate::kernel::task::Waiter;
 use crate::kernel::time::TimerKey;
 use crate::kernel::world::World;
 
@@ -61,6 +62,11 @@ impl Sleep {
     fn has_ended(&mut self, world: &World) -> bool {
         // The timer has fired, or was never set.
         self.timer = None;
+        world.surely_shows(self.deadline_ns) || self.has_ended_by_clock(world)
+    }
+
+    #[cold]
+    fn has_ended_by_clock(&mut self, world: &World) -> bool {
         let Some(left) = world.left_until(self.deadline_ns) else { return true };
         self.until = world.now() + left;
         false
@@ -69,16 +75,27 @@ impl Sleep {
     /// Makes the timer wake `waker`.
     #[inline(never)]
     fn wait(&mut self, run: &Run, waker: &Waker) {
+        if self.timer.is_none()
+            && let Some(task) = run.task_of(waker)
+        {
+            self.timer = Some(run.world.borrow_mut().core.set_timer(self.until, Some(Waiter::Task(task))));
+        } else {
+            self.wait_with_any(run, waker);
+        }
+    }
+
+    /// Makes the timer, which may be set already, wake a waker of any kind.
+    #[inline(never)]
+    fn wait_with_any(&mut self, run: &Run, waker: &Waker) {
         // Wakers are cloned and dropped only while the world is released, because they may run user code.
         let waiter = run.waiter(waker);
         let mut world = run.world.borrow_mut();
-        let core = &mut world.core;
         if let Some(timer) = self.timer {
-            let unused = core.timers.rewait(timer, waiter);
+            let unused = world.core.timers.rewait(timer, waiter);
             drop(world);
             drop(unused);
         } else {
-            self.timer = Some(core.timers.set(&mut core.queue, self.until, waiter));
+            self.timer = Some(world.core.set_timer(self.until, Some(waiter)));
         }
     }
 }
@@ -86,10 +103,10 @@ impl Sleep {
 impl Future for Sleep {
     type Output = ();
 
-    #[inline]
+    #[inline(always)]
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
         let run = current();
-        let world = run.world.borrow();
+        let world = run.world.borrow_mut();
         if world.now() >= self.until && self.has_ended(&world) {
             return Poll::Ready(());
         }
@@ -111,9 +128,6 @@ impl Drop for Sleep {
 #[inline(never)]
 fn cancel(timer: TimerKey) {
     let Some(run) = try_current() else { return };
-    let waiter = {
-        let core = &mut run.world.borrow_mut().core;
-        core.timers.cancel(&mut core.queue, timer)
-    };
+    let waiter = run.world.borrow_mut().core.timers.cancel(timer);
     drop(waiter);
 }

@@ -23,6 +23,7 @@ use super::{Sleep, sleep};
 ///
 /// # Panics
 /// Panics outside a simulation.
+#[inline(always)]
 #[track_caller]
 pub fn timeout<F: Future>(duration: Duration, future: F) -> Timeout<F> {
     Timeout { future, deadline: sleep(duration) }

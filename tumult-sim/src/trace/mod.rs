@@ -77,17 +77,21 @@ impl Trace {
     /// Adds an event that is caused by `cause` instead of the current event.
     #[inline(always)]
     pub(crate) fn note_after(&mut self, cause: u32, now: Time, (kind, a, b): (Kind, u64, u64), bytes: &[u8]) {
-        self.events += 1;
-        self.hash.fold(kind, a, b, bytes);
-        if self.keeps {
-            self.keep(cause, Record { at: now, kind, a, b, bytes, hash: self.hash });
-        }
+        if self.keeps { self.keep(cause, now, kind, (a, b), bytes) } else { self.count(kind, (a, b), bytes) }
     }
 
-    /// Handles an event beyond its hash. A separate function, so that a run without a recording only pays for a branch.
+    #[inline(always)]
+    fn count(&mut self, kind: Kind, (a, b): (u64, u64), bytes: &[u8]) {
+        self.events += 1;
+        self.hash.fold(kind, a, b, bytes);
+    }
+
+    /// Adds an event that is used for more than the hash. A separate function, so that a run without a recording only
+    /// pays for a branch.
     #[inline(never)]
-    fn keep(&mut self, cause: u32, record: Record<'_>) {
-        let Record { kind, a, b, bytes, .. } = record;
+    fn keep(&mut self, cause: u32, at: Time, kind: Kind, (a, b): (u64, u64), bytes: &[u8]) {
+        self.count(kind, (a, b), bytes);
+        let record = Record { at, kind, a, b, bytes, hash: self.hash };
         if let Some(features) = &mut self.features {
             features.note(kind, a, b, bytes);
         }

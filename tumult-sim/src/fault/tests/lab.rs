@@ -29,7 +29,6 @@ impl Attendant for Desk {
         let mut world = crate::context::current().world.borrow_mut();
         assert!(self.0.borrow_mut().cue(&mut world, cue), "all cues belong to the injector");
     }
-    fn check(&self, _: u32) {}
     fn quiet_since(&self) -> Option<Time> {
         self.0.borrow().quiet_since()
     }

@@ -136,7 +136,7 @@ impl TimerFd {
             match self.timer.take().filter(|_| !fired) {
                 None => left.map(|left| {
                     let at = w.now() + w.to_virtual(Duration::from_nanos(left));
-                    w.core.timers.set(&mut w.core.queue, at, Waiter::Task(self.alarm))
+                    w.core.set_timer(at, Some(Waiter::Task(self.alarm)))
                 }),
                 running => running,
             }
@@ -149,7 +149,7 @@ impl TimerFd {
 
     fn cancel(&self) {
         if let Some(timer) = self.timer.take() {
-            context::with(|w| w.core.timers.cancel(&mut w.core.queue, timer));
+            context::with(|w| w.core.timers.cancel(timer));
         }
     }
 }

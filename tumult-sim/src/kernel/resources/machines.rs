@@ -207,10 +207,10 @@ impl Machines {
                 return;
             }
             self.timers.remove(&timer.number());
-            core.timers.cancel(&mut core.queue, timer);
+            core.timers.cancel(timer);
         }
         if let Some(at) = at {
-            let timer = core.timers.alarm(&mut core.queue, at);
+            let timer = core.set_timer(at, None);
             self.timers.insert(timer.number(), index);
             machine.timer = Some(timer);
         }

@@ -10,19 +10,21 @@ const MOST: usize = 16;
 ///
 /// Most packets take a similar time, so a new one belongs at the end or close to it. Among the other events, it would
 /// have to pass all pending time-outs.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Arrivals {
-    ring: [Arrival; MOST],
+    /// The time of each arrival. A free place has the end of time.
+    at: [Time; MOST],
+    seq: [u64; MOST],
+    packet: [u32; MOST],
     /// The numbers of arrivals that were ever removed and added.
     removed: usize,
     added: usize,
 }
 
-#[derive(Clone, Copy, Debug, Default)]
-struct Arrival {
-    at: Time,
-    seq: u64,
-    packet: u32,
+impl Default for Arrivals {
+    fn default() -> Self {
+        Self { at: [Time::MAX; MOST], seq: [0; MOST], packet: [0; MOST], removed: 0, added: 0 }
+    }
 }
 
 impl Arrivals {
@@ -34,24 +36,40 @@ impl Arrivals {
             return false;
         }
         self.added += 1;
-        while place != self.removed && at < self.ring[(place - 1) % MOST].at {
-            self.ring[place % MOST] = self.ring[(place - 1) % MOST];
+        while place != self.removed && at < self.at[(place - 1) % MOST] {
+            let before = (place - 1) % MOST;
+            self.write(place, self.at[before], self.seq[before], self.packet[before]);
             place -= 1;
         }
-        self.ring[place % MOST] = Arrival { at, seq, packet };
+        self.write(place, at, seq, packet);
         true
+    }
+
+    #[inline(always)]
+    fn write(&mut self, place: usize, at: Time, seq: u64, packet: u32) {
+        (self.at[place % MOST], self.seq[place % MOST], self.packet[place % MOST]) = (at, seq, packet);
     }
 
     /// Returns the earliest arrival.
     #[inline(always)]
     pub(super) fn first(&self) -> Option<Entry> {
-        let Arrival { at, seq, packet } = self.ring[self.removed % MOST];
-        (self.removed != self.added).then_some(Entry { at, seq, what: Pending::Deliver(packet) })
+        let place = self.removed % MOST;
+        let what = Pending::Deliver(self.packet[place]);
+        (self.removed != self.added).then_some(Entry { at: self.at[place], seq: self.seq[place], what })
     }
 
-    /// Removes the entry that [`first`](Self::first) returned.
+    /// Returns the time of the earliest arrival, or the end of time if there is none.
     #[inline(always)]
-    pub(super) fn remove_first(&mut self) {
+    pub(super) fn not_before(&self) -> Time {
+        self.at[self.removed % MOST]
+    }
+
+    /// Removes the earliest arrival, which must exist, and returns its packet.
+    #[inline(always)]
+    pub(super) fn remove_first(&mut self) -> u32 {
+        let place = self.removed % MOST;
+        self.at[place] = Time::MAX;
         self.removed += 1;
+        self.packet[place]
     }
 }

@@ -37,16 +37,15 @@ impl Smear {
 /// One process's clock.
 #[derive(Clone, Debug)]
 pub(crate) struct Clock {
-    /// The virtual time at which the clock showed `mono_ns`.
+    /// The virtual time at which the clock showed `mono_ns`. Busy waits add their time to `mono_ns`.
     base: Time,
     mono_ns: u64,
     /// Wall clock minus monotonic clock.
     wall_offset_ns: i128,
     drift_ppb: i64,
     smears: Vec<Smear>,
-    /// The number of reads since the process last yielded, and the time that busy waits have added.
+    /// The number of reads since the process last yielded.
     reads: u32,
-    spun_ns: u64,
     /// Counters that tell whether a clock fault took effect: all reads, and timers that were set while the clock
     /// drifted.
     total_reads: u64,
@@ -67,7 +66,6 @@ impl Clock {
             drift_ppb: 0,
             smears: vec![],
             reads: 0,
-            spun_ns: 0,
             total_reads: 0,
             wall_reads: 0,
             bent_timers: Cell::new(0),
@@ -75,15 +73,16 @@ impl Clock {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn mono_at(&self, now: Time) -> u64 {
         let passed = now.as_nanos().saturating_sub(self.base.as_nanos());
-        let local = if self.drift_ppb == 0 {
-            passed
-        } else {
-            (i128::from(passed) * (BILLION + i128::from(self.drift_ppb)) / BILLION) as u64
-        };
-        self.mono_ns.saturating_add(local).saturating_add(self.spun_ns)
+        self.mono_ns.saturating_add(if self.drift_ppb == 0 { passed } else { self.drifted(passed) })
+    }
+
+    /// Returns the time that passes on this clock during `passed_ns` of virtual time.
+    #[cold]
+    fn drifted(&self, passed_ns: u64) -> u64 {
+        (i128::from(passed_ns) * (BILLION + i128::from(self.drift_ppb)) / BILLION) as u64
     }
 
     /// Reads the monotonic clock, in nanoseconds since the machine booted.
@@ -92,7 +91,7 @@ impl Clock {
         self.reads += 1;
         self.total_reads += 1;
         if self.reads >= SPIN_READS {
-            self.spun_ns += SPIN_STEP_NS;
+            self.mono_ns = self.mono_ns.saturating_add(SPIN_STEP_NS);
         }
         self.mono_at(now)
     }
@@ -101,7 +100,7 @@ impl Clock {
     /// takes `cost_ns`: programs that measure the processor's speed or its jitter need a counter that never stands
     /// still. All other clocks of the process advance with it, so none of them runs ahead of another.
     pub(crate) fn read_counter(&mut self, now: Time, cost_ns: u64) -> u64 {
-        self.spun_ns += cost_ns;
+        self.mono_ns = self.mono_ns.saturating_add(cost_ns);
         self.read_monotonic(now)
     }
 
@@ -141,9 +140,11 @@ impl Clock {
     /// Converts a duration on this clock to virtual time, rounded up.
     #[inline]
     pub(crate) fn to_virtual(&self, local: Duration) -> Duration {
-        if self.drift_ppb == 0 {
-            return local;
-        }
+        if self.drift_ppb == 0 { local } else { self.bend(local) }
+    }
+
+    #[cold]
+    fn bend(&self, local: Duration) -> Duration {
         self.bent_timers.set(self.bent_timers.get() + 1);
         let (num, den) = (BILLION as u128, (BILLION + i128::from(self.drift_ppb)) as u128);
         let ns = (local.as_nanos().min(u128::from(u64::MAX)) * num).div_ceil(den);
@@ -154,6 +155,26 @@ impl Clock {
     #[inline]
     pub(crate) fn deadline_ns(&self, now: Time, local: Duration) -> u64 {
         self.mono_at(now).saturating_add(nanos(local))
+    }
+
+    /// Returns the virtual time at which `local_ns` have passed on this clock, and the reading of the monotonic clock then.
+    #[inline(always)]
+    pub(crate) fn after(&self, now: Time, local_ns: u64) -> (Time, u64) {
+        if self.drift_ppb != 0 {
+            return self.after_with_drift(now, Duration::from_nanos(local_ns));
+        }
+        (Time::from_nanos(now.as_nanos().saturating_add(local_ns)), self.mono_at(now).saturating_add(local_ns))
+    }
+
+    #[cold]
+    fn after_with_drift(&self, now: Time, local: Duration) -> (Time, u64) {
+        (now + self.bend(local), self.deadline_ns(now, local))
+    }
+
+    /// Returns whether the clock does not drift, and the monotonic clock has reached `deadline_ns`.
+    #[inline(always)]
+    pub(crate) fn surely_shows(&self, now: Time, deadline_ns: u64) -> bool {
+        self.drift_ppb == 0 && self.mono_at(now) >= deadline_ns
     }
 
     /// Returns the virtual time until the monotonic clock shows `deadline_ns`, or `None` if that time has been reached.
@@ -191,7 +212,7 @@ impl Clock {
     /// waiters read the clock again when the timers fire.
     pub(crate) fn set_drift(&mut self, now: Time, ppb: i64) {
         let mono = self.mono_at(now);
-        (self.base, self.mono_ns, self.spun_ns) = (now, mono, 0);
+        (self.base, self.mono_ns) = (now, mono);
         self.drift_ppb = ppb.max(1 - BILLION as i64);
     }
 
@@ -212,7 +233,7 @@ impl Clock {
     /// Reboots the machine: the monotonic clock restarts at 0, and the wall clock continues.
     pub(crate) fn reboot(&mut self, now: Time) {
         self.wall_offset_ns += i128::from(self.mono_at(now));
-        (self.base, self.mono_ns, self.spun_ns) = (now, 0, 0);
+        (self.base, self.mono_ns) = (now, 0);
     }
 }
 

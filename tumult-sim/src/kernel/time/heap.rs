@@ -130,11 +130,14 @@ impl Heap {
         self.not_before
     }
 
-    /// Removes the entry that [`first`](Self::first) returned.
+    /// Removes the entry that [`first`](Self::first) returned, which is due at `at`.
     #[inline(always)]
-    pub(super) fn remove_first(&mut self) {
+    pub(super) fn remove_first(&mut self, at: Time) {
         self.next += 1;
         self.len -= 1;
+        // All entries of an instant are in order together.
+        let later = Time::from_nanos(at.as_nanos().saturating_add(1));
+        self.not_before = self.near.get(self.next).map_or(later, |next| next.at);
     }
 
     /// Takes the earliest entries from the lowest buckets that begin at `until` or before. Returns whether there are any.

@@ -45,8 +45,6 @@ pub(crate) struct EventQueue {
     /// All other events, and the arrivals for which there is no room.
     pub(super) heap: Heap,
     seq: u64,
-    /// The trace event that is the cause of new entries.
-    step: u32,
 }
 
 impl EventQueue {
@@ -57,18 +55,6 @@ impl EventQueue {
         if !matches!(what, Pending::Deliver(packet) if self.arrivals.push(at, seq, packet)) {
             self.heap.push(Entry { at, seq, what });
         }
-    }
-
-    /// Makes `event` the cause of entries that are added from now on.
-    #[inline]
-    pub(crate) fn follow(&mut self, event: u32) {
-        self.step = event;
-    }
-
-    /// Returns the trace event that is the cause of new entries.
-    #[inline]
-    pub(super) const fn step(&self) -> u32 {
-        self.step
     }
 
     /// Returns the next sequence number, which is unique in the run.
@@ -87,35 +73,29 @@ impl EventQueue {
     /// is faster than [`take`](Self::take).
     #[inline(always)]
     pub(crate) fn take_arrival(&mut self, limit: Time) -> Option<(Time, u32)> {
-        let Entry { at, what: Pending::Deliver(packet), .. } = self.arrivals.first()? else { return None };
-        (at < self.heap.not_before() && at <= limit).then(|| {
-            self.arrivals.remove_first();
-            (at, packet)
-        })
+        let at = self.arrivals.not_before();
+        (at < self.heap.not_before() && at <= limit).then(|| (at, self.arrivals.remove_first()))
     }
 
     /// Returns whether an event may be due at `at`, the time of the last one.
     #[inline(always)]
     pub(crate) fn may_be_due(&self, at: Time) -> bool {
-        self.heap.not_before() <= at || self.arrivals.first().is_some_and(|arrival| arrival.at == at)
+        self.heap.not_before() <= at || self.arrivals.not_before() <= at
     }
 
     /// Takes the next event, if it is due at `limit` or before.
     #[inline(always)]
     pub(crate) fn take(&mut self, timers: &mut Timers, limit: Time) -> Option<Entry> {
-        let (until, seq) = match self.arrivals.first() {
-            Some(arrival) if arrival.at <= limit => (arrival.at, arrival.seq),
-            _ => (limit, u64::MAX),
-        };
+        let until = self.arrivals.not_before().min(limit);
         while let Some(&first) = self.heap.first(until)
-            && (first.seq < seq || first.at < until)
+            && (first.at < until || self.arrivals.first().is_none_or(|arrival| first.order() < arrival.order()))
         {
             if timers.confirm(&mut self.heap, first) {
-                self.heap.remove_first();
+                self.heap.remove_first(first.at);
                 return Some(first);
             }
         }
-        self.arrivals.first().filter(|arrival| arrival.at <= limit).inspect(|_| self.arrivals.remove_first())
+        self.arrivals.first().filter(|arrival| arrival.at <= limit).inspect(|_| _ = self.arrivals.remove_first())
     }
 }
 

@@ -35,13 +35,16 @@ struct Slot {
     waiter: Option<Waiter>,
     /// The trace event in which the timer was set.
     cause: u32,
+    /// The next free slot, if this one is free.
+    next: u32,
 }
 
 /// All timers of a run.
 #[derive(Debug, Default)]
 pub(crate) struct Timers {
     slots: Vec<Slot>,
-    free: Vec<u32>,
+    /// The first free slot; the number of slots if all are in use.
+    free: u32,
     /// Number of queue entries that refer to no timer.
     stale: usize,
 }
@@ -50,38 +53,43 @@ pub(crate) struct Timers {
 const SWEEP_MIN: usize = 1024;
 
 impl Timers {
-    #[inline(always)]
-    pub(crate) fn set(&mut self, queue: &mut EventQueue, at: Time, waiter: Waiter) -> TimerKey {
-        self.set_for(queue, at, Some(waiter))
-    }
-
-    /// Sets a timer without a waiter. When it fires, the world looks up its number.
-    pub(crate) fn alarm(&mut self, queue: &mut EventQueue, at: Time) -> TimerKey {
-        self.set_for(queue, at, None)
-    }
-
     /// Returns the time at which a pending timer fires.
     pub(crate) fn due(&self, key: TimerKey) -> Time {
         self.slots[key.slot as usize].at
     }
 
+    /// Sets a timer in the trace event `cause`. If it has no waiter, the world looks up its number when it fires.
     #[inline(always)]
-    fn set_for(&mut self, queue: &mut EventQueue, at: Time, waiter: Option<Waiter>) -> TimerKey {
-        let index = self.free.pop().unwrap_or_else(|| {
-            self.slots.push(Slot { seq: 0, at, entry: 0, entry_at: at, waiter: None, cause: 0 });
-            u32::try_from(self.slots.len() - 1).expect("fewer than 2^32 timers")
-        });
-        let slot = &mut self.slots[index as usize];
+    pub(crate) fn set(&mut self, queue: &mut EventQueue, at: Time, waiter: Option<Waiter>, cause: u32) -> TimerKey {
+        let index = self.free;
+        let slot = if (index as usize) < self.slots.len() { &mut self.slots[index as usize] } else { self.grow() };
         let seq = queue.next_seq();
-        (slot.seq, slot.at, slot.waiter, slot.cause) = (seq, at, waiter, queue.step());
-        if slot.entry != 0 && slot.entry_at <= at {
-            // The entry that a cancelled timer left is due first. It is then moved to the time of this timer.
+        (slot.seq, slot.at, slot.cause) = (seq, at, cause);
+        // A free slot has no waiter.
+        std::mem::forget(std::mem::replace(&mut slot.waiter, waiter));
+        // If the entry that a cancelled timer left is due first, it is then moved to the time of this timer.
+        let reuses = slot.entry != 0 && slot.entry_at <= at;
+        if !reuses {
+            (slot.entry, slot.entry_at) = (seq, at);
+        }
+        self.free = slot.next;
+        if reuses {
             self.stale -= 1;
         } else {
-            (slot.entry, slot.entry_at) = (seq, at);
+            if self.stale > SWEEP_MIN {
+                self.sweep(&mut queue.heap);
+            }
             queue.heap.push(Entry { at, seq, what: Pending::Timer(index) });
         }
         TimerKey { slot: index, seq }
+    }
+
+    /// Adds a free slot.
+    #[cold]
+    fn grow(&mut self) -> &mut Slot {
+        let next = self.free.checked_add(1).expect("fewer than 2^32 timers");
+        self.slots.push(Slot { seq: 0, at: Time::ZERO, entry: 0, entry_at: Time::ZERO, waiter: None, cause: 0, next });
+        &mut self.slots[self.free as usize]
     }
 
     /// Replaces the waiter of a timer, and returns the waiter that is no longer needed: the former one, or `waiter`
@@ -94,19 +102,11 @@ impl Timers {
 
     /// Cancels a timer. Returns its waiter, which must be dropped where user code may run.
     #[inline(always)]
-    pub(crate) fn cancel(&mut self, queue: &mut EventQueue, key: TimerKey) -> Option<Waiter> {
-        let slot = &mut self.slots[key.slot as usize];
-        if slot.seq != key.seq {
-            return None;
-        }
-        slot.seq = 0;
-        let waiter = slot.waiter.take();
-        self.free.push(key.slot);
+    pub(crate) fn cancel(&mut self, key: TimerKey) -> Option<Waiter> {
+        let slot = self.slots.get_mut(key.slot as usize).filter(|slot| slot.seq == key.seq)?;
+        (slot.seq, slot.next) = (0, std::mem::replace(&mut self.free, key.slot));
         self.stale += 1;
-        if self.stale > SWEEP_MIN && self.stale * 2 > queue.heap.len() {
-            self.sweep(&mut queue.heap);
-        }
-        waiter
+        slot.waiter.take()
     }
 
     /// Returns the number of queue entries that refer to no timer.
@@ -114,8 +114,12 @@ impl Timers {
         self.stale
     }
 
+    /// Removes the entries that refer to no timer, if they are the majority.
     #[cold]
     fn sweep(&mut self, heap: &mut Heap) {
+        if self.stale * 2 <= heap.len() {
+            return;
+        }
         let slots = &mut self.slots;
         heap.retain(|e| match e.what {
             Pending::Timer(index) => {
@@ -138,7 +142,7 @@ impl Timers {
         let Pending::Timer(index) = first.what else { return true };
         let is_due = self.slots[index as usize].seq == first.seq;
         if !is_due {
-            self.replace(heap, index, first.seq);
+            self.replace(heap, index, first.at, first.seq);
         }
         is_due
     }
@@ -146,8 +150,8 @@ impl Timers {
     /// Removes the first entry of the heap, whose timer was cancelled. If the next timer in the slot has reused it, it is
     /// added again for the time of that timer.
     #[inline(never)]
-    fn replace(&mut self, heap: &mut Heap, index: u32, seq: u64) {
-        heap.remove_first();
+    fn replace(&mut self, heap: &mut Heap, index: u32, at: Time, seq: u64) {
+        heap.remove_first(at);
         let slot = &mut self.slots[index as usize];
         if slot.entry == seq && slot.seq != 0 {
             (slot.entry, slot.entry_at) = (slot.seq, slot.at);
@@ -159,20 +163,13 @@ impl Timers {
         self.stale -= 1;
     }
 
-    /// Returns the trace event in which the timer that has just fired was set.
-    #[inline]
-    pub(crate) fn cause(&self, index: u32) -> u32 {
-        self.slots[index as usize].cause
-    }
-
-    /// Fires the timer whose entry [`confirm`](Self::confirm) confirmed. Returns its waiter; a timer from
-    /// [`alarm`](Self::alarm) has none.
+    /// Fires the timer whose entry [`confirm`](Self::confirm) confirmed. Returns its waiter, if it has one, and
+    /// the trace event in which it was set.
     #[inline(always)]
-    pub(crate) fn fire(&mut self, index: u32) -> Option<Waiter> {
+    pub(crate) fn fire(&mut self, index: u32) -> (Option<Waiter>, u32) {
         let slot = &mut self.slots[index as usize];
-        (slot.seq, slot.entry) = (0, 0);
-        self.free.push(index);
-        slot.waiter.take()
+        (slot.seq, slot.entry, slot.next) = (0, 0, std::mem::replace(&mut self.free, index));
+        (slot.waiter.take(), slot.cause)
     }
 }
 
@@ -181,15 +178,16 @@ mod tests {
     use super::*;
     use crate::kernel::task::TaskId;
 
-    fn waiter(n: u64) -> Waiter {
-        Waiter::Task(TaskId::from_bits(n))
+    #[expect(clippy::unnecessary_wraps, reason = "as `set` takes it")]
+    fn waiter(n: u64) -> Option<Waiter> {
+        Some(Waiter::Task(TaskId::from_bits(n)))
     }
 
     /// Fires all timers, and returns their times and waiters.
     fn fired(q: &mut EventQueue, t: &mut Timers) -> Vec<(u64, u64)> {
         let mut all = vec![];
         while let Some(Entry { at, what: Pending::Timer(slot), .. }) = q.take(t, Time::MAX) {
-            let Some(Waiter::Task(id)) = t.fire(slot) else { unreachable!() };
+            let Some(Waiter::Task(id)) = t.fire(slot).0 else { unreachable!() };
             all.push((at.as_nanos(), id.bits()));
         }
         all
@@ -198,24 +196,24 @@ mod tests {
     #[test]
     fn cancelled_timer_does_not_fire_and_its_slot_is_reused() {
         let (mut q, mut t) = (EventQueue::default(), Timers::default());
-        let a = t.set(&mut q, Time::from_nanos(10), waiter(1));
-        t.cancel(&mut q, a);
-        let b = t.set(&mut q, Time::from_nanos(20), waiter(2));
+        let a = t.set(&mut q, Time::from_nanos(10), waiter(1), 0);
+        t.cancel(a);
+        let b = t.set(&mut q, Time::from_nanos(20), waiter(2), 0);
         assert_eq!(a.slot, b.slot);
         assert_eq!(fired(&mut q, &mut t), [(20, 2)]);
-        assert!(t.cancel(&mut q, b).is_none(), "the timer has fired");
+        assert!(t.cancel(b).is_none(), "the timer has fired");
     }
 
     #[test]
     fn timer_order_is_kept_when_a_queue_entry_is_reused() {
         let (mut q, mut t) = (EventQueue::default(), Timers::default());
-        let early = t.set(&mut q, Time::from_nanos(10), waiter(1));
-        t.cancel(&mut q, early);
-        let late = t.set(&mut q, Time::from_nanos(30), waiter(2));
-        t.set(&mut q, Time::from_nanos(30), waiter(3));
-        t.cancel(&mut q, late);
-        t.set(&mut q, Time::from_nanos(30), waiter(4));
-        t.set(&mut q, Time::from_nanos(5), waiter(5));
+        let early = t.set(&mut q, Time::from_nanos(10), waiter(1), 0);
+        t.cancel(early);
+        let late = t.set(&mut q, Time::from_nanos(30), waiter(2), 0);
+        t.set(&mut q, Time::from_nanos(30), waiter(3), 0);
+        t.cancel(late);
+        t.set(&mut q, Time::from_nanos(30), waiter(4), 0);
+        t.set(&mut q, Time::from_nanos(5), waiter(5), 0);
         assert_eq!(fired(&mut q, &mut t), [(5, 5), (30, 3), (30, 4)]);
         assert_eq!((t.stale, q.heap.len()), (0, 0));
     }
@@ -225,8 +223,8 @@ mod tests {
         let (mut q, mut t) = (EventQueue::default(), Timers::default());
         // Each timer is due earlier than the one before, so none can reuse an entry.
         for n in 0..100_000 {
-            let key = t.set(&mut q, Time::from_nanos(1_000_000 - n), waiter(1));
-            t.cancel(&mut q, key);
+            let key = t.set(&mut q, Time::from_nanos(1_000_000 - n), waiter(1), 0);
+            t.cancel(key);
         }
         assert!(q.heap.len() <= 2 * SWEEP_MIN + 2, "{} entries", q.heap.len());
         assert!(t.slots.len() <= 2);
@@ -241,7 +239,7 @@ mod tests {
         let Entry { at, what, .. } = q.take(t, limit)?;
         match what {
             Pending::Deliver(packet) => Some((at, packet.into())),
-            Pending::Timer(slot) => match t.fire(slot)? {
+            Pending::Timer(slot) => match t.fire(slot).0? {
                 Waiter::Task(id) => Some((at, id.bits())),
                 Waiter::Foreign(_) => unreachable!(),
             },
@@ -260,13 +258,13 @@ mod tests {
             for (n, (delay, what)) in (0..).zip(script) {
                 let at = Time::from_nanos(now.as_nanos() + ((delay * delay) << shift) / 8);
                 match what {
-                    0..3 => model.push((at, n, Some(t.set(&mut q, at, waiter(n))))),
+                    0..3 => model.push((at, n, Some(t.set(&mut q, at, waiter(n), 0)))),
                     3..5 => {
                         q.push(at, Pending::Deliver(n as u32));
                         model.push((at, n, None));
                     }
                     5 => if let Some(timer) = model.iter().rposition(|event| event.2.is_some()) {
-                        assert!(t.cancel(&mut q, model.remove(timer).2.unwrap()).is_some());
+                        assert!(t.cancel(model.remove(timer).2.unwrap()).is_some());
                     },
                     _ => {
                         let first = model.iter().map(|event| (event.0, event.1)).min().filter(|first| first.0 <= at);
@@ -286,9 +284,9 @@ mod tests {
             for (n, (at, what)) in (0..).zip(script) {
                 if what == 0 && !set.is_empty() {
                     let (.., key) = set.remove(at as usize % set.len());
-                    assert!(t.cancel(&mut q, key).is_some());
+                    assert!(t.cancel(key).is_some());
                 } else {
-                    set.push((at, n, t.set(&mut q, Time::from_nanos(at), waiter(n))));
+                    set.push((at, n, t.set(&mut q, Time::from_nanos(at), waiter(n), 0)));
                 }
             }
             set.sort_unstable_by_key(|s| (s.0, s.1));

@@ -4,7 +4,7 @@ use super::World;
 use super::lives::is_up;
 use crate::base::{ProcessId, Time};
 use crate::kernel::process::Exit;
-use crate::kernel::time::{Entry, Pending};
+use crate::kernel::time::Pending;
 use crate::trace::{Kind, NO_EVENT};
 
 /// The result of advancing time.
@@ -52,37 +52,47 @@ impl World {
     /// Processes the events of the next instant that has any, unless it is after `limit`. Returns whether there were any.
     #[inline(never)]
     fn apply_next_instant(&mut self, limit: Time) -> bool {
-        let mut instant = None;
-        while let Some(entry) = self.core.take_due(instant.unwrap_or(limit)) {
-            instant = Some(entry.at);
+        let (mut until, mut any) = (limit, false);
+        while let Some(entry) = self.core.take_due(until) {
+            (until, any) = (entry.at, true);
             self.move_to(entry.at);
-            self.happen(entry);
+            match entry.what {
+                Pending::Timer(slot) => self.fire(slot, entry.seq),
+                what => self.happen(what, entry.at),
+            }
+            if !self.core.queue.may_be_due(until) {
+                break;
+            }
         }
-        instant.is_some()
+        any
     }
 
     #[inline(always)]
     fn deliver(&mut self, packet: u32) {
         self.core.follow_next();
         let processes = &self.processes;
-        self.net.deliver(&mut self.core, packet, |p| is_up(processes.get(p)));
+        self.net.deliver(&mut self.core, packet, move |p| is_up(processes.get(p)));
     }
 
+    /// Fires the timer with this number.
     #[inline(always)]
-    fn happen(&mut self, entry: Entry) {
-        match entry.what {
-            Pending::Timer(slot) => {
-                let fired = self.core.timers.fire(slot);
-                let cause = self.core.timers.cause(slot);
-                if let Some(waiter) = fired {
-                    self.core.follow_next();
-                    self.core.trace.note_after(cause, entry.at, (Kind::Timer, entry.seq, 0), &[]);
-                    self.core.out.wake(&mut self.core.tasks, waiter);
-                } else {
-                    self.core.follow(cause);
-                    self.machines.fired(&mut self.core, entry.seq);
-                }
-            }
+    fn fire(&mut self, slot: u32, number: u64) {
+        let (waiter, cause) = self.core.timers.fire(slot);
+        if let Some(waiter) = waiter {
+            self.core.follow_next();
+            self.core.trace.note_after(cause, self.core.now, (Kind::Timer, number, 0), &[]);
+            self.core.out.wake(&mut self.core.tasks, waiter);
+        } else {
+            self.core.follow(cause);
+            self.machines.fired(&mut self.core, number);
+        }
+    }
+
+    /// Applies an event other than a timer, which was due at `at`.
+    #[inline(never)]
+    fn happen(&mut self, what: Pending, at: Time) {
+        match what {
+            Pending::Timer(_) => unreachable!("the caller fires timers"),
             Pending::Deliver(packet) => self.deliver(packet),
             Pending::Stream(end) => self.net.stream_timer(&mut self.core, end),
             Pending::Order(drawn) => self.core.tasks.draw_order(drawn || self.branched),
@@ -93,7 +103,7 @@ impl World {
             }
             Pending::Grace(process) => {
                 let id = ProcessId(process);
-                if self.processes.get(id).grace_until == Some(entry.at) {
+                if self.processes.get(id).grace_until == Some(at) {
                     self.core.follow(self.processes.get(id).changed);
                     self.end(id, Exit::Killed);
                 }

@@ -16,7 +16,7 @@ use super::resources::Machines;
 use super::sites::Sites;
 use super::task::{Schedule, TaskId, Why};
 use super::time::{Clock, Pending};
-use crate::base::{Branch, Key, ProcessId, ProcessSet, Seed, Site, Stream, Time, scale_draw};
+use crate::base::{Branch, Key, ProcessId, ProcessSet, Seed, Site, Stream, Time, nanos, scale_draw};
 use crate::trace::Kind;
 
 pub(crate) use advance::Advance;
@@ -333,16 +333,19 @@ impl World {
     pub(crate) fn after(&self, local: Duration) -> (Time, u64) {
         let now = self.core.now;
         let Some(actor) = self.actor else { return (now + local, 0) };
-        let clock = &self.processes.get(actor.process).clock;
-        (now + clock.to_virtual(local), clock.deadline_ns(now, local))
+        self.processes.get(actor.process).clock.after(now, nanos(local))
+    }
+
+    /// Returns whether the monotonic clock of the current process shows `deadline_ns`, if that is quick to find out.
+    #[inline(always)]
+    pub(crate) fn surely_shows(&self, deadline_ns: u64) -> bool {
+        self.actor.is_some_and(|a| self.processes.get(a.process).clock.surely_shows(self.core.now, deadline_ns))
     }
 
     /// Returns the virtual time until the monotonic clock of the current process shows `deadline_ns`, or `None` if that
     /// time has been reached.
-    #[inline]
     pub(crate) fn left_until(&self, deadline_ns: u64) -> Option<Duration> {
-        let clock = &self.processes.get(self.actor.filter(|_| deadline_ns > 0)?.process).clock;
-        clock.left_until(self.core.now, deadline_ns)
+        self.processes.get(self.actor?.process).clock.left_until(self.core.now, deadline_ns)
     }
 
     // ---- points
