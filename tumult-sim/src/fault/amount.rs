@@ -1,58 +1,46 @@
 //! Scales the severity of faults that have an amount, such as a probability or a delay. Used to find the smallest
 //! amount that still makes a run fail.
 
+use std::time::Duration;
+
 use super::What;
 use crate::base::{Bandwidth, Probability};
+
+/// The field of a fault that determines its severity.
+pub(super) enum Amount<'a> {
+    Probability(&'a mut Probability),
+    Delay(&'a mut Duration),
+    /// A limit, which is weaker if it is higher.
+    Bandwidth(&'a mut Bandwidth),
+    /// The offset of a clock, in nanoseconds.
+    Offset(&'a mut i64),
+    /// The drift of a clock, in parts per million.
+    Rate(&'a mut i64),
+}
 
 impl What {
     /// Returns the fault with its amount multiplied by `share` (0 to 1); `None` if the fault has no amount.
     pub(crate) fn weakened(&self, share: f64) -> Option<Self> {
         let some = |n: i64| (n as f64 * share) as i64;
-        let odds = |p: &Probability| Probability::new(p.get() * share).ok();
-        Some(match self {
-            Self::Loss(b, p) => Self::Loss(b.clone(), odds(p)?),
-            Self::Duplicate(b, p) => Self::Duplicate(b.clone(), odds(p)?),
-            Self::Reorder(b, p) => Self::Reorder(b.clone(), odds(p)?),
-            Self::Corrupt(b, p) => Self::Corrupt(b.clone(), odds(p)?),
-            Self::CorruptHeader(b, p) => Self::CorruptHeader(b.clone(), odds(p)?),
-            Self::Delay(b, d) => Self::Delay(b.clone(), d.mul_f64(share)),
-            Self::Throttle(b, least) => {
-                Self::Throttle(b.clone(), Bandwidth::bytes_per_second((least.get() as f64 / share) as u64))
-            }
-            Self::Clock(p, ns) => Self::Clock(p.clone(), some(*ns / 1_000_000) * 1_000_000),
-            Self::Drift(p, ppm) => Self::Drift(p.clone(), some(*ppm)),
-            Self::DiskReadErrors(p, odd) => Self::DiskReadErrors(p.clone(), odds(odd)?),
-            Self::DiskWriteErrors(p, odd) => Self::DiskWriteErrors(p.clone(), odds(odd)?),
-            Self::DiskSyncErrors(p, odd) => Self::DiskSyncErrors(p.clone(), odds(odd)?),
-            Self::DiskSyncDrops(p, odd) => Self::DiskSyncDrops(p.clone(), odds(odd)?),
-            Self::DiskSyncReverts(p, odd) => Self::DiskSyncReverts(p.clone(), odds(odd)?),
-            Self::DiskSlow(p, d) => Self::DiskSlow(p.clone(), d.mul_f64(share)),
-            Self::CpuTheft(p, part) => Self::CpuTheft(p.clone(), odds(part)?),
-            Self::MemoryPressure(p, part) => Self::MemoryPressure(p.clone(), odds(part)?),
-            _ => return None,
-        })
+        let mut what = self.clone();
+        match what.amount_mut()? {
+            Amount::Probability(p) => *p = Probability::new(p.get() * share).ok()?,
+            Amount::Delay(d) => *d = d.mul_f64(share),
+            Amount::Bandwidth(limit) => *limit = Bandwidth::bytes_per_second((limit.get() as f64 / share) as u64),
+            Amount::Offset(ns) => *ns = some(*ns / 1_000_000) * 1_000_000,
+            Amount::Rate(ppm) => *ppm = some(*ppm),
+        }
+        Some(what)
     }
 
     /// Returns the amount as text, for the faults that [`What::weakened`] can scale.
     pub(crate) fn amount(&self) -> Option<String> {
-        Some(match self {
-            Self::Delay(_, d) | Self::DiskSlow(_, d) => format!("{} ms", d.as_millis()),
-            Self::Throttle(_, least) => least.to_string(),
-            Self::Clock(_, ns) => format!("{} ms", ns / 1_000_000),
-            Self::Drift(_, ppm) => format!("{ppm} ppm"),
-            Self::Loss(_, p)
-            | Self::Duplicate(_, p)
-            | Self::Reorder(_, p)
-            | Self::Corrupt(_, p)
-            | Self::CorruptHeader(_, p)
-            | Self::DiskReadErrors(_, p)
-            | Self::DiskWriteErrors(_, p)
-            | Self::DiskSyncErrors(_, p)
-            | Self::DiskSyncDrops(_, p)
-            | Self::DiskSyncReverts(_, p)
-            | Self::CpuTheft(_, p)
-            | Self::MemoryPressure(_, p) => format!("{:.3}", p.get()),
-            _ => return None,
+        Some(match self.clone().amount_mut()? {
+            Amount::Probability(p) => format!("{:.3}", p.get()),
+            Amount::Delay(d) => format!("{} ms", d.as_millis()),
+            Amount::Bandwidth(limit) => limit.to_string(),
+            Amount::Offset(ns) => format!("{} ms", *ns / 1_000_000),
+            Amount::Rate(ppm) => format!("{ppm} ppm"),
         })
     }
 }

@@ -14,13 +14,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::quorum::{Names, Quorum, harms};
+use super::harm::Harm;
+use super::quorum::{Names, Quorum};
 use super::replicas::Replicas;
 use super::{Plan, PlannedFault, What, When};
 use crate::base::{Bytes, Error, Kind, Time, nanos};
-
-/// Probability from which an occasional failure counts as a permanent one.
-pub(super) const FAILED_FROM: f64 = 0.5;
 
 /// Limits how much a plan may disable at one instant. The default has no limits.
 ///
@@ -214,7 +212,7 @@ impl Budget {
             return Some(format!("{n} processes are down ({who}), the budget allows {max}; end one of these earlier"));
         }
         self.quorums.iter().find(|quorum| !quorum.holds(&useless, active, &self.names)).map(|quorum| {
-            let blamed: Vec<&str> = active.iter().filter(|f| harms(&f.what)).map(|f| &*f.id).collect();
+            let blamed: Vec<&str> = active.iter().filter(|f| f.what.harm() != Harm::None).map(|f| &*f.id).collect();
             format!("no member of {quorum}; end one of {} earlier", blamed.join(", "))
         })
     }
@@ -239,24 +237,9 @@ pub(super) fn is_active(fault: &PlannedFault, at: Time) -> bool {
 /// Returns the process that a fault disables, and whether the process is down (`true`) or only useless to a quorum
 /// (`false`).
 pub(super) fn takes(what: &What) -> Option<(&str, bool)> {
-    match what {
-        What::Kill(p)
-        | What::PowerLoss(p)
-        | What::Restart(p)
-        | What::Shutdown(p, _)
-        | What::Signal(p, _)
-        | What::Pause(p)
-        // May kill the named process. The other processes of its machine are not known here.
-        | What::MemoryPressure(p, _) => Some((p, true)),
-        What::DiskFull(p, _) | What::DiskStall(p) | What::DiskReadOnly(p) | What::DescriptorLimit(p, _) => {
-            Some((p, false))
-        }
-        What::CpuTheft(p, share) => (share.get() >= 1.0).then_some((p, false)),
-        What::DiskReadErrors(p, x)
-        | What::DiskWriteErrors(p, x)
-        | What::DiskSyncErrors(p, x)
-        | What::DiskSyncDrops(p, x)
-        | What::DiskSyncReverts(p, x) => (x.get() >= FAILED_FROM).then_some((p, false)),
+    match what.harm() {
+        Harm::Down(process) => Some((process, true)),
+        Harm::Useless(process) => Some((process, false)),
         _ => None,
     }
 }

@@ -2,10 +2,9 @@
 
 use std::time::Duration;
 
-use super::{Between, PlannedFault, What, When};
+use super::{Between, PlannedFault, When};
 use crate::base::{
-    BurstLoss, ClockChange, DiskChange, Effect, Error, Kind, LinkChange, NameChange, NameId, OverlayId, Probability,
-    ProcessId, ProcessSet, Reach, RuleId, SmearId, nanos,
+    DiskChange, Effect, Error, Kind, LinkChange, NameChange, NameId, OverlayId, ProcessId, ProcessSet, Reach, RuleId,
 };
 
 /// A fault as effects on a [`World`](crate::kernel::world::World).
@@ -47,27 +46,9 @@ pub(super) fn compile(
     let mut find_process = |name: &String| find(fault, "process", &known.processes, name).map(ProcessId);
     let when = fault.when.try_map(&mut find_process)?;
     let what = fault.what.try_map(&mut find_process)?;
-    let rule = match &fault.what {
-        What::Rule(name) => Some(find(fault, "rule", &known.rules, name).map(RuleId)?),
-        _ => None,
-    };
-    let name = match &fault.what {
-        What::NameFailure(name, _) | What::StaleName(name) | What::NameChange(name, _) => {
-            Some(find(fault, "name", &known.names, name).map(NameId)?)
-        }
-        _ => None,
-    };
-    let count = known.processes.len() as u32;
     let number = number as u32;
-    let mut maker = Maker { count, number, next_overlay, inject: vec![], later: vec![], heal: vec![] };
-    if let Some(rule) = rule {
-        maker.pair(Effect::Rule(rule, true), Effect::Rule(rule, false));
-    }
-    if let Some((id, change)) = name.zip(name_change(&what)) {
-        let sound = change.sound();
-        maker.pair(Effect::Name(id, change), Effect::Name(id, sound));
-    }
-    maker.make(&what);
+    let mut maker = Maker { fault, known, number, next_overlay, inject: vec![], later: vec![], heal: vec![] };
+    what.add_effects(&mut maker)?;
     let named = what.processes();
     let processes = if named.is_empty() { maker.all().collect() } else { named.into_iter().copied().collect() };
     Ok(Compiled { when, processes, inject: maker.inject, later: maker.later, heal: maker.heal })
@@ -86,138 +67,74 @@ fn find(fault: &PlannedFault, kind: &str, names: &[&str], name: &str) -> Result<
     })
 }
 
-struct Maker<'a> {
-    count: u32,
-    number: u32,
+/// Collects the effects of one fault. See [`Compiled`] for the three lists.
+pub(super) struct Maker<'a> {
+    fault: &'a PlannedFault,
+    known: &'a Known<'a>,
+    /// The number of the fault among all of the run.
+    pub(super) number: u32,
     next_overlay: &'a mut u32,
-    inject: Vec<Effect>,
-    later: Vec<(Duration, Effect)>,
-    heal: Vec<Effect>,
+    pub(super) inject: Vec<Effect>,
+    pub(super) later: Vec<(Duration, Effect)>,
+    pub(super) heal: Vec<Effect>,
 }
 
 impl Maker<'_> {
-    fn make(&mut self, what: &What<ProcessId>) {
-        match what {
-            What::Kill(p) => self.pair(Effect::Kill(*p), Effect::Restart(*p)),
-            What::PowerLoss(p) => self.pair(Effect::PowerLoss(*p), Effect::Restart(*p)),
-            What::Shutdown(p, grace) => self.pair(Effect::Shutdown(*p, *grace), Effect::Restart(*p)),
-            What::Signal(p, signal) => self.pair(Effect::Signal(*p, *signal), Effect::Restart(*p)),
-            What::Restart(p) => self.inject.extend([Effect::Kill(*p), Effect::Restart(*p)]),
-            What::Pause(p) => self.pair(Effect::Pause(*p), Effect::Resume(*p)),
-            What::Partition(groups) | What::Bridge(_, groups) => {
-                for (n, one) in groups.iter().enumerate() {
-                    for other in &groups[n + 1..] {
-                        self.overlay(one.iter().copied(), other.iter().copied(), true, LinkChange::Cut);
-                    }
-                }
-            }
-            What::Isolate(p) => {
-                let others = self.all().filter(move |other| other != p);
-                self.overlay([*p], others, true, LinkChange::Cut);
-            }
-            What::Cut(from, to) => self.overlay([*from], [*to], false, LinkChange::Cut),
-            What::LoseMessage(from, to, n) => {
-                self.overlay([*from], [*to], false, LinkChange::LoseMessage(*n));
-                // The message is lost even if the faults are healed before it is sent.
-                self.heal.clear();
-            }
-            What::Hold(b) => self.between(b, LinkChange::Hold),
-            What::Loss(b, p) => self.between(b, LinkChange::Loss(*p)),
-            What::Duplicate(b, p) => self.between(b, LinkChange::Duplicate(*p)),
-            What::Reorder(b, p) => self.between(b, LinkChange::Reorder(*p)),
-            What::Delay(b, d) => self.between(b, LinkChange::Delay(*d)),
-            What::Swizzle(clog, unclog, step) => self.swizzle(clog, unclog, *step),
-            What::Flap(b, down, up) => self.between(b, LinkChange::Flap(*down, *up)),
-            What::Corrupt(b, p) => self.between(b, LinkChange::Corrupt(*p)),
-            What::CorruptHeader(b, p) => self.between(b, LinkChange::CorruptHeader(*p)),
-            What::Throttle(b, bandwidth) => self.between(b, LinkChange::Throttle(*bandwidth)),
-            What::BurstLoss(b, enter, leave) => {
-                self.between(b, LinkChange::BurstLoss(BurstLoss::new(*enter, *leave)));
-            }
-            What::BlackHole(b) => self.between(b, LinkChange::BlackHole),
-            What::Reset(p) => self.inject.push(Effect::ResetStreams(*p)),
-            // `compile` adds the effects of these faults, because it looks up their names.
-            What::Rule(_) | What::NameFailure(..) | What::StaleName(_) | What::NameChange(..) => {}
-            What::Clock(p, ns) => self.pair(
-                Effect::Clock(*p, ClockChange::Step(*ns)),
-                Effect::Clock(*p, ClockChange::Step(ns.saturating_neg())),
-            ),
-            What::Drift(p, ppm) => {
-                let drift = |ppb| Effect::Clock(*p, ClockChange::Drift(ppb));
-                self.pair(drift(*ppm * 1_000), drift(0));
-            }
-            What::LeapSmear(p, window) => {
-                let window = nanos(*window);
-                let id = SmearId(self.number);
-                self.pair(
-                    Effect::Clock(*p, ClockChange::Smear(id, window)),
-                    Effect::Clock(*p, ClockChange::EndSmear(id, window)),
-                );
-            }
-            What::DiskReadErrors(p, x) => self.disk(*p, DiskChange::ReadErrors(*x)),
-            What::DiskWriteErrors(p, x) => self.disk(*p, DiskChange::WriteErrors(*x)),
-            What::DiskSyncErrors(p, x) => self.disk(*p, DiskChange::SyncErrors(*x)),
-            What::DiskFull(p, bytes) => self.disk(*p, DiskChange::Capacity(Some(*bytes))),
-            What::DiskSlow(p, d) => self.disk(*p, DiskChange::Slow(*d)),
-            What::DiskStall(p) => self.disk(*p, DiskChange::Stall(true)),
-            What::CpuTheft(p, share) => self.pair(Effect::StealCpu(*p, ppm(*share)), Effect::StealCpu(*p, 0)),
-            What::MemoryPressure(p, share) => {
-                self.pair(Effect::PressMemory(*p, ppm(*share)), Effect::PressMemory(*p, 0));
-                self.heal.push(Effect::Revive(*p));
-            }
-            What::DiskSyncDrops(p, x) => self.disk(*p, DiskChange::SyncDrops(*x)),
-            What::DiskSyncReverts(p, x) => self.disk(*p, DiskChange::SyncReverts(*x)),
-            What::DiskReadOnly(p) => self.disk(*p, DiskChange::ReadOnly(true)),
-            What::DiskIops(p, n) => self.disk(*p, DiskChange::Iops(Some(*n))),
-            What::DiskBandwidth(p, bytes) => self.disk(*p, DiskChange::Bandwidth(Some(*bytes))),
-            What::DiskLatent(p, latent, x, zone) => self.disk(*p, DiskChange::Latent(*latent, *x, zone.clone())),
-            What::DescriptorLimit(p, n) => self.pair(Effect::Descriptors(*p, *n), Effect::Descriptors(*p, u32::MAX)),
-        }
-    }
-
-    fn pair(&mut self, inject: Effect, heal: Effect) {
+    /// Adds an effect and its inverse.
+    pub(super) fn pair(&mut self, inject: Effect, heal: Effect) {
         self.inject.push(inject);
         self.heal.push(heal);
     }
 
-    /// Holds the packets of the processes in `clog` one after the other, then releases them in the order of `unclog`.
-    fn swizzle(&mut self, clog: &[ProcessId], unclog: &[ProcessId], step: Duration) {
-        let mut after = Duration::ZERO;
-        let mut holds = vec![];
-        for p in clog {
-            let others = self.all().filter(move |other| other != p);
-            self.overlay([*p], others, true, LinkChange::Hold);
-            holds.push((*p, self.heal.last().cloned()));
-            if !after.is_zero() {
-                let clogged = self.inject.pop().expect("`overlay` added an effect");
-                self.later.push((after, clogged));
-            }
-            after = after.saturating_add(step);
-        }
-        for p in unclog {
-            let lift = holds.iter().find(|(q, _)| q == p).and_then(|(_, lift)| lift.clone());
-            self.later.extend(lift.map(|lift| (after, lift)));
-            after = after.saturating_add(step);
-        }
-    }
-
-    fn disk(&mut self, p: ProcessId, change: DiskChange) {
+    /// Changes the disk of a process.
+    pub(super) fn disk(&mut self, p: ProcessId, change: DiskChange) {
         let sound = change.sound();
         self.pair(Effect::Disk(p, change), Effect::Disk(p, sound));
     }
 
-    fn all(&self) -> impl Iterator<Item = ProcessId> + use<> {
-        (0..self.count).map(ProcessId)
+    /// Changes the lookups of a name. Fails if the name is not declared.
+    pub(super) fn name(&mut self, name: &str, change: NameChange) -> Result<(), Error> {
+        let id = NameId(find(self.fault, "name", &self.known.names, name)?);
+        let sound = change.sound();
+        self.pair(Effect::Name(id, change), Effect::Name(id, sound));
+        Ok(())
     }
 
-    fn between(&mut self, between: &Between<ProcessId>, change: LinkChange) {
+    /// Activates a rule. Fails if the rule is not declared.
+    pub(super) fn rule(&mut self, name: &str) -> Result<(), Error> {
+        let id = RuleId(find(self.fault, "rule", &self.known.rules, name)?);
+        self.pair(Effect::Rule(id, true), Effect::Rule(id, false));
+        Ok(())
+    }
+
+    fn all(&self) -> impl Iterator<Item = ProcessId> + use<> {
+        (0..self.known.processes.len() as u32).map(ProcessId)
+    }
+
+    /// Cuts the links between the groups.
+    pub(super) fn separate(&mut self, groups: &[Vec<ProcessId>]) {
+        for (n, one) in groups.iter().enumerate() {
+            for other in &groups[n + 1..] {
+                self.overlay(one.iter().copied(), other.iter().copied(), true, LinkChange::Cut);
+            }
+        }
+    }
+
+    /// Changes all links of a process.
+    pub(super) fn around(&mut self, p: ProcessId, change: LinkChange) {
+        self.overlay([p], self.all().filter(move |other| *other != p), true, change);
+    }
+
+    /// Changes one link in both directions, or all links.
+    pub(super) fn between(&mut self, between: &Between<ProcessId>, change: LinkChange) {
         match between {
             Between::Two(a, b) => self.overlay([*a], [*b], true, change),
             Between::Everyone => self.overlay(self.all(), self.all(), false, change),
         }
     }
 
-    fn overlay(
+    /// Changes the links from one set of processes to another.
+    pub(super) fn overlay(
         &mut self,
         from: impl IntoIterator<Item = ProcessId>,
         to: impl IntoIterator<Item = ProcessId>,
@@ -232,24 +149,10 @@ impl Maker<'_> {
     }
 }
 
-/// Returns the change of a fault that affects a name.
-fn name_change(what: &What<ProcessId>) -> Option<NameChange> {
-    Some(match what {
-        What::NameFailure(_, how) => NameChange::Fail(Some(*how)),
-        What::StaleName(_) => NameChange::Stale(true),
-        What::NameChange(_, to) => NameChange::Instead(Some(to.clone())),
-        _ => return None,
-    })
-}
-
-/// Converts a share to parts per million.
-fn ppm(share: Probability) -> u32 {
-    libm::round(share.get() * 1e6) as u32
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::base::ClockChange;
 
     const A: ProcessId = ProcessId(0);
     const B: ProcessId = ProcessId(1);

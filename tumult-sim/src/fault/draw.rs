@@ -9,7 +9,7 @@ use super::budget::{is_active, takes, within};
 use super::replicas::Atlas;
 use super::style::Style;
 use super::{Between, FaultKind, Plan, PlannedFault, Profile, What, When};
-use crate::base::{Bandwidth, Bytes, Error, Key, Kind, NameFailure, Probability, Signal, Stream, Time, Zone};
+use crate::base::{Error, Key, Kind, Probability, Stream, Time};
 
 /// Maximum number of faults in a plan. A profile that exceeds it has the wrong rate.
 const FAULTS_MAX: u64 = 10_000;
@@ -63,10 +63,9 @@ impl Profile {
                 break;
             }
             let kind = weighted(&weights, stream.below(total));
-            let mut drawn = Drawn { stream: &mut stream, all: &all, targets: &targets, profile: self };
-            let lasts = drawn.log_uniform(self.lasts.0, self.lasts.1);
-            let lasts = within(end, at, lasts);
-            let mut what = drawn.what(kind, lasts);
+            let lasts = within(end, at, log_uniform(&mut stream, self.lasts.0, self.lasts.1));
+            let mut drawn = Drawn { kind, lasts, stream: &mut stream, all: &all, targets: &targets, profile: self };
+            let mut what = kind.draw(&mut drawn);
             if let What::DiskLatent(process, .., zone) = &mut what {
                 let Some(allowed) = atlas.zone(process, self.weights.contains_key(&kind)) else { continue };
                 *zone = allowed;
@@ -82,26 +81,12 @@ impl Profile {
 
     /// Whether the prerequisites of a kind exist: enough processes, a process that is not spared, a rule, or a name.
     fn can_draw(&self, kind: FaultKind, processes: usize, targets: bool) -> bool {
-        match kind {
-            FaultKind::Rule => !self.rules.is_empty(),
-            FaultKind::NameFailure | FaultKind::StaleName | FaultKind::NameChange => !self.names.is_empty(),
-            FaultKind::Bridge => processes >= 3,
-            FaultKind::Isolate | FaultKind::Swizzle => processes >= 2 && targets,
-            FaultKind::Partition
-            | FaultKind::Cut
-            | FaultKind::Hold
-            | FaultKind::Loss
-            | FaultKind::Duplicate
-            | FaultKind::Reorder
-            | FaultKind::Delay
-            | FaultKind::Flap
-            | FaultKind::Corrupt
-            | FaultKind::CorruptHeader
-            | FaultKind::Throttle
-            | FaultKind::BurstLoss
-            | FaultKind::BlackHole
-            | FaultKind::LoseMessage => processes >= 2,
-            _ => targets,
+        match kind.needs() {
+            Needs::Target => targets,
+            Needs::TargetAndPeer => processes >= 2 && targets,
+            Needs::Processes(count) => processes >= count,
+            Needs::Name => !self.names.is_empty(),
+            Needs::Rule => !self.rules.is_empty(),
         }
     }
 
@@ -134,57 +119,93 @@ pub(super) fn whole_ms(d: Duration) -> Duration {
     Duration::from_millis(d.as_millis() as u64)
 }
 
+/// Draws a duration, uniform in its logarithm, so that short and long durations are equally frequent.
+fn log_uniform(stream: &mut Stream, low: Duration, high: Duration) -> Duration {
+    let low_s = low.as_secs_f64().max(1e-3);
+    let ratio = (high.as_secs_f64() / low_s).max(1.0);
+    let drawn = whole_ms(Duration::from_secs_f64(low_s * libm::pow(ratio, stream.unit())));
+    drawn.clamp(low, high)
+}
+
+/// The prerequisites for drawing a kind of fault.
+pub(super) enum Needs {
+    /// A process that is not spared.
+    Target,
+    /// A process that is not spared, and any other process.
+    TargetAndPeer,
+    /// At least this number of processes, spared or not.
+    Processes(usize),
+    /// A name in the profile.
+    Name,
+    /// A rule in the profile.
+    Rule,
+}
+
 /// The state for drawing one fault.
-struct Drawn<'a> {
-    stream: &'a mut Stream,
-    all: &'a [&'a str],
-    targets: &'a [&'a str],
-    profile: &'a Profile,
+pub(super) struct Drawn<'a> {
+    pub(super) kind: FaultKind,
+    /// The duration of the fault.
+    pub(super) lasts: Duration,
+    pub(super) stream: &'a mut Stream,
+    /// All processes.
+    pub(super) all: &'a [&'a str],
+    /// The processes that are not spared.
+    pub(super) targets: &'a [&'a str],
+    pub(super) profile: &'a Profile,
 }
 
 impl Drawn<'_> {
-    /// Draws a duration, uniform in its logarithm, so that short and long durations are equally frequent.
-    fn log_uniform(&mut self, low: Duration, high: Duration) -> Duration {
-        let low_s = low.as_secs_f64().max(1e-3);
-        let ratio = (high.as_secs_f64() / low_s).max(1.0);
-        let drawn = whole_ms(Duration::from_secs_f64(low_s * libm::pow(ratio, self.stream.unit())));
-        drawn.clamp(low, high)
+    /// Draws a number below `limit`.
+    pub(super) fn below(&mut self, limit: u64) -> u64 {
+        self.stream.below(limit)
+    }
+
+    /// Draws one of `items`.
+    pub(super) fn one_of<T: Clone>(&mut self, items: &[T]) -> T {
+        self.stream.choose(items).expect("a kind is drawn only if its `needs` are met").clone()
+    }
+
+    /// Draws a duration from `low` to `high` milliseconds, uniform in its logarithm.
+    pub(super) fn millis(&mut self, low: u64, high: u64) -> Duration {
+        log_uniform(self.stream, Duration::from_millis(low), Duration::from_millis(high))
     }
 
     /// Draws a probability from 0.01 to `percent` hundredths.
-    fn up_to(&mut self, percent: u64) -> Probability {
+    pub(super) fn up_to(&mut self, percent: u64) -> Probability {
         Probability::new((1 + self.stream.below(percent)) as f64 / 100.0).expect("at most 100 hundredths")
     }
 
-    fn target(&mut self) -> String {
-        (*self.stream.choose(self.targets).expect("kinds without targets are left out")).to_owned()
+    /// Draws a process that is not spared.
+    pub(super) fn target(&mut self) -> String {
+        self.one_of(self.targets).to_owned()
     }
 
-    fn name(&mut self) -> String {
-        self.stream.choose(&self.profile.names).expect("not empty").clone()
+    /// Draws a name of the profile.
+    pub(super) fn name(&mut self) -> String {
+        self.one_of(&self.profile.names)
     }
 
     /// Draws two different processes.
-    fn two(&mut self) -> (String, String) {
+    pub(super) fn two(&mut self) -> (String, String) {
         let (first, second) = (self.stream.below(self.all.len() as u64), self.stream.below(self.all.len() as u64 - 1));
         let second = second + u64::from(second >= first);
         (self.all[first as usize].to_owned(), self.all[second as usize].to_owned())
     }
 
     /// Draws two processes, or all processes in one of four cases.
-    fn between(&mut self) -> Between {
+    pub(super) fn between(&mut self) -> Between {
         let (everyone, (a, b)) = (self.stream.below(4) == 0, self.two());
         if everyone { Between::Everyone } else { Between::Two(a, b) }
     }
 
-    fn shuffled(&mut self, names: &[&str]) -> Vec<String> {
+    pub(super) fn shuffled(&mut self, names: &[&str]) -> Vec<String> {
         let mut names: Vec<String> = names.iter().map(|p| (*p).to_owned()).collect();
         self.stream.shuffle(&mut names);
         names
     }
 
     /// Splits the processes into two non-empty groups.
-    fn halves(&mut self, mut names: Vec<String>) -> Vec<Vec<String>> {
+    pub(super) fn halves(&mut self, mut names: Vec<String>) -> Vec<Vec<String>> {
         let mut other = names.split_off(1 + self.stream.below(names.len() as u64 - 1) as usize);
         names.sort_unstable();
         other.sort_unstable();
@@ -192,7 +213,7 @@ impl Drawn<'_> {
     }
 
     /// Separates a domain from the rest in half of the cases, if there are domains.
-    fn domain(&mut self) -> Option<Vec<Vec<String>>> {
+    pub(super) fn domain(&mut self) -> Option<Vec<Vec<String>>> {
         let domain = self.stream.choose(&self.profile.domains)?;
         let (inside, outside): (Vec<&str>, Vec<&str>) =
             self.all.iter().copied().partition(|p| domain.iter().any(|d| d == p));
@@ -200,107 +221,8 @@ impl Drawn<'_> {
         real.then(|| [inside, outside].map(|side| side.into_iter().map(str::to_owned).collect()).into())
     }
 
-    fn sign(&mut self) -> i64 {
+    pub(super) fn sign(&mut self) -> i64 {
         if self.stream.below(2) == 0 { -1 } else { 1 }
-    }
-
-    fn what(&mut self, kind: FaultKind, lasts: Duration) -> What {
-        let ms = Duration::from_millis;
-        match kind {
-            FaultKind::Kill => What::Kill(self.target()),
-            FaultKind::PowerLoss => What::PowerLoss(self.target()),
-            FaultKind::Restart => What::Restart(self.target()),
-            FaultKind::Shutdown => What::Shutdown(self.target(), whole_ms(lasts / 4)),
-            FaultKind::Signal => {
-                What::Signal(self.target(), *self.stream.choose(&Signal::ALL).expect("the list is not empty"))
-            }
-            FaultKind::Pause => What::Pause(self.target()),
-            FaultKind::Partition => {
-                let names = self.shuffled(self.all);
-                let halves = self.halves(names);
-                What::Partition(self.domain().unwrap_or(halves))
-            }
-            FaultKind::Isolate => What::Isolate(self.target()),
-            FaultKind::Cut => {
-                let (from, to) = self.two();
-                What::Cut(from, to)
-            }
-            FaultKind::LoseMessage => {
-                let (from, to) = self.two();
-                What::LoseMessage(from, to, self.stream.below(1_000))
-            }
-            FaultKind::Hold => What::Hold(self.between()),
-            FaultKind::Loss => What::Loss(self.between(), self.up_to(60)),
-            FaultKind::Duplicate => What::Duplicate(self.between(), self.up_to(50)),
-            FaultKind::Reorder => What::Reorder(self.between(), self.up_to(50)),
-            FaultKind::Delay => What::Delay(self.between(), self.log_uniform(ms(1), ms(1_000))),
-            FaultKind::Bridge => {
-                let mut names = self.shuffled(self.all);
-                let via = names.pop().expect("a bridge needs three processes");
-                What::Bridge(via, self.halves(names))
-            }
-            FaultKind::Swizzle => {
-                let mut clog = self.shuffled(self.targets);
-                clog.truncate(1 + self.stream.below(clog.len() as u64) as usize);
-                let mut unclog = clog.clone();
-                self.stream.shuffle(&mut unclog);
-                let step = whole_ms(lasts / (2 * clog.len() as u32)).max(ms(1));
-                What::Swizzle(clog, unclog, step)
-            }
-            FaultKind::Flap => {
-                let (down, up) = (self.log_uniform(ms(10), ms(1_000)), self.log_uniform(ms(10), ms(1_000)));
-                What::Flap(self.between(), down, up)
-            }
-            FaultKind::Corrupt => What::Corrupt(self.between(), self.up_to(20)),
-            FaultKind::CorruptHeader => What::CorruptHeader(self.between(), self.up_to(20)),
-            FaultKind::Throttle => {
-                let kb = self.log_uniform(ms(1), ms(1_000)).as_millis() as u64;
-                What::Throttle(self.between(), Bandwidth::bytes_per_second(kb * 1_000))
-            }
-            FaultKind::BurstLoss => What::BurstLoss(self.between(), self.up_to(10), self.up_to(50)),
-            FaultKind::BlackHole => What::BlackHole(self.between()),
-            FaultKind::Reset => What::Reset(self.target()),
-            FaultKind::NameFailure => {
-                let how = *self.stream.choose(&NameFailure::ALL).expect("the list is not empty");
-                What::NameFailure(self.name(), how)
-            }
-            FaultKind::StaleName => What::StaleName(self.name()),
-            FaultKind::NameChange => {
-                What::NameChange(self.name(), vec![(*self.stream.choose(self.all).expect("not empty")).to_owned()])
-            }
-            FaultKind::Rule => What::Rule(self.stream.choose(&self.profile.rules).expect("not empty").clone()),
-            FaultKind::Clock => {
-                What::Clock(self.target(), self.sign() * self.log_uniform(ms(1), ms(60_000)).as_nanos() as i64)
-            }
-            // Quartz clocks are accurate to 200 parts per million; broken ones may be off by far more.
-            FaultKind::Drift => {
-                What::Drift(self.target(), self.sign() * self.log_uniform(ms(10), ms(50_000)).as_millis() as i64)
-            }
-            FaultKind::LeapSmear => What::LeapSmear(self.target(), self.log_uniform(ms(2_000), ms(86_400_000))),
-            FaultKind::DiskReadErrors => What::DiskReadErrors(self.target(), self.up_to(30)),
-            FaultKind::DiskWriteErrors => What::DiskWriteErrors(self.target(), self.up_to(30)),
-            FaultKind::DiskSyncErrors => What::DiskSyncErrors(self.target(), self.up_to(30)),
-            FaultKind::DiskFull => What::DiskFull(self.target(), Bytes::kib(self.stream.below(64))),
-            FaultKind::DiskSlow => What::DiskSlow(self.target(), self.log_uniform(ms(1), ms(500))),
-            FaultKind::DiskStall => What::DiskStall(self.target()),
-            FaultKind::CpuTheft => What::CpuTheft(self.target(), self.up_to(99)),
-            FaultKind::MemoryPressure => What::MemoryPressure(self.target(), self.up_to(99)),
-            FaultKind::DiskSyncDrops => What::DiskSyncDrops(self.target(), self.up_to(30)),
-            FaultKind::DiskSyncReverts => What::DiskSyncReverts(self.target(), self.up_to(30)),
-            FaultKind::DiskReadOnly => What::DiskReadOnly(self.target()),
-            FaultKind::DiskIops => What::DiskIops(self.target(), 10 << self.stream.below(10)),
-            FaultKind::DiskBandwidth => What::DiskBandwidth(self.target(), Bytes::kib(1 << self.stream.below(15))),
-            FaultKind::DiskBitRot
-            | FaultKind::DiskBitFlips
-            | FaultKind::DiskMisdirectedReads
-            | FaultKind::DiskStaleReads
-            | FaultKind::DiskLostWrites
-            | FaultKind::DiskMisdirectedWrites => {
-                let latent = kind.latent().expect("all of these kinds are latent disk faults");
-                What::DiskLatent(self.target(), latent, self.up_to(30), Zone::WHOLE)
-            }
-            FaultKind::DescriptorLimit => What::DescriptorLimit(self.target(), self.stream.below(17) as u32),
-        }
     }
 }
 

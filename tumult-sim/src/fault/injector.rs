@@ -5,7 +5,7 @@ use super::layers::{self, Layers};
 use super::moment::Moment;
 use super::outcome::Step;
 use super::{Outcome, Plan, What, When};
-use crate::base::{ClockChange, Effect, Error, Incarnation, ProcessId, ProcessSet, Time};
+use crate::base::{ClockChange, Effect, Error, Incarnation, LinkChange, ProcessId, ProcessSet, Time};
 use crate::kernel::process::{Exit, State};
 use crate::kernel::world::World;
 use crate::trace::Kind;
@@ -140,8 +140,9 @@ impl Injector {
         let mut unmet = std::mem::take(&mut self.unmet);
         unmet.retain(|&n| {
             let outcome = &self.outcomes[n];
-            // The message of a `lose-message` fault may be sent long after the injection.
-            if !outcome.is_active() && !matches!(outcome.fault.what, What::LoseMessage(..)) {
+            // The message that an overlay loses may be sent long after the injection.
+            let loses = |effect: &Effect| matches!(effect, Effect::Overlay { change: LinkChange::LoseMessage(_), .. });
+            if !outcome.is_active() && !self.faults[n].compiled.inject.iter().any(loses) {
                 return false;
             }
             let is_met = self.has_taken_effect(world, n);
@@ -285,7 +286,7 @@ impl Injector {
             self.quiet_at = world.now();
         }
         self.active += usize::from(outcome.is_active());
-        if is_met_at_once(&self.outcomes[n].fault.what) {
+        if effects.iter().any(is_met_at_once) {
             self.outcomes[n].met_at = Some(world.now());
             note(world, n, Step::Met, &self.outcomes[n].fault.id);
         } else {
@@ -414,11 +415,11 @@ fn note(world: &mut World, n: usize, step: Step, text: &str) {
     world.core.trace.note(now, Kind::Fault, n as u64, step as u64, text.as_bytes());
 }
 
-/// Whether a fault takes effect by its injection alone.
-fn is_met_at_once(what: &What) -> bool {
+/// Whether a fault with this effect takes effect by its injection alone.
+fn is_met_at_once(effect: &Effect) -> bool {
     matches!(
-        what,
-        What::Kill(_) | What::PowerLoss(_) | What::Restart(_) | What::Shutdown(..) | What::Signal(..) | What::Reset(_)
+        effect,
+        Effect::Kill(_) | Effect::PowerLoss(_) | Effect::Shutdown(..) | Effect::Signal(..) | Effect::ResetStreams(_)
     )
 }
 

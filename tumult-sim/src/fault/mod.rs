@@ -12,11 +12,12 @@
 mod amount;
 mod budget;
 mod build;
-mod build_disk;
 mod compile;
 mod draw;
+mod harm;
 mod injector;
 mod kind;
+mod kinds;
 mod layers;
 mod moment;
 mod mutate;
@@ -35,9 +36,10 @@ mod what;
 mod when;
 
 pub use budget::Budget;
-pub use build::{Fault, ahead, behind};
+pub use build::Fault;
 pub(crate) use injector::Injector;
-pub use kind::FaultKind;
+pub(crate) use kind::Category;
+pub use kinds::{FaultKind, What, ahead, behind};
 pub(crate) use moment::{Moment, moments};
 pub use outcome::Outcome;
 pub(crate) use outcome::Step;
@@ -47,7 +49,7 @@ pub use profile::Profile;
 pub use quiet::quiet_since;
 pub(crate) use quorum::Quorum;
 pub(crate) use style::Style;
-pub use what::{Between, What};
+pub use what::Between;
 
 pub use crate::base::Signal;
 pub use when::{Condition, When};

@@ -42,23 +42,8 @@ impl Default for Profile {
     /// `shutdown` already sends one to ask a process to exit. Disks are corrupted only if [`Budget::replicas`] declares
     /// copies, or if [`weight`](Self::weight) requests it.
     fn default() -> Self {
-        let weight = |kind| match kind {
-            FaultKind::Kill | FaultKind::PowerLoss | FaultKind::Pause | FaultKind::Partition => 4,
-            FaultKind::Restart
-            | FaultKind::Isolate
-            | FaultKind::Cut
-            | FaultKind::Hold
-            | FaultKind::Loss
-            | FaultKind::Duplicate
-            | FaultKind::Reorder
-            | FaultKind::Delay
-            | FaultKind::Clock => 2,
-            _ => 1,
-        };
-        let of_itself =
-            |kind: &FaultKind| kind.latent().is_none() && !matches!(kind, FaultKind::Signal | FaultKind::LoseMessage);
-        let drawn = FaultKind::ALL.into_iter().filter(of_itself);
-        Self { weights: drawn.map(|kind| (kind, weight(kind))).collect(), corrupts: true, ..Self::none() }
+        let weights = FaultKind::ALL.into_iter().map(|kind| (kind, kind.default_weight()));
+        Self { weights: weights.filter(|(_, weight)| *weight > 0).collect(), corrupts: true, ..Self::none() }
     }
 }
 

@@ -3,9 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use super::budget::{FAILED_FROM, takes};
-use super::{Between, PlannedFault, What};
-use crate::base::BurstLoss;
+use super::PlannedFault;
 
 /// The processes that each name stands for.
 pub(super) type Names = BTreeMap<String, Vec<String>>;
@@ -45,7 +43,7 @@ impl Quorum {
             Some(processes) => processes.iter().any(|q| q == p),
             None => name == p || self.members.iter().all(|member| member != name),
         };
-        let cut = |a: &str, b: &str| active.iter().any(|f| cuts(&f.what, a, b, stands_for));
+        let cut = |a: &str, b: &str| active.iter().any(|f| f.what.harm().cuts(a, b, stands_for));
         let reach = |a: &str, b: &str| a == b || !(cut(a, b) || cut(b, a));
         self.members.is_empty() || up.iter().any(|p| up.iter().filter(|q| reach(p, q)).count() >= self.size)
     }
@@ -61,55 +59,4 @@ impl fmt::Display for Quorum {
             write!(f, "{} of its members", self.size)
         }
     }
-}
-
-/// Whether a fault blocks the link from `from` to `to`. `stands_for` returns whether a name stands for a process.
-fn cuts(what: &What, from: &str, to: &str, stands_for: impl Fn(&str, &str) -> bool) -> bool {
-    let among = |b: &Between| match b {
-        Between::Two(x, y) => (x == from && y == to) || (x == to && y == from),
-        Between::Everyone => true,
-    };
-    match what {
-        What::Partition(groups) | What::Bridge(_, groups) => {
-            let side = |p: &str| groups.iter().position(|g| g.iter().any(|member| member == p));
-            matches!((side(from), side(to)), (Some(x), Some(y)) if x != y)
-        }
-        What::Isolate(p) => p == from || p == to,
-        What::Cut(x, y) => x == from && y == to,
-        What::Swizzle(processes, ..) => processes.iter().any(|p| p == from || p == to),
-        What::Hold(b) | What::Flap(b, ..) | What::BlackHole(b) => among(b),
-        // A process that does not find another one cannot connect to it.
-        What::NameFailure(name, _) | What::StaleName(name) => stands_for(name, to),
-        What::NameChange(name, others) => stands_for(name, to) && others.iter().all(|p| p != to),
-        what => lossy(what).is_some_and(among),
-    }
-}
-
-/// Returns the links on which a fault damages or loses so many packets that they count as cut.
-fn lossy(what: &What) -> Option<&Between> {
-    match what {
-        What::Loss(b, p) | What::Corrupt(b, p) | What::CorruptHeader(b, p) => (p.get() >= FAILED_FROM).then_some(b),
-        What::BurstLoss(b, enter, leave) => (BurstLoss::new(*enter, *leave).mean() >= FAILED_FROM).then_some(b),
-        _ => None,
-    }
-}
-
-/// Whether a fault can break a quorum.
-pub(super) fn harms(what: &What) -> bool {
-    takes(what).is_some()
-        || lossy(what).is_some()
-        || matches!(
-            what,
-            What::Partition(_)
-                | What::Isolate(_)
-                | What::Cut(..)
-                | What::Hold(_)
-                | What::Bridge(..)
-                | What::Swizzle(..)
-                | What::Flap(..)
-                | What::BlackHole(_)
-                | What::NameFailure(..)
-                | What::StaleName(_)
-                | What::NameChange(..)
-        )
 }

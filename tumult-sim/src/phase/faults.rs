@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Experiment;
-use crate::fault::{FaultKind, Outcome, When};
+use crate::fault::{Category, FaultKind, Outcome, When};
 use crate::journal::{BlastRadius, Epoch, FaultRecord, FaultType};
 
 /// Returns one record for each fault, in the order of the plan.
@@ -58,53 +58,12 @@ fn radius(targets: &[String], all: &[String], zones: &[BTreeSet<String>]) -> Bla
 
 /// Returns the journal's category for a kind of fault.
 fn fault_type(kind: FaultKind) -> FaultType {
-    match kind {
-        FaultKind::Kill | FaultKind::PowerLoss | FaultKind::Restart | FaultKind::Shutdown | FaultKind::Signal => {
-            FaultType::Termination
-        }
-        FaultKind::Pause | FaultKind::Clock | FaultKind::Drift | FaultKind::LeapSmear => FaultType::State,
-        FaultKind::Partition
-        | FaultKind::Isolate
-        | FaultKind::Cut
-        | FaultKind::Hold
-        | FaultKind::Loss
-        | FaultKind::Duplicate
-        | FaultKind::Reorder
-        | FaultKind::Delay
-        | FaultKind::Bridge
-        | FaultKind::Swizzle
-        | FaultKind::Flap
-        | FaultKind::Corrupt
-        | FaultKind::CorruptHeader
-        | FaultKind::Throttle
-        | FaultKind::BurstLoss
-        | FaultKind::BlackHole
-        | FaultKind::Reset
-        | FaultKind::NameFailure
-        | FaultKind::StaleName
-        | FaultKind::NameChange
-        | FaultKind::Rule
-        | FaultKind::LoseMessage => FaultType::Network,
-        FaultKind::DiskReadErrors
-        | FaultKind::DiskWriteErrors
-        | FaultKind::DiskSyncErrors
-        | FaultKind::DiskSyncDrops
-        | FaultKind::DiskSyncReverts
-        | FaultKind::DiskReadOnly
-        | FaultKind::DiskBitRot
-        | FaultKind::DiskBitFlips
-        | FaultKind::DiskMisdirectedReads
-        | FaultKind::DiskStaleReads
-        | FaultKind::DiskLostWrites
-        | FaultKind::DiskMisdirectedWrites => FaultType::Data,
-        FaultKind::DiskFull
-        | FaultKind::DiskSlow
-        | FaultKind::DiskStall
-        | FaultKind::DiskIops
-        | FaultKind::DiskBandwidth
-        | FaultKind::DescriptorLimit
-        | FaultKind::CpuTheft
-        | FaultKind::MemoryPressure => FaultType::ResourceStress,
+    match kind.category() {
+        Category::Termination => FaultType::Termination,
+        Category::State => FaultType::State,
+        Category::Network => FaultType::Network,
+        Category::Data => FaultType::Data,
+        Category::Resources => FaultType::ResourceStress,
     }
 }
 

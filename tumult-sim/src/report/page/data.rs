@@ -119,7 +119,8 @@ fn fault(outcome: &Outcome, names: &[String]) -> FaultData {
         what: planned.what.to_string(),
         kind: planned.what.kind().to_string(),
         processes: (0..).zip(names).filter(|(_, name)| touches(name)).map(|(n, _)| n).collect(),
-        instant: matches!(planned.what.kind(), FaultKind::Restart | FaultKind::Reset),
+        // A message may be lost long after the injection of its fault.
+        instant: planned.what.kind().is_instant() && planned.what.kind() != FaultKind::LoseMessage,
         injected_ns: ns(outcome.injected_at),
         met_ns: ns(outcome.met_at),
         healed_ns: ns(outcome.healed_at),

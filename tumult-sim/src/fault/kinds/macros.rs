@@ -1,0 +1,210 @@
+//! The macros that turn the entries of the table into [`What`](super::What), [`FaultKind`](super::FaultKind) and their
+//! methods.
+//!
+//! An enum must be declared in one piece, but the entries do not fit into one file. So `family!` stores the entries of
+//! a file, `join_families!` concatenates them, and `table!` generates the code: one `match` for each clause.
+
+/// Defines the constructors of one file's entries, and stores the rest of the entries in the macro `entries!`.
+macro_rules! family {
+    ($($(#[$doc:meta])* $name:ident $fields:tt $clauses:tt impl Fault { $($constructors:tt)* })*) => {
+        // The clauses are expanded in the parent module. With this import, the constructors see the same names.
+        use super::*;
+
+        impl Fault {
+            $($($constructors)*)*
+        }
+
+        macro_rules! entries {
+            ($families:tt $earlier:tt) => {
+                join_families!($families $earlier [$($(#[$doc])* $name $fields $clauses)*]);
+            };
+        }
+        pub(super) use entries;
+    };
+}
+
+/// Takes the remaining families, the entries of the earlier ones and those of the current one. Passes all entries to
+/// the next family, and in the end to `table!`.
+macro_rules! join_families {
+    ([$next:ident $($families:ident)*] [$($earlier:tt)*] [$($current:tt)*]) => {
+        $next::entries!([$($families)*] [$($earlier)* $($current)*]);
+    };
+    ([] [$($earlier:tt)*] [$($current:tt)*]) => {
+        table!($($earlier)* $($current)*);
+    };
+}
+
+/// Generates both enums and their methods. In the `match` for an optional clause, the arm of an entry without the
+/// clause is empty, and the default follows the `match`.
+macro_rules! table {
+    ($(
+        $(#[$doc:meta])*
+        $name:ident($($(#[$serde:meta])* $field:ident: $type:ty),+) {
+            // Kinds that share a variant differ in its second field, whose value follows `for`.
+            $($(#[$kind_doc:meta])* kind: $kind:ident = $verb:literal $(for $latent:path)?,)+
+            category: $category:expr,
+            text: [$($form:expr),+ $(,)?],
+            $(instant: $instant:expr,)?
+            $(processes: $processes:expr,)?
+            $(flaw: |$lasts:pat_param| $flaw:expr,)*
+            $(weight: $weight:expr,)?
+            $(needs: $needs:expr,)?
+            draw: |$drawn:ident| $draw:expr,
+            effects: |$maker:ident| $effects:expr,
+            $(amount: $amount:expr,)?
+            $(harm: $harm:expr,)?
+        }
+    )*) => {
+        /// The effect of a fault.
+        #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+        #[serde(rename_all = "kebab-case")]
+        #[non_exhaustive]
+        pub enum What<P = String> {
+            $($(#[$doc])* $name($($(#[$serde])* $type),+),)*
+        }
+
+        /// The kind of a fault; the verb of its line in a plan.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+        #[serde(rename_all = "kebab-case")]
+        #[non_exhaustive]
+        pub enum FaultKind {
+            $($($(#[$kind_doc])* $kind,)+)*
+        }
+
+        impl FaultKind {
+            /// All kinds, in the order of their declaration.
+            pub const ALL: [Self; [$($($verb,)+)*].len()] = [$($(Self::$kind,)+)*];
+
+            /// Returns the kind's verb in the text of a plan.
+            pub const fn verb(self) -> &'static str {
+                match self { $($(Self::$kind => $verb,)+)* }
+            }
+
+            /// Returns the category in journals.
+            pub(crate) const fn category(self) -> Category {
+                match self { $($(Self::$kind)|+ => $category,)* }
+            }
+
+            /// Returns the disk fault of this kind, if it is one that causes no error.
+            pub(super) const fn latent(self) -> Option<Latent> {
+                match self { $($(Self::$kind => { $(return Some($latent);)? })+)* }
+                None
+            }
+
+            /// Returns why faults of this kind cannot have a duration, if they are instantaneous.
+            pub(super) const fn flaw_of_lasting(self) -> Option<&'static str> {
+                match self { $($(Self::$kind)|+ => { $(return Some($instant);)? })* }
+                None
+            }
+
+            /// Returns the weight in the default profile.
+            pub(super) const fn default_weight(self) -> u32 {
+                match self { $($(Self::$kind)|+ => { $(return $weight;)? })* }
+                1
+            }
+
+            /// Returns the prerequisites for drawing a fault of this kind.
+            pub(super) const fn needs(self) -> Needs {
+                match self { $($(Self::$kind)|+ => { $(return $needs;)? })* }
+                Needs::Target
+            }
+
+            /// Draws a fault of this kind.
+            pub(super) fn draw(self, drawn: &mut Drawn<'_>) -> What {
+                match self { $($(Self::$kind)|+ => { let $drawn = drawn; $draw })* }
+            }
+
+            /// Parses the fields that follow the verb.
+            pub(super) fn parse_fields(self, tokens: &mut Tokens) -> Result<What, Wrong> {
+                Ok(match self { $($(Self::$kind)|+ => What::$name($($form.parse(tokens)?),+),)* })
+            }
+        }
+
+        #[allow(unused_variables, reason = "a clause need not use every field")]
+        impl<P> What<P> {
+            /// Returns the kind of the fault.
+            pub fn kind(&self) -> FaultKind {
+                match self { $($(Self::$name { $(1: $latent,)? .. } => FaultKind::$kind,)+)* }
+            }
+
+            /// Returns the processes that the fault names, in order; an empty list for a fault that affects all
+            /// processes.
+            pub fn processes(&self) -> Vec<&P> {
+                match self { $(Self::$name($($field),+) => { $(return $processes;)? })* }
+                self.processes_of_fields()
+            }
+
+            /// Converts the process identifiers with `f`.
+            pub(crate) fn try_map<'a, Q, E>(
+                &'a self,
+                f: &mut dyn FnMut(&'a P) -> Result<Q, E>,
+            ) -> Result<What<Q>, E> {
+                Ok(match self {
+                    $(Self::$name($($field),+) => What::$name($(Field::<P, Q, _>::try_map($field, f)?),+),)*
+                })
+            }
+
+            /// Returns the message of the first `flaw` clause that applies.
+            pub(super) fn flaw_of_fields(&self, lasts: Option<Duration>) -> Option<&'static str>
+            where
+                P: PartialEq,
+            {
+                match self { $(Self::$name($($field),+) => None$(.or_else(|| { let $lasts = lasts; $flaw }))*,)* }
+            }
+        }
+
+        #[allow(unused_variables, reason = "a clause need not use every field")]
+        impl What {
+            /// Prints the fields that follow the verb.
+            pub(super) fn print_fields(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                match self { $(Self::$name($($field),+) => { $($form.print($field, f)?;)+ })* }
+                Ok(())
+            }
+
+            /// Returns the field that contains the amount, if the fault has one.
+            pub(super) fn amount_mut(&mut self) -> Option<Amount<'_>> {
+                match self { $(Self::$name($($field),+) => { $(return Some($amount);)? })* }
+                None
+            }
+
+            /// Returns the harm that budgets count.
+            pub(super) fn harm(&self) -> Harm<'_> {
+                match self { $(Self::$name($($field),+) => { $(return $harm;)? })* }
+                Harm::None
+            }
+        }
+
+        #[allow(unused_variables, reason = "a clause need not use every field")]
+        impl What<ProcessId> {
+            /// Adds the effects that inject and heal the fault. Fails if it names an unknown rule or name.
+            pub(super) fn add_effects(&self, maker: &mut Maker<'_>) -> Result<(), Error> {
+                match self { $(Self::$name($($field),+) => { let $maker = maker; $effects; })* }
+                Ok(())
+            }
+        }
+    };
+}
+
+/// Defines the constructors of a network fault: one for the link between two processes, and one for all links. Each
+/// argument is converted to the type of its field.
+macro_rules! between {
+    ($(#[$doc:meta])* $two:ident, $everywhere:ident => $what:ident($($arg:ident: $type:ty),* $(,)?)) => {
+        $(#[$doc])*
+        ///
+        /// # Panics
+        /// If `a` and `b` are the same process, or an argument is out of range.
+        #[track_caller]
+        pub fn $two(a: ProcessId, b: ProcessId $(, $arg: $type)*) -> Self {
+            Self::new(What::$what(Between::Two(a, b) $(, checked($arg))*))
+        }
+
+        #[doc = concat!("Like [`", stringify!($two), "`](Self::", stringify!($two), "), between all processes.")]
+        ///
+        /// # Panics
+        /// If an argument is out of range.
+        #[track_caller]
+        pub fn $everywhere($($arg: $type),*) -> Self {
+            Self::new(What::$what(Between::Everyone $(, checked($arg))*))
+        }
+    };
+}
