@@ -1,6 +1,7 @@
 //! Tests of the fault module as a whole.
 
 mod injector;
+mod kinds;
 mod lab;
 mod lives;
 mod network;
