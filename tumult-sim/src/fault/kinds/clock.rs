@@ -1,11 +1,15 @@
 //! Faults of the clocks of a process.
 
+use std::time::Duration;
+
+#[cfg(doc)]
+use super::Fault;
+
 family! {
     /// Moves the wall clock by this many nanoseconds. Healing moves it back by the same amount.
     Clock(process: P, ns: i64) {
         /// A process's wall clock jumps.
-        kind: Clock = "clock",
-        category: Category::State,
+        kind: Clock = "clock" in State,
         text: [PROCESS, OFFSET],
         weight: 2,
         draw: |d| What::Clock(d.target(), d.sign() * d.millis(1, 60_000).as_nanos() as i64),
@@ -14,20 +18,15 @@ family! {
             m.pair(step(*ns), step(ns.saturating_neg()));
         },
         amount: Amount::Offset(ns),
-    }
-    impl Fault {
         /// Moves the process's wall clock by `ns` nanoseconds, backwards if negative. [`ahead`] and [`behind`] convert
         /// a duration. Healing moves the clock back by the same amount.
-        pub fn clock_step(process: ProcessId, ns: i64) -> Self {
-            Self::new(What::Clock(process, ns))
-        }
+        pub fn clock_step(process: ProcessId, ns: i64);
     }
 
     /// Makes both clocks run faster by this many parts per million, slower if negative.
     Drift(process: P, ppm: i64) {
         /// A process's clocks run at a different speed.
-        kind: Drift = "drift",
-        category: Category::State,
+        kind: Drift = "drift" in State,
         text: [PROCESS, RATE],
         flaw: |_| (ppm.abs() >= 1_000_000)
             .then_some("a clock must drift by less than 1000000 parts per million in either direction"),
@@ -38,23 +37,17 @@ family! {
             m.pair(drift(*ppm * 1_000), drift(0));
         },
         amount: Amount::Rate(ppm),
-    }
-    impl Fault {
         /// Makes the process's clocks run faster by `ppm` parts per million, slower if negative.
         ///
         /// # Panics
         /// If `ppm` is a million or more in either direction.
-        #[track_caller]
-        pub fn clock_drift(process: ProcessId, ppm: i64) -> Self {
-            Self::new(What::Drift(process, ppm))
-        }
+        pub fn clock_drift(process: ProcessId, ppm: i64);
     }
 
     /// Smears a leap second over this window of the wall clock. Healing stops the smear where it is.
     LeapSmear(process: P, #[serde(with = "serde_ns")] window: Duration) {
         /// A leap second is smeared over a window of a process's wall clock.
-        kind: LeapSmear = "leap-smear",
-        category: Category::State,
+        kind: LeapSmear = "leap-smear" in State,
         text: [PROCESS, span("a duration, such as 24h")],
         flaw: |_| (*window <= Duration::from_secs(1))
             .then_some("a leap second must be smeared over more than a second, such as 24h"),
@@ -66,8 +59,6 @@ family! {
                 Effect::Clock(*process, ClockChange::EndSmear(id, window)),
             );
         },
-    }
-    impl Fault {
         /// Smears a leap second over `window`: the process's wall clock gradually falls behind by one second. Smearing
         /// time servers usually do so over a day. Healing stops the smear where it is. For a leap second without a
         /// smear, in which the wall clock shows one second twice, use [`clock_step`](Self::clock_step) with one second
@@ -75,10 +66,7 @@ family! {
         ///
         /// # Panics
         /// If `window` is not longer than a second.
-        #[track_caller]
-        pub fn leap_smear(process: ProcessId, window: Duration) -> Self {
-            Self::new(What::LeapSmear(process, window))
-        }
+        pub fn leap_smear(process: ProcessId, window: Duration);
     }
 }
 

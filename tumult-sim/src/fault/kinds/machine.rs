@@ -1,161 +1,114 @@
 //! Faults that make the disk, the CPU or the memory of a machine fail or run short.
 
+use crate::base::Probability;
+
 family! {
     /// Makes reads fail with EIO, with this probability.
     DiskReadErrors(process: P, probability: Probability) {
         /// Reads from a disk fail.
-        kind: DiskReadErrors = "disk-read-errors",
-        category: Category::Data,
+        kind: DiskReadErrors = "disk-read-errors" in Data,
         text: [PROCESS, PROBABILITY],
         draw: |d| What::DiskReadErrors(d.target(), d.up_to(30)),
         effects: |m| m.disk(*process, DiskChange::ReadErrors(*probability)),
         amount: Amount::Probability(probability),
         harm: Harm::Useless(process).if_frequent(probability.get()),
-    }
-    impl Fault {
         /// Makes reads from the process's disk fail with EIO, with this probability.
         ///
         /// # Panics
         /// If `probability` is not within 0..=1.
-        #[track_caller]
-        pub fn disk_read_errors(
-            process: ProcessId,
-            probability: impl TryInto<Probability, Error: fmt::Display>,
-        ) -> Self {
-            Self::new(What::DiskReadErrors(process, checked(probability)))
-        }
+        pub fn disk_read_errors(process: ProcessId, probability: impl TryInto<Probability, Error: fmt::Display>);
     }
 
     /// Makes writes fail with EIO, with this probability.
     DiskWriteErrors(process: P, probability: Probability) {
         /// Writes to a disk fail.
-        kind: DiskWriteErrors = "disk-write-errors",
-        category: Category::Data,
+        kind: DiskWriteErrors = "disk-write-errors" in Data,
         text: [PROCESS, PROBABILITY],
         draw: |d| What::DiskWriteErrors(d.target(), d.up_to(30)),
         effects: |m| m.disk(*process, DiskChange::WriteErrors(*probability)),
         amount: Amount::Probability(probability),
         harm: Harm::Useless(process).if_frequent(probability.get()),
-    }
-    impl Fault {
         /// Makes writes to the process's disk fail with EIO, with this probability.
         ///
         /// # Panics
         /// If `probability` is not within 0..=1.
-        #[track_caller]
-        pub fn disk_write_errors(
-            process: ProcessId,
-            probability: impl TryInto<Probability, Error: fmt::Display>,
-        ) -> Self {
-            Self::new(What::DiskWriteErrors(process, checked(probability)))
-        }
+        pub fn disk_write_errors(process: ProcessId, probability: impl TryInto<Probability, Error: fmt::Display>);
     }
 
     /// Makes syncs fail with EIO, with this probability.
     DiskSyncErrors(process: P, probability: Probability) {
         /// Syncs of a disk fail.
-        kind: DiskSyncErrors = "disk-sync-errors",
-        category: Category::Data,
+        kind: DiskSyncErrors = "disk-sync-errors" in Data,
         text: [PROCESS, PROBABILITY],
         draw: |d| What::DiskSyncErrors(d.target(), d.up_to(30)),
         effects: |m| m.disk(*process, DiskChange::SyncErrors(*probability)),
         amount: Amount::Probability(probability),
         harm: Harm::Useless(process).if_frequent(probability.get()),
-    }
-    impl Fault {
         /// Makes syncs of the process's disk fail with EIO, with this probability. The data stays pending.
         ///
         /// # Panics
         /// If `probability` is not within 0..=1.
-        #[track_caller]
-        pub fn disk_sync_errors(
-            process: ProcessId,
-            probability: impl TryInto<Probability, Error: fmt::Display>,
-        ) -> Self {
-            Self::new(What::DiskSyncErrors(process, checked(probability)))
-        }
+        pub fn disk_sync_errors(process: ProcessId, probability: impl TryInto<Probability, Error: fmt::Display>);
     }
 
     /// Limits the capacity of the disk.
     DiskFull(process: P, capacity: Bytes) {
         /// A disk is full.
-        kind: DiskFull = "disk-full",
-        category: Category::Resources,
+        kind: DiskFull = "disk-full" in Resources,
         text: [PROCESS, SIZE],
         draw: |d| What::DiskFull(d.target(), Bytes::kib(d.below(64))),
         effects: |m| m.disk(*process, DiskChange::Capacity(Some(*capacity))),
         harm: Harm::Useless(process),
-    }
-    impl Fault {
         /// Limits the capacity of the process's disk; writes beyond it fail with ENOSPC.
-        pub fn disk_full(process: ProcessId, capacity: Bytes) -> Self {
-            Self::new(What::DiskFull(process, capacity))
-        }
+        pub fn disk_full(process: ProcessId, capacity: Bytes);
     }
 
     /// Makes every operation take this much longer.
     DiskSlow(process: P, #[serde(with = "serde_ns")] by: Duration) {
         /// The operations of a disk take longer.
-        kind: DiskSlow = "disk-slow",
-        category: Category::Resources,
+        kind: DiskSlow = "disk-slow" in Resources,
         text: [PROCESS, span("a duration, such as 5ms")],
         draw: |d| What::DiskSlow(d.target(), d.millis(1, 500)),
         effects: |m| m.disk(*process, DiskChange::Slow(*by)),
         amount: Amount::Delay(by),
-    }
-    impl Fault {
         /// Makes every operation of the process's disk take `by` longer.
-        pub fn disk_slow(process: ProcessId, by: Duration) -> Self {
-            Self::new(What::DiskSlow(process, by))
-        }
+        pub fn disk_slow(process: ProcessId, by: Duration);
     }
 
     /// Suspends all operations until the fault is healed.
     DiskStall(process: P) {
         /// The operations of a disk do not complete.
-        kind: DiskStall = "disk-stall",
-        category: Category::Resources,
+        kind: DiskStall = "disk-stall" in Resources,
         text: [PROCESS],
         draw: |d| What::DiskStall(d.target()),
         effects: |m| m.disk(*process, DiskChange::Stall(true)),
         harm: Harm::Useless(process),
-    }
-    impl Fault {
         /// Suspends all operations of the process's disk until the fault is healed.
-        pub fn disk_stall(process: ProcessId) -> Self {
-            Self::new(What::DiskStall(process))
-        }
+        pub fn disk_stall(process: ProcessId);
     }
 
     /// Takes this share of each core of the process's machine.
     CpuTheft(process: P, share: Probability) {
         /// A part of each CPU core is taken.
-        kind: CpuTheft = "cpu-theft",
-        category: Category::Resources,
+        kind: CpuTheft = "cpu-theft" in Resources,
         text: [PROCESS, PROBABILITY],
         draw: |d| What::CpuTheft(d.target(), d.up_to(99)),
         effects: |m| m.pair(Effect::StealCpu(*process, machine::ppm(*share)), Effect::StealCpu(*process, 0)),
         amount: Amount::Probability(share),
         harm: if share.get() >= 1.0 { Harm::Useless(process) } else { Harm::None },
-    }
-    impl Fault {
         /// Takes this share of each core of the process's machine. At 0.95, [`cpu::work`](crate::cpu::work) takes
         /// twenty times as long; at 1 it makes no progress. The fault takes no whole cores, because that would not slow
         /// an idle machine. If two such faults affect one machine, the greater share applies.
         ///
         /// # Panics
         /// If `share` is not within 0..=1.
-        #[track_caller]
-        pub fn steal_cpu(process: ProcessId, share: impl TryInto<Probability, Error: fmt::Display>) -> Self {
-            Self::new(What::CpuTheft(process, checked(share)))
-        }
+        pub fn steal_cpu(process: ProcessId, share: impl TryInto<Probability, Error: fmt::Display>);
     }
 
     /// Takes this share of the memory of the process's machine. Healing starts the processes that were killed for it.
     MemoryPressure(process: P, share: Probability) {
         /// A part of the memory is taken.
-        kind: MemoryPressure = "memory-pressure",
-        category: Category::Resources,
+        kind: MemoryPressure = "memory-pressure" in Resources,
         text: [PROCESS, PROBABILITY],
         draw: |d| What::MemoryPressure(d.target(), d.up_to(99)),
         effects: |m| {
@@ -165,132 +118,92 @@ family! {
         amount: Amount::Probability(share),
         // The fault may kill the named process. The other processes of its machine are not known here.
         harm: Harm::Down(process),
-    }
-    impl Fault {
         /// Takes this share of the memory of the process's machine. While the rest is too small for the memory in use,
         /// the process that uses most is killed. Healing starts the processes that were killed for this reason. If two
         /// such faults affect one machine, the greater share applies.
         ///
         /// # Panics
         /// If `share` is not within 0..=1.
-        #[track_caller]
-        pub fn memory_pressure(process: ProcessId, share: impl TryInto<Probability, Error: fmt::Display>) -> Self {
-            Self::new(What::MemoryPressure(process, checked(share)))
-        }
+        pub fn memory_pressure(process: ProcessId, share: impl TryInto<Probability, Error: fmt::Display>);
     }
 
     /// Makes file syncs fail with EIO, with this probability. The affected data counts as written: reads return it, and
     /// a power loss loses it.
     DiskSyncDrops(process: P, probability: Probability) {
         /// File syncs fail, and the affected data counts as written.
-        kind: DiskSyncDrops = "disk-sync-drops",
-        category: Category::Data,
+        kind: DiskSyncDrops = "disk-sync-drops" in Data,
         text: [PROCESS, PROBABILITY],
         draw: |d| What::DiskSyncDrops(d.target(), d.up_to(30)),
         effects: |m| m.disk(*process, DiskChange::SyncDrops(*probability)),
         amount: Amount::Probability(probability),
         harm: Harm::Useless(process).if_frequent(probability.get()),
-    }
-    impl Fault {
         /// Makes file syncs of the process fail with EIO, with this probability, and marks the affected data as
         /// written. Reads still return the data and a later sync succeeds, but a power loss loses it. This is the
         /// behaviour of ext4 and XFS on Linux.
         ///
         /// # Panics
         /// If `probability` is not within 0..=1.
-        #[track_caller]
-        pub fn disk_sync_drops(
-            process: ProcessId,
-            probability: impl TryInto<Probability, Error: fmt::Display>,
-        ) -> Self {
-            Self::new(What::DiskSyncDrops(process, checked(probability)))
-        }
+        pub fn disk_sync_drops(process: ProcessId, probability: impl TryInto<Probability, Error: fmt::Display>);
     }
 
     /// Makes file syncs fail with EIO, with this probability, and discards the affected data at once.
     DiskSyncReverts(process: P, probability: Probability) {
         /// File syncs fail, and the affected data is discarded.
-        kind: DiskSyncReverts = "disk-sync-reverts",
-        category: Category::Data,
+        kind: DiskSyncReverts = "disk-sync-reverts" in Data,
         text: [PROCESS, PROBABILITY],
         draw: |d| What::DiskSyncReverts(d.target(), d.up_to(30)),
         effects: |m| m.disk(*process, DiskChange::SyncReverts(*probability)),
         amount: Amount::Probability(probability),
         harm: Harm::Useless(process).if_frequent(probability.get()),
-    }
-    impl Fault {
         /// Makes file syncs of the process fail with EIO, with this probability, and discards the affected data at
         /// once: reads return the previous contents.
         ///
         /// # Panics
         /// If `probability` is not within 0..=1.
-        #[track_caller]
-        pub fn disk_sync_reverts(
-            process: ProcessId,
-            probability: impl TryInto<Probability, Error: fmt::Display>,
-        ) -> Self {
-            Self::new(What::DiskSyncReverts(process, checked(probability)))
-        }
+        pub fn disk_sync_reverts(process: ProcessId, probability: impl TryInto<Probability, Error: fmt::Display>);
     }
 
     /// Makes every change to the disk fail with EROFS.
     DiskReadOnly(process: P) {
         /// A disk is read-only.
-        kind: DiskReadOnly = "disk-read-only",
-        category: Category::Data,
+        kind: DiskReadOnly = "disk-read-only" in Data,
         text: [PROCESS],
         draw: |d| What::DiskReadOnly(d.target()),
         effects: |m| m.disk(*process, DiskChange::ReadOnly(true)),
         harm: Harm::Useless(process),
-    }
-    impl Fault {
         /// Makes the process's disk read-only, as file systems do by themselves after errors. Every change fails with
         /// EROFS.
-        pub fn disk_read_only(process: ProcessId) -> Self {
-            Self::new(What::DiskReadOnly(process))
-        }
+        pub fn disk_read_only(process: ProcessId);
     }
 
     /// Limits the operations a second; excess operations wait.
     DiskIops(process: P, operations: u64) {
         /// The operations of a disk are limited to a number a second.
-        kind: DiskIops = "disk-iops",
-        category: Category::Resources,
+        kind: DiskIops = "disk-iops" in Resources,
         text: [PROCESS, number()],
         flaw: |_| (*operations == 0).then_some(machine::NO_PROGRESS),
         draw: |d| What::DiskIops(d.target(), 10 << d.below(10)),
         effects: |m| m.disk(*process, DiskChange::Iops(Some(*operations))),
-    }
-    impl Fault {
         /// Limits the process's disk to `operations` reads, writes and syncs a second. Excess operations wait.
         ///
         /// # Panics
         /// If `operations` is 0.
-        #[track_caller]
-        pub fn disk_iops(process: ProcessId, operations: u64) -> Self {
-            Self::new(What::DiskIops(process, operations))
-        }
+        pub fn disk_iops(process: ProcessId, operations: u64);
     }
 
     /// Limits the bytes a second; excess operations wait.
     DiskBandwidth(process: P, bytes: Bytes) {
         /// The bandwidth of a disk is limited.
-        kind: DiskBandwidth = "disk-bandwidth",
-        category: Category::Resources,
+        kind: DiskBandwidth = "disk-bandwidth" in Resources,
         text: [PROCESS, SIZE],
         flaw: |_| (bytes.0 == 0).then_some(machine::NO_PROGRESS),
         draw: |d| What::DiskBandwidth(d.target(), Bytes::kib(1 << d.below(15))),
         effects: |m| m.disk(*process, DiskChange::Bandwidth(Some(*bytes))),
-    }
-    impl Fault {
         /// Limits the bandwidth of the process's disk for reads and writes. Excess operations wait.
         ///
         /// # Panics
         /// If `bytes_per_second` is 0.
-        #[track_caller]
-        pub fn disk_bandwidth(process: ProcessId, bytes_per_second: Bytes) -> Self {
-            Self::new(What::DiskBandwidth(process, bytes_per_second))
-        }
+        pub fn disk_bandwidth(process: ProcessId, bytes_per_second: Bytes);
     }
 }
 

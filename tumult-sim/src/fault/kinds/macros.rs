@@ -4,19 +4,12 @@
 //! An enum must be declared in one piece, but the entries do not fit into one file. So `family!` stores the entries of
 //! a file, `join_families!` concatenates them, and `table!` generates the code: one `match` for each clause.
 
-/// Defines the constructors of one file's entries, and stores the rest of the entries in the macro `entries!`.
+/// Stores the entries of one file in the macro `entries!`.
 macro_rules! family {
-    ($($(#[$doc:meta])* $name:ident $fields:tt $clauses:tt impl Fault { $($constructors:tt)* })*) => {
-        // The clauses are expanded in the parent module. With this import, the constructors see the same names.
-        use super::*;
-
-        impl Fault {
-            $($($constructors)*)*
-        }
-
+    ($($entries:tt)*) => {
         macro_rules! entries {
             ($families:tt $earlier:tt) => {
-                join_families!($families $earlier [$($(#[$doc])* $name $fields $clauses)*]);
+                join_families!($families $earlier [$($entries)*]);
             };
         }
         pub(super) use entries;
@@ -34,15 +27,14 @@ macro_rules! join_families {
     };
 }
 
-/// Generates both enums and their methods. In the `match` for an optional clause, the arm of an entry without the
-/// clause is empty, and the default follows the `match`.
+/// Generates both enums, their methods and the constructors. In the `match` for an optional clause, the arm of an entry
+/// without the clause is empty, and the default follows the `match`.
 macro_rules! table {
     ($(
         $(#[$doc:meta])*
         $name:ident($($(#[$serde:meta])* $field:ident: $type:ty),+) {
             // Kinds that share a variant differ in its second field, whose value follows `for`.
-            $($(#[$kind_doc:meta])* kind: $kind:ident = $verb:literal $(for $latent:path)?,)+
-            category: $category:expr,
+            $($(#[$kind_doc:meta])* kind: $kind:ident = $verb:literal in $category:ident $(for $latent:path)?,)+
             text: [$($form:expr),+ $(,)?],
             $(instant: $instant:expr,)?
             $(processes: $processes:expr,)?
@@ -53,6 +45,7 @@ macro_rules! table {
             effects: |$maker:ident| $effects:expr,
             $(amount: $amount:expr,)?
             $(harm: $harm:expr,)?
+            $($(#[$fn_doc:meta])* pub fn $($fn_name:ident)/+ ($($parameters:tt)*) $(=> $what:expr)?;)+
         }
     )*) => {
         /// The effect of a fault.
@@ -71,6 +64,10 @@ macro_rules! table {
             $($($(#[$kind_doc])* $kind,)+)*
         }
 
+        impl Fault {
+            $($(constructor!($name, $(#[$fn_doc])* $($fn_name)/+ ($($parameters)*) $(=> $what)?);)+)*
+        }
+
         impl FaultKind {
             /// All kinds, in the order of their declaration.
             pub const ALL: [Self; [$($($verb,)+)*].len()] = [$($(Self::$kind,)+)*];
@@ -82,7 +79,7 @@ macro_rules! table {
 
             /// Returns the category in journals.
             pub(crate) const fn category(self) -> Category {
-                match self { $($(Self::$kind)|+ => $category,)* }
+                match self { $($(Self::$kind => Category::$category,)+)* }
             }
 
             /// Returns the disk fault of this kind, if it is one that causes no error.
@@ -185,26 +182,35 @@ macro_rules! table {
     };
 }
 
-/// Defines the constructors of a network fault: one for the link between two processes, and one for all links. Each
-/// argument is converted to the type of its field.
-macro_rules! between {
-    ($(#[$doc:meta])* $two:ident, $everywhere:ident => $what:ident($($arg:ident: $type:ty),* $(,)?)) => {
+/// Defines a constructor of the variant `$name`.
+macro_rules! constructor {
+    // The entry gives the value.
+    ($name:ident, $(#[$doc:meta])* $new:ident($($arg:ident: $type:ty),* $(,)?) => $what:expr) => {
         $(#[$doc])*
-        ///
-        /// # Panics
-        /// If `a` and `b` are the same process, or an argument is out of range.
         #[track_caller]
-        pub fn $two(a: ProcessId, b: ProcessId $(, $arg: $type)*) -> Self {
-            Self::new(What::$what(Between::Two(a, b) $(, checked($arg))*))
+        pub fn $new($($arg: $type),*) -> Self {
+            Self::new($what)
         }
-
-        #[doc = concat!("Like [`", stringify!($two), "`](Self::", stringify!($two), "), between all processes.")]
-        ///
-        /// # Panics
-        /// If an argument is out of range.
-        #[track_caller]
-        pub fn $everywhere($($arg: $type),*) -> Self {
-            Self::new(What::$what(Between::Everyone $(, checked($arg))*))
-        }
+    };
+    // Each argument is converted to its field.
+    ($name:ident, $(#[$doc:meta])* $new:ident($($arg:ident: $type:ty),* $(,)?)) => {
+        constructor!($name, $(#[$doc])* $new($($arg: $type),*) => What::$name($(checked($arg)),*));
+    };
+    // The first field is the link between two processes, or all links.
+    ($name:ident, $(#[$doc:meta])* $two:ident / $all:ident($($arg:ident: $type:ty),* $(,)?)) => {
+        constructor!($name,
+            $(#[$doc])*
+            ///
+            /// # Panics
+            /// If `a` and `b` are the same process, or an argument is out of range.
+            $two(a: ProcessId, b: ProcessId $(, $arg: $type)*) => What::$name(Between::Two(a, b) $(, checked($arg))*)
+        );
+        constructor!($name,
+            #[doc = concat!("Like [`", stringify!($two), "`](Self::", stringify!($two), "), between all processes.")]
+            ///
+            /// # Panics
+            /// If an argument is out of range.
+            $all($($arg: $type),*) => What::$name(Between::Everyone $(, checked($arg))*)
+        );
     };
 }

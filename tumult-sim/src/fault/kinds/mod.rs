@@ -4,14 +4,12 @@
 //! therefore goes at the end of `added.rs`. The entries of all files use the imports of this file, and name the
 //! helpers of their own file by path, such as `machine::ppm`.
 //!
-//! An entry consists of the variant with named fields, its clauses, and an `impl Fault` with its constructors. The
-//! clauses are Rust expressions, in the order of this table. `processes`, `flaw`, `effects`, `amount` and `harm` see
-//! the fields by reference.
+//! An entry consists of the variant with named fields, its clauses in the order of this table, and its constructors.
+//! The clauses are Rust expressions; `processes`, `flaw`, `effects`, `amount` and `harm` see the fields by reference.
 //!
 //! | clause | meaning | default |
 //! |---|---|---|
-//! | `kind` | the variant of [`FaultKind`], and its verb in plans | required |
-//! | `category` | the [`Category`] in journals | required |
+//! | `kind` | the variant of [`FaultKind`], its verb in plans, and its [`Category`] in journals | required |
 //! | `text` | one [`Form`](super::text::form::Form) for each field, which parses and prints it | required |
 //! | `instant` | marks a fault without a duration; the error message if it is given one | the fault can last |
 //! | `processes` | the processes that the fault names; naming one twice is an error | those of all fields |
@@ -22,6 +20,9 @@
 //! | `effects` | adds the effects that inject and heal the fault to a [`Maker`] | required |
 //! | `amount` | the field that is reduced to explain a failure, as an [`Amount`] | none |
 //! | `harm` | the [`Harm`] that budgets count | none |
+//!
+//! A constructor of [`Fault`] is a signature whose arguments are converted to the fields, unless `=>` and a [`What`]
+//! follow. `pub fn loss / loss_everywhere(…)` declares two, for one link and for all links, without the first field.
 
 use std::fmt;
 use std::time::Duration;

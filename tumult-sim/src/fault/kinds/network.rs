@@ -4,8 +4,7 @@ family! {
     /// Blocks all packets between the groups. Processes in no group are unaffected.
     Partition(groups: Vec<Vec<P>>) {
         /// Groups of processes cannot reach each other.
-        kind: Partition = "partition",
-        category: Category::Network,
+        kind: Partition = "partition" in Network,
         text: [GROUPS],
         flaw: |_| (groups.len() < 2 || groups.iter().any(Vec::is_empty))
             .then_some("a partition needs two or more groups, none of them empty, as in `{a} | {b,c}`"),
@@ -18,42 +17,32 @@ family! {
         },
         effects: |m| m.separate(groups),
         harm: Harm::Separated(groups),
-    }
-    impl Fault {
         /// Blocks all packets between the groups. Processes in no group are unaffected.
         ///
         /// # Panics
         /// If there are fewer than two groups, a group is empty, or a process is in two groups.
-        #[track_caller]
-        pub fn partition(groups: &[&[ProcessId]]) -> Self {
-            Self::new(What::Partition(groups.iter().map(|g| g.to_vec()).collect()))
-        }
+        pub fn partition(groups: &[&[ProcessId]])
+            => What::Partition(groups.iter().map(|g| g.to_vec()).collect());
     }
 
     /// Blocks all packets between the process and every other process.
     Isolate(process: P) {
         /// A process is disconnected from all others.
-        kind: Isolate = "isolate",
-        category: Category::Network,
+        kind: Isolate = "isolate" in Network,
         text: [PROCESS],
         weight: 2,
         needs: Needs::TargetAndPeer,
         draw: |d| What::Isolate(d.target()),
         effects: |m| m.around(*process, LinkChange::Cut),
         harm: Harm::Isolated(std::slice::from_ref(process)),
-    }
-    impl Fault {
         /// Blocks all packets between the process and every other process.
-        pub fn isolate(process: ProcessId) -> Self {
-            Self::new(What::Isolate(process))
-        }
+        pub fn isolate(process: ProcessId);
     }
 
     /// Blocks packets from the first process to the second.
     Cut(from: P, to: P) {
         /// Packets from one process to another are blocked.
-        kind: Cut = "cut",
-        category: Category::Network,
+        kind: Cut = "cut" in Network,
         text: [PROCESS, PROCESS.after_mark("->")],
         weight: 2,
         needs: Needs::Processes(2),
@@ -63,42 +52,31 @@ family! {
         },
         effects: |m| m.overlay([*from], [*to], false, LinkChange::Cut),
         harm: Harm::OneWay(from, to),
-    }
-    impl Fault {
         /// Blocks packets from `from` to `to`. The opposite direction stays open.
         ///
         /// # Panics
         /// If `from` and `to` are the same process.
-        #[track_caller]
-        pub fn cut(from: ProcessId, to: ProcessId) -> Self {
-            Self::new(What::Cut(from, to))
-        }
+        pub fn cut(from: ProcessId, to: ProcessId);
     }
 
     /// Holds packets until the fault is healed; they then arrive in order.
     Hold(links: Between<P>) {
         /// Packets are held until the fault is healed.
-        kind: Hold = "hold",
-        category: Category::Network,
+        kind: Hold = "hold" in Network,
         text: [LINKS],
         weight: 2,
         needs: Needs::Processes(2),
         draw: |d| What::Hold(d.between()),
         effects: |m| m.between(links, LinkChange::Hold),
         harm: Harm::Cut(links),
-    }
-    impl Fault {
-        between! {
-            /// Holds packets between the two processes until the fault is healed; they then arrive in order.
-            hold, hold_everywhere => Hold()
-        }
+        /// Holds packets between the two processes until the fault is healed; they then arrive in order.
+        pub fn hold / hold_everywhere();
     }
 
     /// Drops packets with this probability, in addition to the link's own loss.
     Loss(links: Between<P>, probability: Probability) {
         /// Packets are lost.
-        kind: Loss = "loss",
-        category: Category::Network,
+        kind: Loss = "loss" in Network,
         text: [LINKS, PROBABILITY],
         weight: 2,
         needs: Needs::Processes(2),
@@ -106,77 +84,56 @@ family! {
         effects: |m| m.between(links, LinkChange::Loss(*probability)),
         amount: Amount::Probability(probability),
         harm: Harm::Cut(links).if_frequent(probability.get()),
-    }
-    impl Fault {
-        between! {
-            /// Drops packets between the two processes with this probability, in addition to the loss of their link.
-            loss, loss_everywhere => Loss(probability: impl TryInto<Probability, Error: fmt::Display>)
-        }
+        /// Drops packets between the two processes with this probability, in addition to the loss of their link.
+        pub fn loss / loss_everywhere(probability: impl TryInto<Probability, Error: fmt::Display>);
     }
 
     /// Delivers packets twice with this probability, in addition to the link's own.
     Duplicate(links: Between<P>, probability: Probability) {
         /// Packets arrive twice.
-        kind: Duplicate = "duplicate",
-        category: Category::Network,
+        kind: Duplicate = "duplicate" in Network,
         text: [LINKS, PROBABILITY],
         weight: 2,
         needs: Needs::Processes(2),
         draw: |d| What::Duplicate(d.between(), d.up_to(50)),
         effects: |m| m.between(links, LinkChange::Duplicate(*probability)),
         amount: Amount::Probability(probability),
-    }
-    impl Fault {
-        between! {
-            /// Delivers packets between the two processes twice with this probability, in addition to the link's own.
-            duplicate, duplicate_everywhere => Duplicate(probability: impl TryInto<Probability, Error: fmt::Display>)
-        }
+        /// Delivers packets between the two processes twice with this probability, in addition to the link's own.
+        pub fn duplicate / duplicate_everywhere(probability: impl TryInto<Probability, Error: fmt::Display>);
     }
 
     /// Lets packets overtake others with this probability, in addition to the link's own.
     Reorder(links: Between<P>, probability: Probability) {
         /// Packets overtake others.
-        kind: Reorder = "reorder",
-        category: Category::Network,
+        kind: Reorder = "reorder" in Network,
         text: [LINKS, PROBABILITY],
         weight: 2,
         needs: Needs::Processes(2),
         draw: |d| What::Reorder(d.between(), d.up_to(50)),
         effects: |m| m.between(links, LinkChange::Reorder(*probability)),
         amount: Amount::Probability(probability),
-    }
-    impl Fault {
-        between! {
-            /// Lets packets between the two processes overtake others with this probability, in addition to the link's
-            /// own.
-            reorder, reorder_everywhere => Reorder(probability: impl TryInto<Probability, Error: fmt::Display>)
-        }
+        /// Lets packets between the two processes overtake others with this probability, in addition to the link's own.
+        pub fn reorder / reorder_everywhere(probability: impl TryInto<Probability, Error: fmt::Display>);
     }
 
     /// Delays packets by this duration.
     Delay(links: Between<P>, #[serde(with = "serde_ns")] by: Duration) {
         /// Packets are delayed.
-        kind: Delay = "delay",
-        category: Category::Network,
+        kind: Delay = "delay" in Network,
         text: [LINKS, span("a duration, such as 5ms")],
         weight: 2,
         needs: Needs::Processes(2),
         draw: |d| What::Delay(d.between(), d.millis(1, 1_000)),
         effects: |m| m.between(links, LinkChange::Delay(*by)),
         amount: Amount::Delay(by),
-    }
-    impl Fault {
-        between! {
-            /// Delays packets between the two processes by `by`.
-            delay, delay_everywhere => Delay(by: Duration)
-        }
+        /// Delays packets between the two processes by `by`.
+        pub fn delay / delay_everywhere(by: Duration);
     }
 
     /// Blocks all packets between the groups; the process reaches all of them.
     Bridge(via: P, groups: Vec<Vec<P>>) {
         /// Groups of processes cannot reach each other, but one process reaches all of them.
-        kind: Bridge = "bridge",
-        category: Category::Network,
+        kind: Bridge = "bridge" in Network,
         text: [PROCESS, GROUPS],
         flaw: |_| (groups.len() < 2 || groups.iter().any(Vec::is_empty))
             .then_some("a bridge needs two or more groups, none of them empty, as in `b {a} | {c,d}`"),
@@ -188,24 +145,19 @@ family! {
         },
         effects: |m| m.separate(groups),
         harm: Harm::Separated(groups),
-    }
-    impl Fault {
         /// Blocks all packets between the groups, while `via` stays connected to all of them.
         ///
         /// # Panics
         /// If there are fewer than two groups, a group is empty, a process is in two groups, or `via` is in a group.
-        #[track_caller]
-        pub fn bridge(via: ProcessId, groups: &[&[ProcessId]]) -> Self {
-            Self::new(What::Bridge(via, groups.iter().map(|g| g.to_vec()).collect()))
-        }
+        pub fn bridge(via: ProcessId, groups: &[&[ProcessId]])
+            => What::Bridge(via, groups.iter().map(|g| g.to_vec()).collect());
     }
 
     /// Holds the packets of these processes, adding one process after each step in the first order, then releasing one
     /// after each step in the second order.
     Swizzle(clog: Vec<P>, unclog: Vec<P>, #[serde(with = "serde_ns")] step: Duration) {
         /// Processes are disconnected one by one, and reconnected in another order.
-        kind: Swizzle = "swizzle",
-        category: Category::Network,
+        kind: Swizzle = "swizzle" in Network,
         text: [
             GROUP,
             GROUP.after("back", "the same processes in the order in which they come back"),
@@ -244,25 +196,19 @@ family! {
             }
         },
         harm: Harm::Isolated(clog),
-    }
-    impl Fault {
         /// Holds the packets of `processes`, adding one process after each `step` in this order. Then releases them one
         /// by one in the order of `back`. The order in which a network recovers reveals defects that a partition does
         /// not ("swizzle-clogging" in FoundationDB's simulation).
         ///
         /// # Panics
         /// If `back` does not contain the same processes, each once, or `step` is zero.
-        #[track_caller]
-        pub fn swizzle(processes: &[ProcessId], back: &[ProcessId], step: Duration) -> Self {
-            Self::new(What::Swizzle(processes.to_vec(), back.to_vec(), step))
-        }
+        pub fn swizzle(processes: &[ProcessId], back: &[ProcessId], step: Duration);
     }
 
     /// Alternates the links: blocks all packets for the first duration, passes them for the second.
     Flap(links: Between<P>, #[serde(with = "serde_ns")] down: Duration, #[serde(with = "serde_ns")] up: Duration) {
         /// A link alternates between down and up.
-        kind: Flap = "flap",
-        category: Category::Network,
+        kind: Flap = "flap" in Network,
         text: [
             LINKS,
             span("the time down, such as 200ms").after("down", "a time"),
@@ -277,63 +223,47 @@ family! {
         },
         effects: |m| m.between(links, LinkChange::Flap(*down, *up)),
         harm: Harm::Cut(links),
-    }
-    impl Fault {
-        between! {
-            /// Alternates the link between the two processes: it blocks all packets for `down` and passes them for
-            /// `up`.
-            flap, flap_everywhere => Flap(down: Duration, up: Duration)
-        }
+        /// Alternates the link between the two processes: it blocks all packets for `down` and passes them for `up`.
+        pub fn flap / flap_everywhere(down: Duration, up: Duration);
     }
 
     /// Flips one to three bits of the payload with this probability, in addition to the link's own.
     Corrupt(links: Between<P>, probability: Probability) {
         /// Bits in packets are flipped.
-        kind: Corrupt = "corrupt",
-        category: Category::Network,
+        kind: Corrupt = "corrupt" in Network,
         text: [LINKS, PROBABILITY],
         needs: Needs::Processes(2),
         draw: |d| What::Corrupt(d.between(), d.up_to(20)),
         effects: |m| m.between(links, LinkChange::Corrupt(*probability)),
         amount: Amount::Probability(probability),
         harm: Harm::Cut(links).if_frequent(probability.get()),
-    }
-    impl Fault {
-        between! {
-            /// Flips one to three bits in the payload of packets between the two processes with this probability, in
-            /// addition to the link's own. A damaged segment of a stream is dropped because of its checksum.
-            corrupt, corrupt_everywhere => Corrupt(probability: impl TryInto<Probability, Error: fmt::Display>)
-        }
+        /// Flips one to three bits in the payload of packets between the two processes with this probability, in
+        /// addition to the link's own. A damaged segment of a stream is dropped because of its checksum.
+        pub fn corrupt / corrupt_everywhere(probability: impl TryInto<Probability, Error: fmt::Display>);
     }
 
     /// Damages the header with this probability, in addition to the link's own.
     CorruptHeader(links: Between<P>, probability: Probability) {
         /// Packet headers are damaged.
-        kind: CorruptHeader = "corrupt-header",
-        category: Category::Network,
+        kind: CorruptHeader = "corrupt-header" in Network,
         text: [LINKS, PROBABILITY],
         needs: Needs::Processes(2),
         draw: |d| What::CorruptHeader(d.between(), d.up_to(20)),
         effects: |m| m.between(links, LinkChange::CorruptHeader(*probability)),
         amount: Amount::Probability(probability),
         harm: Harm::Cut(links).if_frequent(probability.get()),
-    }
-    impl Fault {
-        between! {
-            /// Damages the headers of packets between the two processes with this probability, in addition to the
-            /// link's own. Three quarters of these packets are dropped because of their checksum; the others arrive at
-            /// another port.
-            corrupt_header, corrupt_header_everywhere => CorruptHeader(
-                probability: impl TryInto<Probability, Error: fmt::Display>,
-            )
-        }
+        /// Damages the headers of packets between the two processes with this probability, in addition to the link's
+        /// own. Three quarters of these packets are dropped because of their checksum; the others arrive at another
+        /// port.
+        pub fn corrupt_header / corrupt_header_everywhere(
+            probability: impl TryInto<Probability, Error: fmt::Display>,
+        );
     }
 
     /// Limits the bandwidth of each link.
     Throttle(links: Between<P>, bandwidth: Bandwidth) {
         /// The bandwidth of links is limited.
-        kind: Throttle = "throttle",
-        category: Category::Network,
+        kind: Throttle = "throttle" in Network,
         text: [LINKS, BANDWIDTH],
         flaw: |_| (bandwidth.get() == 0).then_some("the bandwidth must be above 0B/s; to block all packets, use `cut`"),
         needs: Needs::Processes(2),
@@ -343,19 +273,14 @@ family! {
         },
         effects: |m| m.between(links, LinkChange::Throttle(*bandwidth)),
         amount: Amount::Bandwidth(bandwidth),
-    }
-    impl Fault {
-        between! {
-            /// Limits the bandwidth of each link between the two processes. Excess packets wait in the link's queue.
-            throttle, throttle_everywhere => Throttle(bandwidth: Bandwidth)
-        }
+        /// Limits the bandwidth of each link between the two processes. Excess packets wait in the link's queue.
+        pub fn throttle / throttle_everywhere(bandwidth: Bandwidth);
     }
 
     /// Drops packets in bursts. At each packet, a burst begins with the first probability and ends with the second.
     BurstLoss(links: Between<P>, enter: Probability, leave: Probability) {
         /// Packets are lost in bursts.
-        kind: BurstLoss = "burst-loss",
-        category: Category::Network,
+        kind: BurstLoss = "burst-loss" in Network,
         text: [LINKS, PROBABILITY.after("enter", "a probability"), PROBABILITY.after("leave", "a probability")],
         flaw: |_| (!leave.possible())
             .then_some("a burst would never end; the probability after `leave` must be greater than 0"),
@@ -363,51 +288,37 @@ family! {
         draw: |d| What::BurstLoss(d.between(), d.up_to(10), d.up_to(50)),
         effects: |m| m.between(links, LinkChange::BurstLoss(BurstLoss::new(*enter, *leave))),
         harm: Harm::Cut(links).if_frequent(BurstLoss::new(*enter, *leave).mean()),
-    }
-    impl Fault {
-        between! {
-            /// Drops packets between the two processes in bursts, in addition to the loss of their link. At each
-            /// packet, a burst begins with the probability `enter` and ends with the probability `leave`.
-            burst_loss, burst_loss_everywhere => BurstLoss(
-                enter: impl TryInto<Probability, Error: fmt::Display>,
-                leave: impl TryInto<Probability, Error: fmt::Display>,
-            )
-        }
+        /// Drops packets between the two processes in bursts, in addition to the loss of their link. At each packet, a
+        /// burst begins with the probability `enter` and ends with the probability `leave`.
+        pub fn burst_loss / burst_loss_everywhere(
+            enter: impl TryInto<Probability, Error: fmt::Display>,
+            leave: impl TryInto<Probability, Error: fmt::Display>,
+        );
     }
 
     /// Lets connections be established but delivers none of their bytes.
     BlackHole(links: Between<P>) {
         /// Connections are established but deliver no data.
-        kind: BlackHole = "black-hole",
-        category: Category::Network,
+        kind: BlackHole = "black-hole" in Network,
         text: [LINKS],
         needs: Needs::Processes(2),
         draw: |d| What::BlackHole(d.between()),
         effects: |m| m.between(links, LinkChange::BlackHole),
         harm: Harm::Cut(links),
-    }
-    impl Fault {
-        between! {
-            /// Lets connections between the two processes be established but delivers none of their bytes, as a broken
-            /// load balancer does. Datagrams pass.
-            black_hole, black_hole_everywhere => BlackHole()
-        }
+        /// Lets connections between the two processes be established but delivers none of their bytes, as a broken load
+        /// balancer does. Datagrams pass.
+        pub fn black_hole / black_hole_everywhere();
     }
 
     /// Resets all connections of the process, at both ends.
     Reset(process: P) {
         /// All connections of a process are reset.
-        kind: Reset = "reset",
-        category: Category::Network,
+        kind: Reset = "reset" in Network,
         text: [PROCESS],
         instant: "a reset is instantaneous; remove `for`, or use `black-hole` or `isolate`",
         draw: |d| What::Reset(d.target()),
         effects: |m| m.inject.push(Effect::ResetStreams(*process)),
-    }
-    impl Fault {
         /// Resets all connections of the process at once, at both ends, as a middlebox may do.
-        pub fn reset(process: ProcessId) -> Self {
-            Self::new(What::Reset(process))
-        }
+        pub fn reset(process: ProcessId);
     }
 }
