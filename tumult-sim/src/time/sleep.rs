@@ -19,7 +19,7 @@ use crate::kernel::world::World;
 ///
 /// # Panics
 /// Panics outside a simulation.
-#[inline]
+#[inline(always)]
 #[track_caller]
 pub fn sleep(duration: Duration) -> Sleep {
     let (until, deadline_ns) = with(|w| w.after(duration));
