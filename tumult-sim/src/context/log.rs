@@ -132,7 +132,7 @@ impl Listener {
         said.finish(about);
         let mut kept = None;
         if let Ok(mut world) = run.world.try_borrow_mut() {
-            let actor = world.actor;
+            let actor = world.actor();
             let target = if said.target.is_empty() { about.target() } else { &said.target };
             let log = Log {
                 at: world.now(),

@@ -57,7 +57,7 @@ pub(crate) fn polls(kernel_thread: i32) -> Option<u64> {
     let tell = || {
         let is_native = |run: &&Run| run.guests.try_borrow().is_ok_and(|guests| guests.is_none());
         let run = try_current().filter(|run| run.is_here() && run.executes.get()).filter(is_native);
-        let world = run.and_then(|run| run.world.try_borrow().ok()).filter(|world| world.actor.is_some());
+        let world = run.and_then(|run| run.world.try_borrow().ok()).filter(|world| world.actor().is_some());
         POLLS.store(world.map_or(NONE, |world| world.polls), Ordering::Relaxed);
         true
     };
@@ -83,7 +83,7 @@ fn here() -> Option<Seen> {
     let run = try_current().filter(|run| run.is_here())?;
     // The simulator itself is at work if the world is borrowed.
     let world = run.world.try_borrow().ok()?;
-    let process = world.actor.map(|actor| world.processes.get(actor.process).name.to_string())?;
+    let process = world.actor().map(|actor| world.processes.get(actor.process).name.to_string())?;
     Some(Seen { process, stack: Backtrace::force_capture() })
 }
 

@@ -59,7 +59,7 @@ fn log(run: &Run, text: &str, site: &str) {
         && run.executes.get()
         && !run.is_inert()
         && let Ok(mut world) = run.world.try_borrow_mut()
-        && let Some(actor) = world.actor
+        && let Some(actor) = world.actor()
     {
         let (at, process, task) = (world.now(), Some(actor.process.0), actor.task.map(TaskId::index));
         let (level, target, mark) = (tracing::Level::ERROR, Log::PANIC, Mark::Event);
@@ -69,7 +69,7 @@ fn log(run: &Run, text: &str, site: &str) {
 
 /// Stores the message of a panic for the code that catches it.
 fn note(run: &Run, mut message: String, site: String) {
-    let process = run.world.try_borrow().ok().and_then(|world| world.actor.map(|actor| actor.process));
+    let process = run.world.try_borrow().ok().and_then(|world| world.actor().map(|actor| actor.process));
     if !message.ends_with(OF_THREAD) {
         let said = if site.is_empty() { message.clone() } else { format!("{message} ({site})") };
         run.said.replace(Some((process, said)));

@@ -265,13 +265,14 @@ impl Run {
         let mut all = self.on_change.borrow_mut();
         let len = all.len().max(observed as usize + 1);
         all.resize_with(len, || None);
-        let earlier = all[observed as usize].take();
-        all[observed as usize] = Some(Box::new(move |run| {
-            if let Some(earlier) = &earlier {
+        let place = &mut all[observed as usize];
+        *place = Some(match place.take() {
+            None => Box::new(check),
+            Some(earlier) => Box::new(move |run| {
                 earlier(run);
-            }
-            check(run);
-        }));
+                check(run);
+            }),
+        });
     }
 
     /// Checks the invariants of an observed value that has changed.
@@ -295,9 +296,9 @@ impl Run {
 
     /// Runs `f` outside any process, for declarations and for checks between steps.
     pub(crate) fn outside_any_process<R>(&self, f: impl FnOnce() -> R) -> R {
-        let before = self.world.borrow_mut().actor.take();
+        let before = self.world.borrow_mut().act(None);
         let result = f();
-        self.world.borrow_mut().actor = before;
+        self.world.borrow_mut().act(before);
         result
     }
 
@@ -376,13 +377,13 @@ impl Run {
     pub(crate) fn stack_of(&self, id: TaskId, process: ProcessId) -> Option<Backtrace> {
         let _inert = self.inert();
         let actor = Some(Actor { process, task: Some(id) });
-        let before = std::mem::replace(&mut self.world.borrow_mut().actor, actor);
+        let before = self.world.borrow_mut().act(actor);
         self.looks.set(true);
         if self.poll(id).is_none() {
             panics::take();
         }
         self.looks.set(false);
-        self.world.borrow_mut().actor = before;
+        self.world.borrow_mut().act(before);
         self.seen.take()
     }
 

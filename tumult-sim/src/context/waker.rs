@@ -106,7 +106,7 @@ fn wake(word: u64) {
             run.world.borrow_mut().core.tasks.wake(id);
         }
         Some(run) => {
-            let acting = run.world.try_borrow().ok().and_then(|w| w.actor).and_then(|a| a.task);
+            let acting = run.world.try_borrow().ok().and_then(|w| w.actor()).and_then(|a| a.task);
             let who = acting.map_or_else(|| "the test".into(), |task| run.describe(task));
             let why = "a waker was kept in a static, or shared, from one run to the next";
             taint::mark(run.id, None, format!("{who} woke a task of another run: {why}"));

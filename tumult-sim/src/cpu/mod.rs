@@ -34,7 +34,7 @@ pub use work::{Work, work};
 
 #[track_caller]
 fn caller() -> ProcessId {
-    match with(|w| w.actor) {
+    match with(|w| w.actor()) {
         Some(actor) => actor.process,
         None => panic!("failed to use a CPU outside any process: use it in a process function"),
     }

@@ -18,7 +18,7 @@ pub use signal::signal;
 /// Panics outside a process.
 #[track_caller]
 pub fn id() -> ProcessId {
-    match with(|w| w.actor) {
+    match with(|w| w.actor()) {
         Some(actor) => actor.process,
         None => panic!("called outside any process: call it in a process function"),
     }
@@ -51,7 +51,7 @@ pub fn incarnation() -> Incarnation {
 #[track_caller]
 pub fn note(text: impl AsRef<str>) {
     with(|w| {
-        let process = w.actor.map_or(u32::MAX, |a| a.process.0);
+        let process = w.acting_number();
         let (now, word) = (w.now(), w.core.pair(process, 0));
         w.core.trace.note(now, crate::trace::Kind::Note, word, 0, text.as_ref().as_bytes());
     });

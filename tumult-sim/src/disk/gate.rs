@@ -16,7 +16,7 @@ use crate::time::Sleep;
 #[track_caller]
 pub(super) fn owner() -> io::Result<ProcessId> {
     with(|w| {
-        assert!(w.actor.is_some(), "failed to use a disk outside of a process: call this from a process function");
+        assert!(w.actor().is_some(), "failed to use a disk outside of a process: call this from a process function");
         w.living_actor().ok_or_else(ended)
     })
 }

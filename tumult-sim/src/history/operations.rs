@@ -74,7 +74,7 @@ impl<W: Recorded> Operations<W> {
     /// Adds an operation of the current process and returns its position.
     pub(super) fn invoke(&mut self, input: W::Input) -> usize {
         let invoked = self.step();
-        let process = with(|world| world.actor.map(|actor| actor.process));
+        let process = with(|world| world.actor().map(|actor| actor.process));
         let free = self.clients.iter().position(|client| client.process == process && !client.is_busy);
         let client = free.unwrap_or_else(|| self.add_client(process));
         self.clients[client].is_busy = true;

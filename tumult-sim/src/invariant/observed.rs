@@ -126,7 +126,7 @@ impl<T: Send + 'static> Observed<T> {
 #[inline(always)]
 fn changed(run: &Run, id: u32, note: Option<&str>) {
     let world = &mut *run.world.borrow_mut();
-    let process = world.actor.map_or(u32::MAX, |a| a.process.0);
+    let process = world.acting_number();
     let (kind, word, text) = match note {
         None => (Kind::Observe, world.core.pair(id, process), ""),
         Some(note) => (Kind::Note, world.core.pair(process, 0), note),

@@ -38,7 +38,7 @@ pub use reservation::{OutOfMemory, Reservation, reserve, try_reserve};
 
 #[track_caller]
 fn caller() -> ProcessId {
-    match with(|w| w.actor) {
+    match with(|w| w.actor()) {
         Some(actor) => actor.process,
         None => panic!("failed to use memory outside any process: use it in a process function"),
     }

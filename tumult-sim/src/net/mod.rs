@@ -51,7 +51,7 @@ pub type Verdict = PacketAction;
 /// Returns the current process, or `NotConnected` when it has ended.
 #[track_caller]
 fn current_process() -> std::io::Result<crate::base::ProcessId> {
-    let (actor, acts) = crate::context::with(|w| (w.actor, w.acts()));
+    let (actor, acts) = crate::context::with(|w| (w.actor(), w.acts()));
     let Some(actor) = actor else {
         panic!("failed to use a socket outside of a process: call this from a process function");
     };

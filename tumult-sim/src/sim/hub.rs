@@ -99,7 +99,7 @@ impl Hub {
                 let now = world.now();
                 let text = format!("{} {}", v.invariant.id, v.what);
                 world.core.trace.note(now, crate::trace::Kind::Violation, 0, 0, text.as_bytes());
-                world.actor.map(|a| a.process)
+                world.actor().map(|a| a.process)
             };
             if !self.collects.get() {
                 run.fail(Cause::from(v), process);
@@ -118,7 +118,7 @@ impl Attendant for Hub {
             // A cue at a set time has no causing event. A cue at a point of execution is caused by the event that
             // reached it.
             let mut world = current().world.borrow_mut();
-            if world.actor.is_none() {
+            if world.actor().is_none() {
                 world.core.follow(NO_EVENT);
             }
         }

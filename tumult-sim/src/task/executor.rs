@@ -152,7 +152,7 @@ const BESIDE: u64 = 16;
 /// suspended meanwhile, but nothing else runs: the test and native processes may use a lock that the thread holds, and
 /// would wait for it in real time.
 pub(crate) fn run_others(run: &Run, draws: Counter) {
-    let Some(current) = run.world.borrow().actor else { return };
+    let Some(current) = run.world.borrow().actor() else { return };
     if let Some(task) = current.task {
         run.world.borrow_mut().core.wake(Waiter::Task(task));
     }
@@ -286,7 +286,7 @@ fn start(run: &Run, process: ProcessId) {
         }
         let (site, started) = (p.site, p.changed);
         world.core.follow(started);
-        world.actor = Some(crate::kernel::world::Actor { process, task: None });
+        world.act(Some(crate::kernel::world::Actor { process, task: None }));
         site
     };
     match catch(|| factory()) {
@@ -296,7 +296,7 @@ fn start(run: &Run, process: ProcessId) {
         }
         Err(caught) => run.fail(Cause::Panic { message: caught.message, site: caught.site }, Some(process)),
     }
-    run.world.borrow_mut().actor = None;
+    run.world.borrow_mut().act(None);
 }
 
 /// Returns all live tasks, for reports.

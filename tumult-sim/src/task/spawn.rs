@@ -68,7 +68,7 @@ impl Builder {
 fn parent() -> Option<(&'static Run, ProcessId)> {
     let run = current();
     let world = run.world.borrow();
-    let Some(actor) = world.actor else {
+    let Some(actor) = world.actor() else {
         panic!("failed to spawn a task outside any process: spawn it in a process function");
     };
     (!run.is_inert() && world.acts()).then_some((run, actor.process))

@@ -88,7 +88,7 @@ pub(crate) fn start_main(
     environment: &[(String, String)],
     shares_statics: bool,
 ) -> Result<impl Future<Output = ()> + use<>, Error> {
-    let actor = context::with(|w| w.actor).expect("a process function is started for its process");
+    let actor = context::with(|w| w.actor()).expect("a process function is started for its process");
     crate::hosted::footprint::occupy();
     let life = Life::begin(actor.process, environment, shares_statics)?;
     let thread = Thread::new(&life, Box::new(move || run_main(body)));

@@ -227,6 +227,12 @@ impl Processes {
         &self.cells[id.index()]
     }
 
+    /// Returns a process if it exists.
+    #[inline]
+    pub(crate) fn find(&self, id: ProcessId) -> Option<&Process> {
+        self.cells.get(id.index())
+    }
+
     #[inline]
     pub(crate) fn get_mut(&mut self, id: ProcessId) -> &mut Process {
         &mut self.cells[id.index()]

@@ -31,9 +31,8 @@ const fn state(id: TaskId, flags: u64) -> u64 {
     id.bits() << 3 | flags
 }
 
-/// The state of a task. The fields of each wake and poll come first, so that they share a cache line.
+/// The state of a task. Its size is a power of two, which makes it faster to index.
 #[derive(Debug)]
-#[repr(C)]
 struct Cell {
     /// The bits of its ID, and the flags above. One comparison thus tells that an ID is valid and that its task waits.
     state: u64,
@@ -48,7 +47,6 @@ struct Cell {
     /// Neighbours in the linked list of its process's tasks.
     next: u32,
     prev: u32,
-    name: &'static str,
     site: Site,
 }
 
@@ -88,6 +86,8 @@ pub(crate) struct Row {
 #[derive(Debug)]
 pub(crate) struct Tasks {
     cells: Vec<Cell>,
+    /// The name of each task.
+    names: Vec<&'static str>,
     free: Vec<u32>,
     ready: Ready,
     policy: Policy,
@@ -112,6 +112,7 @@ impl Tasks {
     pub(crate) fn new(schedule: Schedule, key: &Key) -> Self {
         Self {
             cells: vec![],
+            names: vec![],
             free: vec![],
             ready: Ready::default(),
             policy: Policy::new(schedule, key),
@@ -147,12 +148,13 @@ impl Tasks {
             children: 0,
             next: *list,
             prev: NONE,
-            name,
             site,
         };
-        match self.cells.get_mut(id.index() as usize) {
-            Some(slot) => *slot = cell,
-            None => self.cells.push(cell),
+        if let Some(slot) = self.cells.get_mut(id.index() as usize) {
+            (*slot, self.names[id.index() as usize]) = (cell, name);
+        } else {
+            self.cells.push(cell);
+            self.names.push(name);
         }
         if *list != NONE {
             self.cells[*list as usize].prev = id.index();
@@ -371,8 +373,8 @@ impl Tasks {
     }
 
     pub(crate) fn row(&self, id: TaskId) -> Row {
-        let c = &self.cells[id.index() as usize];
-        Row { id, process: ProcessId(c.process), name: c.name, site: c.site, wakes: c.wakes, ready: c.is_queued() }
+        let (c, name) = (&self.cells[id.index() as usize], self.names[id.index() as usize]);
+        Row { id, process: ProcessId(c.process), name, site: c.site, wakes: c.wakes, ready: c.is_queued() }
     }
 
     /// Returns all living tasks, by slot.

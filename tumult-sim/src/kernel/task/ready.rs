@@ -29,6 +29,10 @@ enum Count {
     Many,
 }
 
+const fn task(Reverse(ranked): Reverse<u128>) -> TaskId {
+    TaskId::from_bits(ranked as u64)
+}
+
 impl Ready {
     #[inline(always)]
     pub(super) fn push(&mut self, id: TaskId) {
@@ -65,18 +69,18 @@ impl Ready {
                 if !self.new.is_empty() {
                     self.rank(priority);
                 }
-                let lowest = if self.heap.is_empty() { self.sorted.pop() } else { self.pop_of_both() };
+                let lowest = if self.heap.is_empty() { self.sorted.pop().map(task) } else { self.pop_of_both() };
                 if self.sorted.is_empty() && self.heap.is_empty() {
                     self.count = Count::None;
                 }
-                lowest.map(|Reverse(task)| TaskId::from_bits(task as u64))
+                lowest
             }
         }
     }
 
     #[inline(never)]
-    fn pop_of_both(&mut self) -> Option<Reverse<u128>> {
-        if self.sorted.last() < self.heap.peek() { self.heap.pop() } else { self.sorted.pop() }
+    fn pop_of_both(&mut self) -> Option<TaskId> {
+        if self.sorted.last() < self.heap.peek() { self.heap.pop() } else { self.sorted.pop() }.map(task)
     }
 
     /// Gives all tasks their priorities now.

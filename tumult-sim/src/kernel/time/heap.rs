@@ -1,6 +1,6 @@
 //! A heap for events whose cost hardly depends on their number.
 
-use super::Entry;
+use super::{Entry, Pending};
 use crate::base::Time;
 
 /// Number of bits in a digit. The heap treats a time as a number in base 64.
@@ -40,20 +40,21 @@ pub(super) struct Heap {
 
 impl Heap {
     /// Adds an entry.
-    pub(super) fn push(&mut self, entry: Entry) {
+    pub(super) fn push(&mut self, at: Time, seq: u64, what: Pending) {
         self.len += 1;
-        self.not_before = self.not_before.min(entry.at);
-        if entry.at.as_nanos() >> self.reach > self.base >> self.reach {
-            self.postpone(entry);
+        self.not_before = self.not_before.min(at);
+        if at.as_nanos() >> self.reach > self.base >> self.reach {
+            self.postpone(Entry { at, seq, what });
         } else {
-            self.push_near(entry);
+            self.push_near(at, seq, what);
         }
     }
 
     /// Adds an entry that is due within the range of `near`, or before it.
     #[inline(never)]
-    fn push_near(&mut self, entry: Entry) {
-        if entry.at.as_nanos() >> self.reach == self.base >> self.reach {
+    fn push_near(&mut self, at: Time, seq: u64, what: Pending) {
+        let entry = Entry { at, seq, what };
+        if at.as_nanos() >> self.reach == self.base >> self.reach {
             self.insert(entry);
             if self.near.len() - self.next > NEAR && self.reach > 0 {
                 // The beginning of the range, because further entries may be due before all present ones.
@@ -61,7 +62,7 @@ impl Heap {
             }
         } else {
             // This happens only after the search for an event has found nothing but cancelled timers.
-            self.begin_at(entry.at);
+            self.begin_at(at);
             self.insert(entry);
         }
     }
@@ -101,15 +102,15 @@ impl Heap {
         self.places |= 1 << place;
         match self.later.get_mut(bucket) {
             Some(entries) if entries.len() < entries.capacity() => entries.push(entry),
-            _ => self.grow(bucket, entry),
+            _ => self.grow(bucket, entry.at, entry.seq, entry.what),
         }
     }
 
     /// Adds an entry to a bucket that does not exist yet, or has no room.
     #[cold]
-    fn grow(&mut self, bucket: usize, entry: Entry) {
+    fn grow(&mut self, bucket: usize, at: Time, seq: u64, what: Pending) {
         self.later.resize_with(self.later.len().max(bucket + 1), Vec::new);
-        self.later[bucket].push(entry);
+        self.later[bucket].push(Entry { at, seq, what });
     }
 
     /// Returns the earliest entry if it is due at `until` or before. New entries should not be due before both, because

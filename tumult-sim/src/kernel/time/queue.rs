@@ -5,7 +5,8 @@ use super::arrivals::Arrivals;
 use super::heap::Heap;
 use crate::base::Time;
 
-/// The kind of an entry of the queue. It has 8 bytes, so that an entry has 24.
+/// The kind of an entry of the queue. It is two numbers of 4 bytes, so that an entry has 24 and is passed in
+/// registers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Pending {
     /// The timer in this slot fires, unless it was cancelled.
@@ -18,8 +19,10 @@ pub(crate) enum Pending {
     Grace(u32),
     /// A protocol timer of this stream endpoint is due.
     Stream(u32),
-    /// From now on, the order of ready tasks is drawn from the seed (`true`), or is that of their wakes (`false`).
-    Order(bool),
+    /// From now on, the order of ready tasks is drawn from the seed.
+    DrawnOrder,
+    /// From now on, the order of ready tasks is that of their wakes.
+    FixedOrder,
 }
 
 /// One entry of the queue.
@@ -53,7 +56,7 @@ impl EventQueue {
     pub(crate) fn push(&mut self, at: Time, what: Pending) {
         let seq = self.next_seq();
         if !matches!(what, Pending::Deliver(packet) if self.arrivals.push(at, seq, packet)) {
-            self.heap.push(Entry { at, seq, what });
+            self.heap.push(at, seq, what);
         }
     }
 
@@ -162,7 +165,7 @@ mod tests {
                         model.retain(|e| e.0 != at || !e.2);
                     }
                     9 => if let Some(seq) = reserved.pop() {
-                        q.heap.push(Entry { at: Time::from_nanos(at), seq, what: Pending::Cue(0) });
+                        q.heap.push(Time::from_nanos(at), seq, Pending::Cue(0));
                         model.push((at, seq, true));
                     },
                     _ => {

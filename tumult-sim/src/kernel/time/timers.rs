@@ -79,7 +79,7 @@ impl Timers {
             if self.stale > SWEEP_MIN {
                 self.sweep(&mut queue.heap);
             }
-            queue.heap.push(Entry { at, seq, what: Pending::Timer(index) });
+            queue.heap.push(at, seq, Pending::Timer(index));
         }
         TimerKey { slot: index, seq }
     }
@@ -155,7 +155,7 @@ impl Timers {
         let slot = &mut self.slots[index as usize];
         if slot.entry == seq && slot.seq != 0 {
             (slot.entry, slot.entry_at) = (slot.seq, slot.at);
-            return heap.push(Entry { at: slot.at, seq: slot.seq, what: Pending::Timer(index) });
+            return heap.push(slot.at, slot.seq, Pending::Timer(index));
         }
         if slot.entry == seq {
             slot.entry = 0;

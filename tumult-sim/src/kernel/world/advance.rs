@@ -22,7 +22,7 @@ impl World {
     /// Advances to the next instant that has events, but not beyond `limit`, and processes all events of that instant.
     #[inline(always)]
     pub(crate) fn advance(&mut self, limit: Time) -> Advance {
-        self.actor = None;
+        self.acting.end();
         if let Some((at, packet)) = self.core.queue.take_arrival(limit) {
             self.move_to(at);
             self.deliver(packet);
@@ -45,7 +45,7 @@ impl World {
         if at > self.core.now {
             self.core.now = at;
             self.core.trace.advance(at);
-            self.polls_at_instant = 0;
+            self.polls_left = self.config.microstep_limit;
         }
     }
 
@@ -95,7 +95,8 @@ impl World {
             Pending::Timer(_) => unreachable!("the caller fires timers"),
             Pending::Deliver(packet) => self.deliver(packet),
             Pending::Stream(end) => self.net.stream_timer(&mut self.core, end),
-            Pending::Order(drawn) => self.core.tasks.draw_order(drawn || self.branched),
+            Pending::DrawnOrder => self.core.tasks.draw_order(true),
+            Pending::FixedOrder => self.core.tasks.draw_order(self.branched),
             Pending::Cue(n) => {
                 self.core.follow(NO_EVENT);
                 self.core.out.cues.push(n);

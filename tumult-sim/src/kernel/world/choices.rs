@@ -33,8 +33,8 @@ impl World {
             self.core.tasks.draw_order(choices.schedule.at(self.core.now));
         }
         if let Drawn::Within(from, until) = choices.schedule {
-            self.core.queue.push(from.max(self.core.now), Pending::Order(true));
-            self.core.queue.push(until.max(self.core.now), Pending::Order(false));
+            self.core.queue.push(from.max(self.core.now), Pending::DrawnOrder);
+            self.core.queue.push(until.max(self.core.now), Pending::FixedOrder);
         }
         self.branch = choices.branch.unwrap_or(NO_BRANCH);
         // The run does not wait for absent client processes. The set removes duplicate names.

@@ -45,6 +45,7 @@ impl World {
         let p = self.processes.get_mut(id);
         p.state = State::Running;
         p.since = self.core.now;
+        self.acting.changed(id, true);
         self.note_change(id, Life::Started);
         self.core.out.starts.push(id);
         self.core.out.any = true;
@@ -69,6 +70,7 @@ impl World {
             return false;
         }
         p.state = State::Ended(exit);
+        self.acting.changed(id, false);
         let (list, primary, waits) = (p.tasks, p.primary, std::mem::take(&mut p.waits_for_end));
         self.processes.record_incarnation(id, self.core.now, exit);
         self.core.discard(waits);

@@ -1,5 +1,6 @@
 //! The world: it owns all state of a run. Only the world advances time and applies effects.
 
+mod actor;
 mod advance;
 mod choices;
 mod effects;
@@ -19,6 +20,7 @@ use super::time::{Clock, Pending};
 use crate::base::{Branch, Key, ProcessId, ProcessSet, Seed, Site, Stream, Time, nanos, scale_draw};
 use crate::trace::Kind;
 
+pub(crate) use actor::Actor;
 pub(crate) use advance::Advance;
 pub use memory::OUT_OF_MEMORY;
 
@@ -48,13 +50,6 @@ pub(crate) enum Next {
     Stall(ProcessId),
 }
 
-/// The current process and, if one is being polled, the current task.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Actor {
-    pub(crate) process: ProcessId,
-    pub(crate) task: Option<TaskId>,
-}
-
 /// The complete state of a run, except for the futures of its tasks.
 #[derive(Debug)]
 pub(crate) struct World {
@@ -64,18 +59,21 @@ pub(crate) struct World {
     pub(crate) disks: Disks,
     pub(crate) machines: Machines,
     pub(crate) sites: Sites,
-    pub(crate) actor: Option<Actor>,
+    acting: actor::Acting,
     pub(crate) key: Key,
     /// Randomness and entropy of code that runs outside any process, such as the test function itself.
     pub(crate) setup: Stream,
     pub(crate) primaries_left: usize,
     pub(crate) polls: u64,
-    polls_at_instant: u64,
+    /// Number of further polls at this instant before the run counts as stalled.
+    polls_left: u64,
     config: WorldConfig,
     /// Named points for which a cue is waiting.
     watched: Vec<Watch>,
     /// Polls for which a cue is waiting.
     awaited: Vec<Awaited>,
+    /// Whether the run is recorded, or a cue is waiting for polls.
+    follows_polls: bool,
     /// The clock of code that runs outside any process, such as the test function.
     setup_clock: Clock,
     /// The event after which other random keys are used, and the salt of these keys.
@@ -110,15 +108,16 @@ impl World {
             disks: Disks::default(),
             machines: Machines::default(),
             sites: Sites::new(&key),
-            actor: None,
+            acting: actor::Acting::NOBODY,
             setup: key.child("setup").stream(),
             key,
             primaries_left: 0,
             polls: 0,
-            polls_at_instant: 0,
+            polls_left: config.microstep_limit,
             config,
             watched: vec![],
             awaited: vec![],
+            follows_polls: config.record,
             setup_clock: Clock::new(Time::ZERO, config.epoch_ns),
             branch: choices::NO_BRANCH,
             branched: false,
@@ -141,30 +140,12 @@ impl World {
         Time::from_nanos(wall.wrapping_sub(self.config.epoch_ns).cast_unsigned())
     }
 
-    /// Returns whether the current process is alive. Outside any process, this is always `true`.
-    #[inline]
-    pub(crate) fn acts(&self) -> bool {
-        self.actor.is_none_or(|a| self.processes.get(a.process).is_alive())
-    }
-
-    /// Returns the current process, if it is alive.
-    #[inline]
-    pub(crate) fn living_actor(&self) -> Option<ProcessId> {
-        self.actor.map(|a| a.process).filter(|p| self.processes.get(*p).is_alive())
-    }
-
-    /// Returns whether `process` is the current process, and alive.
-    #[inline(always)]
-    pub(crate) fn is_living_actor(&self, process: ProcessId) -> bool {
-        self.actor.is_some_and(|a| a.process == process) && self.processes.get(process).is_alive()
-    }
-
     // ---- tasks
 
     /// Creates a task of `process`. It is a child of the current task if that belongs to the same process, else a root
     /// task.
     pub(crate) fn spawn(&mut self, process: ProcessId, name: &'static str, site: Site) -> TaskId {
-        let parent = self.actor.and_then(|a| a.task).filter(|_| self.actor.is_some_and(|a| a.process == process));
+        let parent = self.actor().and_then(|a| a.task).filter(|_| self.actor().is_some_and(|a| a.process == process));
         let (key, number) = parent
             .and_then(|t| self.core.tasks.child_key(t))
             .unwrap_or_else(|| (self.processes.get(process).incarnation_key().child("tasks").counter(), 0));
@@ -212,16 +193,15 @@ impl World {
         if self.core.out.any {
             return Next::Attend;
         }
-        if self.core.trace.events() >= self.branch.event {
-            self.take_branch();
-        }
         if let Some(observed) = self.core.out.dirty.pop() {
             return Next::Check(observed);
         }
-        let Some(next) = self.core.tasks.next_ready() else { return Next::Idle };
-        if self.polls_at_instant >= self.config.microstep_limit {
-            return Next::Stall(next.1);
+        if self.core.trace.events() >= self.branch.event {
+            self.take_branch();
         }
+        let Some(next) = self.core.tasks.next_ready() else { return Next::Idle };
+        let Some(left) = self.polls_left.checked_sub(1) else { return Next::Stall(next.1) };
+        self.polls_left = left;
         self.begin_poll(next);
         Next::Poll(next.0)
     }
@@ -229,20 +209,23 @@ impl World {
     #[inline(always)]
     fn begin_poll(&mut self, (task, process, wakes, cause): (TaskId, ProcessId, u64, u32)) {
         self.polls += 1;
-        self.polls_at_instant += 1;
         let pair = self.core.pair(process.0, task.index());
         self.core.follow_next();
         self.core.trace.note_after(cause, self.core.now, (Kind::Poll, pair, wakes), &[]);
-        if self.core.trace.records() {
-            self.note_further_causes(task, process, cause);
-        }
         let p = self.processes.get_mut(process);
         p.polls += 1;
         p.clock.yielded();
-        self.actor = Some(Actor { process, task: Some(task) });
-        if !self.awaited.is_empty() {
+        self.acting.poll(process, task);
+        if self.follows_polls {
+            self.note_further_causes(task, process, cause);
             self.note_act(process);
         }
+    }
+
+    /// Begins a poll within another one. It counts towards the limit, which the executor tests afterwards.
+    fn begin_poll_beside(&mut self, next: (TaskId, ProcessId, u64, u32)) {
+        self.polls_left = self.polls_left.saturating_sub(1);
+        self.begin_poll(next);
     }
 
     /// Takes another ready task of the current process while the current one is suspended; `draw` selects it.
@@ -251,15 +234,15 @@ impl World {
         let ready: Vec<TaskId> = self.core.tasks.queued(list).filter(|id| Some(*id) != current.task).collect();
         let id = *ready.get(scale_draw(draw, ready.len() as u64) as usize)?;
         let next = self.core.tasks.take_ready(id)?;
-        self.begin_poll(next);
+        self.begin_poll_beside(next);
         Some(id)
     }
 
     /// Continues a suspended task, although its process may have ended.
     pub(crate) fn resume(&mut self, suspended: Actor) {
         match suspended.task.and_then(|id| self.core.tasks.take_ready(id)) {
-            Some(next) => self.begin_poll(next),
-            None => self.actor = Some(suspended),
+            Some(next) => self.begin_poll_beside(next),
+            None => _ = self.act(Some(suspended)),
         }
     }
 
@@ -275,6 +258,7 @@ impl World {
             }
             awaited.left > 0
         });
+        self.follows_polls = self.core.trace.records() || !self.awaited.is_empty();
     }
 
     /// Records the other causes of this poll: further wakes, and a clock fault that changed the time of the task's
@@ -311,7 +295,7 @@ impl World {
     /// Returns the clock of the current process, or that of the test function.
     #[inline]
     pub(crate) fn clock(&mut self) -> &mut Clock {
-        match self.actor {
+        match self.actor() {
             Some(a) => {
                 let clock = &mut self.processes.get_mut(a.process).clock;
                 self.core.trace.also(clock.changed);
@@ -324,7 +308,7 @@ impl World {
     /// Converts a duration on the clock of the current process to virtual time.
     #[inline]
     pub(crate) fn to_virtual(&self, local: Duration) -> Duration {
-        self.actor.map_or(local, |a| self.processes.get(a.process).clock.to_virtual(local))
+        self.acting_process().map_or(local, |p| p.clock.to_virtual(local))
     }
 
     /// Returns the virtual time after `local` has passed on the clock of the current process, and the reading of its
@@ -332,20 +316,20 @@ impl World {
     #[inline(always)]
     pub(crate) fn after(&self, local: Duration) -> (Time, u64) {
         let now = self.core.now;
-        let Some(actor) = self.actor else { return (now + local, 0) };
-        self.processes.get(actor.process).clock.after(now, nanos(local))
+        let Some(process) = self.acting_process() else { return (now + local, 0) };
+        process.clock.after(now, nanos(local))
     }
 
     /// Returns whether the monotonic clock of the current process shows `deadline_ns`, if that is quick to find out.
     #[inline(always)]
     pub(crate) fn surely_shows(&self, deadline_ns: u64) -> bool {
-        self.actor.is_some_and(|a| self.processes.get(a.process).clock.surely_shows(self.core.now, deadline_ns))
+        self.acting_process().is_some_and(|p| p.clock.surely_shows(self.core.now, deadline_ns))
     }
 
     /// Returns the virtual time until the monotonic clock of the current process shows `deadline_ns`, or `None` if that
     /// time has been reached.
     pub(crate) fn left_until(&self, deadline_ns: u64) -> Option<Duration> {
-        self.processes.get(self.actor?.process).clock.left_until(self.core.now, deadline_ns)
+        self.acting_process()?.clock.left_until(self.core.now, deadline_ns)
     }
 
     // ---- points
@@ -384,13 +368,14 @@ impl World {
     /// Schedules a cue for the end of the instant at which one of `processes` acts for the `nth` time from now.
     pub(crate) fn await_act(&mut self, processes: ProcessSet, nth: u64, cue: u32) {
         self.awaited.push(Awaited { processes, left: nth, cue });
+        self.follows_polls = true;
     }
 
     // ---- randomness
 
     /// Returns the random stream of the current process, or that of the test function.
     pub(crate) fn random(&mut self) -> &mut Stream {
-        match self.actor {
+        match self.actor() {
             Some(a) => self.processes.get_mut(a.process).random(),
             None => &mut self.setup,
         }
@@ -398,8 +383,8 @@ impl World {
 
     /// Fills `bytes` with the entropy that the operating system would return to the current process.
     pub(crate) fn fill_entropy(&mut self, bytes: &mut [u8]) {
-        let process = self.actor.map_or(u32::MAX, |a| a.process.0);
-        match self.actor {
+        let process = self.acting_number();
+        match self.actor() {
             Some(a) => self.processes.get_mut(a.process).entropy().fill(bytes),
             None => self.setup.fill(bytes),
         }
@@ -409,7 +394,7 @@ impl World {
 
     /// Returns a random number for the current task and its current wake, one per `slot`. `select!` uses it.
     pub(crate) fn draw_for_wake(&mut self, slot: u64) -> u64 {
-        match self.actor {
+        match self.actor() {
             Some(Actor { task: Some(task), .. }) => self.core.tasks.draw_for_wake(task, slot),
             _ => self.setup.bits(),
         }
