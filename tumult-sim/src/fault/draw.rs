@@ -86,6 +86,7 @@ impl Profile {
             Needs::TargetAndPeer => processes >= 2 && targets,
             Needs::Processes(count) => processes >= count,
             Needs::Name => !self.names.is_empty(),
+            Needs::NameAndProcess => !self.names.is_empty() && processes > 0,
             Needs::Rule => !self.rules.is_empty(),
         }
     }
@@ -137,6 +138,8 @@ pub(super) enum Needs {
     Processes(usize),
     /// A name in the profile.
     Name,
+    /// A name in the profile, and any process.
+    NameAndProcess,
     /// A rule in the profile.
     Rule,
 }

@@ -28,7 +28,7 @@ family! {
         /// A process's clocks run at a different speed.
         kind: Drift = "drift" in State,
         text: [PROCESS, RATE],
-        flaw: |_| (ppm.abs() >= 1_000_000)
+        flaw: |_| (ppm.unsigned_abs() >= 1_000_000)
             .then_some("a clock must drift by less than 1000000 parts per million in either direction"),
         // Quartz clocks are accurate to 200 parts per million; broken ones may be off by far more.
         draw: |d| What::Drift(d.target(), d.sign() * d.millis(10, 50_000).as_millis() as i64),

@@ -48,7 +48,7 @@ family! {
         flaw: |_| to
             .is_empty()
             .then_some("the name would not resolve to any process; add a process, or use `name-failure`"),
-        needs: Needs::Name,
+        needs: Needs::NameAndProcess,
         draw: |d| What::NameChange(d.name(), vec![d.one_of(d.all).to_owned()]),
         effects: |m| m.name(name, NameChange::Instead(Some(to.clone())))?,
         harm: Harm::Resolves(name, to),

@@ -38,6 +38,7 @@ fn no_kind_is_drawn_without_its_prerequisites() {
         for count in 0..=NAMES.len() {
             let processes = &NAMES[..count];
             draw(&profile, processes);
+            draw(&profile.clone().rule("lose acks").name("db"), processes);
             draw(&processes.iter().fold(profile.clone(), |profile, p| profile.spare(*p)), processes);
         }
     }

@@ -99,6 +99,7 @@ fn malformed_plan_fails_naming_line_token_and_fix() {
         ("f2 at 1s stale-name \"\"", "f2 at 1s stale-name \"\"", "the name is empty"),
         ("f2 at 1s drift a 200", "200", "expected parts per million, such as +200ppm"),
         ("f2 at 1s drift a 1000000ppm", "f2 at 1s drift a 1000000ppm", "less than 1000000"),
+        ("f2 at 1s drift a -9223372036854775808ppm", "f2 at 1s drift a -9223372036854775808ppm", "less than 1000000"),
         ("f2 at 1s leap-smear a 1s", "f2 at 1s leap-smear a 1s", "more than a second, such as 24h"),
         ("f2 at 1s cpu-theft a 95", "95", "expected a number within 0..=1"),
         ("f2 at 1s disk-full a 4096", "4096", "missing unit: expected a number with B, KiB"),
