@@ -55,6 +55,7 @@ const ABSENCES: &[Absence] = &[
             "tumult-sim/src/host/",
             "tumult-sim/src/hosted/",
             "tumult-sim/src/invariant/observed.rs",
+            "tumult-sim/src/task/spawn.rs",
             "tumult-sim/src/time/timeout.rs",
         ],
     },

@@ -52,11 +52,7 @@ impl Builder {
         let Some((run, process)) = parent() else {
             return JoinHandle { id: None, shared };
         };
-        let guard = Completes { shared: SharedCell::clone(&shared) };
-        let task = async move {
-            let output = future.await;
-            complete(&guard.shared, Ok(output));
-        };
+        let task = Task { future: Some(future), shared: SharedCell::clone(&shared) };
         let id = spawn_in(run, process, self.name, site, Box::pin(task));
         JoinHandle { id: Some(id), shared }
     }
@@ -81,20 +77,72 @@ pub(crate) fn spawn_in(run: &Run, process: ProcessId, name: &'static str, site: 
     id
 }
 
-/// Completes the handle when the task's future is dropped for any reason, so that no handle waits forever.
-struct Completes<T> {
-    shared: SharedCell<T>,
+/// A spawned future, which passes its output to its handle. An `async` block would need twice the memory, because it
+/// stores the future as a variable and again as the operand of `await`.
+struct Task<F: Future> {
+    /// `None` when the task has ended.
+    future: Option<F>,
+    shared: SharedCell<F::Output>,
 }
 
-impl<T> Drop for Completes<T> {
+impl<F: Future> Task<F> {
+    /// Returns the parts of a task. If they are dropped, the task ends.
+    fn parts(self: Pin<&mut Self>) -> Ending<'_, F> {
+        // SAFETY: `future` is pinned with the task: no function moves it, including the destructor.
+        let Self { future, shared } = unsafe { self.get_unchecked_mut() };
+        // SAFETY: as above.
+        Ending { future: unsafe { Pin::new_unchecked(future) }, shared }
+    }
+}
+
+impl<F: Future> Future for Task<F> {
+    type Output = ();
+
+    fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
+        let mut task = self.parts();
+        let Some(Poll::Ready(output)) = task.future.as_mut().as_pin_mut().map(|future| future.poll(cx)) else {
+            std::mem::forget(task);
+            return Poll::Pending;
+        };
+        task.future.set(None);
+        complete(task.shared, Ok(output));
+        std::mem::forget(task);
+        Poll::Ready(())
+    }
+}
+
+impl<F: Future> Drop for Task<F> {
     fn drop(&mut self) {
-        if self.shared.borrow().result.is_none() {
-            // When a task panics, unwinding drops the locals of its future, including this value.
-            let panicked = std::thread::panicking().then(panic_message);
-            let result = panicked.map_or(JoinError::Aborted, JoinError::Panicked);
-            // A waker of the user may panic; the panic must not reach the executor.
-            let _ = catch(|| complete(&self.shared, Err(result)));
+        if self.future.is_some() {
+            // SAFETY: a value that is being dropped is not moved any more.
+            drop(unsafe { Pin::new_unchecked(self) }.parts());
         }
+    }
+}
+
+/// Ends a task that panics or is dropped, so that no handle waits forever.
+struct Ending<'a, F: Future> {
+    future: Pin<&'a mut Option<F>>,
+    shared: &'a SharedCell<F::Output>,
+}
+
+impl<F: Future> Drop for Ending<'_, F> {
+    fn drop(&mut self) {
+        // The handle is also completed if a destructor of the future panics.
+        let _completes = Completes(self.shared);
+        self.future.set(None);
+    }
+}
+
+/// Passes an error to the handle when it is dropped, unless the handle has a result.
+struct Completes<'a, T>(&'a SharedCell<T>);
+
+impl<T> Drop for Completes<'_, T> {
+    fn drop(&mut self) {
+        let panicked = std::thread::panicking().then(panic_message);
+        let error = panicked.map_or(JoinError::Aborted, JoinError::Panicked);
+        // A waker of the user may panic; the panic must not reach the executor.
+        let _ = catch(|| complete(self.0, Err(error)));
     }
 }
 
@@ -118,5 +166,54 @@ impl Future for YieldNow {
         }
         cx.waker().wake_by_ref();
         Poll::Pending
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::RefCell;
+    use std::future::poll_fn;
+    use std::rc::Rc;
+
+    use super::*;
+    use crate::Sim;
+
+    #[test]
+    fn task_stores_its_future_once() {
+        assert!(size_of::<Task<std::future::Ready<[u8; 1000]>>>() < 1100);
+    }
+
+    #[test]
+    fn future_is_dropped_before_its_handle_completes_however_the_task_ends() {
+        struct Notes(Rc<RefCell<Vec<&'static str>>>);
+        impl Drop for Notes {
+            fn drop(&mut self) {
+                self.0.borrow_mut().push("dropped");
+            }
+        }
+        type End = (fn() -> Poll<u8>, Result<u8, JoinError>);
+        let ends: [End; 3] = [
+            (|| Poll::Ready(7), Ok(7)),
+            (|| panic!("planted"), Err(JoinError::Panicked("planted".into()))),
+            (|| Poll::Pending, Err(JoinError::Aborted)),
+        ];
+        for (poll, expected) in ends {
+            let mut sim = Sim::new(1);
+            let client = sim.client("client", move || async move {
+                let events = Rc::new(RefCell::new(vec![]));
+                let notes = Notes(Rc::clone(&events));
+                let task = spawn(poll_fn(move |_| {
+                    let _ = &notes;
+                    poll()
+                }));
+                crate::time::sleep(std::time::Duration::from_secs(1)).await;
+                task.abort();
+                let result = task.await;
+                events.borrow_mut().push("joined");
+                (result, events.take())
+            });
+            sim.survives_panic(client);
+            assert_eq!(sim.run().output(client), Some(&(expected, vec!["dropped", "joined"])));
+        }
     }
 }
