@@ -6,6 +6,7 @@
 mod answers;
 mod awaited;
 mod failure;
+mod futures;
 pub(crate) mod hook;
 pub(crate) mod isolation;
 mod locate;
@@ -21,11 +22,12 @@ mod waker;
 
 pub(crate) use answers::{ANSWERS, read_clock};
 pub use failure::{Cause, Failure, Stuck, TaskRow, ThreadRow};
+pub(crate) use futures::catch;
 pub(crate) use locate::{Locator, within_packages};
 pub(crate) use panics::{Caught, message as panic_message, repeat as repeat_panic, take as take_panic};
 pub(crate) use rules::settle;
 pub(crate) use run::{
-    Attendant, BoxFuture, Factory, Guard, Guests, MadeRule, Preempts, Rule, Run, Unpreempted, adopt, catch, current,
+    Attendant, BoxFuture, Factory, Guard, Guests, MadeRule, Preempts, Rule, Run, Unpreempted, adopt, current,
     try_current, with,
 };
 pub(crate) use waker::{stored, waiter};

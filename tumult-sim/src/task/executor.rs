@@ -113,6 +113,10 @@ fn steps(run: &Run, limit: Time, mut until: Until<'_>) -> Stop {
                 }
                 match world.advance(limit) {
                     Advance::Moved => continue,
+                    Advance::Crowded => {
+                        run.load_ahead(world.core.tasks.woken());
+                        continue;
+                    }
                     Advance::Reached => return Stop::Reached,
                     Advance::Empty => return Stop::Empty,
                 }

@@ -31,8 +31,9 @@ const fn state(id: TaskId, flags: u64) -> u64 {
     id.bits() << 3 | flags
 }
 
-/// The state of a task. Its size is a power of two, which makes it faster to index.
+/// The state of a task, in one cache line.
 #[derive(Debug)]
+#[repr(align(64))]
 struct Cell {
     /// The bits of its ID, and the flags above. One comparison thus tells that an ID is valid and that its task waits.
     state: u64,
@@ -206,6 +207,11 @@ impl Tasks {
         cell.wakes += 1;
         self.stirred[0] = true;
         true
+    }
+
+    /// Returns the tasks that were woken since the last poll began, if they are several.
+    pub(crate) fn woken(&self) -> &[TaskId] {
+        self.ready.new_tasks()
     }
 
     /// Notes that the running task soon makes another one ready.

@@ -6,6 +6,7 @@ mod id;
 mod interests;
 mod ready;
 mod schedule;
+mod sort;
 mod waiters;
 
 pub(crate) use cells::{NO_TASKS, Row, Stirred, Tasks, Why};

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use super::id::TaskId;
+use super::sort::{Ranked, Sorter};
 
 /// The ready tasks. Mostly only one is ready, which needs no priority. So a task gets its priority only when another
 /// one is ready too, and only when the next task is chosen.
@@ -12,11 +13,11 @@ pub(super) struct Ready {
     count: Count,
     /// The tasks that have no priority yet, in the order of their wakes.
     new: Vec<TaskId>,
-    /// A batch of tasks, the next one last. An instant often wakes many tasks, and one sort is faster than a heap. Each
-    /// is one number: its priority and its ID.
-    sorted: Vec<Reverse<u128>>,
+    /// A batch of tasks, the next one last. An instant often wakes many tasks, and one sort is faster than a heap.
+    sorted: Vec<Ranked>,
     /// The tasks that were added while `sorted` was not empty.
-    heap: BinaryHeap<Reverse<u128>>,
+    heap: BinaryHeap<Ranked>,
+    sorter: Sorter,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -29,7 +30,7 @@ enum Count {
     Many,
 }
 
-const fn task(Reverse(ranked): Reverse<u128>) -> TaskId {
+const fn task(Reverse(ranked): Ranked) -> TaskId {
     TaskId::from_bits(ranked as u64)
 }
 
@@ -54,6 +55,11 @@ impl Ready {
             self.count = Count::Many;
             self.new.push(only);
         }
+    }
+
+    /// Returns the tasks that were added since the last `pop`, if they are several.
+    pub(super) fn new_tasks(&self) -> &[TaskId] {
+        &self.new
     }
 
     /// Takes the task with the lowest priority. `priority` is called once for each task, in the order of their wakes.
@@ -90,7 +96,7 @@ impl Ready {
         let ranked = self.new.iter().map(|id| Reverse(u128::from(priority(*id)) << 64 | u128::from(id.bits())));
         if self.sorted.is_empty() {
             self.sorted.extend(ranked);
-            self.sorted.sort_unstable();
+            self.sorter.sort(&mut self.sorted);
         } else {
             self.heap.extend(ranked);
         }

@@ -125,6 +125,12 @@ impl Heap {
         Some(first).filter(|first| first.at <= until)
     }
 
+    /// Returns the entries that are in order.
+    #[inline(always)]
+    pub(super) fn near(&self) -> &[Entry] {
+        &self.near[self.next..]
+    }
+
     /// Returns a time before which no entry is due.
     #[inline(always)]
     pub(super) const fn not_before(&self) -> Time {

@@ -67,6 +67,12 @@ impl EventQueue {
         self.seq
     }
 
+    /// Returns some of the next events.
+    #[inline(always)]
+    pub(crate) fn soon(&self) -> &[Entry] {
+        self.heap.near()
+    }
+
     /// Returns whether no event is left. The entries of cancelled timers do not count.
     pub(crate) fn is_empty(&self, timers: &Timers) -> bool {
         self.arrivals.first().is_none() && self.heap.len() == timers.stale()

@@ -7,7 +7,7 @@ use super::heap::Heap;
 use super::queue::Entry;
 use super::{EventQueue, Pending};
 use crate::base::Time;
-use crate::kernel::task::Waiter;
+use crate::kernel::task::{TaskId, Waiter};
 
 /// The id of a timer. The sequence number distinguishes it from later timers in the same slot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,7 +23,9 @@ impl TimerKey {
     }
 }
 
+/// A timer, in one cache line.
 #[derive(Debug)]
+#[repr(align(64))]
 struct Slot {
     /// The number of the timer; 0 if the slot is free.
     seq: u64,
@@ -109,6 +111,17 @@ impl Timers {
         slot.waiter.take()
     }
 
+    /// Returns the highest number of timers that were pending at once.
+    pub(crate) const fn slots(&self) -> usize {
+        self.slots.len()
+    }
+
+    /// Returns the task that waits for the timer of an entry.
+    pub(crate) fn task_of(&self, entry: Pending) -> Option<TaskId> {
+        let Pending::Timer(slot) = entry else { return None };
+        if let Some(Waiter::Task(task)) = self.slots[slot as usize].waiter { Some(task) } else { None }
+    }
+
     /// Returns the number of queue entries that refer to no timer.
     pub(super) const fn stale(&self) -> usize {
         self.stale
@@ -176,7 +189,6 @@ impl Timers {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::kernel::task::TaskId;
 
     #[expect(clippy::unnecessary_wraps, reason = "as `set` takes it")]
     fn waiter(n: u64) -> Option<Waiter> {

@@ -12,6 +12,8 @@ use crate::trace::{Kind, NO_EVENT};
 pub(crate) enum Advance {
     /// Time moved to the next instant that has events, and these events were processed.
     Moved,
+    /// The same, but the events were so many that the memory of the woken tasks should be loaded ahead.
+    Crowded,
     /// Time moved to the limit; no event is due up to then.
     Reached,
     /// No events are left.
@@ -30,8 +32,8 @@ impl World {
                 self.apply_next_instant(at);
             }
             Advance::Moved
-        } else if self.apply_next_instant(limit) {
-            Advance::Moved
+        } else if let Some(moved) = self.apply_next_instant(limit) {
+            moved
         } else if self.core.queue.is_empty(&self.core.timers) {
             Advance::Empty
         } else {
@@ -49,12 +51,16 @@ impl World {
         }
     }
 
-    /// Processes the events of the next instant that has any, unless it is after `limit`. Returns whether there were any.
+    /// Processes the events of the next instant that has any, unless it is after `limit`. Returns `None` if there are
+    /// none.
     #[inline(never)]
-    fn apply_next_instant(&mut self, limit: Time) -> bool {
-        let (mut until, mut any) = (limit, false);
+    fn apply_next_instant(&mut self, limit: Time) -> Option<Advance> {
+        let (mut until, mut moved) = (limit, None);
         while let Some(entry) = self.core.take_due(until) {
-            (until, any) = (entry.at, true);
+            if moved.is_none() {
+                (until, moved) =
+                    (entry.at, Some(if self.core.load_ahead() { Advance::Crowded } else { Advance::Moved }));
+            }
             self.move_to(entry.at);
             match entry.what {
                 Pending::Timer(slot) => self.fire(slot, entry.seq),
@@ -64,7 +70,7 @@ impl World {
                 break;
             }
         }
-        any
+        moved
     }
 
     #[inline(always)]
