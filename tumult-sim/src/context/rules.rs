@@ -32,22 +32,15 @@ fn judge(run: &Run, packet: u32) -> (Fate, Option<Vec<u8>>) {
         asked.map(|r| (r.named, Rc::clone(&r.rule))).collect()
     };
     // The packet is copied, because a rule may itself send packets.
-    let (at, from, to, bytes, tcp) = {
+    let (header, bytes) = {
         let world = run.world.borrow();
-        let p = world.net.packets.get(packet);
-        (
-            world.now(),
-            (p.from, p.from_port),
-            (p.to, p.to_port),
-            world.net.payload(packet).to_vec(),
-            world.net.flags(packet),
-        )
+        let PacketView { from, from_port, to, to_port, bytes, tcp, at } = world.net.view(packet, world.now());
+        (PacketView { from, from_port, to, to_port, bytes: &[], tcp, at }, bytes.to_vec())
     };
     let (mut fate, mut rewritten) = (Fate::default(), None::<Vec<u8>>);
     for (named, rule) in rules {
         let bytes = rewritten.as_deref().unwrap_or(&bytes);
-        let view = PacketView { from: from.0, from_port: from.1, to: to.0, to_port: to.1, bytes, tcp, at };
-        let verdict = rule(&view);
+        let verdict = rule(&PacketView { bytes, ..header });
         if let Some(name) = named.filter(|_| verdict != PacketAction::Pass) {
             run.world.borrow_mut().net.rules.hit(name);
         }
@@ -55,7 +48,7 @@ fn judge(run: &Run, packet: u32) -> (Fate, Option<Vec<u8>>) {
             rewritten = Some(bytes);
         }
     }
-    if tcp.is_some()
+    if header.tcp.is_some()
         && let Some(new) = rewritten.as_ref().filter(|new| new.len() != bytes.len())
     {
         panic!(

@@ -151,7 +151,7 @@ impl UdpSocket {
         if self.ip.is_loopback() && !is_own(address.ip()) {
             return Err(io::ErrorKind::InvalidInput.into());
         }
-        world.net.stacks.connect(self.id, Peer { process, port: address.port(), at: Local::of(address.ip()) })?;
+        world.net.stacks.connect(self.id, Some(Peer { process, port: address.port(), at: Local::of(address.ip()) }))?;
         self.special.store(true, Ordering::Relaxed);
         Ok(())
     }

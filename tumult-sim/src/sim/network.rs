@@ -24,7 +24,7 @@ impl Sim {
 
     /// Sets the TCP parameters of all machines, from now on.
     pub fn tcp(&mut self, config: crate::net::TcpConfig) {
-        self.run.world.borrow_mut().net.tcp.config = config;
+        self.run.world.borrow_mut().net.tcp.common.config = config;
     }
 
     /// Sets the datagram parameters of all machines, from now on.

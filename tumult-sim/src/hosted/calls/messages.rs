@@ -7,15 +7,14 @@ use libc::{sockaddr, socklen_t};
 use super::descriptors::{bytes, bytes_mut};
 use super::libc_calls;
 use super::sockets::socket_of;
-use crate::context;
-use crate::host::errno;
 use crate::hosted::address::Address;
 use crate::hosted::descriptors::Open;
 use crate::hosted::errno::Errno;
 use crate::hosted::object::How;
-use crate::hosted::sockets::{Outgoing, Receiving};
+use crate::hosted::sockets::{Outgoing, Receiving, with_stream};
 use crate::hosted::thread::Thread;
 use crate::hosted::wait;
+use crate::kernel::task::Waiter;
 
 /// Returns whether a call may wait, from the flags of the descriptor and of the call.
 pub(super) fn how(open: &Open, flags: c_int) -> How {
@@ -64,9 +63,6 @@ libc_calls! {
     fn recv(fd: c_int, into: *mut c_void, len: usize, flags: c_int) -> isize = |me| {
         // SAFETY: libc's contract.
         unsafe { receive_from(me, fd, (into, len), flags, (std::ptr::null_mut(), std::ptr::null_mut())) }
-    }, |me| {
-        // SAFETY: libc's contract.
-        unsafe { receive_at_once(me, fd, (into, len), flags) }
     };
 
     /// Receives data, and returns the sender's address.
@@ -83,26 +79,10 @@ libc_calls! {
     };
 }
 
-/// The fast path of [`receive_from`] for a TCP stream whose state can be read directly. Returns `None` if the full path
-/// is needed. Asynchronous runtimes read each stream at least twice a message, because they read until there is no more
-/// data.
-///
-/// # Safety
-/// The contract of `recv` applies.
-#[inline]
-unsafe fn receive_at_once(me: &Thread, fd: c_int, (into, len): (*mut c_void, usize), flags: c_int) -> Option<isize> {
-    if len == 0 || flags & !PLAIN != 0 || me.life.is_threaded() {
-        return None;
-    }
-    let id = me.life.stream_at(fd)?;
-    // SAFETY: guaranteed by the caller.
-    let into = unsafe { bytes_mut(into, len) }.ok()?;
-    // A recorded run notes the cause of each read, which this path does not do.
-    let mut world = context::try_current()?.world.try_borrow_mut().ok().filter(|w| !w.core.trace.records())?;
-    match world.net.tcp.read_predicted(id, into)? {
-        0 => Some(errno::fail(libc::EAGAIN)),
-        read => Some(read.cast_signed()),
-    }
+/// Converts the result of a call on a nonblocking stream.
+#[inline(always)]
+fn at_once(result: std::io::Result<Option<usize>>) -> Result<isize, Errno> {
+    result?.map(usize::cast_signed).ok_or(Errno(libc::EAGAIN))
 }
 
 /// # Safety
@@ -119,9 +99,9 @@ unsafe fn send_to(
     // SAFETY: guaranteed by the caller.
     let bytes = unsafe { bytes(from, len) };
     if let (Ok(bytes), None, Some(id)) = (&bytes, to, me.life.stream_at(fd))
-        && let Some(sent) = context::with(|w| w.net.write_predicted(&mut w.core, id, bytes))
+        && let Some(sent) = with_stream(id, |s| at_once(s.write(bytes, || None::<Waiter>)))
     {
-        return Ok(sent.cast_signed());
+        return sent;
     }
     let open = me.life.open_at(fd)?;
     let from = bytes?;
@@ -145,9 +125,9 @@ unsafe fn receive_from(
     // Unlike `read`, `recv` waits for data even if it receives no byte of it.
     let is_plain = len > 0 && from.is_null() && flags & !PLAIN == 0;
     if let (Ok(into), true, Some(id)) = (&mut into, is_plain, me.life.stream_at(fd))
-        && let Some(read) = context::with(|w| w.net.read_predicted(&mut w.core, id, into))
+        && let Some(read) = with_stream(id, |s| at_once(s.read(into, || None::<Waiter>)))
     {
-        return if read > 0 { Ok(read.cast_signed()) } else { Err(Errno(libc::EAGAIN)) };
+        return read;
     }
     let open = me.life.open_at(fd)?;
     let into = into?;

@@ -142,12 +142,6 @@ fn answer_by(body: &mut dyn FnMut(&'static Thread) -> Result<(), Errno>) {
     strict::has_called(me);
 }
 
-/// Calls the fast path of a definition.
-#[inline]
-pub(super) fn fast_path<R>(me: &Thread, body: impl FnOnce(&Thread) -> Option<R>) -> Option<R> {
-    body(me)
-}
-
 /// Fails the run because the simulation does not support a call. The thread does not continue.
 pub(super) fn refuse(me: &Thread, call: &str) -> ! {
     let message = format!(
@@ -158,13 +152,11 @@ pub(super) fn refuse(me: &Thread, call: &str) -> ! {
     me.stop()
 }
 
-/// Defines libc's functions. Each definition is a closure that takes the calling thread. A second, optional closure is
-/// a fast path: it is called first, and may return the whole answer, after setting `errno` itself. It runs inside the
-/// simulation, so it must not call libc, allocate or panic.
+/// Defines libc's functions. Each definition is a closure that takes the calling thread.
 macro_rules! libc_calls {
     ($(
         $(#[$attribute:meta])*
-        fn $name:ident($($argument:ident: $type:ty),* $(,)?) $(-> $ret:ty)? = $body:expr $(, $first:expr)?;
+        fn $name:ident($($argument:ident: $type:ty),* $(,)?) $(-> $ret:ty)? = $body:expr;
     )*) => {
         $(
             $(#[$attribute])*
@@ -180,11 +172,6 @@ macro_rules! libc_calls {
                 $crate::host::in_original!($name($($argument),*): unsafe extern "C" fn($($type),*) $(-> $ret)?);
                 if let Some(me) = $crate::hosted::thread::simulated() {
                     me.calls(NAME);
-                    $(
-                        if let Some(answer) = $crate::hosted::calls::fast_path(me, $first) {
-                            return answer;
-                        }
-                    )?
                     #[allow(unused_unsafe, reason = "not every definition uses pointers")]
                     return $crate::hosted::calls::answer($body);
                 }

@@ -111,8 +111,9 @@ impl Table {
         // An edge-triggered interest registers as a waiter again in any case.
         let watches = interest.events & (EDGE | ONE_SHOT) == EDGE;
         let ready = if watches {
-            if let Some(ready) =
-                open.stream().and_then(|id| tcp::ready_and_watched(id, interest.id, Events(interest.wanted())))
+            if let Some(ready) = open
+                .stream()
+                .and_then(|id| tcp::ready_and_watched(id, Waiter::Task(interest.id), Events(interest.wanted())))
             {
                 ready.with_classes().0 & interest.wanted()
             } else {

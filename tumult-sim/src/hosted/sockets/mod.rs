@@ -19,11 +19,10 @@ use super::errno::Errno;
 use super::object::{How, Object};
 use super::thread::Thread;
 use super::wait::{self, Interrupts};
-use crate::base::Time;
 use crate::context;
-use crate::kernel::net::tcp::Tcp;
+use crate::kernel::core::Core;
+use crate::kernel::net::tcp::{Side, StreamId, Tcp};
 use crate::kernel::task::Waiter;
-use crate::kernel::world::World;
 use options::Settings;
 
 /// Data to send, and how to send it.
@@ -144,13 +143,19 @@ fn wait_for<T>(
     wait::interruptible(me, why, limit, interrupts, ready)?.unwrap_or(Err(Errno(libc::EAGAIN)))
 }
 
-/// Calls `f` with the TCP connections of the run, and then performs the actions that these have queued.
-#[inline]
-fn with_tcp<R>(f: impl FnOnce(&mut Tcp, Time) -> R) -> R {
-    context::with(|w| on_tcp(w, f))
+/// Calls `f` with the TCP connections of the run.
+fn with_tcp<R>(f: impl FnOnce(&mut Tcp, &mut Core) -> R) -> R {
+    context::with(|w| w.net.streams(&mut w.core, f))
 }
 
-#[inline]
-fn on_tcp<R>(w: &mut World, f: impl FnOnce(&mut Tcp, Time) -> R) -> R {
-    w.net.streams(&mut w.core, f)
+/// Makes a call on a stream. Returns `None` if the program no longer holds the stream.
+#[inline(always)]
+pub(super) fn with_stream<R>(id: StreamId, f: impl FnOnce(&mut Side<'_>) -> R) -> Option<R> {
+    let world = &mut *context::current().world.borrow_mut();
+    world.net.stream(&mut world.core, id, f)
+}
+
+/// Makes a call on a stream that can fail, also because the program no longer holds the stream.
+fn try_stream<R>(id: StreamId, f: impl FnOnce(&mut Side<'_>) -> std::io::Result<R>) -> Result<R, Errno> {
+    Ok(with_stream(id, f).ok_or(Errno(libc::ENOTCONN))??)
 }

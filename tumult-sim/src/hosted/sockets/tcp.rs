@@ -9,7 +9,7 @@ use std::time::Duration;
 use libc::{IPPROTO_IPV6, IPPROTO_TCP, SOL_SOCKET};
 
 use super::options::Settings;
-use super::{Arrived, Outgoing, Receiving, Socket, on_tcp, wait_for, with_tcp};
+use super::{Arrived, Outgoing, Receiving, Socket, try_stream, wait_for, with_stream, with_tcp};
 use crate::base::ProcessId;
 use crate::context::with;
 use crate::hosted::address::{Address, Family};
@@ -19,7 +19,7 @@ use crate::hosted::thread::Thread;
 use crate::hosted::wait::wake_all;
 use crate::kernel::net::tcp::{Keepalive, ListenerId, Reservation, Standing, StreamId, StreamOptions};
 use crate::kernel::net::{Local, Scope};
-use crate::kernel::task::{TaskId, Waiter, Waiters};
+use crate::kernel::task::{Waiter, Waiters};
 use crate::net::{bindable, is_own, process_for};
 
 /// Maximum number of connections that wait at a listener, whatever the program requests (`net.core.somaxconn`).
@@ -62,9 +62,12 @@ impl TcpSocket {
         }
     }
 
+    #[expect(
+        clippy::redundant_closure_for_method_calls,
+        reason = "a method of `Side` is not generic over its lifetime"
+    )]
     fn standing(&self) -> Option<Standing> {
-        let id = self.stream()?;
-        with(|w| w.net.tcp.standing(id))
+        with_stream(self.stream()?, |s| s.standing())
     }
 
     /// Changes the state, and wakes the tasks that watch the socket.
@@ -76,7 +79,7 @@ impl TcpSocket {
 
     fn release_port(&self) {
         if let Some(port) = self.port.take() {
-            with(|w| w.net.tcp.release_port(self.process, port));
+            with(|w| w.net.tcp.common.ports.unreserve(self.process, port));
         }
     }
 
@@ -111,19 +114,11 @@ impl TcpSocket {
             // A socket that is bound to the loopback can only connect there.
             return Err(Errno(libc::EINVAL));
         }
-        let options = self.options();
         let at = Local::of(to.ip());
         let (from, to) = ((self.process, at.source(bound.ip()), bound.port()), (process, at, to.port()));
-        let id = with(|w| {
-            let exists = process.index() < w.processes.len();
-            on_tcp(w, |tcp, now| {
-                let id = tcp.connect(from, to, exists, now)?;
-                if options != StreamOptions::default() {
-                    tcp.set_options(id, options, now)?;
-                }
-                Ok::<_, std::io::Error>(id)
-            })
-        })?;
+        let exists = with(|w| process.index() < w.processes.len());
+        let id = with_tcp(|tcp, core| tcp.connect(core, from, to, exists))?;
+        with_stream(id, |s| s.set_options(self.options()));
         self.become_a(State::Stream { id, known: false });
         Ok(())
     }
@@ -132,10 +127,9 @@ impl TcpSocket {
     fn finish(&self, me: &Thread, id: StreamId, how: How) -> Result<(), Errno> {
         let limit = || self.settings.patience(libc::SO_SNDTIMEO);
         let made = wait_for(me, "a connection to be made", how, limit, |waiter| {
-            with_tcp(|tcp, _| match (tcp.standing(id), waiter) {
-                (Some(Standing { connecting: true, .. }), None) => Ok(None),
-                (_, Some(waiter)) => Ok(tcp.connected(id, waiter)?),
-                (_, None) => Ok(tcp.connected(id, || unreachable!("it is not connecting"))?),
+            try_stream(id, |s| match (s.standing().connecting, waiter) {
+                (true, None) => Ok(None),
+                _ => s.connected(|| waiter.expect("it is connecting")()),
             })
         });
         match made {
@@ -149,10 +143,10 @@ impl TcpSocket {
 
     /// Resets the socket after a failed attempt, so that the program can try again.
     fn forget(&self, id: StreamId) {
-        with_tcp(|tcp, now| {
+        with_stream(id, |s| {
             // Waiting tasks continue with the new state of the socket.
-            tcp.wake_end(id);
-            tcp.close(id, now);
+            s.wake();
+            s.close();
         });
         self.become_a(State::Fresh);
     }
@@ -163,7 +157,7 @@ impl TcpSocket {
         let limit = || self.settings.patience(libc::SO_RCVTIMEO);
         wait_for(me, "bytes of a TCP stream", how, limit, |waiter| {
             let waiter = || waiter.map(|make| make());
-            with_tcp(|tcp, now| Ok(if peek { tcp.peek(id, into, waiter) } else { tcp.read(id, into, now, waiter) }?))
+            try_stream(id, |s| if peek { s.peek(into, waiter) } else { s.read(into, waiter) })
         })
     }
 
@@ -172,16 +166,15 @@ impl TcpSocket {
         let id = self.stream().ok_or(Errno(libc::ENOTCONN))?;
         let limit = || self.settings.patience(libc::SO_RCVTIMEO);
         let arrived = wait_for(me, "bytes of a TCP stream", How { nonblocking: false }, limit, |waiter| {
-            with_tcp(|tcp, _| {
-                let ends = |s: Standing| s.unread >= count as u64 || s.no_more || s.closed || s.failed;
-                if tcp.standing(id).is_none_or(ends) {
-                    return Ok(Some(()));
+            let waits = with_stream(id, |s| {
+                let now = s.standing();
+                let waits = now.unread < count as u64 && !(now.no_more || now.closed || now.failed);
+                if let Some(waiter) = waiter.filter(|_| waits) {
+                    s.watch(waiter(), true);
                 }
-                if let Some(waiter) = waiter {
-                    tcp.watch(id, waiter());
-                }
-                Ok(None)
-            })
+                waits
+            });
+            Ok((waits != Some(true)).then_some(()))
         });
         // At the timeout, the bytes that have arrived are returned.
         if arrived == Err(Errno(libc::EAGAIN)) { Ok(()) } else { arrived }
@@ -192,7 +185,7 @@ impl TcpSocket {
     fn send_some(&self, me: &Thread, id: StreamId, from: &[u8], how: How) -> Result<usize, Errno> {
         let limit = || self.settings.patience(libc::SO_SNDTIMEO);
         wait_for(me, "room in the buffer of a TCP stream", how, limit, |waiter| {
-            with_tcp(|tcp, now| Ok(tcp.write(id, from, now, || waiter.map(|make| make()))?))
+            try_stream(id, |s| s.write(from, || waiter.map(|make| make())))
         })
     }
 }
@@ -237,8 +230,8 @@ impl Object for TcpSocket {
     fn watch_for(&self, wanted: Events, waiter: &mut dyn FnMut() -> Waiter) {
         match self.state.get() {
             State::Fresh => {}
-            State::Listening(id) => with_tcp(|tcp, _| tcp.watch_listener(id, waiter())),
-            State::Stream { id, .. } => with_tcp(|tcp, _| _ = tcp.standing_watched(id, waiter(), wanted.sides().1)),
+            State::Listening(id) => with_tcp(|tcp, core| tcp.watch_listener(core, id, &mut *waiter)),
+            State::Stream { id, .. } => _ = ready_and_watched(id, waiter(), wanted),
         }
         let mut watchers = self.watchers.borrow_mut();
         if matches!(self.state.get(), State::Fresh) {
@@ -253,20 +246,27 @@ impl Object for TcpSocket {
         Ok(self.standing().map_or(0, |s| s.unread as usize))
     }
 
+    #[expect(
+        clippy::redundant_closure_for_method_calls,
+        reason = "a method of `Side` is not generic over its lifetime"
+    )]
     fn close(&self) {
         match self.state.get() {
             State::Fresh => self.release_port(),
-            State::Listening(id) => with_tcp(|tcp, now| tcp.close_listener(id, now)),
-            State::Stream { id, .. } => with_tcp(|tcp, now| tcp.close(id, now)),
+            State::Listening(id) => with_tcp(|tcp, core| tcp.close_listener(core, id)),
+            State::Stream { id, .. } => _ = with_stream(id, |s| s.close()),
         }
     }
 }
 
-/// Returns the events of a stream, and registers `interest` as its waiter for the `wanted` ones. Returns `None` if the
+/// Returns the events of a stream, and registers `waiter` for the `wanted` ones. Returns `None` if the
 /// stream no longer exists.
 #[inline]
-pub(in crate::hosted) fn ready_and_watched(id: StreamId, interest: TaskId, wanted: Events) -> Option<Events> {
-    with_tcp(|tcp, _| tcp.standing_watched(id, Waiter::Task(interest), wanted.sides().1).map(|s| events(&s)))
+pub(in crate::hosted) fn ready_and_watched(id: StreamId, waiter: Waiter, wanted: Events) -> Option<Events> {
+    with_stream(id, |s| {
+        s.watch(waiter, wanted.sides().1);
+        events(&s.standing())
+    })
 }
 
 /// Returns the events of a stream, like Linux's `tcp_poll`.
@@ -292,15 +292,17 @@ impl Socket for TcpSocket {
     fn apply(&self) -> Result<(), Errno> {
         if let Some(port) = self.port.get() {
             let reuse = self.settings.is_on(SOL_SOCKET, libc::SO_REUSEADDR);
-            with(|w| w.net.tcp.share_port(self.process, port, reuse));
+            with(|w| w.net.tcp.common.ports.share(self.process, port, reuse));
         }
         let Some(id) = self.stream() else { return Ok(()) };
         let options = self.options();
-        with_tcp(|tcp, now| {
+        try_stream(id, |s| {
             // Setting the options restarts the keepalive timer, so unchanged options are not set.
-            if tcp.options(id)? == options { Ok(()) } else { tcp.set_options(id, options, now) }
+            if s.options() != options {
+                s.set_options(options);
+            }
+            Ok(())
         })
-        .map_err(Errno::from)
     }
 
     fn bind(&self, _: &Thread, to: &Address) -> Result<(), Errno> {
@@ -311,7 +313,7 @@ impl Socket for TcpSocket {
         bindable(self.process, address)?;
         let at = (address.port(), scope_of(address, &self.settings));
         let reuse = self.settings.is_on(SOL_SOCKET, libc::SO_REUSEADDR);
-        let (reserved, port) = with_tcp(|tcp, now| tcp.reserve(self.process, at, reuse, now))?;
+        let (reserved, port) = with_tcp(|tcp, core| tcp.common.ports.reserve(self.process, at, reuse, core.now))?;
         self.port.set(Some(reserved));
         self.bound.set(Some(SocketAddr::new(address.ip(), port)));
         Ok(())
@@ -329,7 +331,8 @@ impl Socket for TcpSocket {
         let reuse = self.settings.is_on(SOL_SOCKET, libc::SO_REUSEADDR);
         // Linux treats a negative backlog as a very large one.
         let backlog = usize::try_from(backlog).unwrap_or(LONGEST_QUEUE).min(LONGEST_QUEUE);
-        let (id, port) = with_tcp(|tcp, now| tcp.listen(self.process, at, backlog, (reuse, self.port.get()), now))?;
+        let (id, port) =
+            with_tcp(|tcp, core| tcp.listen(self.process, at, backlog, (reuse, self.port.get()), core.now))?;
         self.bound.set(Some(SocketAddr::new(bound.ip(), port)));
         self.become_a(State::Listening(id));
         Ok(())
@@ -353,10 +356,10 @@ impl Socket for TcpSocket {
                 if w.net.tcp.has_waiting(id) && !w.processes.get_mut(self.process).descriptors.has_room() {
                     return Err(Errno(libc::EMFILE));
                 }
-                on_tcp(w, |tcp, _| Ok(tcp.accept(id, || waiter.expect("a connection waits")())?))
+                Ok(w.net.tcp.accept(&mut w.core, id, || waiter.expect("a connection waits")())?)
             })
         })?;
-        let ends = with(|w| w.net.tcp.addresses(id))?;
+        let ends = try_stream(id, |s| Ok(s.addresses()))?;
         let [local, peer] = ends.map(|(process, at, port)| SocketAddr::new(at.ip(process), port));
         let new = Self::new(self.process, self.family);
         new.state.set(State::Stream { id, known: true });
@@ -397,8 +400,8 @@ impl Socket for TcpSocket {
     }
 
     fn local(&self) -> Address {
-        let address = match self.stream().map(|id| with(|w| w.net.tcp.addresses(id))) {
-            Some(Ok([(process, at, port), _])) => SocketAddr::new(at.ip(process), port),
+        let address = match self.stream().and_then(|id| with_stream(id, |s| s.addresses())) {
+            Some([(process, at, port), _]) => SocketAddr::new(at.ip(process), port),
             _ => self.bound(),
         };
         self.shown(address)
@@ -410,7 +413,7 @@ impl Socket for TcpSocket {
             Some(s) if !s.connecting && !s.closed => {}
             _ => return Err(Errno(libc::ENOTCONN)),
         }
-        let [_, (process, at, port)] = with(|w| w.net.tcp.addresses(id))?;
+        let [_, (process, at, port)] = try_stream(id, |s| Ok(s.addresses()))?;
         Ok(self.shown(SocketAddr::new(at.ip(process), port)))
     }
 
@@ -421,13 +424,13 @@ impl Socket for TcpSocket {
             State::Listening(id) => {
                 // As on Linux, this wakes the threads that wait in `accept`, and the socket is then as before `listen`.
                 self.become_a(State::Fresh);
-                with_tcp(|tcp, now| {
-                    tcp.wake_listener(id);
-                    tcp.close_listener(id, now);
+                with_tcp(|tcp, core| {
+                    tcp.wake_listener(core, id);
+                    tcp.close_listener(core, id);
                 });
                 Ok(())
             }
-            State::Stream { id, .. } => Ok(with_tcp(|tcp, now| tcp.shutdown(id, what, now))?),
+            State::Stream { id, .. } => try_stream(id, |s| s.shutdown(what)),
         }
     }
 
@@ -442,7 +445,7 @@ impl Socket for TcpSocket {
                 Err(error) => {
                     // The call returns what it has written. As on Linux, the next call reports the error.
                     let error = std::io::Error::from_raw_os_error(error.0).kind();
-                    with_tcp(|tcp, _| tcp.keep_error(id, error));
+                    with_stream(id, |s| s.keep_error(error));
                     break;
                 }
             }
@@ -473,7 +476,7 @@ impl Socket for TcpSocket {
     }
 
     fn take_error(&self) -> c_int {
-        let error = self.stream().and_then(|id| with(|w| w.net.tcp.take_error(id)));
+        let error = self.stream().and_then(|id| with_stream(id, |s| s.take_error().err())?);
         error.map_or(0, |kind| Errno::from(kind).0)
     }
 }

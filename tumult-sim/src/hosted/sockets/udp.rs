@@ -202,7 +202,7 @@ impl Socket for UdpSocket {
     fn connect(&self, _: &Thread, to: &Address, _: How) -> Result<(), Errno> {
         if *to == Address::Unspecified {
             if let Some(id) = self.id.get() {
-                with(|w| w.net.stacks.disconnect(id));
+                _ = with(|w| w.net.stacks.connect(id, None));
             }
             return Ok(());
         }
@@ -213,7 +213,7 @@ impl Socket for UdpSocket {
         }
         let id = self.port()?;
         let peer = Peer { process, port: address.port(), at: Local::of(address.ip()) };
-        with(|w| w.net.stacks.connect(id, peer))?;
+        with(|w| w.net.stacks.connect(id, Some(peer)))?;
         Ok(())
     }
 

@@ -91,15 +91,15 @@ impl Net {
         let p = self.packets.get_mut(slot);
         let (from, to, number) = (p.from, p.to, p.number);
         p.refuse();
-        if !self.stacks.wants_refusal(p) {
-            return self.remove(slot);
+        if self.stacks.notified(p).is_none() {
+            return self.packets.remove(slot);
         }
         let mut at = core.now + LOOPBACK;
         if from != to {
             let key = self.links.between(from, to).0.key.below(number);
             let back = self.links.between(to, from).1;
-            if key.draw(REFUSALS, REFUSAL_LOSS) >> 11 < back.loss {
-                return self.remove(slot);
+            if key.draw(REFUSALS, REFUSAL_LOSS) >> 11 < back.config.loss.bound() {
+                return self.packets.remove(slot);
             }
             let takes = back.latency.sample(key.draw(REFUSALS, REFUSAL_LATENCY));
             at = Time::from_nanos(core.now.as_nanos().saturating_add(takes));

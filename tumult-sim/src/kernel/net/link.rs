@@ -82,10 +82,8 @@ pub(crate) struct Links {
 pub(super) struct Settings {
     pub(super) config: LinkConfig,
     pub(super) latency: Sampler,
-    /// The probabilities of the configuration, as bounds on 53 uniform bits.
-    pub(super) loss: u64,
-    pub(super) duplicate: u64,
-    pub(super) reorder: u64,
+    /// The probabilities of the configuration by [`Chance`](super::overlay::Chance), as bounds on 53 uniform bits.
+    pub(super) chances: [u64; 5],
     /// Whether rare settings are in use, so that the terms of each packet differ.
     pub(super) is_rough: bool,
     /// Whether these settings were set explicitly for individual links. Otherwise they are the defaults of all links or
@@ -100,8 +98,8 @@ impl Settings {
             || config.bandwidth.is_some()
             || config.corrupt.possible()
             || config.corrupt_header.possible();
-        let [loss, duplicate, reorder] = [config.loss, config.duplicate, config.reorder].map(Probability::bound);
-        Self { config, latency: config.latency.compile(), loss, duplicate, reorder, is_rough, own }
+        let chances = [config.loss, config.duplicate, config.reorder, config.corrupt, config.corrupt_header];
+        Self { config, latency: config.latency.compile(), chances: chances.map(Probability::bound), is_rough, own }
     }
 
     fn change(&mut self, change: impl Fn(&mut LinkConfig)) {

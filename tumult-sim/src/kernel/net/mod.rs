@@ -24,6 +24,7 @@ mod passage;
 mod pipe;
 mod rough;
 mod rule;
+mod slab;
 mod stack;
 mod streams;
 pub(crate) mod tcp;
@@ -49,7 +50,7 @@ pub use tcp::TcpConfig;
 
 use crate::base::{Key, LinkChange, OverlayId, ProcessId, ProcessSet, Reach, RuleId};
 use crate::kernel::core::Core;
-use crate::kernel::task::Waiter;
+use crate::kernel::task::{Waiter, Waiters};
 use crate::kernel::time::Pending;
 use crate::trace::Kind;
 use rough::Rough;
@@ -163,11 +164,29 @@ impl Net {
         let readers = self.stacks.close_all(process, &mut self.packets);
         core.discard(readers);
         self.pipes.end_process(core, process);
-        self.streams(core, |tcp, now| tcp.end_process(process, power_loss, now));
+        self.streams(core, |tcp, core| tcp.end_process(core, process, power_loss));
     }
 
     /// Closes a datagram socket. Returns its waiters, which must be dropped where user code may run.
     pub(crate) fn close(&mut self, socket: SocketId) -> Vec<Waiter> {
         self.stacks.close(socket, &mut self.packets)
     }
+}
+
+/// Adds a waiter to `waiters`. If an equal one is there already, it is dropped where user code may run.
+#[inline(always)]
+fn register(core: &mut Core, waiters: &mut Waiters, waiter: Waiter) {
+    if let Some(unused @ Waiter::Foreign(_)) = waiters.add(waiter) {
+        core.discard(vec![unused]);
+    }
+}
+
+/// Registers a waiter, if there is one, and returns the result of a call that cannot proceed.
+#[inline(always)]
+#[expect(clippy::unnecessary_wraps, reason = "the callers return the result as it is")]
+fn wait<T>(core: &mut Core, waiters: &mut Waiters, waiter: impl Into<Option<Waiter>>) -> std::io::Result<Option<T>> {
+    if let Some(waiter) = waiter.into() {
+        register(core, waiters, waiter);
+    }
+    Ok(None)
 }

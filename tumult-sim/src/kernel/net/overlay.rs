@@ -34,15 +34,15 @@ pub(super) enum Chance {
 }
 
 impl Overlay {
-    /// Returns the probability that it adds to an event for the current packet.
-    fn chance(&self, of: Chance) -> Option<Probability> {
-        match (&self.change, of) {
-            (LinkChange::Loss(p), Chance::Loss)
-            | (LinkChange::Duplicate(p), Chance::Duplicate)
-            | (LinkChange::Reorder(p), Chance::Reorder)
-            | (LinkChange::Corrupt(p), Chance::Corrupt)
-            | (LinkChange::CorruptHeader(p), Chance::CorruptHeader) => Some(*p),
-            (LinkChange::BurstLoss(_), Chance::Loss) => Some(self.burst),
+    /// Returns the event that it makes more likely, and the probability that it adds for the current packet.
+    const fn chance(&self) -> Option<(Chance, Probability)> {
+        match self.change {
+            LinkChange::Loss(p) => Some((Chance::Loss, p)),
+            LinkChange::BurstLoss(_) => Some((Chance::Loss, self.burst)),
+            LinkChange::Duplicate(p) => Some((Chance::Duplicate, p)),
+            LinkChange::Reorder(p) => Some((Chance::Reorder, p)),
+            LinkChange::Corrupt(p) => Some((Chance::Corrupt, p)),
+            LinkChange::CorruptHeader(p) => Some((Chance::CorruptHeader, p)),
             _ => None,
         }
     }
@@ -73,12 +73,9 @@ pub(super) struct Conditions {
     pub(super) cut: bool,
     /// Whether a fault loses exactly this packet.
     pub(super) lost: bool,
-    pub(super) loss: Probability,
-    pub(super) duplicate: Probability,
-    pub(super) reorder: Probability,
+    /// The probabilities that they add, by [`Chance`].
+    pub(super) chances: [Probability; 5],
     pub(super) delay: Duration,
-    pub(super) corrupt: Probability,
-    pub(super) corrupt_header: Probability,
     /// The lowest of the link's own bandwidth and all limits.
     pub(super) bandwidth: Option<Bandwidth>,
 }
@@ -184,7 +181,8 @@ impl Overlays {
             if draw >> 11 < sum {
                 return;
             }
-            let Some((o, p)) = self.all.get_mut(id).and_then(|o| o.chance(of).map(|p| (o, p))) else { continue };
+            let Some(o) = self.all.get_mut(id) else { continue };
+            let Some((_, p)) = o.chance().filter(|chance| chance.0 == of) else { continue };
             sum = either(sum, p);
             if draw >> 11 < sum {
                 o.hit(&mut self.touched);
@@ -198,46 +196,28 @@ impl Overlays {
         let mut w = Conditions { bandwidth, ..Conditions::default() };
         for id in self.reaches.on(sent.from, sent.to) {
             let Some(o) = self.all.get_mut(id) else { continue };
-            if o.cuts(sent.at) {
-                w.cut = true;
+            let cuts = o.cuts(sent.at) || o.change == LinkChange::BlackHole && sent.uses_stream;
+            let loses = o.change == LinkChange::LoseMessage(sent.number);
+            let mut slows = true;
+            match o.change {
+                LinkChange::Delay(d) => w.delay += d,
+                LinkChange::Throttle(limit) if w.bandwidth.is_none_or(|lowest| limit < lowest) => {
+                    w.bandwidth = Some(limit);
+                }
+                _ => slows = false,
+            }
+            (w.cut, w.lost) = (w.cut || cuts, w.lost || loses);
+            if cuts || loses || slows {
                 o.hit(&mut self.touched);
             }
-            match o.change {
-                LinkChange::BlackHole => {
-                    w.cut |= sent.uses_stream;
-                    if sent.uses_stream {
-                        o.hit(&mut self.touched);
-                    }
+            if let LinkChange::BurstLoss(burst) = o.change {
+                o.burst = o.chains.entry((sent.from, sent.to)).or_default().loss(&burst, sent.key, sent.number);
+                if !sent.luck.odds {
+                    continue;
                 }
-                LinkChange::LoseMessage(number) => {
-                    if number == sent.number {
-                        w.lost = true;
-                        o.hit(&mut self.touched);
-                    }
-                }
-                LinkChange::Cut | LinkChange::Flap(..) | LinkChange::Hold => {}
-                LinkChange::Loss(p) => w.loss = add(w.loss, p),
-                LinkChange::Duplicate(p) => w.duplicate = add(w.duplicate, p),
-                LinkChange::Reorder(p) => w.reorder = add(w.reorder, p),
-                LinkChange::Delay(d) => {
-                    w.delay += d;
-                    o.hit(&mut self.touched);
-                }
-                LinkChange::Corrupt(p) => w.corrupt = add(w.corrupt, p),
-                LinkChange::CorruptHeader(p) => w.corrupt_header = add(w.corrupt_header, p),
-                LinkChange::Throttle(limit) => {
-                    if w.bandwidth.is_none_or(|bandwidth| limit < bandwidth) {
-                        w.bandwidth = Some(limit);
-                        o.hit(&mut self.touched);
-                    }
-                }
-                LinkChange::BurstLoss(burst) => {
-                    let chain = o.chains.entry((sent.from, sent.to)).or_default();
-                    o.burst = chain.loss(&burst, sent.key, sent.number);
-                    if sent.luck.odds {
-                        w.loss = add(w.loss, o.burst);
-                    }
-                }
+            }
+            if let Some((of, p)) = o.chance() {
+                w.chances[of as usize] = add(w.chances[of as usize], p);
             }
         }
         w
@@ -299,18 +279,8 @@ mod tests {
         all.lay((OverlayId(2), 0), reach(true), LinkChange::Delay(Duration::from_millis(5)), Time::ZERO);
         all.lay((OverlayId(3), 0), reach(true), LinkChange::Delay(Duration::from_millis(2)), Time::ZERO);
         let mut conditions = |from, to| {
-            all.conditions(
-                &Sent {
-                    from,
-                    to,
-                    at: Time::ZERO,
-                    key: Counter::ZERO,
-                    number: 0,
-                    luck: Luck::DRAWN,
-                    uses_stream: false,
-                },
-                None,
-            )
+            let (at, key, luck) = (Time::ZERO, Counter::ZERO, Luck::DRAWN);
+            all.conditions(&Sent { from, to, at, key, number: 0, luck, uses_stream: false }, None)
         };
         assert!(conditions(a, b).cut && !conditions(b, a).cut && !conditions(a, c).cut);
         assert_eq!(conditions(b, a).delay, Duration::from_millis(7));

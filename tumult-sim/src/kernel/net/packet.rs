@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 
 use super::Local;
+use super::tcp::Segment;
 use crate::base::ProcessId;
 use crate::trace::NO_EVENT;
 
@@ -60,8 +61,8 @@ pub(super) enum Content {
     Datagram,
     /// An ICMP "port unreachable" reply.
     Refusal,
-    /// A TCP segment, by its slot. Its payload is in the stream, unless a rule has replaced it.
-    Segment(u32),
+    /// A TCP segment. Its payload is in the stream, unless a rule has replaced it.
+    Segment(Segment),
 }
 
 /// A queue of packets, linked through their slots, so that a socket needs no buffer of its own.
@@ -127,19 +128,10 @@ impl Drop {
         }
     }
 
-    pub(crate) const fn from_word(word: u64) -> Option<Self> {
-        Some(match word {
-            1 => Self::Lost,
-            2 => Self::Cut,
-            3 => Self::BufferFull,
-            4 => Self::NoListener,
-            5 => Self::Unreachable,
-            6 => Self::Rule,
-            7 => Self::QueueFull,
-            8 => Self::Checksum,
-            9 => Self::TooLong,
-            _ => return None,
-        })
+    pub(crate) fn from_word(word: u64) -> Option<Self> {
+        use self::Drop::{BufferFull, Checksum, Cut, Lost, NoListener, QueueFull, Rule, TooLong, Unreachable};
+        let all = [Lost, Cut, BufferFull, NoListener, Unreachable, Rule, QueueFull, Checksum, TooLong];
+        all.into_iter().find(|why| *why as u64 == word)
     }
 }
 
@@ -171,12 +163,12 @@ impl Packets {
         (slot, p)
     }
 
-    /// Duplicates a packet.
-    pub(super) fn copy(&mut self, slot: u32) -> (u32, &mut Packet) {
+    /// Duplicates a packet, and returns the slot of the copy.
+    pub(super) fn copy(&mut self, slot: u32) -> u32 {
         let original = self.get(slot).clone();
         let (copy, p) = self.put((original.from, 0), (original.to, 0), &[]);
         *p = original;
-        (copy, p)
+        copy
     }
 
     #[inline(always)]
@@ -214,6 +206,13 @@ impl Packets {
     #[inline(always)]
     pub(crate) fn remove(&mut self, slot: u32) {
         self.slots[slot as usize].release(std::mem::replace(&mut self.free, slot));
+    }
+
+    /// Returns whether all slots are free.
+    #[cfg(test)]
+    pub(crate) fn is_empty(&self) -> bool {
+        let free = std::iter::successors(self.slots.get(self.free as usize), |p| self.slots.get(p.next as usize));
+        free.count() == self.slots.len()
     }
 }
 

@@ -10,7 +10,6 @@ use super::link::{Link, Settings};
 use super::overlay::Chance;
 use super::packet::Packet;
 use super::rough::Rough;
-use super::tcp::Segments;
 use super::{Drop, Fate};
 use crate::base::{Counter, Time, scale_draw};
 use crate::kernel::core::Core;
@@ -32,29 +31,13 @@ const REORDER_SPAN: u64 = 4;
 /// The latency from a process to itself.
 pub(super) const LOOPBACK: Duration = Duration::from_micros(20);
 
-/// The probability of a random event on a link alone, and with all faults, as bounds on 53 uniform bits.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Odds {
-    pub(super) own: u64,
-    pub(super) all: u64,
-}
-
-impl Odds {
-    /// Returns the odds of a link without faults.
-    #[inline(always)]
-    const fn of(own: u64) -> Self {
-        Self { own, all: own }
-    }
-}
-
 /// The conditions under which a link carries a packet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Terms {
-    pub(super) loss: Odds,
-    pub(super) duplicate: Odds,
-    pub(super) reorder: Odds,
-    pub(super) corrupt: Odds,
-    pub(super) corrupt_header: Odds,
+    /// The probabilities of random events by [`Chance`], on the link alone and with all faults, as bounds on 53 uniform
+    /// bits.
+    pub(super) own: [u64; 5],
+    pub(super) all: [u64; 5],
     /// The delay in addition to the latency.
     pub(super) delay_ns: u64,
     pub(super) luck: Luck,
@@ -70,15 +53,7 @@ impl Terms {
     /// Returns the terms of a link without faults, bandwidth limits and other rare settings.
     #[inline(always)]
     const fn plain(settings: &Settings) -> Self {
-        Self {
-            loss: Odds::of(settings.loss),
-            duplicate: Odds::of(settings.duplicate),
-            reorder: Odds::of(settings.reorder),
-            corrupt: Odds::of(0),
-            corrupt_header: Odds::of(0),
-            delay_ns: 0,
-            luck: Luck::DRAWN,
-        }
+        Self { own: settings.chances, all: settings.chances, delay_ns: 0, luck: Luck::DRAWN }
     }
 }
 
@@ -99,7 +74,6 @@ impl Rough {
         core: &mut Core,
         (link, settings): (&mut Link, &Settings),
         packet: &mut Packet,
-        segments: &Segments,
         (fate, is_rough): (Fate, bool),
     ) -> Result<Passage, Drop> {
         if fate.dropped {
@@ -110,12 +84,8 @@ impl Rough {
             return Ok(Passage { at: core.now + LOOPBACK, copies: 0, copies_at: Time::MAX });
         }
         let (key, number) = (link.key, packet.number);
-        let terms = if is_rough {
-            self.terms(core.now, key, &settings.config, packet, segments)?
-        } else {
-            Terms::plain(settings)
-        };
-        if self.happens(packet, Chance::Loss, terms.loss, (key, number, slot::LOSS)) {
+        let terms = if is_rough { self.terms(core.now, key, settings, packet)? } else { Terms::plain(settings) };
+        if self.happens(packet, Chance::Loss, &terms, (key, number, slot::LOSS)) {
             return Err(Drop::Lost);
         }
         if is_rough {
@@ -124,7 +94,7 @@ impl Rough {
         let sent = core.now.as_nanos().saturating_add(fate.delay_ns).saturating_add(terms.delay_ns);
         let takes = terms.latency(settings, key.draw(number, slot::LATENCY));
         let mut at = Time::from_nanos(sent.saturating_add(takes));
-        if self.happens(packet, Chance::Reorder, terms.reorder, (key, number, slot::REORDER)) {
+        if self.happens(packet, Chance::Reorder, &terms, (key, number, slot::REORDER)) {
             at += Duration::from_nanos(scale_draw(
                 key.draw(number, slot::REORDER_BY),
                 takes.saturating_mul(REORDER_SPAN),
@@ -133,7 +103,7 @@ impl Rough {
             at = at.max(link.last_arrival);
             link.last_arrival = at;
         }
-        let twice = self.happens(packet, Chance::Duplicate, terms.duplicate, (key, number, slot::DUPLICATE));
+        let twice = self.happens(packet, Chance::Duplicate, &terms, (key, number, slot::DUPLICATE));
         let copies = fate.copies + u32::from(twice);
         let copies_take = if copies > 0 { terms.latency(settings, key.draw(number, slot::COPY_LATENCY)) } else { 0 };
         Ok(Passage { at, copies, copies_at: Time::from_nanos(sent.saturating_add(copies_take)) })
@@ -146,16 +116,17 @@ impl Rough {
         &mut self,
         packet: &Packet,
         of: Chance,
-        odds: Odds,
+        terms: &Terms,
         (key, number, slot): (Counter, u64, u64),
     ) -> bool {
-        if odds.all == 0 {
+        let (own, all) = (terms.own[of as usize], terms.all[of as usize]);
+        if all == 0 {
             return false;
         }
         let draw = key.draw(number, slot);
-        let happens = draw >> 11 < odds.all;
-        if happens && odds.all != odds.own {
-            self.overlays.blame(packet.from, packet.to, of, odds.own, draw);
+        let happens = draw >> 11 < all;
+        if happens && all != own {
+            self.overlays.blame(packet.from, packet.to, of, own, draw);
         }
         happens
     }

@@ -8,6 +8,8 @@ use std::collections::VecDeque;
 use std::io;
 
 use super::memory::Writes;
+use super::slab::{Id, Slab};
+use super::{copy, register, wait};
 use crate::base::ProcessId;
 use crate::kernel::core::Core;
 use crate::kernel::task::{Waiter, Waiters};
@@ -21,10 +23,7 @@ pub(crate) const PIPE_BUF: usize = 4096;
 
 /// The id of a pipe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct PipeId {
-    slot: u32,
-    generation: u32,
-}
+pub(crate) struct PipeId(Id);
 
 /// An end of a pipe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,7 +34,7 @@ pub(crate) enum PipeEnd {
 
 /// The state of a pipe, as `poll` needs it.
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct PipeStanding {
     /// The number of unread bytes, and the free space.
     pub(crate) unread: usize,
@@ -51,7 +50,6 @@ pub(crate) struct PipeStanding {
 
 #[derive(Debug)]
 struct Pipe {
-    generation: u32,
     process: ProcessId,
     /// The unread writes of a Unix socket. A pipe has none: its short writes are atomic, and only its bytes count.
     writes: Option<Writes>,
@@ -67,19 +65,24 @@ struct Pipe {
     writers: Waiters,
 }
 
+impl Pipe {
+    fn peek(&self, buffer: &mut [u8]) -> usize {
+        let (first, second) = self.bytes.as_slices();
+        let n = copy(first, buffer);
+        n + copy(second, &mut buffer[n..])
+    }
+}
+
 /// All pipes of a run.
 #[derive(Debug, Default)]
 pub(crate) struct Pipes {
-    pipes: Vec<Pipe>,
+    pipes: Slab<Pipe>,
 }
 
 impl Pipes {
     /// Opens a pipe for a process, with both ends open. It is `atomic`, or one direction of a Unix socket.
     pub(crate) fn open(&mut self, process: ProcessId, atomic: bool) -> PipeId {
-        let slot = self.pipes.iter().position(|p| !p.reader && !p.writer).unwrap_or(self.pipes.len());
-        let generation = self.pipes.get(slot).map_or(1, |p| p.generation + 1);
-        let pipe = Pipe {
-            generation,
+        PipeId(self.pipes.insert(Pipe {
             process,
             writes: (!atomic).then(Writes::default),
             bytes: VecDeque::new(),
@@ -89,17 +92,11 @@ impl Pipes {
             error: None,
             readers: Waiters::default(),
             writers: Waiters::default(),
-        };
-        match self.pipes.get_mut(slot) {
-            Some(old) => *old = pipe,
-            None => self.pipes.push(pipe),
-        }
-        PipeId { slot: slot as u32, generation }
+        }))
     }
 
     fn get(&mut self, id: PipeId) -> io::Result<&mut Pipe> {
-        let pipe = self.pipes.get_mut(id.slot as usize).filter(|p| p.generation == id.generation);
-        pipe.filter(|p| p.reader || p.writer).ok_or_else(|| io::ErrorKind::NotConnected.into())
+        self.pipes.get_mut(id.0).ok_or_else(|| io::ErrorKind::NotConnected.into())
     }
 
     /// Reads up to `buffer.len()` bytes. Returns `Some(0)` when the writing end is closed. If the pipe is empty,
@@ -119,17 +116,11 @@ impl Pipes {
             return match pipe.error.take() {
                 Some(error) => Err(error.into()),
                 None if !pipe.writer => Ok(Some(0)),
-                None => {
-                    let unused = pipe.readers.add(waiter());
-                    core.discard(unused.into_iter().collect());
-                    Ok(None)
-                }
+                None => wait(core, &mut pipe.readers, waiter()),
             };
         }
-        let n = buffer.len().min(pipe.bytes.len());
-        for (to, byte) in buffer.iter_mut().zip(pipe.bytes.drain(..n)) {
-            *to = byte;
-        }
+        let n = pipe.peek(buffer);
+        pipe.bytes.drain(..n);
         core.trace.also(pipe.written);
         if let Some(writes) = &mut pipe.writes {
             writes.remove(n);
@@ -160,9 +151,7 @@ impl Pipes {
             None => data.len().min(room),
         };
         if n == 0 && !data.is_empty() {
-            let unused = pipe.writers.add(waiter());
-            core.discard(unused.into_iter().collect());
-            return Ok(None);
+            return wait(core, &mut pipe.writers, waiter());
         }
         pipe.bytes.extend(&data[..n]);
         pipe.written = core.trace.step();
@@ -172,51 +161,25 @@ impl Pipes {
         Ok(Some(n))
     }
 
-    /// Returns the number of unread bytes.
-    pub(crate) fn unread(&mut self, id: PipeId) -> usize {
-        self.get(id).map_or(0, |pipe| pipe.bytes.len())
-    }
-
     /// Returns the state of a pipe. If its process has ended, both ends are closed.
     pub(crate) fn standing(&mut self, id: PipeId) -> PipeStanding {
-        match self.get(id) {
-            Ok(pipe) => {
-                let left = CAPACITY.saturating_sub(pipe.bytes.len());
-                // A pipe is writable if a write of `PIPE_BUF` bytes would succeed without waiting.
-                let (room, writable) =
-                    pipe.writes.as_ref().map_or((left, left >= PIPE_BUF), |w| (w.room(), w.is_writable()));
-                PipeStanding {
-                    unread: pipe.bytes.len(),
-                    room,
-                    writable,
-                    reader: pipe.reader,
-                    writer: pipe.writer,
-                    failed: pipe.error.is_some(),
-                }
-            }
-            Err(_) => PipeStanding { unread: 0, room: 0, writable: false, reader: false, writer: false, failed: false },
-        }
+        let Ok(pipe) = self.get(id) else { return PipeStanding::default() };
+        let unread = pipe.bytes.len();
+        let left = CAPACITY.saturating_sub(unread);
+        // A pipe is writable if a write of `PIPE_BUF` bytes would succeed without waiting.
+        let (room, writable) = pipe.writes.as_ref().map_or((left, left >= PIPE_BUF), |w| (w.room(), w.is_writable()));
+        PipeStanding { unread, room, writable, reader: pipe.reader, writer: pipe.writer, failed: pipe.error.is_some() }
     }
 
     /// Copies bytes without removing them from the pipe, and returns their number.
     pub(crate) fn peek(&mut self, id: PipeId, buffer: &mut [u8]) -> usize {
-        let Ok(pipe) = self.get(id) else { return 0 };
-        let n = buffer.len().min(pipe.bytes.len());
-        for (to, byte) in buffer.iter_mut().zip(&pipe.bytes) {
-            *to = *byte;
-        }
-        n
+        self.get(id).map_or(0, |pipe| pipe.peek(buffer))
     }
 
     /// Registers `waiter` to be woken at the next change that concerns this end, whatever the current state.
     pub(crate) fn watch(&mut self, core: &mut Core, id: PipeId, end: PipeEnd, waiter: Waiter) {
         let Ok(pipe) = self.get(id) else { return core.discard(vec![waiter]) };
-        let waiters = match end {
-            PipeEnd::Reader => &mut pipe.readers,
-            PipeEnd::Writer => &mut pipe.writers,
-        };
-        let unused = waiters.add(waiter);
-        core.discard(unused.into_iter().collect());
+        register(core, if end == PipeEnd::Reader { &mut pipe.readers } else { &mut pipe.writers }, waiter);
     }
 
     /// Makes one read fail with `error` after the remaining bytes.
@@ -238,12 +201,15 @@ impl Pipes {
         }
         pipe.readers.wake(|w| core.wake(w));
         pipe.writers.wake(|w| core.wake(w));
+        if !pipe.reader && !pipe.writer {
+            self.pipes.remove(id.0.slot);
+        }
     }
 
     /// Closes the pipes of a process that has ended, and discards their bytes.
     pub(crate) fn end_process(&mut self, core: &mut Core, process: ProcessId) {
-        for pipe in self.pipes.iter_mut().filter(|p| p.process == process) {
-            (pipe.reader, pipe.writer, pipe.error) = (false, false, None);
+        for id in self.pipes.find(|p| p.process == process) {
+            let pipe = self.pipes.remove(id.slot);
             pipe.bytes = VecDeque::new();
             core.discard(pipe.readers.take());
             core.discard(pipe.writers.take());
@@ -312,6 +278,6 @@ mod tests {
         assert_eq!(pipes.read(&mut core, old, &mut [0; 9], waiter).unwrap_err().kind(), io::ErrorKind::NotConnected);
         pipes.close(&mut core, old, PipeEnd::Reader);
         assert_eq!(pipes.write(&mut core, new, b"z", waiter).unwrap(), Some(1), "the old id closed the new pipe");
-        assert_eq!(pipes.unread(others), 1);
+        assert_eq!(pipes.standing(others).unread, 1);
     }
 }

@@ -7,12 +7,12 @@
 
 use std::collections::BTreeMap;
 
+use super::Drop;
 use super::chosen::{Chosen, Luck};
+use super::link::Settings;
 use super::overlay::{Chance, Overlays, either};
 use super::packet::{Content, Packet};
-use super::passage::{Odds, Terms};
-use super::tcp::Segments;
-use super::{Drop, LinkConfig};
+use super::passage::Terms;
 use crate::base::{Bandwidth, BurstLoss, Bytes, Counter, Probability, ProcessId, Time, nanos, scale_draw};
 use crate::kernel::core::Core;
 use crate::trace::Kind;
@@ -117,26 +117,20 @@ impl Rough {
     /// Returns the terms for a packet that is sent now. `key` is that of its link. Returns `Err` with the reason if it is
     /// dropped in any case.
     #[cold]
-    pub(super) fn terms(
-        &mut self,
-        now: Time,
-        key: Counter,
-        config: &LinkConfig,
-        p: &Packet,
-        segments: &Segments,
-    ) -> Result<Terms, Drop> {
+    pub(super) fn terms(&mut self, now: Time, key: Counter, settings: &Settings, p: &Packet) -> Result<Terms, Drop> {
         let luck = self.luck(now, p);
         let (size, uses_stream) = match p.content {
-            Content::Segment(segment) => segments.get(segment).weight(),
+            Content::Segment(segment) => segment.weight(),
             _ => (p.bytes.len() as u64 + DATAGRAM_OVERHEAD, false),
         };
         let sent = Sent { from: p.from, to: p.to, at: now, key, number: p.number, luck, uses_stream };
         let state = self.links.entry((p.from, p.to)).or_default();
-        let mut loss = config.loss.bound();
+        let (config, mut own) = (&settings.config, settings.chances);
         if let Some(burst) = &config.burst_loss {
             // The chain must advance in any case, because its state depends on the number of the message.
             let burst = state.chain.loss(burst, key, p.number);
-            loss = if luck.odds { either(loss, burst) } else { loss };
+            let loss = &mut own[Chance::Loss as usize];
+            *loss = if luck.odds { either(*loss, burst) } else { *loss };
         }
         let conditions = self.overlays.conditions(&sent, config.bandwidth);
         if conditions.cut {
@@ -153,19 +147,8 @@ impl Rough {
             let jitter = scale_draw(rare(key, p.number, slot::JITTER), nanos(config.jitter));
             delay_ns = delay_ns.saturating_add(jitter);
         }
-        let odds = |own: u64, more: Probability| {
-            let all = either(own, more);
-            Odds { own, all: if luck.allows(all) { all } else { 0 } }
-        };
-        Ok(Terms {
-            loss: odds(loss, conditions.loss),
-            duplicate: odds(config.duplicate.bound(), conditions.duplicate),
-            reorder: odds(config.reorder.bound(), conditions.reorder),
-            corrupt: odds(config.corrupt.bound(), conditions.corrupt),
-            corrupt_header: odds(config.corrupt_header.bound(), conditions.corrupt_header),
-            delay_ns,
-            luck,
-        })
+        let all = std::array::from_fn(|of| either(own[of], conditions.chances[of]));
+        Ok(Terms { own, all: all.map(|all| if luck.allows(all) { all } else { 0 }), delay_ns, luck })
     }
 
     /// Corrupts a packet if its terms say so. Returns `Err` if its checksum then drops it.
@@ -173,7 +156,7 @@ impl Rough {
     pub(super) fn damage(&mut self, core: &mut Core, key: Counter, p: &mut Packet, terms: &Terms) -> Result<(), Drop> {
         let (number, is_datagram) = (p.number, p.content == Content::Datagram);
         let draw = |slot| rare(key, number, slot);
-        if self.happens(p, Chance::CorruptHeader, terms.corrupt_header, (key.below(number), 0, slot::HEADER)) {
+        if self.happens(p, Chance::CorruptHeader, terms, (key.below(number), 0, slot::HEADER)) {
             if !is_datagram || scale_draw(draw(slot::MISLED), MISLED_OF) > 0 {
                 return Err(Drop::Checksum);
             }
@@ -181,7 +164,7 @@ impl Rough {
             note(core, p, Damage::Port, &p.to_port.to_le_bytes());
         }
         let payload = (key, number, super::passage::slot::CORRUPT);
-        if (!is_datagram || !p.bytes.is_empty()) && self.happens(p, Chance::Corrupt, terms.corrupt, payload) {
+        if (!is_datagram || !p.bytes.is_empty()) && self.happens(p, Chance::Corrupt, terms, payload) {
             if !is_datagram {
                 return Err(Drop::Checksum);
             }

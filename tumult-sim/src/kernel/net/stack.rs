@@ -5,21 +5,17 @@ use std::net::Ipv4Addr;
 
 use super::ephemeral::Ephemeral;
 use super::packet::{Packet, PacketList, Packets};
+use super::slab::{Id, Slab};
 use super::{Drop, Local, Scope, memory};
 use crate::base::ProcessId;
 use crate::kernel::task::{Waiter, Waiters};
 
-/// The id of a socket: its slot, and a generation that distinguishes successive sockets in the same slot.
+/// The id of a socket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct SocketId {
-    index: u32,
-    generation: u32,
-}
+pub(crate) struct SocketId(Id);
 
 #[derive(Debug, Default)]
 pub(super) struct Socket {
-    /// Changes when the socket is closed, so that its ID becomes invalid.
-    generation: u32,
     process: u32,
     port: u16,
     scope: Scope,
@@ -101,20 +97,13 @@ struct Ports {
 /// The sockets of all processes.
 #[derive(Debug, Default)]
 pub(crate) struct Stacks {
-    sockets: Vec<Socket>,
-    free: Vec<u32>,
+    sockets: Slab<Socket>,
     ports: Vec<Ports>,
     /// Members of multicast groups: group, process and socket.
     members: Vec<(Ipv4Addr, ProcessId, u32)>,
 }
 
 impl Stacks {
-    /// Binds a port of a process at all its addresses.
-    #[cfg(test)]
-    pub(crate) fn bind(&mut self, process: ProcessId, port: u16) -> io::Result<(SocketId, u16)> {
-        self.bind_at(process, port, Scope::Any)
-    }
-
     /// Binds a port of a process. Port 0 selects an ephemeral port.
     pub(crate) fn bind_at(&mut self, process: ProcessId, port: u16, scope: Scope) -> io::Result<(SocketId, u16)> {
         if self.ports.len() <= process.index() {
@@ -126,51 +115,37 @@ impl Stacks {
         let port = if port == 0 { ports.ephemeral.next(taken).ok_or(io::ErrorKind::AddrInUse)? } else { port };
         let place = ports.bound.partition_point(|b| b.0 < port);
         let mut same = ports.bound[place..].iter().take_while(|b| b.0 == port);
-        if same.any(|b| self.sockets[b.1 as usize].scope.overlaps(scope)) {
+        if same.any(|b| self.sockets[b.1].scope.overlaps(scope)) {
             return Err(io::Error::from(io::ErrorKind::AddrInUse));
         }
-        let index = self.free.pop().unwrap_or_else(|| {
-            self.sockets.push(Socket::default());
-            self.sockets.len() as u32 - 1
-        });
-        ports.bound.insert(place, (port, index));
-        let s = &mut self.sockets[index as usize];
-        (s.process, s.port) = (process.0, port);
-        (s.scope, s.peer, s.error, s.picky) = (scope, None, None, matches!(scope, Scope::One(_)));
-        s.keeps_refused = [false; 2];
-        Ok((SocketId { index, generation: s.generation }, port))
+        let picky = matches!(scope, Scope::One(_));
+        let id = self.sockets.insert(Socket { process: process.0, port, scope, picky, ..Socket::default() });
+        ports.bound.insert(place, (port, id.slot));
+        Ok((SocketId(id), port))
     }
 
     #[inline(always)]
     fn socket(&mut self, id: SocketId) -> Option<&mut Socket> {
-        self.sockets.get_mut(id.index as usize).filter(|s| s.generation == id.generation)
+        self.sockets.get_mut(id.0)
     }
 
     /// Closes a socket. Returns its waiters, which must be dropped where user code may run.
     pub(crate) fn close(&mut self, id: SocketId, packets: &mut Packets) -> Vec<Waiter> {
-        if self.socket(id).is_none() {
-            return vec![];
-        }
-        self.shut(id.index, packets)
+        if self.socket(id).is_some() { self.shut(id.0.slot, packets) } else { vec![] }
     }
 
     fn shut(&mut self, index: u32, packets: &mut Packets) -> Vec<Waiter> {
-        let s = &mut self.sockets[index as usize];
-        s.generation += 1;
+        let s = self.sockets.remove(index);
         while s.take(false, packets, |_| ()).or_else(|| s.take(true, packets, |_| ())).is_some() {}
-        let (process, port) = (s.process as usize, s.port);
-        let readers = s.readers.take();
-        self.ports[process].bound.retain(|b| *b != (port, index));
+        self.ports[s.process as usize].bound.retain(|b| *b != (s.port, index));
         self.members.retain(|m| m.2 != index);
-        self.free.push(index);
-        readers
+        s.readers.take()
     }
 
     /// Closes all sockets of a process and returns their waiters.
     pub(crate) fn close_all(&mut self, process: ProcessId, packets: &mut Packets) -> Vec<Waiter> {
-        let Some(ports) = self.ports.get(process.index()) else { return vec![] };
-        let open: Vec<u32> = ports.bound.iter().map(|b| b.1).collect();
-        open.into_iter().flat_map(|index| self.shut(index, packets)).collect()
+        let bound = self.ports.get(process.index()).map(|ports| ports.bound.clone()).unwrap_or_default();
+        bound.into_iter().flat_map(|(_, index)| self.shut(index, packets)).collect()
     }
 
     /// Returns the socket at the port of a packet, which is charged for it, or the reason that the packet is dropped.
@@ -181,11 +156,11 @@ impl Stacks {
             [(port, index), ..] if *port == p.to_port => *index,
             _ => bound[bound.binary_search_by_key(&p.to_port, |b| b.0).map_err(|_| Drop::NoListener)?].1,
         };
-        let s = if p.at[1].is_v6() || self.sockets[index as usize].picky {
+        let s = if p.at[1].is_v6() || self.sockets[index].picky {
             let chosen = self.choose(p).ok_or(Drop::NoListener)?;
-            &mut self.sockets[chosen as usize]
+            &mut self.sockets[chosen]
         } else {
-            &mut self.sockets[index as usize]
+            &mut self.sockets[index]
         };
         s.charge(p).map(|()| s)
     }
@@ -196,21 +171,14 @@ impl Stacks {
         let bound = &self.ports.get(packet.to.index())?.bound;
         let first = bound.partition_point(|b| b.0 < packet.to_port);
         let mut same = bound[first..].iter().take_while(|b| b.0 == packet.to_port);
-        same.find(|b| self.sockets[b.1 as usize].takes(packet)).map(|b| b.1)
+        same.find(|b| self.sockets[b.1].takes(packet)).map(|b| b.1)
     }
 
-    /// Connects a socket: from now on it receives only from `peer`.
-    pub(crate) fn connect(&mut self, id: SocketId, peer: Peer) -> io::Result<()> {
+    /// Connects a socket, so that it receives only from `peer`. Without a peer, it receives from any sender again.
+    pub(crate) fn connect(&mut self, id: SocketId, peer: Option<Peer>) -> io::Result<()> {
         let s = self.socket(id).ok_or(io::ErrorKind::NotConnected)?;
-        (s.peer, s.picky) = (Some(peer), true);
+        (s.peer, s.picky) = (peer, s.picky || peer.is_some());
         Ok(())
-    }
-
-    /// Disconnects a socket: it receives from any sender again.
-    pub(crate) fn disconnect(&mut self, id: SocketId) {
-        if let Some(s) = self.socket(id) {
-            s.peer = None;
-        }
     }
 
     /// Returns the peer of a connected socket.
@@ -260,14 +228,9 @@ impl Stacks {
 
     /// Returns the socket that is notified of a "port unreachable" reply. As on Linux, only connected sockets are, and
     /// those that keep refused datagrams.
-    fn notified(&self, reply: &Packet) -> Option<u32> {
+    pub(super) fn notified(&self, reply: &Packet) -> Option<u32> {
         let is_notified = |s: &Socket| s.peer.is_some() || s.keeps(reply);
-        self.choose(reply).filter(|index| is_notified(&self.sockets[*index as usize]))
-    }
-
-    /// Returns whether a socket is notified of this "port unreachable" reply.
-    pub(crate) fn wants_refusal(&self, reply: &Packet) -> bool {
-        self.notified(reply).is_some()
+        self.choose(reply).filter(|index| is_notified(&self.sockets[*index]))
     }
 
     /// Handles a "port unreachable" reply: its socket gets the error `ConnectionRefused`, and may keep the reply, which
@@ -275,7 +238,7 @@ impl Stacks {
     pub(crate) fn refused(&mut self, reply: u32, packets: &mut Packets, wake: impl FnMut(Waiter)) {
         let p = packets.get_mut(reply);
         let Some(index) = self.notified(p) else { return packets.remove(reply) };
-        let s = &mut self.sockets[index as usize];
+        let s = &mut self.sockets[index];
         s.error = Some(io::ErrorKind::ConnectionRefused);
         if s.keeps(p) && s.charge(p).is_ok() {
             packets.push(&mut s.refused, reply);
@@ -304,9 +267,9 @@ impl Stacks {
     /// Joins or leaves a multicast group. Returns `false` if that was the case already.
     pub(crate) fn join(&mut self, id: SocketId, group: Ipv4Addr, join: bool) -> io::Result<bool> {
         let process = ProcessId(self.socket(id).ok_or(io::ErrorKind::NotConnected)?.process);
-        let at = self.members.binary_search(&(group, process, id.index));
+        let at = self.members.binary_search(&(group, process, id.0.slot));
         match at {
-            Err(at) if join => self.members.insert(at, (group, process, id.index)),
+            Err(at) if join => self.members.insert(at, (group, process, id.0.slot)),
             Ok(at) if !join => drop(self.members.remove(at)),
             _ => return Ok(false),
         }
@@ -323,10 +286,9 @@ impl Stacks {
     /// Returns the next packet of a socket without removing it. If there is none, `waiter` is registered.
     pub(crate) fn peek(&mut self, id: SocketId, waiter: impl FnOnce() -> Waiter) -> io::Result<Option<u32>> {
         self.error(id)?;
-        let Some(s) = self.socket(id) else { return Err(io::ErrorKind::NotConnected.into()) };
-        let packet = s.queue.first();
+        let packet = self.first(id);
         if packet.is_none() {
-            s.readers.add(waiter());
+            self.watch(id, waiter());
         }
         Ok(packet)
     }
@@ -364,11 +326,11 @@ mod tests {
     #[test]
     fn port_can_be_bound_once_and_is_free_after_close() {
         let (mut stacks, mut packets) = (Stacks::default(), Packets::default());
-        let (a, port) = stacks.bind(P, 9).unwrap();
+        let (a, port) = stacks.bind_at(P, 9, Scope::Any).unwrap();
         assert_eq!(port, 9);
-        assert_eq!(stacks.bind(P, 9).unwrap_err().kind(), io::ErrorKind::AddrInUse);
+        assert_eq!(stacks.bind_at(P, 9, Scope::Any).unwrap_err().kind(), io::ErrorKind::AddrInUse);
         stacks.close(a, &mut packets);
-        let (b, _) = stacks.bind(P, 9).unwrap();
+        let (b, _) = stacks.bind_at(P, 9, Scope::Any).unwrap();
         let waiter = || Waiter::Task(TaskId::from_bits(1));
         assert!(stacks.take(a, &mut packets, waiter, |_| ()).is_err(), "the old id is invalid");
         assert!(stacks.take(b, &mut packets, waiter, |_| ()).unwrap().is_none());
@@ -377,19 +339,19 @@ mod tests {
     #[test]
     fn ephemeral_ports_are_unique_until_they_run_out() {
         let mut stacks = Stacks::default();
-        let first = stacks.bind(P, 0).unwrap().1;
-        let second = stacks.bind(P, 0).unwrap().1;
+        let first = stacks.bind_at(P, 0, Scope::Any).unwrap().1;
+        let second = stacks.bind_at(P, 0, Scope::Any).unwrap().1;
         assert_eq!((first, second), (32_768, 32_769));
         for _ in 2..28_232 {
-            stacks.bind(P, 0).unwrap();
+            stacks.bind_at(P, 0, Scope::Any).unwrap();
         }
-        assert_eq!(stacks.bind(P, 0).unwrap_err().kind(), io::ErrorKind::AddrInUse);
+        assert_eq!(stacks.bind_at(P, 0, Scope::Any).unwrap_err().kind(), io::ErrorKind::AddrInUse);
     }
 
     #[test]
     fn full_socket_buffer_drops_datagrams() {
         let (mut stacks, mut packets) = (Stacks::default(), Packets::default());
-        let (id, _) = stacks.bind(P, 9).unwrap();
+        let (id, _) = stacks.bind_at(P, 9, Scope::Any).unwrap();
         let mut arrived = 0;
         loop {
             let (slot, p) = packets.put((P, 1), (P, 9), &[0; 1000]);

@@ -42,7 +42,7 @@ impl Net {
         fate: Fate,
     ) {
         let (slot, p) = packet(&mut self.packets);
-        let (from, to, content) = (p.from, p.to, p.content);
+        let (from, to, is_segment) = (p.from, p.to, matches!(p.content, Content::Segment(_)));
         let (link, settings) = self.links.between(from, to);
         if CALM && (settings.is_rough || self.ruled || !self.rough.is_calm()) {
             return self.detour(core, slot);
@@ -51,16 +51,17 @@ impl Net {
         let number = link.sent;
         (p.number, link.sent) = (number, number + 1);
         self.sent += 1;
-        let mut payload = &p.bytes[..];
-        if let Content::Segment(segment) = content {
+        let payload = if is_segment {
             let is_drawn = CALM || self.rough.luck(core.now, p).latency;
-            self.tcp.sent(core, segment, p, link.key, is_drawn);
-            payload = self.tcp.payload(p);
-        }
+            self.tcp.sent(core, p, link.key, is_drawn);
+            self.tcp.payload(p)
+        } else {
+            &p.bytes
+        };
         let mut event = core.trace.next();
         core.trace.note(core.now, Kind::Send, core.pair(from.0, to.0), number, payload);
         p.cause = event;
-        match self.rough.pass(core, (link, settings), p, &self.tcp.segments, (fate, is_rough)) {
+        match self.rough.pass(core, (link, settings), p, (fate, is_rough)) {
             Ok(passage) => {
                 core.queue.push(passage.at, Pending::Deliver(slot));
                 if passage.copies > 0 {
@@ -83,7 +84,7 @@ impl Net {
         } else {
             self.rough.overlays.arrives(slot, p.from, p.to, core.now)
         };
-        let why = match (arrival, p.content) {
+        let why = match (arrival, &p.content) {
             (Arrival::Held, _) => return self.rough.overlays.tell(&mut core.trace, p.cause),
             (Arrival::Cut, _) => Drop::Cut,
             (Arrival::Free, Content::Datagram) => match self.stacks.admit(p) {
@@ -103,7 +104,7 @@ impl Net {
                 Err(why) => why,
             },
             (Arrival::Free, _) if !up(p.to) => Drop::Unreachable,
-            (Arrival::Free, Content::Segment(segment)) => return self.deliver_segment(core, slot, segment),
+            (Arrival::Free, Content::Segment(_)) => return self.deliver_segment(core, slot),
             (Arrival::Free, Content::Refusal) => return self.deliver_refusal(core, slot),
         };
         let event = self.drop_packet(core, slot, why);
@@ -118,29 +119,16 @@ impl Net {
         core.trace.note_after(p.cause, core.now, dropped, &[]);
         match why {
             Drop::NoListener => self.refuse(core, slot),
-            _ => self.remove(slot),
+            _ => self.packets.remove(slot),
         }
         event
     }
 
-    /// Lets `count` copies of a packet, including its segment, arrive at `at`.
+    /// Lets `count` copies of a packet arrive at `at`.
     #[cold]
     fn duplicate(&mut self, core: &mut Core, slot: u32, count: u32, at: Time) {
         for _ in 0..count {
-            let (copy, p) = self.packets.copy(slot);
-            if let Content::Segment(segment) = &mut p.content {
-                *segment = self.tcp.segments.put(*self.tcp.segments.get(*segment));
-            }
-            core.queue.push(at, Pending::Deliver(copy));
+            core.queue.push(at, Pending::Deliver(self.packets.copy(slot)));
         }
-    }
-
-    /// Removes a packet, including its segment.
-    #[inline]
-    pub(super) fn remove(&mut self, slot: u32) {
-        if let Content::Segment(segment) = self.packets.get(slot).content {
-            self.tcp.segments.remove(segment);
-        }
-        self.packets.remove(slot);
     }
 }

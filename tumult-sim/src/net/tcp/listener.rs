@@ -64,7 +64,7 @@ impl TcpListener {
         // The descriptor is allocated first, as on Linux, so that a connection stays in the queue when none is free.
         let waits = with(|w| w.net.tcp.has_waiting(self.id));
         let place = waits.then(|| Descriptor::for_socket(self.place.process)).transpose()?;
-        match call(|tcp, _| tcp.accept(self.id, || waiter(cx.waker()))) {
+        match call(|tcp, core| tcp.accept(core, self.id, || waiter(cx.waker()))) {
             Err(e) => Poll::Ready(Err(e)),
             Ok(None) => Poll::Pending,
             Ok(Some(id)) => {
@@ -78,6 +78,6 @@ impl TcpListener {
 
 impl Drop for TcpListener {
     fn drop(&mut self) {
-        call_if_running(|tcp, now| tcp.close_listener(self.id, now));
+        call_if_running(|tcp, core| tcp.close_listener(core, self.id));
     }
 }

@@ -16,19 +16,18 @@ pub use socket::TcpSocket;
 pub use split::{OwnedReadHalf, OwnedWriteHalf, ReadHalf, ReuniteError, WriteHalf};
 pub use stream::TcpStream;
 
-use crate::base::Time;
-use crate::context::{current, try_current};
+use crate::context::{try_current, with};
+use crate::kernel::core::Core;
 use crate::kernel::net::tcp::Tcp;
 
 /// Calls the TCP state of the run, then sends the packets that the call produced.
 #[inline]
-fn call<R>(f: impl FnOnce(&mut Tcp, Time) -> R) -> R {
-    let world = &mut *current().world.borrow_mut();
-    world.net.streams(&mut world.core, f)
+fn call<R>(f: impl FnOnce(&mut Tcp, &mut Core) -> R) -> R {
+    with(|w| w.net.streams(&mut w.core, f))
 }
 
 /// Same as [`call`], for destructors: does nothing outside of a run.
-fn call_if_running(f: impl FnOnce(&mut Tcp, Time)) {
+fn call_if_running(f: impl FnOnce(&mut Tcp, &mut Core)) {
     if try_current().is_some() {
         call(f);
     }

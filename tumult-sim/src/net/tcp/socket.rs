@@ -60,7 +60,7 @@ impl TcpSocket {
     pub fn set_reuseaddr(&self, on: bool) -> io::Result<()> {
         self.reuse.set(on);
         if let Some((me, port)) = self.port.get() {
-            call(|tcp, _| tcp.share_port(me, port, on));
+            call(|tcp, _| tcp.common.ports.share(me, port, on));
         }
         Ok(())
     }
@@ -112,7 +112,7 @@ impl TcpSocket {
         let address = with(|w| address.resolve(&Names(w)))?;
         bindable(me, address)?;
         let at = (address.port(), Scope::of(address.ip()));
-        let (reserved, port) = call(|tcp, now| tcp.reserve(me, at, self.reuse.get(), now))?;
+        let (reserved, port) = call(|tcp, core| tcp.common.ports.reserve(me, at, self.reuse.get(), core.now))?;
         self.port.set(Some((me, reserved)));
         self.bound.set(Some((address.ip(), port).into()));
         Ok(())
@@ -138,7 +138,8 @@ impl TcpSocket {
         let at = (bound.port(), Scope::of(bound.ip()));
         let place = Descriptor::for_socket(me)?;
         let reserved = self.port.get().map(|(_, reserved)| reserved);
-        let (id, port) = call(|tcp, now| tcp.listen(me, at, backlog as usize, (self.reuse.get(), reserved), now))?;
+        let (id, port) =
+            call(|tcp, core| tcp.listen(me, at, backlog as usize, (self.reuse.get(), reserved), core.now))?;
         Ok(TcpListener { id, address: SocketAddr::new(bound.ip(), port), place })
     }
 
@@ -173,11 +174,11 @@ impl TcpSocket {
         let place = Descriptor::for_socket(me)?;
         let at = Local::of(address.ip());
         let (from, to) = ((me, at.source(bound.ip()), bound.port()), (process, at, address.port()));
-        let id = call(|tcp, now| tcp.connect(from, to, exists, now))?;
+        let id = call(|tcp, core| tcp.connect(core, from, to, exists))?;
         let stream = TcpStream::new(id, place);
         stream.connected().await?;
         if self.options.get() != StreamOptions::default() {
-            call(|tcp, now| tcp.set_options(id, self.options.get(), now))?;
+            stream.change_options(|options| *options = self.options.get())?;
         }
         Ok(stream)
     }
@@ -186,7 +187,7 @@ impl TcpSocket {
 impl Drop for TcpSocket {
     fn drop(&mut self) {
         if let Some((me, port)) = self.port.get() {
-            call_if_running(|tcp, _| tcp.release_port(me, port));
+            call_if_running(|tcp, _| tcp.common.ports.unreserve(me, port));
         }
     }
 }

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use super::{OwnedReadHalf, OwnedWriteHalf, ReadHalf, TcpSocket, WriteHalf, call, call_if_running};
-use crate::context::waiter;
+use super::{OwnedReadHalf, OwnedWriteHalf, ReadHalf, TcpSocket, WriteHalf};
+use crate::context::{current, try_current, waiter, with};
 use crate::current::Descriptor;
-use crate::kernel::net::tcp::{Keepalive, StreamId};
+use crate::kernel::net::tcp::{Keepalive, Side, StreamId, StreamOptions};
 use crate::net::Target;
 use crate::net::bytes::{reads, ready, writes};
 
@@ -32,9 +32,25 @@ pub struct TcpStream {
 
 impl TcpStream {
     pub(super) fn new(id: StreamId, place: Descriptor) -> Self {
-        let both = call(|tcp, _| tcp.addresses(id)).expect("a stream that was just made");
+        let both = with(|w| w.net.stream(&mut w.core, id, |s| s.addresses())).expect("a stream that was just made");
         let [local, peer] = both.map(|(process, at, port)| (at.ip(process), port).into());
         Self { id, local, peer, _place: place }
+    }
+
+    /// Makes a call on the stream. It fails when the process of the stream has ended.
+    #[inline(always)]
+    fn call<R>(&self, call: impl FnOnce(&mut Side<'_>) -> io::Result<R>) -> io::Result<R> {
+        let world = &mut *current().world.borrow_mut();
+        world.net.stream(&mut world.core, self.id, call).unwrap_or_else(|| Err(io::ErrorKind::NotConnected.into()))
+    }
+
+    pub(super) fn change_options(&self, change: impl FnOnce(&mut StreamOptions)) -> io::Result<()> {
+        self.call(|s| {
+            let mut options = s.options();
+            change(&mut options);
+            s.set_options(options);
+            Ok(())
+        })
     }
 
     /// Connects to a port of a process.
@@ -51,7 +67,7 @@ impl TcpStream {
     }
 
     pub(super) async fn connected(&self) -> io::Result<()> {
-        poll_fn(|cx| ready(call(|tcp, _| tcp.connected(self.id, || waiter(cx.waker()))))).await
+        poll_fn(|cx| ready(self.call(|s| s.connected(|| waiter(cx.waker()))))).await
     }
 
     /// Returns the local address.
@@ -67,7 +83,7 @@ impl TcpStream {
     /// # Errors
     /// `NotConnected` when the stream has failed, or when both directions have ended.
     pub fn peer_addr(&self) -> io::Result<SocketAddr> {
-        if call(|tcp, _| tcp.is_connected(self.id)) { Ok(self.peer) } else { Err(io::ErrorKind::NotConnected.into()) }
+        self.call(|s| if s.standing().closed { Err(io::ErrorKind::NotConnected.into()) } else { Ok(self.peer) })
     }
 
     // ---- reading
@@ -77,7 +93,7 @@ impl TcpStream {
     /// # Errors
     /// Same as [`read`](Self::read).
     pub async fn peek(&self, buffer: &mut [u8]) -> io::Result<usize> {
-        poll_fn(|cx| ready(call(|tcp, _| tcp.peek(self.id, buffer, || waiter(cx.waker()))))).await
+        poll_fn(|cx| ready(self.call(|s| s.peek(buffer, || waiter(cx.waker()))))).await
     }
 
     /// Waits until a read would return data, the end of the stream or an error.
@@ -86,12 +102,12 @@ impl TcpStream {
     /// Fails when the process of the stream has ended.
     pub async fn readable(&self) -> io::Result<()> {
         // Peeks at one byte; an error is left for the read.
-        poll_fn(|cx| ready(call(|tcp, _| tcp.readable(self.id, || waiter(cx.waker()))))).await
+        poll_fn(|cx| ready(self.call(|s| s.readable(|| waiter(cx.waker()))))).await
     }
 
     #[inline]
     pub(super) fn poll_read_into(&self, cx: &mut Context<'_>, buffer: &mut [u8]) -> Poll<io::Result<usize>> {
-        ready(call(|tcp, now| tcp.read(self.id, buffer, now, || waiter(cx.waker()))))
+        ready(self.call(|s| s.read(buffer, || waiter(cx.waker()))))
     }
 
     // ---- writing
@@ -101,12 +117,12 @@ impl TcpStream {
     /// # Errors
     /// Fails when the process of the stream has ended.
     pub async fn writable(&self) -> io::Result<()> {
-        poll_fn(|cx| ready(call(|tcp, _| tcp.writable(self.id, || waiter(cx.waker()))))).await
+        poll_fn(|cx| ready(self.call(|s| s.writable(|| waiter(cx.waker()))))).await
     }
 
     #[inline]
     pub(super) fn poll_write_from(&self, cx: &mut Context<'_>, data: &[u8]) -> Poll<io::Result<usize>> {
-        ready(call(|tcp, now| tcp.write(self.id, data, now, || waiter(cx.waker()))))
+        ready(self.call(|s| s.write(data, || waiter(cx.waker()))))
     }
 
     // ---- ending, options
@@ -123,7 +139,7 @@ impl TcpStream {
     /// # Errors
     /// `NotConnected` when the stream has failed.
     pub fn shut(&self, how: Shutdown) -> io::Result<()> {
-        call(|tcp, now| tcp.shutdown(self.id, how, now))
+        self.call(|s| s.shutdown(how))
     }
 
     /// Does nothing: segments are never held back, as with `TCP_NODELAY`.
@@ -139,11 +155,7 @@ impl TcpStream {
     /// # Errors
     /// Fails when the process of the stream has ended.
     pub fn set_linger(&self, time: Option<Duration>) -> io::Result<()> {
-        call(|tcp, now| {
-            let mut options = tcp.options(self.id)?;
-            options.abortive = time == Some(Duration::ZERO);
-            tcp.set_options(self.id, options, now)
-        })
+        self.change_options(|options| options.abortive = time == Some(Duration::ZERO))
     }
 
     /// Returns `Some(Duration::ZERO)` when a drop resets the connection.
@@ -151,7 +163,7 @@ impl TcpStream {
     /// # Errors
     /// Fails when the process of the stream has ended.
     pub fn linger(&self) -> io::Result<Option<Duration>> {
-        Ok(call(|tcp, _| tcp.options(self.id))?.abortive.then_some(Duration::ZERO))
+        self.call(|s| Ok(s.options().abortive.then_some(Duration::ZERO)))
     }
 
     /// Makes a drop reset the connection: [`set_linger`](Self::set_linger) with a time of zero.
@@ -167,11 +179,8 @@ impl TcpStream {
     /// # Errors
     /// Fails when the process of the stream has ended.
     pub fn set_keepalive(&self, probes: Option<(Duration, Duration, u32)>) -> io::Result<()> {
-        call(|tcp, now| {
-            let mut options = tcp.options(self.id)?;
-            options.keepalive = probes.map(|(idle, interval, count)| Keepalive { idle, interval, count });
-            tcp.set_options(self.id, options, now)
-        })
+        let keepalive = probes.map(|(idle, interval, count)| Keepalive { idle, interval, count });
+        self.change_options(|options| options.keepalive = keepalive)
     }
 
     /// Splits the stream into a read half and a write half that borrow it.
@@ -194,7 +203,13 @@ writes!(
 );
 
 impl Drop for TcpStream {
+    #[expect(
+        clippy::redundant_closure_for_method_calls,
+        reason = "a method of `Side` is not generic over its lifetime"
+    )]
     fn drop(&mut self) {
-        call_if_running(|tcp, now| tcp.close(self.id, now));
+        if try_current().is_some() {
+            with(|w| w.net.stream(&mut w.core, self.id, |s| s.close()));
+        }
     }
 }

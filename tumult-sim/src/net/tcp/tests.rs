@@ -270,7 +270,7 @@ fn ended_connections_leave_no_state() {
             }
         }
         sleep(Duration::from_secs(300)).await;
-        crate::context::with(|w| assert_eq!((w.net.tcp.connections(), w.net.tcp.segments.in_use()), (0, 0)));
+        crate::context::with(|w| assert_eq!((w.net.tcp.connections(), w.net.packets.is_empty()), (0, true)));
     });
     sim.links().loss(0.1).duplicate(0.1).reorder(0.1);
     let partition = Fault::partition(&[&[server], &[client]]).lasting(Duration::from_secs(2));

@@ -52,7 +52,7 @@ impl Ways {
     /// error if data was left unread here.
     fn close(self) {
         on_pipes(|pipes, core| {
-            if pipes.unread(self.reads) > 0 {
+            if pipes.standing(self.reads).unread > 0 {
                 pipes.fail(self.writes, io::ErrorKind::ConnectionReset);
             }
             pipes.close(core, self.writes, PipeEnd::Writer);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::base::{Bytes, Probability};
+use crate::base::{Bytes, Probability, Time, nanos};
 
 /// Configuration of TCP, for all machines of a run. The defaults are those of Linux.
 ///
@@ -15,7 +15,7 @@ use crate::base::{Bytes, Probability};
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct TcpConfig {
-    pub(crate) segment: u32,
+    pub(crate) segment: u64,
     pub(crate) send_buffer: u64,
     /// The send buffer of a connection within a machine.
     pub(crate) loopback_buffer: u64,
@@ -23,9 +23,9 @@ pub struct TcpConfig {
     pub(crate) split: Probability,
     pub(crate) retries: u32,
     pub(crate) syn_retries: u32,
-    pub(crate) rto_min: Duration,
-    pub(crate) rto_max: Duration,
-    pub(crate) delayed_ack: Duration,
+    pub(crate) rto_min_ns: u64,
+    pub(crate) rto_max_ns: u64,
+    pub(crate) delayed_ack_ns: u64,
     pub(crate) time_wait: Duration,
 }
 
@@ -46,6 +46,11 @@ pub(super) const SEARCH: Duration = Duration::from_secs(3);
 /// The time for which a closed end waits for its peer to close too (Linux: `tcp_fin_timeout`).
 pub(super) const FIN_WAIT: Duration = Duration::from_secs(60);
 
+/// Returns the time `ns` nanoseconds after `now`.
+pub(super) const fn after(now: Time, ns: u64) -> Time {
+    Time::from_nanos(now.as_nanos().saturating_add(ns))
+}
+
 impl Default for TcpConfig {
     /// Returns these settings:
     ///
@@ -64,9 +69,9 @@ impl Default for TcpConfig {
             split: Probability::new(0.1).expect("a tenth is a probability"),
             retries: 15,
             syn_retries: 6,
-            rto_min: Duration::from_millis(200),
-            rto_max: Duration::from_secs(120),
-            delayed_ack: Duration::from_millis(40),
+            rto_min_ns: nanos(Duration::from_millis(200)),
+            rto_max_ns: nanos(Duration::from_secs(120)),
+            delayed_ack_ns: nanos(Duration::from_millis(40)),
             time_wait: Duration::from_secs(60),
         }
     }
@@ -84,7 +89,7 @@ impl TcpConfig {
             "invalid segment size of {} bytes: it must be between 1 and 65535",
             bytes.0
         );
-        Self { segment: bytes.0 as u32, ..self }
+        Self { segment: bytes.0, ..self }
     }
 
     /// Sets the send buffer: the maximum amount of written data that is not acknowledged.
@@ -138,12 +143,12 @@ impl TcpConfig {
             !shortest.is_zero() && shortest <= longest,
             "invalid retransmission timeouts {shortest:?} to {longest:?}: expected 0 < shortest <= longest"
         );
-        Self { rto_min: shortest, rto_max: longest, ..self }
+        Self { rto_min_ns: nanos(shortest), rto_max_ns: nanos(longest), ..self }
     }
 
     /// Sets how long an acknowledgement can be delayed, so that it is sent with data.
     pub fn delayed_ack(self, by: Duration) -> Self {
-        Self { delayed_ack: by, ..self }
+        Self { delayed_ack_ns: nanos(by), ..self }
     }
 
     /// Sets how long the port of the end that closed first is held (`TIME_WAIT`). This affects listeners that do not

@@ -3,14 +3,18 @@
 use std::io;
 use std::time::Duration;
 
-use super::config::{FIRST_WINDOW_SEGMENTS, RTO_FIRST, RTO_UNMEASURED, TcpConfig};
+use super::Address;
+use super::buffer::Buffer;
+use super::config::{FIRST_WINDOW_SEGMENTS, RTO_FIRST, RTO_UNMEASURED, TcpConfig, after};
 use crate::base::{ProcessId, Time, nanos};
-use crate::kernel::task::{Waiter, Waiters};
+use crate::kernel::net::Local;
+use crate::kernel::task::Waiters;
 
 /// The connection state of one end.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum State {
     /// There is no end: it was not created yet, or its machine has lost power.
+    #[default]
     Absent,
     /// A SYN was sent.
     Connecting,
@@ -30,11 +34,23 @@ pub(crate) struct Keepalive {
     pub(crate) count: u32,
 }
 
+/// The options that a program can set on a stream.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct StreamOptions {
+    pub(crate) keepalive: Option<Keepalive>,
+    /// Whether closing resets the connection (`SO_LINGER` with a time of zero).
+    pub(crate) abortive: bool,
+    /// The connection fails if sent data stays unacknowledged for this time (`TCP_USER_TIMEOUT`). It replaces the
+    /// maximum number of retransmissions.
+    pub(crate) patience: Option<Duration>,
+}
+
 /// One end of a connection. The flags are independent of each other, as in RFC 9293.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "each is independent of the others")]
 pub(super) struct End {
-    pub(super) process: ProcessId,
+    process: u32,
+    local: Local,
     pub(super) port: u16,
     pub(super) state: State,
     /// Whether a program holds it.
@@ -46,7 +62,10 @@ pub(super) struct End {
     /// The listener, if the machine has accepted the connection and the program has not.
     pub(super) listener: Option<u32>,
 
-    // ---- sending. Positions: acknowledged <= next <= end of the ring, plus one for the FIN.
+    // ---- sending. Positions: acknowledged <= next <= end of the buffer, plus one for the FIN.
+    pub(super) buffer: Buffer,
+    /// Maximum number of written bytes that are not acknowledged.
+    pub(super) send_buffer: u64,
     pub(super) acked: u64,
     pub(super) next: u64,
     /// The highest value that `next` has had.
@@ -94,13 +113,10 @@ pub(super) struct End {
     /// them.
     pub(super) armed: [Time; 3],
 
-    pub(super) keepalive: Option<Keepalive>,
+    pub(super) options: StreamOptions,
+    /// The number of keepalive probes without an answer.
     pub(super) probes: u32,
-    /// Whether closing resets the connection.
-    pub(super) abortive: bool,
-    /// The user timeout, which replaces the maximum number of retransmissions, and the time since which data is
-    /// unacknowledged or held back by a closed window.
-    pub(super) patience: Option<Duration>,
+    /// The time since which data is unacknowledged or held back by a closed window.
     pub(super) stalled_at: Time,
 
     pub(super) readers: Waiters,
@@ -112,56 +128,31 @@ pub(super) struct End {
 }
 
 impl End {
-    pub(super) fn new(process: ProcessId, port: u16, state: State, config: &TcpConfig) -> Self {
+    pub(super) fn new((process, local, port): Address, state: State, send_buffer: u64, config: &TcpConfig) -> Self {
         Self {
-            process,
+            process: process.0,
+            local,
             port,
             state,
-            owned: false,
-            nobody: false,
-            error: None,
-            listener: None,
-            acked: 0,
-            next: 0,
-            sent: 0,
-            ending: false,
-            edge: 0,
-            window: FIRST_WINDOW_SEGMENTS * u64::from(config.segment),
+            send_buffer,
+            window: FIRST_WINDOW_SEGMENTS * config.segment,
             threshold: u64::MAX,
-            duplicates: 0,
-            recover: None,
-            srtt: None,
-            rttvar: 0,
-            rto: nanos(RTO_FIRST.clamp(config.rto_min, config.rto_max)),
-            timed: None,
-            retries: 0,
-            received: 0,
-            read: 0,
-            ahead: vec![],
-            fin_at: None,
-            finished: false,
-            read_shut: false,
-            advertised: 0,
-            unacknowledged: 0,
+            rto: nanos(RTO_FIRST).clamp(config.rto_min_ns, config.rto_max_ns),
             rto_at: Time::MAX,
             ack_at: Time::MAX,
             alive_at: Time::MAX,
             armed: [Time::MAX; 3],
-            keepalive: None,
-            probes: 0,
-            abortive: false,
-            patience: None,
             stalled_at: Time::MAX,
-            readers: Waiters::default(),
-            writers: Waiters::default(),
-            watchers: Waiters::default(),
-            starved: false,
+            ..Self::default()
         }
     }
 
-    /// Removes and returns all waiters.
-    pub(super) fn take_waiters(&mut self) -> impl Iterator<Item = Waiter> + use<> {
-        [self.readers.take(), self.writers.take(), self.watchers.take()].into_iter().flatten()
+    pub(super) const fn process(&self) -> ProcessId {
+        ProcessId(self.process)
+    }
+
+    pub(super) const fn address(&self) -> Address {
+        (self.process(), self.local, self.port)
     }
 
     /// Returns whether the connection is being established or is open.
@@ -172,6 +163,46 @@ impl End {
     /// Returns whether no program holds it or can still accept it.
     pub(super) const fn is_orphan(&self) -> bool {
         !self.owned && self.listener.is_none()
+    }
+
+    /// Returns whether neither a program nor its peer needs it any more.
+    pub(super) const fn is_over(&self) -> bool {
+        self.is_orphan() && !self.is_live()
+    }
+
+    /// Returns whether a read waits for further data.
+    pub(super) const fn awaits_data(&self) -> bool {
+        self.is_live() && !self.finished && !self.read_shut
+    }
+
+    /// Returns whether the program may write further data.
+    pub(super) const fn takes_data(&self) -> bool {
+        self.is_live() && !self.ending
+    }
+
+    /// Returns whether sent data is not acknowledged.
+    pub(super) const fn in_flight(&self) -> bool {
+        self.next > self.acked
+    }
+
+    /// Returns whether data is in flight, or waits to be sent.
+    pub(super) const fn is_sending(&self) -> bool {
+        self.in_flight() || self.next < self.buffer.end()
+    }
+
+    /// Returns whether its FIN was acknowledged.
+    pub(super) const fn has_ended(&self) -> bool {
+        self.acked > self.buffer.end()
+    }
+
+    /// Returns the number of bytes in the send buffer.
+    pub(super) const fn queued(&self) -> u64 {
+        self.buffer.end().saturating_sub(self.acked)
+    }
+
+    /// Returns whether a third of the send buffer is free, which is when Linux reports the socket as writable.
+    pub(super) const fn is_roomy(&self) -> bool {
+        self.queued() * 3 <= self.send_buffer * 2
     }
 
     /// Returns the number of bytes that can be read now.
@@ -187,6 +218,47 @@ impl End {
     /// Returns the end of its receive window.
     pub(super) const fn room(&self, config: &TcpConfig) -> u64 {
         self.read + config.receive_buffer
+    }
+
+    /// Returns the length of the next segment that the windows allow, if there is one. A FIN alone has the length 0.
+    #[inline(always)]
+    pub(super) fn sendable(&self, config: &TcpConfig) -> Option<u64> {
+        if self.next >= self.buffer.end() {
+            return (self.ending && self.next == self.buffer.end()).then_some(0);
+        }
+        let wanted = (self.buffer.end() - self.next).min(config.segment);
+        let open = self.edge.min(self.acked + self.window).saturating_sub(self.next);
+        // While other segments are in flight, a nearly closed window is not worth a small segment (RFC 9293, 3.8.6.2).
+        (open >= wanted || open > 0 && !self.in_flight()).then_some(wanted.min(open))
+    }
+
+    /// Handles an acknowledgement of new data. Returns whether it is partial: a recovery continues with the next segment.
+    #[inline(always)]
+    pub(super) fn acknowledged(&mut self, ack: u64, now: Time, config: &TcpConfig) -> bool {
+        let newly = ack - self.acked;
+        (self.acked, self.next) = (ack, self.next.max(ack));
+        (self.retries, self.duplicates, self.stalled_at, self.rto_at) = (0, 0, Time::MAX, Time::MAX);
+        if let Some((_, began)) = self.timed.take_if(|(upto, _)| ack >= *upto) {
+            self.measure(began, now, config);
+        }
+        match self.recover {
+            Some(upto) if ack < upto => return true,
+            Some(_) => (self.recover, self.window) = (None, self.threshold),
+            None => self.widen(newly, config),
+        }
+        false
+    }
+
+    /// Releases the bytes that were both acknowledged and read by `peer`.
+    #[inline(always)]
+    pub(super) fn release(&mut self, peer: &Self) {
+        let sent = if self.is_live() { self.acked } else { u64::MAX };
+        self.buffer.release(sent.min(if peer.is_over() { u64::MAX } else { peer.read }));
+    }
+
+    /// Sets the threshold of slow start after a loss (RFC 5681, 3.1).
+    pub(super) fn halve_threshold(&mut self, config: &TcpConfig) {
+        self.threshold = ((self.next - self.acked) / 2).max(2 * config.segment);
     }
 
     /// Updates the round-trip estimate with a measurement that began at `began` (RFC 6298, 2.2 to 2.4).
@@ -210,13 +282,13 @@ impl End {
     #[inline]
     pub(super) fn relax(&mut self, config: &TcpConfig) {
         let rto = self.srtt.map_or_else(|| nanos(RTO_UNMEASURED), |srtt| srtt + self.rttvar * 4);
-        self.rto = rto.clamp(nanos(config.rto_min), nanos(config.rto_max));
+        self.rto = rto.max(config.rto_min_ns).min(config.rto_max_ns);
     }
 
     /// Widens the congestion window after `newly` bytes were acknowledged outside a recovery (RFC 5681, 3.1).
     #[inline]
     pub(super) fn widen(&mut self, newly: u64, config: &TcpConfig) {
-        let longest = u64::from(config.segment);
+        let longest = config.segment;
         // A window beyond both buffers has no use, and the limit prevents overflows.
         let widest = (config.send_buffer + config.receive_buffer).max(longest) * 4;
         self.window += match self.window {
@@ -230,7 +302,7 @@ impl End {
     /// Starts the retransmission timer.
     #[inline]
     pub(super) const fn await_answer(&mut self, now: Time) {
-        self.rto_at = Time::from_nanos(now.as_nanos().saturating_add(self.rto));
+        self.rto_at = after(now, self.rto);
     }
 
     /// Completes the handshake. It serves as the first round-trip measurement if nothing was retransmitted.
@@ -240,14 +312,20 @@ impl End {
             None => self.relax(config),
         }
         (self.state, self.rto_at, self.retries, self.stalled_at) = (State::Open, Time::MAX, 0, Time::MAX);
-        self.alive_at = self.keepalive.map_or(Time::MAX, |k| now + k.idle);
+        self.keep_alive(now);
+    }
+
+    /// Restarts the keepalive timer, which runs only while the connection is open.
+    pub(super) fn keep_alive(&mut self, now: Time) {
+        self.alive_at =
+            self.options.keepalive.filter(|_| self.state == State::Open).map_or(Time::MAX, |k| now + k.idle);
     }
 
     /// Returns the time of the next timer event if that must be added to the queue, because it is due before all
     /// others.
     #[inline]
     pub(super) fn arm(&mut self) -> Option<Time> {
-        let (due, [first, second, last]) = (self.due(), self.armed);
+        let (due, [first, second, last]) = (self.rto_at.min(self.ack_at).min(self.alive_at), self.armed);
         if due >= first {
             return None;
         }
@@ -278,9 +356,8 @@ impl End {
         self.ahead.splice(at..last, [(start, end)]);
     }
 
-    /// Records that everything before `end` has arrived, and appends the out-of-order ranges that now fit.
-    pub(super) fn advance(&mut self, end: u64) {
-        self.received = end;
+    /// Appends the out-of-order ranges that now follow the received bytes.
+    pub(super) fn close_gaps(&mut self) {
         let follows = self.ahead.iter().take_while(|r| r.0 <= self.received).count();
         for (_, end) in self.ahead.drain(..follows) {
             self.received = self.received.max(end);
@@ -289,14 +366,7 @@ impl End {
 
     /// Stops all timers.
     pub(super) const fn disarm(&mut self) {
-        self.rto_at = Time::MAX;
-        self.ack_at = Time::MAX;
-        self.alive_at = Time::MAX;
-    }
-
-    /// Returns the time at which the next timer is due.
-    pub(super) fn due(&self) -> Time {
-        self.rto_at.min(self.ack_at).min(self.alive_at)
+        (self.rto_at, self.ack_at, self.alive_at) = (Time::MAX, Time::MAX, Time::MAX);
     }
 }
 
@@ -305,7 +375,7 @@ mod tests {
     use super::*;
 
     fn end() -> End {
-        End::new(ProcessId(0), 1, State::Open, &TcpConfig::default())
+        End::new((ProcessId(0), Local::EXTERNAL, 1), State::Open, 1, &TcpConfig::default())
     }
 
     #[test]
@@ -315,10 +385,11 @@ mod tests {
             e.keep_ahead(a, b);
         }
         assert_eq!(e.ahead, [(10, 40), (50, 60), (70, 80)]);
-        e.advance(10);
-        assert_eq!((e.received, e.ahead.len()), (40, 2));
-        e.advance(55);
-        assert_eq!((e.received, e.ahead.len()), (60, 1));
+        for (arrived, then) in [(10, (40, 2)), (55, (60, 1))] {
+            e.received = arrived;
+            e.close_gaps();
+            assert_eq!((e.received, e.ahead.len()), then);
+        }
     }
 
     #[test]
@@ -332,6 +403,6 @@ mod tests {
         for _ in 0..100 {
             e.measure(began, now, &config);
         }
-        assert_eq!(rto(&e), config.rto_min, "the timeout is at least the minimum");
+        assert_eq!(e.rto, config.rto_min_ns, "the timeout is at least the minimum");
     }
 }

@@ -2,13 +2,12 @@
 //!
 //! | file | content |
 //! |---|---|
-//! | `mod.rs` | the tables of connections and listeners; the end of processes and machines |
-//! | `calls.rs` | the calls of a program: connect, listen, accept, read, write, shut down, close |
+//! | `mod.rs` | the table of connections; how they begin and end; the end of processes and machines |
+//! | `calls.rs`, `standing.rs` | the calls of a program on a stream; readiness for `poll`, and watchers |
+//! | `listeners.rs` | listening and accepting |
 //! | `send.rs` | sending: windows, retransmission, congestion control, timers |
 //! | `receive.rs` | the handling of received segments |
-//! | `predicted.rs` | the fast path for the most frequent cases |
-//! | `end.rs`, `ring.rs`, `segment.rs` | one end of a connection; the bytes of one direction; segments in flight |
-//! | `standing.rs` | readiness for `poll`, and watchers |
+//! | `end.rs`, `buffer.rs`, `segment.rs` | one end of a connection; the bytes of one direction; segments in flight |
 //! | `ports.rs`, `config.rs` | port allocation; buffer sizes and timeouts |
 //!
 //! It may deliver a stream late and in other pieces than it was written. It may end a connection: at the request of the
@@ -23,326 +22,234 @@
 //! retransmit, `NewReno`) and RFC 1122 (delayed acknowledgements, keepalive). It omits the wrapping of sequence
 //! numbers, urgent data, and Nagle's algorithm.
 
+mod buffer;
 mod calls;
 mod config;
 mod end;
+mod listeners;
 mod ports;
-mod predicted;
 mod receive;
-mod ring;
 mod segment;
 mod send;
 mod standing;
 #[cfg(test)]
 mod tests;
 
-use std::collections::VecDeque;
 use std::io;
 
-pub(crate) use calls::StreamOptions;
 pub use config::TcpConfig;
-pub(crate) use end::Keepalive;
-pub(crate) use segment::{ACK, FIN, Outgoing, PROBE, RST, SYN, Segment, Segments};
+pub(crate) use end::{Keepalive, StreamOptions};
+pub(crate) use listeners::ListenerId;
+pub(crate) use ports::Reservation;
+pub(super) use segment::{ACK, FIN, Outgoing, PROBE, RST, SYN, Segment};
 pub(crate) use standing::Standing;
 
-use crate::base::{ProcessId, Time};
-use crate::kernel::net::Local;
-use crate::kernel::task::{Waiter, Waiters};
+use super::Local;
+use super::slab::{Id, Slab};
+use crate::base::ProcessId;
+use crate::kernel::core::Core;
+use config::SEARCH;
 use end::{End, State};
+use listeners::Listener;
 use ports::Ports;
-pub(crate) use ports::Reservation;
-use ring::Ring;
 
 /// The address of one end: its process, the address there, and the port.
 pub(crate) type Address = (ProcessId, Local, u16);
 
 /// The id of one end of a connection.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct StreamId {
-    slot: u32,
+    /// The slot of the connection and the side in one number, as timers and the trace use it.
+    pub(super) end: u32,
     generation: u32,
-    side: u8,
 }
 
 impl StreamId {
-    /// Returns the number of the end, as its timers and the trace use it.
-    pub(crate) const fn end(self) -> u32 {
-        self.slot << 1 | self.side as u32
-    }
-}
-
-/// The id of a listener.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct ListenerId {
-    slot: u32,
-    generation: u32,
-}
-
-/// A connection: both ends, and the bytes that each has sent.
-#[derive(Debug)]
-struct Connection {
-    generation: u32,
-    in_use: bool,
-    /// The addresses of both ends.
-    at: [Local; 2],
-    /// The size of the send buffer of each end.
-    send_buffer: u64,
-    ends: [End; 2],
-    rings: [Ring; 2],
-}
-
-impl Connection {
-    /// Returns whether this is a live connection between these addresses and ports.
-    fn joins(&self, from: Address, to: Address) -> bool {
-        let [a, b] = [0, 1].map(|side| self.address(side));
-        self.in_use && self.ends.iter().any(End::is_live) && (from == a && to == b || from == b && to == a)
+    /// Returns the ids of both ends of a connection.
+    fn both(connection: Id) -> [Self; 2] {
+        [0, 1].map(|side| Self { end: connection.slot << 1 | side, generation: connection.generation })
     }
 
-    fn address(&self, side: usize) -> Address {
-        (self.ends[side].process, self.at[side], self.ends[side].port)
+    const fn connection(self) -> Id {
+        Id { slot: self.end >> 1, generation: self.generation }
     }
-}
 
-#[derive(Debug)]
-struct Listener {
-    generation: u32,
-    open: bool,
-    process: ProcessId,
-    backlog: usize,
-    /// The number of connections whose handshake is not complete.
-    pending: usize,
-    /// The slots of connections that wait to be accepted by the program.
-    queue: VecDeque<u32>,
-    readers: Waiters,
+    /// Returns 0 for the end that connected, and 1 for the end that accepted.
+    const fn side(self) -> usize {
+        self.end as usize & 1
+    }
+
+    const fn peer(self) -> Self {
+        Self { end: self.end ^ 1, ..self }
+    }
 }
 
 /// All TCP connections and listeners of a run.
 #[derive(Debug, Default)]
 pub(crate) struct Tcp {
+    connections: Slab<[End; 2]>,
+    pub(crate) common: Common,
+}
+
+/// The state that belongs to no single connection.
+#[derive(Debug, Default)]
+pub(crate) struct Common {
     pub(crate) config: TcpConfig,
-    connections: Vec<Connection>,
-    free: Vec<u32>,
-    listeners: Vec<Listener>,
-    ports: Ports,
-    /// The segments in flight, by the `segment` of their packets.
-    pub(crate) segments: Segments,
-    /// The end from which the last call read bytes, in the form that timers use.
-    pub(crate) read_at: Option<u32>,
-    // ---- work that is queued for the network
+    pub(crate) ports: Ports,
+    listeners: Slab<Listener>,
+    /// The segments of the current call. The network sends them when the call has ended.
     pub(super) outgoing: Vec<Outgoing>,
-    pub(super) timers: Vec<(Time, u32)>,
-    pub(super) wakes: Vec<Waiter>,
-    pub(super) garbage: Vec<Waiter>,
+}
+
+/// One end of a connection during a call, with everything that it acts on.
+pub(crate) struct Side<'a> {
+    id: StreamId,
+    end: &'a mut End,
+    peer: &'a mut End,
+    common: &'a mut Common,
+    core: &'a mut Core,
 }
 
 impl Tcp {
-    /// Returns whether no work is queued for the network.
-    #[inline]
-    pub(super) const fn is_calm(&self) -> bool {
-        let sends = !self.outgoing.is_empty() || !self.timers.is_empty();
-        !sends && self.wakes.is_empty() && self.garbage.is_empty()
+    /// Calls `act` with an end, and then frees the connection if neither a program nor a peer needs it any more. Returns
+    /// `None` if the connection no longer exists.
+    #[inline(always)]
+    fn visit<R>(&mut self, core: &mut Core, id: StreamId, act: impl FnOnce(&mut Side<'_>) -> R) -> Option<R> {
+        let [a, b] = self.connections.get_mut(id.connection())?;
+        let (end, peer) = if id.side() == 0 { (a, b) } else { (b, a) };
+        let result = act(&mut Side { id, end, peer, common: &mut self.common, core });
+        if end.is_over() && peer.is_over() {
+            self.forget(id);
+        }
+        Some(result)
+    }
+
+    #[cold]
+    fn forget(&mut self, id: StreamId) {
+        for end in self.connections.remove(id.connection().slot) {
+            (end.buffer, end.ahead) = Default::default();
+        }
+    }
+
+    /// Calls `act` with an end. Returns `None` if no program holds it.
+    #[inline(always)]
+    pub(super) fn held<R>(&mut self, core: &mut Core, id: StreamId, act: impl FnOnce(&mut Side<'_>) -> R) -> Option<R> {
+        self.visit(
+            core,
+            id,
+            #[inline(always)]
+            |side| if side.end.owned { Some(act(side)) } else { None },
+        )?
+    }
+
+    /// Calls `act` with both ends of each connection of which an end matches `which`. Returns whether there was any.
+    fn visit_all(&mut self, core: &mut Core, which: impl Fn(&End) -> bool, act: impl Fn(&mut Side<'_>)) -> bool {
+        let all = self.connections.find(|ends| ends.iter().any(&which));
+        for id in all.iter().copied().flat_map(StreamId::both) {
+            self.visit(core, id, &act);
+        }
+        !all.is_empty()
     }
 
     /// Returns the payload of a segment, or nothing if it has been received and released.
+    #[inline(always)]
     pub(super) fn bytes_of(&self, s: &Segment) -> &[u8] {
-        match self.connections.get(s.slot as usize) {
-            Some(c) if c.generation == s.generation && s.len > 0 => {
-                c.rings[1 - usize::from(s.to)].try_piece(s.seq, s.seq + u64::from(s.len))
+        let ends = self.connections.get(s.to.connection()).filter(|_| s.len > 0);
+        ends.map_or(&[], |ends| ends[s.to.peer().side()].buffer.get(s.seq, s.end()))
+    }
+
+    /// Starts to connect. Port 0 selects an ephemeral local port. If no machine `exists` at the address, the connection
+    /// fails when the search for it ends.
+    pub(crate) fn connect(
+        &mut self,
+        core: &mut Core,
+        mut from: Address,
+        to: Address,
+        exists: bool,
+    ) -> io::Result<StreamId> {
+        let Common { config, ports, .. } = &mut self.common;
+        let joins = |ends: &[End; 2]| {
+            ends.iter().any(End::is_live) && [[from, to], [to, from]].contains(&ends.each_ref().map(End::address))
+        };
+        if from.2 == 0 {
+            from.2 = ports.ephemeral(from.0, Some(to), core.now).ok_or(io::ErrorKind::AddrNotAvailable)?;
+        } else if ports.waits(from.0, (from.2, to), core.now) || !self.connections.find(joins).is_empty() {
+            return Err(io::ErrorKind::AddrNotAvailable.into());
+        }
+        ports.take(from.0, from.2);
+        let buffer = if from.0 == to.0 { config.loopback_buffer } else { config.send_buffer };
+        let ends = [End::new(from, State::Connecting, buffer, config), End::new(to, State::Absent, buffer, config)];
+        let [id, _] = StreamId::both(self.connections.insert(ends));
+        self.visit(core, id, |side| {
+            side.end.owned = true;
+            if exists {
+                side.send_syn(false);
+            } else {
+                (side.end.nobody, side.end.rto_at) = (true, side.core.now + SEARCH);
             }
-            _ => &[],
-        }
+            side.arm();
+        });
+        Ok(id)
     }
 
-    fn open(&mut self, ends: [End; 2]) -> (u32, u32) {
-        for end in &ends {
-            if end.state != State::Absent {
-                self.ports.take(end.process, end.port);
+    /// Handles the end of a process: its machine closes its connections, or forgets them after a power loss.
+    pub(super) fn end_process(&mut self, core: &mut Core, process: ProcessId, power_loss: bool) {
+        for id in self.common.listeners.find(|listener| listener.process == process) {
+            self.shut_listener(core, id.slot, power_loss);
+        }
+        let is_own = |end: &End| end.process() == process;
+        self.visit_all(core, is_own, |side| {
+            if is_own(side.end) && power_loss {
+                side.disown();
+                side.finish(State::Absent, None);
+            } else if is_own(side.end) && side.end.owned {
+                side.close();
             }
-        }
-        let slot = self.free.pop().unwrap_or(self.connections.len() as u32);
-        match self.connections.get_mut(slot as usize) {
-            Some(c) => {
-                c.generation += 1;
-                (c.in_use, c.ends) = (true, ends);
+        });
+        self.common.ports.end_process(process, power_loss);
+    }
+
+    /// Resets all connections of a process, as a middlebox can: both ends get an error. Returns `false` if it has none.
+    pub(super) fn reset_all(&mut self, core: &mut Core, process: ProcessId) -> bool {
+        let concerned = |end: &End| end.process() == process && end.is_live();
+        self.visit_all(core, concerned, |side| {
+            if side.end.is_live() {
+                side.finish(State::Closed, Some(io::ErrorKind::ConnectionReset));
             }
-            None => self.connections.push(Connection {
-                generation: 1,
-                in_use: true,
-                at: [Local::EXTERNAL; 2],
-                send_buffer: 0,
-                ends,
-                rings: Default::default(),
-            }),
-        }
-        (slot, self.connections[slot as usize].generation)
+        })
     }
 
-    /// Returns the connection and the side of an end that a program holds.
-    #[inline]
-    fn held(&mut self, id: StreamId) -> io::Result<(&mut Connection, usize)> {
-        match self.connections.get_mut(id.slot as usize) {
-            Some(c) if c.generation == id.generation && c.ends[usize::from(id.side)].owned => {
-                Ok((c, usize::from(id.side)))
-            }
-            _ => Err(io::ErrorKind::NotConnected.into()),
-        }
+    /// Returns the number of connections.
+    #[cfg(test)]
+    pub(crate) fn connections(&self) -> usize {
+        self.connections.find(|_| true).len()
     }
+}
 
-    #[inline]
-    fn end_mut(&mut self, slot: u32, side: usize) -> &mut End {
-        &mut self.connections[slot as usize].ends[side]
-    }
-
-    /// Queues an unneeded waiter, so that it is dropped where user code may run.
-    #[inline]
-    fn discard(&mut self, unused: Option<Waiter>) {
-        if let Some(unused) = unused {
-            self.garbage.push(unused);
-        }
-    }
-
-    /// Wakes all waiters of an end.
-    fn wake(&mut self, slot: u32, side: usize) {
-        self.wake_readers(slot, side);
-        self.wake_writers(slot, side);
-    }
-
-    #[inline]
-    fn wake_readers(&mut self, slot: u32, side: usize) {
-        let (wakes, end) = (&mut self.wakes, &mut self.connections[slot as usize].ends[side]);
-        end.readers.wake(|w| wakes.push(w));
-        end.watchers.wake(|w| wakes.push(w));
-    }
-
-    #[inline]
-    fn wake_writers(&mut self, slot: u32, side: usize) {
-        let (wakes, end) = (&mut self.wakes, &mut self.connections[slot as usize].ends[side]);
-        end.writers.wake(|w| wakes.push(w));
-        if end.starved {
-            end.starved = false;
-            end.watchers.wake(|w| wakes.push(w));
-        }
-    }
-
-    /// Queues a timer for the time at which the end next needs to act.
-    #[inline]
-    fn arm(&mut self, slot: u32, side: usize) {
-        let end = &mut self.connections[slot as usize].ends[side];
-        if let Some(due) = end.arm() {
-            self.timers.push((due, slot << 1 | side as u32));
-        }
-    }
-
-    /// Ends one side of a connection. It sends and accepts nothing more, but received data can still be read.
-    fn finish(&mut self, slot: u32, side: usize, state: State, error: Option<io::ErrorKind>) {
-        let end = self.end_mut(slot, side);
+impl Side<'_> {
+    /// Ends this side of the connection. It sends and accepts nothing more, but received data can still be read.
+    #[cold]
+    fn finish(&mut self, state: State, error: Option<io::ErrorKind>) {
+        let end = &mut *self.end;
         if matches!(end.state, State::Closed | State::Absent) {
             return;
         }
         let was = std::mem::replace(&mut end.state, state);
         end.disarm();
         end.error = end.error.or(error);
-        let (process, port, listener) = (end.process, end.port, end.listener);
         if was == State::Accepting {
             end.listener = None;
         }
         // An end in TIME_WAIT holds its port for a fixed time, however long its peer stays open.
         if was != State::TimeWait {
-            self.ports.release(process, port);
+            self.common.ports.release(end.process(), end.port);
         }
-        if was == State::Accepting
-            && let Some(l) = listener.and_then(|l| self.listeners.get_mut(l as usize))
-        {
-            l.pending = l.pending.saturating_sub(1);
-        }
-        self.wake(slot, side);
-        self.forget(slot);
+        self.wake();
     }
 
-    /// Frees the slot of a connection that neither a program nor a peer needs any more.
-    fn forget(&mut self, slot: u32) {
-        let c = &mut self.connections[slot as usize];
-        let over = |e: &End| e.is_orphan() && matches!(e.state, State::Absent | State::Closed | State::TimeWait);
-        if !c.in_use || !c.ends.iter().all(over) {
-            return;
-        }
-        c.in_use = false;
-        // Segments in flight must not find the next connection in this slot.
-        c.generation += 1;
-        c.rings.iter_mut().for_each(Ring::reset);
-        for side in 0..2 {
-            let end = &mut self.connections[slot as usize].ends[side];
-            end.ahead = vec![];
-            end.state = State::Closed;
-        }
-        self.free.push(slot);
-    }
-
-    /// Handles the end of a process: its machine closes its connections, or forgets them after a power loss.
-    pub(crate) fn end_process(&mut self, process: ProcessId, power_loss: bool, now: Time) {
-        for slot in 0..self.listeners.len() as u32 {
-            if self.listeners[slot as usize].open && self.listeners[slot as usize].process == process {
-                self.shut_listener(slot, power_loss, now);
-            }
-        }
-        for slot in 0..self.connections.len() as u32 {
-            for side in 0..2 {
-                let c = &mut self.connections[slot as usize];
-                if !c.in_use || c.ends[side].process != process {
-                    continue;
-                }
-                let end = &mut c.ends[side];
-                self.garbage.extend(end.take_waiters());
-                if power_loss {
-                    end.owned = false;
-                    end.abortive = false;
-                    self.finish(slot, side, State::Absent, None);
-                    // Closed ends are forgotten too.
-                    self.forget(slot);
-                } else if end.owned {
-                    self.close_end(slot, side, now);
-                }
-            }
-        }
-        self.ports.end_process(process);
-        if power_loss {
-            self.ports.forget(process);
-        }
-    }
-
-    /// Resets all connections of a process, as a middlebox can: both ends get an error. Returns the number of
-    /// connections.
-    pub(crate) fn reset_all(&mut self, process: ProcessId) -> u64 {
-        let mut reset = 0;
-        for slot in 0..self.connections.len() as u32 {
-            let c = &self.connections[slot as usize];
-            let concerned = c.in_use && c.ends.iter().any(|e| e.process == process && e.is_live());
-            if concerned {
-                reset += 1;
-                for side in 0..2 {
-                    if self.end_mut(slot, side).is_live() {
-                        self.finish(slot, side, State::Closed, Some(io::ErrorKind::ConnectionReset));
-                    }
-                }
-            }
-        }
-        reset
-    }
-
-    /// Returns whether this end considers itself connected.
-    pub(crate) fn is_connected(&mut self, id: StreamId) -> bool {
-        self.held(id).is_ok_and(|(c, side)| c.ends[side].is_live())
-    }
-
-    /// Returns the addresses of this end and of its peer.
-    pub(crate) fn addresses(&mut self, id: StreamId) -> io::Result<[Address; 2]> {
-        let (c, side) = self.held(id)?;
-        Ok([side, 1 - side].map(|s| c.address(s)))
-    }
-
-    /// Returns the number of connections.
-    #[cfg(test)]
-    pub(crate) fn connections(&self) -> usize {
-        self.connections.iter().filter(|c| c.in_use).count()
+    /// Resets the connection, and ends this side.
+    fn abort(&mut self, error: Option<io::ErrorKind>) {
+        self.say(RST);
+        self.finish(State::Closed, error);
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
-use super::{Address, Tcp};
+use super::Address;
 use crate::base::{ProcessId, Time};
 use crate::kernel::net::ephemeral::Ephemeral;
 use crate::kernel::net::{Local, Scope};
@@ -56,11 +56,17 @@ impl Machine {
         let all = self.held.range((port, LOWEST)..);
         all.take_while(|((held, _), _)| *held == port).any(|(_, held)| held.until > now)
     }
+
+    /// Returns whether the last connection between a port and a peer is still in `TIME_WAIT`. `p` is this machine.
+    fn waits(&self, p: ProcessId, (port, to): (u16, Address), now: Time) -> bool {
+        let end = |held: &Held| if to.0 == p { held.until.min(held.since + LOOPBACK_REUSE) } else { held.until };
+        self.held.get(&(port, to)).is_some_and(|held| end(held) > now)
+    }
 }
 
 /// The TCP ports of all machines.
 #[derive(Debug, Default)]
-pub(super) struct Ports {
+pub(crate) struct Ports {
     machines: Vec<Machine>,
     reservations: u64,
 }
@@ -79,26 +85,38 @@ impl Ports {
         listeners.iter().find(|l| l.0 == port && l.1.takes(at)).map(|l| l.2)
     }
 
-    /// Returns whether a socket may bind the port, or listen at it. `reuse` allows ports of connections that still exist
-    /// or have just closed, and those of other sockets with `reuse` that do not listen. `own` is the reservation of the
-    /// socket itself.
-    pub(super) fn is_free(
+    /// Selects the port at which a socket binds or listens: the requested one if it is free, or an ephemeral one for
+    /// port 0. `reuse` allows ports of connections that still exist or have just closed, and those of other sockets with
+    /// `reuse` that do not listen. `own` is the reservation of the socket itself.
+    pub(super) fn select(
         &mut self,
         p: ProcessId,
         (port, scope): (u16, Scope),
-        reuse: bool,
-        own: Option<Reservation>,
+        (reuse, own): (bool, Option<Reservation>),
         now: Time,
-    ) -> bool {
+    ) -> io::Result<u16> {
+        if port == 0 {
+            return self.ephemeral(p, None, now).ok_or(io::ErrorKind::AddrInUse.into());
+        }
         let m = self.machine(p);
         let listens = m.listeners.iter().any(|l| l.0 == port && l.1.overlaps(scope));
         let is_other = |r: &&Reserved| Some(r.by) != own && r.port == port && r.scope.overlaps(scope);
         let reserved = m.reserved.iter().filter(is_other).any(|r| !(reuse && r.reuse));
-        !listens && !reserved && (reuse || own.is_some() || !(m.used.contains_key(&port) || m.holds(port, now)))
+        let connected = !reuse && own.is_none() && (m.used.contains_key(&port) || m.holds(port, now));
+        if listens || reserved || connected { Err(io::ErrorKind::AddrInUse.into()) } else { Ok(port) }
     }
 
-    pub(super) fn listen(&mut self, p: ProcessId, (port, scope): (u16, Scope), listener: u32) {
-        self.machine(p).listeners.push((port, scope, listener));
+    /// Gives a port to a listener, in place of the reservation of its socket.
+    pub(super) fn listen(
+        &mut self,
+        p: ProcessId,
+        (port, scope): (u16, Scope),
+        own: Option<Reservation>,
+        listener: u32,
+    ) {
+        let m = self.machine(p);
+        m.reserved.retain(|r| Some(r.by) != own);
+        m.listeners.push((port, scope, listener));
     }
 
     pub(super) fn unlisten(&mut self, p: ProcessId, listener: u32) {
@@ -114,7 +132,7 @@ impl Ports {
             m.used.contains_key(&port)
                 || m.listeners.iter().any(|l| l.0 == port)
                 || m.reserved.iter().any(|r| r.port == port)
-                || !m.held.is_empty() && to.map_or_else(|| m.holds(port, now), |to| waits(m, p, (port, to), now))
+                || !m.held.is_empty() && to.map_or_else(|| m.holds(port, now), |to| m.waits(p, (port, to), now))
         });
         m.ephemeral = ephemeral;
         port
@@ -122,7 +140,7 @@ impl Ports {
 
     /// Returns whether the last connection between a port and a peer is still in `TIME_WAIT`.
     pub(super) fn waits(&mut self, p: ProcessId, connection: (u16, Address), now: Time) -> bool {
-        waits(self.machine(p), p, connection, now)
+        self.machine(p).waits(p, connection, now)
     }
 
     pub(super) fn take(&mut self, p: ProcessId, port: u16) {
@@ -149,50 +167,39 @@ impl Ports {
         m.held.insert(connection, Held { since: now, until });
     }
 
-    /// Releases the reserved ports of a process that has ended.
-    pub(super) fn end_process(&mut self, p: ProcessId) {
-        self.machine(p).reserved.clear();
-    }
-
-    /// Forgets all listeners and held ports of a machine that has lost power.
-    pub(super) fn forget(&mut self, p: ProcessId) {
+    /// Releases the reserved ports of a process that has ended. After a power loss, its machine forgets the held ones.
+    pub(super) fn end_process(&mut self, p: ProcessId, power_loss: bool) {
         let m = self.machine(p);
-        m.held.clear();
-        m.listeners.clear();
+        m.reserved.clear();
+        if power_loss {
+            m.held.clear();
+        }
     }
-}
 
-fn waits(m: &Machine, p: ProcessId, connection: (u16, Address), now: Time) -> bool {
-    let is_loopback = connection.1.0 == p;
-    let end = |held: &Held| if is_loopback { held.until.min(held.since + LOOPBACK_REUSE) } else { held.until };
-    m.held.get(&connection).is_some_and(|held| end(held) > now)
-}
-
-impl Tcp {
     /// Binds a socket to a port; port 0 selects a free one. No other socket can take the port until this one listens or
-    /// calls [`release_port`](Self::release_port).
+    /// calls [`unreserve`](Self::unreserve).
     pub(crate) fn reserve(
         &mut self,
-        me: ProcessId,
+        p: ProcessId,
         at: (u16, Scope),
         reuse: bool,
         now: Time,
     ) -> io::Result<(Reservation, u16)> {
-        let port = self.bind(me, at, reuse, now)?;
-        self.ports.reservations += 1;
-        let by = Reservation(self.ports.reservations);
-        self.ports.machine(me).reserved.push(Reserved { by, port, scope: at.1, reuse });
+        let port = self.select(p, at, (reuse, None), now)?;
+        self.reservations += 1;
+        let by = Reservation(self.reservations);
+        self.machine(p).reserved.push(Reserved { by, port, scope: at.1, reuse });
         Ok((by, port))
     }
 
     /// Releases the port of a socket that connects or is closed.
-    pub(crate) fn release_port(&mut self, me: ProcessId, by: Reservation) {
-        self.ports.machine(me).reserved.retain(|r| r.by != by);
+    pub(crate) fn unreserve(&mut self, p: ProcessId, by: Reservation) {
+        self.machine(p).reserved.retain(|r| r.by != by);
     }
 
     /// Sets whether other sockets with `reuse` may bind the port too.
-    pub(crate) fn share_port(&mut self, me: ProcessId, by: Reservation, reuse: bool) {
-        self.ports.machine(me).reserved.iter_mut().filter(|r| r.by == by).for_each(|r| r.reuse = reuse);
+    pub(crate) fn share(&mut self, p: ProcessId, by: Reservation, reuse: bool) {
+        self.machine(p).reserved.iter_mut().filter(|r| r.by == by).for_each(|r| r.reuse = reuse);
     }
 }
 

@@ -2,171 +2,144 @@
 
 use std::io;
 
-use super::config::FIN_WAIT;
+use super::config::{FIN_WAIT, after};
 use super::end::State;
 use super::segment::{ACK, FIN, PIECE, PROBE, RST, SYN};
-use super::{Segment, Tcp};
+use super::{Segment, Side, Tcp};
 use crate::base::Time;
+use crate::kernel::core::Core;
 
 /// Number of received segments after which an acknowledgement is sent immediately (RFC 9293, 3.8.6.3).
 const ACKNOWLEDGE_EVERY: u32 = 2;
 
 impl Tcp {
-    /// Handles a received segment. `changed` contains the payload if a rule or a fault has replaced it. Returns `false`
-    /// if the connection no longer exists.
-    pub(crate) fn arrive(&mut self, s: Segment, changed: Option<&[u8]>, now: Time) -> bool {
-        let (slot, side) = (s.slot, usize::from(s.to));
-        match self.connections.get(slot as usize) {
-            Some(c) if c.generation == s.generation && c.in_use => {}
-            _ => return false,
+    /// Handles a received segment. `changed` is empty, or begins with the payload that a rule has replaced. Returns
+    /// `false` if the connection no longer exists.
+    #[inline(always)]
+    pub(crate) fn arrive(&mut self, core: &mut Core, s: &Segment, changed: &[u8]) -> bool {
+        self.visit(core, s.to, |side| side.arrive(s, changed)).is_some()
+    }
+}
+
+impl Side<'_> {
+    #[inline(always)]
+    fn arrive(&mut self, s: &Segment, changed: &[u8]) {
+        if self.end.state == State::Accepting && !s.has(SYN | RST) {
+            self.admitted();
         }
-        match self.end_mut(slot, side).state {
-            State::Absent | State::Closed => self.arrive_at_nobody(slot, side, &s, now),
-            State::TimeWait if s.flags & (FIN | PROBE) != 0 => self.acknowledge(slot, side, now),
+        if self.end.state == State::Open && !s.has(SYN | RST) {
+            self.arrive_open(s, changed);
+        } else {
+            self.open_or_close(s);
+        }
+    }
+
+    /// Handles a SYN, a reset, and all segments for an end that is not open.
+    #[cold]
+    fn open_or_close(&mut self, s: &Segment) {
+        let peer_waits = self.peer.state == State::Connecting;
+        match self.end.state {
+            State::Absent | State::Closed if s.has(RST) || s.flags == SYN && !peer_waits => {}
+            State::Absent | State::Closed if s.flags == SYN && self.end.listener.is_none() => self.admit(s.edge),
+            State::Absent | State::Closed => self.say(RST),
+            State::TimeWait if s.has(FIN | PROBE) => self.say(ACK),
             State::TimeWait => {}
-            _ if s.flags & RST != 0 => self.was_reset(slot, side),
-            State::Connecting if s.flags & SYN != 0 => self.was_answered(slot, side, &s, now),
-            State::Connecting => {}
-            State::Accepting if s.flags & SYN != 0 => self.send_syn(slot, side, true, now),
-            State::Accepting => {
-                self.connections[slot as usize].ends[side].opened(now, &self.config);
-                self.admitted(slot);
-                self.arrive_open(slot, side, &s, changed, now);
-            }
-            // The SYN-ACK was retransmitted, because its acknowledgement was lost.
-            State::Open if s.flags & SYN != 0 => self.acknowledge(slot, side, now),
-            State::Open => self.arrive_open(slot, side, &s, changed, now),
-        }
-        true
-    }
-
-    fn arrive_at_nobody(&mut self, slot: u32, side: usize, s: &Segment, now: Time) {
-        if s.flags & RST != 0 {
-            return;
-        }
-        let waits = self.end_mut(slot, 1 - side).state == State::Connecting;
-        if s.flags == SYN && side == 1 && waits && self.end_mut(slot, side).listener.is_none() {
-            if self.admit(slot, s.edge, now) {
-                return;
-            }
-        } else if s.flags == SYN && !waits {
-            return;
-        }
-        self.say(slot, side, RST, now);
-    }
-
-    fn was_reset(&mut self, slot: u32, side: usize) {
-        let end = self.end_mut(slot, side);
-        let error = match end.state {
-            State::Connecting => io::ErrorKind::ConnectionRefused,
+            State::Connecting if s.has(RST) => self.finish(State::Closed, Some(io::ErrorKind::ConnectionRefused)),
             // After the peer's FIN, Linux reports `EPIPE` instead of `ECONNRESET`.
-            _ if end.finished => io::ErrorKind::BrokenPipe,
-            _ => io::ErrorKind::ConnectionReset,
-        };
-        self.finish(slot, side, State::Closed, Some(error));
+            _ if s.has(RST) && self.end.finished => self.finish(State::Closed, Some(io::ErrorKind::BrokenPipe)),
+            _ if s.has(RST) => self.finish(State::Closed, Some(io::ErrorKind::ConnectionReset)),
+            State::Connecting if s.has(SYN) => {
+                self.end.opened(self.core.now, &self.common.config);
+                self.end.edge = s.edge;
+                self.say(ACK);
+                self.wake();
+                self.arm();
+            }
+            State::Connecting => {}
+            State::Accepting => self.send_syn(true),
+            // The SYN-ACK was retransmitted, because its acknowledgement was lost.
+            State::Open => self.say(ACK),
+        }
     }
 
-    fn was_answered(&mut self, slot: u32, side: usize, s: &Segment, now: Time) {
-        let end = &mut self.connections[slot as usize].ends[side];
-        end.opened(now, &self.config);
-        end.edge = s.edge;
-        self.acknowledge(slot, side, now);
-        self.wake(slot, side);
-        self.output(slot, side, now);
-    }
-
-    #[inline]
-    fn arrive_open(&mut self, slot: u32, side: usize, s: &Segment, changed: Option<&[u8]>, now: Time) {
-        let end = self.end_mut(slot, side);
-        if let Some(k) = end.keepalive {
-            end.alive_at = now + k.idle;
-            end.probes = 0;
+    #[inline(always)]
+    fn arrive_open(&mut self, s: &Segment, changed: &[u8]) {
+        if self.end.options.keepalive.is_some() {
+            self.end.keep_alive(self.core.now);
+            self.end.probes = 0;
         }
-        if s.flags & ACK != 0 {
-            self.acknowledged(slot, side, s, now);
-        }
-        let end = self.end_mut(slot, side);
-        let nobody = end.is_orphan();
-        let refuses = nobody || end.read_shut && end.ending;
+        self.acknowledged(s);
         if s.len > 0 {
-            let new = s.seq + u64::from(s.len) > self.end_mut(slot, side).received;
-            if refuses && new {
+            let nobody = self.end.is_orphan();
+            if (nobody || self.end.ending && self.end.read_shut) && s.end() > self.end.received {
                 // The program has closed the connection or shut down both directions. The peer must not assume that its
                 // data is read (RFC 9293, 3.6.1).
-                self.say(slot, side, RST, now);
-                let error = (!nobody).then_some(io::ErrorKind::ConnectionReset);
-                return self.finish(slot, side, State::Closed, error);
+                return self.abort((!nobody).then_some(io::ErrorKind::ConnectionReset));
             }
-            self.take_in(slot, side, s, changed, now);
+            self.take_in(s, changed);
         }
-        if s.flags & FIN != 0 {
-            self.end_mut(slot, side).fin_at = Some(s.seq + u64::from(s.len));
+        if s.has(FIN) {
+            self.end.fin_at = Some(s.end());
         }
-        let end = self.end_mut(slot, side);
-        if end.fin_at == Some(end.received) && !end.finished {
-            end.finished = true;
-            self.acknowledge(slot, side, now);
-            self.wake_readers(slot, side);
-        } else if s.flags & PROBE != 0 || s.flags & FIN != 0 {
-            self.acknowledge(slot, side, now);
+        if self.end.fin_at == Some(self.end.received) && !self.end.finished {
+            self.end.finished = true;
+            self.say(ACK);
+            self.wake_readers();
+        } else if s.has(FIN | PROBE) {
+            self.say(ACK);
         }
-        self.maybe_over(slot, side, now);
-        self.arm(slot, side);
+        if self.end.has_ended() {
+            self.await_peer();
+        }
+        self.arm();
     }
 
     /// Accepts the bytes of a segment that are new and fit into the receive window.
-    #[inline]
-    fn take_in(&mut self, slot: u32, side: usize, s: &Segment, changed: Option<&[u8]>, now: Time) {
-        let Self { config, connections, .. } = self;
-        let c = &mut connections[slot as usize];
-        let (end, ring) = (&mut c.ends[side], &mut c.rings[1 - side]);
-        let (start, upto) = (s.seq.max(end.received), (s.seq + u64::from(s.len)).min(end.room(config)));
+    #[inline(always)]
+    fn take_in(&mut self, s: &Segment, changed: &[u8]) {
+        let (end, config) = (&mut *self.end, &self.common.config);
+        let (start, upto) = (s.seq.max(end.received), s.end().min(end.room(config)));
         if start >= upto {
             // The bytes are old, or the window is full: the acknowledgement tells the peer the current position.
-            return self.acknowledge(slot, side, now);
+            return self.say(ACK);
         }
-        if let Some(bytes) = changed {
-            ring.overwrite(start, &bytes[(start - s.seq) as usize..(upto - s.seq) as usize]);
+        if !changed.is_empty() {
+            self.peer.buffer.overwrite(start, &changed[(start - s.seq) as usize..(upto - s.seq) as usize]);
         }
         if s.seq > end.received {
             end.keep_ahead(start, upto);
-            return self.acknowledge(slot, side, now);
+            return self.say(ACK);
         }
-        let gap = !end.ahead.is_empty();
-        end.advance(upto);
-        end.unacknowledged += u32::from(s.flags & PIECE == 0);
-        if gap || end.unacknowledged >= ACKNOWLEDGE_EVERY {
-            self.acknowledge(slot, side, now);
+        end.received = upto;
+        end.unacknowledged += u32::from(!s.has(PIECE));
+        if end.ahead.is_empty() && end.unacknowledged < ACKNOWLEDGE_EVERY {
+            end.ack_at = end.ack_at.min(after(self.core.now, config.delayed_ack_ns));
         } else {
-            end.ack_at = end.ack_at.min(now + config.delayed_ack);
+            end.close_gaps();
+            self.say(ACK);
         }
-        self.wake_readers(slot, side);
+        self.wake_readers();
     }
 
-    /// Closes this end if both directions have ended.
-    #[inline]
-    fn maybe_over(&mut self, slot: u32, side: usize, now: Time) {
-        let time_wait = self.config.time_wait;
-        let c = &mut self.connections[slot as usize];
-        let written = c.rings[side].end();
-        let end = &mut c.ends[side];
-        if end.state != State::Open || !end.ending || end.acked != written + 1 {
-            return;
-        }
+    /// Handles an end whose own direction has ended: closes it if the other direction has ended too.
+    #[cold]
+    fn await_peer(&mut self) {
+        let (end, now) = (&mut *self.end, self.core.now);
         if !end.finished {
             if end.is_orphan() && end.alive_at == Time::MAX {
                 end.alive_at = now + FIN_WAIT;
             }
-            return;
-        }
-        // The end that closed first stays in TIME_WAIT, because its last acknowledgement may be lost.
-        let peer = &c.ends[1 - side];
-        if peer.state == State::Open && !(peer.ending && peer.acked == c.rings[1 - side].end() + 1) {
-            let ((process, _, port), peer) = (c.address(side), c.address(1 - side));
-            self.ports.hold(process, (port, peer), now, now + time_wait);
-            self.finish(slot, side, State::TimeWait, None);
+        } else if self.peer.state == State::Open && !self.peer.has_ended() {
+            // The end that closed first stays in TIME_WAIT, because its last acknowledgement may be lost.
+            self.common.ports.hold(
+                end.process(),
+                (end.port, self.peer.address()),
+                now,
+                now + self.common.config.time_wait,
+            );
+            self.finish(State::TimeWait, None);
         } else {
-            self.finish(slot, side, State::Closed, None);
+            self.finish(State::Closed, None);
         }
     }
 }

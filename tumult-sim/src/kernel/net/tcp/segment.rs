@@ -1,5 +1,6 @@
 //! TCP segments: the content of a stream's packets, without their addresses.
 
+use super::StreamId;
 use crate::base::ProcessId;
 
 /// Opens a connection. With ACK, it accepts one.
@@ -21,17 +22,14 @@ const OVERHEAD: u64 = 40;
 /// A range of a stream in flight, with the control information for the peer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Segment {
-    /// The connection: its slot and its generation.
-    pub(super) slot: u32,
-    pub(super) generation: u32,
-    /// The receiving side: 0 is the end that connected, 1 the end that accepted.
-    pub(super) to: u8,
+    /// The receiving end.
+    pub(crate) to: StreamId,
     pub(crate) flags: u8,
     /// The position of its first byte in the stream.
     pub(super) seq: u64,
-    pub(crate) len: u32,
+    pub(crate) len: u16,
     /// The length of the first piece if the segment is split in two; 0 if it is not.
-    pub(crate) split: u32,
+    pub(crate) split: u16,
     /// All bytes before this position have been received. A FIN counts as one byte.
     pub(super) ack: u64,
     /// The end of the receive window: the peer may send bytes before this position.
@@ -39,14 +37,19 @@ pub(crate) struct Segment {
 }
 
 impl Segment {
+    /// Returns whether any of these flags is set.
+    pub(super) const fn has(&self, flags: u8) -> bool {
+        self.flags & flags != 0
+    }
+
     /// Returns whether it only acknowledges data.
     pub(crate) const fn is_bare(&self) -> bool {
-        self.len == 0 && self.flags & (SYN | FIN | RST | PROBE) == 0
+        self.len == 0 && !self.has(SYN | FIN | RST | PROBE)
     }
 
     /// Returns its size on a link in bytes, including headers, and whether it does more than open or reset a connection.
     pub(crate) const fn weight(&self) -> (u64, bool) {
-        (self.len as u64 + OVERHEAD, self.len > 0 || self.flags & (FIN | PROBE) != 0)
+        (self.len as u64 + OVERHEAD, self.len > 0 || self.has(FIN | PROBE))
     }
 
     /// Returns its flags and its length, as the trace records them.
@@ -55,9 +58,9 @@ impl Segment {
         u64::from(self.flags) << 32 | u64::from(self.len)
     }
 
-    /// Returns the number of the receiving end, as its timers use it.
-    pub(crate) const fn end(&self) -> u32 {
-        self.slot << 1 | self.to as u32
+    /// Returns the position after its last byte.
+    pub(super) const fn end(&self) -> u64 {
+        self.seq + self.len as u64
     }
 
     /// Returns the second piece of a split segment.
@@ -77,43 +80,4 @@ pub(crate) struct Outgoing {
     pub(crate) from: (ProcessId, u16),
     pub(crate) to: (ProcessId, u16),
     pub(crate) segment: Segment,
-}
-
-/// All segments in flight, in slots that are reused.
-#[derive(Debug, Default)]
-pub(crate) struct Segments {
-    slots: Vec<Segment>,
-    free: Vec<u32>,
-}
-
-impl Segments {
-    pub(crate) fn put(&mut self, segment: Segment) -> u32 {
-        if let Some(slot) = self.free.pop() {
-            self.slots[slot as usize] = segment;
-            return slot;
-        }
-        self.slots.push(segment);
-        self.slots.len() as u32 - 1
-    }
-
-    #[inline]
-    pub(crate) fn get(&self, slot: u32) -> &Segment {
-        &self.slots[slot as usize]
-    }
-
-    #[inline]
-    pub(crate) fn get_mut(&mut self, slot: u32) -> &mut Segment {
-        &mut self.slots[slot as usize]
-    }
-
-    #[inline]
-    pub(crate) fn remove(&mut self, slot: u32) {
-        self.free.push(slot);
-    }
-
-    /// Returns the number of segments in flight.
-    #[cfg(test)]
-    pub(crate) fn in_use(&self) -> usize {
-        self.slots.len() - self.free.len()
-    }
 }

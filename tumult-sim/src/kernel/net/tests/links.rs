@@ -134,7 +134,7 @@ fn corrupted_header_drops_or_misdirects_the_packet() {
     assert!((200..300).contains(&count(Drop::NoListener)));
     let mut wire = Wire::new(|c| c.corrupt_header = Probability::ALWAYS);
     for port in (0..16).map(|bit| 9 ^ (1 << bit)) {
-        wire.net.stacks.bind(B, port).unwrap();
+        wire.net.stacks.bind_at(B, port, Scope::Any).unwrap();
     }
     let fates = wire.stream(1_000);
     let misled: Vec<(u64, &Came)> = (0..).zip(&fates).filter(|f| *f.1 != Came::Not(Drop::Checksum)).collect();

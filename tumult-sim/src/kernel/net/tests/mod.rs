@@ -6,7 +6,7 @@ mod zones;
 
 use std::time::Duration;
 
-use super::{Drop, Fate, LinkConfig, Net, SocketId};
+use super::{Drop, Fate, LinkConfig, Net, Scope, SocketId};
 use crate::base::{Key, LinkChange, OverlayId, Probability, ProcessId, Reach, Seed, Time};
 use crate::kernel::core::Core;
 use crate::kernel::task::Schedule;
@@ -46,7 +46,7 @@ impl Wire {
         });
         let sockets = [(A, "a"), (B, "b"), (C, "c")].map(|(host, name)| {
             net.add_host(name);
-            net.stacks.bind(host, 9).unwrap().0
+            net.stacks.bind_at(host, 9, Scope::Any).unwrap().0
         });
         Self { net, core, sockets: sockets.to_vec() }
     }

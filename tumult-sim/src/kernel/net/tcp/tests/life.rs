@@ -1,19 +1,12 @@
 //! Tests of how connections are opened and closed.
 
 use std::io::ErrorKind;
-use std::time::Duration;
-
 use std::net::Shutdown;
 
 use super::super::end::State;
 use super::super::{ACK, FIN, Keepalive, PROBE, RST, SYN, Segment, StreamId, StreamOptions, TcpConfig};
-use super::wire::{CLIENT, PORT, SERVER, Wire, waiter};
+use super::wire::{CLIENT, PORT, SERVER, Wire, ms, waiter};
 use crate::base::{Bytes, nanos};
-use crate::kernel::net::Scope;
-
-const fn ms(n: u64) -> Duration {
-    Duration::from_millis(n)
-}
 
 fn fresh() -> Wire {
     Wire::new(TcpConfig::default())
@@ -21,12 +14,11 @@ fn fresh() -> Wire {
 
 fn keep_alive(w: &mut Wire, id: StreamId, idle: u64, interval: u64, count: u32) {
     let keepalive = Some(Keepalive { idle: ms(idle), interval: ms(interval), count });
-    w.tcp.set_options(id, StreamOptions { keepalive, ..StreamOptions::default() }, w.now).unwrap();
-    w.settle();
+    w.on(id, |s| s.set_options(StreamOptions { keepalive, ..StreamOptions::default() }));
 }
 
 fn connected(w: &mut Wire, id: StreamId) -> std::io::Result<bool> {
-    Ok(w.tcp.connected(id, || waiter(1))?.is_some())
+    Ok(w.on(id, |s| s.connected(|| waiter(1)))?.is_some())
 }
 
 #[test]
@@ -56,7 +48,7 @@ fn lost_syn_ack_is_retransmitted_and_not_timed() {
     assert!(connected(&mut w, id).unwrap());
     let sent = w.sent(|s| s.flags == SYN | ACK);
     assert_eq!(sent, [1, 1_001, 1_001], "one retransmission after the timeout, and one for the second SYN");
-    for end in &w.tcp.connections[0].ends {
+    for end in w.ends() {
         assert_eq!((end.srtt, end.rto), (None, nanos(ms(3_000))), "no round trip was measured, and backoff is over");
     }
 }
@@ -65,7 +57,7 @@ fn lost_syn_ack_is_retransmitted_and_not_timed() {
 fn both_ends_measure_the_handshake_round_trip() {
     let mut w = fresh();
     w.pair();
-    for end in &w.tcp.connections[0].ends {
+    for end in w.ends() {
         assert_eq!((end.srtt, end.rto), (Some(nanos(ms(2))), nanos(ms(200))));
     }
 }
@@ -81,7 +73,7 @@ fn connection_succeeds_on_retry_after_a_full_backlog() {
     for (until, made) in [(500, 1), (1_500, 2), (3_500, 3)] {
         w.run(ms(until));
         assert_eq!(ids.map(|id| connected(&mut w, id).unwrap()).iter().filter(|made| **made).count(), made);
-        assert!(w.tcp.accept(listener, || waiter(1)).unwrap().is_some());
+        assert!(w.accept(listener, 1).is_some());
     }
 }
 
@@ -96,9 +88,8 @@ fn only_the_first_end_to_close_keeps_its_port_in_time_wait() {
         w.close(ids[1 - first]);
         w.run(ms(100));
         assert_eq!(w.tcp.connections(), 0);
-        w.tcp.close_listener(listener, w.now);
-        let held = [(CLIENT, 32_768), (SERVER, PORT)]
-            .map(|(p, port)| w.tcp.bind(p, (port, Scope::Any), false, w.now).is_err());
+        w.act(|tcp, core| tcp.close_listener(core, listener));
+        let held = [(CLIENT, 32_768), (SERVER, PORT)].map(|(p, port)| !w.is_free(p, port));
         assert_ne!(held[0], held[1]);
         assert!(gap == 0 || held[first], "{held:?}");
     }
@@ -110,11 +101,10 @@ fn time_wait_ends_although_the_peer_stays_open() {
     let (client, server, _) = w.pair();
     w.close(client);
     w.run(ms(20));
-    w.tcp.shutdown(server, Shutdown::Write, w.now).unwrap();
-    w.settle();
+    w.on(server, |s| s.shutdown(Shutdown::Write)).unwrap();
     for (at, free) in [(59_000, false), (61_000, true)] {
         w.run(ms(at));
-        assert_eq!(w.tcp.bind(CLIENT, (32_768, Scope::Any), false, w.now).is_ok(), free);
+        assert_eq!(w.is_free(CLIENT, 32_768), free);
     }
     w.close(server);
     assert_eq!(w.tcp.connections(), 0);
@@ -140,12 +130,12 @@ fn orphaned_end_waits_one_minute_for_the_peer_to_close() {
     let (client, server, _) = w.pair();
     w.close(client);
     w.run(ms(60_011));
-    assert_eq!(w.tcp.connections[0].ends[0].state, State::Open);
+    assert_eq!(w.ends()[0].state, State::Open);
     w.run(ms(60_013));
-    assert_eq!(w.tcp.connections[0].ends[0].state, State::Closed);
+    assert_eq!(w.ends()[0].state, State::Closed);
     w.write(server, b"x");
     w.run(ms(60_100));
-    assert_eq!(w.tcp.write(server, b"y", w.now, || waiter(1)).unwrap_err().kind(), ErrorKind::BrokenPipe);
+    assert_eq!(w.on(server, |s| s.write(b"y", || waiter(1))).unwrap_err().kind(), ErrorKind::BrokenPipe);
     w.close(server);
     assert_eq!(w.tcp.connections(), 0);
 }
@@ -159,11 +149,10 @@ fn data_to_a_forgotten_or_closed_end_causes_a_reset() {
         w.run(ms(20));
         w.lose(|s| s.flags & RST != 0);
         if power_loss {
-            w.tcp.end_process(SERVER, true, w.now);
+            w.act(|tcp, core| tcp.end_process(core, SERVER, true));
         } else {
             w.close(server);
         }
-        w.settle();
         w.lose(|_| false);
         assert_eq!(w.read(client, 1).unwrap(), None, "the client does not know that the connection is gone");
         w.write(client, b"more");
@@ -207,7 +196,7 @@ fn keepalive_is_inactive_during_handshake_and_retransmission() {
     w.lose(|_| false);
     w.run(ms(1_200));
     assert!(connected(&mut w, id).unwrap());
-    let probes = w.sent(|s| s.flags & PROBE != 0 && s.to == 1);
+    let probes = w.sent(|s| s.flags & PROBE != 0 && s.to.side() == 1);
     assert_eq!(probes, [1_102], "keepalive starts when the connection is established");
 }
 
@@ -228,26 +217,25 @@ fn data_written_before_close_arrives_despite_keepalive() {
 fn half_open_connections_are_reset_when_the_listener_closes() {
     let mut w = fresh();
     let listener = w.listen(8);
-    w.lose(|s: &Segment| s.to == 1 && s.is_bare());
+    w.lose(|s: &Segment| s.to.side() == 1 && s.is_bare());
     let id = w.connect();
     w.run(ms(10));
-    w.tcp.close_listener(listener, w.now);
-    w.settle();
+    w.act(|tcp, core| tcp.close_listener(core, listener));
     w.run(ms(20));
     assert_eq!(w.read(id, 1).unwrap_err().kind(), ErrorKind::ConnectionReset);
     w.close(id);
     assert_eq!(w.tcp.connections(), 0);
-    w.tcp.bind(SERVER, (PORT, Scope::Any), false, w.now).expect("the port is free");
+    assert!(w.is_free(SERVER, PORT));
 }
 
 #[test]
 fn connect_succeeds_after_the_listener_restarts_from_a_power_loss() {
     let mut w = fresh();
-    w.lose(|s| s.to == 0);
+    w.lose(|s| s.to.side() == 0);
     w.listen(8);
     let id = w.connect();
     w.run(ms(500));
-    w.tcp.end_process(SERVER, true, w.now);
+    w.act(|tcp, core| tcp.end_process(core, SERVER, true));
     w.down.insert(SERVER);
     w.run(ms(1_500));
     w.down.clear();
@@ -255,7 +243,7 @@ fn connect_succeeds_after_the_listener_restarts_from_a_power_loss() {
     let listener = w.listen(8);
     w.run(ms(3_500));
     assert!(connected(&mut w, id).unwrap());
-    let server = w.tcp.accept(listener, || waiter(1)).unwrap().unwrap();
+    let server = w.accept(listener, 1).unwrap();
     w.write(id, b"hello");
     w.run(ms(3_600));
     assert_eq!(w.read(server, 9).unwrap().unwrap(), b"hello");

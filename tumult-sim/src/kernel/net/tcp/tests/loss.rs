@@ -1,16 +1,10 @@
 //! Tests of retransmission: when lost segments are sent again, and how often.
 
 use std::io::ErrorKind;
-use std::time::Duration;
 
 use super::super::{ACK, PROBE, Segment, TcpConfig};
-use super::wire::Wire;
+use super::wire::{Wire, ms};
 use crate::base::{Bytes, nanos};
-
-const MS: Duration = Duration::from_millis(1);
-const fn ms(n: u64) -> Duration {
-    Duration::from_millis(n)
-}
 
 fn small() -> TcpConfig {
     TcpConfig::default().segment(Bytes(1000))
@@ -18,7 +12,7 @@ fn small() -> TcpConfig {
 
 /// Matches segments to the server that carry data from position `seq`.
 fn carries(seq: u64) -> impl Fn(&Segment) -> bool {
-    move |s| s.to == 1 && s.len > 0 && s.seq == seq
+    move |s| s.to.side() == 1 && s.len > 0 && s.seq == seq
 }
 
 /// Returns a predicate that is true only for the first segment that `which` matches.
@@ -38,11 +32,11 @@ fn retransmissions_back_off_and_are_not_timed() {
     w.lose(|_| false);
     w.run(ms(8_000));
     assert_eq!(w.read(server, 99).unwrap().unwrap(), b"0123456789");
-    let end = &w.tcp.connections[0].ends[0];
-    assert_eq!((end.srtt, end.rto), (Some(nanos(MS * 2)), nanos(ms(6_400))), "only the handshake was measured");
+    let end = &w.ends()[0];
+    assert_eq!((end.srtt, end.rto), (Some(nanos(ms(2))), nanos(ms(6_400))), "only the handshake was measured");
     w.write(client, b"x");
     w.run(ms(9_000));
-    assert_eq!(w.tcp.connections[0].ends[0].rto, nanos(ms(200)), "the new segment was measured");
+    assert_eq!(w.ends()[0].rto, nanos(ms(200)), "the new segment was measured");
 }
 
 #[test]
@@ -71,7 +65,7 @@ fn acknowledgements_wait_for_a_second_segment_or_40_ms() {
     w.run(ms(100));
     w.write(client, &[0; 2000]);
     w.run(ms(200));
-    assert_eq!(w.sent(|s| s.to == 0 && s.is_bare()), [51, 101]);
+    assert_eq!(w.sent(|s| s.to.side() == 0 && s.is_bare()), [51, 101]);
 }
 
 #[test]
@@ -95,10 +89,8 @@ fn outdated_acknowledgements_do_not_count_as_duplicates() {
         w.run(ms(100));
         w.lose(|_| true);
         w.write(client, &[0; 1000]);
-        let generation = w.tcp.connections[0].generation;
         for _ in 0..3 {
-            w.tcp.arrive(Segment { generation, flags: ACK, ack, ..Segment::default() }, None, w.now);
-            w.settle();
+            w.act(|tcp, core| tcp.arrive(core, &Segment { to: client, flags: ACK, ack, ..Segment::default() }, &[]));
         }
         assert_eq!(w.sent(carries(1000)), times);
     }
@@ -148,9 +140,8 @@ fn rewritten_out_of_order_bytes_keep_their_position() {
     let (client, server, _) = w.pair();
     w.lose(|s| s.len > 0);
     w.write(client, &[1; 3000]);
-    let generation = w.tcp.connections[0].generation;
-    let s = Segment { generation, to: 1, flags: ACK, seq: 1000, len: 1000, ..Segment::default() };
-    w.tcp.arrive(s, Some(&[7; 1000]), w.now);
+    let s = Segment { to: server, flags: ACK, seq: 1000, len: 1000, ..Segment::default() };
+    w.act(|tcp, core| tcp.arrive(core, &s, &[7; 1000]));
     w.lose(|_| false);
     w.run(ms(5_000));
     let got = w.read(server, 9_000).unwrap().unwrap();

@@ -1,20 +1,18 @@
 //! Property tests: programs that act at random, on a network that loses, duplicates and delays segments at random.
 
+use std::net::Shutdown;
 use std::time::Duration;
 
-use std::net::Shutdown;
-
-use super::super::{Keepalive, ListenerId, Segments, StreamId, StreamOptions, TcpConfig};
-use super::wire::{CLIENT, LATENCY, PORT, SERVER, Step, Wire, waiter};
+use super::super::{Keepalive, ListenerId, StreamId, StreamOptions, TcpConfig};
+use super::wire::{CLIENT, LATENCY, PORT, SERVER, Step, TASKS, Wire, waiter};
 use crate::base::{Bytes, Key, ProcessId, Seed, Stream, Time};
-use crate::kernel::net::Scope;
 
 const MS: Duration = Duration::from_millis(1);
 const CLIENTS: usize = 3;
 /// A limit that no run reaches unless it loops.
 const STEPS: usize = 400_000;
-const ACCEPT: u64 = 1_000;
-const CHAOS: u64 = 1_001;
+const ACCEPT: u64 = TASKS as u64 - 1;
+const CHAOS: u64 = ACCEPT - 1;
 
 /// The end of a connection that one program holds.
 #[derive(Default)]
@@ -56,7 +54,7 @@ impl Run {
             .segment(Bytes(size(100)))
             .send_buffer(Bytes(size(100)))
             .receive_buffer(Bytes(size(100)));
-        let tiny = config.segment.min(config.send_buffer as u32).min(config.receive_buffer as u32) < 10;
+        let tiny = config.segment.min(config.send_buffer).min(config.receive_buffer) < 10;
         let longest = if tiny { 300 } else { 20_000 };
         let mut programs: Vec<_> = (0..2 * CLIENTS).map(|_| Program::default()).collect();
         for p in &mut programs {
@@ -78,13 +76,13 @@ impl Run {
     }
 
     fn later(&mut self, ms: u64) -> Time {
-        self.wire.now + MS * self.random.below(ms) as u32
+        self.wire.core.now + MS * self.random.below(ms) as u32
     }
 
     fn listen(&mut self) {
         let backlog = 1 + self.random.below(3) as usize;
         self.listener = Some(self.wire.listen(backlog));
-        self.wire.call(ACCEPT, self.wire.now);
+        self.wire.call(ACCEPT, self.wire.core.now);
     }
 
     fn run(&mut self) {
@@ -102,12 +100,9 @@ impl Run {
 
     fn accept(&mut self) {
         let Some(listener) = self.listener else { return };
-        while let Some(id) = self.wire.tcp.accept(listener, || waiter(ACCEPT)).unwrap() {
-            let port = self.wire.tcp.addresses(id).unwrap()[1].2;
-            let client = (0..CLIENTS).find(|n| {
-                let of = self.programs[*n].id.and_then(|id| self.wire.tcp.addresses(id).ok());
-                of.is_some_and(|a| a[0].2 == port)
-            });
+        while let Some(id) = self.wire.accept(listener, ACCEPT) {
+            let is_held = |p: &Program| p.id == Some(id.peer()) && !p.closed;
+            let client = self.programs[..CLIENTS].iter().position(is_held);
             // The client has closed its connection already.
             let Some(n) = client else {
                 self.wire.close(id);
@@ -122,7 +117,7 @@ impl Run {
         if self.chaos {
             let keepalive = Some(Keepalive { idle: MS * 3_000, interval: MS * 500, count: 5 });
             let options = StreamOptions { keepalive, abortive: self.random.below(4) == 0, patience: None };
-            self.wire.tcp.set_options(id, options, self.wire.now).unwrap();
+            self.wire.on(id, |s| s.set_options(options));
         }
         for task in 0..2 {
             let at = self.later(50);
@@ -140,7 +135,7 @@ impl Run {
             return self.begin(n, id);
         };
         if !p.connected {
-            match self.wire.tcp.connected(id, || waiter(n as u64 * 2 + u64::from(reads))) {
+            match self.wire.on(id, |s| s.connected(|| waiter(n as u64 * 2 + u64::from(reads)))) {
                 Ok(None) => return,
                 Ok(Some(())) => self.programs[n].connected = true,
                 Err(_) => self.fail(n),
@@ -151,7 +146,6 @@ impl Run {
         } else {
             self.write(n, id);
         }
-        self.wire.settle();
         let p = &self.programs[n];
         if p.wrote_all && p.end.is_some() || self.chaos && self.random.below(200) == 0 {
             self.programs[n].closed = true;
@@ -168,7 +162,7 @@ impl Run {
         while !self.programs[n].wrote_all {
             let p = &self.programs[n];
             if p.left == 0 {
-                if self.wire.tcp.shutdown(id, Shutdown::Write, self.wire.now).is_err() {
+                if self.wire.on(id, |s| s.shutdown(Shutdown::Write)).is_err() {
                     self.fail(n);
                 }
                 self.programs[n].wrote_all = true;
@@ -176,7 +170,7 @@ impl Run {
             }
             let len = 1 + self.random.below(p.left.min(3_000));
             let data: Vec<u8> = (p.wrote..p.wrote + len).map(|at| byte(n, at)).collect();
-            match self.wire.write_by(n as u64 * 2, id, &data) {
+            match self.wire.on(id, |s| s.write(&data, || waiter(n as u64 * 2))) {
                 Ok(Some(took)) => {
                     self.programs[n].wrote += took as u64;
                     self.programs[n].left -= took as u64;
@@ -195,7 +189,7 @@ impl Run {
         let peer = (n + CLIENTS) % (2 * CLIENTS);
         while self.programs[n].end.is_none() {
             let mut buffer = vec![0; 1 + self.random.below(3_000) as usize];
-            match self.wire.read_by(n as u64 * 2 + 1, id, &mut buffer) {
+            match self.wire.on(id, |s| s.read(&mut buffer, || waiter(n as u64 * 2 + 1))) {
                 Ok(Some(0)) => self.programs[n].end = Some(true),
                 Ok(Some(got)) => {
                     let p = &mut self.programs[n];
@@ -214,19 +208,18 @@ impl Run {
             }
         }
         // The write task must also check whether the program can close.
-        self.wire.call(n as u64 * 2, self.wire.now);
+        self.wire.call(n as u64 * 2, self.wire.core.now);
     }
 
     fn break_something(&mut self) {
         let process = ProcessId(self.random.below(2) as u32);
-        let now = self.wire.now;
+        let now = self.wire.core.now;
         match self.random.below(5) {
-            0 => drop(self.wire.tcp.reset_all(process)),
+            0 => _ = self.wire.act(|tcp, core| tcp.reset_all(core, process)),
             1 if self.wire.down.contains(&process) => self.restart(process),
             2 if process == SERVER => {
                 if let Some(listener) = self.listener.take() {
-                    self.wire.tcp.close_listener(listener, now);
-                    self.wire.settle();
+                    self.wire.act(|tcp, core| tcp.close_listener(core, listener));
                     self.listen();
                 }
             }
@@ -238,7 +231,6 @@ impl Run {
                 }
             }
         }
-        self.wire.settle();
         if now < Time::ZERO + MS * 20_000 {
             let at = self.later(4_000);
             self.wire.call(CHAOS, at);
@@ -250,7 +242,7 @@ impl Run {
     }
 
     fn end(&mut self, process: ProcessId, power_loss: bool) {
-        self.wire.tcp.end_process(process, power_loss, self.wire.now);
+        self.wire.act(|tcp, core| tcp.end_process(core, process, power_loss));
         if power_loss {
             self.wire.down.insert(process);
         }
@@ -282,10 +274,11 @@ impl Run {
             }
         }
         assert_eq!(self.wire.tcp.connections(), 0, "connections were leaked");
-        let now = self.wire.now + MS * 61_000;
-        self.wire.tcp.close_listener(self.listener.expect("the server listens at the end"), now);
+        self.wire.core.now += MS * 61_000;
+        let listener = self.listener.expect("the server listens at the end");
+        self.wire.act(|tcp, core| tcp.close_listener(core, listener));
         for (process, port) in [(SERVER, PORT), (CLIENT, 32_768), (CLIENT, 32_769), (CLIENT, 32_770)] {
-            self.wire.tcp.bind(process, (port, Scope::Any), false, now).expect("the port is free");
+            assert!(self.wire.is_free(process, port));
         }
         assert!(self.wire.most < 3_000, "{} events at once", self.wire.most);
     }
@@ -306,7 +299,7 @@ fn adversary(seed: u64) -> super::wire::Fate {
             return vec![];
         }
         if s.len > 1 && random.below(100) < split {
-            s.split = 1 + random.below(u64::from(s.len) - 1) as u32;
+            s.split = 1 + random.below(u64::from(s.len) - 1) as u16;
         }
         let copies = 1 + usize::from(random.below(100) < double);
         (0..copies).map(|_| LATENCY + MS * random.below(delay + 1) as u32).collect()
@@ -325,23 +318,4 @@ fn random_failures_never_corrupt_or_leak_a_connection() {
     for seed in 0..400 {
         Run::new(seed, true).run();
     }
-}
-
-/// Compares every segment, its time, and the final state of all ends, with and without the fast path.
-#[test]
-fn fast_path_behaves_like_the_general_path() {
-    let mut predicted = 0;
-    for seed in 0..200 {
-        let [general, quick] = [false, true].map(|predicts| {
-            let mut run = Run::new(seed, seed % 4 == 0);
-            run.wire.predicts = predicts;
-            run.run();
-            predicted += run.wire.predicted;
-            // These fields hold temporary data that the comparison must ignore.
-            (run.wire.tcp.read_at, run.wire.tcp.segments) = (None, Segments::default());
-            (run.wire.log, run.wire.now, format!("{:?}", run.wire.tcp))
-        });
-        assert!(general == quick, "seed {seed}");
-    }
-    assert!(predicted > 1_000, "the fast path handled only {predicted} reads, writes and segments");
 }

@@ -5,20 +5,15 @@ use std::net::Shutdown;
 use std::time::Duration;
 
 use super::super::{ACK, StreamId, StreamOptions, TcpConfig};
-use super::wire::{Wire, waiter};
-
-const fn ms(n: u64) -> Duration {
-    Duration::from_millis(n)
-}
+use super::wire::{Wire, ms, waiter};
 
 fn watch(w: &mut Wire, id: StreamId) {
-    w.tcp.watch(id, waiter(7));
-    w.settle();
+    w.on(id, |s| s.watch(waiter(7), true));
 }
 
 /// Returns the tasks that are woken within the next second.
 fn woken(w: &mut Wire) -> Vec<u64> {
-    w.run(w.now.since_start() + ms(1000))
+    w.run(w.core.now.since_start() + ms(1000))
 }
 
 #[test]
@@ -32,10 +27,9 @@ fn watcher_receives_each_arrival_and_one_end_event() {
     assert_eq!(woken(&mut w), [0; 0], "the watcher is woken once until it registers again");
     watch(&mut w, server);
     assert_eq!(woken(&mut w), [0; 0], "data that arrived before is no change");
-    w.tcp.shutdown(client, Shutdown::Write, w.now).unwrap();
-    w.settle();
+    w.on(client, |s| s.shutdown(Shutdown::Write)).unwrap();
     assert_eq!(woken(&mut w), [7]);
-    let s = w.tcp.standing(server).unwrap();
+    let s = w.on(server, |s| s.standing());
     assert_eq!((s.unread, s.no_more, s.closed), (6, true, false));
 }
 
@@ -48,13 +42,13 @@ fn watcher_is_woken_for_free_space_only_after_the_buffer_was_full() {
     assert_eq!(woken(&mut w), [0; 0], "the send buffer was never full");
     // Fills both buffers.
     while w.write(client, &vec![0; 100_000]).is_some() {
-        w.run(w.now.since_start() + ms(1000));
+        w.run(w.core.now.since_start() + ms(1000));
     }
-    w.tcp.watch(client, waiter(7));
-    assert!(!w.tcp.standing(client).unwrap().roomy);
+    watch(&mut w, client);
+    assert!(!w.on(client, |s| s.standing()).roomy);
     while w.read(server, 100_000).unwrap().is_some_and(|read| !read.is_empty()) {}
     assert!(woken(&mut w).contains(&7));
-    assert!(w.tcp.standing(client).unwrap().roomy);
+    assert!(w.on(client, |s| s.standing()).roomy);
 }
 
 #[test]
@@ -66,24 +60,23 @@ fn reset_wakes_the_watcher_and_is_reported_once() {
     watch(&mut w, client);
     w.close(server);
     assert_eq!(woken(&mut w), [7]);
-    let s = w.tcp.standing(client).unwrap();
+    let s = w.on(client, |s| s.standing());
     assert!(s.closed && s.failed);
-    assert_eq!(w.tcp.take_error(client), Some(ErrorKind::ConnectionReset));
-    assert_eq!(w.tcp.take_error(client), None);
+    assert_eq!(w.on(client, |s| s.take_error()), Err(ErrorKind::ConnectionReset));
+    assert_eq!(w.on(client, |s| s.take_error()), Ok(()));
     w.close(client);
-    assert!(w.tcp.standing(client).is_none());
+    assert!(w.act(|tcp, core| tcp.held(core, client, |_| ())).is_none());
 }
 
 #[test]
 fn listener_watcher_is_woken_by_the_next_connection() {
     let mut w = Wire::new(TcpConfig::default());
     let listener = w.listen(3);
-    w.tcp.watch_listener(listener, waiter(7));
+    w.act(|tcp, core| tcp.watch_listener(core, listener, || waiter(7)));
     w.connect();
     assert_eq!(woken(&mut w), [7]);
-    w.tcp.watch_listener(listener, waiter(8));
-    w.tcp.wake_listener(listener);
-    w.settle();
+    w.act(|tcp, core| tcp.watch_listener(core, listener, || waiter(8)));
+    w.act(|tcp, core| tcp.wake_listener(core, listener));
     assert_eq!(woken(&mut w), [8]);
 }
 
@@ -93,17 +86,17 @@ fn user_timeout_replaces_the_retransmission_limit() {
         let mut w = Wire::new(TcpConfig::default().retries(3));
         let (client, ..) = w.pair();
         let options = StreamOptions { patience, ..StreamOptions::default() };
-        w.tcp.set_options(client, options, w.now).unwrap();
+        w.on(client, |s| s.set_options(options));
         w.lose(|_| true);
-        let begun = w.now.since_start();
+        let begun = w.core.now.since_start();
         w.write(client, b"x");
         watch(&mut w, client);
-        while !w.tcp.standing(client).unwrap().closed {
-            w.run(w.now.since_start() + ms(1));
+        while !w.on(client, |s| s.standing()).closed {
+            w.run(w.core.now.since_start() + ms(1));
         }
-        assert_eq!(w.tcp.take_error(client), Some(ErrorKind::TimedOut));
+        assert_eq!(w.on(client, |s| s.take_error()), Err(ErrorKind::TimedOut));
         let again = w.sent(|s| s.flags == ACK && s.len > 0).len();
-        (w.now.since_start().saturating_sub(begun).as_millis(), again)
+        (w.core.now.since_start().saturating_sub(begun).as_millis(), again)
     };
     // The retransmission timeout is 200 ms and doubles each time.
     assert_eq!(gives_up(None), (3000, 4));

@@ -4,16 +4,24 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
-use super::super::{ListenerId, Outgoing, Segment, StreamId, Tcp, TcpConfig};
-use crate::base::{ProcessId, Time};
+use super::super::{End, ListenerId, Outgoing, Segment, Side, StreamId, Tcp, TcpConfig};
+use crate::base::{Key, ProcessId, Seed, Time};
+use crate::kernel::core::Core;
 use crate::kernel::net::{Local, Scope};
-use crate::kernel::task::{TaskId, Waiter};
+use crate::kernel::task::{Schedule, SetId, TaskId, Waiter};
+use crate::kernel::time::Pending;
 
 pub(super) const CLIENT: ProcessId = ProcessId(0);
 pub(super) const SERVER: ProcessId = ProcessId(1);
 pub(super) const PORT: u16 = 80;
 /// The default latency of a segment.
 pub(super) const LATENCY: Duration = Duration::from_millis(1);
+/// The number of tasks that can wait.
+pub(super) const TASKS: u32 = 16;
+
+pub(super) const fn ms(n: u64) -> Duration {
+    Duration::from_millis(n)
+}
 
 /// An event in the queue.
 #[derive(Clone, Copy, Debug)]
@@ -37,7 +45,9 @@ pub(super) enum Step {
 
 pub(super) struct Wire {
     pub(super) tcp: Tcp,
-    pub(super) now: Time,
+    pub(super) core: Core,
+    /// An interest for each task, which shows when the task is woken.
+    tasks: SetId,
     queue: BTreeMap<(Time, u64), Event>,
     events: u64,
     pub(super) fate: Fate,
@@ -46,28 +56,28 @@ pub(super) struct Wire {
     pub(super) down: BTreeSet<ProcessId>,
     /// The largest number of events that were in the queue at once.
     pub(super) most: usize,
-    /// Whether the fast path is used, and how often it applied.
-    pub(super) predicts: bool,
-    pub(super) predicted: u64,
 }
 
 pub(super) fn waiter(task: u64) -> Waiter {
-    Waiter::Task(TaskId::from_bits(task))
+    Waiter::Task(TaskId::interest(task as u32, 0))
 }
 
 impl Wire {
     pub(super) fn new(config: TcpConfig) -> Self {
+        let (mut tcp, mut core) = (Tcp::default(), Core::new(Schedule::Fifo, &Key::root(Seed(1)), false));
+        tcp.common.config = config;
+        let tasks = core.tasks.interests.open();
+        (0..TASKS).for_each(|task| _ = core.tasks.interests.add(tasks, task));
         Self {
-            tcp: Tcp { config, ..Tcp::default() },
-            now: Time::ZERO,
+            tcp,
+            core,
+            tasks,
             queue: BTreeMap::new(),
             events: 0,
             fate: Box::new(|_, _| vec![LATENCY]),
             log: vec![],
             down: BTreeSet::new(),
             most: 0,
-            predicts: false,
-            predicted: 0,
         }
     }
 
@@ -82,87 +92,46 @@ impl Wire {
         self.push(at, Event::Task(task));
     }
 
-    /// Processes the timers, wakes and segments that TCP calls have queued. Must be called after each of them.
-    pub(super) fn settle(&mut self) {
-        for (at, key) in std::mem::take(&mut self.tcp.timers) {
-            assert!(at >= self.now && at < Time::MAX, "a timer for {at} at {}", self.now);
-            self.push(at, Event::Timer(key));
+    /// Calls TCP, and then queues the timers, wakes and segments of the call.
+    pub(super) fn act<R>(&mut self, call: impl FnOnce(&mut Tcp, &mut Core) -> R) -> R {
+        let (result, now) = (call(&mut self.tcp, &mut self.core), self.core.now);
+        while let Some(timer) = self.core.take_due(Time::MAX) {
+            let Pending::Stream(end) = timer.what else { unreachable!() };
+            assert!(timer.at >= now && timer.at < Time::MAX, "a timer for {} at {now}", timer.at);
+            self.push(timer.at, Event::Timer(end));
         }
-        for waiter in std::mem::take(&mut self.tcp.wakes) {
-            let Waiter::Task(id) = waiter else { unreachable!() };
-            self.push(self.now, Event::Task(id.bits()));
+        while let Some(task) = self.core.tasks.interests.next(self.tasks) {
+            self.call(task.into(), now);
         }
-        self.tcp.garbage.clear();
-        for mut o in std::mem::take(&mut self.tcp.outgoing) {
-            self.log.push((self.now, o.segment));
-            for after in (self.fate)(self.now, &mut o.segment) {
-                self.push(self.now + after, Event::Segment(o));
+        for mut o in std::mem::take(&mut self.tcp.common.outgoing) {
+            self.log.push((now, o.segment));
+            for after in (self.fate)(now, &mut o.segment) {
+                self.push(now + after, Event::Segment(o));
             }
         }
+        result
+    }
+
+    /// Makes a call on a stream that a program holds.
+    pub(super) fn on<R>(&mut self, id: StreamId, call: impl FnOnce(&mut Side<'_>) -> R) -> R {
+        self.act(|tcp, core| tcp.held(core, id, call)).expect("a program holds the stream")
     }
 
     /// Processes the next event.
     pub(super) fn step(&mut self) -> Step {
         let Some(((at, _), event)) = self.queue.pop_first() else { return Step::Over };
-        self.now = at;
+        self.core.now = at;
         match event {
-            Event::Timer(key) => self.tcp.timer(key, at),
+            Event::Timer(end) => self.act(|tcp, core| tcp.timer(core, end)),
             Event::Segment(o) if self.down.contains(&o.to.0) => {}
-            Event::Segment(Outgoing { segment: s, .. }) if s.split > 0 => {
-                if !self.arrive_predicted(s) {
-                    self.tcp.arrive(s.first(), None, at);
-                }
-                self.settle();
-                if !self.arrive_predicted(s.rest()) {
-                    self.tcp.arrive(s.rest(), None, at);
-                }
-            }
-            Event::Segment(o) => {
-                if !self.arrive_predicted(o.segment) {
-                    self.tcp.arrive(o.segment, None, at);
+            Event::Segment(Outgoing { segment: s, .. }) => {
+                for piece in (s.split > 0).then(|| s.first()).into_iter().chain([s.rest()]) {
+                    self.act(|tcp, core| tcp.arrive(core, &piece, &[]));
                 }
             }
             Event::Task(task) => return Step::Call(task),
         }
-        self.settle();
         Step::Done
-    }
-
-    fn arrive_predicted(&mut self, segment: Segment) -> bool {
-        if !self.predicts {
-            return false;
-        }
-        let (slot, mut woken) = (self.tcp.segments.put(segment), vec![]);
-        let more = self.tcp.arrive_predicted(slot, self.now, |waiter| woken.push(waiter));
-        assert!(more.is_none_or(|more| more == (segment.split > 0)));
-        self.tcp.segments.remove(slot);
-        self.tcp.wakes.append(&mut woken);
-        self.predicted += u64::from(more.is_some());
-        more.is_some()
-    }
-
-    /// Writes on behalf of a task. The caller must then call `settle`.
-    pub(super) fn write_by(&mut self, task: u64, id: StreamId, data: &[u8]) -> io::Result<Option<usize>> {
-        if self.predicts
-            && let Some(outgoing) = self.tcp.write_predicted(id, data, self.now)
-        {
-            self.tcp.outgoing.push(outgoing);
-            self.predicted += 1;
-            return Ok(Some(data.len()));
-        }
-        self.tcp.write(id, data, self.now, || waiter(task))
-    }
-
-    /// Reads on behalf of a task. The caller must then call `settle`.
-    pub(super) fn read_by(&mut self, task: u64, id: StreamId, buffer: &mut [u8]) -> io::Result<Option<usize>> {
-        let predicted = if self.predicts { self.tcp.read_predicted(id, buffer) } else { None };
-        if let Some(n @ 1..) = predicted {
-            self.predicted += 1;
-            return Ok(Some(n));
-        }
-        let read = self.tcp.read(id, buffer, self.now, || waiter(task));
-        assert!(predicted.is_none() || matches!(read, Ok(None)), "the fast path missed available data");
-        read
     }
 
     /// Processes all events up to `until`, and returns the tasks that were woken.
@@ -173,51 +142,55 @@ impl Wire {
                 woken.push(task);
             }
         }
-        self.now = self.now.max(until);
+        self.core.now = self.core.now.max(until);
         woken
     }
 
     // ---- shorthands for tests
 
     pub(super) fn listen(&mut self, backlog: usize) -> ListenerId {
-        let listener = self.tcp.listen(SERVER, (PORT, Scope::Any), backlog, (true, None), self.now).unwrap().0;
-        self.settle();
-        listener
+        self.tcp.listen(SERVER, (PORT, Scope::Any), backlog, (true, None), self.core.now).unwrap().0
     }
 
     pub(super) fn connect(&mut self) -> StreamId {
-        let id =
-            self.tcp.connect((CLIENT, Local::EXTERNAL, 0), (SERVER, Local::EXTERNAL, PORT), true, self.now).unwrap();
-        self.settle();
-        id
+        let (from, to) = ((CLIENT, Local::EXTERNAL, 0), (SERVER, Local::EXTERNAL, PORT));
+        self.act(|tcp, core| tcp.connect(core, from, to, true)).unwrap()
+    }
+
+    pub(super) fn accept(&mut self, listener: ListenerId, task: u64) -> Option<StreamId> {
+        self.act(|tcp, core| tcp.accept(core, listener, || waiter(task))).unwrap()
     }
 
     /// Opens a connection, waits 10 ms, and returns both ends and the listener.
     pub(super) fn pair(&mut self) -> (StreamId, StreamId, ListenerId) {
         let listener = self.listen(8);
         let client = self.connect();
-        self.run(self.now.since_start() + Duration::from_millis(10));
-        let server = self.tcp.accept(listener, || unreachable!()).unwrap().unwrap();
+        self.run(self.core.now.since_start() + ms(10));
         self.log.clear();
-        (client, server, listener)
+        (client, self.accept(listener, 1).unwrap(), listener)
     }
 
     pub(super) fn write(&mut self, id: StreamId, data: &[u8]) -> Option<usize> {
-        let n = self.tcp.write(id, data, self.now, || waiter(1)).unwrap();
-        self.settle();
-        n
+        self.on(id, |s| s.write(data, || waiter(1))).unwrap()
     }
 
-    pub(super) fn read(&mut self, id: StreamId, most: usize) -> std::io::Result<Option<Vec<u8>>> {
+    pub(super) fn read(&mut self, id: StreamId, most: usize) -> io::Result<Option<Vec<u8>>> {
         let mut buffer = vec![0; most];
-        let n = self.tcp.read(id, &mut buffer, self.now, || waiter(2))?;
-        self.settle();
-        Ok(n.map(|n| buffer[..n].to_vec()))
+        Ok(self.on(id, |s| s.read(&mut buffer, || waiter(2)))?.map(|n| buffer[..n].to_vec()))
     }
 
     pub(super) fn close(&mut self, id: StreamId) {
-        self.tcp.close(id, self.now);
-        self.settle();
+        self.on(id, |s| s.close());
+    }
+
+    /// Returns both ends of the first connection.
+    pub(super) fn ends(&self) -> &[End; 2] {
+        &self.tcp.connections[0]
+    }
+
+    /// Returns whether a socket without `SO_REUSEADDR` can bind a port.
+    pub(super) fn is_free(&mut self, process: ProcessId, port: u16) -> bool {
+        self.tcp.common.ports.select(process, (port, Scope::Any), (false, None), self.core.now).is_ok()
     }
 
     /// Drops the segments for which `lost` returns `true`, from now on.
