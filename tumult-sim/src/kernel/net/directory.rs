@@ -31,22 +31,6 @@ struct Entry {
     felt: [Cell<u64>; 3],
 }
 
-impl Entry {
-    /// Returns the current answer, and the kind of fault that changed it, if any.
-    fn answer(&self) -> (Result<&[ProcessId], NameFailure>, Option<usize>) {
-        if let Some(failure) = self.failure {
-            return (Err(failure), Some(0));
-        }
-        if let Some(instead) = &self.instead {
-            return (Ok(instead), (*instead != self.answers).then_some(2));
-        }
-        if self.stale {
-            return (Ok(&self.former), (self.former != self.answers).then_some(1));
-        }
-        (Ok(&self.answers), None)
-    }
-}
-
 /// All declared names of a run, in order of declaration.
 #[derive(Debug)]
 pub(crate) struct Directory {
@@ -130,13 +114,16 @@ impl Directory {
         Duration::from_nanos(entry.takes.sample(entry.key.draw(entry.lookups, 0)))
     }
 
-    /// Returns the current answer.
+    /// Returns the current answer, and counts the lookup for the kind of fault that changed it, if any.
     pub(crate) fn answer(&self, id: NameId) -> Result<&[ProcessId], NameFailure> {
         let entry = &self.entries[id.0 as usize];
-        let (answer, fault) = entry.answer();
-        if let Some(kind) = fault {
-            entry.felt[kind].set(entry.felt[kind].get() + 1);
-        }
+        let (answer, fault) = match (entry.failure, &entry.instead) {
+            (Some(failure), _) => (Err(failure), 0),
+            (None, Some(instead)) => (Ok(&instead[..]), 2),
+            (None, None) if entry.stale => (Ok(&entry.former[..]), 1),
+            (None, None) => return Ok(&entry.answers),
+        };
+        entry.felt[fault].update(|felt| felt + u64::from(answer != Ok(&entry.answers)));
         answer
     }
 
