@@ -177,13 +177,19 @@ impl Life {
         if let Some(open) = self.descriptors.borrow().own(fd) {
             return Ok(Rc::clone(open));
         }
+        self.open_elsewhere(fd)
+    }
+
+    /// Returns the open file at a number outside of the process's own range.
+    #[inline(never)]
+    fn open_elsewhere(&self, fd: c_int) -> Result<Rc<Open>, Errno> {
         let open = self.descriptors.borrow_mut().get(fd);
         if open.is_err() { self.not_open(fd) } else { open }
     }
 
     /// Returns the network stream at a number if it is nonblocking: the fast path for the reads and writes of async
     /// runtimes.
-    #[inline]
+    #[inline(always)]
     pub(super) fn stream_at(&self, fd: c_int) -> Option<StreamId> {
         let descriptors = self.descriptors.borrow();
         descriptors.own(fd).filter(|open| open.how().nonblocking)?.stream()

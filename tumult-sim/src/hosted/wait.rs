@@ -67,29 +67,22 @@ pub(super) fn interruptible<T>(
     }
     let handled = || me.signals.interruptions(interrupts == Interrupts::ByAny);
     let before = handled();
-    let mut again = || {
+    let waker = limit.map(|_| current().waker(me.task()));
+    let mut late = pin!(limit.map(sleep));
+    loop {
+        if let (Some(late), Some(waker)) = (late.as_mut().as_pin_mut(), &waker)
+            && late.poll(&mut Context::from_waker(waker)).is_ready()
+        {
+            return Ok(None);
+        }
         me.heard.set(false);
         me.give_turn(why);
         match ready(me) {
-            None if interrupts != Interrupts::Nothing && handled() != before => Err(Errno(libc::EINTR)),
-            found => Ok(found),
-        }
-    };
-    let Some(limit) = limit else {
-        loop {
-            if let Some(value) = again()? {
-                return Ok(Some(value));
-            }
-        }
-    };
-    let waker = current().waker(me.task());
-    let mut late = pin!(sleep(limit));
-    while late.as_mut().poll(&mut Context::from_waker(&waker)).is_pending() {
-        if let Some(value) = again()? {
-            return Ok(Some(value));
+            None if interrupts != Interrupts::Nothing && handled() != before => return Err(Errno(libc::EINTR)),
+            None => {}
+            found => return Ok(found),
         }
     }
-    Ok(None)
 }
 
 /// The end of a wait, as a time of one of the process's clocks, in nanoseconds.
@@ -174,6 +167,7 @@ pub(super) fn interleave(me: &Thread) {
     }
 }
 
+#[inline(never)]
 fn may_interleave(me: &Thread) {
     let world = current().world.borrow();
     if !yields(me, world.config().schedule) {
@@ -211,6 +205,7 @@ pub(super) fn let_woken_run(me: &Thread) {
     }
 }
 
+#[inline(never)]
 fn may_let_woken_run(me: &Thread) {
     let mut world = current().world.borrow_mut();
     let schedule = world.config().schedule;

@@ -35,7 +35,7 @@ libc_calls! {
         let limit = u64::try_from(timeout).ok().map(Duration::from_millis);
         // SAFETY: libc's contract.
         unsafe { wait_for(me, epoll, into, most, limit) }
-    };
+    }, inline;
 
     /// Behaves like `epoll_wait`, with `mask` as the signal mask during the wait.
     fn epoll_pwait(
@@ -132,9 +132,14 @@ unsafe fn wait_for(
         let found = wait::glance(me, || Some(epoll.take(into)).filter(|n| *n > 0));
         return Ok(found.unwrap_or(0) as c_int);
     }
-    let found = wait::interruptible(me, "events (epoll_wait)", limit, Interrupts::ByAny, |me| {
-        Some(epoll.take_or_wait(into, me.task())).filter(|n| *n > 0)
-    });
+    let found = wait::interruptible(
+        me,
+        "events (epoll_wait)",
+        limit,
+        Interrupts::ByAny,
+        #[inline(always)]
+        |me| Some(epoll.take_or_wait(into, me.task())).filter(|n| *n > 0),
+    );
     if !matches!(found, Ok(Some(_))) {
         epoll.give_up(me.task());
     }

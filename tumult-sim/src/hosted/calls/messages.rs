@@ -21,8 +21,11 @@ pub(super) fn how(open: &Open, flags: c_int) -> How {
     How { nonblocking: open.how().nonblocking || flags & libc::MSG_DONTWAIT != 0 }
 }
 
-/// Flags with which receiving is equivalent to a read.
-const PLAIN: c_int = libc::MSG_DONTWAIT | libc::MSG_NOSIGNAL | libc::MSG_CMSG_CLOEXEC;
+/// Returns whether receiving is equivalent to a read. Unlike `read`, `recv` waits for data even if it receives no byte
+/// of it.
+const fn is_read(len: usize, flags: c_int) -> bool {
+    len > 0 && flags & !(libc::MSG_DONTWAIT | libc::MSG_NOSIGNAL | libc::MSG_CMSG_CLOEXEC) == 0
+}
 
 /// Converts the flags of a receiving call.
 ///
@@ -39,9 +42,17 @@ pub(super) fn receiving(flags: c_int) -> Result<Receiving, Errno> {
 libc_calls! {
     /// Sends data to the peer.
     fn send(fd: c_int, from: *const c_void, len: usize, flags: c_int) -> isize = |me| {
+        wait::interleave(me);
         // SAFETY: libc's contract.
-        unsafe { send_to(me, fd, (from, len), flags, None) }
-    };
+        unsafe {
+            if let (Ok(from), Some(id)) = (bytes(from, len), me.life.stream_at(fd))
+                && let Some(sent) = with_stream(id, |s| at_once(s.write(from, || None::<Waiter>)))
+            {
+                return sent;
+            }
+            send_to(me, fd, (from, len), flags, None)
+        }
+    }, inline;
 
     /// Sends data to an address.
     fn sendto(
@@ -55,15 +66,25 @@ libc_calls! {
         // SAFETY: libc's contract.
         unsafe {
             let to = if to.is_null() { None } else { Some(Address::read(to, to_len)?) };
+            wait::interleave(me);
             send_to(me, fd, (from, len), flags, to.as_ref())
         }
     };
 
     /// Receives data.
     fn recv(fd: c_int, into: *mut c_void, len: usize, flags: c_int) -> isize = |me| {
+        wait::interleave(me);
         // SAFETY: libc's contract.
-        unsafe { receive_from(me, fd, (into, len), flags, (std::ptr::null_mut(), std::ptr::null_mut())) }
-    };
+        unsafe {
+            if is_read(len, flags)
+                && let (Ok(into), Some(id)) = (bytes_mut(into, len), me.life.stream_at(fd))
+                && let Some(read) = with_stream(id, |s| at_once(s.read(into, || None::<Waiter>)))
+            {
+                return read;
+            }
+            receive_from(me, fd, (into, len), flags, (std::ptr::null_mut(), std::ptr::null_mut()))
+        }
+    }, inline;
 
     /// Receives data, and returns the sender's address.
     fn recvfrom(
@@ -74,12 +95,13 @@ libc_calls! {
         from: *mut sockaddr,
         from_len: *mut socklen_t,
     ) -> isize = |me| {
+        wait::interleave(me);
         // SAFETY: libc's contract.
         unsafe { receive_from(me, fd, (into, len), flags, (from, from_len)) }
     };
 }
 
-/// Converts the result of a call on a nonblocking stream.
+/// Converts the result of a call on a nonblocking stream. Such calls need no lookup of the socket.
 #[inline(always)]
 fn at_once(result: std::io::Result<Option<usize>>) -> Result<isize, Errno> {
     result?.map(usize::cast_signed).ok_or(Errno(libc::EAGAIN))
@@ -87,7 +109,7 @@ fn at_once(result: std::io::Result<Option<usize>>) -> Result<isize, Errno> {
 
 /// # Safety
 /// The contract of `sendto` applies.
-#[inline]
+#[inline(never)]
 unsafe fn send_to(
     me: &Thread,
     fd: c_int,
@@ -95,23 +117,16 @@ unsafe fn send_to(
     flags: c_int,
     to: Option<&Address>,
 ) -> Result<isize, Errno> {
-    wait::interleave(me);
-    // SAFETY: guaranteed by the caller.
-    let bytes = unsafe { bytes(from, len) };
-    if let (Ok(bytes), None, Some(id)) = (&bytes, to, me.life.stream_at(fd))
-        && let Some(sent) = with_stream(id, |s| at_once(s.write(bytes, || None::<Waiter>)))
-    {
-        return sent;
-    }
     let open = me.life.open_at(fd)?;
-    let from = bytes?;
+    // SAFETY: guaranteed by the caller.
+    let from = unsafe { bytes(from, len) }?;
     let sent = socket_of(&open)?.send(me, &Outgoing { to, ..Outgoing::plain(from) }, how(&open, flags))?;
     Ok(sent.cast_signed())
 }
 
 /// # Safety
 /// The contract of `recvfrom` applies.
-#[inline]
+#[inline(never)]
 unsafe fn receive_from(
     me: &Thread,
     fd: c_int,
@@ -119,20 +134,11 @@ unsafe fn receive_from(
     flags: c_int,
     (from, from_len): (*mut sockaddr, *mut socklen_t),
 ) -> Result<isize, Errno> {
-    wait::interleave(me);
-    // SAFETY: guaranteed by the caller.
-    let mut into = unsafe { bytes_mut(into, len) };
-    // Unlike `read`, `recv` waits for data even if it receives no byte of it.
-    let is_plain = len > 0 && from.is_null() && flags & !PLAIN == 0;
-    if let (Ok(into), true, Some(id)) = (&mut into, is_plain, me.life.stream_at(fd))
-        && let Some(read) = with_stream(id, |s| at_once(s.read(into, || None::<Waiter>)))
-    {
-        return read;
-    }
     let open = me.life.open_at(fd)?;
-    let into = into?;
+    // SAFETY: guaranteed by the caller.
+    let into = unsafe { bytes_mut(into, len) }?;
     let socket = socket_of(&open)?;
-    if is_plain {
+    if from.is_null() && is_read(len, flags) {
         return socket.read(me, into, how(&open, flags)).map(usize::cast_signed);
     }
     let arrived = socket.receive(me, into, receiving(flags)?, how(&open, flags))?;

@@ -121,7 +121,15 @@ pub(super) fn answer<R: Failing>(body: impl FnOnce(&'static Thread) -> Result<R,
 
 /// The part of [`answer`] that is the same for all functions. A copy for each of them would take long to compile.
 fn answer_by(body: &mut dyn FnMut(&'static Thread) -> Result<(), Errno>) {
-    let me = me().expect("only hosted threads are answered");
+    answer_inline(me().expect("only hosted threads are answered"), body);
+}
+
+/// Behaves like [`answer`], as a part of its caller. Only the calls that async runtimes make for each message use it.
+#[inline(always)]
+pub(super) fn answer_inline<R: Failing>(
+    me: &'static Thread,
+    body: impl FnOnce(&'static Thread) -> Result<R, Errno>,
+) -> R {
     let errno = errno::Place::here();
     let before = errno.get();
     let call = || {
@@ -129,17 +137,18 @@ fn answer_by(body: &mut dyn FnMut(&'static Thread) -> Result<(), Errno>) {
         wait::let_woken_run(me);
         result
     };
-    errno.set(match host::outside(|| catch_unwind(AssertUnwindSafe(call))) {
-        Ok(Ok(())) => before,
-        Ok(Err(Errno(number))) => number,
-        Err(_) => {
-            let caught = take_panic();
-            let cause = Cause::Panic { message: caught.message, site: caught.site };
-            context::current().fail(cause, Some(me.life.process));
-            me.stop()
-        }
-    });
+    let result = host::outside(|| catch_unwind(AssertUnwindSafe(call))).unwrap_or_else(|_| panicked(me));
+    errno.set(result.err().map_or(before, |error| error.0));
     strict::has_called(me);
+    result.unwrap_or(R::FAILED)
+}
+
+/// Fails the run because a definition has panicked. The thread does not continue.
+#[cold]
+fn panicked(me: &Thread) -> ! {
+    let caught = take_panic();
+    context::current().fail(Cause::Panic { message: caught.message, site: caught.site }, Some(me.life.process));
+    me.stop()
 }
 
 /// Fails the run because the simulation does not support a call. The thread does not continue.
@@ -152,11 +161,14 @@ pub(super) fn refuse(me: &Thread, call: &str) -> ! {
     me.stop()
 }
 
-/// Defines libc's functions. Each definition is a closure that takes the calling thread.
+/// Defines libc's functions. Each definition is a closure that takes the calling thread. If `, inline` follows it,
+/// [`answer_inline`] calls it.
 macro_rules! libc_calls {
+    (@answer $me:ident, $body:expr) => { $crate::hosted::calls::answer($body) };
+    (@answer $me:ident, $body:expr, inline) => { $crate::hosted::calls::answer_inline($me, $body) };
     ($(
         $(#[$attribute:meta])*
-        fn $name:ident($($argument:ident: $type:ty),* $(,)?) $(-> $ret:ty)? = $body:expr;
+        fn $name:ident($($argument:ident: $type:ty),* $(,)?) $(-> $ret:ty)? = $body:expr $(, $inline:ident)?;
     )*) => {
         $(
             $(#[$attribute])*
@@ -173,7 +185,7 @@ macro_rules! libc_calls {
                 if let Some(me) = $crate::hosted::thread::simulated() {
                     me.calls(NAME);
                     #[allow(unused_unsafe, reason = "not every definition uses pointers")]
-                    return $crate::hosted::calls::answer($body);
+                    return $crate::hosted::calls::libc_calls!(@answer me, $body $(, $inline)?);
                 }
                 match REAL.get() {
                     // SAFETY: the caller keeps libc's contract.

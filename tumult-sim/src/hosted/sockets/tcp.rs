@@ -263,10 +263,14 @@ impl Object for TcpSocket {
 /// stream no longer exists.
 #[inline]
 pub(in crate::hosted) fn ready_and_watched(id: StreamId, waiter: Waiter, wanted: Events) -> Option<Events> {
-    with_stream(id, |s| {
-        s.watch(waiter, wanted.sides().1);
-        events(&s.standing())
-    })
+    with_stream(
+        id,
+        #[inline(always)]
+        |s| {
+            s.watch(waiter, wanted.sides().1);
+            events(&s.standing())
+        },
+    )
 }
 
 /// Returns the events of a stream, like Linux's `tcp_poll`.

@@ -9,6 +9,7 @@
 //! | `rough.rs`, `overlay.rs`, `chosen.rs` | rare settings of links, link faults, and selected random decisions |
 //! | `stack.rs`, `datagrams.rs` | datagram sockets |
 //! | `streams.rs`, `tcp/` | streams |
+//! | `slab.rs` | the table for sockets, connections, listeners and pipes |
 
 mod addr;
 pub(crate) mod chosen;

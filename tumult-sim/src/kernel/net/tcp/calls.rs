@@ -157,8 +157,8 @@ impl Side<'_> {
         }
     }
 
-    /// Takes the end from its program. No program is left to be notified of a silent peer, so keepalive stops. Remaining
-    /// data is sent with its own retransmission limit.
+    /// Takes the end from its program. No program is left to be notified of a silent peer, so keepalive stops.
+    /// Remaining data is sent with its own retransmission limit.
     pub(super) fn disown(&mut self) {
         (self.end.owned, self.end.options.keepalive) = (false, None);
         for waiters in [&mut self.end.readers, &mut self.end.writers, &mut self.end.watchers] {

@@ -232,7 +232,7 @@ impl End {
         (open >= wanted || open > 0 && !self.in_flight()).then_some(wanted.min(open))
     }
 
-    /// Handles an acknowledgement of new data. Returns whether it is partial: a recovery continues with the next segment.
+    /// Handles an acknowledgement of new data. Returns whether it is partial: the next segment was lost too.
     #[inline(always)]
     pub(super) fn acknowledged(&mut self, ack: u64, now: Time, config: &TcpConfig) -> bool {
         let newly = ack - self.acked;
@@ -323,7 +323,7 @@ impl End {
 
     /// Returns the time of the next timer event if that must be added to the queue, because it is due before all
     /// others.
-    #[inline]
+    #[inline(always)]
     pub(super) fn arm(&mut self) -> Option<Time> {
         let (due, [first, second, last]) = (self.rto_at.min(self.ack_at).min(self.alive_at), self.armed);
         if due >= first {

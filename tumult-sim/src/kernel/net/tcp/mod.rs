@@ -111,8 +111,8 @@ pub(crate) struct Side<'a> {
 }
 
 impl Tcp {
-    /// Calls `act` with an end, and then frees the connection if neither a program nor a peer needs it any more. Returns
-    /// `None` if the connection no longer exists.
+    /// Calls `act` with an end, and then frees the connection if neither a program nor a peer needs it any more.
+    /// Returns `None` if the connection no longer exists.
     #[inline(always)]
     fn visit<R>(&mut self, core: &mut Core, id: StreamId, act: impl FnOnce(&mut Side<'_>) -> R) -> Option<R> {
         let [a, b] = self.connections.get_mut(id.connection())?;

@@ -86,8 +86,8 @@ impl Ports {
     }
 
     /// Selects the port at which a socket binds or listens: the requested one if it is free, or an ephemeral one for
-    /// port 0. `reuse` allows ports of connections that still exist or have just closed, and those of other sockets with
-    /// `reuse` that do not listen. `own` is the reservation of the socket itself.
+    /// port 0. `reuse` allows ports of connections that still exist or have just closed, and those of other sockets
+    /// with `reuse` that do not listen. `own` is the reservation of the socket itself.
     pub(super) fn select(
         &mut self,
         p: ProcessId,

@@ -141,6 +141,12 @@ impl Side<'_> {
         } else {
             return self.acknowledged_again(s);
         }
+        // After most acknowledgements, nothing is left to be sent or acknowledged.
+        if self.end.is_sending() || self.end.ending { self.output_rest() } else { self.arm() }
+    }
+
+    #[inline(never)]
+    fn output_rest(&mut self) {
         self.output();
     }
 
