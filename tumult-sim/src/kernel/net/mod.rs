@@ -66,7 +66,9 @@ pub(crate) struct Net {
     pub(crate) tcp: Tcp,
     pub(crate) pipes: Pipes,
     pub(crate) directory: Directory,
-    pub(crate) rough: Rough,
+    rough: Rough,
+    /// Whether no rule, fault or selected decision affects any packet.
+    is_calm: bool,
     key: Key,
     /// The number of sent packets.
     pub(crate) sent: u64,
@@ -87,6 +89,7 @@ impl Net {
             pipes: Pipes::default(),
             directory: Directory::new(key),
             rough: Rough::default(),
+            is_calm: true,
             key: key.child("net"),
             sent: 0,
             udp: UdpConfig::default(),
@@ -115,12 +118,24 @@ impl Net {
         let begins = core.trace.next();
         core.trace.note(core.now, Kind::Overlay, u64::from(id.0), 1, &[]);
         self.rough.overlays.lay((id, begins), reach, change, core.now);
+        self.is_calm = false;
+    }
+
+    /// Selects the random decisions about messages that take effect; `None` if all do.
+    pub(crate) fn choose(&mut self, chosen: Option<chosen::Chosen>) {
+        self.rough.chosen = chosen;
+        self.settle();
+    }
+
+    fn settle(&mut self) {
+        self.is_calm = !self.ruled && self.rough.chosen.is_none() && self.rough.overlays.is_calm();
     }
 
     /// Ends an overlay. The packets that it held arrive now, in order. Returns `false` if there is no overlay with this
     /// id.
     pub(crate) fn lift(&mut self, core: &mut Core, id: OverlayId) -> bool {
         let Some(held) = self.rough.overlays.lift(id) else { return false };
+        self.settle();
         let ends = core.trace.next();
         core.trace.note(core.now, Kind::Overlay, u64::from(id.0), 0, &[]);
         for packet in held {
@@ -149,6 +164,7 @@ impl Net {
     pub(crate) fn set_unnamed_rules(&mut self, n: usize) {
         self.unnamed_rules = n;
         self.ruled = n > 0 || self.rules.any_on();
+        self.settle();
     }
 
     /// Enables a named rule for a fault, or withdraws that.

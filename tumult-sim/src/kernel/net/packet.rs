@@ -9,23 +9,25 @@ use crate::trace::NO_EVENT;
 
 /// A packet in flight or in a socket's buffer.
 #[derive(Clone, Debug)]
+#[repr(C)]
 pub(crate) struct Packet {
-    pub(crate) from: ProcessId,
+    // In this order, both are one word of the trace.
     pub(crate) to: ProcessId,
+    pub(crate) from: ProcessId,
     pub(crate) from_port: u16,
     pub(crate) to_port: u16,
+    /// The trace event that is the cause of its next event: first that it was sent, then that it arrived.
+    pub(crate) cause: u32,
     /// The number of the packet on its link, counted from 0.
     pub(crate) number: u64,
     pub(crate) bytes: Vec<u8>,
-    /// The trace event that is the cause of its next event: first that it was sent, then that it arrived.
-    pub(crate) cause: u32,
-    pub(super) content: Content,
     /// The addresses of the sender and of the receiver.
     pub(crate) at: [Local; 2],
     /// The memory that its socket is charged for it.
     pub(super) memory: u32,
     /// The next packet in the same list, if it is in one.
     next: u32,
+    pub(super) content: Content,
 }
 
 impl Packet {
@@ -152,10 +154,11 @@ impl Packets {
     pub(crate) fn put(&mut self, from: (ProcessId, u16), to: (ProcessId, u16), bytes: &[u8]) -> (u32, &mut Packet) {
         let slot = self.free;
         let p = if (slot as usize) < self.slots.len() { &mut self.slots[slot as usize] } else { grow(&mut self.slots) };
-        if p.bytes.len() == bytes.len() {
-            copy(bytes, &mut p.bytes);
-        } else {
-            bytes.clone_into(&mut p.bytes);
+        match (<&mut [u8; 8]>::try_from(&mut p.bytes[..]), bytes.try_into()) {
+            // One word needs no call of `memcpy`.
+            (Ok(old), Ok(new)) => *old = new,
+            _ if bytes.is_empty() => p.bytes.clear(),
+            _ => bytes.clone_into(&mut p.bytes),
         }
         self.free = std::mem::replace(&mut p.next, NONE);
         ((p.from, p.from_port), (p.to, p.to_port)) = (from, to);

@@ -74,12 +74,12 @@ impl Rough {
         core: &mut Core,
         (link, settings): (&mut Link, &Settings),
         packet: &mut Packet,
-        (fate, is_rough): (Fate, bool),
+        (fate, is_rough, is_loopback): (Fate, bool, bool),
     ) -> Result<Passage, Drop> {
         if fate.dropped {
             return Err(Drop::Rule);
         }
-        if packet.from == packet.to {
+        if is_loopback {
             core.tasks.stir();
             return Ok(Passage { at: core.now + LOOPBACK, copies: 0, copies_at: Time::MAX });
         }

@@ -88,20 +88,14 @@ struct State {
 /// The effects that make packets differ from those of an ordinary link. The state of links is separate from their
 /// records, so that these stay small.
 #[derive(Debug, Default)]
-pub(crate) struct Rough {
+pub(super) struct Rough {
     pub(super) overlays: Overlays,
     /// The random decisions about messages that take effect; `None` if all do.
-    pub(crate) chosen: Option<Box<Chosen>>,
+    pub(super) chosen: Option<Chosen>,
     links: BTreeMap<(ProcessId, ProcessId), State>,
 }
 
 impl Rough {
-    /// Returns whether no fault and no selected decision changes what any link does to a packet.
-    #[inline(always)]
-    pub(super) fn is_calm(&self) -> bool {
-        self.chosen.is_none() && self.overlays.is_calm()
-    }
-
     /// Returns whether a fault or a selected decision may change what the link does to a packet.
     #[inline]
     pub(super) fn affects(&mut self, p: &Packet) -> bool {

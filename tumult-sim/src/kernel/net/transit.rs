@@ -44,7 +44,7 @@ impl Net {
         let (slot, p) = packet(&mut self.packets);
         let (from, to, is_segment) = (p.from, p.to, matches!(p.content, Content::Segment(_)));
         let (link, settings) = self.links.between(from, to);
-        if CALM && (settings.is_rough || self.ruled || !self.rough.is_calm()) {
+        if CALM && (settings.is_rough || !self.is_calm) {
             return self.detour(core, slot);
         }
         let is_rough = !CALM && (settings.is_rough || (from != to && self.rough.affects(p)));
@@ -61,7 +61,7 @@ impl Net {
         let mut event = core.trace.next();
         core.trace.note(core.now, Kind::Send, core.pair(from.0, to.0), number, payload);
         p.cause = event;
-        match self.rough.pass(core, (link, settings), p, (fate, is_rough)) {
+        match self.rough.pass(core, (link, settings), p, (fate, is_rough, from == to)) {
             Ok(passage) => {
                 core.queue.push(passage.at, Pending::Deliver(slot));
                 if passage.copies > 0 {

@@ -26,7 +26,7 @@ impl World {
             choices.messages.as_ref().map(|those| those.iter().map(|m| (id(&m.from), id(&m.to), m.number)).collect());
         if messages.is_some() || choices.edges || choices.latency != Drawn::Always {
             let (latency, edges) = (choices.latency, choices.edges);
-            self.net.rough.chosen = Some(Box::new(Chosen { messages, latency, edges }));
+            self.net.choose(Some(Chosen { messages, latency, edges }));
         }
         self.sites.chosen.clone_from(&choices.buggify);
         if choices.schedule != Drawn::Always {
@@ -51,7 +51,7 @@ impl World {
         let salt = self.branch.salt;
         self.branch = NO_BRANCH;
         self.branched = true;
-        self.net.rough.chosen = None;
+        self.net.choose(None);
         self.sites.chosen = None;
         self.core.tasks.draw_order(true);
         self.key = self.key.numbered(salt);
