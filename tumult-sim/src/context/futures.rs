@@ -30,18 +30,14 @@ impl Run {
         unless_panic(|| future.poll(&mut Context::from_waker(&waker)))
     }
 
-    /// Loads the futures of tasks into the cache, so that the processor waits for many of them at once.
+    /// Starts to load the futures of tasks into the cache, so that the processor waits for many of them at once.
     #[cold]
     pub(crate) fn load_ahead(&self, tasks: &[TaskId]) {
-        /// The size of a cache line, and the maximum number of bytes that are loaded of each future.
-        const LINE: (usize, usize) = (64, 256);
-        let futures = self.futures.borrow();
-        for future in tasks.iter().filter_map(|id| futures[id.index() as usize].as_deref()) {
-            let bytes = std::ptr::from_ref(future).cast::<std::mem::MaybeUninit<u8>>();
-            let Some(last) = size_of_val(future).min(LINE.1).checked_sub(1) else { continue };
-            for at in (0..last).step_by(LINE.0).chain([last]) {
-                // SAFETY: the byte belongs to the future, which is not being polled. It need not be initialised.
-                unsafe { bytes.add(at).read_volatile() };
+        let mut futures = self.futures.borrow_mut();
+        for id in tasks {
+            if let Some(future) = &mut futures[id.index() as usize] {
+                // SAFETY: the future is not moved.
+                prefetch(std::ptr::from_mut(unsafe { future.as_mut().get_unchecked_mut() }).cast());
             }
         }
     }
@@ -84,6 +80,17 @@ impl Run {
             futures.resize_with(at + 1, || None);
         }
         futures[at] = Some(future);
+    }
+}
+
+/// Starts to load three cache lines, which contain the state of most futures. Does nothing on other processors.
+#[cfg_attr(not(target_arch = "x86_64"), expect(unused_variables, reason = "there is no stable function for it"))]
+fn prefetch(at: *const i8) {
+    #[cfg(target_arch = "x86_64")]
+    for line in 0..3 {
+        use std::arch::x86_64::{_MM_HINT_T0, _mm_prefetch};
+        // SAFETY: a prefetch accesses no memory, so any address is valid.
+        unsafe { _mm_prefetch::<_MM_HINT_T0>(at.wrapping_add(64 * line)) };
     }
 }
 
