@@ -2,13 +2,15 @@
 
 #![cfg(target_arch = "x86_64")]
 
+use std::io::Read as _;
+use std::net::{TcpListener, TcpStream};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread;
 
 use tumult_sim::process::program;
 use tumult_sim::search::{Check, Found, Search};
-use tumult_sim::{Cause, Sim};
+use tumult_sim::{Cause, Sim, SimConfig};
 
 fn search(name: &str, run: impl Fn(&mut Sim) + Send + Sync) -> Found {
     Search::new(name).seeds(500).run(run)
@@ -155,4 +157,38 @@ fn observed_state_is_updated_in_one_step() {
         assert_eq!(sum.read(|sum| sum.load(Ordering::SeqCst)), 3);
     })
     .assert_held();
+}
+
+/// A thread is suspended after a drawn number of libc calls, so a recorded run must count the same calls.
+#[test]
+fn recording_does_not_move_a_suspension_after_nonblocking_reads() {
+    fn main() {
+        // The calls of a thread count once it has a thread-local with a destructor, which this gives it.
+        thread::spawn(|| ()).join().unwrap();
+        let listener = TcpListener::bind("127.0.0.1:7").unwrap();
+        let mut stream = TcpStream::connect("127.0.0.1:7").unwrap();
+        let _peer = listener.accept().unwrap();
+        stream.set_nonblocking(true).unwrap();
+        for _ in 0..1000 {
+            stream.read(&mut [0]).unwrap_err();
+        }
+        let count = Arc::new(AtomicU32::new(0));
+        let add = move || {
+            for _ in 0..20 {
+                count.fetch_add(1, Ordering::SeqCst);
+                thread::yield_now();
+            }
+        };
+        let other = thread::spawn(add.clone());
+        add();
+        other.join().unwrap();
+    }
+    for seed in 0..150_u64 {
+        let [plain, recorded] = [false, true].map(|record| {
+            let mut sim = Sim::with_config(SimConfig { seed: seed.into(), record, ..SimConfig::default() });
+            sim.client("main", program(main));
+            sim.run().trace()
+        });
+        assert_eq!(plain, recorded, "seed {seed}");
+    }
 }
