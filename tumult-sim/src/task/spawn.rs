@@ -171,12 +171,16 @@ impl Future for YieldNow {
 
 #[cfg(test)]
 mod tests {
-    use std::cell::RefCell;
     use std::future::poll_fn;
-    use std::rc::Rc;
+    use std::sync::Arc;
+    use std::task::{Wake, Waker};
+    use std::time::Duration;
+
+    use parking_lot::Mutex;
 
     use super::*;
     use crate::Sim;
+    use crate::time::sleep;
 
     #[test]
     fn task_stores_its_future_once() {
@@ -185,10 +189,17 @@ mod tests {
 
     #[test]
     fn future_is_dropped_before_its_handle_completes_however_the_task_ends() {
-        struct Notes(Rc<RefCell<Vec<&'static str>>>);
+        type Events = Arc<Mutex<Vec<&'static str>>>;
+        struct Notes(Events);
         impl Drop for Notes {
             fn drop(&mut self) {
-                self.0.borrow_mut().push("dropped");
+                self.0.lock().push("dropped");
+            }
+        }
+        struct Joiner(Events);
+        impl Wake for Joiner {
+            fn wake(self: Arc<Self>) {
+                self.0.lock().push("completed");
             }
         }
         type End = (fn() -> Poll<u8>, Result<u8, JoinError>);
@@ -200,20 +211,21 @@ mod tests {
         for (poll, expected) in ends {
             let mut sim = Sim::new(1);
             let client = sim.client("client", move || async move {
-                let events = Rc::new(RefCell::new(vec![]));
-                let notes = Notes(Rc::clone(&events));
-                let task = spawn(poll_fn(move |_| {
+                let events = Events::default();
+                let notes = Notes(Arc::clone(&events));
+                let mut task = spawn(poll_fn(move |_| {
                     let _ = &notes;
                     poll()
                 }));
-                crate::time::sleep(std::time::Duration::from_secs(1)).await;
+                let joiner = Waker::from(Arc::new(Joiner(Arc::clone(&events))));
+                assert!(Pin::new(&mut task).poll(&mut Context::from_waker(&joiner)).is_pending());
+                sleep(Duration::from_secs(1)).await;
                 task.abort();
-                let result = task.await;
-                events.borrow_mut().push("joined");
-                (result, events.take())
+                sleep(Duration::from_secs(1)).await;
+                (task.await, events.lock().clone())
             });
             sim.survives_panic(client);
-            assert_eq!(sim.run().output(client), Some(&(expected, vec!["dropped", "joined"])));
+            assert_eq!(sim.run().output(client), Some(&(expected, vec!["dropped", "completed"])));
         }
     }
 }

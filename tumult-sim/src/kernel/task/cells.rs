@@ -443,6 +443,16 @@ mod tests {
     }
 
     #[test]
+    fn task_that_was_taken_out_of_turn_may_run_at_the_priority_of_its_earlier_wake() {
+        let before = order(&mut tasks(Schedule::Random, 20).0);
+        let (mut t, _, ids) = tasks(Schedule::Random, 20);
+        let first = ids[before[0] as usize];
+        t.take_ready(first).unwrap();
+        t.wake(first);
+        assert_eq!(order(&mut t), before);
+    }
+
+    #[test]
     fn pct_runs_by_fixed_priorities_until_a_change_point() {
         let (mut t, _, ids) = tasks(Schedule::Pct(1), 20);
         let first = order(&mut t);

@@ -89,6 +89,9 @@ mod tests {
                 }
                 prop_assert_eq!(buffer.get(start as u64, buffer.end()), &model[start..]);
                 prop_assert!(buffer.bytes.len() <= 2 * buffer.most);
+                let block = buffer.left_in_block(0);
+                prop_assert!(block.is_power_of_two() && block >= (model.len() - start).max(4096) as u64);
+                prop_assert_eq!(buffer.left_in_block(3 * block - 7), 7);
             }
         }
     }
