@@ -3,8 +3,7 @@
 //!
 //! The simulation has the same features enabled as in the other benchmarks: random schedule, random loss and latency,
 //! the trace hash, and one invariant that each message or request updates. The programs only have an additional counter
-//! for their messages. A `tcp` message takes about 500 ns: 200 in tokio, mio, std and the program, 110 in the world, 100 in
-//! the simulated `recv`, `epoll_wait` and clocks, 55 in `send`, 25 in switches between world and thread.
+//! for their messages.
 //!
 //! All runs share this process. A search can use a separate process for each run, which costs time
 //! once a run, not for each message.
