@@ -148,14 +148,14 @@ impl Core {
         self.queue.take(&mut self.timers, limit)
     }
 
-    /// Loads the timers and the tasks of a crowded instant into the cache, and returns whether the instant is one. This
-    /// changes nothing. The processor waits for many loads of this short loop at once, but for each load of the loop
-    /// that fires the timers.
+    /// Returns whether many timers are due soon, and if so loads them and their tasks into the cache. In this short loop
+    /// the processor overlaps the cache misses; in the loop that fires the timers it would wait for each one.
     #[inline(always)]
     pub(crate) fn load_ahead(&self) -> bool {
-        /// Minimum number of timers, and of those that are due. Fewer are in the cache anyway.
-        const CROWD: (usize, usize) = (8192, 16);
-        let is_crowded = self.timers.slots() >= CROWD.0 && self.queue.soon().len() >= CROWD.1;
+        /// Fewer timers fit into the cache anyway.
+        const FEWEST_TIMERS: usize = 8192;
+        const FEWEST_DUE: usize = 16;
+        let is_crowded = self.timers.slots() >= FEWEST_TIMERS && self.queue.soon().len() >= FEWEST_DUE;
         if is_crowded {
             let tasks = self.queue.soon().iter().filter_map(|entry| self.timers.task_of(entry.what));
             std::hint::black_box(tasks.filter(|task| self.tasks.is_alive(*task)).count());

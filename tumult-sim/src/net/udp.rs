@@ -228,7 +228,7 @@ impl UdpSocket {
         self.send_elsewhere(world, bytes, ip.into(), port)
     }
 
-    /// Handles all cases.
+    /// Sends any datagram, including broadcasts and those of connected sockets, and reports all errors.
     #[cold]
     fn send_elsewhere(&self, world: &mut World, bytes: &[u8], ip: IpAddr, port: u16) -> io::Result<()> {
         if !world.is_living_actor(self.process) {

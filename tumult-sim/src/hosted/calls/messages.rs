@@ -101,7 +101,7 @@ libc_calls! {
     };
 }
 
-/// Converts the result of a call on a nonblocking stream. Such calls need no lookup of the socket.
+/// Converts the result of a call on a nonblocking stream: `None` becomes `EAGAIN`.
 #[inline(always)]
 fn at_once(result: std::io::Result<Option<usize>>) -> Result<isize, Errno> {
     result?.map(usize::cast_signed).ok_or(Errno(libc::EAGAIN))

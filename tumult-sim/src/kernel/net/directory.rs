@@ -118,12 +118,12 @@ impl Directory {
     pub(crate) fn answer(&self, id: NameId) -> Result<&[ProcessId], NameFailure> {
         let entry = &self.entries[id.0 as usize];
         let (answer, fault) = match (entry.failure, &entry.instead) {
-            (Some(failure), _) => (Err(failure), 0),
-            (None, Some(instead)) => (Ok(&instead[..]), 2),
-            (None, None) if entry.stale => (Ok(&entry.former[..]), 1),
+            (Some(failure), _) => (Err(failure), NameChange::Fail(None)),
+            (None, Some(instead)) => (Ok(&instead[..]), NameChange::Instead(None)),
+            (None, None) if entry.stale => (Ok(&entry.former[..]), NameChange::Stale(true)),
             (None, None) => return Ok(&entry.answers),
         };
-        entry.felt[fault].update(|felt| felt + u64::from(answer != Ok(&entry.answers)));
+        entry.felt[fault.setting()].update(|felt| felt + u64::from(answer != Ok(&entry.answers)));
         answer
     }
 

@@ -174,7 +174,7 @@ impl Tasks {
         self.cells.get(id.index() as usize).is_some_and(|c| c.is_alive(id))
     }
 
-    /// Gives the ready tasks their priorities, before something changes from which these follow.
+    /// Gives the ready tasks their priorities now. Must precede any change of their keys or of the policy.
     fn rank(&mut self) {
         self.ready.rank(|id| priority(&self.cells, &mut self.policy, id));
     }

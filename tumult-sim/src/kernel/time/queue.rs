@@ -5,8 +5,8 @@ use super::arrivals::Arrivals;
 use super::heap::Heap;
 use crate::base::Time;
 
-/// The kind of an entry of the queue. It is two numbers of 4 bytes, so that an entry has 24 and is passed in
-/// registers.
+/// The kind of an entry of the queue. It takes 8 bytes, so that it is passed in registers and an entry takes
+/// 24 bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Pending {
     /// The timer in this slot fires, unless it was cancelled.

@@ -15,7 +15,7 @@ pub(crate) struct Actor {
 /// Stands for no process, as in the trace.
 const NONE: ProcessId = ProcessId(u32::MAX);
 
-/// An optional [`Actor`] in a form that most calls need only one comparison for.
+/// An optional [`Actor`], stored so that one comparison tells whether a process is current and alive.
 #[derive(Debug)]
 #[repr(C)]
 pub(super) struct Acting {

@@ -145,7 +145,7 @@ impl World {
     /// Creates a task of `process`. It is a child of the current task if that belongs to the same process, else a root
     /// task.
     pub(crate) fn spawn(&mut self, process: ProcessId, name: &'static str, site: Site) -> TaskId {
-        let parent = self.actor().and_then(|a| a.task).filter(|_| self.actor().is_some_and(|a| a.process == process));
+        let parent = self.actor().filter(|a| a.process == process).and_then(|a| a.task);
         let (key, number) = parent
             .and_then(|t| self.core.tasks.child_key(t))
             .unwrap_or_else(|| (self.processes.get(process).incarnation_key().child("tasks").counter(), 0));

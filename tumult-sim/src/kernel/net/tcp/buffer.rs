@@ -49,7 +49,7 @@ impl Buffer {
     }
 
     /// Returns the number of positions from `at` to the next boundary that no segment crosses. The boundaries are those
-    /// of a ring buffer that doubles when it is full.
+    /// of a ring buffer that doubles when it is full. Other boundaries would move trace hashes.
     #[inline(always)]
     pub(super) fn left_in_block(&self, at: u64) -> u64 {
         let block = self.most.max(SMALLEST_BLOCK).next_power_of_two() as u64;
