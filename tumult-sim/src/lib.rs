@@ -142,7 +142,7 @@ pub mod __isolation_test {
         sim.isolate();
     }
 
-    /// Returns whether this operating system process serves a single run.
+    /// Returns whether this operating system process serves isolated runs.
     pub fn isolated() -> bool {
         crate::context::isolation::isolated()
     }

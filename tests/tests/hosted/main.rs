@@ -21,6 +21,7 @@ mod polls;
 mod receives;
 mod refusals;
 mod refused;
+mod rewound;
 mod schedules;
 mod searched;
 mod signals;

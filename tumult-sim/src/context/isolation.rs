@@ -1,4 +1,4 @@
-//! Isolation: whether this operating system process serves a single run.
+//! Isolation: whether this operating system process serves isolated runs.
 //!
 //! Unmodified programs keep state in statics and may abort. A search therefore runs each of them in a separate process,
 //! forked from one in which no run of the test has taken place. Where that is not possible, such runs take turns.
@@ -12,12 +12,12 @@ use crate::host::original_static;
 static ISOLATED: AtomicBool = AtomicBool::new(false);
 static ALONE: ReentrantMutex<()> = ReentrantMutex::new(());
 
-/// Returns whether this process serves a single run: no other run of the test preceded it, and the process ends with it.
+/// Returns whether the run is isolated: it sees no other run of the test, and its process ends or is restored after it.
 pub(crate) fn isolated() -> bool {
     original_static(&ISOLATED).load(Ordering::Relaxed)
 }
 
-/// Marks the processes that this one will fork as serving a single run each.
+/// Marks the processes that this one will fork as serving isolated runs.
 pub(crate) fn mark_isolated() {
     ISOLATED.store(true, Ordering::Relaxed);
 }

@@ -11,6 +11,8 @@
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "the tests compare simulated with real values"))]
 
+#[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
+mod boundary;
 pub(crate) mod fork;
 #[cfg_attr(not(answers_libc), allow(dead_code, reason = "unused where no libc function is defined"))]
 mod hook;
@@ -29,10 +31,15 @@ pub(crate) use linux::image::{
     Image, in_original, is_in_image, observe_wakers, original_function, original_static, prepare, prepare_image,
 };
 #[cfg(answers_libc)]
-pub(crate) use linux::{Hosting, Real, Returns, check_each, errno, hosting, is_of_libc, ns_of, reals as real};
+#[cfg_attr(not(hosts_programs), allow(unused_imports, reason = "most of them serve unmodified programs"))]
+pub(crate) use linux::{
+    Floats, Hosting, Real, Returns, RobustList, Start, ThreadEnd, check_each, errno, hosting, is_of_libc, ns_of,
+    pthread_create, reals as real, watch,
+};
 
 pub use hook::{Guard, Hooks, enter, outside, refuse_sleep, take_panic};
 pub(crate) use hook::{has_called, is_hosting};
+pub(crate) use linux::Lane;
 
 /// Stand-ins for platforms on which no libc function is defined.
 #[cfg(not(answers_libc))]
@@ -41,6 +48,25 @@ mod linux {
 
     /// Has no values, as no thread runs an unmodified program.
     pub(crate) enum Hosting {}
+
+    /// Has no values, as each thread needs its own kernel thread.
+    #[derive(Debug)]
+    pub(crate) enum Lane {}
+
+    impl Lane {
+        pub(crate) const fn start() -> Option<Self> {
+            None
+        }
+
+        #[allow(dead_code, reason = "unused where no process is forked")]
+        pub(super) const fn boundary(&self) -> usize {
+            match *self {}
+        }
+
+        pub(crate) fn run<S, W>(&self, _: String, _: S, _: W) {
+            match *self {}
+        }
+    }
 
     pub(super) fn check() -> Result<(), crate::Error> {
         Ok(())

@@ -40,6 +40,18 @@ pub(crate) const fn prepare() {}
 /// Does nothing, as there are no images.
 pub(crate) const fn prepare_image(_: usize) {}
 
+/// Runs cannot be undone, as their system calls are not watched.
+pub(crate) mod rewind {
+    pub(crate) const fn is_possible() -> bool {
+        false
+    }
+    pub(crate) const fn prepare() {}
+    pub(crate) const fn watch() {}
+    pub(crate) const fn is_undone() -> bool {
+        false
+    }
+}
+
 /// Does nothing, as no unmodified program runs.
 #[cfg(answers_libc)]
 pub(crate) const fn look() {}

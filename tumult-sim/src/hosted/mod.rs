@@ -21,6 +21,7 @@
 //! - [`wakers`]: wakers of a process that the simulation stores, such as those of a tokio runtime
 //! - [`awaits`]: what the tasks of an async runtime wait for
 //! - [`footprint`]: changes to the operating system process while programs run
+//! - [`rewind`]: preparations for runs that can be undone
 //! - [`guests`]: state that all hosted processes of a run share, and the reports about their threads
 //! - [`watchdog`]: detects a thread that never yields
 //! - [`allocator`]: preemption at allocations
@@ -45,6 +46,7 @@ mod life;
 mod object;
 mod objects;
 mod pairs;
+pub(crate) mod rewind;
 mod signals;
 mod sockets;
 mod statics;

@@ -17,7 +17,7 @@ use super::strict;
 use super::thread::Thread;
 use crate::context::look::{INTERVAL_MS, limits, look as look_at, spent_ms};
 use crate::context::{isolation, with};
-use crate::host::{fork, real};
+use crate::host::{fork, real, watch};
 
 /// Number of checks in a second.
 const SECOND: u64 = 1_000 / INTERVAL_MS;
@@ -133,7 +133,7 @@ pub(super) fn watched(thread: &Thread) -> &'static Turns {
         mine.get_or_init(|| {
             start();
             let turns = take();
-            turns.kernel_thread.store(real::tid(), Ordering::Relaxed);
+            turns.kernel_thread.store(watch::harmless(real::tid), Ordering::Relaxed);
             Mine(turns)
         })
         .0
@@ -150,7 +150,7 @@ pub(super) fn watched(thread: &Thread) -> &'static Turns {
 /// it has a problem to report: its timing depends on the machine, and must not influence the addresses that a run gets
 /// from the allocator.
 ///
-/// A process for a single run has no such thread: its main thread waits for the run anyway and [looks](look) meanwhile.
+/// A process for isolated runs has no such thread: its main thread waits for the run anyway and [looks](look) meanwhile.
 fn start() {
     static HAS_STARTED: AtomicBool = AtomicBool::new(false);
     if limits().is_none() || isolation::isolated() || HAS_STARTED.swap(true, Ordering::Relaxed) {

@@ -39,6 +39,7 @@ mod shard;
 mod shrink;
 mod subject;
 mod summary;
+mod threads;
 mod token;
 #[cfg(test)]
 mod trials;

@@ -8,21 +8,18 @@
 use std::ops::Range;
 use std::panic::resume_unwind;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI32, AtomicU64, Ordering};
-use std::sync::mpsc::channel;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
 use std::time::Instant;
 
-#[cfg(answers_libc)]
-use super::endless;
 use super::isolation::{Isolation, Isolator, PATIENCE};
 use super::padding::Padding;
 use super::portfolio::Strategy;
 use super::seeds::Cases;
+use super::threads::in_series;
 use super::worker::Place;
 use crate::base::Seed;
-#[cfg(answers_libc)]
-use crate::context::look;
+use crate::host::Lane;
 use crate::sim::{RunOutcome, Sim, SimConfig, Surroundings, run_once};
 
 /// The function under test, called once for each run.
@@ -70,54 +67,36 @@ impl<'a> Runner<'a> {
 
     /// Makes one run with these settings, in its own process if it needs one.
     pub(crate) fn run_as(&self, config: &SimConfig, record: bool, padding: Padding) -> RunOutcome {
+        let config = SimConfig { record, ..config.clone() };
+        let mut outcome = None;
         if !self.isolator.is_on() {
-            let offers_isolation = self.isolator.isolation != Isolation::None;
-            let surroundings = Surroundings { offers_isolation, echo: None };
-            match self.here(config, record, padding, surroundings) {
-                Some(outcome) => return outcome,
-                None => self.isolator.turn_on(),
-            }
+            in_series(None, config.seed, &mut || {
+                outcome = self.try_here(config.clone(), padding);
+                None
+            });
         }
-        self.apart(config, record)
+        outcome.unwrap_or_else(|| self.apart(&config, record))
     }
 
-    /// Makes one run in this process, on a fresh thread. Returns `None` if the run needs its own process.
-    #[cfg_attr(not(answers_libc), allow(unused_variables, reason = "no thread can be interrupted"))]
-    pub(super) fn here(
-        &self,
-        config: &SimConfig,
-        record: bool,
-        padding: Padding,
-        surroundings: Surroundings,
-    ) -> Option<RunOutcome> {
-        let seed = config.seed;
-        let config = SimConfig { record, ..config.clone() };
-        let (running, ended) = channel::<()>();
-        let thread = AtomicI32::new(0);
-        let at = &thread;
-        let run = move || {
-            let _running = running;
-            #[cfg(answers_libc)]
-            at.store(look::this_thread(), Ordering::Relaxed);
-            let padded = padding.apply();
-            let outcome = run_once(config, surroundings, self.test);
-            drop(padded);
-            outcome
-        };
-        let named = thread::Builder::new().name(format!("seed {seed}"));
-        thread::scope(|scope| match named.spawn_scoped(scope, run) {
-            // A run catches the panics of its test, so a panic that arrives here is a defect of this library.
-            Ok(handle) => {
-                #[cfg(answers_libc)]
-                endless::until_end(&ended, &thread, seed);
-                handle.join().unwrap_or_else(|payload| resume_unwind(payload))
-            }
-            Err(error) => panic!("failed to start a thread for seed {seed}: {error}; lower TUMULT_JOBS"),
-        })
+    /// Makes one run on the calling thread, which is new. Returns `None` if this and all further runs need their own
+    /// process.
+    fn try_here(&self, config: SimConfig, padding: Padding) -> Option<RunOutcome> {
+        let offers_isolation = self.isolator.isolation != Isolation::None;
+        let outcome = self.here(config, padding, Surroundings { offers_isolation, ..Surroundings::default() });
+        if outcome.is_none() {
+            self.isolator.turn_on();
+        }
+        outcome
+    }
+
+    /// Makes one run on the calling thread, which is new. Returns `None` if the run needs its own process.
+    pub(super) fn here(&self, config: SimConfig, padding: Padding, surroundings: Surroundings) -> Option<RunOutcome> {
+        let _padded = padding.apply();
+        run_once(config, surroundings, self.test)
     }
 
     /// Runs all cases, as far as the deadline and failures allow. Returns the case number and the result of `keep` for
-    /// each, in the order of the cases. `keep` runs on the worker thread, so that large outcomes are freed there.
+    /// each, in the order of the cases. `keep` runs on the thread of the run, so that large outcomes are freed there.
     pub(crate) fn run<T: Send>(&self, cases: &Cases, keep: &(dyn Fn(RunOutcome) -> T + Sync)) -> Vec<(u64, T)> {
         let case = |n| {
             let (case, seed) = cases.get(n);
@@ -137,21 +116,38 @@ impl<'a> Runner<'a> {
         let (first, end) = (numbers.start, numbers.end);
         let next = AtomicU64::new(first);
         let failed = AtomicU64::new(u64::MAX);
+        let claim = || {
+            let n = next.fetch_add(1, Ordering::Relaxed);
+            let late = n > 0 && self.deadline.is_some_and(|at| Instant::now() >= at);
+            (n < end && n <= failed.load(Ordering::Relaxed) && !late).then(|| (n, case(n)))
+        };
         let worker = || {
             let mut kept = vec![];
-            loop {
-                let n = next.fetch_add(1, Ordering::Relaxed);
-                let late = n > 0 && self.deadline.is_some_and(|at| Instant::now() >= at);
-                if n >= end || n > failed.load(Ordering::Relaxed) || late {
-                    return kept;
-                }
-                let (case, config) = case(n);
-                let outcome = self.run_as(&config, config.record, Padding::NONE);
+            let mut finish = |(n, (case, config)): (u64, (u64, SimConfig)), outcome: RunOutcome| {
                 if self.stops_at_failure && outcome.failure.is_some() {
                     failed.fetch_min(n, Ordering::Relaxed);
                 }
                 kept.push((n, case, keep(&config, outcome)));
+                claim()
+            };
+            let mut claimed = claim();
+            let runs_here = |claimed: &Option<(u64, (u64, SimConfig))>| {
+                claimed.as_ref().filter(|_| !self.isolator.is_on()).map(|(_, (_, config))| config.seed)
+            };
+            if let Some(seed) = runs_here(&claimed) {
+                in_series(Lane::start().as_ref(), seed, &mut || {
+                    let (_, (_, config)) = claimed.as_ref()?;
+                    let outcome = self.try_here(config.clone(), Padding::NONE)?;
+                    claimed = finish(claimed.take()?, outcome);
+                    runs_here(&claimed)
+                });
             }
+            while let Some(run) = claimed {
+                let (_, (_, config)) = &run;
+                let outcome = self.apart(config, config.record);
+                claimed = finish(run, outcome);
+            }
+            kept
         };
         let jobs = self.jobs.min(usize::try_from(end - first).unwrap_or(usize::MAX)).max(1);
         let mut all = if jobs == 1 {

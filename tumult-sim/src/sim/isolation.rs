@@ -46,7 +46,7 @@ mod tests {
             sim.isolate();
             sim.run();
         };
-        let offered = Surroundings { offers_isolation: true, echo: None };
+        let offered = Surroundings { offers_isolation: true, ..Surroundings::default() };
         assert!(run_once(SimConfig::default(), offered, &hosts).is_none());
         let here = run_once(SimConfig::default(), Surroundings::default(), &hosts);
         assert!(here.is_some_and(|outcome| outcome.failure.is_none()));

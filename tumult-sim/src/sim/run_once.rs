@@ -6,7 +6,7 @@ use super::roles::Roles;
 use super::workload::Drawing;
 use super::{HistoryFile, RunFailed, Sim, SimConfig};
 use crate::base::{Fired, Seed, Time};
-use crate::context::{Cause, Failure, isolation, take_panic};
+use crate::context::{Cause, Failure, take_panic};
 use crate::fault::{Outcome, Plan};
 use crate::invariant::{SiteCounts, Violation};
 use crate::journal::Journal;
@@ -88,20 +88,23 @@ pub(crate) struct Surroundings {
     pub(crate) offers_isolation: bool,
     /// Receives each recorded event as it happens.
     pub(crate) echo: Option<Box<dyn Echo>>,
+    /// Reserved memory for a recording. A run that has it allocates the same memory whether it is recorded or not. An
+    /// unrecorded run does not free it, because unmapping it could not be undone.
+    pub(crate) room: Option<Recording>,
 }
 
 /// Runs a test function once. Returns `None` if the run must be repeated in a separate process.
 pub(crate) fn run_once(config: SimConfig, surroundings: Surroundings, test: &dyn Fn(&mut Sim)) -> Option<RunOutcome> {
-    let seed = config.seed;
+    let (seed, has_unused_room) = (config.seed, surroundings.room.is_some() && !config.record);
     let mut sim = Sim::with_config(config);
     sim.run.quiet.set(true);
     sim.isolating.offered = surroundings.offers_isolation;
     if let Some(echo) = surroundings.echo {
         sim.run.world.borrow_mut().core.trace.echo_to(echo);
     }
-    if isolation::isolated() {
+    if let Some(room) = surroundings.room {
         let core = &mut sim.run.world.borrow_mut().core;
-        core.trace.reserve();
+        core.trace.replace_room(room);
         core.tasks.reserve_causes();
     }
     let result = std::panic::catch_unwind(AssertUnwindSafe(|| test(&mut sim)));
@@ -127,6 +130,9 @@ pub(crate) fn run_once(config: SimConfig, surroundings: Surroundings, test: &dyn
     let roles = sim.roles();
     let budget = sim.budget_verdict();
     let mut world = sim.run.world.borrow_mut();
+    if has_unused_room {
+        std::mem::forget(world.core.trace.replace_room(Recording::default()));
+    }
     let features = world.core.trace.take_features();
     Some(RunOutcome {
         seed,

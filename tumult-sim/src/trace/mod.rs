@@ -62,10 +62,10 @@ impl Trace {
         }
     }
 
-    /// Reserves memory for a recording, whether the run is recorded or not. Later allocations thus have the same
-    /// addresses in both cases.
-    pub(crate) fn reserve(&mut self) {
-        self.recording.reserve();
+    /// Replaces the memory of the recording, and returns the former one. No event is recorded in either.
+    pub(crate) fn replace_room(&mut self, room: Recording) -> Recording {
+        debug_assert!(self.recording.is_empty() && room.is_empty());
+        std::mem::replace(&mut self.recording, room)
     }
 
     /// Adds an event. [`Kind`] defines the meaning of `a` and `b`; `bytes` is the payload, which is hashed completely.

@@ -19,6 +19,8 @@ const WORD: usize = size_of::<usize>();
 const PART: usize = 64 << 10;
 /// The bit that marks an address as the beginning of a mapping.
 const BEGINNING: usize = 1;
+/// `MADV_POPULATE_READ`, since Linux 5.14. It fails where nothing is mapped.
+pub(super) const MAP: i32 = 22;
 
 /// The code that forked processes have executed.
 #[derive(Debug)]
@@ -64,8 +66,6 @@ impl Code {
 
     /// Maps the reported code, after `prepare` was called for each address. Allocates nothing.
     pub(crate) fn map(&self, prepare: impl Fn(usize)) {
-        /// `MADV_POPULATE_READ`, since Linux 5.14. It fails where nothing is mapped.
-        const MAP: i32 = 22;
         for n in 1..=self.word(0) {
             let (at, is_beginning) = (self.word(n) & !BEGINNING, self.word(n) & BEGINNING != 0);
             prepare(at);

@@ -4,24 +4,43 @@ use std::io;
 use std::process::Command;
 use std::time::Duration;
 
-use super::{Ending, Tail};
+use super::{Ending, Run, Tail};
 
 pub(crate) fn fix_addresses(_: &mut Command) {}
 
-pub(crate) fn fix_heap() {}
+pub(crate) fn fix_heap(_: bool) {}
 
 pub(crate) fn addresses_are_fixed() -> bool {
     false
 }
 
-pub(crate) fn run_in_child<P>(
-    _: P,
-    _: Duration,
-    _: &mut Tail,
-    _: &mut dyn FnMut(&[u8]),
-    _: &dyn Fn(&mut dyn io::Write),
-) -> Ending {
-    Ending::Unmade(0)
+/// Returns true, so that the caller waits by reading.
+pub(crate) fn is_readable_within<F>(_: F, _: Option<Duration>) -> bool {
+    true
+}
+
+/// Forks no process.
+#[derive(Debug)]
+pub(crate) struct Forks;
+
+impl Forks {
+    pub(crate) fn new(_: bool) -> Self {
+        Self
+    }
+    pub(crate) fn spoilt(&self) -> u64 {
+        0
+    }
+    pub(crate) fn ask<P>(
+        &mut self,
+        _: P,
+        _: &[u8],
+        _: Duration,
+        _: &mut Tail,
+        _: &mut dyn FnMut(&[u8]),
+        _: Run<'_>,
+    ) -> Ending {
+        Ending::Unmade(0)
+    }
 }
 
 /// An empty piece of memory, which is not shared.

@@ -1,14 +1,24 @@
-//! Child processes for single runs: fork, supervision, end.
+//! Child processes for isolated runs.
+//!
+//! - `layout`: the same addresses in each process; `code`: code that is mapped before the fork
+//! - `forks`: the parent's side: fork, supervision, end; `child`: the other side
+//! - `snapshot`: undoes a run, so that the next one needs no fork
 //!
 //! This module may kill the process that it has forked. It *must never* let such a process outlive its parent, nor
 //! return from the fork in the child.
 
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
+mod child;
+#[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
 mod code;
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
-mod linux;
+mod forks;
+#[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
+mod layout;
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
 mod shared;
+#[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
+mod snapshot;
 #[cfg(answers_libc)]
 mod urgent;
 
@@ -20,9 +30,11 @@ pub(crate) use code::Code;
 #[cfg(answers_libc)]
 pub(crate) use code::page;
 #[cfg(not(all(target_os = "linux", target_env = "gnu", not(miri))))]
-pub(crate) use elsewhere::{Code, Shared, addresses_are_fixed, fix_addresses, fix_heap, run_in_child};
+pub(crate) use elsewhere::{Code, Forks, Shared, addresses_are_fixed, fix_addresses, fix_heap, is_readable_within};
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
-pub(crate) use linux::{addresses_are_fixed, fix_addresses, fix_heap, run_in_child};
+pub(crate) use forks::{Forks, is_readable_within};
+#[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
+pub(crate) use layout::{addresses_are_fixed, fix_addresses, fix_heap};
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
 pub(crate) use shared::Shared;
 #[cfg(answers_libc)]
@@ -31,10 +43,14 @@ pub(crate) use urgent::{give_up, say};
 /// Whether this system supports a process for each run.
 pub(crate) const FORKS: bool = cfg!(all(target_os = "linux", target_env = "gnu", not(miri)));
 
-/// The way in which a forked process ended.
+/// Makes a run in a forked process, on the lane if there is one. It reads the order and writes the answer. Returns whether
+/// the run has changed nothing in the process but the contents of its memory.
+pub(crate) type Run<'a> = &'a dyn Fn(Option<&super::Lane>, &mut dyn std::io::Read, &mut dyn std::io::Write) -> bool;
+
+/// The way in which the run of a forked process ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Ending {
-    /// The process exited with this code.
+    /// The process exited with this code. It is also 0 if the process waits for the next run.
     Exited(i32),
     /// This signal killed the process.
     Killed(i32),

@@ -7,7 +7,9 @@ use std::mem::ManuallyDrop;
 use std::os::fd::FromRawFd as _;
 use std::sync::atomic::Ordering;
 
-use super::linux::{GIVEN_UP, IS_CHILD, TERMINAL};
+use super::child::IS_CHILD;
+use super::forks::GIVEN_UP;
+use super::layout::TERMINAL;
 
 /// Prints a line that cannot wait for the end of the run.
 pub(crate) fn say(text: fmt::Arguments<'_>) {

@@ -3,15 +3,17 @@
 use std::cell::Cell;
 use std::ffi::{c_int, c_long, c_void};
 
-use libc::{clockid_t, iovec, timespec};
+use libc::{clockid_t, iovec, pthread_attr_t, pthread_t, timespec};
 
 use super::super::hook::{self, Hooks};
+use super::Start;
 
 /// Answers to libc calls of unmodified programs, for functions that `host` also defines for native processes. They run
 /// inside of simulated code and behave like libc's functions, including `errno`.
 pub(crate) struct Hosting {
     pub(crate) read: fn(c_int, *mut c_void, usize) -> isize,
     pub(crate) readv: fn(c_int, *const iovec, c_int) -> isize,
+    pub(crate) pthread_create: unsafe fn(*mut pthread_t, *const pthread_attr_t, Start, *mut c_void) -> c_int,
     /// Returns the nanoseconds of the process's monotonic clock, and how many more reads before the next switch get the
     /// same answer. It runs inside of simulated code, so it calls no libc function, does not allocate and does not
     /// panic. It returns `None` when it would have to; then the ordinary hooks are used.

@@ -65,8 +65,8 @@ fn attempt(kernel_thread: i32, f: fn() -> bool) -> bool {
     is_done()
 }
 
-/// Returns the addresses of libc's code.
-fn libc_code() -> &'static [(usize, usize)] {
+/// Returns the addresses of libc's code. The first call allocates.
+pub(crate) fn libc_code() -> &'static [(usize, usize)] {
     static CODE: OnceLock<Vec<(usize, usize)>> = OnceLock::new();
     CODE.get_or_init(|| {
         let maps = std::fs::read_to_string("/proc/self/maps").unwrap_or_default();

@@ -10,12 +10,15 @@ mod heap;
 pub(crate) mod hosting;
 pub(crate) mod image;
 mod interrupt;
+mod lane;
 mod old_libc;
 mod pthread;
 mod real;
 mod sleep;
 #[allow(clippy::many_single_char_names, reason = "the arguments of a system call have no names")]
 mod syscall;
+mod thread_end;
+pub(crate) mod watch;
 
 use std::ffi::{CStr, c_void};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -24,7 +27,7 @@ use crate::base::{Error, Kind};
 
 /// Real libc functions on which the threads of unmodified programs are built.
 pub(crate) mod reals {
-    pub(crate) use super::interrupt::call_on;
+    pub(crate) use super::interrupt::{call_on, libc_code};
     pub(crate) use super::pthread::sigaction;
     pub(crate) use super::pthread::{
         at_thread_exit, block_signals, futex, pthread_create, pthread_join, state_of, tid, wake,
@@ -38,8 +41,11 @@ pub(super) use frames::frames;
 pub(crate) use heap::is_of_libc;
 pub(crate) use hosting::Hosting;
 pub(super) use hosting::hide_time;
+pub(crate) use lane::{Floats, Lane, pthread_create};
+pub(crate) use pthread::Start;
 pub(crate) use real::Real;
 pub(crate) use sleep::ns_of;
+pub(crate) use thread_end::{RobustList, ThreadEnd};
 
 pub(super) const ANSWERED: bool = true;
 
@@ -47,7 +53,7 @@ pub(super) const ANSWERED: bool = true;
 ///
 /// This list keeps the definitions in the test binary: a linker takes an object file from a library only when something
 /// refers to a symbol in it. Each run calls [`check`], which refers to all of them.
-fn answers() -> [(&'static CStr, *const c_void); 13] {
+fn answers() -> [(&'static CStr, *const c_void); 14] {
     [
         (c"clock_gettime", clock::clock_gettime as *const c_void),
         (c"gettimeofday", clock::gettimeofday as *const c_void),
@@ -61,6 +67,7 @@ fn answers() -> [(&'static CStr, *const c_void); 13] {
         (c"clock_nanosleep", sleep::clock_nanosleep as *const c_void),
         (c"usleep", sleep::usleep as *const c_void),
         (c"sleep", sleep::sleep as *const c_void),
+        (c"pthread_create", lane::pthread_create as *const c_void),
         (c"syscall", syscall::syscall as *const c_void),
     ]
 }

@@ -10,7 +10,8 @@ use libc::{pthread_attr_t, pthread_t};
 use super::real::Real;
 use super::syscall::real_syscall;
 
-type Start = extern "C-unwind" fn(*mut c_void) -> *mut c_void;
+/// The function of a thread.
+pub(crate) type Start = extern "C-unwind" fn(*mut c_void) -> *mut c_void;
 type Create = unsafe extern "C" fn(*mut pthread_t, *const pthread_attr_t, Start, *mut c_void) -> c_int;
 // SAFETY: the function has this type.
 static PTHREAD_CREATE: Real<Create> = unsafe { Real::new(c"pthread_create") };
@@ -71,7 +72,8 @@ pub(crate) unsafe fn futex(word: &AtomicU32, operation: c_int, value: u32) -> c_
 pub(crate) unsafe fn wake(word: usize, most: usize) {
     let operation = libc::FUTEX_WAKE | libc::FUTEX_PRIVATE_FLAG;
     // SAFETY: no pointer is followed.
-    super::errno::kept(|| unsafe { real_syscall(libc::SYS_futex, [word, operation as usize, most, 0, 0, 0]) });
+    let wake = || unsafe { real_syscall(libc::SYS_futex, [word, operation as usize, most, 0, 0, 0]) };
+    super::errno::kept(|| super::watch::harmless(wake));
 }
 
 /// Returns the kernel's ID of the calling kernel thread.

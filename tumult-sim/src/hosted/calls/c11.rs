@@ -56,7 +56,7 @@ composed! {
     /// Behaves like `pthread_create`.
     fn thrd_create(into: *mut pthread_t, start: Start, argument: *mut c_void) -> c_int = {
         let given = Box::into_raw(Box::new(Begin(start, argument)));
-        let result = code(super::threads::pthread_create(into, std::ptr::null(), begin, given.cast()));
+        let result = code(crate::host::pthread_create(into, std::ptr::null(), begin, given.cast()));
         if result != SUCCESS {
             drop(Box::from_raw(given));
         }

@@ -66,6 +66,7 @@ pub(super) static ANSWERS: Hooks = Hooks {
 static HOSTING: Hosting = Hosting {
     read: |fd, into, len| answer(|me| descriptors::read_at_fd(me, fd, into, len)),
     readv: |fd, parts, count| answer(|me| descriptors::readv_at_fd(me, fd, parts, count)),
+    pthread_create: threads::create,
     monotonic_ns: || {
         // A recorded run notes each read of the clock, which this path does not do.
         let mut world = context::try_current()?.world.try_borrow_mut().ok().filter(|w| !w.core.trace.records())?;

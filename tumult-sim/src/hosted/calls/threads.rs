@@ -9,7 +9,7 @@ use libc::{pthread_attr_t, pthread_t, size_t};
 
 use super::{identity, libc_calls};
 use crate::base::Site;
-use crate::host::{Real, in_original, real};
+use crate::host::{Real, Start, in_original, real};
 use crate::hosted::ends;
 use crate::hosted::errno::Errno;
 use crate::hosted::thread::{GUARD, Thread, simulated};
@@ -18,17 +18,19 @@ use crate::hosted::wait;
 /// Maximum length of a thread's name in bytes.
 const NAME_MAX: usize = 15;
 
-type Start = extern "C-unwind" fn(*mut c_void) -> *mut c_void;
-
-libc_calls! {
-    /// Creates a thread of the process, which is a task of the run. The detached state is stored here; the real pthread
-    /// is always joined.
-    fn pthread_create(
-        into: *mut pthread_t,
-        attributes: *const pthread_attr_t,
-        start: Start,
-        argument: *mut c_void,
-    ) -> c_int = |me| {
+/// Answers `pthread_create`: creates a thread of the process, which is a task of the run. The detached state is stored
+/// here; the real pthread is always joined.
+///
+/// # Safety
+/// The contract of libc's function applies.
+pub(super) unsafe fn create(
+    into: *mut pthread_t,
+    attributes: *const pthread_attr_t,
+    start: Start,
+    argument: *mut c_void,
+) -> c_int {
+    super::answer(|me| {
+        me.calls(c"pthread_create");
         let detached = is_detached(attributes);
         let copy = joinable(attributes);
         let entry = Box::new(move || start(argument));
@@ -43,8 +45,10 @@ libc_calls! {
             }
             Err(number) => Ok(number),
         }
-    };
+    })
+}
 
+libc_calls! {
     /// Waits until a thread has ended.
     fn pthread_join(thread: pthread_t, into: *mut *mut c_void) -> c_int = |me| {
         let Some(other) = me.life.thread(thread) else { return Ok(libc::ESRCH) };
@@ -146,7 +150,8 @@ pub(in crate::hosted) unsafe extern "C-unwind" fn pthread_exit(result: *mut c_vo
             ends::exit(me, "pthread_exit", 0)
         });
     }
-    if simulated().is_some() {
+    if let Some(me) = simulated() {
+        me.exits_with(result);
         prepare_unwinder();
     }
     match REAL.get() {

@@ -1,9 +1,10 @@
 //! A signal handler that is installed only while unmodified programs run.
 
+use std::cell::UnsafeCell;
 use std::ffi::{c_int, c_void};
 use std::mem::MaybeUninit;
 use std::ptr;
-use std::sync::atomic::{AtomicPtr, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::host::{self, real};
 
@@ -17,15 +18,21 @@ pub(super) struct Handler {
     /// Another signal, which is blocked while the handler runs; 0 for none.
     blocked: c_int,
     function: OnSignal,
-    /// The previous action, while this one is installed.
-    before: AtomicPtr<libc::sigaction>,
+    is_installed: AtomicBool,
+    /// The previous action, while this one is installed. It is not on the heap, whose addresses would then depend on
+    /// the time at which the handler is removed.
+    before: UnsafeCell<MaybeUninit<libc::sigaction>>,
 }
+
+// SAFETY: runs with unmodified programs take turns, and `before` is written only while the handler is not installed.
+unsafe impl Sync for Handler {}
 
 impl Handler {
     /// `SA_NODEFER` is always set, because a hosted thread may wait within the handler while other threads continue.
     pub(super) const fn new(signal: c_int, flags: c_int, function: OnSignal) -> Self {
         let flags = flags | libc::SA_SIGINFO | libc::SA_NODEFER;
-        Self { signal, flags, blocked: 0, function, before: AtomicPtr::new(ptr::null_mut()) }
+        let before = UnsafeCell::new(MaybeUninit::zeroed());
+        Self { signal, flags, blocked: 0, function, is_installed: AtomicBool::new(false), before }
     }
 
     /// Blocks another signal while the handler runs.
@@ -36,10 +43,9 @@ impl Handler {
 
     /// Installs the handler, unless it is installed.
     pub(super) fn install(&self) {
-        if !self.before.load(Ordering::Acquire).is_null() {
+        if self.is_installed.swap(true, Ordering::AcqRel) {
             return;
         }
-        let mut before = Box::new(MaybeUninit::<libc::sigaction>::zeroed());
         let mut action = MaybeUninit::<libc::sigaction>::zeroed();
         // SAFETY: zeroed values are valid, and the handler has the type that SA_SIGINFO requires.
         unsafe {
@@ -48,26 +54,22 @@ impl Handler {
             if self.blocked != 0 {
                 libc::sigaddset(&raw mut (*action.as_mut_ptr()).sa_mask, self.blocked);
             }
-            if real::sigaction(self.signal, ptr::null(), before.as_mut_ptr()) == 0 {
-                self.before.store(Box::into_raw(before).cast(), Ordering::Release);
-                real::sigaction(self.signal, action.as_ptr(), ptr::null_mut());
-            }
+            real::sigaction(self.signal, ptr::null(), self.before.get().cast());
+            real::sigaction(self.signal, action.as_ptr(), ptr::null_mut());
         }
     }
 
     /// Restores the previous action, unless the program has installed another one meanwhile.
     pub(super) fn remove(&self) {
-        let before = self.before.swap(ptr::null_mut(), Ordering::AcqRel);
-        if before.is_null() {
+        if !self.is_installed.swap(false, Ordering::AcqRel) {
             return;
         }
         let mut now = MaybeUninit::<libc::sigaction>::zeroed();
-        // SAFETY: zeroed values are valid. `install` has allocated `before`, and the swap makes this the only owner.
+        // SAFETY: zeroed values are valid.
         unsafe {
-            let before = Box::from_raw(before);
             real::sigaction(self.signal, ptr::null(), now.as_mut_ptr());
             if now.assume_init().sa_sigaction == self.function as usize {
-                real::sigaction(self.signal, &raw const *before, ptr::null_mut());
+                real::sigaction(self.signal, self.before.get().cast(), ptr::null_mut());
             }
         }
     }
@@ -77,12 +79,12 @@ impl Handler {
     /// # Safety
     /// The arguments are those that the kernel has passed to this handler.
     pub(super) unsafe fn pass_on(&self, signal: c_int, info: *mut libc::siginfo_t, context: *mut c_void) {
-        // SAFETY: `install` stored a valid value, and it is freed only when no program runs.
-        let before = unsafe { self.before.load(Ordering::Acquire).as_ref() };
+        // SAFETY: zeros are a valid action, and it changes only when no program runs.
+        let before = unsafe { (*self.before.get()).assume_init_ref() };
         // SAFETY: a previous handler has the type that its flags state. std's takes three arguments; otherwise there was
         // none.
         unsafe {
-            if let Some(before) = before.filter(|before| before.sa_sigaction > 1) {
+            if before.sa_sigaction > 1 {
                 let before: OnSignal = std::mem::transmute(before.sa_sigaction);
                 return before(signal, info, context);
             }

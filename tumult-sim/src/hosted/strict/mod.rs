@@ -19,20 +19,28 @@ mod handler;
 mod spins;
 #[cfg(target_arch = "x86_64")]
 mod tsc;
+#[cfg(target_arch = "x86_64")]
+mod watch;
 
 #[cfg(target_arch = "x86_64")]
 pub(super) use atomics::{calls_before, has_called, starts};
+#[cfg(target_arch = "x86_64")]
+pub(super) use watch::prepare_watch;
+#[cfg(target_arch = "x86_64")]
+pub(crate) use watch::{is_undone, watch};
 
 /// Enables the traps for the calling kernel thread, until [`end`]. On older kernels the operations stay real;
 /// docs/reference/linux.md lists the required versions.
 #[cfg(target_arch = "x86_64")]
 pub(super) fn begin() {
     if !is_off() {
-        calls::HANDLER.install();
-        tsc::HANDLER.install();
-        spins::REQUESTED.install();
-        spins::STEPPED.install();
-        trap();
+        crate::host::watch::harmless(|| {
+            calls::HANDLER.install();
+            tsc::HANDLER.install();
+            spins::REQUESTED.install();
+            spins::STEPPED.install();
+            trap();
+        });
     }
 }
 
@@ -64,12 +72,16 @@ pub(super) fn leave() {
 #[cfg(target_arch = "x86_64")]
 pub(super) fn end() {
     if !is_off() {
-        tsc::release();
-        calls::release();
-        spins::STEPPED.remove();
-        spins::REQUESTED.remove();
-        tsc::HANDLER.remove();
-        calls::HANDLER.remove();
+        crate::host::watch::harmless(|| {
+            tsc::release();
+            calls::release();
+            spins::STEPPED.remove();
+            spins::REQUESTED.remove();
+            tsc::HANDLER.remove();
+        });
+        if !crate::host::watch::is_on() {
+            calls::HANDLER.remove();
+        }
     }
 }
 
@@ -130,3 +142,17 @@ pub(super) const fn leave() {}
 /// Does nothing.
 #[cfg(not(target_arch = "x86_64"))]
 pub(super) const fn end() {}
+
+/// Does nothing.
+#[cfg(not(target_arch = "x86_64"))]
+pub(super) const fn prepare_watch() {}
+
+/// Does nothing.
+#[cfg(not(target_arch = "x86_64"))]
+pub(crate) const fn watch() {}
+
+/// Returns false, as no run is watched.
+#[cfg(not(target_arch = "x86_64"))]
+pub(crate) const fn is_undone() -> bool {
+    false
+}

@@ -3,7 +3,8 @@
 //! A hosted thread starts like every pthread, but immediately leaves its stack and stays parked ([`handover::park`]).
 //! From then on the run's own kernel thread resumes it, and the hosted thread switches back when it waits
 //! ([`handover::give`]). Thread-locals, panics and `errno` belong to the hosted thread. To end, its own kernel thread
-//! takes the stack back and exits like any pthread, after all destructors of thread-locals have run.
+//! takes the stack back and exits like any pthread, after all destructors of thread-locals have run ([`pthread`]). Most
+//! threads of an isolated run have no kernel thread at all ([`spares`]).
 //!
 //! When a process is killed, the stacks and thread-locals of its threads stay as they are and no destructor runs, as
 //! with a real kill; only the kernel threads end. This memory is never freed, because statics that all processes of the
@@ -11,6 +12,8 @@
 //! keeps the memory small.
 
 mod handover;
+mod pthread;
+pub(super) mod spares;
 mod stacks;
 mod switch;
 mod turn;
@@ -21,15 +24,15 @@ use std::cell::{Cell, OnceCell, RefCell};
 use std::ffi::{CStr, c_void};
 use std::rc::Rc;
 
-use self::stacks::Stack;
+use self::pthread::Origin;
 use self::switch::Context;
 use super::life::Life;
 use super::signals::{self, OfThread};
 use super::strict;
 use super::watchdog::{self, Turns};
 use crate::base::{Counter, Site, Time};
-use crate::context::{self, Caught, Run, take_panic};
-use crate::host::{self, hosting, real};
+use crate::context::{self, Caught, Run};
+use crate::host::{self, hosting};
 use crate::kernel::task::{TaskId, Waiter};
 use crate::task::spawn_in;
 
@@ -63,8 +66,7 @@ pub(crate) struct Thread {
     pub(in crate::hosted) number: u32,
     task: Cell<Option<TaskId>>,
     real: Cell<libc::pthread_t>,
-    /// The stack from [`stacks`]; `None` when the program or libc provides the stack.
-    stack: Cell<Option<Stack>>,
+    origin: Cell<Origin>,
     state: Cell<State>,
     /// The ID of its own kernel thread, which glibc stores in locks.
     pub(in crate::hosted) real_tid: Cell<i32>,
@@ -174,7 +176,7 @@ impl Thread {
             number,
             task: Cell::new(None),
             real: Cell::new(0),
-            stack: Cell::new(None),
+            origin: Cell::new(Origin::Libc),
             state: Cell::new(State::New),
             real_tid: Cell::new(0),
             waits_at: Cell::new(0),
@@ -202,31 +204,6 @@ impl Thread {
             heard: Cell::new(false),
             calls_left: Cell::new(strict::calls_before(life, number, choices)),
         })
-    }
-
-    /// Creates the pthread, which parks immediately.
-    fn begin(self: &Rc<Self>, attributes: *const libc::pthread_attr_t) -> Result<(), i32> {
-        let mut real = 0;
-        let argument = Rc::as_ptr(self).cast_mut().cast();
-        let taken = Stack::take(attributes);
-        let attributes = taken.as_ref().map_or(attributes, |(_, with_stack)| with_stack.as_ptr());
-        // SAFETY: the attributes are the caller's or null. The incarnation and the task keep the thread until it has
-        // ended.
-        let error = unsafe { real::pthread_create(&raw mut real, attributes, trampoline, argument) };
-        self.real.set(real);
-        let stack = taken.map(|(stack, _)| stack);
-        if error != 0 {
-            stack.into_iter().for_each(Stack::give_back);
-            return Err(error);
-        }
-        self.stack.set(stack);
-        self.alternate_stack.set(stack.map(Stack::for_handlers));
-        Ok(())
-    }
-
-    /// Returns whether its stack has a guard page that libc does not know.
-    pub(in crate::hosted) fn guards_its_stack(&self) -> bool {
-        self.stack.get().is_some()
     }
 
     /// Returns the thread's `pthread_self` value.
@@ -392,98 +369,6 @@ impl Thread {
         turns.end();
         self.state.get()
     }
-
-    /// Gives up a thread that will never run again. Its stack and its thread-locals stay, because statics may refer to
-    /// them.
-    fn abandon(&self) {
-        if self.state.get() != State::Gone {
-            handover::abandon(&self.context);
-            self.stack.take().into_iter().for_each(|stack| stack.leave(&self.context));
-        }
-    }
-
-    /// Ends the thread on its own kernel thread.
-    fn go_home(&self) {
-        handover::send_home(&self.context);
-        let mut result = std::ptr::null_mut();
-        // SAFETY: the pthread was created joinable, and only this function joins it.
-        unsafe { real::pthread_join(self.real.get(), &raw mut result) };
-        self.result.set(result);
-        self.state.set(State::Gone);
-        let joiners = std::mem::take(&mut *self.joiners.borrow_mut());
-        context::with(|w| joiners.into_iter().for_each(|waiter| w.core.wake(waiter)));
-        self.life.gone(self.number);
-    }
-}
-
-impl Drop for Thread {
-    /// Frees the stack. A pthread is identified by the address of its stack, so the stack is reused only when nothing
-    /// can refer to this thread any more.
-    fn drop(&mut self) {
-        if self.is_gone() {
-            self.stack.take().into_iter().for_each(Stack::give_back);
-        }
-    }
-}
-
-/// The start function of every hosted pthread.
-extern "C-unwind" fn trampoline(argument: *mut c_void) -> *mut c_void {
-    let thread: *const Thread = argument.cast();
-    // SAFETY: `begin` passed the pointer, and the incarnation keeps the thread. Until it is resumed, this code uses
-    // only the context and its own stack, as other threads run at the same time.
-    unsafe {
-        (*thread).real_tid.set(real::tid());
-        handover::park(&raw const (*thread).context);
-    }
-    if handover::is_by_futex() {
-        strict::join();
-    }
-    // SAFETY: same as above.
-    let me = unsafe { &*thread };
-    if let Some(statics) = me.life.statics() {
-        statics.adopt_thread();
-    }
-    me.state.set(State::Running);
-    ME.set(thread);
-    // SAFETY: the destructor that is registered first is called last.
-    unsafe { real::at_thread_exit(leave_for_good, argument) };
-    me.life.enter();
-    host::outside(|| context::current().listen_here());
-    let entry = me.entry.take().expect("a thread begins once");
-    entry()
-}
-
-/// The last destructor of the thread. Afterwards the thread continues on its own kernel thread.
-unsafe extern "C" fn leave_for_good(argument: *mut c_void) {
-    hosting::leave();
-    // SAFETY: the argument that `trampoline` registered.
-    let me = unsafe { &*argument.cast_const().cast::<Thread>() };
-    me.state.set(State::Leaving);
-    // `go_home` resumes it, on the kernel thread that waits in `park`.
-    // SAFETY: same as in `leave`.
-    unsafe { handover::give(&raw const me.context, me.carrier.get()) };
-    strict::leave();
-}
-
-/// Runs the process function on the main thread and keeps its panic. It never returns: the process ends with this
-/// thread, and the contents of the stack stay.
-fn run_main(body: impl FnOnce()) -> *mut c_void {
-    let me = me().expect("this is a hosted thread");
-    host::outside(|| signals::watch(me));
-    if let Some(statics) = me.life.statics() {
-        statics.begin();
-    }
-    if let Err(payload) = std::panic::catch_unwind(std::panic::AssertUnwindSafe(body)) {
-        let caught = host::outside(take_panic);
-        me.panic.replace(Some((payload, caught)));
-    }
-    crate::hosted::calls::stdio::flush(me);
-    hosting::leave();
-    me.life.flush_streams();
-    me.state.set(State::Returned);
-    // SAFETY: same as in `leave`.
-    unsafe { handover::give(&raw const me.context, me.carrier.get()) };
-    unreachable!("a thread that has returned is not resumed")
 }
 
 impl std::fmt::Debug for Thread {

@@ -7,6 +7,7 @@
 //!
 //! This module *must never* reuse the stack of a thread that has not ended: statics may refer to its contents.
 
+use std::collections::BTreeSet;
 use std::ffi::c_void;
 use std::mem::MaybeUninit;
 use std::ptr;
@@ -16,6 +17,7 @@ use libc::pthread_attr_t;
 
 use super::handover;
 use super::switch::Context;
+use crate::host::watch;
 
 /// Size of a guard in bytes: the largest possible page size of the architecture.
 pub(in crate::hosted) const GUARD: usize = if cfg!(target_arch = "x86_64") { 4 << 10 } else { 64 << 10 };
@@ -41,35 +43,67 @@ fn own_stack(attributes: *const pthread_attr_t) -> Option<usize> {
     Some((begin as usize).wrapping_add(len)).filter(|end| *end != 0)
 }
 
+/// Returns the size of the stack that the attributes ask for, with its guard, and a copy of them. Returns `None` when the
+/// caller has provided a stack.
+pub(super) fn wanted(given: *const pthread_attr_t) -> Option<(usize, MaybeUninit<pthread_attr_t>)> {
+    let mut attributes = MaybeUninit::uninit();
+    let mut size = 0;
+    // SAFETY: the attributes are the caller's or initialised here, and can be copied because they have no pointers to
+    // themselves.
+    unsafe {
+        if given.is_null() {
+            libc::pthread_attr_init(attributes.as_mut_ptr());
+        } else {
+            attributes.write(given.read());
+        }
+        if own_stack(attributes.as_ptr()).is_some() {
+            return None;
+        }
+        libc::pthread_attr_getstacksize(attributes.as_ptr(), &raw mut size);
+    }
+    Some((size.next_multiple_of(GUARD) + GUARD, attributes))
+}
+
+/// Returns the sizes of the stacks that are available.
+pub(super) fn sizes() -> BTreeSet<usize> {
+    FREE.lock().unwrap_or_else(PoisonError::into_inner).iter().map(|stack| stack.len).collect()
+}
+
 impl Stack {
     /// Allocates a stack for a thread and returns it with attributes that contain it. Returns `None` when the caller
     /// has provided a stack or no memory is available; libc then handles the attributes as usual.
-    pub(super) fn take(wanted: *const pthread_attr_t) -> Option<(Self, MaybeUninit<pthread_attr_t>)> {
-        let mut attributes = MaybeUninit::uninit();
-        let mut size = 0;
-        // SAFETY: the attributes are the caller's or initialised here, and can be copied because they have no pointers
-        // to themselves.
-        unsafe {
-            if wanted.is_null() {
-                libc::pthread_attr_init(attributes.as_mut_ptr());
-            } else {
-                attributes.write(wanted.read());
-            }
-            if own_stack(attributes.as_ptr()).is_some() {
-                return None;
-            }
-            libc::pthread_attr_getstacksize(attributes.as_ptr(), &raw mut size);
-        }
-        let stack = Self::of(size.next_multiple_of(GUARD) + GUARD)?;
-        // SAFETY: the stack is mapped, and nothing else uses it.
-        let set = unsafe {
-            libc::mprotect(stack.begin as *mut c_void, GUARD, libc::PROT_NONE);
-            libc::pthread_attr_setstack(attributes.as_mut_ptr(), stack.bottom() as *mut c_void, stack.len - GUARD)
-        };
-        (set == 0).then_some((stack, attributes))
+    pub(super) fn take(given: *const pthread_attr_t) -> Option<(Self, MaybeUninit<pthread_attr_t>)> {
+        let (size, mut attributes) = wanted(given)?;
+        let stack = Self::of(size)?;
+        stack.guard();
+        // SAFETY: the attributes are initialised.
+        unsafe { stack.add_to(&mut attributes) }.then_some((stack, attributes))
     }
 
-    fn of(len: usize) -> Option<Self> {
+    /// Makes the guard inaccessible. That does not concern a later run of the process, which would do the same.
+    pub(super) fn guard(self) {
+        // SAFETY: the guard is mapped, and nothing uses it.
+        watch::harmless(|| unsafe { libc::mprotect(self.begin as *mut c_void, GUARD, libc::PROT_NONE) });
+    }
+
+    /// Makes this the stack of the attributes, and returns whether libc accepts it.
+    ///
+    /// # Safety
+    /// The attributes are initialised.
+    pub(super) unsafe fn add_to(self, attributes: &mut MaybeUninit<pthread_attr_t>) -> bool {
+        // SAFETY: the caller's promise.
+        unsafe {
+            libc::pthread_attr_setstack(attributes.as_mut_ptr(), self.bottom() as *mut c_void, self.len - GUARD) == 0
+        }
+    }
+
+    /// Returns the size of the guard and the stack together.
+    pub(super) const fn size(self) -> usize {
+        self.len
+    }
+
+    /// Allocates a stack with this size, whose guard is still accessible.
+    pub(super) fn of(len: usize) -> Option<Self> {
         let mut free = FREE.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(at) = free.iter().rposition(|stack| stack.len == len) {
             return Some(free.swap_remove(at));

@@ -25,6 +25,13 @@ pub(super) struct Context {
 }
 
 impl Context {
+    /// Makes this the context of the thread that is suspended in `other`.
+    pub(super) fn take_over(&self, other: &Self) {
+        // SAFETY: the thread has written the values when it left its stack, and nothing uses this context yet.
+        unsafe { (*self.stack.get(), *self.thread_pointer.get()) = (*other.stack.get(), *other.thread_pointer.get()) };
+        self.parked.store(1, std::sync::atomic::Ordering::Relaxed);
+    }
+
     /// Returns the saved stack pointer of a suspended thread.
     pub(super) fn left_at(&self) -> usize {
         // SAFETY: the thread has written the value when it left its stack, before this call.

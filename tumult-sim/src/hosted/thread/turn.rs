@@ -6,7 +6,8 @@ use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll};
 
-use super::{State, Thread, run_main};
+use super::pthread::run_main;
+use super::{State, Thread};
 use crate::base::{Error, Kind};
 use crate::context::{self, waiter};
 use crate::hosted::life::Life;

@@ -257,7 +257,7 @@ impl Tasks {
         self.causes.keep();
     }
 
-    /// Reserves memory for the recorded wakes, as [`Trace::reserve`](crate::trace::Trace::reserve) does for events.
+    /// Reserves memory for the recorded wakes, as [`Recording::reserve`](crate::trace::Recording::reserve) does for events.
     pub(crate) fn reserve_causes(&mut self) {
         self.causes.reserve();
     }

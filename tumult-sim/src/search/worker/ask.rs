@@ -29,7 +29,7 @@ const END: Duration = Duration::from_secs(2);
 pub(in crate::search) struct Worker {
     process: Child,
     link: UnixStream,
-    answers: BufReader<UnixStream>,
+    answers: BufReader<link::Incoming>,
     /// The output of the process; an unlinked temporary file.
     printed: File,
 }
@@ -57,7 +57,7 @@ impl Worker {
         }
         let process = command.spawn().map_err(|e| format!("{}: {e}", exe.display()))?;
         drop(command);
-        let answers = BufReader::new(link.try_clone().map_err(|e| e.to_string())?);
+        let answers = BufReader::new(link::Incoming(link.try_clone().map_err(|e| e.to_string())?));
         let mut worker = Self { process, link, answers, printed };
         let fixed = worker.begin(&assignment).map_err(|e| worker.lost(&e, "before the search"))?;
         if forks && !fixed {

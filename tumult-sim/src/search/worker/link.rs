@@ -8,6 +8,23 @@ use serde::de::DeserializeOwned;
 /// Maximum length of a message in bytes.
 const MAX: usize = 1 << 31;
 
+/// The reading side of the socket. A thread that waits in `read` is also woken when its peer takes what it has sent,
+/// which takes time on both cores. This one waits for data only.
+#[cfg(unix)]
+#[derive(Debug)]
+pub(super) struct Incoming(pub(super) std::os::unix::net::UnixStream);
+
+#[cfg(unix)]
+impl Read for Incoming {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        use std::os::fd::AsFd as _;
+        if !crate::host::fork::is_readable_within(self.0.as_fd(), self.0.read_timeout()?) {
+            return Err(io::ErrorKind::TimedOut.into());
+        }
+        self.0.read(into)
+    }
+}
+
 /// Writes one message.
 pub(super) fn write(to: &mut impl Write, bytes: &[u8]) -> io::Result<()> {
     to.write_all(&(bytes.len() as u32).to_le_bytes())?;

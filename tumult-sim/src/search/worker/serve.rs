@@ -2,6 +2,7 @@
 //!
 //! It allocates nothing between two forks, so that every run finds the heap in the same state.
 
+use std::cell::Cell;
 use std::io::{self, BufReader, BufWriter, Write as _};
 use std::os::fd::AsFd as _;
 use std::os::unix::net::UnixStream;
@@ -15,13 +16,16 @@ use super::wire::Order;
 use super::{Assignment, link, wire};
 use crate::base::Time;
 use crate::context::{Cause, isolation};
-use crate::host::fork::{self, Code, Ending, Shared, Tail};
-use crate::hosted;
+use crate::host::Lane;
+use crate::host::fork::{self, Code, Ending, Forks, Shared, Tail};
+use crate::hosted::{self, rewind};
 use crate::process::program;
 use crate::search::environment::CHILD;
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
+use crate::search::threads::in_series;
 use crate::sim::{RunOutcome, Sim, SimConfig, Surroundings};
+use crate::trace::Recording;
 
 /// Initial capacity for an order; longer ones are rare.
 const ROOM: usize = 256 << 10;
@@ -56,54 +60,53 @@ pub(in crate::search) fn serve(runner: &Runner<'_>) -> ! {
 
 fn obey(mut link: UnixStream, runner: &Runner<'_>) -> io::Result<()> {
     link::send(&mut link, &fork::addresses_are_fixed())?;
-    fork::fix_heap();
-    hosted::prepare();
     let memory = Shared::new(last::SIZE)?;
-    let code = Code::new().ok();
     let (mut head, mut order) = (Vec::with_capacity(8), Vec::with_capacity(ROOM));
     let mut copy = vec![0; memory.len()];
     let mut said = Tail::new();
-    let mut orders = BufReader::with_capacity(ROOM, link.try_clone()?);
+    let mut orders = BufReader::with_capacity(ROOM, link::Incoming(link.try_clone()?));
     let mut answers = BufWriter::with_capacity(ROOM, link.try_clone()?);
-    let mut runs = 0_u64;
+    let mut forking = None;
     io::stdout().flush()?;
     while link::read(&mut orders, &mut head)? && link::read(&mut orders, &mut order)? {
         let patience = u64::from_le_bytes(head.as_slice().try_into().map_err(io::Error::other)?);
         let mut answered = patience == 0;
         let ending = if patience == 0 {
             let mut answer = vec![];
-            wire::write(&mut answer, perform(&order, None, runner))?;
+            wire::write(&mut answer, perform(&order, runner, None, Extras::default()))?;
             link::write(&mut answers, &answer)?;
             Ending::Exited(0)
         } else {
-            if runs == 0 {
-                isolation::mark_isolated();
-                // Having freed large blocks, malloc keeps memory. So only a second run leaves a heap of sufficient size.
-                (0..2).for_each(|_| warm_up());
-            }
-            runs += 1;
+            let Forking { forks, code, room, received } = forking.get_or_insert_with(Forking::prepare);
             // Later runs hardly execute code that no earlier one has executed.
-            let reports = code.as_ref().filter(|_| runs.is_power_of_two());
+            let spoilt = forks.spoilt();
+            let reports = code.as_ref().filter(|_| (spoilt + 1).is_power_of_two());
             said.clear();
             last::clear(memory);
-            let run = |to: &mut dyn io::Write| {
-                let outcome = perform(&order, Some(memory), runner);
-                let mut to = BufWriter::new(to);
-                let written = wire::write(&mut to, outcome).and_then(|()| to.flush());
-                written.expect("failed to send the outcome of the run");
-                if let Some(code) = reports {
+            let run = |lane: Option<&Lane>, mut from: &mut dyn io::Read, mut to: &mut dyn io::Write| {
+                let mut order = received.take();
+                link::read(&mut from, &mut order).expect("failed to receive the order of the run");
+                let outcome = perform(&order, runner, lane, Extras { memory: Some(memory), room: room.take() });
+                let is_undone = rewind::is_undone() && outcome.recording.is_none();
+                wire::write(&mut to, outcome).expect("failed to send the outcome of the run");
+                // Freeing it could unmap it.
+                received.set(order);
+                if let Some(code) = reports.filter(|_| !is_undone) {
                     // Without a report, the next runs take longer.
                     let _ = code.report();
                 }
+                is_undone
             };
-            // A write error here shows again at the next read.
+            // An empty piece would end the answer. A write error here shows again at the next read.
             let mut answer = |bytes: &[u8]| {
                 answered = true;
-                drop(link::write(&mut answers, bytes));
+                if !bytes.is_empty() {
+                    drop(link::write(&mut answers, bytes));
+                }
             };
             let patience = Duration::from_millis(patience);
-            let ending = fork::run_in_child(link.as_fd(), patience, &mut said, &mut answer, &run);
-            if let Some(code) = reports {
+            let ending = forks.ask(link.as_fd(), &order, patience, &mut said, &mut answer, &run);
+            if let Some(code) = reports.filter(|_| forks.spoilt() > spoilt) {
                 code.map(hosted::prepare_image);
             }
             ending
@@ -126,6 +129,33 @@ fn obey(mut link: UnixStream, runner: &Runner<'_>) -> io::Result<()> {
     Ok(())
 }
 
+/// The state of a worker that forks.
+struct Forking {
+    forks: Forks,
+    code: Option<Code>,
+    /// Memory for the children: for a recording, and for the order.
+    room: Cell<Option<Recording>>,
+    received: Cell<Vec<u8>>,
+}
+
+impl Forking {
+    fn prepare() -> Self {
+        isolation::mark_isolated();
+        let rewinds = rewind::is_possible();
+        // Before the heap is prepared, so that these blocks do not use it up.
+        let mut room = Recording::default();
+        room.reserve();
+        fork::fix_heap(rewinds);
+        hosted::prepare();
+        warm_up();
+        if rewinds {
+            rewind::prepare();
+        }
+        let (room, received) = (Cell::new(Some(room)), Cell::new(Vec::with_capacity(ROOM)));
+        Self { forks: Forks::new(rewinds), code: Code::new().ok(), room, received }
+    }
+}
+
 /// Runs a minimal program, so that forked processes find libc's functions looked up and the stacks of threads mapped. Its
 /// outcome does not matter: if unmodified programs are not supported, the runs report it.
 fn warm_up() {
@@ -135,22 +165,36 @@ fn warm_up() {
     };
     if cfg!(hosts_programs) {
         let config = SimConfig::default();
-        Runner::new(&test, config.clone(), 1).here(&config, false, Padding::NONE, Surroundings::default());
+        Runner::new(&test, config.clone(), 1).run_as(&config, false, Padding::NONE);
     }
 }
 
-/// Makes the run in this process.
-fn perform(order: &[u8], memory: Option<Shared>, runner: &Runner<'_>) -> RunOutcome {
+/// The memory that only a run in a forked process has.
+#[derive(Default)]
+struct Extras {
+    /// Receives the last events.
+    memory: Option<Shared>,
+    room: Option<Recording>,
+}
+
+/// Makes the run in this process. On a lane, it is watched for changes that cannot be undone.
+fn perform(order: &[u8], runner: &Runner<'_>, lane: Option<&Lane>, mut extras: Extras) -> RunOutcome {
     let order: Order = link::parse(order).expect("the parent process serialized the order");
     let refused = |message: String| RunOutcome::failed(order.seed, Cause::Setup { message }, Time::ZERO);
-    let config = match order.settings(&runner.config) {
-        Ok(config) => config,
+    let mut config = match order.settings(&runner.config) {
+        Ok(config) => Some(SimConfig { record: order.record, ..config }),
         Err(error) => return refused(error.to_string()),
     };
-    // Created for unrecorded runs too, so that both find the same heap. It receives events only if the run is recorded.
-    let echo = memory.map(|memory| Box::new(Last::new(memory)) as Box<_>);
-    let surroundings = Surroundings { offers_isolation: false, echo };
-    runner
-        .here(&config, order.record, order.padding, surroundings)
-        .unwrap_or_else(|| refused("the run requires its own process, which is not available here".into()))
+    let mut outcome = None;
+    in_series(lane, order.seed, &mut || {
+        if lane.is_some() {
+            rewind::watch();
+        }
+        // Created for unrecorded runs too, so that both find the same heap. It receives events only if the run is recorded.
+        let echo = extras.memory.map(|memory| Box::new(Last::new(memory)) as Box<_>);
+        let surroundings = Surroundings { offers_isolation: false, echo, room: extras.room.take() };
+        outcome = runner.here(config.take()?, order.padding, surroundings);
+        None
+    });
+    outcome.unwrap_or_else(|| refused("the run requires its own process, which is not available here".into()))
 }

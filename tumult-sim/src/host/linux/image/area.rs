@@ -13,12 +13,16 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use super::executable::{self, Executable, load};
 use super::{counters, original, unwind};
 use crate::host::linux::heap::is_in_library;
+use crate::host::linux::watch;
 
 /// Maximum number of images at a time.
 const SLOTS: usize = 512;
 /// The distance of each image from the original is a multiple of the first of these for which the address space suffices;
 /// that of valgrind is small. [`redirect`](super::Image::redirect) relies on it.
 const ALIGNMENTS: [usize; 2] = [1 << 32, 1 << 24];
+/// Maximum size of variables that are reset in place, in bytes.
+const CLEARED: usize = 4 << 20;
+static ZEROS: [u8; 4 << 10] = [0; _];
 pub(super) const READ_WRITE: c_int = libc::PROT_READ | libc::PROT_WRITE;
 
 /// The reserved address range, and the executable whose images it contains.
@@ -110,7 +114,7 @@ impl Area {
     }
 
     fn map_image(&self, slot: usize) -> Result<(), String> {
-        self.map_code(slot).and_then(|()| self.map_variables(slot))
+        self.map_code(slot).and_then(|()| self.map_variables(slot, false))
     }
 
     /// Lets another image use the slot.
@@ -156,18 +160,24 @@ impl Area {
     pub(super) unsafe fn reset(&self, slot: usize) -> Result<(), String> {
         // SAFETY: the caller's promise.
         unsafe { counters::add(&self.executable.counters, self.distance(slot)) };
-        self.map_variables(slot)
+        self.map_variables(slot, true)
     }
 
-    /// Maps new variables with their initial values. The caller owns the slot, in which no code runs.
-    fn map_variables(&self, slot: usize) -> Result<(), String> {
+    /// Gives the variables their initial values. The caller owns the slot, in which no code runs.
+    fn map_variables(&self, slot: usize, is_mapped: bool) -> Result<(), String> {
         let Executable { variables, initial, variable_pointers, .. } = &self.executable;
         let distance = self.distance(slot);
         let to = variables.start + distance;
-        // New memory consists of zeros.
-        let flags = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED;
-        map(to, variables.len(), READ_WRITE, flags, None)?;
-        // SAFETY: the memory is new, and has room for the variables of the executable.
+        if is_mapped && watch::is_on() && variables.len() <= CLEARED {
+            // A new mapping would end the watch.
+            // SAFETY: the watch shows that the variables are still mapped and writable.
+            let all = unsafe { std::slice::from_raw_parts_mut(to as *mut u8, variables.len()) };
+            all.chunks_mut(ZEROS.len()).filter(|page| **page != ZEROS).for_each(|page| page.fill(0));
+        } else {
+            // New memory consists of zeros.
+            map(to, variables.len(), READ_WRITE, libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED, None)?;
+        }
+        // SAFETY: the memory is unused, and has room for the variables of the executable.
         unsafe {
             ptr::copy_nonoverlapping(initial.as_ptr(), to as *mut u8, initial.len());
             relocate(variable_pointers, distance, distance);

@@ -1,0 +1,124 @@
+//! A forked process. It makes a run, and then exits, or restores its memory and makes the next one.
+
+use std::fs::File;
+use std::io::{self, PipeReader, PipeWriter, Write};
+use std::os::fd::AsRawFd as _;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use super::super::{Lane, boundary};
+use super::Run;
+use super::snapshot::{Files, Room, Snapshot};
+
+/// Exit code of a child that panicked, which only a defect of this library can cause.
+const PANICKED: i32 = 101;
+/// Variable that names the files with the coverage counters of instrumented programs. `cargo llvm-cov` sets it.
+const PROFILES: &str = "LLVM_PROFILE_FILE";
+/// Maximum number of runs of a process. Each run pays for restoring the pages that any earlier one has changed.
+const RUNS: u32 = 1_000;
+
+/// Maximum length of a piece of an answer. Its first byte is one of the marks below.
+pub(super) const PIECE: usize = 4 << 10;
+/// More pieces follow.
+pub(super) const MORE: u8 = 0;
+/// The process exits, because the run cannot be undone or the process has made enough runs.
+pub(super) const SPOILT: u8 = 1;
+/// The process exits, although the run could have been undone.
+pub(super) const CLEAN: u8 = 2;
+/// The process waits for the next order.
+pub(super) const WAITS: u8 = 3;
+
+/// Whether this process was forked for isolated runs.
+pub(super) static IS_CHILD: AtomicBool = AtomicBool::new(false);
+
+/// Prepares the child: its standard input is empty, its output goes to the parent, and it is killed when the parent
+/// ends.
+pub(super) fn begin(parent: u32, nothing: &File, prints: &PipeWriter) {
+    IS_CHILD.store(true, Ordering::Relaxed);
+    let none = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
+    // SAFETY: system calls on open descriptors, and on a struct that lives as long as the call.
+    unsafe {
+        libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
+        if libc::getppid() as u32 != parent {
+            libc::_exit(PANICKED);
+        }
+        // No core dumps: a search may crash a thousand times. To get one, run without isolation.
+        libc::setrlimit(libc::RLIMIT_CORE, &raw const none);
+        libc::dup2(nothing.as_raw_fd(), 0);
+        libc::dup2(prints.as_raw_fd(), 1);
+        libc::dup2(prints.as_raw_fd(), 2);
+    }
+}
+
+/// Makes one run or, with `room` for a snapshot, several. Then exits without destructors, exit handlers or the test
+/// harness. Only if coverage is measured, the exit handlers run: one of them writes the counters to a file.
+#[expect(clippy::disallowed_methods, reason = "it only decides how the process ends")]
+pub(super) fn live(orders: &PipeReader, answers: &File, room: Option<Room>, run: Run<'_>) -> ! {
+    let is_measured = std::env::var_os(PROFILES).is_some();
+    // Without a snapshot too, so that all runs find the same descriptors and addresses.
+    let (lane, files) = (Lane::start(), Files::open());
+    let serve = |boundary| {
+        let mut snapshot = room.filter(|_| !is_measured).and_then(|room| {
+            // SAFETY: the parent has one child at a time, and the only other thread is the idle lane.
+            unsafe { Snapshot::take(room, files.as_ref()?, [boundary, lane.as_ref()?.boundary()]) }
+        });
+        for runs in 1.. {
+            let mut answer = Answer { to: answers, piece: [MORE; PIECE], len: 1 };
+            let is_clean = run(lane.as_ref(), &mut &*orders, &mut answer);
+            flush_output();
+            let snapshot = snapshot.as_mut().filter(|_| is_clean && runs < RUNS);
+            let Some(snapshot) = snapshot.and_then(|snapshot| snapshot.compare().then_some(snapshot)) else {
+                return answer.finish(if is_clean && room.is_none() { CLEAN } else { SPOILT });
+            };
+            answer.finish(WAITS);
+            // SAFETY: a clean run has changed no mapping and left no thread, and the lane is idle. The variables of this
+            // function refer to nothing that the run has allocated.
+            unsafe { snapshot.restore() };
+        }
+    };
+    let code = catch_unwind(AssertUnwindSafe(|| boundary::below(&serve))).map_or(PANICKED, |()| 0);
+    flush_output();
+    // SAFETY: the calls end the process.
+    unsafe {
+        if is_measured {
+            libc::exit(code);
+        }
+        libc::_exit(code)
+    }
+}
+
+/// Writes the buffered output of Rust and C.
+fn flush_output() {
+    let _ = io::stdout().flush();
+    // SAFETY: `fflush` of null writes out all streams.
+    unsafe { libc::fflush(std::ptr::null_mut()) };
+}
+
+/// Sends the answer to an order in pieces.
+struct Answer<'a> {
+    to: &'a File,
+    piece: [u8; PIECE],
+    len: usize,
+}
+
+impl Answer<'_> {
+    fn finish(&mut self, mark: u8) {
+        self.piece[0] = mark;
+        self.flush().expect("failed to send the outcome of the run");
+    }
+}
+
+impl Write for Answer<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if self.len == PIECE {
+            self.flush()?;
+        }
+        let written = (&mut self.piece[self.len..]).write(bytes)?;
+        self.len += written;
+        Ok(written)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.to.write_all(&self.piece[..std::mem::replace(&mut self.len, 1)])
+    }
+}

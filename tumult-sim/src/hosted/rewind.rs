@@ -1,0 +1,24 @@
+//! Prepares a worker so that most runs change nothing but memory. A forked process can then undo them, and make the next
+//! run too ([`fork`](crate::host::fork)).
+//!
+//! Such a run finds its threads and its heap in place, and [`strict`] watches it for other real system calls. All
+//! isolated runs are prepared and watched, so a run is the same whether or not its process has made others before.
+
+use super::strict;
+use super::thread::spares;
+use crate::host::{self, Lane};
+
+pub(crate) use strict::{is_undone, watch};
+
+/// Returns whether runs of this program can be undone. Other allocators than glibc's change their mappings at any time.
+pub(crate) fn is_possible() -> bool {
+    cfg!(target_arch = "x86_64") && Lane::is_supported() && host::is_of_libc()
+}
+
+/// Prepares this process, after it has run a minimal program.
+pub(crate) fn prepare() {
+    // The watchdog would do this in a slow run only, and it may share its heap with threads of the run.
+    host::real::libc_code();
+    spares::prepare();
+    strict::prepare_watch();
+}
