@@ -96,6 +96,7 @@ fn system(sim: &mut Sim) {
     let addresses = changes_memory();
     let server = program(|| {
         note(changes_memory());
+        std::fs::write("/tmp/state", "started").unwrap();
         let listener = TcpListener::bind("0.0.0.0:7").unwrap();
         for stream in listener.incoming() {
             spawn(move || stream.unwrap().write_all(b"hello"));
@@ -295,7 +296,7 @@ fn threads_without_a_kernel_thread_end_like_others() {
         let mut key = 0;
         libc::pthread_key_create(&raw mut key, Some(destroy));
         // `pthread_exit` uses the spares up, so that the last threads are real ones.
-        for number in 1..=60_usize {
+        for number in 1..=80_usize {
             let (mut thread, mut result) = (0, null_mut());
             libc::pthread_create(&raw mut thread, null(), start, ((key as usize) << 32 | number) as _);
             libc::pthread_join(thread, &raw mut result);

@@ -4,8 +4,8 @@
 //! Such a run finds its threads and its heap in place, and [`strict`] watches it for other real system calls. All
 //! isolated runs are prepared and watched, so a run is the same whether or not its process has made others before.
 
-use super::strict;
 use super::thread::spares;
+use super::{files, strict};
 use crate::host::{self, Lane};
 
 pub(crate) use strict::{is_undone, watch};
@@ -19,6 +19,8 @@ pub(crate) fn is_possible() -> bool {
 pub(crate) fn prepare() {
     // The watchdog would do this in a slow run only, and it may share its heap with threads of the run.
     host::real::libc_code();
+    // The first use of a file would ask the kernel for it.
+    files::executable();
     spares::prepare();
     strict::prepare_watch();
 }

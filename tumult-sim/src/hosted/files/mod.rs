@@ -40,6 +40,7 @@ pub(super) use file::{Flags, OpenFile, disk, look};
 pub(super) use lock::{Locks, Owner, Range};
 pub(super) use maps::{Maps, PAGE, Region, map_real};
 pub(super) use place::{Place, place, text};
+pub(super) use real::executable;
 pub(super) use real::{RealDirectory, RealFile};
 pub(super) use stat::Seen;
 pub(super) use watches::{Inotify, Watches};

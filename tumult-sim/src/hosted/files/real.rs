@@ -33,7 +33,7 @@ const LISTED: &[&str] = &[
 const LINE: usize = 4096 + 128;
 
 /// Returns the path of the program itself, which backtraces need.
-pub(super) fn executable() -> &'static str {
+pub(in crate::hosted) fn executable() -> &'static str {
     static PATH: LazyLock<String> = LazyLock::new(|| {
         let path = std::env::current_exe().ok().and_then(|path| path.into_os_string().into_string().ok());
         path.unwrap_or_default()

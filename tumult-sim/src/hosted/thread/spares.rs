@@ -17,7 +17,7 @@ use super::{State, Thread, handover};
 use crate::host::{Floats, RobustList, ThreadEnd, real};
 
 /// Number of spares for each size of stacks. A run that needs more creates real threads. Each spare makes a fork slower.
-const COUNT: usize = 20;
+const COUNT: usize = 32;
 
 /// A parked pthread without a hosted thread.
 pub(super) struct Spare {
