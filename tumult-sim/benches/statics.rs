@@ -17,6 +17,8 @@ const PROCESSES: u32 = 200;
 const RESTARTS: u32 = 2_000;
 const MESSAGES: u32 = 200_000;
 const RUNS: u32 = 200;
+/// Number of runs of a search for which the start of its workers hardly counts.
+const MANY_RUNS: u32 = 4_000;
 
 /// Declares a process that keeps its memory until the end of the run.
 fn add(sim: &mut Sim, name: &str, has_own: bool, main: impl Fn() + 'static) -> tumult_sim::Process {
@@ -79,9 +81,9 @@ fn pair(sim: &mut Sim, has_own: bool, n: u32, count: u32) {
     });
 }
 
-/// A search as in tests, with a process of the operating system for each run.
-fn search(has_own: bool, count: u32) {
-    let search = Search::new("messages").seeds(RUNS.into()).jobs(1).check(Check::Off);
+/// A search as in tests, with isolated runs.
+fn search(has_own: bool, count: u32, runs: u32, jobs: usize) {
+    let search = Search::new("messages").seeds(runs.into()).jobs(jobs).check(Check::Off);
     search.run(|sim| messages(sim, has_own, 1, count)).assert_held();
 }
 
@@ -125,8 +127,11 @@ fn main() {
     }
     println!("{:<28}{:>10}{:>10}{:>10}", "", "shared", "own", "more");
     // A search repeats what precedes it, so it comes first.
-    compare("run of a search", "µs", 61, |own| time(RUNS, || search(own, 100)));
-    compare("CPU time of a short run", "µs", 9, |own| cpu_time(RUNS, || search(own, 5)));
+    compare("run of a search", "µs", 61, |own| time(RUNS, || search(own, 100, RUNS, 1)));
+    compare("CPU time of a short run", "µs", 9, |own| cpu_time(RUNS, || search(own, 5, RUNS, 1)));
+    for (workload, jobs) in [("the same in a long search", 1), ("the same with two jobs", 2)] {
+        compare(workload, "µs", 5, |own| cpu_time(MANY_RUNS, || search(own, 5, MANY_RUNS, jobs)));
+    }
     compare("start and end of a process", "µs", 9, |own| {
         time(PROCESSES, || {
             processes(own, PROCESSES);
