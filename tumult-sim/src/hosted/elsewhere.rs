@@ -47,7 +47,7 @@ pub(crate) mod rewind {
     }
     pub(crate) const fn prepare() {}
     pub(crate) const fn watch() {}
-    pub(crate) const fn is_undone() -> bool {
+    pub(crate) const fn can_be_undone() -> bool {
         false
     }
 }

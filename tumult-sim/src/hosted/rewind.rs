@@ -8,7 +8,7 @@ use super::thread::spares;
 use super::{files, strict};
 use crate::host::{self, Lane};
 
-pub(crate) use strict::{is_undone, watch};
+pub(crate) use strict::{can_be_undone, watch};
 
 /// Returns whether runs of this program can be undone. Other allocators than glibc's change their mappings at any time.
 pub(crate) fn is_possible() -> bool {
@@ -19,7 +19,7 @@ pub(crate) fn is_possible() -> bool {
 pub(crate) fn prepare() {
     // The watchdog would do this in a slow run only, and it may share its heap with threads of the run.
     host::real::libc_code();
-    // The first use of a file would ask the kernel for it.
+    // The first use of a file would ask the kernel for this path.
     files::executable();
     spares::prepare();
     strict::prepare_watch();

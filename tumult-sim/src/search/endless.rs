@@ -36,10 +36,12 @@ impl Watched {
         let look_ms = warn * 500;
         // The number of polls at the last look, and the time that the thread has spent since it changed.
         let (mut last, mut cpu_ms, mut all_ms) = (None, 0, 0);
-        let mut runs = 1;
+        let mut last_runs = 1;
         while !wait(has_ended, look_ms) {
             // A look interrupts the thread, so short runs are left alone.
-            let is_long = std::mem::replace(&mut runs, self.runs.load(Ordering::Relaxed)) == runs;
+            let runs = self.runs.load(Ordering::Relaxed);
+            let is_long = runs == last_runs;
+            last_runs = runs;
             let (thread, seed) = (self.thread.load(Ordering::Relaxed), Seed(self.seed.load(Ordering::Relaxed)));
             let (now, spent) = (is_long.then(|| polls(thread)).flatten(), spent_ms(thread, cpu_ms, look_ms));
             cpu_ms = spent.0;
@@ -55,8 +57,8 @@ impl Watched {
             } else if before_ms < warn * 1_000 && all_ms >= warn * 1_000 {
                 let seen = look(thread).map(|seen| format!("\n{seen}")).unwrap_or_default();
                 fork::say(format_args!(
-                    "tumult: seed {seed} cannot continue, because it has not awaited anything for {warn} s; the program is \
-                 aborted after {abort} s (TUMULT_WATCHDOG){seen}"
+                    "tumult: seed {seed} cannot continue, because it has not awaited anything for {warn} s; the program \
+                     is aborted after {abort} s (TUMULT_WATCHDOG){seen}"
                 ));
             }
         }

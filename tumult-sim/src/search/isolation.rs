@@ -15,8 +15,7 @@ use crate::sim::{RunOutcome, SimConfig};
 /// Whether each run of a search has its own process.
 ///
 /// Such a run shares no statics with other runs. If it aborts, crashes, exits or runs out of memory, the run fails and
-/// the test process continues. The cost is at most a fork, about a millisecond: a process that can undo its run
-/// makes the next one too.
+/// the test process continues. The cost is at most a fork: a process that can undo its run makes the next one too.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Isolation {
     /// Only runs with unmodified programs have their own process; the others share the process of the test.

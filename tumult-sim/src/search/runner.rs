@@ -40,6 +40,13 @@ pub(crate) struct Runner<'a> {
     pub(super) isolator: Arc<Isolator>,
 }
 
+/// A run that a worker has claimed.
+struct Claimed {
+    number: u64,
+    case: u64,
+    config: SimConfig,
+}
+
 impl<'a> Runner<'a> {
     /// Creates a runner that runs every seed to its end.
     pub(crate) fn new(test: Test<'a>, config: SimConfig, jobs: usize) -> Self {
@@ -67,15 +74,14 @@ impl<'a> Runner<'a> {
 
     /// Makes one run with these settings, in its own process if it needs one.
     pub(crate) fn run_as(&self, config: &SimConfig, record: bool, padding: Padding) -> RunOutcome {
-        let config = SimConfig { record, ..config.clone() };
         let mut outcome = None;
         if !self.isolator.is_on() {
             in_series(None, config.seed, &mut || {
-                outcome = self.try_here(config.clone(), padding);
+                outcome = self.try_here(SimConfig { record, ..config.clone() }, padding);
                 None
             });
         }
-        outcome.unwrap_or_else(|| self.apart(&config, record))
+        outcome.unwrap_or_else(|| self.apart(config, record))
     }
 
     /// Makes one run on the calling thread, which is new. Returns `None` if this and all further runs need their own
@@ -119,33 +125,34 @@ impl<'a> Runner<'a> {
         let claim = || {
             let n = next.fetch_add(1, Ordering::Relaxed);
             let late = n > 0 && self.deadline.is_some_and(|at| Instant::now() >= at);
-            (n < end && n <= failed.load(Ordering::Relaxed) && !late).then(|| (n, case(n)))
+            (n < end && n <= failed.load(Ordering::Relaxed) && !late).then(|| {
+                let (case, config) = case(n);
+                Claimed { number: n, case, config }
+            })
         };
+        let seed_here = |run: &Option<Claimed>| Some(run.as_ref()?.config.seed).filter(|_| !self.isolator.is_on());
         let worker = || {
             let mut kept = vec![];
-            let mut finish = |(n, (case, config)): (u64, (u64, SimConfig)), outcome: RunOutcome| {
+            let mut finish = |run: Claimed, outcome: RunOutcome| {
                 if self.stops_at_failure && outcome.failure.is_some() {
-                    failed.fetch_min(n, Ordering::Relaxed);
+                    failed.fetch_min(run.number, Ordering::Relaxed);
                 }
-                kept.push((n, case, keep(&config, outcome)));
-                claim()
+                kept.push((run.number, run.case, keep(&run.config, outcome)));
             };
             let mut claimed = claim();
-            let runs_here = |claimed: &Option<(u64, (u64, SimConfig))>| {
-                claimed.as_ref().filter(|_| !self.isolator.is_on()).map(|(_, (_, config))| config.seed)
-            };
-            if let Some(seed) = runs_here(&claimed) {
+            if let Some(seed) = seed_here(&claimed) {
                 in_series(Lane::start().as_ref(), seed, &mut || {
-                    let (_, (_, config)) = claimed.as_ref()?;
-                    let outcome = self.try_here(config.clone(), Padding::NONE)?;
-                    claimed = finish(claimed.take()?, outcome);
-                    runs_here(&claimed)
+                    let outcome = self.try_here(claimed.as_ref()?.config.clone(), Padding::NONE)?;
+                    finish(claimed.take()?, outcome);
+                    claimed = claim();
+                    seed_here(&claimed)
                 });
             }
+            // This and all further runs need their own process.
             while let Some(run) = claimed {
-                let (_, (_, config)) = &run;
-                let outcome = self.apart(config, config.record);
-                claimed = finish(run, outcome);
+                let outcome = self.apart(&run.config, run.config.record);
+                finish(run, outcome);
+                claimed = claim();
             }
             kept
         };

@@ -27,7 +27,10 @@ pub(super) fn in_series(lane: Option<&Lane>, first: Seed, step: &mut (dyn FnMut(
     let mut next = Some(name(first));
     while let Some(name) = next {
         let (running, ended) = channel::<()>();
-        let run = || (step(), drop(running)).0;
+        let run = || {
+            let _running = running;
+            step()
+        };
         next = thread::scope(|scope| match thread::Builder::new().name(name.clone()).spawn_scoped(scope, run) {
             // A run catches the panics of its test, so a panic that arrives here is a defect of this library.
             Ok(handle) => {

@@ -36,7 +36,7 @@ pub(crate) fn fix_addresses(command: &mut Command) {
     if !std::env::var_os(LIBRARIES).is_some_and(|folders| has_library_of(&folders)) {
         command.env_remove(LIBRARIES);
     }
-    // The kernel would write to the memory of each thread, which restoring the memory undoes.
+    // With restartable sequences, the kernel keeps state in the memory of each thread, which a snapshot would overwrite.
     let mut tunables = std::env::var_os(TUNABLES).unwrap_or_default();
     tunables.push(if tunables.is_empty() { "" } else { ":" });
     tunables.push("glibc.pthread.rseq=0");

@@ -79,6 +79,7 @@ pub(super) struct Files {
 }
 
 impl Files {
+    /// Returns `None` if the system does not have them.
     pub(super) fn open() -> Option<Self> {
         Some(Self { page_table: File::open("/proc/self/pagemap").ok()?, sizes: File::open("/proc/self/statm").ok()? })
     }

@@ -39,6 +39,7 @@ pub(super) fn release() {
     apply();
 }
 
+/// Returns whether calls that bypass libc are trapped.
 pub(super) fn are_trapped() -> bool {
     ARE_TRAPPED.load(Ordering::Relaxed)
 }

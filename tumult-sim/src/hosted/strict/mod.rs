@@ -27,7 +27,7 @@ pub(super) use atomics::{calls_before, has_called, starts};
 #[cfg(target_arch = "x86_64")]
 pub(super) use watch::prepare_watch;
 #[cfg(target_arch = "x86_64")]
-pub(crate) use watch::{is_undone, watch};
+pub(crate) use watch::{can_be_undone, watch};
 
 /// Enables the traps for the calling kernel thread, until [`end`]. On older kernels the operations stay real;
 /// docs/reference/linux.md lists the required versions.
@@ -153,6 +153,6 @@ pub(crate) const fn watch() {}
 
 /// Returns false, as no run is watched.
 #[cfg(not(target_arch = "x86_64"))]
-pub(crate) const fn is_undone() -> bool {
+pub(crate) const fn can_be_undone() -> bool {
     false
 }

@@ -68,7 +68,7 @@ pub(crate) fn watch() {
 }
 
 /// Returns whether the run has ended with its watch on, and has removed its traps.
-pub(crate) fn is_undone() -> bool {
+pub(crate) fn can_be_undone() -> bool {
     host::watch::is_on() && !calls::are_trapped()
 }
 

@@ -87,15 +87,15 @@ fn obey(mut link: UnixStream, runner: &Runner<'_>) -> io::Result<()> {
                 let mut order = received.take();
                 link::read(&mut from, &mut order).expect("failed to receive the order of the run");
                 let outcome = perform(&order, runner, lane, Extras { memory: Some(memory), room: room.take() });
-                let is_undone = rewind::is_undone() && outcome.recording.is_none();
+                let can_be_undone = rewind::can_be_undone() && outcome.recording.is_none();
                 wire::write(&mut to, outcome).expect("failed to send the outcome of the run");
                 // Freeing it could unmap it.
                 received.set(order);
-                if let Some(code) = reports.filter(|_| !is_undone) {
+                if let Some(code) = reports.filter(|_| !can_be_undone) {
                     // Without a report, the next runs take longer.
                     let _ = code.report();
                 }
-                is_undone
+                can_be_undone
             };
             // An empty piece would end the answer. A write error here shows again at the next read.
             let mut answer = |bytes: &[u8]| {
