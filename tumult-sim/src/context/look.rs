@@ -68,29 +68,43 @@ pub(crate) fn polls(kernel_thread: i32) -> Option<u64> {
 /// The work of a thread that has computed for a long time.
 pub(crate) struct Seen {
     process: String,
-    stack: Backtrace,
+    /// The lines of the program, innermost first.
+    lines: Vec<String>,
 }
 
 /// Returns what the kernel thread computes; `None` if it executes no process of a run, or never leaves libc.
 pub(crate) fn look(kernel_thread: i32) -> Option<Seen> {
-    static SEEN: Mutex<Option<Seen>> = Mutex::new(None);
-    let tell = || here().is_some_and(|seen| SEEN.try_lock().map(|mut place| *place = Some(seen)).is_ok());
-    let is_told = real::call_on(kernel_thread, tell);
-    SEEN.lock().unwrap_or_else(PoisonError::into_inner).take().filter(|_| is_told)
+    // Some instructions have no line, so that the innermost function would be missing.
+    const SAMPLES: u32 = 3;
+    let resolve = |(process, stack): Sample| Seen { process, lines: Locator::new().program_frames(&stack.to_string()) };
+    (0..SAMPLES).map_while(|_| sample(kernel_thread)).map(resolve).max_by_key(|seen| seen.lines.len())
 }
 
-fn here() -> Option<Seen> {
+/// The name of a process, and the stack of its thread.
+type Sample = (String, Backtrace);
+
+fn sample(kernel_thread: i32) -> Option<Sample> {
+    // The watchdogs of several jobs may look at the same time.
+    static ONE: Mutex<()> = Mutex::new(());
+    static TAKEN: Mutex<Option<Sample>> = Mutex::new(None);
+    let _one = ONE.lock().unwrap_or_else(PoisonError::into_inner);
+    let tell = || here().is_some_and(|sample| TAKEN.try_lock().map(|mut place| *place = Some(sample)).is_ok());
+    let is_told = real::call_on(kernel_thread, tell);
+    TAKEN.lock().unwrap_or_else(PoisonError::into_inner).take().filter(|_| is_told)
+}
+
+fn here() -> Option<Sample> {
     let run = try_current().filter(|run| run.is_here())?;
     // The simulator itself is at work if the world is borrowed.
     let world = run.world.try_borrow().ok()?;
     let process = world.actor().map(|actor| world.processes.get(actor.process).name.to_string())?;
-    Some(Seen { process, stack: Backtrace::force_capture() })
+    Some((process, Backtrace::force_capture()))
 }
 
 impl fmt::Display for Seen {
     /// Writes the process and the lines of its program, innermost first.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "process `{}` computes at", self.process)?;
-        Locator::new().program_frames(&self.stack.to_string()).iter().try_for_each(|line| write!(f, "\n    {line}"))
+        self.lines.iter().try_for_each(|line| write!(f, "\n    {line}"))
     }
 }
