@@ -10,7 +10,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use tumult_sim::fault::{Condition, Fault, Profile};
-use tumult_sim::net::{TcpListener, TcpStream};
+use tumult_sim::net::{TcpListener, TcpStream, UdpSocket};
+use tumult_sim::task::spawn;
+use tumult_sim::time::{sleep, timeout};
 use tumult_sim::trace::TraceHash;
 use tumult_sim::{Bytes, Process, Schedule, Seed, Sim, SimConfig};
 
@@ -19,7 +21,7 @@ const MS: fn(u64) -> Duration = Duration::from_millis;
 type Trouble = fn(&mut Sim, [Process; 4]);
 
 /// Each scenario's name, the order in which its tasks run, and its faults.
-const SCENARIOS: [(&str, Schedule, Trouble); 15] = [
+const SCENARIOS: [(&str, Schedule, Trouble); 16] = [
     ("kill", Schedule::Random, |sim, [n1, ..]| sim.fault(Fault::kill(n1).lasting(MS(400)).at(MS(300)))),
     ("power loss", Schedule::Random, |sim, [n1, n2, ..]| {
         sim.fault(Fault::power_loss(n1).lasting(MS(300)).at(MS(200)));
@@ -70,7 +72,45 @@ const SCENARIOS: [(&str, Schedule, Trouble); 15] = [
     ("swarm, pct", Schedule::Pct(3), |sim, _| {
         sim.draw_faults(Profile::swarm().spare("client").every(MS(50)), MS(1500));
     }),
+    ("crowd", Schedule::Random, |sim, _| crowd(sim)),
 ];
+
+/// Adds so many tasks that their state is loaded ahead. They send datagrams with time-outs, and some use connections.
+fn crowd(sim: &mut Sim) {
+    sim.links().loss(0.05);
+    let echo = sim.process("echo", || async {
+        let listener = TcpListener::bind(80).await.unwrap();
+        spawn(async move {
+            loop {
+                let (mut stream, _) = listener.accept().await.unwrap();
+                spawn(async move { stream.write_all(b"hello").await });
+            }
+        });
+        let socket = UdpSocket::bind(9).await.unwrap();
+        loop {
+            let (_, from) = socket.recv_from(&mut [0; 4]).await.unwrap();
+            socket.send_to(b"echo", from).await.unwrap();
+        }
+    });
+    for host in 0..10 {
+        sim.process(&format!("crowd-{host}"), async move || {
+            for n in 0..450 {
+                spawn(async move {
+                    let socket = UdpSocket::bind(0).await.unwrap();
+                    for round in 0..3 {
+                        sleep(MS(1 + n % 7)).await;
+                        socket.send_to(b"call", (echo, 9)).await.unwrap();
+                        let _ = timeout(MS(2 + round), socket.recv_from(&mut [0; 4])).await;
+                    }
+                    if n % 50 == 0 {
+                        TcpStream::connect((echo, 80)).await.unwrap().read_to_end(&mut vec![]).await.unwrap();
+                    }
+                });
+            }
+            sleep(MS(1000)).await;
+        });
+    }
+}
 
 /// Adds two processes: a writer that sends 200 KB over TCP, and a reader.
 fn streams(sim: &mut Sim) {
@@ -83,7 +123,7 @@ fn streams(sim: &mut Sim) {
         stream.write_all(b"all of it").await.unwrap();
     });
     sim.client("writer", || async {
-        tumult_sim::time::sleep(MS(1)).await;
+        sleep(MS(1)).await;
         let mut stream = TcpStream::connect("reader:80").await.unwrap();
         for n in 0..100_u8 {
             stream.write_all(&[n; 2000]).await.unwrap();

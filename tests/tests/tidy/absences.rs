@@ -32,7 +32,7 @@ const ABSENCES: &[Absence] = &[
             "unsafe",
         ],
         within: MACHINE,
-        except: &[],
+        except: &["tumult-sim/src/base/cache.rs"],
     },
     Absence {
         invariant: 3,
@@ -51,6 +51,7 @@ const ABSENCES: &[Absence] = &[
         words: &["unsafe"],
         within: &[SIM, "tumult-macros/", "models/", "invariants/", "failure_modes/", "cargo-tumult/"],
         except: &[
+            "tumult-sim/src/base/cache.rs",
             "tumult-sim/src/context/",
             "tumult-sim/src/host/",
             "tumult-sim/src/hosted/",

@@ -93,6 +93,24 @@ impl Counter {
     /// Returns 64 uniformly random bits for slot `slot` of number `number`.
     #[inline(always)]
     pub const fn draw(self, number: u64, slot: u64) -> u64 {
+        let (t, y) = self.four_rounds(number, slot);
+        let x = t.rotate_left(32);
+        t ^ (x.wrapping_mul(x).wrapping_add(y) >> 32)
+    }
+
+    /// Returns a draw if its upper 53 bits are less than `bound`. For a low bound, this is faster than the draw.
+    #[inline(always)]
+    pub(crate) fn draw_less_than(self, bound: u64, number: u64, slot: u64) -> Option<u64> {
+        // The fifth round changes only the lower 32 bits, which are 21 of the 53.
+        if self.four_rounds(number, slot).0 >> 11 >= bound + (1 << 21) {
+            return None;
+        }
+        Some(self.draw(number, slot)).filter(|draw| draw >> 11 < bound)
+    }
+
+    /// Returns the result of the fourth round, and the term that the fifth one adds.
+    #[inline(always)]
+    const fn four_rounds(self, number: u64, slot: u64) -> (u64, u64) {
         debug_assert!(slot < Self::SLOTS);
         let key = self.0;
         let mut x = (number.wrapping_mul(Self::SLOTS) + slot).wrapping_mul(key);
@@ -101,10 +119,7 @@ impl Counter {
         x = x.wrapping_mul(x).wrapping_add(y).rotate_left(32);
         x = x.wrapping_mul(x).wrapping_add(z).rotate_left(32);
         x = x.wrapping_mul(x).wrapping_add(y).rotate_left(32);
-        x = x.wrapping_mul(x).wrapping_add(z);
-        let t = x;
-        x = x.rotate_left(32);
-        t ^ (x.wrapping_mul(x).wrapping_add(y) >> 32)
+        (x.wrapping_mul(x).wrapping_add(z), y)
     }
 
     /// A draw in the middle of every distribution, for decisions that are not random. (The low half is the angle of a
@@ -201,6 +216,17 @@ impl fmt::Debug for Stream {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    proptest::proptest! {
+        #[test]
+        fn bounded_draw_equals_the_full_one(key: u64, number: u64, near in -(1_i64 << 22)..1 << 22) {
+            let (counter, number) = (Counter::new(key), number / Counter::SLOTS);
+            let draw = counter.draw(number, 1);
+            for bound in [0, 1, near].map(|distance| (draw >> 11).saturating_add_signed(distance)) {
+                assert_eq!(counter.draw_less_than(bound, number, 1), Some(draw).filter(|draw| draw >> 11 < bound));
+            }
+        }
+    }
 
     #[test]
     fn keys_are_reproducible_and_distinct() {

@@ -1,6 +1,7 @@
 //! The lowest layer: units, IDs, seeds, keys and random streams, effects, errors. It imports no other module of the
 //! crate.
 
+mod cache;
 mod choices;
 mod disk_change;
 mod effect;
@@ -16,6 +17,7 @@ mod time;
 mod traffic;
 mod zone;
 
+pub(crate) use cache::prefetch;
 pub use choices::Choices;
 pub(crate) use choices::{Branch, Drawn, EARLY_WAKE, Fired, MessageName, SUSPENSION, Step};
 pub use disk_change::{DiskChange, Latent};

@@ -1,11 +1,12 @@
 //! Polls the futures of a run's tasks, and catches their panics.
 
 use std::backtrace::Backtrace;
+use std::mem::ManuallyDrop;
 use std::pin::Pin;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, Waker};
 
 use super::{BoxFuture, Run, panics};
-use crate::base::ProcessId;
+use crate::base::{ProcessId, prefetch};
 use crate::host;
 use crate::kernel::task::TaskId;
 use crate::kernel::world::Actor;
@@ -15,46 +16,37 @@ impl Run {
     /// has no future, and counts as waiting.
     #[inline(always)]
     pub(crate) fn poll(&self, id: TaskId) -> Option<Poll<()>> {
-        let future: *mut (dyn Future<Output = ()> + 'static) = match &mut self.futures.borrow_mut()[id.index() as usize]
-        {
-            // SAFETY: the future is not moved.
-            Some(future) => unsafe { future.as_mut().get_unchecked_mut() },
-            None => return Some(Poll::Pending),
+        self.poll_with(id, self.wakers.make(id))
+    }
+
+    #[inline(always)]
+    fn poll_with(&self, id: TaskId, waker: Waker) -> Option<Poll<()>> {
+        // The waker owns nothing, and dropping it would be an indirect call.
+        let waker = ManuallyDrop::new(waker);
+        // SAFETY: the vector is borrowed only for single steps that run no user code, and so poll nothing.
+        let Some(Some(future)) = unsafe { &mut *self.futures.as_ptr() }.get_mut(id.index() as usize) else {
+            return Some(Poll::Pending);
         };
         // SAFETY: the future is on the heap, so it stays where it is if the poll spawns a task and the vector grows.
         // Only the executor drops futures, and not during a poll: a process cannot call the executor, because that
         // needs exclusive access to the `Sim`.
-        let future = unsafe { Pin::new_unchecked(&mut *future) };
-        // The waker owns nothing, and dropping it would be an indirect call.
-        let waker = std::mem::ManuallyDrop::new(self.waker(id));
+        let future = unsafe { Pin::new_unchecked(&mut *std::ptr::from_mut(future.as_mut().get_unchecked_mut())) };
         unless_panic(|| future.poll(&mut Context::from_waker(&waker)))
     }
 
     /// Starts to load the futures of tasks into the cache, so that the processor waits for many of them at once.
-    #[cold]
-    pub(crate) fn load_ahead(&self, tasks: &[TaskId]) {
-        let mut futures = self.futures.borrow_mut();
-        for id in tasks {
-            if let Some(future) = &mut futures[id.index() as usize] {
-                // SAFETY: the future is not moved.
-                prefetch(std::ptr::from_mut(unsafe { future.as_mut().get_unchecked_mut() }).cast());
-            }
-        }
-    }
-
-    /// Notes the stack of the caller, who starts to wait, if a report needs it.
-    #[inline]
-    pub(super) fn note_await(&self) {
-        if self.looks.get() {
-            self.note_stack();
-        }
-    }
-
-    #[cold]
     #[inline(never)]
-    fn note_stack(&self) {
-        self.looks.set(false);
-        *self.seen.borrow_mut() = Some(host::outside(Backtrace::force_capture));
+    pub(crate) fn load_ahead(&self, tasks: &[TaskId]) {
+        let futures = self.futures.borrow();
+        let slots = tasks.iter().filter_map(|id| futures.get(id.index() as usize));
+        slots.clone().for_each(prefetch);
+        slots.flatten().for_each(|future| prefetch(&**future));
+    }
+
+    /// Notes the stack of the caller, who starts to wait, unless an earlier wait has done that.
+    #[inline(never)]
+    pub(super) fn note_stack(&self) {
+        self.seen.borrow_mut().get_or_insert_with(|| host::outside(Backtrace::force_capture));
     }
 
     /// Returns the stack of a task that waits. The task is polled once more, without effects: a future may be polled at
@@ -63,11 +55,9 @@ impl Run {
         let _inert = self.inert();
         let actor = Some(Actor { process, task: Some(id) });
         let before = self.world.borrow_mut().act(actor);
-        self.looks.set(true);
-        if self.poll(id).is_none() {
+        if self.poll_with(id, self.wakers.noting(id)).is_none() {
             panics::take();
         }
-        self.looks.set(false);
         self.world.borrow_mut().act(before);
         self.seen.take()
     }
@@ -80,17 +70,6 @@ impl Run {
             futures.resize_with(at + 1, || None);
         }
         futures[at] = Some(future);
-    }
-}
-
-/// Starts to load three cache lines, which contain the state of most futures. Does nothing on other processors.
-#[cfg_attr(not(target_arch = "x86_64"), expect(unused_variables, reason = "there is no stable function for it"))]
-fn prefetch(at: *const i8) {
-    #[cfg(target_arch = "x86_64")]
-    for line in 0..3 {
-        use std::arch::x86_64::{_MM_HINT_T0, _mm_prefetch};
-        // SAFETY: a prefetch accesses no memory, so any address is valid.
-        unsafe { _mm_prefetch::<_MM_HINT_T0>(at.wrapping_add(64 * line)) };
     }
 }
 

@@ -24,7 +24,7 @@ pub(crate) type BoxFuture = Pin<Box<dyn Future<Output = ()>>>;
 pub(crate) type Factory = Rc<dyn Fn() -> BoxFuture>;
 
 /// Checks the invariants of an observed value that has changed.
-type OnChange = Box<dyn Fn(&Run)>;
+type OnChange = Box<dyn Fn()>;
 
 /// A rule on packets.
 pub(crate) type Rule = Rc<dyn Fn(&PacketView<'_>) -> PacketAction>;
@@ -114,8 +114,7 @@ pub(crate) struct Run {
     inert: Cell<bool>,
     /// Whether the executor is running.
     pub(crate) executes: Cell<bool>,
-    /// Whether the next wait of a task is looked for, and the stack of that wait.
-    pub(super) looks: Cell<bool>,
+    /// The stack of a wait that a report looks for.
     pub(super) seen: RefCell<Option<Backtrace>>,
 }
 
@@ -189,7 +188,6 @@ impl Run {
             seeding: Cell::new(false),
             inert: Cell::new(false),
             executes: Cell::new(false),
-            looks: Cell::new(false),
             seen: RefCell::default(),
         })
     }
@@ -261,16 +259,16 @@ impl Run {
     }
 
     /// Has `check` called when an observed value has changed, after the functions that were added before.
-    pub(crate) fn on_change(&self, observed: u32, check: impl Fn(&Self) + 'static) {
+    pub(crate) fn on_change(&self, observed: u32, check: impl Fn() + 'static) {
         let mut all = self.on_change.borrow_mut();
         let len = all.len().max(observed as usize + 1);
         all.resize_with(len, || None);
         let place = &mut all[observed as usize];
         *place = Some(match place.take() {
             None => Box::new(check),
-            Some(earlier) => Box::new(move |run| {
-                earlier(run);
-                check(run);
+            Some(earlier) => Box::new(move || {
+                earlier();
+                check();
             }),
         });
     }
@@ -279,7 +277,7 @@ impl Run {
     #[inline(always)]
     pub(crate) fn check(&self, observed: u32) {
         if let Some(Some(check)) = self.on_change.borrow_mut().get(observed as usize) {
-            check(self);
+            check();
         }
     }
 

@@ -25,9 +25,13 @@ pub(super) struct Detail {
 pub(super) fn new_run() -> u16 {
     loop {
         let id = NEXT.fetch_add(1, Ordering::Relaxed) as u16;
-        if id != 0 {
-            MARKS[usize::from(id / 64)].fetch_and(!(1 << (id % 64)), Ordering::Relaxed);
+        // Other jobs read the same word at every instant, so it is written only if necessary.
+        let mark = Mark::of(id);
+        if mark.is_set() {
+            mark.word.fetch_and(!mark.bit, Ordering::Relaxed);
             DETAILS.lock().unwrap_or_else(std::sync::PoisonError::into_inner).retain(|d| d.run != id);
+        }
+        if id != 0 {
             return id;
         }
     }

@@ -4,7 +4,7 @@ use std::task::{RawWaker, RawWakerVTable, Waker};
 
 use super::{Run, taint, try_current};
 use crate::host;
-use crate::kernel::task::{TaskId, Waiter};
+use crate::kernel::task::{TaskId, Waiter, Waiters};
 
 #[cfg(not(target_pointer_width = "64"))]
 compile_error!("tumult-sim packs a waker into one 64-bit word: 64-bit targets only");
@@ -13,15 +13,16 @@ const RUN_SHIFT: u32 = 48;
 
 // The data of these wakers is a number that is never dereferenced and owns nothing: clone copies it, and drop does
 // nothing.
-static VTABLE: RawWakerVTable = RawWakerVTable::new(
+static VTABLE: RawWakerVTable = RawWakerVTable::new(|data| RawWaker::new(data, &VTABLE), wake, wake, |_| {});
+
+/// The functions of a waker that notes the stack on which it is cloned. The clone is an ordinary waker.
+static NOTING: RawWakerVTable = RawWakerVTable::new(
     |data| {
-        if let Some(run) = try_current() {
-            run.note_await();
-        }
+        try_current().inspect(|run| run.note_stack());
         RawWaker::new(data, &VTABLE)
     },
-    |data| wake(data as usize as u64),
-    |data| wake(data as usize as u64),
+    wake,
+    wake,
     |_| {},
 );
 
@@ -46,10 +47,20 @@ impl Wakers {
     /// Returns the waker of a task.
     #[inline(always)]
     pub(super) fn make(&self, id: TaskId) -> Waker {
+        self.with(id, self.functions)
+    }
+
+    /// Returns a waker that finds out where a task waits. It is not recognized, so each wait clones it.
+    pub(super) fn noting(&self, id: TaskId) -> Waker {
+        self.with(id, &NOTING)
+    }
+
+    #[inline(always)]
+    fn with(&self, id: TaskId, functions: &'static RawWakerVTable) -> Waker {
         let data = std::ptr::without_provenance::<()>((self.run | id.bits()) as usize);
         // SAFETY: the vtable's functions treat the data as a number; they are thread-safe (a wake from another thread
         // or run only marks the registry) and own nothing.
-        unsafe { Waker::from_raw(RawWaker::new(data, self.functions)) }
+        unsafe { Waker::from_raw(RawWaker::new(data, functions)) }
     }
 }
 
@@ -66,14 +77,23 @@ impl Run {
         self.task_of(waker).map_or_else(|| Waiter::Foreign(stored(waker)), Waiter::Task)
     }
 
-    /// Returns the task that a waker wakes, if that is one of this run. The caller is about to make the task wait.
+    /// Adds a waker to `waiters`, unless it is one of them.
+    #[inline(always)]
+    pub(crate) fn register(&self, waiters: &mut Waiters, waker: &Waker) {
+        #[inline(never)]
+        fn add(run: &Run, waiters: &mut Waiters, waker: &Waker) {
+            waiters.add(run.waiter(waker));
+        }
+        if !self.task_of(waker).is_some_and(|task| waiters.add_first(task)) {
+            add(self, waiters, waker);
+        }
+    }
+
+    /// Returns the task that a waker wakes, if that is one of this run.
     #[inline(always)]
     pub(crate) fn task_of(&self, waker: &Waker) -> Option<TaskId> {
         let bits = waker.data() as usize as u64 ^ self.wakers.run;
-        (std::ptr::eq(waker.vtable(), self.wakers.functions) && bits >> RUN_SHIFT == 0).then(|| {
-            self.note_await();
-            TaskId::from_bits(bits)
-        })
+        (std::ptr::eq(waker.vtable(), self.wakers.functions) && bits >> RUN_SHIFT == 0).then(|| TaskId::from_bits(bits))
     }
 }
 
@@ -96,8 +116,8 @@ fn of_program(waker: &Waker) -> Waker {
     guests.map_or_else(|| waker.clone(), |guests| guests.waker(waker))
 }
 
-#[inline]
-fn wake(word: u64) {
+fn wake(data: *const ()) {
+    let word = data.addr() as u64;
     let (target, id) = ((word >> RUN_SHIFT) as u16, TaskId::from_bits(word));
     match try_current() {
         Some(run) if run.id == target => {

@@ -20,23 +20,35 @@ struct ObservedCell<T> {
     value: UnsafeCell<T>,
 }
 
-// SAFETY: all access goes through `Observed::access`. It admits only the thread that currently executes the run (the
+// SAFETY: each access checks the run and borrows the cell. That admits only the thread that currently executes the run (the
 // threads of a run take turns) and rejects nested access. `T: Send` is required because the threads take turns.
 unsafe impl<T: Send> Sync for ObservedCell<T> {}
 // SAFETY: as above.
 unsafe impl<T: Send> Send for ObservedCell<T> {}
 
-/// Ends a borrow when it is dropped, also during a panic. Until then, threads of a program switch only at libc calls,
-/// because another one could access the state too.
-struct Borrow<'a> {
-    borrowed: &'a Cell<bool>,
-    _unpreempted: Unpreempted<'a>,
+impl<T> ObservedCell<T> {
+    /// Returns `run` if the state belongs to it.
+    #[inline(always)]
+    #[track_caller]
+    fn own<'a>(&self, run: Option<&'a Run>) -> &'a Run {
+        run.filter(|run| run.id == self.run).expect("an observed state was accessed outside its run")
+    }
+
+    #[inline(always)]
+    #[track_caller]
+    fn borrow(&self) -> Borrow<'_> {
+        assert!(!self.borrowed.replace(true), "an observed state was accessed while it was being updated or read");
+        Borrow(&self.borrowed)
+    }
 }
+
+/// Ends a borrow when it is dropped, also during a panic.
+struct Borrow<'a>(&'a Cell<bool>);
 
 impl Drop for Borrow<'_> {
     #[inline(always)]
     fn drop(&mut self) {
-        self.borrowed.set(false);
+        self.0.set(false);
     }
 }
 
@@ -50,13 +62,27 @@ impl<T: Send + 'static> Observed<T> {
         self.cell.id
     }
 
+    /// Begins an access. Until it ends, threads of a program switch only at libc calls, because another one could access
+    /// the state too.
     #[inline]
     #[track_caller]
-    fn access<'a>(&'a self, run: Option<&'a Run>) -> Borrow<'a> {
-        let run = run.filter(|run| run.id == self.cell.run).expect("an observed state was accessed outside its run");
-        let (borrowed, unpreempted) = (&self.cell.borrowed, run.unpreempted());
-        assert!(!borrowed.replace(true), "an observed state was accessed while it was being updated or read");
-        Borrow { borrowed, _unpreempted: unpreempted }
+    fn access<'a>(&'a self, run: Option<&'a Run>) -> (Borrow<'a>, Unpreempted<'a>) {
+        let unpreempted = self.cell.own(run).unpreempted();
+        (self.cell.borrow(), unpreempted)
+    }
+
+    /// Has the executor of `run`, which is never preempted, call `check` after each change. Its argument reads the state
+    /// with `read`.
+    #[track_caller]
+    pub(crate) fn on_change<R: 'static>(&self, run: &Run, read: fn(&T) -> R, check: impl Fn(&dyn Fn() -> R) + 'static) {
+        let cell = Arc::clone(&self.cell);
+        self.cell.own(Some(run)).on_change(cell.id, move || {
+            check(&|| {
+                let _borrow = cell.borrow();
+                // SAFETY: this is the only access, and only the state's own run calls the function.
+                read(unsafe { &*cell.value.get() })
+            });
+        });
     }
 
     /// Updates the state. The invariants over it are checked before another task runs.
@@ -100,14 +126,7 @@ impl<T: Send + 'static> Observed<T> {
     #[inline]
     #[track_caller]
     pub fn read<R>(&self, read: impl FnOnce(&T) -> R) -> R {
-        self.read_in(try_current(), read)
-    }
-
-    /// Reads the state on a thread that is in `run`.
-    #[inline(always)]
-    #[track_caller]
-    pub(crate) fn read_in<'a, R>(&self, run: impl Into<Option<&'a Run>>, read: impl FnOnce(&T) -> R) -> R {
-        let _borrow = self.access(run.into());
+        let _borrow = self.access(try_current());
         // SAFETY: as in `update`.
         read(unsafe { &*self.cell.value.get() })
     }
@@ -132,7 +151,7 @@ fn changed(run: &Run, id: u32, note: Option<&str>) {
         Some(note) => (Kind::Note, world.core.pair(process, 0), note),
     };
     world.core.trace.note(world.core.now, kind, word, 0, text.as_bytes());
-    world.core.out.dirty.push(id);
+    world.core.out.agenda.changed(id);
 }
 
 impl<T> Clone for Observed<T> {

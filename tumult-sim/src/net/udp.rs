@@ -213,12 +213,13 @@ impl UdpSocket {
         Ok(bytes.len())
     }
 
-    /// Handles the usual case: a datagram from an ordinary socket to one process.
+    /// Handles the usual case: a datagram from an ordinary socket to another process.
     #[inline(never)]
     fn send_to_process(&self, world: &mut World, bytes: &[u8], ip: Ipv4Addr, port: u16) -> io::Result<()> {
         if let Some(process) = process_at(ip)
             && world.is_living_actor(self.process)
-            && bytes.len() <= LONGEST
+            && process != self.process
+            && bytes.len() <= world.net.udp.longest
             && port > 0
             && !self.special.load(Ordering::Relaxed)
         {
@@ -402,7 +403,8 @@ impl UdpSocket {
         let taken = world.net.stacks.take(
             self.id,
             &mut world.net.packets,
-            || run.waiter(cx.waker()),
+            #[inline(always)]
+            |readers| run.register(readers, cx.waker()),
             #[inline(always)]
             |p| {
                 world.core.trace.also(p.cause);

@@ -133,7 +133,7 @@ impl Search {
             coverage.add(&b.sites);
         }
         let failing = |(place, (case, b)): (usize, &(u64, Brief))| {
-            Some((b.case(*case, place as u64, runner), b.failure.clone()?))
+            b.failure.clone().map(|failure| (b.case(*case, place as u64, runner), failure))
         };
         let failed = if let Some((case, failure)) = briefs.iter().enumerate().find_map(failing) {
             let diagnosed = diagnosis.of_failing(&case, &failure, &coverage);

@@ -53,7 +53,7 @@ impl Sim {
             return self.run.fail(Cause::Setup { message }, None);
         }
         for id in self.processes() {
-            if !self.config.choices.absent.contains(&self.name(id)) {
+            if !self.config.choices.absent.iter().any(|absent| *absent == self.name(id)) {
                 self.run.world.borrow_mut().start(id);
             }
         }

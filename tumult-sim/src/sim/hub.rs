@@ -48,14 +48,14 @@ impl Hub {
         of: &Observed<T>,
         when: When,
     ) {
-        let (hub, observed) = (Rc::clone(self), of.clone());
+        let hub = Rc::clone(self);
         let check = self.checks.add(of.id(), when, invariant.info, {
             let observed = of.clone();
             Box::new(move || observed.read(invariant.check))
         });
         if when != When::AtEnd {
-            run.on_change(of.id(), move |run| {
-                if let Some(what) = check.failure(|| observed.read_in(run, invariant.check)) {
+            of.on_change(run, invariant.check, move |verdict| {
+                if let Some(what) = check.failure(verdict) {
                     hub.failed(&check, what);
                 }
             });

@@ -135,7 +135,7 @@ impl Sim {
         });
         run.world.borrow_mut().sites.buggify = config.buggify;
         if config.manner.features {
-            run.world.borrow_mut().core.trace.collect_features();
+            run.world.borrow_mut().collect_features();
         }
         if config.record && config.manner.sites != Sites::None {
             run.world.borrow_mut().core.trace.locate_by(Box::new(Locator::new()));

@@ -73,6 +73,12 @@ impl Drop for Occupied<'_> {
 }
 
 fn steps(run: &Run, limit: Time, mut until: Until<'_>) -> Stop {
+    // While at least this many clients have not finished, only the limit ends the steps.
+    let enough_clients = match until {
+        Until::Limit => 0,
+        Until::Clients => 1,
+        Until::Condition(_) => usize::MAX,
+    };
     let mut world = run.world.borrow_mut();
     loop {
         match world.next() {
@@ -88,6 +94,10 @@ fn steps(run: &Run, limit: Time, mut until: Until<'_>) -> Stop {
                 drop(world);
                 attend(run);
             }
+            Next::Load => {
+                run.load_ahead(world.tasks_ahead());
+                continue;
+            }
             Next::Stall(process) => {
                 let polls = world.config().microstep_limit;
                 drop(world);
@@ -99,24 +109,16 @@ fn steps(run: &Run, limit: Time, mut until: Until<'_>) -> Stop {
                     run.fail(Cause::Tainted { what: run.tainted().unwrap_or_default() }, None);
                     return Stop::Failed;
                 }
-                match &mut until {
-                    Until::Limit => {}
-                    Until::Clients if world.primaries_left > 0 => {}
-                    Until::Clients => return Stop::Done,
-                    Until::Condition(is_true) => {
-                        drop(world);
-                        if run.outside_any_process(is_true) {
-                            return Stop::Done;
-                        }
-                        world = run.world.borrow_mut();
+                if world.primaries_left < enough_clients {
+                    let Until::Condition(is_true) = &mut until else { return Stop::Done };
+                    drop(world);
+                    if run.outside_any_process(is_true) {
+                        return Stop::Done;
                     }
+                    world = run.world.borrow_mut();
                 }
                 match world.advance(limit) {
                     Advance::Moved => continue,
-                    Advance::Crowded => {
-                        run.load_ahead(world.core.tasks.woken());
-                        continue;
-                    }
                     Advance::Reached => return Stop::Reached,
                     Advance::Empty => return Stop::Empty,
                 }
@@ -218,7 +220,7 @@ fn attend(run: &Run) {
     loop {
         let (garbage, wakes, ended, starts, cues) = {
             let mut world = run.world.borrow_mut();
-            world.core.out.any = false;
+            world.core.out.agenda.attend();
             let out = &mut world.core.out;
             (
                 std::mem::take(&mut out.garbage),
@@ -247,7 +249,7 @@ fn attend(run: &Run) {
         for process in starts {
             start(run, process);
         }
-        if run.failed.get() || !run.world.borrow().core.out.any {
+        if run.failed.get() || !run.world.borrow().core.out.agenda.has_deferred() {
             return;
         }
     }
@@ -256,7 +258,7 @@ fn attend(run: &Run) {
 /// Checks the invariants of the observed values that have changed.
 fn check(run: &Run) {
     loop {
-        let Some(observed) = run.world.borrow_mut().core.out.dirty.pop() else { return };
+        let Some(observed) = run.world.borrow_mut().core.out.agenda.take_change() else { return };
         run.check(observed);
     }
 }

@@ -56,32 +56,50 @@ impl Sleep {
         with(|w| w.now() >= self.until && w.left_until(self.deadline_ns).is_none())
     }
 
-    /// Returns whether the clock of the process has reached the deadline, once virtual time has reached `until`. If the
-    /// clock has slowed down, `until` is moved.
-    #[inline(never)]
-    fn has_ended(&mut self, world: &World) -> bool {
-        // The timer has fired, or was never set.
-        self.timer = None;
-        world.surely_shows(self.deadline_ns) || self.has_ended_by_clock(world)
+    /// Polls the deadline of a time-out. Usually that sets a timer which needs no entry in the event queue.
+    #[inline(always)]
+    pub(super) fn poll_deadline(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        let run = current();
+        if self.timer.is_none()
+            && let Some(task) = run.task_of(cx.waker())
+            && let core = &mut run.world.borrow_mut().core
+            && core.now < self.until
+            && let Some(timer) = core.timers.set_held(&mut core.queue, self.until, task, core.trace.step())
+        {
+            self.timer = Some(timer);
+            return Poll::Pending;
+        }
+        if self.ends(run, cx.waker()) { Poll::Ready(()) } else { Poll::Pending }
     }
 
+    /// Returns whether the wait has ended. Otherwise makes the timer wake `waker`.
+    #[inline(never)]
+    fn ends(&mut self, run: &Run, waker: &Waker) -> bool {
+        let mut world = run.world.borrow_mut();
+        if world.now() >= self.until {
+            // The timer has fired, or was never set.
+            self.timer = None;
+            if world.surely_shows(self.deadline_ns) || self.has_ended_by_clock(&world) {
+                return true;
+            }
+        }
+        if self.timer.is_none()
+            && let Some(task) = run.task_of(waker)
+        {
+            self.timer = Some(world.core.set_timer(self.until, Some(Waiter::Task(task))));
+        } else {
+            drop(world);
+            self.wait_with_any(run, waker);
+        }
+        false
+    }
+
+    /// Returns whether the clock of the process has reached the deadline. If it has slowed down, `until` is moved.
     #[cold]
     fn has_ended_by_clock(&mut self, world: &World) -> bool {
         let Some(left) = world.left_until(self.deadline_ns) else { return true };
         self.until = world.now() + left;
         false
-    }
-
-    /// Makes the timer wake `waker`.
-    #[inline(never)]
-    fn wait(&mut self, run: &Run, waker: &Waker) {
-        if self.timer.is_none()
-            && let Some(task) = run.task_of(waker)
-        {
-            self.timer = Some(run.world.borrow_mut().core.set_timer(self.until, Some(Waiter::Task(task))));
-        } else {
-            self.wait_with_any(run, waker);
-        }
     }
 
     /// Makes the timer, which may be set already, wake a waker of any kind.
@@ -105,14 +123,7 @@ impl Future for Sleep {
 
     #[inline(always)]
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
-        let run = current();
-        let world = run.world.borrow_mut();
-        if world.now() >= self.until && self.has_ended(&world) {
-            return Poll::Ready(());
-        }
-        drop(world);
-        self.wait(run, cx.waker());
-        Poll::Pending
+        if self.ends(current(), cx.waker()) { Poll::Ready(()) } else { Poll::Pending }
     }
 }
 
@@ -128,6 +139,13 @@ impl Drop for Sleep {
 #[inline(never)]
 fn cancel(timer: TimerKey) {
     let Some(run) = try_current() else { return };
+    if !run.world.borrow_mut().core.timers.cancel_held(timer) {
+        cancel_any(run, timer);
+    }
+}
+
+#[inline(never)]
+fn cancel_any(run: &Run, timer: TimerKey) {
     let waiter = run.world.borrow_mut().core.timers.cancel(timer);
     drop(waiter);
 }

@@ -46,12 +46,12 @@ impl<F: Future> Future for Timeout<F> {
         // `Unpin` of its own. `deadline` is `Unpin` and is not treated as pinned.
         let (future, deadline) = unsafe {
             let this = self.get_unchecked_mut();
-            (Pin::new_unchecked(&mut this.future), Pin::new(&mut this.deadline))
+            (Pin::new_unchecked(&mut this.future), &mut this.deadline)
         };
         if let Poll::Ready(output) = future.poll(cx) {
             return Poll::Ready(Ok(output));
         }
-        deadline.poll(cx).map(|()| Err(Elapsed(())))
+        deadline.poll_deadline(cx).map(|()| Err(Elapsed(())))
     }
 }
 

@@ -86,10 +86,8 @@ const LANES: [u64; 4] = [P0, P1, 0x8ebc_6af0_9c88_c6e3, 0x5899_65cc_7537_4cc3];
 impl TraceHash {
     #[inline(always)]
     pub(super) fn fold(&mut self, kind: Kind, a: u64, b: u64, bytes: &[u8]) {
-        self.0 = mix(self.0 ^ a ^ ((kind as u64) << 56), P0 ^ b);
-        if !bytes.is_empty() {
-            self.0 = fold_bytes(self.0, bytes);
-        }
+        let state = mix(self.0 ^ a ^ ((kind as u64) << 56), P0 ^ b);
+        self.0 = if bytes.is_empty() { state } else { fold_bytes(state, bytes) };
     }
 
     #[inline]

@@ -80,8 +80,9 @@ impl Trace {
         if self.keeps { self.keep(cause, now, kind, (a, b), bytes) } else { self.count(kind, (a, b), bytes) }
     }
 
+    /// Adds an event to the hash alone, which suffices unless the trace [keeps](Self::keeps) events.
     #[inline(always)]
-    fn count(&mut self, kind: Kind, (a, b): (u64, u64), bytes: &[u8]) {
+    pub(crate) fn count(&mut self, kind: Kind, (a, b): (u64, u64), bytes: &[u8]) {
         self.events += 1;
         self.hash.fold(kind, a, b, bytes);
     }
@@ -122,6 +123,11 @@ impl Trace {
     #[inline]
     pub(crate) const fn next(&self) -> u32 {
         self.events as u32
+    }
+
+    /// Returns whether events are used for more than the hash.
+    pub(crate) const fn keeps(&self) -> bool {
+        self.keeps
     }
 
     /// Whether the run is recorded. Data that only a recording needs is not collected otherwise.

@@ -102,7 +102,7 @@ impl UdpSocket {
         w.core.trace.also(p.cause);
         let arrived = self.copy(p, into);
         if !peek {
-            let taken = w.net.stacks.take(id, &mut w.net.packets, || unreachable!("it is there"), |_| ());
+            let taken = w.net.stacks.take(id, &mut w.net.packets, |_| unreachable!("it is there"), |_| ());
             debug_assert!(matches!(taken, Ok(Some(()))));
         }
         arrived
@@ -117,8 +117,7 @@ impl UdpSocket {
         })?;
         if w.net.stacks.has_error(id) {
             // As on Linux, each refused datagram that remains is an event of its own.
-            let core = &mut w.core;
-            w.net.stacks.wake(id, |waiter| core.wake(waiter));
+            w.net.stacks.wake(&mut w.core, id);
         }
         Some(arrived)
     }
@@ -235,10 +234,7 @@ impl Socket for UdpSocket {
         let id = self.id.get().filter(|_| self.connected_to().is_some()).ok_or(Errno(libc::ENOTCONN))?;
         let (read_shut, write_shut) = self.shut.get();
         self.shut.set((read_shut || what != Shutdown::Write, write_shut || what != Shutdown::Read));
-        with(|w| {
-            let core = &mut w.core;
-            w.net.stacks.wake(id, |waiter| core.wake(waiter));
-        });
+        with(|w| w.net.stacks.wake(&mut w.core, id));
         Ok(())
     }
 

@@ -57,18 +57,10 @@ impl Directory {
         }
         let id = self.entries.len() as u32;
         self.by_name.insert(name.into(), id);
-        self.entries.push(Entry {
-            name: name.into(),
-            answers: vec![],
-            former: vec![],
-            takes: Latency::Constant(Duration::ZERO).compile(),
-            key: self.key.child(name).counter(),
-            lookups: 0,
-            failure: None,
-            stale: false,
-            instead: None,
-            felt: Default::default(),
-        });
+        let (takes, key) = (Latency::Constant(Duration::ZERO).compile(), self.key.child(name).counter());
+        let (answers, former, lookups, failure, stale, instead, felt) = Default::default();
+        let name = name.into();
+        self.entries.push(Entry { name, answers, former, takes, key, lookups, failure, stale, instead, felt });
         NameId(id)
     }
 

@@ -12,13 +12,8 @@ pub(super) struct Ephemeral(u16);
 impl Ephemeral {
     /// Returns the next free port, or `None` if all are taken.
     pub(super) fn next(&mut self, is_taken: impl Fn(u16) -> bool) -> Option<u16> {
-        for _ in FIRST..=LAST {
-            let port = FIRST + self.0;
-            self.0 = (self.0 + 1) % (LAST - FIRST + 1);
-            if !is_taken(port) {
-                return Some(port);
-            }
-        }
-        None
+        let port = (FIRST + self.0..=LAST).chain(FIRST..FIRST + self.0).find(|port| !is_taken(*port))?;
+        self.0 = (port - FIRST + 1) % (LAST - FIRST + 1);
+        Some(port)
     }
 }

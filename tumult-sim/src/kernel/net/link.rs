@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::Latency;
 use super::latency::Sampler;
-use crate::base::{Bandwidth, BurstLoss, Bytes, Counter, Probability, ProcessId, Time, stable_hash};
+use crate::base::{Bandwidth, BurstLoss, Bytes, Counter, Probability, ProcessId, Time, prefetch, stable_hash};
 
 /// The settings of a link: latency, bandwidth, and random faults of packets.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -86,6 +86,8 @@ pub(super) struct Settings {
     pub(super) chances: [u64; 5],
     /// Whether rare settings are in use, so that the terms of each packet differ.
     pub(super) is_rough: bool,
+    /// The chance of a loss and the range of latencies, if the link does nothing else to packets.
+    pub(super) plain: Option<[u64; 3]>,
     /// Whether these settings were set explicitly for individual links. Otherwise they are the defaults of all links or
     /// of those between two zones. Only explicit settings are shared when a link is configured.
     own: bool,
@@ -99,7 +101,12 @@ impl Settings {
             || config.corrupt.possible()
             || config.corrupt_header.possible();
         let chances = [config.loss, config.duplicate, config.reorder, config.corrupt, config.corrupt_header];
-        Self { config, latency: config.latency.compile(), chances: chances.map(Probability::bound), is_rough, own }
+        let (chances, latency) = (chances.map(Probability::bound), config.latency.compile());
+        let plain = match (chances, latency) {
+            ([loss, 0, 0, 0, 0], Sampler::Uniform { low, span }) if !is_rough => Some([loss, low, span]),
+            _ => None,
+        };
+        Self { config, latency, chances, is_rough, plain, own }
     }
 
     fn change(&mut self, change: impl Fn(&mut LinkConfig)) {
@@ -215,6 +222,11 @@ impl Links {
         };
         let settings = &self.configs[link.config as usize];
         (link, settings)
+    }
+
+    /// Starts to load a link into the cache.
+    pub(super) fn load(&self, from: ProcessId, to: ProcessId) {
+        self.rows.get(from.index()).and_then(|row| row.table.get(row.home(to.index()))).map(prefetch);
     }
 
     /// Returns a link that is not at its home position, and creates it at its first use.

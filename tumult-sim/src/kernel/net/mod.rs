@@ -190,20 +190,12 @@ impl Net {
     }
 }
 
-/// Adds a waiter to `waiters`. If an equal one is there already, it is dropped where user code may run.
-#[inline(always)]
-fn register(core: &mut Core, waiters: &mut Waiters, waiter: Waiter) {
-    if let Some(unused @ Waiter::Foreign(_)) = waiters.add(waiter) {
-        core.discard(vec![unused]);
-    }
-}
-
 /// Registers a waiter, if there is one, and returns the result of a call that cannot proceed.
 #[inline(always)]
 #[expect(clippy::unnecessary_wraps, reason = "the callers return the result as it is")]
 fn wait<T>(core: &mut Core, waiters: &mut Waiters, waiter: impl Into<Option<Waiter>>) -> std::io::Result<Option<T>> {
     if let Some(waiter) = waiter.into() {
-        register(core, waiters, waiter);
+        core.register(waiters, waiter);
     }
     Ok(None)
 }

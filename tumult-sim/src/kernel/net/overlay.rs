@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::Drop;
 use super::rough::{Chain, Sent};
 use crate::base::{Bandwidth, LinkChange, OverlayId, Probability, ProcessId, ProcessSet, Reach, Time, nanos};
 use crate::trace::Trace;
@@ -70,9 +71,6 @@ impl Overlay {
 /// The combined effect of all overlays on one packet.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(super) struct Conditions {
-    pub(super) cut: bool,
-    /// Whether a fault loses exactly this packet.
-    pub(super) lost: bool,
     /// The probabilities that they add, by [`Chance`].
     pub(super) chances: [Probability; 5],
     pub(super) delay: Duration,
@@ -190,10 +188,11 @@ impl Overlays {
         }
     }
 
-    /// Returns the combined effect of the overlays on a packet that is sent now. `bandwidth` is that of its link.
+    /// Returns the combined effect of the overlays on a packet that is sent now, or the reason that they drop it.
+    /// `bandwidth` is that of its link.
     #[cold]
-    pub(super) fn conditions(&mut self, sent: &Sent, bandwidth: Option<Bandwidth>) -> Conditions {
-        let mut w = Conditions { bandwidth, ..Conditions::default() };
+    pub(super) fn conditions(&mut self, sent: &Sent, bandwidth: Option<Bandwidth>) -> Result<Conditions, Drop> {
+        let (mut w, mut dropped) = (Conditions { bandwidth, ..Conditions::default() }, None);
         for id in self.reaches.on(sent.from, sent.to) {
             let Some(o) = self.all.get_mut(id) else { continue };
             let cuts = o.cuts(sent.at) || o.change == LinkChange::BlackHole && sent.uses_stream;
@@ -206,7 +205,7 @@ impl Overlays {
                 }
                 _ => slows = false,
             }
-            (w.cut, w.lost) = (w.cut || cuts, w.lost || loses);
+            dropped = if cuts { Some(Drop::Cut) } else { dropped.or(loses.then_some(Drop::Lost)) };
             if cuts || loses || slows {
                 o.hit(&mut self.touched);
             }
@@ -220,7 +219,7 @@ impl Overlays {
                 w.chances[of as usize] = add(w.chances[of as usize], p);
             }
         }
-        w
+        dropped.map_or(Ok(w), Err)
     }
 
     /// Decides what happens to a packet that is due to arrive now.
@@ -282,8 +281,8 @@ mod tests {
             let (at, key, luck) = (Time::ZERO, Counter::ZERO, Luck::DRAWN);
             all.conditions(&Sent { from, to, at, key, number: 0, luck, uses_stream: false }, None)
         };
-        assert!(conditions(a, b).cut && !conditions(b, a).cut && !conditions(a, c).cut);
-        assert_eq!(conditions(b, a).delay, Duration::from_millis(7));
+        assert!(conditions(a, b) == Err(Drop::Cut) && conditions(a, c).is_ok());
+        assert_eq!(conditions(b, a).unwrap().delay, Duration::from_millis(7));
         assert_eq!(all.arrives(9, a, b, Time::ZERO), Arrival::Cut);
         assert_eq!(all.lift(OverlayId(1)), Some(vec![]));
         assert_eq!(all.lift(OverlayId(1)), None);

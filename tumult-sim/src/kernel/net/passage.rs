@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use super::chosen::Luck;
+use super::latency::Sampler;
 use super::link::{Link, Settings};
 use super::overlay::Chance;
 use super::packet::Packet;
@@ -32,7 +33,7 @@ const REORDER_SPAN: u64 = 4;
 pub(super) const LOOPBACK: Duration = Duration::from_micros(20);
 
 /// The conditions under which a link carries a packet.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug)]
 pub(super) struct Terms {
     /// The probabilities of random events by [`Chance`], on the link alone and with all faults, as bounds on 53 uniform
     /// bits.
@@ -41,19 +42,14 @@ pub(super) struct Terms {
     /// The delay in addition to the latency.
     pub(super) delay_ns: u64,
     pub(super) luck: Luck,
+    pub(super) latency: Sampler,
 }
 
 impl Terms {
-    /// Returns the latency of a link for a draw, in nanoseconds.
-    #[inline(always)]
-    fn latency(&self, settings: &Settings, draw: u64) -> u64 {
-        settings.latency.sample(self.luck.latency(draw))
-    }
-
     /// Returns the terms of a link without faults, bandwidth limits and other rare settings.
     #[inline(always)]
-    const fn plain(settings: &Settings) -> Self {
-        Self { own: settings.chances, all: settings.chances, delay_ns: 0, luck: Luck::DRAWN }
+    pub(super) const fn of(chances: [u64; 5], latency: Sampler) -> Self {
+        Self { own: chances, all: chances, delay_ns: 0, luck: Luck::DRAWN, latency }
     }
 }
 
@@ -66,7 +62,7 @@ pub(super) struct Passage {
 }
 
 impl Rough {
-    /// Decides whether and when a packet arrives. `is_rough` is false only if neither a rare setting nor a fault applies
+    /// Decides whether and when a packet arrives. Its terms are `known` if neither a rare setting nor a fault applies
     /// to it; the compiler then removes the steps for these.
     #[inline(always)]
     pub(super) fn pass(
@@ -74,7 +70,7 @@ impl Rough {
         core: &mut Core,
         (link, settings): (&mut Link, &Settings),
         packet: &mut Packet,
-        (fate, is_rough, is_loopback): (Fate, bool, bool),
+        (fate, known, is_loopback): (Fate, Option<Terms>, bool),
     ) -> Result<Passage, Drop> {
         if fate.dropped {
             return Err(Drop::Rule);
@@ -84,15 +80,16 @@ impl Rough {
             return Ok(Passage { at: core.now + LOOPBACK, copies: 0, copies_at: Time::MAX });
         }
         let (key, number) = (link.key, packet.number);
-        let terms = if is_rough { self.terms(core.now, key, settings, packet)? } else { Terms::plain(settings) };
+        let terms = if let Some(terms) = known { terms } else { self.terms(core.now, key, settings, packet)? };
         if self.happens(packet, Chance::Loss, &terms, (key, number, slot::LOSS)) {
             return Err(Drop::Lost);
         }
-        if is_rough {
+        if known.is_none() {
             self.damage(core, key, packet, &terms)?;
         }
         let sent = core.now.as_nanos().saturating_add(fate.delay_ns).saturating_add(terms.delay_ns);
-        let takes = terms.latency(settings, key.draw(number, slot::LATENCY));
+        let latency = |slot| terms.latency.sample(terms.luck.latency(key.draw(number, slot)));
+        let takes = latency(slot::LATENCY);
         let mut at = Time::from_nanos(sent.saturating_add(takes));
         if self.happens(packet, Chance::Reorder, &terms, (key, number, slot::REORDER)) {
             at += Duration::from_nanos(scale_draw(
@@ -105,7 +102,7 @@ impl Rough {
         }
         let twice = self.happens(packet, Chance::Duplicate, &terms, (key, number, slot::DUPLICATE));
         let copies = fate.copies + u32::from(twice);
-        let copies_take = if copies > 0 { terms.latency(settings, key.draw(number, slot::COPY_LATENCY)) } else { 0 };
+        let copies_take = if copies > 0 { latency(slot::COPY_LATENCY) } else { 0 };
         Ok(Passage { at, copies, copies_at: Time::from_nanos(sent.saturating_add(copies_take)) })
     }
 
@@ -120,14 +117,10 @@ impl Rough {
         (key, number, slot): (Counter, u64, u64),
     ) -> bool {
         let (own, all) = (terms.own[of as usize], terms.all[of as usize]);
-        if all == 0 {
-            return false;
-        }
-        let draw = key.draw(number, slot);
-        let happens = draw >> 11 < all;
-        if happens && all != own {
+        let draw = if all > 0 { key.draw_less_than(all, number, slot) } else { None };
+        if let Some(draw) = draw.filter(|_| all != own) {
             self.overlays.blame(packet.from, packet.to, of, own, draw);
         }
-        happens
+        draw.is_some()
     }
 }

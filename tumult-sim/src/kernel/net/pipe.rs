@@ -9,7 +9,7 @@ use std::io;
 
 use super::memory::Writes;
 use super::slab::{Id, Slab};
-use super::{copy, register, wait};
+use super::{copy, wait};
 use crate::base::ProcessId;
 use crate::kernel::core::Core;
 use crate::kernel::task::{Waiter, Waiters};
@@ -75,28 +75,28 @@ impl Pipe {
 
 /// All pipes of a run.
 #[derive(Debug, Default)]
-pub(crate) struct Pipes {
-    pipes: Slab<Pipe>,
-}
+pub(crate) struct Pipes(Slab<Pipe>);
 
 impl Pipes {
     /// Opens a pipe for a process, with both ends open. It is `atomic`, or one direction of a Unix socket.
     pub(crate) fn open(&mut self, process: ProcessId, atomic: bool) -> PipeId {
-        PipeId(self.pipes.insert(Pipe {
+        let (bytes, error, readers, writers) = Default::default();
+        let (writes, reader, writer) = ((!atomic).then(Writes::default), true, true);
+        PipeId(self.0.insert(Pipe {
             process,
-            writes: (!atomic).then(Writes::default),
-            bytes: VecDeque::new(),
+            writes,
+            bytes,
             written: NO_EVENT,
-            reader: true,
-            writer: true,
-            error: None,
-            readers: Waiters::default(),
-            writers: Waiters::default(),
+            reader,
+            writer,
+            error,
+            readers,
+            writers,
         }))
     }
 
     fn get(&mut self, id: PipeId) -> io::Result<&mut Pipe> {
-        self.pipes.get_mut(id.0).ok_or_else(|| io::ErrorKind::NotConnected.into())
+        self.0.get_mut(id.0).ok_or_else(|| io::ErrorKind::NotConnected.into())
     }
 
     /// Reads up to `buffer.len()` bytes. Returns `Some(0)` when the writing end is closed. If the pipe is empty,
@@ -126,7 +126,7 @@ impl Pipes {
             writes.remove(n);
         }
         if pipe.writes.as_ref().is_none_or(Writes::is_writable) {
-            pipe.writers.wake(|w| core.wake(w));
+            core.wake_all(&mut pipe.writers);
         }
         Ok(Some(n))
     }
@@ -156,7 +156,7 @@ impl Pipes {
         pipe.bytes.extend(&data[..n]);
         pipe.written = core.trace.step();
         if n > 0 {
-            pipe.readers.wake(|w| core.wake(w));
+            core.wake_all(&mut pipe.readers);
         }
         Ok(Some(n))
     }
@@ -179,7 +179,7 @@ impl Pipes {
     /// Registers `waiter` to be woken at the next change that concerns this end, whatever the current state.
     pub(crate) fn watch(&mut self, core: &mut Core, id: PipeId, end: PipeEnd, waiter: Waiter) {
         let Ok(pipe) = self.get(id) else { return core.discard(vec![waiter]) };
-        register(core, if end == PipeEnd::Reader { &mut pipe.readers } else { &mut pipe.writers }, waiter);
+        core.register(if end == PipeEnd::Reader { &mut pipe.readers } else { &mut pipe.writers }, waiter);
     }
 
     /// Makes one read fail with `error` after the remaining bytes.
@@ -199,17 +199,17 @@ impl Pipes {
         if !pipe.reader {
             pipe.bytes = VecDeque::new();
         }
-        pipe.readers.wake(|w| core.wake(w));
-        pipe.writers.wake(|w| core.wake(w));
+        core.wake_all(&mut pipe.readers);
+        core.wake_all(&mut pipe.writers);
         if !pipe.reader && !pipe.writer {
-            self.pipes.remove(id.0.slot);
+            self.0.remove(id.0.slot);
         }
     }
 
     /// Closes the pipes of a process that has ended, and discards their bytes.
     pub(crate) fn end_process(&mut self, core: &mut Core, process: ProcessId) {
-        for id in self.pipes.find(|p| p.process == process) {
-            let pipe = self.pipes.remove(id.slot);
+        for id in self.0.find(|p| p.process == process) {
+            let pipe = self.0.remove(id.slot);
             pipe.bytes = VecDeque::new();
             core.discard(pipe.readers.take());
             core.discard(pipe.writers.take());

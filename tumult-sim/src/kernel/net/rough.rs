@@ -32,6 +32,9 @@ mod slot {
 const DATAGRAM_OVERHEAD: u64 = 28;
 /// A corrupted header misdirects one packet in this many to another port. The checksum detects the others.
 const MISLED_OF: u64 = 4;
+/// The corrupted parts of a packet, as the trace records them.
+const PAYLOAD: u64 = 1;
+const PORT: u64 = 2;
 
 /// Returns the draw for a rare decision. These use a counter below the message's own, which has no free slots.
 fn rare(key: Counter, number: u64, slot: u64) -> u64 {
@@ -126,13 +129,7 @@ impl Rough {
             let loss = &mut own[Chance::Loss as usize];
             *loss = if luck.odds { either(*loss, burst) } else { *loss };
         }
-        let conditions = self.overlays.conditions(&sent, config.bandwidth);
-        if conditions.cut {
-            return Err(Drop::Cut);
-        }
-        if conditions.lost {
-            return Err(Drop::Lost);
-        }
+        let conditions = self.overlays.conditions(&sent, config.bandwidth)?;
         let mut delay_ns = nanos(conditions.delay);
         if let Some(bandwidth) = conditions.bandwidth {
             delay_ns = delay_ns.saturating_add(state.wait(bandwidth, config.queue, now, size).ok_or(Drop::QueueFull)?);
@@ -142,7 +139,8 @@ impl Rough {
             delay_ns = delay_ns.saturating_add(jitter);
         }
         let all = std::array::from_fn(|of| either(own[of], conditions.chances[of]));
-        Ok(Terms { own, all: all.map(|all| if luck.allows(all) { all } else { 0 }), delay_ns, luck })
+        let all = all.map(|all| if luck.allows(all) { all } else { 0 });
+        Ok(Terms { own, all, delay_ns, luck, latency: settings.latency })
     }
 
     /// Corrupts a packet if its terms say so. Returns `Err` if its checksum then drops it.
@@ -155,7 +153,7 @@ impl Rough {
                 return Err(Drop::Checksum);
             }
             p.to_port ^= 1 << scale_draw(draw(slot::PORT), 16);
-            note(core, p, Damage::Port, &p.to_port.to_le_bytes());
+            note(core, p, PORT, &p.to_port.to_le_bytes());
         }
         let payload = (key, number, super::passage::slot::CORRUPT);
         if (!is_datagram || !p.bytes.is_empty()) && self.happens(p, Chance::Corrupt, terms, payload) {
@@ -163,7 +161,7 @@ impl Rough {
                 return Err(Drop::Checksum);
             }
             flip(&mut p.bytes, draw);
-            note(core, p, Damage::Payload, &p.bytes);
+            note(core, p, PAYLOAD, &p.bytes);
         }
         Ok(())
     }
@@ -184,17 +182,9 @@ impl State {
     }
 }
 
-/// The corrupted part of a packet, as the trace records it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[repr(u8)]
-enum Damage {
-    Payload = 1,
-    Port = 2,
-}
-
-fn note(core: &mut Core, p: &Packet, what: Damage, now: &[u8]) {
+fn note(core: &mut Core, p: &Packet, what: u64, now: &[u8]) {
     let pair = core.pair(p.from.0, p.to.0);
-    core.trace.note(core.now, Kind::Corrupt, pair, (what as u64) << 56 | p.number, now);
+    core.trace.note(core.now, Kind::Corrupt, pair, what << 56 | p.number, now);
 }
 
 /// Flips one to three neighbouring bits.

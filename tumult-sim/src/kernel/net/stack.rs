@@ -7,7 +7,8 @@ use super::ephemeral::Ephemeral;
 use super::packet::{Packet, PacketList, Packets};
 use super::slab::{Id, Slab};
 use super::{Drop, Local, Scope, memory};
-use crate::base::ProcessId;
+use crate::base::{ProcessId, prefetch};
+use crate::kernel::core::Core;
 use crate::kernel::task::{Waiter, Waiters};
 
 /// The id of a socket.
@@ -68,9 +69,9 @@ impl Socket {
 
     /// Queues a packet that it has [admitted](Stacks::admit).
     #[inline(always)]
-    pub(super) fn receive(&mut self, packet: u32, packets: &mut Packets, wake: impl FnMut(Waiter)) {
+    pub(super) fn receive(&mut self, packet: u32, packets: &mut Packets, core: &mut Core) {
         packets.push(&mut self.queue, packet);
-        self.readers.wake(wake);
+        core.wake_all(&mut self.readers);
     }
 
     /// Removes the first of its datagrams, or of the `refused` ones, after `read` has seen it.
@@ -92,6 +93,17 @@ impl Socket {
 struct Ports {
     bound: Vec<(u16, u32)>,
     ephemeral: Ephemeral,
+}
+
+impl Ports {
+    /// Returns one of the sockets at a port.
+    #[inline(always)]
+    fn at(&self, port: u16) -> Option<u32> {
+        match self.bound[..] {
+            [(first, socket), ..] if first == port => Some(socket),
+            _ => Some(self.bound[self.bound.binary_search_by_key(&port, |b| b.0).ok()?].1),
+        }
+    }
 }
 
 /// The sockets of all processes.
@@ -151,11 +163,7 @@ impl Stacks {
     /// Returns the socket at the port of a packet, which is charged for it, or the reason that the packet is dropped.
     #[inline(always)]
     pub(super) fn admit(&mut self, p: &mut Packet) -> Result<&mut Socket, Drop> {
-        let bound = self.ports.get(p.to.index()).map_or(&[][..], |ports| &ports.bound);
-        let index = match bound {
-            [(port, index), ..] if *port == p.to_port => *index,
-            _ => bound[bound.binary_search_by_key(&p.to_port, |b| b.0).map_err(|_| Drop::NoListener)?].1,
-        };
+        let index = self.ports.get(p.to.index()).and_then(|ports| ports.at(p.to_port)).ok_or(Drop::NoListener)?;
         let s = if p.at[1].is_v6() || self.sockets[index].picky {
             let chosen = self.choose(p).ok_or(Drop::NoListener)?;
             &mut self.sockets[chosen]
@@ -163,6 +171,16 @@ impl Stacks {
             &mut self.sockets[index]
         };
         s.charge(p).map(|()| s)
+    }
+
+    pub(super) fn load(&self, process: ProcessId) {
+        self.ports.get(process.index()).and_then(|ports| ports.bound.first()).map(prefetch);
+    }
+
+    pub(super) fn readers(&self, p: &Packet) -> Option<&Waiters> {
+        let socket = &self.sockets[self.ports.get(p.to.index())?.at(p.to_port)?];
+        prefetch(socket);
+        Some(&socket.readers)
     }
 
     /// Returns the socket that receives this packet, if there is one.
@@ -209,9 +227,9 @@ impl Stacks {
     }
 
     /// Wakes the waiters of a socket.
-    pub(crate) fn wake(&mut self, id: SocketId, wake: impl FnMut(Waiter)) {
+    pub(crate) fn wake(&mut self, core: &mut Core, id: SocketId) {
         if let Some(s) = self.socket(id) {
-            s.readers.wake(wake);
+            core.wake_all(&mut s.readers);
         }
     }
 
@@ -235,7 +253,7 @@ impl Stacks {
 
     /// Handles a "port unreachable" reply: its socket gets the error `ConnectionRefused`, and may keep the reply, which
     /// contains the refused datagram.
-    pub(crate) fn refused(&mut self, reply: u32, packets: &mut Packets, wake: impl FnMut(Waiter)) {
+    pub(crate) fn refused(&mut self, reply: u32, packets: &mut Packets, core: &mut Core) {
         let p = packets.get_mut(reply);
         let Some(index) = self.notified(p) else { return packets.remove(reply) };
         let s = &mut self.sockets[index];
@@ -245,7 +263,7 @@ impl Stacks {
         } else {
             packets.remove(reply);
         }
-        s.readers.wake(wake);
+        core.wake_all(&mut s.readers);
     }
 
     /// Removes the first refused datagram that a socket keeps, after `read` has seen it. The pending error is then that
@@ -293,13 +311,13 @@ impl Stacks {
         Ok(packet)
     }
 
-    /// Removes the next packet of a socket, after `read` has seen it. If there is none, `waiter` is registered.
+    /// Removes the next packet of a socket, after `read` has seen it. If there is none, `wait` may add a waiter.
     #[inline(always)]
     pub(crate) fn take<R>(
         &mut self,
         id: SocketId,
         packets: &mut Packets,
-        waiter: impl FnOnce() -> Waiter,
+        wait: impl FnOnce(&mut Waiters),
         read: impl FnOnce(&Packet) -> R,
     ) -> io::Result<Option<R>> {
         let Some(s) = self.socket(id) else { return Err(io::ErrorKind::NotConnected.into()) };
@@ -310,7 +328,7 @@ impl Stacks {
         }
         let result = s.take(false, packets, read);
         if result.is_none() {
-            s.readers.add(waiter());
+            wait(&mut s.readers);
         }
         Ok(result)
     }
@@ -319,7 +337,6 @@ impl Stacks {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::kernel::task::TaskId;
 
     const P: ProcessId = ProcessId(0);
 
@@ -331,9 +348,8 @@ mod tests {
         assert_eq!(stacks.bind_at(P, 9, Scope::Any).unwrap_err().kind(), io::ErrorKind::AddrInUse);
         stacks.close(a, &mut packets);
         let (b, _) = stacks.bind_at(P, 9, Scope::Any).unwrap();
-        let waiter = || Waiter::Task(TaskId::from_bits(1));
-        assert!(stacks.take(a, &mut packets, waiter, |_| ()).is_err(), "the old id is invalid");
-        assert!(stacks.take(b, &mut packets, waiter, |_| ()).unwrap().is_none());
+        assert!(stacks.take(a, &mut packets, |_| (), |_| ()).is_err(), "the old id is invalid");
+        assert!(stacks.take(b, &mut packets, |_| (), |_| ()).unwrap().is_none());
     }
 
     #[test]
@@ -356,12 +372,12 @@ mod tests {
         loop {
             let (slot, p) = packets.put((P, 1), (P, 9), &[0; 1000]);
             match stacks.admit(p) {
-                Ok(socket) => socket.receive(slot, &mut packets, drop),
+                Ok(socket) => packets.push(&mut socket.queue, slot),
                 Err(why) => break assert_eq!(why, Drop::BufferFull),
             }
             arrived += 1;
         }
         assert_eq!(arrived, 93);
-        assert!(stacks.take(id, &mut packets, || unreachable!(), |_| ()).unwrap().is_some());
+        assert!(stacks.take(id, &mut packets, |_| unreachable!(), |_| ()).unwrap().is_some());
     }
 }

@@ -111,7 +111,7 @@ impl Tcp {
     pub(super) fn sent(&self, core: &mut Core, p: &mut Packet, link: Counter, is_drawn: bool) {
         let (Content::Segment(s), split) = (&mut p.content, self.common.config.split) else { return };
         let ports = u64::from(p.from_port) << 16 | u64::from(p.to_port);
-        core.trace.note(core.now, Kind::Segment, ports, s.shown(), &[]);
+        core.trace.note(core.now, Kind::Segment, ports, core.pair(s.flags.into(), s.len.into()), &[]);
         if is_drawn && s.len > 1 && split.possible() && split.hit(link.draw(p.number, slot::LOSS) << 32) {
             s.split = 1 + scale_draw(link.below(p.number).draw(0, SPLIT_AT), u64::from(s.len) - 1) as u16;
         }

@@ -1,10 +1,13 @@
 //! The path of a packet: it is sent, treated by its link, and delivered or dropped.
 
+use super::latency::Sampler;
 use super::overlay::Arrival;
 use super::packet::Content;
+use super::passage::Terms;
 use super::{Drop, Fate, Net, Packet, Packets};
-use crate::base::{ProcessId, Time};
+use crate::base::{ProcessId, Time, prefetch};
 use crate::kernel::core::Core;
+use crate::kernel::task::Waiters;
 use crate::kernel::time::Pending;
 use crate::trace::Kind;
 
@@ -20,7 +23,7 @@ impl Net {
     fn detour(&mut self, core: &mut Core, slot: u32) {
         if self.ruled {
             core.out.judge.push(slot);
-            core.out.any = true;
+            core.out.agenda.defer();
         } else {
             self.launch(core, slot, Fate::default());
         }
@@ -44,10 +47,15 @@ impl Net {
         let (slot, p) = packet(&mut self.packets);
         let (from, to, is_segment) = (p.from, p.to, matches!(p.content, Content::Segment(_)));
         let (link, settings) = self.links.between(from, to);
-        if CALM && (settings.is_rough || !self.is_calm) {
-            return self.detour(core, slot);
-        }
-        let is_rough = !CALM && (settings.is_rough || (from != to && self.rough.affects(p)));
+        let known = match settings.plain {
+            Some([loss, low, span]) if CALM && self.is_calm => {
+                Some(([loss, 0, 0, 0, 0], Sampler::Uniform { low, span }))
+            }
+            _ if CALM => return self.detour(core, slot),
+            _ if settings.is_rough || (from != to && self.rough.affects(p)) => None,
+            _ => Some((settings.chances, settings.latency)),
+        };
+        let known = known.map(|(chances, latency)| Terms::of(chances, latency));
         let number = link.sent;
         (p.number, link.sent) = (number, number + 1);
         self.sent += 1;
@@ -61,7 +69,7 @@ impl Net {
         let mut event = core.trace.next();
         core.trace.note(core.now, Kind::Send, core.pair(from.0, to.0), number, payload);
         p.cause = event;
-        match self.rough.pass(core, (link, settings), p, (fate, is_rough, from == to)) {
+        match self.rough.pass(core, (link, settings), p, (fate, known, from == to)) {
             Ok(passage) => {
                 core.queue.push(passage.at, Pending::Deliver(slot));
                 if passage.copies > 0 {
@@ -84,31 +92,39 @@ impl Net {
         } else {
             self.rough.overlays.arrives(slot, p.from, p.to, core.now)
         };
+        let mut refused = Drop::NoListener;
+        if let (Arrival::Free, Content::Datagram) = (arrival, &p.content) {
+            match self.stacks.admit(p) {
+                Ok(socket) => {
+                    core.lead(&mut p.cause, (Kind::Deliver, core.pair(p.from.0, p.to.0), p.number), &p.bytes);
+                    return socket.receive(slot, &mut self.packets, core);
+                }
+                Err(why) => refused = why,
+            }
+        }
+        core.follow_next();
         let why = match (arrival, &p.content) {
             (Arrival::Held, _) => return self.rough.overlays.tell(&mut core.trace, p.cause),
             (Arrival::Cut, _) => Drop::Cut,
-            (Arrival::Free, Content::Datagram) => match self.stacks.admit(p) {
-                Ok(socket) => {
-                    let cause = std::mem::replace(&mut p.cause, core.trace.next());
-                    let arrives = (Kind::Deliver, core.pair(p.from.0, p.to.0), p.number);
-                    core.trace.note_after(cause, core.now, arrives, &p.bytes);
-                    return socket.receive(
-                        slot,
-                        &mut self.packets,
-                        #[inline(always)]
-                        |w| core.out.wake(&mut core.tasks, w),
-                    );
-                }
-                // A machine that is off has no sockets.
-                Err(_) if !up(p.to) => Drop::Unreachable,
-                Err(why) => why,
-            },
             (Arrival::Free, _) if !up(p.to) => Drop::Unreachable,
+            (Arrival::Free, Content::Datagram) => refused,
             (Arrival::Free, Content::Segment(_)) => return self.deliver_segment(core, slot),
             (Arrival::Free, Content::Refusal) => return self.deliver_refusal(core, slot),
         };
         let event = self.drop_packet(core, slot, why);
         self.rough.overlays.tell(&mut core.trace, event);
+    }
+
+    /// Starts to load the payload of a packet, the way to its socket, and the link of a reply into the cache.
+    pub(crate) fn load_path(&self, p: &Packet) {
+        prefetch(&*p.bytes);
+        self.links.load(p.to, p.from);
+        if let Content::Segment(s) = &p.content { self.tcp.load(s.to.end) } else { self.stacks.load(p.to) }
+    }
+
+    /// Returns the waiters that the arrival of a packet probably wakes.
+    pub(crate) fn readers(&self, p: &Packet) -> Option<&Waiters> {
+        if let Content::Segment(s) = &p.content { Some(self.tcp.readers(s.to.end)) } else { self.stacks.readers(p) }
     }
 
     /// Drops a packet, and returns the trace event of that.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::Descriptors;
-use crate::base::{Incarnation, Key, ProcessId, Site, Stream, Time};
+use crate::base::{Incarnation, Key, ProcessId, Site, Stream, Time, prefetch};
 use crate::kernel::task::{NO_TASKS, TaskId, Waiter};
 use crate::kernel::time::Clock;
 use crate::trace::NO_EVENT;
@@ -98,6 +98,12 @@ impl Process {
     #[inline]
     pub(crate) fn is_alive(&self) -> bool {
         matches!(self.state, State::Running | State::Paused)
+    }
+
+    /// Starts to load what a poll needs into the cache.
+    pub(crate) fn load(&self) {
+        prefetch(&self.polls);
+        prefetch(&self.clock);
     }
 
     /// Returns the random key of the current incarnation: each incarnation draws other values.

@@ -5,7 +5,7 @@ use super::id::TaskId;
 use super::interests::Interests;
 use super::ready::Ready;
 use super::schedule::{Policy, Schedule};
-use crate::base::{Counter, Key, ProcessId, Site};
+use crate::base::{Counter, Key, ProcessId, Site, prefetch};
 
 /// The reason that a task ended, as the trace records it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -209,9 +209,20 @@ impl Tasks {
         true
     }
 
-    /// Returns the tasks that were woken since the last poll began, if they are several.
-    pub(crate) fn woken(&self) -> &[TaskId] {
-        self.ready.new_tasks()
+    /// Returns whether so many tasks have existed at once that their state does not fit into the cache.
+    #[inline(always)]
+    pub(crate) const fn are_many(&self) -> bool {
+        self.cells.len() >= 4096
+    }
+
+    /// Starts to load the state of tasks into the cache.
+    pub(crate) fn load(&self, tasks: &[TaskId]) {
+        tasks.iter().filter_map(|id| self.cells.get(id.index() as usize)).for_each(prefetch);
+    }
+
+    /// Returns the ready tasks that were ranked together, in their order.
+    pub(crate) fn ranked(&self) -> impl ExactSizeIterator<Item = TaskId> {
+        self.ready.batch()
     }
 
     /// Notes that the running task soon makes another one ready.
@@ -268,10 +279,9 @@ impl Tasks {
         self.causes.take(id.index())
     }
 
-    /// Takes the task that runs next. Returns its id, its process, the number of its earlier wakes, and the event that
-    /// woke it.
+    /// Takes the task that runs next. Returns its id, its process, and the number of its earlier wakes.
     #[inline(always)]
-    pub(crate) fn next_ready(&mut self) -> Option<(TaskId, ProcessId, u64, u32)> {
+    pub(crate) fn next_ready(&mut self) -> Option<(TaskId, ProcessId, u64)> {
         loop {
             let next = self.ready.pop(|id| priority(&self.cells, &mut self.policy, id))?;
             if let Some(taken) = self.take(next) {
@@ -281,23 +291,30 @@ impl Tasks {
     }
 
     /// Takes a task that runs next, like [`next_ready`](Self::next_ready). Returns `None` if it is not ready.
-    pub(crate) fn take_ready(&mut self, id: TaskId) -> Option<(TaskId, ProcessId, u64, u32)> {
+    pub(crate) fn take_ready(&mut self, id: TaskId) -> Option<(TaskId, ProcessId, u64)> {
         self.rank();
         self.take(id)
     }
 
     #[inline(always)]
-    fn take(&mut self, id: TaskId) -> Option<(TaskId, ProcessId, u64, u32)> {
+    fn take(&mut self, id: TaskId) -> Option<(TaskId, ProcessId, u64)> {
         let cell = &mut self.cells[id.index() as usize];
         if cell.state != state(id, QUEUED) {
             return None;
         }
         cell.state &= !QUEUED;
         self.stirred = [false; 2];
+        Some((id, ProcessId(cell.process), cell.wakes - 1))
+    }
+
+    /// Counts the poll of a task for the schedule, which only PCT needs. Returns the event that woke the task.
+    #[inline]
+    pub(crate) fn polled(&mut self, id: TaskId) -> u32 {
+        let cell = &mut self.cells[id.index() as usize];
         if let Some(fallen) = self.policy.polled() {
             cell.pct = fallen;
         }
-        Some((id, ProcessId(cell.process), cell.wakes - 1, cell.woken_by))
+        cell.woken_by
     }
 
     /// Returns the key and the number of the next child of `parent`.
@@ -391,98 +408,3 @@ impl Tasks {
 
 /// The task list of a process without tasks.
 pub(crate) const NO_TASKS: u32 = NONE;
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::base::Seed;
-
-    fn tasks(schedule: Schedule, n: u64) -> (Tasks, u32, Vec<TaskId>) {
-        let key = Key::root(Seed(1));
-        let mut t = Tasks::new(schedule, &key);
-        let mut list = NO_TASKS;
-        let ids =
-            (0..n).map(|i| t.spawn(ProcessId(0), &mut list, key.counter().below(i), "t", Site::caller())).collect();
-        (t, list, ids)
-    }
-
-    fn order(t: &mut Tasks) -> Vec<u32> {
-        std::iter::from_fn(|| t.next_ready()).map(|(id, ..)| id.index()).collect()
-    }
-
-    #[test]
-    fn fifo_keeps_the_order_of_wakes_and_random_does_not() {
-        let (mut t, ..) = tasks(Schedule::Fifo, 20);
-        assert_eq!(order(&mut t), (0..20).collect::<Vec<_>>());
-        let (mut t, _, ids) = tasks(Schedule::Random, 20);
-        let first = order(&mut t);
-        assert_ne!(first, (0..20).collect::<Vec<_>>());
-        for id in ids {
-            t.wake(id);
-        }
-        assert_ne!(order(&mut t), first, "each wake draws anew");
-    }
-
-    #[test]
-    fn random_priority_does_not_depend_on_other_tasks() {
-        let (mut t, _, ids) = tasks(Schedule::Random, 20);
-        let all = order(&mut t);
-        let (mut t, mut list, _) = tasks(Schedule::Random, 20);
-        ids.iter().filter(|id| id.index() % 3 == 0).for_each(|id| assert!(t.end(*id, &mut list)));
-        assert_eq!(order(&mut t), all.into_iter().filter(|i| i % 3 != 0).collect::<Vec<_>>());
-    }
-
-    #[test]
-    fn priority_of_a_ready_task_does_not_change_with_later_keys_or_policies() {
-        let expected = order(&mut tasks(Schedule::Random, 20).0);
-        for change in [|t: &mut Tasks| t.branch(7), |t: &mut Tasks| t.draw_order(false)] {
-            let (mut t, ..) = tasks(Schedule::Random, 20);
-            change(&mut t);
-            assert_eq!(order(&mut t), expected);
-        }
-    }
-
-    #[test]
-    fn task_that_was_taken_out_of_turn_may_run_at_the_priority_of_its_earlier_wake() {
-        let before = order(&mut tasks(Schedule::Random, 20).0);
-        let (mut t, _, ids) = tasks(Schedule::Random, 20);
-        let first = ids[before[0] as usize];
-        t.take_ready(first).unwrap();
-        t.wake(first);
-        assert_eq!(order(&mut t), before);
-    }
-
-    #[test]
-    fn pct_runs_by_fixed_priorities_until_a_change_point() {
-        let (mut t, _, ids) = tasks(Schedule::Pct(1), 20);
-        let first = order(&mut t);
-        for id in ids {
-            t.wake(id);
-        }
-        assert_eq!(order(&mut t), first, "depth 1 has no change point");
-    }
-
-    #[test]
-    fn wakes_of_a_paused_process_take_effect_when_it_resumes() {
-        let (mut t, list, ids) = tasks(Schedule::Random, 3);
-        t.freeze(list, true);
-        t.wake(ids[0]);
-        assert!(order(&mut t).is_empty());
-        t.freeze(list, false);
-        assert_eq!(order(&mut t).len(), 3);
-        assert!(order(&mut t).is_empty());
-    }
-
-    #[test]
-    fn released_slot_is_reused_with_a_new_generation() {
-        let (mut t, mut list, ids) = tasks(Schedule::Fifo, 2);
-        t.end(ids[0], &mut list);
-        t.release(ids[0]);
-        let again = t.spawn(ProcessId(0), &mut list, Key::root(Seed(1)).counter(), "t", Site::caller());
-        assert_eq!(again.index(), ids[0].index());
-        assert_ne!(again, ids[0]);
-        t.wake(ids[0]);
-        assert_eq!(order(&mut t).len(), 2);
-        assert_eq!(t.of(list).count(), 2);
-    }
-}

@@ -7,6 +7,8 @@ mod interests;
 mod ready;
 mod schedule;
 mod sort;
+#[cfg(test)]
+mod tests;
 mod waiters;
 
 pub(crate) use cells::{NO_TASKS, Row, Stirred, Tasks, Why};

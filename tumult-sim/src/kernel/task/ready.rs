@@ -57,9 +57,9 @@ impl Ready {
         }
     }
 
-    /// Returns the tasks that were added since the last `pop`, if they are several.
-    pub(super) fn new_tasks(&self) -> &[TaskId] {
-        &self.new
+    /// Returns the tasks of the sorted batch, the next one first.
+    pub(super) fn batch(&self) -> impl ExactSizeIterator<Item = TaskId> {
+        self.sorted.iter().rev().copied().map(task)
     }
 
     /// Takes the task with the lowest priority. `priority` is called once for each task, in the order of their wakes.

@@ -1,63 +1,88 @@
 //! The waiters for one event.
 
-use super::Waiter;
+use super::{TaskId, Waiter};
 
-/// Waiters in the order of their registration. There is rarely more than one, so the first is stored without a vector.
+/// Waiters in the order of their registration.
 #[derive(Debug, Default)]
 pub(crate) struct Waiters {
-    first: Option<Waiter>,
-    more: Vec<Waiter>,
+    who: Who,
+    listed: Vec<Waiter>,
+}
+
+/// Mostly a single task waits, which needs no list.
+#[derive(Clone, Copy, Debug, Default)]
+enum Who {
+    #[default]
+    Nobody,
+    Only(TaskId),
+    Listed,
 }
 
 impl Waiters {
     /// Adds a waiter. If an equal one is registered already, `waiter` is returned.
     #[inline(always)]
     pub(crate) fn add(&mut self, waiter: Waiter) -> Option<Waiter> {
-        match &self.first {
-            None => {
-                self.first = Some(waiter);
-                None
-            }
-            Some(first) if first.same(&waiter) => Some(waiter),
-            Some(_) => self.add_more(waiter),
-        }
+        if matches!(waiter, Waiter::Task(task) if self.add_first(task)) { None } else { self.add_another(waiter) }
     }
 
-    #[cold]
-    fn add_more(&mut self, waiter: Waiter) -> Option<Waiter> {
-        if self.more.iter().any(|w| w.same(&waiter)) {
+    /// Adds a task if nobody waits, and returns whether it did.
+    #[inline(always)]
+    pub(crate) fn add_first(&mut self, task: TaskId) -> bool {
+        let is_first = matches!(self.who, Who::Nobody);
+        if is_first {
+            self.who = Who::Only(task);
+        }
+        is_first
+    }
+
+    /// Returns the task that waits, if there is no other waiter.
+    pub(crate) const fn only(&self) -> Option<TaskId> {
+        if let Who::Only(task) = self.who { Some(task) } else { None }
+    }
+
+    #[inline(never)]
+    fn add_another(&mut self, waiter: Waiter) -> Option<Waiter> {
+        if self.only().is_some_and(|only| waiter.same(&Waiter::Task(only))) {
             return Some(waiter);
         }
-        self.more.push(waiter);
+        if let Who::Only(only) = std::mem::replace(&mut self.who, Who::Listed) {
+            self.listed.push(Waiter::Task(only));
+        }
+        if self.listed.iter().any(|listed| listed.same(&waiter)) {
+            return Some(waiter);
+        }
+        self.listed.push(waiter);
         None
     }
 
     /// Removes all waiters and calls `wake` with each, in order.
     #[inline(always)]
     pub(crate) fn wake(&mut self, mut wake: impl FnMut(Waiter)) {
-        if let Some(first) = self.first.take() {
-            wake(first);
-            if !self.more.is_empty() {
-                self.wake_more(wake);
-            }
+        if let Who::Only(task) = self.who {
+            self.who = Who::Nobody;
+            wake(Waiter::Task(task));
+        } else if let Who::Listed = self.who {
+            self.wake_listed(wake);
         }
     }
 
-    #[cold]
-    fn wake_more(&mut self, wake: impl FnMut(Waiter)) {
-        self.more.drain(..).for_each(wake);
+    #[inline(never)]
+    fn wake_listed(&mut self, wake: impl FnMut(Waiter)) {
+        self.who = Who::Nobody;
+        self.listed.drain(..).for_each(wake);
     }
 
     /// Removes and returns all waiters.
     pub(crate) fn take(&mut self) -> Vec<Waiter> {
-        self.first.take().into_iter().chain(self.more.drain(..)).collect()
+        let mut all = vec![];
+        self.wake(|waiter| all.push(waiter));
+        all
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::kernel::task::TaskId;
 
     #[test]
     fn waiters_are_woken_once_in_order_of_registration() {

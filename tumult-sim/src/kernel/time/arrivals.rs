@@ -19,11 +19,13 @@ pub(super) struct Arrivals {
     /// The numbers of arrivals that were ever removed and added.
     removed: usize,
     added: usize,
+    /// No arrival is later than this time.
+    latest: Time,
 }
 
 impl Default for Arrivals {
     fn default() -> Self {
-        Self { at: [Time::MAX; MOST], seq: [0; MOST], packet: [0; MOST], removed: 0, added: 0 }
+        Self { at: [Time::MAX; MOST], seq: [0; MOST], packet: [0; MOST], removed: 0, added: 0, latest: Time::ZERO }
     }
 }
 
@@ -36,10 +38,14 @@ impl Arrivals {
             return false;
         }
         self.added += 1;
-        while place != self.removed && at < self.at[(place - 1) % MOST] {
-            let before = (place - 1) % MOST;
-            self.write(place, self.at[before], self.seq[before], self.packet[before]);
-            place -= 1;
+        if at >= self.latest {
+            self.latest = at;
+        } else {
+            while place != self.removed && at < self.at[(place - 1) % MOST] {
+                let before = (place - 1) % MOST;
+                self.write(place, self.at[before], self.seq[before], self.packet[before]);
+                place -= 1;
+            }
         }
         self.write(place, at, seq, packet);
         true

@@ -125,10 +125,17 @@ impl Heap {
         Some(first).filter(|first| first.at <= until)
     }
 
-    /// Returns the entries that are in order.
-    #[inline(always)]
-    pub(super) fn near(&self) -> &[Entry] {
-        &self.near[self.next..]
+    /// Returns the entries that are in order, and those of the next buckets as long as they are at most `most` in all.
+    pub(super) fn coming(&self, most: usize) -> impl Iterator<Item = &Entry> {
+        let near = &self.near[self.next..];
+        let buckets =
+            ones(self.places.into()).flat_map(|place| ones(self.filled[place]).map(move |n| place * VALUES + n));
+        let mut count = near.len();
+        let fits = move |bucket: &&Vec<Entry>| {
+            count += bucket.len();
+            count <= most
+        };
+        near.iter().chain(buckets.map(|bucket| &self.later[bucket]).take_while(fits).flatten())
     }
 
     /// Returns a time before which no entry is due.
@@ -221,4 +228,10 @@ impl Heap {
     pub(super) const fn len(&self) -> usize {
         self.len
     }
+}
+
+/// Returns the positions of the bits that are set, lowest first.
+fn ones(bits: u64) -> impl Iterator<Item = usize> {
+    let rests = std::iter::successors(Some(bits), |rest| Some(rest & rest.wrapping_sub(1)));
+    rests.take_while(|rest| *rest != 0).map(|rest| rest.trailing_zeros() as usize)
 }

@@ -11,6 +11,8 @@ use crate::base::Time;
 pub(crate) enum Pending {
     /// The timer in this slot fires, unless it was cancelled.
     Timer(u32),
+    /// The held timers are reviewed, unless a later number has replaced this one.
+    Review(u32),
     /// The packet in this slot arrives.
     Deliver(u32),
     /// A layer above the kernel requested a cue at this time.
@@ -67,15 +69,14 @@ impl EventQueue {
         self.seq
     }
 
-    /// Returns some of the next events.
-    #[inline(always)]
-    pub(crate) fn soon(&self) -> &[Entry] {
-        self.heap.near()
+    /// Returns about the `most` next events of the heap, in no particular order. They are more if one instant has more.
+    pub(crate) fn coming(&self, most: usize) -> impl Iterator<Item = &Entry> {
+        self.heap.coming(most)
     }
 
     /// Returns whether no event is left. The entries of cancelled timers do not count.
     pub(crate) fn is_empty(&self, timers: &Timers) -> bool {
-        self.arrivals.first().is_none() && self.heap.len() == timers.stale()
+        self.arrivals.first().is_none() && !timers.any_event(&self.heap)
     }
 
     /// Takes the next event if it is known to be the arrival of a packet, at `limit` or before. Most events are, and this
@@ -99,8 +100,8 @@ impl EventQueue {
         while let Some(&first) = self.heap.first(until)
             && (first.at < until || self.arrivals.first().is_none_or(|arrival| first.order() < arrival.order()))
         {
-            if timers.confirm(&mut self.heap, first) {
-                self.heap.remove_first(first.at);
+            self.heap.remove_first(first.at);
+            if timers.confirm(&mut self.heap, &first) {
                 return Some(first);
             }
         }
@@ -146,6 +147,21 @@ mod tests {
             }
             assert_eq!((q.is_empty(&timers), q.heap.len()), (true, 0));
         }
+    }
+
+    #[test]
+    fn coming_entries_are_the_next_ones() {
+        let mut q = EventQueue::default();
+        (0..5000).for_each(|n| q.push(Time::from_nanos(u64::from(n * 7919 % 5000) * 37), Pending::Cue(n)));
+        let mut batches = 0;
+        while take(&mut q).is_some() {
+            let mut coming: Vec<Entry> = q.coming(64).copied().collect();
+            coming.sort_by_key(Entry::order);
+            assert!(coming.len() <= 64);
+            assert!(coming.into_iter().all(|entry| take(&mut q) == Some(entry)));
+            batches += 1;
+        }
+        assert!(batches < 5000 / 16, "{batches} batches");
     }
 
     proptest::proptest! {

@@ -1,7 +1,10 @@
 //! Timers, which wake a waiter at a given time.
 //!
-//! Cancelling a timer leaves its entry in the event queue. The next timer in the same slot, such as the timeout of the
-//! next request, reuses that entry. The queue is swept when most of its entries are stale.
+//! Most time-outs are cancelled long before they are due. So after a cancellation, the next timers in the same slot are
+//! *held*: they do not enter the event queue, but wait for a common review when the first of them is due. Only those
+//! that are still pending then get entries of their own.
+//!
+//! Cancelling a timer that has an entry leaves this in the queue, which is swept when most of its entries are stale.
 
 use super::heap::Heap;
 use super::queue::Entry;
@@ -31,9 +34,8 @@ struct Slot {
     seq: u64,
     /// The time at which the timer fires.
     at: Time,
-    /// The queue entry that refers to this slot, due at `at` or earlier; 0 if there is none.
-    entry: u64,
-    entry_at: Time,
+    /// Whether its timers are held.
+    is_held: bool,
     waiter: Option<Waiter>,
     /// The trace event in which the timer was set.
     cause: u32,
@@ -41,14 +43,42 @@ struct Slot {
     next: u32,
 }
 
+impl Slot {
+    #[inline(always)]
+    const fn task(&self) -> Option<TaskId> {
+        if let Some(Waiter::Task(task)) = self.waiter { Some(task) } else { None }
+    }
+
+    /// Makes this slot, which has the number `index`, the first `free` one. Returns its waiter.
+    #[inline(always)]
+    const fn release(&mut self, free: &mut u32, index: u32) -> Option<Waiter> {
+        (self.seq, self.next) = (0, std::mem::replace(free, index));
+        self.waiter.take()
+    }
+}
+
 /// All timers of a run.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Timers {
     slots: Vec<Slot>,
     /// The first free slot; the number of slots if all are in use.
     free: u32,
-    /// Number of queue entries that refer to no timer.
+    /// Number of queue entries that have no effect.
     stale: usize,
+    /// The slots whose timers are held.
+    held: Vec<u32>,
+    /// The last time before the next review; the end of time if none is planned.
+    unreviewed_until: Time,
+    /// The number of that review. Entries of reviews with other numbers are stale.
+    review: u32,
+    /// The highest number of a timer that a review has seen.
+    reviewed: u64,
+}
+
+impl Default for Timers {
+    fn default() -> Self {
+        Self { slots: vec![], free: 0, stale: 0, held: vec![], unreviewed_until: Time::MAX, review: 0, reviewed: 0 }
+    }
 }
 
 /// Minimum number of stale entries for a sweep.
@@ -63,35 +93,74 @@ impl Timers {
     /// Sets a timer in the trace event `cause`. If it has no waiter, the world looks up its number when it fires.
     #[inline(always)]
     pub(crate) fn set(&mut self, queue: &mut EventQueue, at: Time, waiter: Option<Waiter>, cause: u32) -> TimerKey {
-        let index = self.free;
-        let slot = if (index as usize) < self.slots.len() { &mut self.slots[index as usize] } else { self.grow() };
+        if self.free as usize == self.slots.len() {
+            self.grow();
+        }
+        let key = self.occupy(queue, at, waiter, cause);
+        if !self.slots[key.slot as usize].is_held {
+            queue.heap.push(at, key.seq, Pending::Timer(key.slot));
+        } else if at <= self.unreviewed_until {
+            self.plan_review(&mut queue.heap, at);
+        }
+        key
+    }
+
+    /// Sets a timer like [`set`](Self::set) if that does not change the queue, as for most time-outs.
+    #[inline(always)]
+    pub(crate) fn set_held(&mut self, queue: &mut EventQueue, at: Time, task: TaskId, cause: u32) -> Option<TimerKey> {
+        let is_held = self.slots.get(self.free as usize).is_some_and(|slot| slot.is_held);
+        (is_held && at > self.unreviewed_until).then(|| self.occupy(queue, at, Some(Waiter::Task(task)), cause))
+    }
+
+    /// Puts a timer into the first free slot.
+    #[inline(always)]
+    fn occupy(&mut self, queue: &mut EventQueue, at: Time, waiter: Option<Waiter>, cause: u32) -> TimerKey {
+        let (index, slot) = (self.free, &mut self.slots[self.free as usize]);
         let seq = queue.next_seq();
-        (slot.seq, slot.at, slot.cause) = (seq, at, cause);
+        (slot.seq, slot.at, slot.cause, self.free) = (seq, at, cause, slot.next);
         // A free slot has no waiter.
         std::mem::forget(std::mem::replace(&mut slot.waiter, waiter));
-        // If the entry that a cancelled timer left is due first, it is then moved to the time of this timer.
-        let reuses = slot.entry != 0 && slot.entry_at <= at;
-        if !reuses {
-            (slot.entry, slot.entry_at) = (seq, at);
-        }
-        self.free = slot.next;
-        if reuses {
-            self.stale -= 1;
-        } else {
-            if self.stale > SWEEP_MIN {
-                self.sweep(&mut queue.heap);
-            }
-            queue.heap.push(at, seq, Pending::Timer(index));
-        }
         TimerKey { slot: index, seq }
     }
 
     /// Adds a free slot.
     #[cold]
-    fn grow(&mut self) -> &mut Slot {
+    fn grow(&mut self) {
         let next = self.free.checked_add(1).expect("fewer than 2^32 timers");
-        self.slots.push(Slot { seq: 0, at: Time::ZERO, entry: 0, entry_at: Time::ZERO, waiter: None, cause: 0, next });
-        &mut self.slots[self.free as usize]
+        self.slots.push(Slot { seq: 0, at: Time::ZERO, is_held: false, waiter: None, cause: 0, next });
+    }
+
+    /// Plans the next review, which replaces the one that is planned.
+    #[inline(never)]
+    fn plan_review(&mut self, heap: &mut Heap, due: Time) {
+        self.stale += usize::from(self.unreviewed_until != Time::MAX);
+        self.unreviewed_until = Time::from_nanos(due.as_nanos().saturating_sub(1));
+        self.review = self.review.wrapping_add(1);
+        // With the sequence number 0, the review precedes all events of its instant.
+        heap.push(due, 0, Pending::Review(self.review));
+        self.sweep(heap);
+    }
+
+    /// Gives entries to the held timers that are due now, and to those that the former review has seen. So each timer is
+    /// seen at most twice. A slot that is free, or whose timer gets an entry, is no longer held.
+    #[inline(never)]
+    fn review(&mut self, heap: &mut Heap, now: Time) {
+        self.unreviewed_until = Time::MAX;
+        let (slots, reviewed, mut first) = (&mut self.slots, self.reviewed, None::<Time>);
+        self.held.retain(|&index| {
+            let slot = &mut slots[index as usize];
+            slot.is_held = slot.seq > reviewed && slot.at > now;
+            if slot.is_held {
+                self.reviewed = self.reviewed.max(slot.seq);
+                first = Some(first.map_or(slot.at, |first| first.min(slot.at)));
+            } else if slot.seq != 0 {
+                heap.push(slot.at, slot.seq, Pending::Timer(index));
+            }
+            slot.is_held
+        });
+        if let Some(first) = first {
+            self.plan_review(heap, first);
+        }
     }
 
     /// Replaces the waiter of a timer, and returns the waiter that is no longer needed: the former one, or `waiter`
@@ -103,77 +172,65 @@ impl Timers {
     }
 
     /// Cancels a timer. Returns its waiter, which must be dropped where user code may run.
-    #[inline(always)]
     pub(crate) fn cancel(&mut self, key: TimerKey) -> Option<Waiter> {
         let slot = self.slots.get_mut(key.slot as usize).filter(|slot| slot.seq == key.seq)?;
-        (slot.seq, slot.next) = (0, std::mem::replace(&mut self.free, key.slot));
-        self.stale += 1;
-        slot.waiter.take()
-    }
-
-    /// Returns the highest number of timers that were pending at once.
-    pub(crate) const fn slots(&self) -> usize {
-        self.slots.len()
-    }
-
-    /// Returns the task that waits for the timer of an entry.
-    pub(crate) fn task_of(&self, entry: Pending) -> Option<TaskId> {
-        let Pending::Timer(slot) = entry else { return None };
-        if let Some(Waiter::Task(task)) = self.slots[slot as usize].waiter { Some(task) } else { None }
-    }
-
-    /// Returns the number of queue entries that refer to no timer.
-    pub(super) const fn stale(&self) -> usize {
-        self.stale
-    }
-
-    /// Removes the entries that refer to no timer, if they are the majority.
-    #[cold]
-    fn sweep(&mut self, heap: &mut Heap) {
-        if self.stale * 2 <= heap.len() {
-            return;
+        if !std::mem::replace(&mut slot.is_held, true) {
+            self.held.push(key.slot);
+            self.stale += 1;
         }
-        let slots = &mut self.slots;
-        heap.retain(|e| match e.what {
-            Pending::Timer(index) => {
-                let slot = &mut slots[index as usize];
-                let leads = slot.entry == e.seq;
-                if leads && slot.seq == 0 {
-                    slot.entry = 0;
-                }
-                leads && slot.seq != 0
-            }
-            _ => true,
-        });
-        self.stale = 0;
+        slot.release(&mut self.free, key.slot)
     }
 
-    /// Returns whether the first entry of the heap is due at its time. Otherwise it is that of a cancelled timer, and is
-    /// removed.
+    /// Cancels a timer if it is held and a task waits for it, as for most time-outs. Returns whether it did.
     #[inline(always)]
-    pub(super) fn confirm(&mut self, heap: &mut Heap, first: Entry) -> bool {
-        let Pending::Timer(index) = first.what else { return true };
-        let is_due = self.slots[index as usize].seq == first.seq;
-        if !is_due {
-            self.replace(heap, index, first.at, first.seq);
-        }
-        is_due
+    pub(crate) fn cancel_held(&mut self, key: TimerKey) -> bool {
+        let is_usual = |slot: &&mut Slot| slot.seq == key.seq && slot.is_held && slot.task().is_some();
+        let Some(slot) = self.slots.get_mut(key.slot as usize).filter(is_usual) else { return false };
+        std::mem::forget(slot.release(&mut self.free, key.slot));
+        true
     }
 
-    /// Removes the first entry of the heap, whose timer was cancelled. If the next timer in the slot has reused it, it is
-    /// added again for the time of that timer.
-    #[inline(never)]
-    fn replace(&mut self, heap: &mut Heap, index: u32, at: Time, seq: u64) {
-        heap.remove_first(at);
-        let slot = &mut self.slots[index as usize];
-        if slot.entry == seq && slot.seq != 0 {
-            (slot.entry, slot.entry_at) = (slot.seq, slot.at);
-            return heap.push(slot.at, slot.seq, Pending::Timer(index));
+    /// Returns the task that waits for the timer in a slot.
+    pub(crate) fn task_of(&self, slot: u32) -> Option<TaskId> {
+        self.slots[slot as usize].task()
+    }
+
+    /// Returns whether a timer is pending, or `heap` has another entry with an effect.
+    pub(super) fn any_event(&self, heap: &Heap) -> bool {
+        heap.len() > self.stale + usize::from(self.unreviewed_until != Time::MAX)
+            || self.held.iter().any(|index| self.slots[*index as usize].seq != 0)
+    }
+
+    /// Returns whether an entry has no effect any more.
+    #[inline(always)]
+    fn is_stale(&self, entry: &Entry) -> bool {
+        match entry.what {
+            Pending::Timer(index) => self.slots[index as usize].seq != entry.seq,
+            Pending::Review(number) => number != self.review,
+            _ => false,
         }
-        if slot.entry == seq {
-            slot.entry = 0;
+    }
+
+    /// Removes the stale entries, if they are many and the majority.
+    fn sweep(&mut self, heap: &mut Heap) {
+        if self.stale > SWEEP_MIN && self.stale * 2 > heap.len() {
+            heap.retain(|entry| !self.is_stale(entry));
+            self.stale = 0;
         }
-        self.stale -= 1;
+    }
+
+    /// Returns whether an entry that was taken from the heap is an event of the run. Otherwise it is handled here.
+    #[inline(always)]
+    pub(super) fn confirm(&mut self, heap: &mut Heap, entry: &Entry) -> bool {
+        if self.is_stale(entry) {
+            self.stale -= 1;
+            return false;
+        }
+        let is_review = matches!(entry.what, Pending::Review(_));
+        if is_review {
+            self.review(heap, entry.at);
+        }
+        !is_review
     }
 
     /// Fires the timer whose entry [`confirm`](Self::confirm) confirmed. Returns its waiter, if it has one, and
@@ -181,8 +238,7 @@ impl Timers {
     #[inline(always)]
     pub(crate) fn fire(&mut self, index: u32) -> (Option<Waiter>, u32) {
         let slot = &mut self.slots[index as usize];
-        (slot.seq, slot.entry, slot.next) = (0, 0, std::mem::replace(&mut self.free, index));
-        (slot.waiter.take(), slot.cause)
+        (slot.release(&mut self.free, index), slot.cause)
     }
 }
 
@@ -217,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn timer_order_is_kept_when_a_queue_entry_is_reused() {
+    fn held_timers_keep_their_order() {
         let (mut q, mut t) = (EventQueue::default(), Timers::default());
         let early = t.set(&mut q, Time::from_nanos(10), waiter(1), 0);
         t.cancel(early);
@@ -233,7 +289,7 @@ mod tests {
     #[test]
     fn stale_entries_are_swept() {
         let (mut q, mut t) = (EventQueue::default(), Timers::default());
-        // Each timer is due earlier than the one before, so none can reuse an entry.
+        // Each timer is due earlier than the one before, so each needs an earlier review.
         for n in 0..100_000 {
             let key = t.set(&mut q, Time::from_nanos(1_000_000 - n), waiter(1), 0);
             t.cancel(key);
@@ -241,6 +297,22 @@ mod tests {
         assert!(q.heap.len() <= 2 * SWEEP_MIN + 2, "{} entries", q.heap.len());
         assert!(t.slots.len() <= 2);
         assert!(fired(&mut q, &mut t).is_empty());
+    }
+
+    #[test]
+    fn time_outs_that_are_cancelled_early_rarely_enter_the_queue() {
+        let (mut q, mut t) = (EventQueue::default(), Timers::default());
+        let set = |q: &mut _, t: &mut Timers, now| t.set(q, Time::from_nanos(now + 100), waiter(1), 0);
+        let mut keys = [(); 8].map(|()| set(&mut q, &mut t, 0));
+        for now in 1..=10_000 {
+            assert_eq!(q.take(&mut t, Time::from_nanos(now)), None);
+            let key = &mut keys[now as usize % 8];
+            assert!(now <= 8 || t.cancel_held(*key), "at {now}");
+            t.cancel(*key);
+            *key = set(&mut q, &mut t, now);
+        }
+        assert!(t.review <= 10_000 / 90, "{} reviews", t.review);
+        assert_eq!(fired(&mut q, &mut t).len(), 8);
     }
 
     /// Takes the next event up to `limit` as the world does, and returns its time and the number of its timer or packet.
@@ -270,13 +342,18 @@ mod tests {
             for (n, (delay, what)) in (0..).zip(script) {
                 let at = Time::from_nanos(now.as_nanos() + ((delay * delay) << shift) / 8);
                 match what {
-                    0..3 => model.push((at, n, Some(t.set(&mut q, at, waiter(n), 0)))),
+                    0..3 => {
+                        let held = (what > 0).then(|| t.set_held(&mut q, at, TaskId::from_bits(n), 0)).flatten();
+                        model.push((at, n, Some(held.unwrap_or_else(|| t.set(&mut q, at, waiter(n), 0)))));
+                    }
                     3..5 => {
                         q.push(at, Pending::Deliver(n as u32));
                         model.push((at, n, None));
                     }
                     5 => if let Some(timer) = model.iter().rposition(|event| event.2.is_some()) {
-                        assert!(t.cancel(model.remove(timer).2.unwrap()).is_some());
+                        let key = model.remove(timer).2.unwrap();
+                        assert!((delay % 2 == 0 && t.cancel_held(key)) || t.cancel(key).is_some());
+                        assert!(!t.cancel_held(key) && t.cancel(key).is_none());
                     },
                     _ => {
                         let first = model.iter().map(|event| (event.0, event.1)).min().filter(|first| first.0 <= at);

@@ -12,8 +12,6 @@ use crate::trace::{Kind, NO_EVENT};
 pub(crate) enum Advance {
     /// Time moved to the next instant that has events, and these events were processed.
     Moved,
-    /// The same, but the events were so many that the memory of the woken tasks should be loaded ahead.
-    Crowded,
     /// Time moved to the limit; no event is due up to then.
     Reached,
     /// No events are left.
@@ -32,8 +30,8 @@ impl World {
                 self.apply_next_instant(at);
             }
             Advance::Moved
-        } else if let Some(moved) = self.apply_next_instant(limit) {
-            moved
+        } else if self.apply_next_instant(limit) {
+            Advance::Moved
         } else if self.core.queue.is_empty(&self.core.timers) {
             Advance::Empty
         } else {
@@ -51,15 +49,14 @@ impl World {
         }
     }
 
-    /// Processes the events of the next instant that has any, unless it is after `limit`. Returns `None` if there are
-    /// none.
+    /// Processes the events of the next instant that has any, unless it is after `limit`. Returns whether there are any.
     #[inline(never)]
-    fn apply_next_instant(&mut self, limit: Time) -> Option<Advance> {
-        let (mut until, mut moved) = (limit, None);
+    fn apply_next_instant(&mut self, limit: Time) -> bool {
+        let (mut until, mut moved) = (limit, false);
         while let Some(entry) = self.core.take_due(until) {
-            if moved.is_none() {
-                (until, moved) =
-                    (entry.at, Some(if self.core.load_ahead() { Advance::Crowded } else { Advance::Moved }));
+            (until, moved) = (entry.at, true);
+            if self.core.tasks.are_many() {
+                self.load_events();
             }
             self.move_to(entry.at);
             match entry.what {
@@ -75,7 +72,6 @@ impl World {
 
     #[inline(always)]
     fn deliver(&mut self, packet: u32) {
-        self.core.follow_next();
         let processes = &self.processes;
         self.net.deliver(&mut self.core, packet, move |p| is_up(processes.get(p)));
     }
@@ -83,10 +79,9 @@ impl World {
     /// Fires the timer with this number.
     #[inline(always)]
     fn fire(&mut self, slot: u32, number: u64) {
-        let (waiter, cause) = self.core.timers.fire(slot);
+        let (waiter, mut cause) = self.core.timers.fire(slot);
         if let Some(waiter) = waiter {
-            self.core.follow_next();
-            self.core.trace.note_after(cause, self.core.now, (Kind::Timer, number, 0), &[]);
+            self.core.lead(&mut cause, (Kind::Timer, number, 0), &[]);
             self.core.out.wake(&mut self.core.tasks, waiter);
         } else {
             self.core.follow(cause);
@@ -98,7 +93,7 @@ impl World {
     #[inline(never)]
     fn happen(&mut self, what: Pending, at: Time) {
         match what {
-            Pending::Timer(_) => unreachable!("the caller fires timers"),
+            Pending::Timer(_) | Pending::Review(_) => unreachable!("timers are handled before"),
             Pending::Deliver(packet) => self.deliver(packet),
             Pending::Stream(end) => self.net.stream_timer(&mut self.core, end),
             Pending::DrawnOrder => self.core.tasks.draw_order(true),
@@ -106,7 +101,7 @@ impl World {
             Pending::Cue(n) => {
                 self.core.follow(NO_EVENT);
                 self.core.out.cues.push(n);
-                self.core.out.any = true;
+                self.core.out.agenda.defer();
             }
             Pending::Grace(process) => {
                 let id = ProcessId(process);

@@ -37,6 +37,7 @@ impl World {
             self.core.queue.push(until.max(self.core.now), Pending::FixedOrder);
         }
         self.branch = choices.branch.unwrap_or(NO_BRANCH);
+        self.core.out.agenda.await_branch(choices.branch.is_some());
         // The run does not wait for absent client processes. The set removes duplicate names.
         let absent: BTreeSet<ProcessId> = choices.absent.iter().map(|name| id(name)).collect();
         self.primaries_left -= absent.into_iter().filter(|p| self.processes.get(*p).primary).count();
@@ -50,6 +51,7 @@ impl World {
     pub(super) fn take_branch(&mut self) {
         let salt = self.branch.salt;
         self.branch = NO_BRANCH;
+        self.core.out.agenda.await_branch(false);
         self.branched = true;
         self.net.choose(None);
         self.sites.chosen = None;

@@ -48,7 +48,7 @@ impl World {
         self.acting.changed(id, true);
         self.note_change(id, Life::Started);
         self.core.out.starts.push(id);
-        self.core.out.any = true;
+        self.core.out.agenda.defer();
     }
 
     pub(super) fn note_change(&mut self, id: ProcessId, life: Life) {
@@ -154,7 +154,7 @@ impl World {
         if p.main.is_none() {
             // The process was paused before its process function was called.
             self.core.out.starts.push(id);
-            self.core.out.any = true;
+            self.core.out.agenda.defer();
         }
         self.core.tasks.freeze(p.tasks, paused);
         self.machines.freeze(&mut self.core, id, paused);

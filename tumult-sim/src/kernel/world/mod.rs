@@ -2,10 +2,12 @@
 
 mod actor;
 mod advance;
+mod ahead;
 mod choices;
 mod effects;
 mod lives;
 mod memory;
+mod polls;
 
 use std::time::Duration;
 
@@ -17,12 +19,13 @@ use super::resources::Machines;
 use super::sites::Sites;
 use super::task::{Schedule, TaskId, Why};
 use super::time::{Clock, Pending};
-use crate::base::{Branch, Key, ProcessId, ProcessSet, Seed, Site, Stream, Time, nanos, scale_draw};
+use crate::base::{Branch, Key, ProcessId, Seed, Site, Stream, Time, nanos};
 use crate::trace::Kind;
 
 pub(crate) use actor::Actor;
 pub(crate) use advance::Advance;
 pub use memory::OUT_OF_MEMORY;
+pub(crate) use polls::Next;
 
 /// Parameters of a world.
 #[derive(Clone, Copy, Debug)]
@@ -36,20 +39,6 @@ pub(crate) struct WorldConfig {
     pub(crate) microstep_limit: u64,
 }
 
-/// The next step of the executor.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Next {
-    Poll(TaskId),
-    /// The kernel has deferred work that must run where user code may run.
-    Attend,
-    /// This observed state has changed: its invariants must be checked.
-    Check(u32),
-    /// No task is ready.
-    Idle,
-    /// The number of polls at this instant exceeds the limit. The next poll would be one of this process.
-    Stall(ProcessId),
-}
-
 /// The complete state of a run, except for the futures of its tasks.
 #[derive(Debug)]
 pub(crate) struct World {
@@ -60,6 +49,7 @@ pub(crate) struct World {
     pub(crate) machines: Machines,
     pub(crate) sites: Sites,
     acting: actor::Acting,
+    ahead: ahead::Ahead,
     pub(crate) key: Key,
     /// Randomness and entropy of code that runs outside any process, such as the test function itself.
     pub(crate) setup: Stream,
@@ -71,8 +61,8 @@ pub(crate) struct World {
     /// Named points for which a cue is waiting.
     watched: Vec<Watch>,
     /// Polls for which a cue is waiting.
-    awaited: Vec<Awaited>,
-    /// Whether the run is recorded, or a cue is waiting for polls.
+    awaited: Vec<polls::Awaited>,
+    /// Whether polls are needed for more than the hash of the trace.
     follows_polls: bool,
     /// The clock of code that runs outside any process, such as the test function.
     setup_clock: Clock,
@@ -90,18 +80,10 @@ struct Watch {
     cue: u32,
 }
 
-/// A cue that waits until one of these processes has acted a number of times.
-#[derive(Debug)]
-struct Awaited {
-    processes: ProcessSet,
-    left: u64,
-    cue: u32,
-}
-
 impl World {
     pub(crate) fn new(config: WorldConfig) -> Self {
         let key = Key::root(config.seed);
-        Self {
+        let mut world = Self {
             core: Core::new(config.schedule, &key, config.record),
             processes: Processes::default(),
             net: Net::new(&key),
@@ -109,6 +91,7 @@ impl World {
             machines: Machines::default(),
             sites: Sites::new(&key),
             acting: actor::Acting::NOBODY,
+            ahead: ahead::Ahead::default(),
             setup: key.child("setup").stream(),
             key,
             primaries_left: 0,
@@ -117,11 +100,13 @@ impl World {
             config,
             watched: vec![],
             awaited: vec![],
-            follows_polls: config.record,
+            follows_polls: false,
             setup_clock: Clock::new(Time::ZERO, config.epoch_ns),
             branch: choices::NO_BRANCH,
             branched: false,
-        }
+        };
+        world.choose_to_follow_polls();
+        world
     }
 
     #[inline]
@@ -164,6 +149,7 @@ impl World {
         );
         self.core.trace.note(self.core.now, Kind::Spawn, child, parent, &[]);
         self.core.trace.label(id.index(), name, site);
+        self.choose_to_follow_polls();
         id
     }
 
@@ -182,96 +168,9 @@ impl World {
             self.core.tasks.release(id);
         } else {
             self.core.out.ended.push((id, incarnation));
-            self.core.out.any = true;
+            self.core.out.agenda.defer();
         }
         true
-    }
-
-    /// Returns the next step at the current instant.
-    #[inline(always)]
-    pub(crate) fn next(&mut self) -> Next {
-        if self.core.out.any {
-            return Next::Attend;
-        }
-        if let Some(observed) = self.core.out.dirty.pop() {
-            return Next::Check(observed);
-        }
-        if self.core.trace.events() >= self.branch.event {
-            self.take_branch();
-        }
-        let Some(next) = self.core.tasks.next_ready() else { return Next::Idle };
-        let Some(left) = self.polls_left.checked_sub(1) else { return Next::Stall(next.1) };
-        self.polls_left = left;
-        self.begin_poll(next);
-        Next::Poll(next.0)
-    }
-
-    #[inline(always)]
-    fn begin_poll(&mut self, (task, process, wakes, cause): (TaskId, ProcessId, u64, u32)) {
-        self.polls += 1;
-        let pair = self.core.pair(process.0, task.index());
-        self.core.follow_next();
-        self.core.trace.note_after(cause, self.core.now, (Kind::Poll, pair, wakes), &[]);
-        let p = self.processes.get_mut(process);
-        p.polls += 1;
-        p.clock.yielded();
-        self.acting.poll(process, task);
-        if self.follows_polls {
-            self.note_further_causes(task, process, cause);
-            self.note_act(process);
-        }
-    }
-
-    /// Begins a poll within another one. It counts towards the limit, which the executor tests afterwards.
-    fn begin_poll_beside(&mut self, next: (TaskId, ProcessId, u64, u32)) {
-        self.polls_left = self.polls_left.saturating_sub(1);
-        self.begin_poll(next);
-    }
-
-    /// Takes another ready task of the current process while the current one is suspended; `draw` selects it.
-    pub(crate) fn next_beside(&mut self, current: Actor, draw: u64) -> Option<TaskId> {
-        let list = self.processes.get(current.process).tasks;
-        let ready: Vec<TaskId> = self.core.tasks.queued(list).filter(|id| Some(*id) != current.task).collect();
-        let id = *ready.get(scale_draw(draw, ready.len() as u64) as usize)?;
-        let next = self.core.tasks.take_ready(id)?;
-        self.begin_poll_beside(next);
-        Some(id)
-    }
-
-    /// Continues a suspended task, although its process may have ended.
-    pub(crate) fn resume(&mut self, suspended: Actor) {
-        match suspended.task.and_then(|id| self.core.tasks.take_ready(id)) {
-            Some(next) => self.begin_poll_beside(next),
-            None => _ = self.act(Some(suspended)),
-        }
-    }
-
-    /// Schedules the cues that wait for this poll of `process`, for just after the current instant.
-    #[cold]
-    fn note_act(&mut self, process: ProcessId) {
-        let after = Time::from_nanos(self.core.now.as_nanos() / 1_000 * 1_000 + 1_000);
-        let queue = &mut self.core.queue;
-        self.awaited.retain_mut(|awaited| {
-            awaited.left -= u64::from(awaited.processes.contains(process));
-            if awaited.left == 0 {
-                queue.push(after, Pending::Cue(awaited.cue));
-            }
-            awaited.left > 0
-        });
-        self.follows_polls = self.core.trace.records() || !self.awaited.is_empty();
-    }
-
-    /// Records the other causes of this poll: further wakes, and a clock fault that changed the time of the task's
-    /// timer.
-    #[cold]
-    fn note_further_causes(&mut self, task: TaskId, process: ProcessId, cause: u32) {
-        while let Some(further) = self.core.tasks.further_cause(task) {
-            self.core.trace.also(further);
-        }
-        let clock = &self.processes.get(process).clock;
-        if clock.drift() != 0 && self.core.trace.kind_of(cause) == Some(Kind::Timer) {
-            self.core.trace.also(clock.changed);
-        }
     }
 
     // ---- time
@@ -289,7 +188,7 @@ impl World {
     /// Makes a cue due immediately, before any other event.
     pub(crate) fn cue_now(&mut self, cue: u32) {
         self.core.out.cues.push(cue);
-        self.core.out.any = true;
+        self.core.out.agenda.defer();
     }
 
     /// Returns the clock of the current process, or that of the test function.
@@ -361,14 +260,10 @@ impl World {
             }
             w.left > 0
         });
-        self.core.out.any |= due;
+        if due {
+            self.core.out.agenda.defer();
+        }
         due
-    }
-
-    /// Schedules a cue for the end of the instant at which one of `processes` acts for the `nth` time from now.
-    pub(crate) fn await_act(&mut self, processes: ProcessSet, nth: u64, cue: u32) {
-        self.awaited.push(Awaited { processes, left: nth, cue });
-        self.follows_polls = true;
     }
 
     // ---- randomness

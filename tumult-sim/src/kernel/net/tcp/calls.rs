@@ -7,7 +7,7 @@ use std::net::Shutdown;
 use super::config::FIN_WAIT;
 use super::end::State;
 use super::{ACK, Address, Side, StreamOptions};
-use crate::base::Time;
+use crate::base::{Time, prefetch};
 use crate::kernel::net::{copy, wait};
 use crate::kernel::task::Waiter;
 
@@ -97,6 +97,11 @@ impl Side<'_> {
         data: &[u8],
         waiter: impl FnOnce() -> W,
     ) -> io::Result<Option<usize>> {
+        if self.core.tasks.are_many() {
+            prefetch(&*self.end);
+            prefetch(&*self.peer);
+            self.core.tasks.load(self.peer.readers.only().as_slice());
+        }
         self.take_error()?;
         let end = &mut *self.end;
         if !end.takes_data() {

@@ -7,8 +7,8 @@ use super::end::{End, State};
 use super::{RST, Reservation, Side, StreamId, Tcp};
 use crate::base::{ProcessId, Time};
 use crate::kernel::core::Core;
+use crate::kernel::net::Scope;
 use crate::kernel::net::slab::Id;
-use crate::kernel::net::{Scope, register};
 use crate::kernel::task::{Waiter, Waiters};
 
 /// The id of a listener.
@@ -64,14 +64,14 @@ impl Tcp {
     /// Registers `waiter` to be woken when the next connection can be accepted, or when the listener is closed.
     pub(crate) fn watch_listener(&mut self, core: &mut Core, id: ListenerId, waiter: impl FnOnce() -> Waiter) {
         if let Some(listener) = self.common.listeners.get_mut(id.0) {
-            register(core, &mut listener.readers, waiter());
+            core.register(&mut listener.readers, waiter());
         }
     }
 
     /// Wakes the waiters of a listener that another task is about to close.
     pub(crate) fn wake_listener(&mut self, core: &mut Core, id: ListenerId) {
         if let Some(listener) = self.common.listeners.get_mut(id.0) {
-            listener.readers.wake(|w| core.wake(w));
+            core.wake_all(&mut listener.readers);
         }
     }
 
@@ -126,6 +126,6 @@ impl Side<'_> {
         let Some(slot) = self.end.listener else { return };
         let listener = &mut self.common.listeners[slot];
         listener.queue.push_back(self.id);
-        listener.readers.wake(|w| self.core.wake(w));
+        self.core.wake_all(&mut listener.readers);
     }
 }

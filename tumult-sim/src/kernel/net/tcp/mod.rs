@@ -46,8 +46,9 @@ pub(crate) use standing::Standing;
 
 use super::Local;
 use super::slab::{Id, Slab};
-use crate::base::ProcessId;
+use crate::base::{ProcessId, prefetch};
 use crate::kernel::core::Core;
+use crate::kernel::task::Waiters;
 use config::SEARCH;
 use end::{End, State};
 use listeners::Listener;
@@ -122,6 +123,15 @@ impl Tcp {
             self.forget(id);
         }
         Some(result)
+    }
+
+    /// Starts to load the connection of an end into the cache.
+    pub(crate) fn load(&self, end: u32) {
+        prefetch(&self.connections[end >> 1]);
+    }
+
+    pub(super) fn readers(&self, end: u32) -> &Waiters {
+        &self.connections[end >> 1][end as usize & 1].readers
     }
 
     #[cold]

@@ -149,11 +149,8 @@ impl Ports {
 
     pub(super) fn release(&mut self, p: ProcessId, port: u16) {
         let used = &mut self.machine(p).used;
-        if let Some(n) = used.get_mut(&port) {
-            *n -= 1;
-            if *n == 0 {
-                used.remove(&port);
-            }
+        if let Some(n @ 2..) = used.remove(&port) {
+            used.insert(port, n - 1);
         }
     }
 

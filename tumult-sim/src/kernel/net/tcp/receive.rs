@@ -131,12 +131,8 @@ impl Side<'_> {
             }
         } else if self.peer.state == State::Open && !self.peer.has_ended() {
             // The end that closed first stays in TIME_WAIT, because its last acknowledgement may be lost.
-            self.common.ports.hold(
-                end.process(),
-                (end.port, self.peer.address()),
-                now,
-                now + self.common.config.time_wait,
-            );
+            let until = now + self.common.config.time_wait;
+            self.common.ports.hold(end.process(), (end.port, self.peer.address()), now, until);
             self.finish(State::TimeWait, None);
         } else {
             self.finish(State::Closed, None);

@@ -52,12 +52,6 @@ impl Segment {
         (self.len as u64 + OVERHEAD, self.len > 0 || self.has(FIN | PROBE))
     }
 
-    /// Returns its flags and its length, as the trace records them.
-    #[inline]
-    pub(crate) fn shown(&self) -> u64 {
-        u64::from(self.flags) << 32 | u64::from(self.len)
-    }
-
     /// Returns the position after its last byte.
     pub(super) const fn end(&self) -> u64 {
         self.seq + self.len as u64

@@ -2,7 +2,6 @@
 
 use super::Side;
 use super::end::State;
-use crate::kernel::net::register;
 use crate::kernel::task::Waiter;
 
 /// The state of one end of a connection, as `poll` needs it. The flags are independent of each other.
@@ -46,7 +45,7 @@ impl Side<'_> {
     /// connection ends or fails, and, if it waits for `space`, when a nearly full send buffer has space again.
     #[inline(always)]
     pub(crate) fn watch(&mut self, waiter: Waiter, space: bool) {
-        register(self.core, if space { &mut self.end.watchers } else { &mut self.end.readers }, waiter);
+        self.core.register(if space { &mut self.end.watchers } else { &mut self.end.readers }, waiter);
     }
 
     /// Wakes all waiters.
@@ -57,15 +56,15 @@ impl Side<'_> {
 
     #[inline(always)]
     pub(super) fn wake_readers(&mut self) {
-        self.end.readers.wake(|w| self.core.wake(w));
-        self.end.watchers.wake(|w| self.core.wake(w));
+        self.core.wake_all(&mut self.end.readers);
+        self.core.wake_all(&mut self.end.watchers);
     }
 
     #[inline(always)]
     pub(super) fn wake_writers(&mut self) {
-        self.end.writers.wake(|w| self.core.wake(w));
+        self.core.wake_all(&mut self.end.writers);
         if std::mem::take(&mut self.end.starved) {
-            self.end.watchers.wake(|w| self.core.wake(w));
+            self.core.wake_all(&mut self.end.watchers);
         }
     }
 }

@@ -88,7 +88,7 @@ impl Wire {
     fn read_all(&mut self) {
         for id in &self.sockets {
             while self.net.stacks.first(*id).is_some() {
-                self.net.stacks.take(*id, &mut self.net.packets, || unreachable!(), |_| ()).unwrap().unwrap();
+                self.net.stacks.take(*id, &mut self.net.packets, |_| unreachable!(), |_| ()).unwrap().unwrap();
             }
         }
     }

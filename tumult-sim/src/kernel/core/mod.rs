@@ -1,12 +1,15 @@
 //! The state that all parts of the kernel share: the current time, the event queue, the timers, the tasks, the trace,
 //! and the work that is deferred to the layers above.
 
+mod agenda;
+
 use std::task::Waker;
 
-use super::task::{Schedule, TaskId, Tasks, Waiter};
+use self::agenda::Agenda;
+use super::task::{Schedule, TaskId, Tasks, Waiter, Waiters};
 use super::time::{Entry, EventQueue, TimerKey, Timers};
 use crate::base::{Incarnation, Key, ProcessId, Time};
-use crate::trace::{NO_EVENT, Trace};
+use crate::trace::{Kind, NO_EVENT, Trace};
 
 /// Work that the kernel defers until user code may run.
 #[derive(Debug, Default)]
@@ -23,45 +26,8 @@ pub(crate) struct Out {
     pub(crate) judge: Vec<u32>,
     /// Cues that are due.
     pub(crate) cues: Vec<u32>,
-    /// Observed states that have changed, so that their invariants must be checked.
-    pub(crate) dirty: Changed,
-    /// Whether any of these lists may contain work.
-    pub(crate) any: bool,
-}
-
-/// A stack of distinct observed states. Most polls change only one, which needs no vector.
-#[derive(Debug, Default)]
-pub(crate) struct Changed {
-    last: Option<u32>,
-    earlier: Vec<u32>,
-}
-
-impl Changed {
-    /// Adds a state unless the stack contains it.
-    #[inline(always)]
-    pub(crate) fn push(&mut self, state: u32) {
-        match self.last {
-            None => self.last = Some(state),
-            Some(last) if last == state => {}
-            Some(last) => self.push_after(last, state),
-        }
-    }
-
-    #[inline(never)]
-    fn push_after(&mut self, last: u32, state: u32) {
-        if !self.earlier.contains(&state) {
-            self.earlier.push(last);
-            self.last = Some(state);
-        }
-    }
-
-    /// Takes the state that was added last.
-    #[inline(always)]
-    pub(crate) fn pop(&mut self) -> Option<u32> {
-        let last = self.last?;
-        self.last = self.earlier.pop();
-        Some(last)
-    }
+    /// Whether any of these lists may contain work, and what else precedes the next poll.
+    pub(crate) agenda: Agenda,
 }
 
 impl Out {
@@ -72,7 +38,7 @@ impl Out {
             Waiter::Task(id) => tasks.wake(id),
             Waiter::Foreign(waker) => {
                 self.wakes.push(waker);
-                self.any = true;
+                self.agenda.defer();
             }
         }
     }
@@ -120,6 +86,18 @@ impl Core {
         self.follow(self.trace.next());
     }
 
+    /// Adds an event to the trace that `cause` has caused, and that is the cause of everything that happens from now on.
+    /// Then `cause` is this event. Only a recording needs causes, so other runs skip that.
+    #[inline(always)]
+    pub(crate) fn lead(&mut self, cause: &mut u32, (kind, a, b): (Kind, u64, u64), bytes: &[u8]) {
+        if self.trace.keeps() {
+            self.follow_next();
+            self.trace.note_after(std::mem::replace(cause, self.trace.next()), self.now, (kind, a, b), bytes);
+        } else {
+            self.trace.count(kind, (a, b), bytes);
+        }
+    }
+
     /// Runs `f` with `event` as the cause of its effects, then restores the current cause.
     pub(crate) fn following<R>(&mut self, event: u32, f: impl FnOnce(&mut Self) -> R) -> R {
         let step = self.trace.step();
@@ -148,29 +126,30 @@ impl Core {
         self.queue.take(&mut self.timers, limit)
     }
 
-    /// Returns whether many timers are due soon, and if so loads them and their tasks into the cache. In this short loop
-    /// the processor overlaps the cache misses; in the loop that fires the timers it would wait for each one.
-    #[inline(always)]
-    pub(crate) fn load_ahead(&self) -> bool {
-        /// Fewer timers fit into the cache anyway.
-        const FEWEST_TIMERS: usize = 8192;
-        const FEWEST_DUE: usize = 16;
-        let is_crowded = self.timers.slots() >= FEWEST_TIMERS && self.queue.soon().len() >= FEWEST_DUE;
-        if is_crowded {
-            let tasks = self.queue.soon().iter().filter_map(|entry| self.timers.task_of(entry.what));
-            std::hint::black_box(tasks.filter(|task| self.tasks.is_alive(*task)).count());
-        }
-        is_crowded
-    }
-
     pub(crate) fn wake(&mut self, waiter: Waiter) {
         self.out.wake(&mut self.tasks, waiter);
+    }
+
+    /// Adds a waiter to `waiters`. If an equal one is there already, it is dropped where user code may run.
+    #[inline(always)]
+    pub(crate) fn register(&mut self, waiters: &mut Waiters, waiter: Waiter) {
+        if let Some(unused @ Waiter::Foreign(_)) = waiters.add(waiter) {
+            self.discard(vec![unused]);
+        }
+    }
+
+    #[inline(always)]
+    pub(crate) fn wake_all(&mut self, waiters: &mut Waiters) {
+        waiters.wake(
+            #[inline(always)]
+            |waiter| self.out.wake(&mut self.tasks, waiter),
+        );
     }
 
     pub(crate) fn discard(&mut self, waiters: Vec<Waiter>) {
         if !waiters.is_empty() {
             self.out.garbage.extend(waiters);
-            self.out.any = true;
+            self.out.agenda.defer();
         }
     }
 }
