@@ -126,7 +126,7 @@ fn closing(summaries: &Summaries, tested: &Tested, wall: Duration) -> String {
     let parts = [
         (modes.len() as u64, "failure mode"),
         (count(TestKind::Experiment), "experiment"),
-        (count(TestKind::Test), "test"),
+        (count(TestKind::Test), "simulation test"),
         (tested.lines.ran.saturating_sub(summaries.read.len() as u64), "other test"),
     ];
     let parts: Vec<String> = parts.into_iter().filter(|(n, _)| *n > 0).map(|(n, what)| human::count(n, what)).collect();

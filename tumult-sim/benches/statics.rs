@@ -1,5 +1,6 @@
-//! Measures the cost of own statics. `cargo bench -p tumult-sim --features hosting --bench statics` prints each workload
-//! with shared statics, with own statics, their difference and their ratio. Larger test programs cost more.
+//! Measures the cost of own statics. `cargo bench -p tumult-sim --features hosting --bench statics [WORD]` prints each
+//! workload, or those with this word, with shared statics, with own statics, their difference and their ratio. Larger test
+//! programs cost more.
 #![expect(clippy::disallowed_methods, reason = "measures unmodified programs with the machine's clock")]
 
 use std::io::{Read as _, Write as _};
@@ -108,6 +109,9 @@ fn cpu_time(count: u32, run: impl Fn()) -> f64 {
 
 /// Measures both alternately, because the speed of the machine may change meanwhile, and prints the medians.
 fn compare(workload: &str, unit: &str, rounds: u32, measure: impl Fn(bool) -> f64) {
+    if std::env::args().skip(1).any(|word| !word.starts_with('-') && !workload.contains(&word)) {
+        return;
+    }
     let [mut shared, mut own] = [vec![], vec![]];
     for _ in 0..rounds {
         shared.push(measure(false));
@@ -122,8 +126,10 @@ fn compare(workload: &str, unit: &str, rounds: u32, measure: impl Fn(bool) -> f6
 
 fn main() {
     let arguments: Vec<String> = std::env::args().collect();
-    if let [_, has_own, count] = &arguments[..] {
-        return println!("{}", processes(has_own == "true", count.parse().expect("a number")));
+    if let [_, has_own, count] = &arguments[..]
+        && let Ok(has_own) = has_own.parse()
+    {
+        return println!("{}", processes(has_own, count.parse().expect("a number")));
     }
     println!("{:<28}{:>10}{:>10}{:>10}", "", "shared", "own", "more");
     // A search repeats what precedes it, so it comes first.

@@ -21,7 +21,7 @@ mod polls;
 mod receives;
 mod refusals;
 mod refused;
-mod rewound;
+mod undone;
 mod schedules;
 mod searched;
 mod signals;

@@ -33,8 +33,8 @@ pub(crate) use linux::image::{
 #[cfg(answers_libc)]
 #[cfg_attr(not(hosts_programs), allow(unused_imports, reason = "most of them serve unmodified programs"))]
 pub(crate) use linux::{
-    Floats, Hosting, Real, Returns, RobustList, Start, ThreadEnd, check_each, errno, hosting, is_of_libc, ns_of,
-    pthread_create, reals as real, watch,
+    Floats, Hosting, Real, Returns, RobustList, Start, ThreadEnd, audit, check_each, errno, hosting, is_of_libc, ns_of,
+    pthread_create, reals as real,
 };
 
 pub use hook::{Guard, Hooks, enter, outside, refuse_sleep, take_panic};

@@ -40,13 +40,13 @@ pub(crate) const fn prepare() {}
 /// Does nothing, as there are no images.
 pub(crate) const fn prepare_image(_: usize) {}
 
-/// Runs cannot be undone, as their system calls are not watched.
-pub(crate) mod rewind {
+/// Runs cannot be undone, as their system calls are not audited.
+pub(crate) mod undo {
     pub(crate) const fn is_possible() -> bool {
         false
     }
     pub(crate) const fn prepare() {}
-    pub(crate) const fn watch() {}
+    pub(crate) const fn audit() {}
     pub(crate) const fn can_be_undone() -> bool {
         false
     }

@@ -21,7 +21,7 @@
 //! - [`wakers`]: wakers of a process that the simulation stores, such as those of a tokio runtime
 //! - [`awaits`]: what the tasks of an async runtime wait for
 //! - [`footprint`]: changes to the operating system process while programs run
-//! - [`rewind`]: preparations for runs that can be undone
+//! - [`undo`]: preparations for runs that can be undone
 //! - [`guests`]: state that all hosted processes of a run share, and the reports about their threads
 //! - [`watchdog`]: detects a thread that never yields
 //! - [`allocator`]: preemption at allocations
@@ -46,13 +46,13 @@ mod life;
 mod object;
 mod objects;
 mod pairs;
-pub(crate) mod rewind;
 mod signals;
 mod sockets;
 mod statics;
 mod streams;
 mod strict;
 mod thread;
+pub(crate) mod undo;
 mod wait;
 mod wakers;
 mod watchdog;

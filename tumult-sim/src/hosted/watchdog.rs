@@ -17,7 +17,7 @@ use super::strict;
 use super::thread::Thread;
 use crate::context::look::{INTERVAL_MS, limits, look as look_at, spent_ms};
 use crate::context::{isolation, with};
-use crate::host::{fork, real, watch};
+use crate::host::{audit, fork, real};
 
 /// Number of checks in a second.
 const SECOND: u64 = 1_000 / INTERVAL_MS;
@@ -133,7 +133,7 @@ pub(super) fn watched(thread: &Thread) -> &'static Turns {
         mine.get_or_init(|| {
             start();
             let turns = take();
-            turns.kernel_thread.store(watch::harmless(real::tid), Ordering::Relaxed);
+            turns.kernel_thread.store(audit::harmless(real::tid), Ordering::Relaxed);
             Mine(turns)
         })
         .0

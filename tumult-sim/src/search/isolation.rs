@@ -12,18 +12,18 @@ use crate::context::Cause;
 use crate::host::fork::FORKS;
 use crate::sim::{RunOutcome, SimConfig};
 
-/// Whether each run of a search has its own process.
+/// Whether the runs of a search are made outside the process of the test.
 ///
-/// Such a run shares no statics with other runs. If it aborts, crashes, exits or runs out of memory, the run fails and
-/// the test process continues. The cost is at most a fork: a process that can undo its run makes the next one too.
+/// Such a run finds its process as no other run has left it. If it aborts, crashes, exits or runs out of memory, the run
+/// fails and the test continues. The cost is at most a fork: a process that can undo its run makes the next one too.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Isolation {
-    /// Only runs with unmodified programs have their own process; the others share the process of the test.
+    /// Only runs with unmodified programs are isolated; the others share the process of the test.
     #[default]
     Auto,
-    /// All runs do: for native code that keeps state in statics or may end its process. Requires Linux with glibc.
+    /// All runs are: for native code that keeps state in statics or may end its process. Requires Linux with glibc.
     Process,
-    /// No run does. Runs with unmodified programs execute one at a time, and see shared statics as the previous run
+    /// No run is. Runs with unmodified programs execute one at a time, and see shared statics as the previous run
     /// left them.
     None,
 }

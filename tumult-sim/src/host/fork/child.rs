@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::super::{Lane, boundary};
 use super::Run;
-use super::snapshot::{Files, Room, Snapshot};
+use super::snapshot::{Files, Snapshot, Store};
 
 /// Exit code of a child that panicked, which only a defect of this library can cause.
 const PANICKED: i32 = 101;
@@ -17,12 +17,13 @@ const PROFILES: &str = "LLVM_PROFILE_FILE";
 /// Maximum number of runs of a process. Each run pays for restoring the pages that any earlier one has changed.
 const RUNS: u32 = 1_000;
 
-/// Maximum length of a piece of an answer. Its first byte is one of the marks below.
+/// Maximum length of a piece of an answer, whose first byte is one of the marks below. It is one page, because each
+/// page that is written after a fork is copied.
 pub(super) const PIECE: usize = 4 << 10;
 /// More pieces follow.
 pub(super) const MORE: u8 = 0;
 /// The process exits, because the run cannot be undone or the process has made enough runs.
-pub(super) const SPOILT: u8 = 1;
+pub(super) const LASTING: u8 = 1;
 /// The process exits, although the run could have been undone.
 pub(super) const CLEAN: u8 = 2;
 /// The process waits for the next order.
@@ -50,17 +51,17 @@ pub(super) fn begin(parent: u32, nothing: &File, prints: &PipeWriter) {
     }
 }
 
-/// Makes one run or, with `room` for a snapshot, several. Then exits without destructors, exit handlers or the test
+/// Makes one run or, with a `store` for a snapshot, several. Then exits without destructors, exit handlers or the test
 /// harness. Only if coverage is measured, the exit handlers run: one of them writes the counters to a file.
 #[expect(clippy::disallowed_methods, reason = "it only decides how the process ends")]
-pub(super) fn live(orders: &PipeReader, answers: &File, room: Option<Room>, run: Run<'_>) -> ! {
+pub(super) fn live(orders: &PipeReader, answers: &File, store: Option<Store>, run: Run<'_>) -> ! {
     let is_measured = std::env::var_os(PROFILES).is_some();
     // Without a snapshot too, so that all runs find the same descriptors and addresses.
     let (lane, files) = (Lane::start(), Files::open());
     let serve = |boundary| {
-        let mut snapshot = room.filter(|_| !is_measured).and_then(|room| {
+        let mut snapshot = store.filter(|_| !is_measured).and_then(|store| {
             // SAFETY: the parent has one child at a time, and the only other thread is the idle lane.
-            unsafe { Snapshot::take(room, files.as_ref()?, [boundary, lane.as_ref()?.boundary()]) }
+            unsafe { Snapshot::take(store, files.as_ref()?, [boundary, lane.as_ref()?.boundary()]) }
         });
         for runs in 1.. {
             let mut answer = Answer { to: answers, piece: [MORE; PIECE], len: 1 };
@@ -68,7 +69,7 @@ pub(super) fn live(orders: &PipeReader, answers: &File, room: Option<Room>, run:
             flush_output();
             let snapshot = snapshot.as_mut().filter(|_| is_clean && runs < RUNS);
             let Some(snapshot) = snapshot.and_then(|snapshot| snapshot.compare().then_some(snapshot)) else {
-                return answer.finish(if is_clean && room.is_none() { CLEAN } else { SPOILT });
+                return answer.finish(if is_clean && store.is_none() { CLEAN } else { LASTING });
             };
             answer.finish(WAITS);
             // SAFETY: a clean run has changed no mapping and left no thread, and the lane is idle. The variables of this

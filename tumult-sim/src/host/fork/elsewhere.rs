@@ -4,7 +4,7 @@ use std::io;
 use std::process::Command;
 use std::time::Duration;
 
-use super::{Ending, Run, Tail};
+use super::{Ending, Order, Run, Tail};
 
 pub(crate) fn fix_addresses(_: &mut Command) {}
 
@@ -27,13 +27,13 @@ impl Forks {
     pub(crate) fn new(_: bool) -> Self {
         Self
     }
-    pub(crate) fn spoilt(&self) -> u64 {
+    pub(crate) fn lasting(&self) -> u64 {
         0
     }
     pub(crate) fn ask<P>(
         &mut self,
         _: P,
-        _: &[u8],
+        _: Order<'_>,
         _: Duration,
         _: &mut Tail,
         _: &mut dyn FnMut(&[u8]),

@@ -3,13 +3,13 @@
 //! Nothing here allocates, so that each child starts with the same heap.
 
 use std::fs::File;
-use std::io::{self, PipeReader, PipeWriter, Read, Write as _};
+use std::io::{self, PipeReader, PipeWriter, Read};
 use std::os::fd::{AsRawFd as _, BorrowedFd, FromRawFd as _, OwnedFd, RawFd};
 use std::time::{Duration, Instant};
 
 use super::child::{self, CLEAN, MORE, PIECE, WAITS};
-use super::snapshot::Room;
-use super::{Ending, Run, Tail};
+use super::snapshot::Store;
+use super::{Ending, Order, Run, Tail};
 
 /// Exit code of a child that gives up a run, because a computation does not end.
 pub(super) const GIVEN_UP: i32 = 102;
@@ -22,12 +22,12 @@ const CLEAN_RUNS: u32 = 2;
 #[derive(Debug)]
 pub(crate) struct Forks {
     /// `None` if runs cannot be undone.
-    room: Option<Room>,
+    store: Option<Store>,
     /// The child that has undone its last run.
     waiting: Option<Child>,
-    /// Number of runs since the last [spoilt](Self::spoilt) one, and the number of those.
+    /// Number of runs since the last one with [lasting](Self::lasting) effects, and the number of those.
     clean: u32,
-    spoilt: u64,
+    lasting: u64,
 }
 
 /// A forked process. It is killed when this value is dropped.
@@ -43,17 +43,17 @@ struct Child {
 }
 
 impl Forks {
-    /// If `rewinds` is set, a child may undo its run and make the next one.
-    pub(crate) fn new(rewinds: bool) -> Self {
-        Self { room: rewinds.then(Room::new).flatten(), waiting: None, clean: 0, spoilt: 0 }
+    /// If `undoes` is set, a child may undo its run and make the next one.
+    pub(crate) fn new(undoes: bool) -> Self {
+        Self { store: undoes.then(Store::new).flatten(), waiting: None, clean: 0, lasting: 0 }
     }
 
-    /// Returns the number of runs that ended their child, other than those that only lacked a snapshot.
-    pub(crate) fn spoilt(&self) -> u64 {
-        self.spoilt
+    /// Returns the number of runs with lasting effects: no snapshot could have undone them.
+    pub(crate) fn lasting(&self) -> u64 {
+        self.lasting
     }
 
-    /// Lets a child call `run`, which reads `order`, preceded by its length. The bytes that it writes are passed to
+    /// Lets a child call `run`, which reads what `order` writes. The bytes that it writes are passed to
     /// `answer`, piece by piece; the end of its printed output is kept in `said`. The child is killed when the run takes
     /// longer than `patience`, or when the peer of `parent` hangs up.
     ///
@@ -61,28 +61,28 @@ impl Forks {
     pub(crate) fn ask(
         &mut self,
         parent: BorrowedFd<'_>,
-        order: &[u8],
+        order: Order<'_>,
         patience: Duration,
         said: &mut Tail,
         answer: &mut dyn FnMut(&[u8]),
         run: Run<'_>,
     ) -> Ending {
         // The first run maps code that later ones find in place, so it says nothing about them.
-        let room = self.room.filter(|_| self.clean >= CLEAN_RUNS || self.spoilt == 1);
+        let store = self.store.filter(|_| self.clean >= CLEAN_RUNS || self.lasting == 1);
         // If the system has killed a waiting child, that is no fault of this run.
         self.waiting.take_if(|child| child.reap(libc::WNOHANG).is_some());
-        let mut child = match self.waiting.take().map_or_else(|| Child::fork(room, run), Ok) {
+        let mut child = match self.waiting.take().map_or_else(|| Child::fork(store, run), Ok) {
             Ok(child) => child,
             Err(error) => return Ending::Unmade(error.raw_os_error().unwrap_or(0)),
         };
         // An error means that the child has ended, which is noticed next.
-        let _ = child.send(order);
+        let _ = order(&mut child.orders);
         let mut mark = MORE;
         let ending = child.supervise(parent, patience, said, answer, &mut mark);
         if matches!(mark, CLEAN | WAITS) {
             self.clean = self.clean.saturating_add(1);
         } else {
-            (self.clean, self.spoilt) = (0, self.spoilt + 1);
+            (self.clean, self.lasting) = (0, self.lasting + 1);
         }
         self.waiting = Some(child).filter(|child| ending == Ending::Exited(0) && child.id.is_some());
         ending
@@ -90,7 +90,7 @@ impl Forks {
 }
 
 impl Child {
-    fn fork(room: Option<Room>, run: Run<'_>) -> io::Result<Self> {
+    fn fork(store: Option<Store>, run: Run<'_>) -> io::Result<Self> {
         let (received, orders) = io::pipe()?;
         let (answers, answered) = pair_with_boundaries()?;
         let (output, prints) = io::pipe()?;
@@ -104,17 +104,10 @@ impl Child {
             0 => {
                 child::begin(parent, &nothing, &prints);
                 drop((orders, answers, output, prints, nothing));
-                child::live(&received, &answered, room, run)
+                child::live(&received, &answered, store, run)
             }
             id => Ok(Self { id: Some(id), ends: pidfd(id), orders, answers, output }),
         }
-    }
-
-    fn send(&mut self, order: &[u8]) -> io::Result<()> {
-        let len = (order.len() as u32).to_le_bytes();
-        let sent = self.orders.write_vectored(&[io::IoSlice::new(&len), io::IoSlice::new(order)])?;
-        self.orders.write_all(&len[sent.min(len.len())..])?;
-        self.orders.write_all(&order[sent.saturating_sub(len.len())..])
     }
 
     /// Passes on what the child sends until its run has ended, and keeps the mark of the last piece.

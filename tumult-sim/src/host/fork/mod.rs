@@ -47,6 +47,9 @@ pub(crate) const FORKS: bool = cfg!(all(target_os = "linux", target_env = "gnu",
 /// the run has changed nothing in the process but the contents of its memory.
 pub(crate) type Run<'a> = &'a dyn Fn(Option<&super::Lane>, &mut dyn std::io::Read, &mut dyn std::io::Write) -> bool;
 
+/// Sends the order of a run to a child.
+pub(crate) type Order<'a> = &'a dyn Fn(&mut dyn std::io::Write) -> std::io::Result<()>;
+
 /// The way in which the run of a forked process ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Ending {

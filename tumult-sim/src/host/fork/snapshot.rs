@@ -70,7 +70,7 @@ struct Tables {
 
 /// Memory for the snapshots of forked processes, one at a time. It is shared, and so not restored itself.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Room(*mut Tables);
+pub(super) struct Store(*mut Tables);
 
 /// The files that describe the memory of this process.
 pub(super) struct Files {
@@ -85,7 +85,7 @@ impl Files {
     }
 }
 
-impl Room {
+impl Store {
     /// Maps the memory, which is never unmapped. Returns `None` if that fails, or pages have another size.
     pub(super) fn new() -> Option<Self> {
         let flags = libc::MAP_SHARED | libc::MAP_ANONYMOUS | libc::MAP_NORESERVE;
@@ -118,10 +118,10 @@ impl<'a> Snapshot<'a> {
     /// Returns `None` if there is too much memory, or the system does not tell about it.
     ///
     /// # Safety
-    /// No other snapshot uses the room, and no thread changes other memory than these frames meanwhile.
-    pub(super) unsafe fn take(room: Room, files: &'a Files, boundaries: [usize; 2]) -> Option<Self> {
-        // SAFETY: the caller's promise. The room has zeros, or the tables of an earlier snapshot.
-        let tables = unsafe { &mut *room.0 };
+    /// No other snapshot uses the store, and no thread changes other memory than these frames meanwhile.
+    pub(super) unsafe fn take(store: Store, files: &'a Files, boundaries: [usize; 2]) -> Option<Self> {
+        // SAFETY: the caller's promise. The store has zeros, or the tables of an earlier snapshot.
+        let tables = unsafe { &mut *store.0 };
         tables.has_failed = tables.has_failed || save(tables, &files.page_table).is_none();
         let size = size(&files.sizes).filter(|_| !tables.has_failed)?;
         Some(Self { tables, files, boundaries, size, faults: None })
@@ -134,7 +134,7 @@ impl<'a> Snapshot<'a> {
 
     fn list_changes(&mut self) -> Option<()> {
         let Tables { text, mappings, saved, changed, .. } = &mut *self.tables;
-        // No watch sees the system calls of this thread, whose heap may have grown.
+        // No audit sees the system calls of this thread, whose heap may have grown.
         let is_known =
             |new: Range<usize>| mappings.all().iter().any(|old| old.start <= new.start && new.end <= old.end);
         all_writable(text)?.all(|(pages, _)| is_known(pages)).then_some(())?;

@@ -17,7 +17,7 @@ use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use libc::{pthread_attr_t, pthread_t, timespec};
+use libc::{pthread_attr_t, pthread_t};
 
 pub(crate) use self::settings::Floats;
 use self::settings::Settings;
@@ -25,7 +25,7 @@ use super::super::{boundary, hook};
 use super::image::in_original;
 use super::pthread::Start;
 use super::thread_end::{RobustList, ThreadEnd};
-use super::{errno, reals as real, watch};
+use super::{audit, errno, reals as real};
 
 /// States of a lane.
 const IDLE: u32 = 0;
@@ -72,12 +72,16 @@ struct Series<'a> {
 impl Lane {
     /// Returns whether this program can have lanes.
     pub(crate) fn is_supported() -> bool {
-        super::check().is_ok() && ThreadEnd::get().is_some()
+        Self::thread_end().is_some()
+    }
+
+    fn thread_end() -> Option<&'static ThreadEnd> {
+        super::check().ok().and_then(|()| ThreadEnd::get())
     }
 
     /// Starts a kernel thread. Returns `None` if that fails, or lanes are not supported.
     pub(crate) fn start() -> Option<Self> {
-        let end = ThreadEnd::get().filter(|_| Self::is_supported() && hook::current().is_none())?;
+        let end = Self::thread_end().filter(|_| hook::current().is_none())?;
         let shared = Arc::new(Shared { state: AtomicU32::new(BUSY), ..Shared::default() });
         let theirs = Arc::clone(&shared);
         #[expect(clippy::disallowed_methods, reason = "simulations run on this thread, and it is no part of one")]
@@ -116,22 +120,18 @@ impl Drop for Lane {
 impl Shared {
     fn set(&self, state: u32) {
         self.state.store(state, Ordering::Release);
-        // SAFETY: a private futex of this process.
-        unsafe { real::futex(&self.state, libc::FUTEX_WAKE, 1) };
+        real::futex_wake(&self.state);
     }
 
     /// Waits until the state has changed or the time has passed, and returns the state.
     fn wait_while(&self, state: u32, time: Option<Duration>) -> u32 {
-        let time = time.map(|time| timespec { tv_sec: time.as_secs() as _, tv_nsec: time.subsec_nanos().into() });
-        let limit = time.as_ref().map_or(0, |time| ptr::from_ref(time).addr());
-        let wait = (libc::FUTEX_WAIT | libc::FUTEX_PRIVATE_FLAG) as usize;
-        let arguments = [self.state.as_ptr().addr(), wait, state as usize, limit, 0, 0];
         loop {
             let now = self.state.load(Ordering::Acquire);
-            // SAFETY: the word and the time can be read.
-            let is_late = || unsafe { real::syscall(libc::SYS_futex, arguments) } < 0 && time.is_some();
-            if now != state || (is_late() && errno::get() == libc::ETIMEDOUT) {
+            if now != state {
                 return now;
+            }
+            if real::futex_wait(&self.state, state, time) < 0 && errno::get() == libc::ETIMEDOUT {
+                return state;
             }
         }
     }
@@ -168,7 +168,7 @@ fn serve(shared: &Shared, end: &ThreadEnd, boundary: usize) {
     loop {
         // SAFETY: the former thread has returned. The first time it is this one, whose callers use no thread-local.
         unsafe { end.renew(robust) };
-        watch::pause();
+        audit::pause();
         if shared.start.load(Ordering::Relaxed) == 0 {
             shared.set(IDLE);
             if shared.wait_while(IDLE, None) == CLOSED {
@@ -203,7 +203,7 @@ pub(crate) unsafe extern "C" fn pthread_create(
         if let Some(hosting) = hook::current().and_then(|hooks| hooks.hosting) {
             return (hosting.pthread_create)(into, attributes, start, argument);
         }
-        let Some(lane) = TAKER.replace(ptr::null()).as_ref() else {
+        let Some(lane) = TAKER.get().as_ref() else {
             return real::pthread_create(into, attributes, start, argument);
         };
         lane.start.store(start as usize, Ordering::Relaxed);

@@ -1,5 +1,6 @@
 //! Definitions of libc's functions, one group per file, and a check that the program uses them.
 
+pub(crate) mod audit;
 mod clock;
 mod device;
 mod entropy;
@@ -11,6 +12,7 @@ pub(crate) mod hosting;
 pub(crate) mod image;
 mod interrupt;
 mod lane;
+mod objects;
 mod old_libc;
 mod pthread;
 mod real;
@@ -18,7 +20,6 @@ mod sleep;
 #[allow(clippy::many_single_char_names, reason = "the arguments of a system call have no names")]
 mod syscall;
 mod thread_end;
-pub(crate) mod watch;
 
 use std::ffi::{CStr, c_void};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -28,9 +29,10 @@ use crate::base::{Error, Kind};
 /// Real libc functions on which the threads of unmodified programs are built.
 pub(crate) mod reals {
     pub(crate) use super::interrupt::{call_on, libc_code};
+    pub(crate) use super::objects::executable_object;
     pub(crate) use super::pthread::sigaction;
     pub(crate) use super::pthread::{
-        at_thread_exit, block_signals, futex, pthread_create, pthread_join, state_of, tid, wake,
+        at_thread_exit, block_signals, futex_wait, futex_wake, pthread_create, pthread_join, state_of, tid, wake,
     };
     pub(crate) use super::syscall::{
         address as syscall_address, answered as answered_syscall, real_syscall as syscall,

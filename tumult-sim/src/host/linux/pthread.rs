@@ -4,6 +4,7 @@ use std::ffi::{c_int, c_long, c_void};
 use std::io::Write as _;
 use std::ptr;
 use std::sync::atomic::AtomicU32;
+use std::time::Duration;
 
 use libc::{pthread_attr_t, pthread_t};
 
@@ -53,16 +54,20 @@ pub(crate) unsafe fn sigaction(signal: c_int, new: *const libc::sigaction, old: 
     unsafe { real(signal, new, old) }
 }
 
-/// Waits while `word` equals `value`, or wakes up to `value` waiters, on a private futex.
-///
-/// # Safety
-/// `operation` must be a wait or a wake.
-pub(crate) unsafe fn futex(word: &AtomicU32, operation: c_int, value: u32) -> c_long {
-    let operation = operation | libc::FUTEX_PRIVATE_FLAG;
-    // SAFETY: the word can be read, and no other pointer is passed.
-    unsafe {
-        real_syscall(libc::SYS_futex, [ptr::from_ref(word) as usize, operation as usize, value as usize, 0, 0, 0])
-    }
+/// Waits at a futex of this process while it has `value`, at most for `time`. Returns the result of the system call.
+pub(crate) fn futex_wait(word: &AtomicU32, value: u32, time: Option<Duration>) -> c_long {
+    let time = time.map(|time| libc::timespec { tv_sec: time.as_secs() as _, tv_nsec: time.subsec_nanos().into() });
+    let limit = time.as_ref().map_or(0, |time| ptr::from_ref(time).addr());
+    let operation = (libc::FUTEX_WAIT | libc::FUTEX_PRIVATE_FLAG) as usize;
+    // SAFETY: the word and the time can be read.
+    unsafe { real_syscall(libc::SYS_futex, [word.as_ptr().addr(), operation, value as usize, limit, 0, 0]) }
+}
+
+/// Wakes one real waiter at a futex of this process.
+pub(crate) fn futex_wake(word: &AtomicU32) {
+    let operation = (libc::FUTEX_WAKE | libc::FUTEX_PRIVATE_FLAG) as usize;
+    // SAFETY: the kernel uses the address only as a key.
+    unsafe { real_syscall(libc::SYS_futex, [word.as_ptr().addr(), operation, 1, 0, 0, 0]) };
 }
 
 /// Wakes up to `most` real waiters at an address.
@@ -73,7 +78,7 @@ pub(crate) unsafe fn wake(word: usize, most: usize) {
     let operation = libc::FUTEX_WAKE | libc::FUTEX_PRIVATE_FLAG;
     // SAFETY: no pointer is followed.
     let wake = || unsafe { real_syscall(libc::SYS_futex, [word, operation as usize, most, 0, 0, 0]) };
-    super::errno::kept(|| super::watch::harmless(wake));
+    super::errno::kept(|| super::audit::harmless(wake));
 }
 
 /// Returns the kernel's ID of the calling kernel thread.

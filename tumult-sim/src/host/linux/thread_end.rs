@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
 
 use libc::{dl_phdr_info, pthread_key_t};
 
+use super::objects::visit_objects;
 use super::real::{Real, next};
 use super::syscall::real_syscall;
 use super::{errno, reals as real};
@@ -124,16 +125,12 @@ impl ThreadEnd {
     /// # Safety
     /// Same as for `destroy`.
     pub(crate) unsafe fn renew(&self, robust: RobustList) {
-        type Visit = unsafe extern "C" fn(*mut dl_phdr_info, usize, *mut c_void) -> c_int;
-        // SAFETY: the function has this type.
-        static ITERATE: Real<unsafe extern "C" fn(Visit, *mut c_void) -> c_int> =
-            unsafe { Real::new(c"dl_iterate_phdr") };
         /// `LC_GLOBAL_LOCALE`.
         const GLOBAL: usize = usize::MAX;
         // SAFETY: the caller's promise; the callback gets the argument that it expects.
         unsafe {
             self.destroy(robust);
-            ITERATE.get().map(|iterate| iterate(initialise, libc::__errno_location().cast()));
+            visit_objects(initialise, libc::__errno_location().cast());
             libc::uselocale(GLOBAL as libc::locale_t);
         }
         errno::set(0);

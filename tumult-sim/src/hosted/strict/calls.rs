@@ -6,9 +6,9 @@ use std::ops::Range;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use super::audit::is_harmless;
 use super::handler::Handler;
-use super::watch::is_harmless;
-use crate::host::{errno, hosting, real, watch};
+use crate::host::{audit, errno, hosting, real};
 
 const PR_SET_SYSCALL_USER_DISPATCH: usize = 59;
 const PR_SYS_DISPATCH_OFF: usize = 0;
@@ -44,9 +44,9 @@ pub(super) fn are_trapped() -> bool {
     ARE_TRAPPED.load(Ordering::Relaxed)
 }
 
-/// Tells the kernel which calls to trap, unless the watch needs all of them.
+/// Tells the kernel which calls to trap, unless the audit needs all of them.
 fn apply() {
-    if watch::is_on() {
+    if audit::is_on() {
         return;
     }
     if let Some(libc_code) = trapped_outside() {
@@ -107,12 +107,12 @@ unsafe extern "C" fn on_call(_: c_int, info: *mut libc::siginfo_t, context: *mut
     let answer = if is_raw && hosting::is_current() {
         // SAFETY: the code that made the call keeps its contract.
         unsafe { real::answered_syscall(number, arguments) }
-    } else if !watch::is_on() || is_harmless(number, arguments) {
+    } else if !audit::is_on() || is_harmless(number, arguments) {
         // SAFETY: same as above.
-        watch::harmless(|| unsafe { real::syscall(number, arguments) })
+        audit::harmless(|| unsafe { real::syscall(number, arguments) })
     } else {
         // The thread makes the call again, because some work only from their own place, such as `clone`.
-        watch::set(false);
+        audit::set(false);
         apply();
         registers[libc::REG_RIP as usize] -= INSTRUCTION;
         return errno::set(before);

@@ -12,6 +12,8 @@
 #[cfg(target_arch = "x86_64")]
 mod atomics;
 #[cfg(target_arch = "x86_64")]
+mod audit;
+#[cfg(target_arch = "x86_64")]
 mod calls;
 #[cfg(target_arch = "x86_64")]
 mod handler;
@@ -19,22 +21,20 @@ mod handler;
 mod spins;
 #[cfg(target_arch = "x86_64")]
 mod tsc;
-#[cfg(target_arch = "x86_64")]
-mod watch;
 
 #[cfg(target_arch = "x86_64")]
 pub(super) use atomics::{calls_before, has_called, starts};
 #[cfg(target_arch = "x86_64")]
-pub(super) use watch::prepare_watch;
+pub(super) use audit::prepare_audit;
 #[cfg(target_arch = "x86_64")]
-pub(crate) use watch::{can_be_undone, watch};
+pub(crate) use audit::{audit, can_be_undone};
 
 /// Enables the traps for the calling kernel thread, until [`end`]. On older kernels the operations stay real;
 /// docs/reference/linux.md lists the required versions.
 #[cfg(target_arch = "x86_64")]
 pub(super) fn begin() {
     if !is_off() {
-        crate::host::watch::harmless(|| {
+        crate::host::audit::harmless(|| {
             calls::HANDLER.install();
             tsc::HANDLER.install();
             spins::REQUESTED.install();
@@ -72,14 +72,14 @@ pub(super) fn leave() {
 #[cfg(target_arch = "x86_64")]
 pub(super) fn end() {
     if !is_off() {
-        crate::host::watch::harmless(|| {
+        crate::host::audit::harmless(|| {
             tsc::release();
             calls::release();
             spins::STEPPED.remove();
             spins::REQUESTED.remove();
             tsc::HANDLER.remove();
         });
-        if !crate::host::watch::is_on() {
+        if !crate::host::audit::is_on() {
             calls::HANDLER.remove();
         }
     }
@@ -145,13 +145,13 @@ pub(super) const fn end() {}
 
 /// Does nothing.
 #[cfg(not(target_arch = "x86_64"))]
-pub(super) const fn prepare_watch() {}
+pub(super) const fn prepare_audit() {}
 
 /// Does nothing.
 #[cfg(not(target_arch = "x86_64"))]
-pub(crate) const fn watch() {}
+pub(crate) const fn audit() {}
 
-/// Returns false, as no run is watched.
+/// Returns false, as no run is audited.
 #[cfg(not(target_arch = "x86_64"))]
 pub(crate) const fn can_be_undone() -> bool {
     false

@@ -210,6 +210,6 @@ fn mask_requests(how: c_int) {
     // SAFETY: a zeroed set is empty, and outside of the simulation this is libc's own function.
     unsafe {
         libc::sigaddset(set.as_mut_ptr(), REQUEST);
-        crate::host::watch::harmless(|| libc::pthread_sigmask(how, set.as_ptr(), std::ptr::null_mut()));
+        crate::host::audit::harmless(|| libc::pthread_sigmask(how, set.as_ptr(), std::ptr::null_mut()));
     }
 }

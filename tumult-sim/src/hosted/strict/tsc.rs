@@ -4,7 +4,7 @@
 use std::ffi::{c_int, c_void};
 
 use super::handler::Handler;
-use crate::host::{hosting, watch};
+use crate::host::{audit, hosting};
 use crate::hosted::thread::me;
 
 /// Replaces std's handler, which reports stack overflows. It uses the alternate stack like that one, so that a stack
@@ -71,7 +71,7 @@ fn simulated() -> u64 {
 /// Returns the real counter, mainly for the vDSO's clocks, which the simulator itself reads.
 fn counter() -> u64 {
     // SAFETY: the instruction is enabled only during this call.
-    watch::harmless(|| unsafe {
+    audit::harmless(|| unsafe {
         libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_ENABLE);
         let count = std::arch::x86_64::_rdtsc();
         libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV);

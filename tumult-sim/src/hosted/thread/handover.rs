@@ -98,8 +98,7 @@ pub(super) fn left_at(context: &Context) -> Option<usize> {
 /// Waits until the new thread is parked.
 pub(super) fn wait_until_parked(context: &Context) {
     while context.parked.load(Ordering::Acquire) == 0 {
-        // SAFETY: a private futex of this process.
-        unsafe { real::futex(&context.parked, libc::FUTEX_WAIT, 0) };
+        real::futex_wait(&context.parked, 0, None);
     }
 }
 
@@ -109,16 +108,14 @@ const END: u32 = 2;
 
 fn wake(word: &AtomicU32, value: u32) {
     word.store(value, Ordering::Release);
-    // SAFETY: a private futex of this process.
-    unsafe { real::futex(word, libc::FUTEX_WAKE, 1) };
+    real::futex_wake(word);
 }
 
 /// Waits until `word` is set, and resets it.
 fn take(word: &AtomicU32) {
     loop {
         match word.swap(0, Ordering::Acquire) {
-            // SAFETY: a private futex of this process.
-            0 => drop(unsafe { real::futex(word, libc::FUTEX_WAIT, 0) }),
+            0 => _ = real::futex_wait(word, 0, None),
             TURN => return,
             // SAFETY: ends this kernel thread; nothing runs on its stack any more.
             _ => drop(unsafe { real::syscall(libc::SYS_exit, [0; 6]) }),

@@ -4,7 +4,7 @@
 //! need the kernel thread, so [`ThreadEnd`] does that work. A spare whose thread has returned serves another one.
 
 use std::cell::Cell;
-use std::ffi::{c_int, c_void};
+use std::ffi::c_void;
 use std::mem::MaybeUninit;
 use std::ptr;
 use std::sync::{Mutex, OnceLock, PoisonError};
@@ -43,15 +43,7 @@ static LOADED: OnceLock<u64> = OnceLock::new();
 
 /// Returns the number of objects that the dynamic linker has loaded so far.
 fn loaded() -> u64 {
-    unsafe extern "C" fn first(object: *mut libc::dl_phdr_info, _: usize, into: *mut c_void) -> c_int {
-        // SAFETY: the caller passes the object and the variable.
-        unsafe { into.cast::<u64>().write((*object).dlpi_adds) };
-        1
-    }
-    let mut count = 0_u64;
-    // SAFETY: the callback gets the argument that it expects.
-    unsafe { libc::dl_iterate_phdr(Some(first), (&raw mut count).cast()) };
-    count
+    real::executable_object().dlpi_adds
 }
 
 /// Creates spares for the sizes of stacks that were used so far. Only processes that are forked later may use them.

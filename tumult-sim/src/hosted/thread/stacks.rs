@@ -17,7 +17,7 @@ use libc::pthread_attr_t;
 
 use super::handover;
 use super::switch::Context;
-use crate::host::watch;
+use crate::host::audit;
 
 /// Size of a guard in bytes: the largest possible page size of the architecture.
 pub(in crate::hosted) const GUARD: usize = if cfg!(target_arch = "x86_64") { 4 << 10 } else { 64 << 10 };
@@ -83,7 +83,7 @@ impl Stack {
     /// Makes the guard inaccessible. That does not concern a later run of the process, which would do the same.
     pub(super) fn guard(self) {
         // SAFETY: the guard is mapped, and nothing uses it.
-        watch::harmless(|| unsafe { libc::mprotect(self.begin as *mut c_void, GUARD, libc::PROT_NONE) });
+        audit::harmless(|| unsafe { libc::mprotect(self.begin as *mut c_void, GUARD, libc::PROT_NONE) });
     }
 
     /// Makes this the stack of the attributes, and returns whether libc accepts it.

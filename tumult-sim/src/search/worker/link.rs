@@ -1,6 +1,6 @@
 //! The framing of the socket between a worker and its parent: each message is preceded by its length.
 
-use std::io::{self, Read, Write};
+use std::io::{self, IoSlice, Read, Write};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -25,10 +25,15 @@ impl Read for Incoming {
     }
 }
 
-/// Writes one message.
+/// Writes one message, usually by one call, so that the reader is woken once.
 pub(super) fn write(to: &mut impl Write, bytes: &[u8]) -> io::Result<()> {
-    to.write_all(&(bytes.len() as u32).to_le_bytes())?;
-    to.write_all(bytes)
+    let len = (bytes.len() as u32).to_le_bytes();
+    let sent = match to.write_vectored(&[IoSlice::new(&len), IoSlice::new(bytes)]) {
+        Err(error) if error.kind() == io::ErrorKind::Interrupted => 0,
+        sent => sent?,
+    };
+    to.write_all(&len[sent.min(len.len())..])?;
+    to.write_all(&bytes[sent.saturating_sub(len.len())..])
 }
 
 /// Reads one message into `piece`, replacing its contents. Returns false if the other side has closed the socket.

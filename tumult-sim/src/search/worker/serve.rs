@@ -18,7 +18,7 @@ use crate::base::Time;
 use crate::context::{Cause, isolation};
 use crate::host::Lane;
 use crate::host::fork::{self, Code, Ending, Forks, Shared, Tail};
-use crate::hosted::{self, rewind};
+use crate::hosted::{self, undo};
 use crate::process::program;
 use crate::search::environment::CHILD;
 use crate::search::padding::Padding;
@@ -79,17 +79,17 @@ fn obey(mut link: UnixStream, runner: &Runner<'_>) -> io::Result<()> {
         } else {
             let Forking { forks, code, room, received } = forking.get_or_insert_with(Forking::prepare);
             // Later runs hardly execute code that no earlier one has executed.
-            let spoilt = forks.spoilt();
-            let reports = code.as_ref().filter(|_| (spoilt + 1).is_power_of_two());
+            let lasting = forks.lasting();
+            let reports = code.as_ref().filter(|_| (lasting + 1).is_power_of_two());
             said.clear();
             last::clear(memory);
             let run = |lane: Option<&Lane>, mut from: &mut dyn io::Read, mut to: &mut dyn io::Write| {
                 let mut order = received.take();
                 link::read(&mut from, &mut order).expect("failed to receive the order of the run");
                 let outcome = perform(&order, runner, lane, Extras { memory: Some(memory), room: room.take() });
-                let can_be_undone = rewind::can_be_undone() && outcome.recording.is_none();
+                let can_be_undone = undo::can_be_undone() && outcome.recording.is_none();
                 wire::write(&mut to, outcome).expect("failed to send the outcome of the run");
-                // Freeing it could unmap it.
+                // The buffer is kept, because `free` may return a large block to the kernel, which cannot be undone.
                 received.set(order);
                 if let Some(code) = reports.filter(|_| !can_be_undone) {
                     // Without a report, the next runs take longer.
@@ -105,8 +105,9 @@ fn obey(mut link: UnixStream, runner: &Runner<'_>) -> io::Result<()> {
                 }
             };
             let patience = Duration::from_millis(patience);
-            let ending = forks.ask(link.as_fd(), &order, patience, &mut said, &mut answer, &run);
-            if let Some(code) = reports.filter(|_| forks.spoilt() > spoilt) {
+            let send = |mut to: &mut dyn io::Write| link::write(&mut to, &order);
+            let ending = forks.ask(link.as_fd(), &send, patience, &mut said, &mut answer, &run);
+            if let Some(code) = reports.filter(|_| forks.lasting() > lasting) {
                 code.map(hosted::prepare_image);
             }
             ending
@@ -141,18 +142,18 @@ struct Forking {
 impl Forking {
     fn prepare() -> Self {
         isolation::mark_isolated();
-        let rewinds = rewind::is_possible();
+        let undoes = undo::is_possible();
         // Before the heap is prepared, so that these blocks do not use it up.
         let mut room = Recording::default();
         room.reserve();
-        fork::fix_heap(rewinds);
+        fork::fix_heap(undoes);
         hosted::prepare();
         warm_up();
-        if rewinds {
-            rewind::prepare();
+        if undoes {
+            undo::prepare();
         }
         let (room, received) = (Cell::new(Some(room)), Cell::new(Vec::with_capacity(ROOM)));
-        Self { forks: Forks::new(rewinds), code: Code::new().ok(), room, received }
+        Self { forks: Forks::new(undoes), code: Code::new().ok(), room, received }
     }
 }
 
@@ -177,7 +178,7 @@ struct Extras {
     room: Option<Recording>,
 }
 
-/// Makes the run in this process. On a lane, it is watched for changes that cannot be undone.
+/// Makes the run in this process. On a lane, it is audited for changes that cannot be undone.
 fn perform(order: &[u8], runner: &Runner<'_>, lane: Option<&Lane>, mut extras: Extras) -> RunOutcome {
     let order: Order = link::parse(order).expect("the parent process serialized the order");
     let refused = |message: String| RunOutcome::failed(order.seed, Cause::Setup { message }, Time::ZERO);
@@ -188,7 +189,7 @@ fn perform(order: &[u8], runner: &Runner<'_>, lane: Option<&Lane>, mut extras: E
     let mut outcome = None;
     in_series(lane, order.seed, &mut || {
         if lane.is_some() {
-            rewind::watch();
+            undo::audit();
         }
         // Created for unrecorded runs too, so that both find the same heap. It receives events only if the run is recorded.
         let echo = extras.memory.map(|memory| Box::new(Last::new(memory)) as Box<_>);

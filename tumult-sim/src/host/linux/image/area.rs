@@ -12,8 +12,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::executable::{self, Executable, load};
 use super::{counters, original, unwind};
+use crate::host::linux::audit;
 use crate::host::linux::heap::is_in_library;
-use crate::host::linux::watch;
 
 /// Maximum number of images at a time.
 const SLOTS: usize = 512;
@@ -168,9 +168,9 @@ impl Area {
         let Executable { variables, initial, variable_pointers, .. } = &self.executable;
         let distance = self.distance(slot);
         let to = variables.start + distance;
-        if is_mapped && watch::is_on() && variables.len() <= CLEARED {
-            // A new mapping would end the watch.
-            // SAFETY: the watch shows that the variables are still mapped and writable.
+        if is_mapped && audit::is_on() && variables.len() <= CLEARED {
+            // A new mapping would end the audit.
+            // SAFETY: the audit shows that the variables are still mapped and writable.
             let all = unsafe { std::slice::from_raw_parts_mut(to as *mut u8, variables.len()) };
             all.chunks_mut(ZEROS.len()).filter(|page| **page != ZEROS).for_each(|page| page.fill(0));
         } else {

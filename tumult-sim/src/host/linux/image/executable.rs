@@ -2,7 +2,7 @@
 //!
 //! All addresses are those of the original image, which the dynamic linker has mapped.
 
-use std::ffi::{CStr, c_char, c_int, c_void};
+use std::ffi::{CStr, c_char, c_int};
 use std::fs::File;
 use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
@@ -336,14 +336,5 @@ fn access(flags: u32) -> c_int {
 
 /// Returns the address of the executable's thread-locals of the calling thread.
 fn own_thread_locals() -> usize {
-    unsafe extern "C" fn first(info: *mut libc::dl_phdr_info, _: usize, into: *mut c_void) -> c_int {
-        // SAFETY: the caller passes the object and the variable.
-        unsafe { into.cast::<usize>().write((*info).dlpi_tls_data.addr()) };
-        // Ends the iteration. The executable is the first object.
-        1
-    }
-    let mut at = 0_usize;
-    // SAFETY: the callback gets the argument type that it expects.
-    unsafe { libc::dl_iterate_phdr(Some(first), (&raw mut at).cast()) };
-    at
+    crate::host::real::executable_object().dlpi_tls_data.addr()
 }

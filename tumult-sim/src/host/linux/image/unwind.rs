@@ -13,6 +13,7 @@ use libc::dl_phdr_info;
 use super::area::{Area, distance_of};
 use super::executable::{Executable, load};
 use super::original::{self, call_at, in_original};
+use crate::host::linux::objects::{Iterate, Visit, visit_objects};
 use crate::host::linux::real::{Real, next};
 
 /// glibc's `struct dl_find_object`.
@@ -50,11 +51,6 @@ unsafe extern "C" fn _dl_find_object(pc: usize, into: *mut Found) -> c_int {
     0
 }
 
-type Visit = unsafe extern "C" fn(*mut dl_phdr_info, usize, *mut c_void) -> c_int;
-type Iterate = unsafe extern "C" fn(Visit, *mut c_void) -> c_int;
-// SAFETY: the function has this type.
-static ITERATE: Real<Iterate> = unsafe { Real::new(c"dl_iterate_phdr") };
-
 /// Visits all objects. Before glibc 2.35, the unwinder asks this function. Only then the objects include the images.
 ///
 /// # Safety
@@ -63,7 +59,7 @@ static ITERATE: Real<Iterate> = unsafe { Real::new(c"dl_iterate_phdr") };
 unsafe extern "C" fn dl_iterate_phdr(visit: Visit, argument: *mut c_void) -> c_int {
     in_original!(dl_iterate_phdr(visit, argument): Iterate);
     // SAFETY: the caller's promise.
-    let result = ITERATE.get().map_or(0, |real| unsafe { real(visit, argument) });
+    let result = unsafe { visit_objects(visit, argument) };
     match Area::existing() {
         // SAFETY: same as above.
         Some(area) if area.is_old_libc && result == 0 => unsafe { visit_images(area, visit, argument) },

@@ -1,7 +1,7 @@
 //! Whether a run has left the kernel's state of its process as it was, so that restoring the memory undoes the run.
 //!
-//! While the watch is on, the kernel traps each real system call of the run's kernel thread (`hosted::strict`), and one
-//! with a lasting effect ends the watch. Only that kernel thread changes the state here.
+//! While the audit is on, the kernel traps each real system call of the run's kernel thread (`hosted::strict`), and one
+//! with a lasting effect ends the audit. Only that kernel thread changes the state here.
 
 #![cfg_attr(
     not(all(hosts_programs, target_arch = "x86_64")),
@@ -19,13 +19,13 @@ pub(crate) fn selector() -> *const bool {
     TRAPS.as_ptr()
 }
 
-/// Turns the watch on or off.
+/// Turns the audit on or off.
 pub(crate) fn set(is_on: bool) {
     IS_ON.store(is_on, Ordering::SeqCst);
     TRAPS.store(is_on, Ordering::SeqCst);
 }
 
-/// Returns whether the watch has begun, and has seen no lasting effect.
+/// Returns whether the audit has begun, and has seen no lasting effect.
 #[inline]
 pub(crate) fn is_on() -> bool {
     IS_ON.load(Ordering::Relaxed)

@@ -34,7 +34,7 @@ struct Log {
 impl Log {
     /// Maps the file of a test. Its workers do that too, so the file keeps its contents.
     fn open(name: &str) -> Self {
-        let path = format!("{}/rewound-{name}", env!("CARGO_TARGET_TMPDIR"));
+        let path = format!("{}/undone-{name}", env!("CARGO_TARGET_TMPDIR"));
         let file = File::options().read(true).write(true).create(true).truncate(false).open(path).unwrap();
         file.set_len(4096).unwrap();
         let access = libc::PROT_READ | libc::PROT_WRITE;
@@ -58,9 +58,9 @@ impl Log {
         &self.words[1 + at % 1023]
     }
 
-    /// Returns the number of processes that have made the first runs of the search.
-    fn processes(&self) -> usize {
-        let ids = (self.before..self.before + RUNS).map(|at| self.entry(at).load(Ordering::Relaxed));
+    /// Returns the number of processes that have made the first `runs` of the search.
+    fn processes(&self, runs: usize) -> usize {
+        let ids = (self.before..self.before + runs).map(|at| self.entry(at).load(Ordering::Relaxed));
         ids.collect::<BTreeSet<_>>().len()
     }
 }
@@ -70,7 +70,7 @@ fn search(name: &str) -> Search {
 }
 
 /// Returns whether runs can be undone here.
-fn rewinds() -> bool {
+fn can_undo() -> bool {
     // SAFETY: the name ends with a zero byte.
     let has_keys = !unsafe { libc::dlsym(libc::RTLD_DEFAULT, c"__pthread_keys".as_ptr()) }.is_null();
     let release = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap();
@@ -133,11 +133,22 @@ fn runs_share_a_process_and_equal_those_of_a_new_one() {
     };
     // The check repeats each seed, also in a new process.
     search("share").check(Check::All).run(test).assert_held();
-    assert!(!rewinds() || log.processes() <= 5, "{} processes", log.processes());
+    assert!(!can_undo() || log.processes(RUNS) <= 5, "{} processes", log.processes(RUNS));
+}
+
+#[test]
+fn process_makes_at_most_a_thousand_runs() {
+    let log = Log::open("limit");
+    let test = |sim: &mut Sim| {
+        assert!(log.add() < 1000);
+        sim.run();
+    };
+    search("limit").seeds(1010).run(test).assert_held();
+    assert!(!can_undo() || log.processes(1010) <= 5, "{} processes", log.processes(1010));
 }
 
 /// Makes a search in which each process `changes` something in its third run, and all runs find that `is_changed` fails.
-fn is_not_inherited(name: &str, change: fn(), is_changed: fn() -> bool) {
+fn assert_not_inherited(name: &str, change: fn(), is_changed: fn() -> bool) {
     let log = Log::open(name);
     let test = |sim: &mut Sim| {
         assert!(!is_changed(), "inherited from an earlier run");
@@ -150,7 +161,7 @@ fn is_not_inherited(name: &str, change: fn(), is_changed: fn() -> bool) {
     };
     search(name).run(test).assert_held();
     // After a change, two processes make one run each.
-    assert!(!rewinds() || (RUNS / 2..=RUNS * 2 / 3).contains(&log.processes()), "{} processes", log.processes());
+    assert!(!can_undo() || (RUNS / 2..=RUNS * 2 / 3).contains(&log.processes(RUNS)), "{} processes", log.processes(RUNS));
 }
 
 // The checks of these tests must not look like changes themselves, so they use system calls that are known to be harmless.
@@ -169,7 +180,7 @@ fn mapping_of_a_run_ends_with_its_process() {
         // SAFETY: the call replaces no mapping.
         unsafe { libc::mmap(ADDRESS as *mut c_void, 4096, libc::PROT_READ, flags, -1, 0) };
     };
-    is_not_inherited("mapping", map, is_mapped);
+    assert_not_inherited("mapping", map, is_mapped);
 }
 
 #[test]
@@ -178,7 +189,7 @@ fn descriptor_of_a_run_ends_with_its_process() {
     let is_read_only = || unsafe { libc::write(libc::STDOUT_FILENO, null(), 0) } == -1;
     // SAFETY: both descriptors are open.
     let redirect = || _ = unsafe { libc::dup2(File::open("/dev/null").unwrap().as_raw_fd(), libc::STDOUT_FILENO) };
-    is_not_inherited("descriptor", redirect, is_read_only);
+    assert_not_inherited("descriptor", redirect, is_read_only);
 }
 
 #[test]
@@ -194,7 +205,7 @@ fn real_thread_of_a_run_ends_with_its_process() {
             std::thread::yield_now();
         }
     };
-    is_not_inherited("thread", start, || STARTED.load(Ordering::Relaxed) != 0);
+    assert_not_inherited("thread", start, || STARTED.load(Ordering::Relaxed) != 0);
 }
 
 #[test]
@@ -225,7 +236,7 @@ fn guard_within_a_mapping_is_not_read() {
         sim.run();
     };
     search("guard").run(test).assert_held();
-    assert!(!rewinds() || log.processes() <= 5, "{} processes", log.processes());
+    assert!(!can_undo() || log.processes(RUNS) <= 5, "{} processes", log.processes(RUNS));
 }
 
 #[test]

@@ -1,7 +1,7 @@
-//! Watches an isolated run for real system calls with a lasting effect, after which its process cannot make another run.
+//! Audits an isolated run for real system calls with a lasting effect, after which its process cannot make another run.
 //!
-//! During the [`watch`], Syscall User Dispatch traps the calls of libc too. The first one that is not known to be harmless
-//! ends the watch and is then made as usual.
+//! During the [`audit`], Syscall User Dispatch traps the calls of libc too. The first one that is not known to be harmless
+//! ends the audit and is then made as usual.
 
 use std::ffi::{c_int, c_long};
 use std::mem::MaybeUninit;
@@ -16,7 +16,7 @@ const HANDLER_STACK: usize = 64 << 10;
 /// Length of libc's code that returns from a signal handler, up to the address after its system call.
 const RETURN_LEN: usize = 10;
 
-/// The addresses that a watch needs.
+/// The addresses that an audit needs.
 struct Prepared {
     /// The address of libc's code that returns from a signal handler, whose call must not be trapped.
     returns: usize,
@@ -25,9 +25,9 @@ struct Prepared {
 
 static PREPARED: OnceLock<Prepared> = OnceLock::new();
 
-/// Prepares the watch for processes that are forked later. There is none if a trap could find its signal blocked, which
+/// Prepares the audit for processes that are forked later. There is none if a trap could find its signal blocked, which
 /// would kill the process.
-pub(in crate::hosted) fn prepare_watch() {
+pub(in crate::hosted) fn prepare_audit() {
     // SAFETY: zeros are a valid set, and the calls only fill and read it.
     let has_trap = |set: &libc::sigset_t| unsafe { libc::sigismember(set, libc::SIGSYS) } == 1;
     // SAFETY: same as above.
@@ -57,19 +57,19 @@ fn action(signal: c_int) -> libc::sigaction {
     }
 }
 
-/// Begins the watch on the calling kernel thread, if it is prepared and the kernel supports it.
-pub(crate) fn watch() {
+/// Begins the audit on the calling kernel thread, if it is prepared and the kernel supports it.
+pub(crate) fn audit() {
     let Some(Prepared { returns, handler_stack }) = PREPARED.get() else { return };
     let stack = libc::stack_t { ss_sp: *handler_stack as _, ss_flags: 0, ss_size: HANDLER_STACK };
-    // SAFETY: the stack is leaked, and a process has only one thread with a watch.
+    // SAFETY: the stack is leaked, and a process has only one thread with an audit.
     unsafe { libc::sigaltstack(&raw const stack, ptr::null_mut()) };
     calls::HANDLER.install();
-    host::watch::set(calls::trap_outside(*returns..returns + RETURN_LEN, host::watch::selector()));
+    host::audit::set(calls::trap_outside(*returns..returns + RETURN_LEN, host::audit::selector()));
 }
 
-/// Returns whether the run has ended with its watch on, and has removed its traps.
+/// Returns whether the run has ended with its audit on, and has removed its traps.
 pub(crate) fn can_be_undone() -> bool {
-    host::watch::is_on() && !calls::are_trapped()
+    host::audit::is_on() && !calls::are_trapped()
 }
 
 /// Returns whether a real system call has no effect on later runs of the process.
