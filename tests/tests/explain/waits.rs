@@ -26,3 +26,16 @@ fn deadlock_shows_the_code_that_waits() {
     let code = include_str!("waits.rs").lines().nth(line.parse::<usize>().unwrap() - 1).unwrap();
     assert!(file.ends_with("explain/waits.rs") && code.trim() == "mailbox.recv().await.unwrap().0", "{what:#?}");
 }
+
+#[test]
+fn deadlock_shows_a_wait_that_keeps_its_first_waker() {
+    let found = explained("oneshot", |sim| {
+        sim.client("client", || async {
+            let (_sender, answer) = tokio::sync::oneshot::channel::<u64>();
+            answer.await.unwrap()
+        });
+        sim.run();
+    });
+    let what = part(found.report().unwrap(), "WHAT");
+    assert!(what.iter().any(|line| line.ends_with("waits for `answer.await.unwrap()`, since 0.000s")), "{what:#?}");
+}

@@ -23,7 +23,8 @@ impl Run {
     fn poll_with(&self, id: TaskId, waker: Waker) -> Option<Poll<()>> {
         // The waker owns nothing, and dropping it would be an indirect call.
         let waker = ManuallyDrop::new(waker);
-        // SAFETY: the vector is borrowed only for single steps that run no user code, and so poll nothing.
+        debug_assert!(self.futures.try_borrow_mut().is_ok());
+        // SAFETY: the vector is borrowed only for single steps that neither run user code nor switch threads.
         let Some(Some(future)) = unsafe { &mut *self.futures.as_ptr() }.get_mut(id.index() as usize) else {
             return Some(Poll::Pending);
         };
@@ -64,6 +65,7 @@ impl Run {
 
     /// Stores the future of a task in its slot.
     pub(crate) fn keep(&self, id: TaskId, future: BoxFuture) {
+        let _unpreempted = self.unpreempted();
         let mut futures = self.futures.borrow_mut();
         let at = id.index() as usize;
         if futures.len() <= at {

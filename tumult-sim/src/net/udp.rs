@@ -60,7 +60,11 @@ impl Sender {
                 }
                 (0..world.processes.len() as u32).map(ProcessId).collect()
             }
-            ip => vec![process_for(self.process, ip).ok_or(io::ErrorKind::NetworkUnreachable)?],
+            ip => {
+                let process = process_for(self.process, ip).ok_or(io::ErrorKind::NetworkUnreachable)?;
+                net.send(core, (self.process, port), (process, to.port()), bytes);
+                return Ok(());
+            }
         };
         for process in processes {
             net.send(core, (self.process, port), (process, to.port()), bytes);

@@ -14,7 +14,7 @@ use crate::sim::{RunOutcome, SimConfig};
 
 /// Whether the runs of a search are made outside the process of the test.
 ///
-/// Such a run finds its process as no other run has left it. If it aborts, crashes, exits or runs out of memory, the run
+/// Such a run sees no effects of other runs. If it aborts, crashes, exits or runs out of memory, the run
 /// fails and the test continues. The cost is at most a fork: a process that can undo its run makes the next one too.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Isolation {

@@ -29,7 +29,7 @@ impl Sim {
 
     /// Sets the datagram parameters of all machines, from now on.
     pub fn udp(&mut self, config: crate::net::UdpConfig) {
-        self.run.world.borrow_mut().net.udp = config;
+        self.run.world.borrow_mut().net.udp.longest = config.longest.min(crate::kernel::net::LONGEST);
     }
 
     /// Declares a packet rule that is inactive until a fault activates it: [`Fault::rule`](crate::fault::Fault::rule),

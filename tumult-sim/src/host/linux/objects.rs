@@ -13,7 +13,7 @@ pub(super) type Iterate = unsafe extern "C" fn(Visit, *mut c_void) -> c_int;
 /// Calls libc's `dl_iterate_phdr`.
 ///
 /// # Safety
-/// Same as for this function.
+/// Same as for libc's function.
 pub(super) unsafe fn visit_objects(visit: Visit, argument: *mut c_void) -> c_int {
     // SAFETY: the function has this type.
     static ITERATE: Real<Iterate> = unsafe { Real::new(c"dl_iterate_phdr") };

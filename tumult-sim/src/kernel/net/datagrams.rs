@@ -39,7 +39,7 @@ impl UdpConfig {
     /// Sets the longest payload that the network carries between processes. Longer datagrams are dropped silently. An
     /// MTU of 1,500 bytes allows 1,472 bytes, because the IPv4 and UDP headers take 28. The loopback has no such limit.
     pub fn longest(self, bytes: Bytes) -> Self {
-        Self { longest: bytes.0.min(LONGEST as u64) as usize }
+        Self { longest: usize::try_from(bytes.0).unwrap_or(usize::MAX) }
     }
 }
 

@@ -72,6 +72,7 @@ pub(crate) struct Net {
     key: Key,
     /// The number of sent packets.
     pub(crate) sent: u64,
+    /// Its limit is at most [`LONGEST`].
     pub(crate) udp: UdpConfig,
     /// Whether packets must wait for the verdict of rules: there is an unnamed rule, or a fault enables a named one.
     pub(crate) ruled: bool,

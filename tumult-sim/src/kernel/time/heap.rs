@@ -50,6 +50,20 @@ impl Heap {
         }
     }
 
+    /// Adds entries that are not due before the last one that was taken. Unlike single ones, many for the same instant may
+    /// have any order.
+    pub(super) fn extend(&mut self, entries: impl Iterator<Item = Entry>) {
+        for entry in entries {
+            if self.reach == 0 && entry.at.as_nanos() == self.base {
+                (self.len, self.not_before) = (self.len + 1, self.not_before.min(entry.at));
+                self.near.push(entry);
+            } else {
+                self.push(entry.at, entry.seq, entry.what);
+            }
+        }
+        self.near[self.next..].sort_unstable_by_key(Entry::order);
+    }
+
     /// Adds an entry that is due within the range of `near`, or before it.
     #[inline(never)]
     fn push_near(&mut self, at: Time, seq: u64, what: Pending) {

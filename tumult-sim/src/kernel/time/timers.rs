@@ -73,11 +73,14 @@ pub(crate) struct Timers {
     review: u32,
     /// The highest number of a timer that a review has seen.
     reviewed: u64,
+    /// The entries that a review adds. The vector is kept for its memory.
+    released: Vec<Entry>,
 }
 
 impl Default for Timers {
     fn default() -> Self {
-        Self { slots: vec![], free: 0, stale: 0, held: vec![], unreviewed_until: Time::MAX, review: 0, reviewed: 0 }
+        let (slots, held, released) = (vec![], vec![], vec![]);
+        Self { slots, free: 0, stale: 0, held, unreviewed_until: Time::MAX, review: 0, reviewed: 0, released }
     }
 }
 
@@ -154,10 +157,11 @@ impl Timers {
                 self.reviewed = self.reviewed.max(slot.seq);
                 first = Some(first.map_or(slot.at, |first| first.min(slot.at)));
             } else if slot.seq != 0 {
-                heap.push(slot.at, slot.seq, Pending::Timer(index));
+                self.released.push(Entry { at: slot.at, seq: slot.seq, what: Pending::Timer(index) });
             }
             slot.is_held
         });
+        heap.extend(self.released.drain(..));
         if let Some(first) = first {
             self.plan_review(heap, first);
         }
@@ -284,6 +288,23 @@ mod tests {
         t.set(&mut q, Time::from_nanos(5), waiter(5), 0);
         assert_eq!(fired(&mut q, &mut t), [(5, 5), (30, 3), (30, 4)]);
         assert_eq!((t.stale, q.heap.len()), (0, 0));
+    }
+
+    #[test]
+    fn many_held_timers_of_one_instant_fire_in_order_with_the_others() {
+        let (mut q, mut t, at) = (EventQueue::default(), Timers::default(), Time::from_nanos(1_000_000));
+        let mut keys: Vec<TimerKey> = (0..100).map(|_| t.set(&mut q, Time::MAX, waiter(0), 0)).collect();
+        // The slots are held in one order and used in the opposite one, each followed by a timer in a new slot.
+        for key in &mut keys {
+            t.cancel(*key);
+            *key = t.set(&mut q, Time::MAX, waiter(0), 0);
+        }
+        for (n, key) in (0..).step_by(2).zip(keys.into_iter().rev()) {
+            t.cancel(key);
+            t.set(&mut q, at, waiter(n), 0);
+            t.set(&mut q, at, waiter(n + 1), 0);
+        }
+        assert_eq!(fired(&mut q, &mut t), (0..200).map(|n| (at.as_nanos(), n)).collect::<Vec<_>>());
     }
 
     #[test]

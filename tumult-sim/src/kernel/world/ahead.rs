@@ -18,13 +18,15 @@ pub(super) struct Ahead {
     /// The number of these events that have not been applied.
     left: usize,
     tasks: Vec<TaskId>,
+    /// The number of ranked tasks at the last poll.
+    ranked: usize,
 }
 
 impl World {
     /// Counts an event that is applied now, and loads the next ones if all that were loaded have been applied.
     #[inline(never)]
     pub(super) fn load_events(&mut self) {
-        let Self { ahead: Ahead { events, left, tasks }, core, net, processes, .. } = self;
+        let Self { ahead: Ahead { events, left, tasks, .. }, core, net, processes, .. } = self;
         if *left > 0 {
             *left -= 1;
             return;
@@ -62,7 +64,8 @@ impl World {
     /// Loads the next ready tasks from time to time, if they are many.
     pub(super) fn load_ready_tasks(&mut self) {
         let ready = self.core.tasks.ranked();
-        if ready.len() > 0 && ready.len().is_multiple_of(BATCH) {
+        let is_new = std::mem::replace(&mut self.ahead.ranked, ready.len()) != ready.len();
+        if is_new && ready.len().is_multiple_of(BATCH) {
             self.ahead.tasks.clear();
             self.ahead.tasks.extend(ready.take(BATCH));
             self.core.tasks.load(&self.ahead.tasks);
