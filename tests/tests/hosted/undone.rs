@@ -161,7 +161,11 @@ fn assert_not_inherited(name: &str, change: fn(), is_changed: fn() -> bool) {
     };
     search(name).run(test).assert_held();
     // After a change, two processes make one run each.
-    assert!(!can_undo() || (RUNS / 2..=RUNS * 2 / 3).contains(&log.processes(RUNS)), "{} processes", log.processes(RUNS));
+    assert!(
+        !can_undo() || (RUNS / 2..=RUNS * 2 / 3).contains(&log.processes(RUNS)),
+        "{} processes",
+        log.processes(RUNS)
+    );
 }
 
 // The checks of these tests must not look like changes themselves, so they use system calls that are known to be harmless.

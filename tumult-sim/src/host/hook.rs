@@ -50,7 +50,7 @@ pub(crate) fn is_hosting() -> bool {
 }
 
 /// Returns whether the calling thread has called a libc function that is defined here since the last query.
-#[cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "used for single steps"))]
+#[cfg_attr(not(target_arch = "x86_64"), allow(dead_code, reason = "used for single steps"))]
 pub(crate) fn has_called() -> bool {
     HAS_CALLED.replace(false)
 }

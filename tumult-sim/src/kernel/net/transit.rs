@@ -35,8 +35,8 @@ impl Net {
         self.put_on_link::<false>(core, |packets| (slot, packets.get_mut(slot)), fate);
     }
 
-    /// Puts a packet on its link, which decides whether and when it arrives. The `CALM` instance handles only packets
-    /// that nothing rare affects, so the compiler removes all steps for faults from it.
+    /// Puts a packet on its link, which decides whether and when it arrives. The `CALM` instance handles only plain
+    /// links while no fault is active, so the compiler removes all other steps from it.
     #[inline(always)]
     fn put_on_link<const CALM: bool>(
         &mut self,
@@ -122,7 +122,7 @@ impl Net {
         if let Content::Segment(s) = &p.content { self.tcp.load(s.to.end) } else { self.stacks.load(p.to) }
     }
 
-    /// Returns the waiters that the arrival of a packet probably wakes.
+    /// Returns the waiters that the arrival of a packet probably wakes, and starts to load their socket.
     pub(crate) fn readers(&self, p: &Packet) -> Option<&Waiters> {
         if let Content::Segment(s) = &p.content { Some(self.tcp.readers(s.to.end)) } else { self.stacks.readers(p) }
     }

@@ -43,7 +43,7 @@ impl World {
         }
         for what in &*events {
             match *what {
-                Pending::Deliver(slot) => net.readers(net.packets.get(slot)).map_or((), prefetch),
+                Pending::Deliver(slot) => _ = net.readers(net.packets.get(slot)),
                 Pending::Stream(end) => net.tcp.load(end),
                 _ => {}
             }
@@ -55,7 +55,7 @@ impl World {
             _ => None,
         }));
         core.tasks.load(tasks);
-        // More tasks are woken at one instant, and loaded shortly before their polls.
+        // If one instant wakes more, they are loaded shortly before their polls.
         if tasks.len() <= BATCH {
             core.out.agenda.load();
         }
