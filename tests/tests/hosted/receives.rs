@@ -226,14 +226,16 @@ fn recvmmsg_checks_its_timeout_after_each_datagram() {
     let received = || {
         let receiver = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
         let (fd, address) = (receiver.as_raw_fd(), receiver.local_addr().unwrap());
+        let sender = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
+        let send = move || _ = sender.send_to(b"x", address).unwrap();
+        send();
+        // The times are far apart, because the real system may be busy.
         let sends = thread::spawn(move || {
-            let sender = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
-            for _ in 0..3 {
-                sender.send_to(b"x", address).unwrap();
-                thread::sleep(Duration::from_millis(60));
-            }
+            thread::sleep(Duration::from_millis(900));
+            send();
+            send();
         });
-        let mut limit = libc::timespec { tv_sec: 0, tv_nsec: 30_000_000 };
+        let mut limit = libc::timespec { tv_sec: 0, tv_nsec: 400_000_000 };
         // SAFETY: all zeros are valid, empty messages.
         let count = unsafe {
             let mut messages: [libc::mmsghdr; 3] = std::mem::zeroed();
