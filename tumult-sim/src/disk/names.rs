@@ -6,7 +6,7 @@ use std::path::{Component, Path, PathBuf};
 use super::File;
 use super::gate::{owner, perform, text};
 use crate::base::Time;
-use crate::kernel::disk::{self as kernel, Action, At, Disk, DiskError};
+use crate::kernel::disk::{self as kernel, Action, At, Disk, DiskError, Last};
 
 /// Metadata of a file or directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,9 +22,14 @@ impl Metadata {
     pub const fn is_dir(&self) -> bool {
         self.0.is_dir
     }
-    /// Returns whether this is a file.
+    /// Returns whether this is a regular file.
     pub const fn is_file(&self) -> bool {
-        !self.0.is_dir
+        !self.0.is_dir && self.0.special() == 0
+    }
+    /// Returns whether this is a symbolic link, which only an unmodified program can create. Only the metadata of a
+    /// [`DirEntry`] describes a link itself.
+    pub const fn is_symlink(&self) -> bool {
+        self.0.is_symlink()
     }
     /// Returns the virtual time of the last write; for a directory, of the last change of a name in it.
     pub const fn modified(&self) -> Time {
@@ -176,14 +181,18 @@ pub async fn copy(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<u6
     Ok(data.len() as u64)
 }
 
-/// Returns the absolute path without `.`, `..` and repeated `/`. Simulated disks have no symbolic links.
+/// Returns the absolute path without symbolic links, `.`, `..` and repeated `/`.
 ///
 /// # Errors
 /// Same as [`metadata`].
 pub async fn canonicalize(path: impl AsRef<Path>) -> io::Result<PathBuf> {
-    metadata(&path).await?;
+    let resolve = |disk: &mut Disk, path: &str, _| {
+        disk.metadata(path)?;
+        Ok(PathBuf::from(&*disk.resolve(path, Last::Followed)?))
+    };
+    let path = on(path.as_ref(), Action::Metadata, resolve).await?;
     let mut canonical = PathBuf::from("/");
-    for part in path.as_ref().components() {
+    for part in path.components() {
         match part {
             Component::Normal(name) => canonical.push(name),
             Component::ParentDir => drop(canonical.pop()),

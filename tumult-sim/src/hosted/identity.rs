@@ -15,6 +15,12 @@ const ENVIRONMENT: [(&str, &str); 5] =
 /// The user ID and group ID of every hosted process.
 pub(super) const USER: u32 = 1000;
 
+/// The release of Linux that every machine reports.
+pub(super) const RELEASE: &str = "6.1.0";
+
+/// The memory that every hosted process reports as its own, in KiB.
+pub(super) const MEMORY_KIB: u64 = 65_536;
+
 /// CPU time in nanoseconds that is charged for each turn of a thread. A constant makes CPU time depend only on the run.
 const TURN_NS: u64 = 1_000;
 
@@ -71,6 +77,11 @@ unsafe extern "C" {
 impl Environment {
     pub(super) fn get(&self, name: &[u8]) -> Option<&CStr> {
         self.variables.get(name).map(CString::as_c_str)
+    }
+
+    /// Returns the variables as `/proc` shows them: `NAME=value` and a zero for each.
+    pub(super) fn block(&self) -> Vec<u8> {
+        self.variables.iter().flat_map(|(name, value)| [name, &b"="[..], value.as_bytes_with_nul()].concat()).collect()
     }
 
     pub(super) fn set(&mut self, name: &[u8], value: CString) {

@@ -50,7 +50,7 @@ const PROCESS_CHANGES: [&str; 12] = [
 const SIGNALLED: u32 = 11;
 
 /// Names of the disk operations, by the operation number of a `Kind::Disk` event.
-const DISK: [&str; 18] = [
+const DISK: [&str; 19] = [
     "open",
     "read",
     "write",
@@ -69,6 +69,7 @@ const DISK: [&str; 18] = [
     "restore",
     "set attributes",
     "allocate",
+    "make special file",
 ];
 
 /// Kinds that are too frequent and too technical for the last lines of a report.

@@ -41,11 +41,14 @@ fn second_incarnation<T: Clone + Debug + 'static>(
     sim.run().output::<T>(process).expect("the process has finished").clone()
 }
 
-fn after_power_loss<T: Clone + Debug + 'static>(first: impl Fn() + 'static, then: impl Fn() -> T + 'static) -> T {
+pub(super) fn after_power_loss<T: Clone + Debug + 'static>(
+    first: impl Fn() + 'static,
+    then: impl Fn() -> T + 'static,
+) -> T {
     second_incarnation(Fault::power_loss, 0.0, first, then)
 }
 
-fn after_kill<T: Clone + Debug + 'static>(first: impl Fn() + 'static, then: impl Fn() -> T + 'static) -> T {
+pub(super) fn after_kill<T: Clone + Debug + 'static>(first: impl Fn() + 'static, then: impl Fn() -> T + 'static) -> T {
     second_incarnation(Fault::kill, 0.0, first, then)
 }
 

@@ -5,11 +5,14 @@ mod c_names;
 mod content;
 mod crash;
 mod faults;
+mod fifos;
+mod links;
 mod locks;
 mod maps;
 mod names;
 mod rare;
 mod real;
+mod system;
 mod watches;
 
 pub(crate) use arms::both;

@@ -19,7 +19,7 @@ cases![
     moves_of_directories,
     moves_without_replacement,
     hard_links,
-    symbolic_links_are_rejected_or_read,
+    only_links_are_read,
     metadata,
     permissions,
     times,
@@ -158,7 +158,7 @@ fn hard_links(dir: &Path, log: &mut Log) {
     log.seen(fs::read_to_string(path("b")));
 }
 
-fn symbolic_links_are_rejected_or_read(dir: &Path, log: &mut Log) {
+fn only_links_are_read(dir: &Path, log: &mut Log) {
     fs::write(dir.join("file"), "").unwrap();
     log.seen(fs::read_link(dir.join("file")));
     log.seen(fs::read_link(dir.join("none")));

@@ -11,7 +11,7 @@ fn real_file_system_is_hidden() {
     let manifest = concat!(env!("CARGO_MANIFEST_DIR"), "/Cargo.toml");
     assert!(Path::new(manifest).exists());
     let (seen, _) = alone(1, move || {
-        let there = [manifest, "/etc/passwd", "/etc/hostname", "/home", "/proc/cpuinfo", "/sys", "/proc/self/cgroup"];
+        let there = [manifest, "/etc/passwd", "/etc/hostname", "/home", "/proc/1", "/sys/fs", "/proc/self/cgroup"];
         let there: Vec<_> = there.iter().filter(|path| Path::new(path).exists()).collect();
         (format!("{there:?}"), names("/"))
     });

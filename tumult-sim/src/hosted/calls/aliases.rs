@@ -68,7 +68,6 @@ aliases! {
     __realpath_chk = "realpath";
     __getcwd_chk = "getcwd";
     __getwd_chk = "getwd";
-    lchmod = "chmod";
     euidaccess = "eaccess";
     mkostemp64 = "mkostemp";
     mkostemps64 = "mkostemps";

@@ -1,8 +1,8 @@
-//! Dispatches system calls for polling, descriptors and signals by number, for programs that call libc's `syscall`.
+//! Dispatches system calls for polling, descriptors, signals and identity by number, for programs that call libc's `syscall`.
 
 use std::ffi::{c_int, c_long};
 
-use super::{descriptors, epoll, eventfd, pipe, poll, signals, timerfd};
+use super::{descriptors, epoll, eventfd, identity, limits, pipe, poll, processors, signals, timerfd};
 
 /// Answers a system call of the polling group; returns `None` for any other system call.
 ///
@@ -27,6 +27,13 @@ pub(super) unsafe fn answer(number: c_long, [a, b, c, d, e, _]: [usize; 6]) -> O
             libc::SYS_dup3 => descriptors::dup3(a as _, b as _, c as _),
             libc::SYS_kill => signals::kill(a as _, b as _),
             libc::SYS_tgkill => signals::tgkill(a as _, b as _, c as _),
+            libc::SYS_uname => identity::uname(a as _),
+            libc::SYS_getppid => identity::getppid(),
+            libc::SYS_getuid | libc::SYS_geteuid => identity::getuid().cast_signed(),
+            libc::SYS_getgid | libc::SYS_getegid => identity::getgid().cast_signed(),
+            libc::SYS_sysinfo => processors::sysinfo(a as _),
+            libc::SYS_prlimit64 => limits::prlimit64(a as _, b as _, c as _, d as _),
+            libc::SYS_prctl => limits::prctl(a as _, b as _, c as _, d as _, e as _),
             libc::SYS_ppoll => poll::ppoll(a as _, b as _, c as _, d as _),
             #[cfg(target_arch = "x86_64")]
             libc::SYS_epoll_create => epoll::epoll_create(a as _),

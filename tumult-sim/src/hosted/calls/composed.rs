@@ -63,12 +63,9 @@ composed! {
     /// Behaves like `utimes`, relative to a directory.
     fn futimesat(dir: c_int, path: *const c_char, times: *const timeval) -> c_int = set_times(dir, path, times, 0);
 
-    /// Behaves like `mkfifo`, relative to a directory: fails with EPERM, or with EEXIST.
-    fn mkfifoat(dir: c_int, path: *const c_char, _mode: mode_t) -> c_int = libc::symlinkat(c"pipe".as_ptr(), dir, path);
-
-    /// Behaves like `mkfifoat`.
-    fn mknodat(dir: c_int, path: *const c_char, _mode: mode_t, _device: libc::dev_t) -> c_int = {
-        libc::symlinkat(c"node".as_ptr(), dir, path)
+    /// Behaves like `chmod`, but does not follow a symbolic link.
+    fn lchmod(path: *const c_char, mode: mode_t) -> c_int = {
+        libc::fchmodat(libc::AT_FDCWD, path, mode, libc::AT_SYMLINK_NOFOLLOW)
     };
 
     /// Behaves like `mknod`. Programs built against an older glibc call it by this name.
@@ -78,8 +75,8 @@ composed! {
 
     /// Behaves like `mknodat`. Programs built against an older glibc call it by this name.
     fn __xmknodat(
-        _version: c_int, dir: c_int, path: *const c_char, _mode: mode_t, _device: *mut libc::dev_t
-    ) -> c_int = libc::symlinkat(c"node".as_ptr(), dir, path);
+        _version: c_int, dir: c_int, path: *const c_char, mode: mode_t, device: *mut libc::dev_t
+    ) -> c_int = libc::mknodat(dir, path, mode, *device);
 
     /// Behaves like `mkstemp`, with `suffix` letters after the random ones.
     fn mkstemps(pattern: *mut c_char, suffix: c_int) -> c_int = libc::mkostemps(pattern, suffix, 0);

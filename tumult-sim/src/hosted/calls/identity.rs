@@ -6,7 +6,7 @@ use libc::{gid_t, pid_t, size_t, uid_t, utsname};
 
 use super::libc_calls;
 use crate::hosted::errno::Errno;
-use crate::hosted::identity::USER;
+use crate::hosted::identity::{RELEASE, USER};
 
 libc_calls! {
     /// Returns the process ID, which is unique to the incarnation.
@@ -76,7 +76,7 @@ libc_calls! {
         let names = unsafe { into.write_bytes(0, 1); &mut *into };
         put(&mut names.sysname, "Linux");
         put(&mut names.nodename, &me.life.name());
-        put(&mut names.release, "6.1.0");
+        put(&mut names.release, RELEASE);
         put(&mut names.version, "#1 SMP");
         put(&mut names.machine, std::env::consts::ARCH);
         put(&mut names.domainname, "(none)");

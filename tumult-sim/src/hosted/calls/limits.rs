@@ -11,6 +11,8 @@ use crate::hosted::thread::Thread;
 
 /// Number of resources that have a limit.
 const RESOURCES: c_uint = 16;
+/// The option of `prctl` that returns the auxiliary vector.
+const GET_AUXV: c_int = 0x4155_5856;
 
 libc_calls! {
     /// Returns the limit that was set, or else Linux's default. The limit of open descriptors is that of the simulated
@@ -119,6 +121,8 @@ libc_calls! {
             Ok(0)
         }
         libc::PR_GET_DUMPABLE => Ok(1),
+        // The simulated release of Linux is older than this option. Programs then read `/proc/self/auxv`.
+        GET_AUXV => Err(Errno(libc::EINVAL)),
         libc::PR_SET_DUMPABLE
         | libc::PR_SET_PDEATHSIG
         | libc::PR_SET_NO_NEW_PRIVS
@@ -174,7 +178,8 @@ fn exchange(me: &Thread, resource: c_uint, from: *const rlimit, into: *mut rlimi
     Ok(0)
 }
 
-fn current(me: &Thread, resource: c_uint) -> (u64, u64) {
+/// Returns the soft and the hard limit of a resource.
+pub(in crate::hosted) fn current(me: &Thread, resource: c_uint) -> (u64, u64) {
     const MIB: u64 = 1 << 20;
     let kept = me.life.identity.borrow().limits.get(&resource).copied();
     match resource {

@@ -20,14 +20,14 @@ mod files;
 pub(super) mod futex;
 mod identity;
 mod interfaces;
-mod limits;
+pub(super) mod limits;
 pub(super) mod locks;
 mod messages;
 mod names;
 mod parts;
 mod pipe;
 mod poll;
-mod processors;
+pub(super) mod processors;
 mod refused;
 mod regions;
 mod registrations;
@@ -306,8 +306,14 @@ fn system_call(number: c_long, arguments: [usize; 6]) -> c_long {
 fn unknown(me: &Thread, number: c_long) -> Result<c_long, Errno> {
     /// The first system call that Linux 5.1 added. Since then, each has the same number on all processors.
     const NEWER: c_long = 424;
-    const PROBES: [c_long; 5] =
-        [libc::SYS_membarrier, libc::SYS_userfaultfd, libc::SYS_bpf, libc::SYS_perf_event_open, libc::SYS_io_setup];
+    const PROBES: [c_long; 6] = [
+        libc::SYS_membarrier,
+        libc::SYS_userfaultfd,
+        libc::SYS_bpf,
+        libc::SYS_perf_event_open,
+        libc::SYS_io_setup,
+        libc::SYS_kcmp,
+    ];
     if number >= NEWER || PROBES.contains(&number) {
         return Err(Errno(libc::ENOSYS));
     }

@@ -116,7 +116,7 @@ fn core_of(me: &Thread) -> c_uint {
 }
 
 /// Returns the memory limit of the process, and the memory that is still available to it.
-fn memory(me: &Thread) -> (Bytes, Bytes) {
+pub(in crate::hosted) fn memory(me: &Thread) -> (Bytes, Bytes) {
     context::with(|w| {
         let memory = w.machines.memory(me.life.process);
         (memory.limit_of(me.life.process), memory.available_to(me.life.process))

@@ -1,20 +1,17 @@
 //! Resource usage of a process, including the clocks of CPU time. It is computed from the number of turns that the
 //! process's threads have had, so it is the same on every machine.
 
-use std::ffi::{c_int, c_long};
+use std::ffi::c_int;
 
 use libc::{clock_t, clockid_t, pid_t, pthread_t, rusage, timespec, tms};
 
 use super::libc_calls;
 use crate::hosted::errno::Errno;
-use crate::hosted::identity::cpu_ns;
+use crate::hosted::identity::{MEMORY_KIB, cpu_ns};
 use crate::hosted::thread::Thread;
 
 /// Clock IDs up to this value are those of threads' CPU time, as returned by [`pthread_getcpuclockid`].
 const OF_THREADS: clockid_t = -1_000_000;
-
-/// Maximum memory usage that `getrusage` reports, in KiB.
-const MEMORY_KIB: c_long = 65_536;
 
 /// Returns the time of a clock of CPU time, or `None` for any other clock. Each read counts as a turn, so that a loop
 /// that waits for such a clock ends.
@@ -101,7 +98,7 @@ libc_calls! {
         if let Some(ns) = clock.and_then(|clock| clock_ns(me, clock)) {
             usage.ru_utime.tv_sec = ns / 1_000_000_000;
             usage.ru_utime.tv_usec = ns % 1_000_000_000 / 1_000;
-            usage.ru_maxrss = MEMORY_KIB;
+            usage.ru_maxrss = MEMORY_KIB.cast_signed();
             usage.ru_nvcsw = me.life.turns.get().cast_signed();
         }
         Ok(0)

@@ -16,14 +16,17 @@ pub(in crate::hosted) enum Device {
 
 impl Device {
     pub(super) fn at(path: &str) -> Option<Self> {
-        Some(match path {
-            "/dev/null" => Self::Null,
-            "/dev/zero" => Self::Zero,
-            "/dev/full" => Self::Full,
-            "/dev/random" => Self::Random,
-            "/dev/urandom" => Self::Urandom,
-            _ => return None,
-        })
+        [Self::Null, Self::Zero, Self::Full, Self::Random, Self::Urandom].into_iter().find(|it| it.path() == path)
+    }
+
+    pub(in crate::hosted) const fn path(self) -> &'static str {
+        match self {
+            Self::Null => "/dev/null",
+            Self::Zero => "/dev/zero",
+            Self::Full => "/dev/full",
+            Self::Random => "/dev/random",
+            Self::Urandom => "/dev/urandom",
+        }
     }
 
     /// Returns the device number that Linux uses.

@@ -4,40 +4,24 @@ use std::cell::{Cell, RefCell};
 use std::ffi::c_int;
 use std::rc::Rc;
 
-use super::disk_of;
 use super::lock::{Locks, Owner, Range};
 use super::maps::Maps;
 use super::position::Position;
 use super::watches::Watches;
+use super::{Flags, disk_of};
 use crate::base::{ProcessId, Time};
 use crate::context;
 use crate::disk::gate::{perform_dated as perform, read_at};
+use crate::hosted::descriptors::Open;
 use crate::hosted::errno::Errno;
 use crate::hosted::object::{How, Object};
+use crate::hosted::objects::pipe::End;
 use crate::hosted::thread::Thread;
 use crate::hosted::wait::{self, block_on};
 use crate::kernel::disk::{Action, At, Disk, DiskError, Fd, Metadata, Of, OpenOptions};
 
 /// Sector size of the simulated disk in bytes, to which direct I/O must be aligned.
 const SECTOR: u64 = 512;
-
-/// The flags of `open`.
-#[derive(Clone, Copy, Debug)]
-pub(in crate::hosted) struct Flags(pub(in crate::hosted) c_int);
-
-impl Flags {
-    pub(in crate::hosted) const fn has(self, flags: c_int) -> bool {
-        self.0 & flags == flags
-    }
-
-    const fn reads(self) -> bool {
-        self.0 & libc::O_ACCMODE != libc::O_WRONLY && !self.has(libc::O_PATH)
-    }
-
-    pub(in crate::hosted) const fn writes(self) -> bool {
-        self.0 & libc::O_ACCMODE != libc::O_RDONLY && !self.has(libc::O_PATH)
-    }
-}
 
 /// An open file or directory.
 #[derive(Debug)]
@@ -51,6 +35,7 @@ pub(in crate::hosted) struct OpenFile {
     pub(in crate::hosted) number: u64,
     pub(in crate::hosted) ino: u64,
     is_dir: bool,
+    pub(in crate::hosted) is_fifo: bool,
     flags: Flags,
     /// Status flags that `fcntl` can change. `O_APPEND` and `O_DIRECT` take effect here.
     status: Cell<c_int>,
@@ -93,8 +78,14 @@ impl OpenFile {
             create_new: creates && flags.has(libc::O_EXCL),
         };
         let (fd, metadata) = look(me, path, Action::Open, |d, now| {
-            let is_new = creates && d.metadata(path).is_err();
-            let fd = d.open(path, options, now)?;
+            let found = d.metadata_as(path, flags.last()).ok();
+            let is_new = creates && found.is_none();
+            // A file without data is not changed, and neither is one for which the call fails below.
+            let stays =
+                found.is_some_and(|found| found.special() != 0 || flags.has(libc::O_DIRECTORY) && !found.is_dir);
+            let unchanged = OpenOptions { read: true, ..OpenOptions::default() };
+            let fd =
+                d.open_as(path, flags.last(), if stays && !options.create_new { unchanged } else { options }, now)?;
             if is_new {
                 d.set_new_mode(Of::File(fd), mode as u16 & 0o7777);
             }
@@ -109,6 +100,7 @@ impl OpenFile {
             number: me.life.files.next(),
             ino: metadata.ino,
             is_dir: metadata.is_dir,
+            is_fifo: metadata.is_fifo(),
             flags,
             status: Cell::new(flags.0),
             position: Position::default(),
@@ -116,15 +108,19 @@ impl OpenFile {
         if flags.has(libc::O_TRUNC) {
             file.renew();
         }
-        if flags.has(libc::O_DIRECTORY) && !file.is_dir {
-            file.release();
-            return Err(Errno(libc::ENOTDIR));
-        }
-        if metadata.is_socket() && !flags.has(libc::O_PATH) {
-            file.release();
-            return Err(Errno(libc::ENXIO));
-        }
-        Ok(file)
+        let refusal = match () {
+            () if flags.has(libc::O_DIRECTORY) && !file.is_dir => libc::ENOTDIR,
+            () if flags.has(libc::O_PATH) || metadata.special() == 0 || file.is_fifo => return Ok(file),
+            () if metadata.is_symlink() => libc::ELOOP,
+            () => libc::ENXIO,
+        };
+        file.release();
+        Err(Errno(refusal))
+    }
+
+    /// Returns the file of the disk to which a descriptor refers, also if that is a named pipe.
+    pub(in crate::hosted) fn behind(open: &Open) -> Option<&Self> {
+        open.is::<Self>(0).ok().or_else(|| open.is::<End>(0).ok()?.file())
     }
 
     /// Reports an event to the `inotify` instances that watch the file or its directory.
@@ -205,6 +201,7 @@ impl OpenFile {
     /// The errors of `pread`.
     pub(in crate::hosted) fn read_at(&self, into: &mut [u8], offset: u64) -> Result<usize, Errno> {
         self.readable()?;
+        within_limit(offset, into.len())?;
         self.aligned(into.as_ptr() as u64 | into.len() as u64 | offset)?;
         self.read_unaligned(into, offset)
     }
@@ -229,6 +226,7 @@ impl OpenFile {
     /// The errors of `pwrite`.
     pub(in crate::hosted) fn write_at(&self, from: &[u8], offset: u64) -> Result<(usize, u64), Errno> {
         self.writable(libc::EBADF)?;
+        within_limit(offset, from.len())?;
         self.aligned(from.as_ptr() as u64 | from.len() as u64 | offset)?;
         self.maps.borrow().take(self.ino);
         let appends = self.status.get() & libc::O_APPEND != 0;
@@ -313,6 +311,11 @@ impl OpenFile {
     pub(in crate::hosted) fn is_direct(&self) -> bool {
         self.status.get() & libc::O_DIRECT != 0
     }
+}
+
+/// Fails with EINVAL if a range ends beyond the largest offset.
+fn within_limit(offset: u64, len: usize) -> Result<(), Errno> {
+    offset.checked_add(len as u64).and_then(|end| i64::try_from(end).ok()).map(drop).ok_or(Errno(libc::EINVAL))
 }
 
 /// Returns the target of a seek. Files have no holes: all of a file is data.

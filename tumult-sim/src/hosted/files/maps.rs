@@ -227,7 +227,7 @@ fn data_pages(real: &File, range: Range<u64>) -> Vec<u64> {
 }
 
 /// Creates a real anonymous file in memory.
-pub(super) fn memory() -> Result<File, Errno> {
+pub(in crate::hosted) fn memory() -> Result<File, Errno> {
     // SAFETY: the name ends with a zero.
     let fd = unsafe { libc::memfd_create(c"tumult".as_ptr(), libc::MFD_CLOEXEC) };
     if fd < 0 {

@@ -1,12 +1,14 @@
 //! Files and directories as unmodified programs see them: the simulated disk of their process below `/`, a few devices,
-//! and a list of paths of the real file system, which are read-only.
+//! `/proc` and `/sys`, and a list of paths of the real file system, which are read-only.
 //!
 //! | file | contents |
 //! |---|---|
 //! | `place.rs` | resolution of paths |
 //! | `real.rs` | the list of real paths, and reading them |
+//! | `system/` | `/proc` and `/sys` |
+//! | `fifo.rs` | named pipes |
 //! | `device.rs` | `/dev/null`, `/dev/zero`, `/dev/urandom` and other devices |
-//! | `file.rs`, `position.rs` | an open file or directory of the disk |
+//! | `file.rs`, `flags.rs`, `position.rs` | an open file or directory of the disk |
 //! | `stat.rs` | the results of `stat` and `statx` |
 //! | `maps.rs` | files that are mapped into memory |
 //! | `lock.rs` | `flock` and the locks of `fcntl` |
@@ -17,7 +19,9 @@
 //! Must never: write to the real file system, or read a path of it that is not on the list.
 
 mod device;
+mod fifo;
 mod file;
+mod flags;
 mod lock;
 mod maps;
 mod page_set;
@@ -25,24 +29,29 @@ mod place;
 mod position;
 mod real;
 mod stat;
+mod system;
 mod watches;
 
 use std::cell::{Cell, RefCell};
 use std::ffi::c_int;
 use std::rc::Rc;
+use std::time::Duration;
 
 use crate::base::{ProcessId, Time};
 use crate::context;
 use crate::kernel::disk::{Disk, DiskError, Fd};
 
 pub(super) use device::Device;
-pub(super) use file::{Flags, OpenFile, disk, look};
+pub(super) use fifo::{Fifos, Named};
+pub(super) use file::{OpenFile, disk, look, sought};
+pub(super) use flags::Flags;
 pub(super) use lock::{Locks, Owner, Range};
-pub(super) use maps::{Maps, PAGE, Region, map_real};
-pub(super) use place::{Place, place, text};
+pub(super) use maps::{Maps, PAGE, Region, map_real, memory};
+pub(super) use place::{Place, canonical, last, place, text};
 pub(super) use real::executable;
 pub(super) use real::{RealDirectory, RealFile};
 pub(super) use stat::Seen;
+pub(super) use system::{Node, OpenLink};
 pub(super) use watches::{Inotify, Watches};
 
 /// Directories of a new disk: for temporary files, for shared memory and for sockets, and the home of the user.
@@ -51,6 +60,11 @@ const DIRECTORIES: [&str; 5] = ["/tmp", "/var/tmp", "/dev/shm", "/root", "/run"]
 /// Reads or changes the disk of a process without taking virtual time.
 fn disk_of<R>(process: ProcessId, f: impl FnOnce(&mut Disk) -> R) -> R {
     context::with(|w| f(w.disks.get_mut(process)))
+}
+
+/// Returns the time of a process's monotonic clock in nanoseconds, without counting a read by the program.
+fn clock_ns(process: ProcessId) -> u64 {
+    context::with(|w| w.processes.get(process).clock.deadline_ns(w.now(), Duration::ZERO))
 }
 
 fn furnish(disk: &mut Disk, now: Time) -> Result<(), DiskError> {
@@ -71,6 +85,9 @@ pub(super) struct Files {
     pub(super) locks: Rc<RefCell<Locks>>,
     pub(super) maps: Rc<RefCell<Maps>>,
     pub(super) watches: Rc<Watches>,
+    pub(super) fifos: Fifos,
+    /// The time of the process's monotonic clock at the start of the incarnation.
+    begun_ns: u64,
     /// C's streams: the address and the descriptor of each.
     pub(super) streams: RefCell<Vec<(usize, c_int)>>,
 }
@@ -94,6 +111,8 @@ impl Files {
             locks: Rc::default(),
             maps: Rc::new(RefCell::new(Maps::new(process))),
             watches: Rc::new(Watches::new(process)),
+            fifos: Fifos::default(),
+            begun_ns: clock_ns(process),
             streams: RefCell::default(),
         }
     }

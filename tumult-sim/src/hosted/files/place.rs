@@ -1,32 +1,33 @@
-//! Resolution of paths: to the disk of the process, to a device, or to a real file that is on the list.
+//! Resolution of paths: to the disk of the process, to a device, to `/proc` or `/sys`, or to a listed real file.
 
 use std::ffi::{CStr, c_char, c_int};
 
 use super::device::Device;
 use super::real::{self, RealDirectory};
+use super::system::{self, Link, Node};
 use super::{OpenFile, disk};
 use crate::hosted::errno::Errno;
 use crate::hosted::thread::Thread;
+use crate::kernel::disk::{LINKS_MAX, Last};
 
 /// Linux's maximum lengths in bytes: of a path with its terminating zero, and of a name.
 const PATH_MAX: usize = 4096;
 const NAME_MAX: usize = 255;
-/// The directory of a process's open descriptors.
-pub(super) const NUMBERS: &str = "/proc/self/fd";
 
 /// The file to which an absolute path leads.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub(in crate::hosted) enum Place {
+    /// A path of the disk, with the targets in place of the links that were followed.
     Disk(String),
     Device(Device),
     /// A path of the real file system, which is read-only.
     Real(String),
-    /// A symbolic link in `/proc/self`, with its target.
+    /// A symbolic link in `/proc` or `/dev` that was not followed, with its target.
     Link(String),
     /// An open descriptor: `/proc/self/fd/3`.
     Descriptor(c_int),
-    /// The directory of the open descriptors: `/proc/self/fd`.
-    Numbers,
+    /// A directory or a generated file in `/proc` or `/sys`, with its path.
+    System(String, Node),
     /// A file with a fixed text, which exists until the program writes its own: the path and the text.
     Text(&'static str, &'static str),
     /// A path that exists only on a real system. Here there is no file.
@@ -46,7 +47,7 @@ pub(in crate::hosted) unsafe fn text<'a>(path: *const c_char) -> Result<&'a str,
     }
     // SAFETY: guaranteed by the caller.
     let path = unsafe { CStr::from_ptr(path) }.to_str().map_err(|_| Errno(libc::EILSEQ))?;
-    if path.len() >= PATH_MAX || path.split('/').any(|name| name.len() > NAME_MAX) {
+    if path.len() >= PATH_MAX {
         return Err(Errno(libc::ENAMETOOLONG));
     }
     Ok(path)
@@ -79,30 +80,92 @@ fn absolute(me: &Thread, dir: c_int, path: &str) -> Result<String, Errno> {
     Ok(format!("{}/{path}", base.trim_end_matches('/')))
 }
 
+/// Returns how a call with these `AT_*` flags treats a symbolic link at the end of its path.
+pub(in crate::hosted) const fn last(flags: c_int) -> Last {
+    if flags & libc::AT_SYMLINK_NOFOLLOW == 0 { Last::Followed } else { Last::Kept }
+}
+
+/// The result of one step of a resolution.
+enum Step {
+    Found(Place),
+    /// A link outside the disk leads to this path.
+    Link(String),
+}
+
 /// Resolves a path.
 ///
 /// # Errors
-/// The errors of [`absolute`].
-pub(in crate::hosted) fn place(me: &Thread, dir: c_int, path: &str) -> Result<Place, Errno> {
-    let path = absolute(me, dir, path)?;
-    let plain = plain(&path);
-    Ok(match plain.split('/').nth(1) {
-        Some("dev") => match &*plain {
-            "/dev/stdin" => Place::Descriptor(0),
-            "/dev/stdout" => Place::Descriptor(1),
-            "/dev/stderr" => Place::Descriptor(2),
-            "/dev/fd" => Place::Numbers,
-            _ => match plain.strip_prefix("/dev/fd/") {
-                Some(number) => number.parse().map_or(Place::Nothing, Place::Descriptor),
+/// ELOOP, ENAMETOOLONG, and the errors of [`absolute`].
+pub(in crate::hosted) fn place(me: &Thread, dir: c_int, path: &str, last: Last) -> Result<Place, Errno> {
+    let mut path = absolute(me, dir, path)?;
+    for _ in 0..=LINKS_MAX {
+        let resolved = disk(me, |d| d.resolve(&path, last)).map_err(|error| Errno(error.errno()))?;
+        if resolved.split('/').any(|name| name.len() > NAME_MAX) {
+            return Err(Errno(libc::ENAMETOOLONG));
+        }
+        match step(me, resolved.into_owned(), last)? {
+            Step::Found(place) => return Ok(place),
+            Step::Link(next) => path = next,
+        }
+    }
+    Err(Errno(libc::ELOOP))
+}
+
+/// Finds the place of an absolute path that contains no link of the disk to follow.
+fn step(me: &Thread, path: String, last: Last) -> Result<Step, Errno> {
+    const DEVICES: [(&str, &str); 4] = [
+        ("/dev/fd", "/proc/self/fd"),
+        ("/dev/stdin", "/proc/self/fd/0"),
+        ("/dev/stdout", "/proc/self/fd/1"),
+        ("/dev/stderr", "/proc/self/fd/2"),
+    ];
+    if path.starts_with("/proc/") || path.starts_with("/sys/") {
+        return in_system(me, &path, last);
+    }
+    let plain = canonical(&path);
+    Ok(Step::Found(match plain.split('/').nth(1) {
+        Some("dev") => {
+            let rest_after = |link| plain.strip_prefix(link).filter(|rest| rest.is_empty() || rest.starts_with('/'));
+            match DEVICES.into_iter().find_map(|(link, target)| Some((target, rest_after(link)?))) {
+                Some((target, rest)) if last.follows(rest) => return Ok(Step::Link(format!("{target}{rest}"))),
+                Some((target, _)) => Place::Link(target.into()),
                 None => Device::at(&plain).map_or(Place::Disk(path), Place::Device),
-            },
-        },
-        Some("proc") => process(me, &plain),
-        Some("sys") => Place::Nothing,
+            }
+        }
+        Some("proc" | "sys") => return in_system(me, &plain, last),
         _ if real::is_listed(&plain) => Place::Real(plain),
         Some("etc") => fixed(me, &plain).map_or(Place::Disk(path), |(path, text)| Place::Text(path, text)),
         _ => Place::Disk(path),
-    })
+    }))
+}
+
+/// Follows a path that begins in `/proc` or `/sys`, up to its end or to the first link.
+fn in_system(me: &Thread, path: &str, last: Last) -> Result<Step, Errno> {
+    let (mut at, mut node, mut end) = (String::new(), Node::Directory, 0);
+    for name in path.split('/').skip(1) {
+        end += 1 + name.len();
+        let rest = &path[end..];
+        match name {
+            _ if !matches!(node, Node::Directory) => return Err(Errno(libc::ENOTDIR)),
+            "" | "." => continue,
+            ".." => return Ok(Step::Link(format!("{}{rest}", parent_and_name(&at).0))),
+            _ => {}
+        }
+        let Some((_, found)) = system::entries(me, &at).into_iter().find(|(other, _)| other == name) else {
+            return Ok(Step::Found(Place::Nothing));
+        };
+        match found {
+            Node::Link(link) if !last.follows(rest) => return Ok(Step::Found(Place::Link(link.target(me)))),
+            Node::Link(Link::Descriptor(fd)) if rest.is_empty() => return Ok(Step::Found(Place::Descriptor(fd))),
+            Node::Link(link) => {
+                let target = link.target(me);
+                let base = if target.starts_with('/') { String::new() } else { format!("{at}/") };
+                return Ok(Step::Link(format!("{base}{target}{rest}")));
+            }
+            _ => (at, node) = (format!("{at}/{name}"), found),
+        }
+    }
+    Ok(Step::Found(if matches!(node, Node::Maps) { Place::Real(real::MAPS.into()) } else { Place::System(at, node) }))
 }
 
 /// A block of a time zone file (RFC 9636): its header with the number of zones and the length of their names, then the
@@ -121,33 +184,11 @@ fn fixed(me: &Thread, path: &str) -> Option<(&'static str, &'static str)> {
         ("/etc/timezone", "Etc/UTC\n"),
         ("/etc/localtime", concat!(utc_block!(), utc_block!(), "\nUTC0\n")),
     ];
-    TEXTS.into_iter().find(|(name, _)| *name == path && disk(me, |d| d.metadata(name)).is_err())
+    TEXTS.into_iter().find(|(name, _)| *name == path && disk(me, |d| d.metadata_as(name, Last::Kept)).is_err())
 }
 
-/// Resolves a path in `/proc`.
-fn process(me: &Thread, path: &str) -> Place {
-    let own = format!("/proc/{}/", me.life.pid());
-    let Some(entry) = path.strip_prefix("/proc/self/").or_else(|| path.strip_prefix(&*own)) else {
-        return Place::Nothing;
-    };
-    match entry.split_once('/') {
-        Some(("fd", number)) => number.parse().map_or(Place::Nothing, Place::Descriptor),
-        None if entry == "fd" => Place::Numbers,
-        None if entry == "exe" => Place::Link(real::executable().into()),
-        None if entry == "cwd" => {
-            let current = me.life.files.current.get();
-            let name = current.map_or(Some("/".into()), |fd| disk(me, |d| d.name_of(fd)));
-            name.map_or(Place::Nothing, Place::Link)
-        }
-        // Backtraces need this file.
-        None if entry == "maps" => Place::Real(real::MAPS.into()),
-        _ => Place::Nothing,
-    }
-}
-
-/// Removes `.`, `..` and duplicate `/` from a path. Simulated disks have no symbolic links, which could change the
-/// result.
-fn plain(path: &str) -> String {
+/// Removes `.`, `..` and duplicate `/` from a path whose symbolic links are resolved.
+pub(in crate::hosted) fn canonical(path: &str) -> String {
     let mut names: Vec<&str> = vec![];
     for name in path.split('/') {
         match name {
@@ -161,7 +202,7 @@ fn plain(path: &str) -> String {
 
 /// Splits a path into the directory and the name in it.
 pub(super) fn parent_and_name(path: &str) -> (String, String) {
-    let path = plain(path);
+    let path = canonical(path);
     let (directory, name) = path.rsplit_once('/').unwrap_or(("", &path));
     (if directory.is_empty() { "/" } else { directory }.to_owned(), name.to_owned())
 }
@@ -176,38 +217,21 @@ impl Place {
             Self::Disk(path) => Ok(path),
             Self::Text(path, _) => Ok(path.into()),
             Self::Real(_) => Err(Errno(libc::EROFS)),
-            Self::Device(_) | Self::Link(_) | Self::Descriptor(_) | Self::Numbers => Err(Errno(libc::EPERM)),
+            Self::Device(_) | Self::Link(_) | Self::Descriptor(_) | Self::System(..) => Err(Errno(libc::EPERM)),
             Self::Nothing => Err(Errno(libc::ENOENT)),
-        }
-    }
-
-    /// Follows a symbolic link in `/proc/self`.
-    pub(in crate::hosted) fn followed(self) -> Self {
-        match self {
-            Self::Link(to) if real::is_listed(&to) => Self::Real(to),
-            Self::Link(to) => Self::Disk(to),
-            other => other,
-        }
-    }
-
-    /// Returns the path on the disk without dots and duplicate `/`. Returns `None` if the file is not on the disk.
-    pub(in crate::hosted) fn canonical(&self) -> Option<String> {
-        match self {
-            Self::Disk(path) => Some(plain(path)),
-            _ => None,
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::plain;
+    use super::canonical;
 
     #[test]
     fn dots_and_double_slashes_are_removed_from_paths() {
         let cases = [("/", "/"), ("//a/./b/", "/a/b"), ("/a/../../b", "/b"), ("/dev/../etc/ssl", "/etc/ssl")];
         for (path, expected) in cases {
-            assert_eq!(plain(path), expected);
+            assert_eq!(canonical(path), expected);
         }
     }
 }

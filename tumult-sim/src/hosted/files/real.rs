@@ -1,20 +1,20 @@
-//! The files of the real file system that unmodified programs can read.
+//! The files of the real file system that unmodified programs can read, and other files that they cannot change.
 
 use std::cell::RefCell;
 use std::ffi::{CString, c_int};
 use std::fs::File;
-use std::io::{self, BufRead as _, BufReader};
+use std::io::{self, BufRead as _, BufReader, Read as _};
 use std::os::fd::{AsRawFd, RawFd};
 use std::os::unix::fs::FileExt;
 use std::sync::LazyLock;
 
 use super::file::sought;
-use super::place::NUMBERS;
 use super::position::Position;
+use super::system::{self, Node};
 use crate::host::is_in_image;
 use crate::hosted::errno::Errno;
 use crate::hosted::object::{How, Object};
-use crate::hosted::thread::Thread;
+use crate::hosted::thread::{Thread, me};
 
 /// Real directories and files: certificates and time zones, which are data that programs need and which are mostly the
 /// same everywhere. Files that describe the machine (names, addresses, users, its own time zone) are not on the list.
@@ -67,16 +67,27 @@ pub(super) fn is_listed(path: &str) -> bool {
     LISTED.iter().any(within) || path == executable()
 }
 
-/// An open file of the real file system.
+/// An open file that is not on the disk, and read-only.
 #[derive(Debug)]
 pub(in crate::hosted) struct RealFile {
-    file: File,
+    pub(super) source: Source,
     position: Position,
-    /// The length, if this is a fixed text in memory and no real file.
-    text: Option<usize>,
+}
+
+#[derive(Debug)]
+pub(super) enum Source {
+    Real(File),
+    /// A fixed text of this length, in an anonymous file that can be mapped.
+    Text(File, usize),
+    /// A file of `/proc` or `/sys`, with its text. As on Linux, each read at the start generates it again.
+    System(Node, RefCell<Vec<u8>>),
 }
 
 impl RealFile {
+    fn new(source: Source) -> Self {
+        Self { source, position: Position::default() }
+    }
+
     /// Opens a real file for reading.
     ///
     /// # Errors
@@ -85,7 +96,7 @@ impl RealFile {
         if path == MAPS {
             return Self::of_text(&maps().map_err(number)?);
         }
-        Ok(Self { file: File::open(path).map_err(number)?, position: Position::default(), text: None })
+        Ok(Self::new(Source::Real(File::open(path).map_err(number)?)))
     }
 
     /// Opens a fixed text like a file.
@@ -95,22 +106,32 @@ impl RealFile {
     pub(in crate::hosted) fn of_text(text: &str) -> Result<Self, Errno> {
         let file = super::maps::memory()?;
         file.write_all_at(text.as_bytes(), 0).map_err(number)?;
-        Ok(Self { file, position: Position::default(), text: Some(text.len()) })
+        Ok(Self::new(Source::Text(file, text.len())))
     }
 
-    /// Returns the length of a fixed text.
-    pub(super) const fn text(&self) -> Option<usize> {
-        self.text
+    /// Opens a file of `/proc` or `/sys`.
+    pub(in crate::hosted) fn of_system(node: Node) -> Self {
+        Self::new(Source::System(node, RefCell::default()))
     }
 
-    pub(in crate::hosted) fn descriptor(&self) -> RawFd {
-        self.file.as_raw_fd()
+    /// Returns the real descriptor, for a mapping.
+    ///
+    /// # Errors
+    /// ENODEV for a file of `/proc` or `/sys`.
+    pub(in crate::hosted) fn descriptor(&self) -> Result<RawFd, Errno> {
+        match &self.source {
+            Source::Real(file) | Source::Text(file, _) => Ok(file.as_raw_fd()),
+            Source::System(..) => Err(Errno(libc::ENODEV)),
+        }
     }
 
     /// # Errors
     /// The errors of `lseek`.
     pub(in crate::hosted) fn seek(&self, me: &Thread, by: i64, whence: c_int) -> Result<i64, Errno> {
-        let len = self.file.metadata().map_err(number)?.len();
+        let len = match &self.source {
+            Source::Real(file) | Source::Text(file, _) => file.metadata().map_err(number)?.len(),
+            Source::System(..) => 0,
+        };
         self.position.advance(me, |at| {
             let to = sought(at, len, by, whence)?;
             Ok((to, to.cast_unsigned()))
@@ -118,7 +139,15 @@ impl RealFile {
     }
 
     pub(in crate::hosted) fn read_at(&self, into: &mut [u8], offset: u64) -> Result<usize, Errno> {
-        self.file.read_at(into, offset).map_err(number)
+        match &self.source {
+            Source::Real(file) | Source::Text(file, _) => file.read_at(into, offset).map_err(number),
+            Source::System(node, text) => {
+                if offset == 0 || text.borrow().is_empty() {
+                    text.replace(me().and_then(|me| node.text(me)).ok_or(Errno(libc::ESRCH))?);
+                }
+                Ok(text.borrow().get(offset as usize..).unwrap_or_default().read(into)?)
+            }
+        }
     }
 }
 
@@ -137,11 +166,11 @@ impl Object for RealFile {
     }
 }
 
-/// An open directory of the real file system.
+/// An open directory of the real file system, of `/proc` or of `/sys`.
 #[derive(Debug)]
 pub(in crate::hosted) struct RealDirectory {
     path: String,
-    entries: RefCell<Vec<(String, u8)>>,
+    entries: Vec<(String, u8)>,
     position: Position,
 }
 
@@ -160,14 +189,13 @@ impl RealDirectory {
             }
         }
         entries.sort();
-        Ok(Self { path: path.into(), entries: RefCell::new(entries), position: Position::default() })
+        Ok(Self { path: path.into(), entries, position: Position::default() })
     }
 
-    /// Opens the list of the process's own descriptors.
-    pub(in crate::hosted) fn of_descriptors(me: &Thread) -> Self {
-        let numbers = me.life.descriptors.borrow().numbers();
-        let entries = numbers.into_iter().map(|fd| (fd.to_string(), libc::DT_LNK)).collect();
-        Self { path: NUMBERS.into(), entries: RefCell::new(entries), position: Position::default() }
+    /// Opens a directory of `/proc` or `/sys`.
+    pub(in crate::hosted) fn of_system(me: &Thread, path: &str) -> Self {
+        let entries = system::entries(me, path).into_iter().map(|(name, node)| (name, node.kind())).collect();
+        Self { path: path.into(), entries, position: Position::default() }
     }
 
     /// Calls `f` with the position in the list of entries, and moves the position to the one that `f` returns.
@@ -182,13 +210,18 @@ impl RealDirectory {
         self.position.advance(me, f)
     }
 
+    /// Returns whether the directory belongs to `/proc` or `/sys`.
+    pub(super) fn is_of_system(&self) -> bool {
+        !is_listed(&self.path)
+    }
+
     pub(super) fn path(&self) -> &str {
         &self.path
     }
 
     /// Returns the names and types of the entries, sorted by name.
     pub(in crate::hosted) fn entries(&self) -> Vec<(String, u8)> {
-        self.entries.borrow().clone()
+        self.entries.clone()
     }
 }
 

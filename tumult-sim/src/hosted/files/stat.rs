@@ -1,11 +1,11 @@
 //! The results of `stat` and `statx`.
 
 use std::ffi::c_uint;
+use std::os::fd::AsRawFd as _;
 
 use super::device::Device;
-use super::place::NUMBERS;
-use super::real::{self, RealDirectory, RealFile};
-use super::{OpenFile, Place, look};
+use super::real::{self, RealDirectory, RealFile, Source};
+use super::{Node, OpenFile, OpenLink, Place, look};
 use crate::context;
 use crate::hosted::descriptors::Open;
 use crate::hosted::errno::Errno;
@@ -13,7 +13,7 @@ use crate::hosted::identity::USER;
 use crate::hosted::objects::pipe::End;
 use crate::hosted::streams::is_standard;
 use crate::hosted::thread::{Thread, me};
-use crate::kernel::disk::{Action, Metadata};
+use crate::kernel::disk::{Action, Last, Metadata};
 
 /// The block size in bytes that programs are advised to use for reads and writes.
 const BLOCK: i64 = 4096;
@@ -39,8 +39,8 @@ pub(in crate::hosted) enum Seen {
     Text(usize),
     Pipe,
     Socket,
-    /// The list of open descriptors in `/proc/self/fd`.
-    Numbers,
+    /// A directory or a generated file in `/proc` or `/sys`.
+    System(Node),
     /// Any other open object, such as an epoll instance. Linux gives it no type.
     Other,
 }
@@ -50,15 +50,14 @@ impl Seen {
     ///
     /// # Errors
     /// ENOENT, ENOTDIR, or the error of the disk.
-    pub(in crate::hosted) fn at(me: &Thread, place: Place, follow: bool) -> Result<Self, Errno> {
-        let place = if follow { place.followed() } else { place };
+    pub(in crate::hosted) fn at(me: &Thread, place: Place, last: Last) -> Result<Self, Errno> {
         Ok(match place {
-            Place::Disk(path) => Self::Disk(look(me, &path, Action::Metadata, |d, _| d.metadata(&path))?),
+            Place::Disk(path) => Self::Disk(look(me, &path, Action::Metadata, |d, _| d.metadata_as(&path, last))?),
             Place::Device(device) => Self::Device(device),
-            Place::Real(path) => Self::Real(real::stat(&path, follow)?),
+            Place::Real(path) => Self::Real(real::stat(&path, last == Last::Followed)?),
             Place::Link(to) => Self::Link(to.len()),
             Place::Descriptor(fd) => Self::of(&*me.life.open_at(fd).map_err(|_| Errno(libc::ENOENT))?)?,
-            Place::Numbers => Self::Numbers,
+            Place::System(_, node) => Self::System(node),
             Place::Text(_, text) => Self::Text(text.len()),
             Place::Nothing => return Err(Errno(libc::ENOENT)),
         })
@@ -69,20 +68,24 @@ impl Seen {
     /// # Errors
     /// The error of the disk.
     pub(in crate::hosted) fn of(open: &Open) -> Result<Self, Errno> {
-        if let Ok(file) = open.is::<OpenFile>(0) {
+        if let Some(file) = OpenFile::behind(open) {
             return Ok(Self::Disk(file.metadata()?));
+        }
+        if let Ok(OpenLink(target)) = open.is(0) {
+            return Ok(Self::Link(target.len()));
         }
         if let Ok(device) = open.is::<Device>(0) {
             return Ok(Self::Device(*device));
         }
         if let Ok(file) = open.is::<RealFile>(0) {
-            if let Some(len) = file.text() {
-                return Ok(Self::Text(len));
-            }
-            return Ok(Self::Real(real::stat_of(file.descriptor())?));
+            return Ok(match &file.source {
+                Source::Real(file) => Self::Real(real::stat_of(file.as_raw_fd())?),
+                Source::Text(_, len) => Self::Text(*len),
+                Source::System(node, _) => Self::System(*node),
+            });
         }
         match open.is::<RealDirectory>(0) {
-            Ok(directory) if directory.path() == NUMBERS => Ok(Self::Numbers),
+            Ok(directory) if directory.is_of_system() => Ok(Self::System(Node::Directory)),
             Ok(directory) => Ok(Self::Real(real::stat(directory.path(), true)?)),
             Err(_) if open.object.as_socket().is_some() => Ok(Self::Socket),
             // Programs may expect their standard streams to be pipes, never files.
@@ -110,7 +113,7 @@ impl Seen {
                 stat.st_mode = mode(&metadata);
                 stat.st_size = size(&metadata);
                 let stored = if metadata.is_dir { BLOCK } else { metadata.charged.cast_signed() };
-                stat.st_blocks = (stored + 511) / 512;
+                stat.st_blocks = stored.cast_unsigned().div_ceil(512).cast_signed();
                 (stat.st_atime, stat.st_atime_nsec) = split(times.accessed);
                 (stat.st_mtime, stat.st_mtime_nsec) = split(times.modified);
                 (stat.st_ctime, stat.st_ctime_nsec) = split(times.changed);
@@ -129,7 +132,8 @@ impl Seen {
                 stat.st_size = length as i64;
             }
             Self::Pipe => stat.st_mode = libc::S_IFIFO | 0o600,
-            Self::Numbers => stat.st_mode = libc::S_IFDIR | 0o500,
+            Self::System(Node::Directory) => stat.st_mode = libc::S_IFDIR | 0o555,
+            Self::System(_) => stat.st_mode = libc::S_IFREG | 0o444,
             Self::Socket => stat.st_mode = libc::S_IFSOCK | 0o777,
             Self::Other => stat.st_mode = 0o600,
         }

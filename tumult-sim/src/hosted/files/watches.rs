@@ -14,6 +14,7 @@ use crate::hosted::errno::Errno;
 use crate::hosted::object::{Events, How, Object};
 use crate::hosted::thread::Thread;
 use crate::hosted::wait;
+use crate::kernel::disk::Last;
 use crate::kernel::task::{Waiter, Waiters};
 
 /// Length of an event without its name (`struct inotify_event`), and the unit to which names are padded.
@@ -68,7 +69,7 @@ impl Watches {
         }
         let (directory, name) = parent_and_name(path);
         disk_of(self.process, |d| {
-            let (file, directory) = (d.metadata(path).ok()?, d.metadata(&directory).ok()?.ino);
+            let (file, directory) = (d.metadata_as(path, Last::Kept).ok()?, d.metadata(&directory).ok()?.ino);
             Some(Subject { ino: file.ino, is_dir: file.is_dir, is_last_name: file.nlink <= 1, directory, name })
         })
     }

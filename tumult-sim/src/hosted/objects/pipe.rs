@@ -1,7 +1,8 @@
-//! The two ends of a pipe.
+//! The ends of a pipe.
 
 use crate::context;
 use crate::hosted::errno::Errno;
+use crate::hosted::files::{Named, OpenFile};
 use crate::hosted::object::{Events, How, Object};
 use crate::hosted::thread::Thread;
 use crate::hosted::wait;
@@ -9,11 +10,13 @@ use crate::kernel::core::Core;
 use crate::kernel::net::{PipeEnd, PipeId, Pipes};
 use crate::kernel::task::Waiter;
 
-/// One end of a pipe.
+/// One end of a pipe. That of a named pipe can both read and write.
 #[derive(Debug)]
 pub(in crate::hosted) struct End {
     id: PipeId,
-    end: PipeEnd,
+    reads: bool,
+    writes: bool,
+    named: Option<Box<Named>>,
 }
 
 fn call<R>(f: impl FnOnce(&mut Pipes, &mut Core) -> R) -> R {
@@ -24,11 +27,24 @@ impl End {
     /// Creates a pipe of the calling process. Returns its reading and its writing end.
     pub(in crate::hosted) fn pair(me: &Thread) -> (Self, Self) {
         let id = context::with(|w| w.net.pipes.open(me.life.process, true));
-        (Self { id, end: PipeEnd::Reader }, Self { id, end: PipeEnd::Writer })
+        let end = |reads: bool| Self { id, reads, writes: !reads, named: None };
+        (end(true), end(false))
     }
-}
 
-impl End {
+    /// Creates an end of a named pipe.
+    pub(in crate::hosted) fn named(id: PipeId, reads: bool, writes: bool, named: Named) -> Self {
+        Self { id, reads, writes, named: Some(Box::new(named)) }
+    }
+
+    /// Returns the file of a named pipe.
+    pub(in crate::hosted) fn file(&self) -> Option<&OpenFile> {
+        self.named.as_ref().map(|named| &named.file)
+    }
+
+    fn sides(&self) -> impl Iterator<Item = PipeEnd> {
+        self.reads.then_some(PipeEnd::Reader).into_iter().chain(self.writes.then_some(PipeEnd::Writer))
+    }
+
     /// Returns the free space of the pipe in bytes.
     pub(in crate::hosted) fn room(&self) -> usize {
         call(|pipes, _| pipes.standing(self.id)).room
@@ -37,14 +53,15 @@ impl End {
 
 impl Object for End {
     fn what(&self) -> &'static str {
-        match self.end {
-            PipeEnd::Reader => "the end of a pipe that reads",
-            PipeEnd::Writer => "the end of a pipe that writes",
+        match self.named {
+            Some(_) => "a named pipe",
+            None if self.reads => "the end of a pipe that reads",
+            None => "the end of a pipe that writes",
         }
     }
 
     fn read(&self, me: &Thread, into: &mut [u8], how: How) -> Result<usize, Errno> {
-        if self.end != PipeEnd::Reader {
+        if !self.reads {
             return Err(Errno(libc::EBADF));
         }
         let attempt = |me: &Thread| call(|pipes, core| pipes.read(core, self.id, into, || me.waiter())).transpose();
@@ -52,7 +69,7 @@ impl Object for End {
     }
 
     fn write(&self, me: &Thread, from: &[u8], how: How) -> Result<usize, Errno> {
-        if self.end != PipeEnd::Writer {
+        if !self.writes {
             return Err(Errno(libc::EBADF));
         }
         let mut done = 0;
@@ -74,20 +91,29 @@ impl Object for End {
 
     fn ready(&self) -> Events {
         let now = call(|pipes, _| pipes.standing(self.id));
-        match self.end {
-            PipeEnd::Reader => {
-                Events::default().with(Events::IN, now.unread > 0 || now.failed).with(Events::HUP, !now.writer)
-            }
-            PipeEnd::Writer => Events::default().with(Events::OUT, now.writable).with(Events::ERR, !now.reader),
-        }
+        let has_hung_up = !now.writer && self.named.as_ref().is_none_or(|named| named.has_seen_writer());
+        Events::default()
+            .with(Events::IN, self.reads && (now.unread > 0 || now.failed))
+            .with(Events::HUP, self.reads && has_hung_up)
+            .with(Events::OUT, self.writes && now.writable)
+            .with(Events::ERR, self.writes && !now.reader)
     }
 
     fn watch(&self, waiter: &mut dyn FnMut() -> Waiter) {
-        let waiter = waiter();
-        call(|pipes, core| pipes.watch(core, self.id, self.end, waiter));
+        for side in self.sides() {
+            let waiter = waiter();
+            call(|pipes, core| pipes.watch(core, self.id, side, waiter));
+        }
+    }
+
+    fn unread(&self) -> Result<usize, Errno> {
+        Ok(call(|pipes, _| pipes.standing(self.id)).unread)
     }
 
     fn close(&self) {
-        call(|pipes, core| pipes.close(core, self.id, self.end));
+        match &self.named {
+            Some(named) => named.close(self.reads, self.writes),
+            None => self.sides().for_each(|side| call(|pipes, core| pipes.close(core, self.id, side))),
+        }
     }
 }

@@ -36,6 +36,8 @@ pub(crate) enum Cause {
     ReadOnly = 30,
     /// ENOTEMPTY
     NotEmpty = 39,
+    /// ELOOP
+    Loop = 40,
 }
 
 impl Cause {
@@ -54,7 +56,7 @@ impl Cause {
             Self::NoSpace => io::ErrorKind::StorageFull,
             Self::ReadOnly => io::ErrorKind::ReadOnlyFilesystem,
             Self::NotEmpty => io::ErrorKind::DirectoryNotEmpty,
-            Self::Io | Self::TooManyOpen | Self::BadDescriptor => return None,
+            Self::Io | Self::TooManyOpen | Self::BadDescriptor | Self::Loop => return None,
         })
     }
 
@@ -74,6 +76,7 @@ impl Cause {
             Self::ReadOnly => "read-only file system",
             Self::TooManyOpen => "too many open files",
             Self::NotEmpty => "directory not empty",
+            Self::Loop => "too many levels of symbolic links",
         }
     }
 }
@@ -83,7 +86,7 @@ impl Cause {
 /// For native processes, it is the inner error of an [`io::Error`] with the kind that std uses.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DiskError {
-    cause: Cause,
+    pub(super) cause: Cause,
     what: &'static str,
     path: Box<str>,
 }
@@ -114,7 +117,7 @@ impl fmt::Display for DiskError {
 impl std::error::Error for DiskError {}
 
 impl From<DiskError> for io::Error {
-    /// Converts the error. EIO, EMFILE and EBADF have no stable [`io::ErrorKind`], and programs recognise them by
+    /// Converts the error. EIO, EMFILE, EBADF and ELOOP have no stable [`io::ErrorKind`], and programs recognise them by
     /// `raw_os_error()`. So they are converted to a plain OS error without the path. All others keep their message.
     fn from(error: DiskError) -> Self {
         match error.cause.kind() {
@@ -157,7 +160,7 @@ mod tests {
         }
         let texts =
             [Io, BadDescriptor, NotFound, Busy, NoSpace, TooLarge, NotEmpty, NotPermitted, ReadOnly, TooManyOpen];
-        for cause in texts {
+        for cause in texts.into_iter().chain([Cause::Loop]) {
             let real = io::Error::from_raw_os_error(cause as i32).to_string().to_lowercase();
             assert!(real.starts_with(cause.text()), "{cause:?}: {real}");
         }

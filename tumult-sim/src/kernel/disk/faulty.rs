@@ -209,6 +209,10 @@ impl Faulty {
     }
 
     pub(crate) fn open(&mut self, path: &str, options: OpenOptions, now: Time) -> Result<Fd, Cause> {
+        if options.creates() && path.ends_with('/') {
+            options.check()?;
+            return self.below.is_taken(path).and(Err(Cause::IsDirectory));
+        }
         if options.creates() && self.below.find(path)?.is_none() {
             options.check()?;
             self.refuse(At::Entry(path), Class::Write)?;

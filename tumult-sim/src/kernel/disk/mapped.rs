@@ -12,6 +12,7 @@ use super::error::DiskError;
 use super::memory::Memory;
 use super::nodes::NodeId;
 use super::op::Fd;
+use super::pages::PAGE;
 
 impl Disk {
     /// Opens another descriptor for an open file, for reading and writing. It keeps the file alive while it is mapped.
@@ -32,6 +33,16 @@ impl Disk {
         let below = self.device().below();
         let content = below.by_ino(ino).and_then(|id| below.content(id).ok());
         content.map_or_else(Vec::new, |content| content.data_pages(range))
+    }
+
+    /// Returns the parts of `range` that are within the file and not in holes. A file can be far longer than its data.
+    pub(crate) fn data_ranges(&mut self, fd: Fd, range: Range<u64>) -> Result<Vec<Range<u64>>, DiskError> {
+        let file = self.metadata_of(fd)?;
+        let (from, to) = (range.start.min(file.len), range.end.min(file.len));
+        let pages = self.data_pages(file.ino, from / PAGE..to.div_ceil(PAGE));
+        let runs = pages.chunk_by(|a, b| a + 1 == *b);
+        let ranges = runs.map(|run| from.max(run[0] * PAGE)..to.min((run[run.len() - 1] + 1) * PAGE));
+        Ok(ranges.filter(|range| !range.is_empty()).collect())
     }
 
     /// Writes to the page cache, up to the end of the file. Has no effect if the file no longer exists.

@@ -39,6 +39,8 @@ pub(crate) struct Memory {
     pub(super) used: u64,
     pub(super) survival: Probability,
     write_back: Bytes,
+    /// Whether a symbolic link was ever created. Until then, paths need no resolution.
+    pub(super) has_links: bool,
 }
 
 impl Memory {
@@ -55,6 +57,7 @@ impl Memory {
             used: 0,
             survival,
             write_back,
+            has_links: false,
         };
         let root = disk.add(Kind::Dir(Dir::default()), key, Time::ZERO);
         disk.nodes[root.0 as usize].as_mut().expect("just added").links = 1;

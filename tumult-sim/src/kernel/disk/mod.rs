@@ -10,6 +10,7 @@
 //! | `latent.rs` | unreported faults: bit rot, and misdirected, lost and stale reads and writes |
 //! | `memory.rs`, `tree.rs`, `nodes.rs` | files and directories without faults other than crashes |
 //! | `content.rs`, `survivors.rs`, `pages.rs`, `name_log.rs` | pending changes, and their state after a power loss |
+//! | `special.rs` | symbolic links and their resolution; named pipes |
 //! | `attributes.rs` | permissions, times, and the current path of an open file |
 //! | `mapped.rs` | files that are mapped into memory |
 //! | `snapshot.rs` | the content of a whole disk as a value |
@@ -40,6 +41,7 @@ mod op;
 mod pages;
 mod path;
 mod snapshot;
+mod special;
 mod survivors;
 #[cfg(test)]
 mod tests;
@@ -57,6 +59,7 @@ pub use error::DiskError;
 pub use latent::Damage;
 pub(crate) use op::{Action, At, Class, Fd, Metadata, OpenOptions};
 pub use snapshot::Snapshot;
+pub(crate) use special::{LINKS_MAX, Last};
 pub(crate) use tree::DirEntry;
 
 use error::Cause;
@@ -100,7 +103,12 @@ impl Disk {
 
     /// Opens a file. A directory can be opened for reading, in order to sync it.
     pub(crate) fn open(&mut self, path: &str, options: OpenOptions, now: Time) -> Result<Fd, DiskError> {
-        self.device().open(path, options, now).map_err(named("open", path))
+        self.open_as(path, if options.create_new { Last::Entry } else { Last::Followed }, options, now)
+    }
+
+    /// Behaves like [`Disk::open`], but can open a symbolic link itself.
+    pub(crate) fn open_as(&mut self, path: &str, last: Last, options: OpenOptions, now: Time) -> Result<Fd, DiskError> {
+        self.at(path, last, "open", |d, path| d.open(path, options, now))
     }
 
     pub(crate) fn close(&mut self, fd: Fd) -> Result<(), DiskError> {
@@ -152,21 +160,27 @@ impl Disk {
     }
 
     pub(crate) fn metadata(&mut self, path: &str) -> Result<Metadata, DiskError> {
-        self.device().metadata(path).map_err(named("get metadata of", path))
+        self.metadata_as(path, Last::Followed)
+    }
+
+    /// Behaves like [`Disk::metadata`], but can describe a symbolic link itself.
+    pub(crate) fn metadata_as(&mut self, path: &str, last: Last) -> Result<Metadata, DiskError> {
+        self.at(path, last, "get metadata of", |d, path| d.metadata(path))
     }
 
     pub(crate) fn create_dir(&mut self, path: &str, now: Time) -> Result<(), DiskError> {
-        self.device().create_dir(path, now).map_err(named("create the directory", path))
+        self.at(path, Last::Entry, "create the directory", |d, path| d.create_dir(path, now))
     }
 
     /// Creates a directory and its missing parents.
     pub(crate) fn create_dir_all(&mut self, path: &str, now: Time) -> Result<(), DiskError> {
         let what = "create the directory";
-        let names: Vec<_> = path::names(path).map_err(named(what, path))?;
+        let resolved = self.resolve(path, Last::Entry)?;
+        let names: Vec<_> = path::names(&resolved).map_err(named(what, path))?;
         for depth in 1..=names.len() {
             let above = names[..depth].join("/");
-            match self.device().create_dir(&above, now) {
-                Err(Cause::Exists) if self.device().metadata(&above).is_ok_and(|m| m.is_dir) => {}
+            match self.create_dir(&above, now).map_err(|error| error.cause) {
+                Err(Cause::Exists) if self.metadata(&above).is_ok_and(|m| m.is_dir) => {}
                 Err(Cause::Exists) if depth < names.len() => return Err(named(what, path)(Cause::NotDirectory)),
                 result => result.map_err(named(what, path))?,
             }
@@ -176,32 +190,34 @@ impl Disk {
 
     /// Returns the entries of a directory, sorted by name.
     pub(crate) fn read_dir(&mut self, path: &str) -> Result<Vec<DirEntry>, DiskError> {
-        self.device().read_dir(path).map_err(named("list the directory", path))
+        self.at(path, Last::Followed, "list the directory", |d, path| d.read_dir(path))
     }
 
     /// Moves a file or directory as one atomic change. It replaces an existing file or an empty directory.
     pub(crate) fn rename(&mut self, from: &str, to: &str, now: Time) -> Result<(), DiskError> {
-        self.device().rename(from, to, now).map_err(named("rename", from))
+        let to = self.resolve(to, Last::Entry)?;
+        self.at(from, Last::Entry, "rename", |d, from| d.rename(from, &to, now))
     }
 
     /// Creates a hard link `name` to a file. The name must not exist.
     pub(crate) fn hard_link(&mut self, file: &str, name: &str, now: Time) -> Result<(), DiskError> {
-        self.device().hard_link(file, name, now).map_err(named("link", file))
+        let name = self.resolve(name, Last::Entry)?;
+        self.at(file, Last::Kept, "link", |d, file| d.hard_link(file, &name, now))
     }
 
     /// Removes a name of a file. The file continues to exist while it is open.
     pub(crate) fn remove_file(&mut self, path: &str, now: Time) -> Result<(), DiskError> {
-        self.device().remove_file(path, now).map_err(named("remove the file", path))
+        self.at(path, Last::Entry, "remove the file", |d, path| d.remove_file(path, now))
     }
 
     /// Removes an empty directory.
     pub(crate) fn remove_dir(&mut self, path: &str, now: Time) -> Result<(), DiskError> {
-        self.device().remove_dir(path, now).map_err(named("remove the directory", path))
+        self.at(path, Last::Entry, "remove the directory", |d, path| d.remove_dir(path, now))
     }
 
     /// Makes the creations, renames and removals in a directory durable.
     pub(crate) fn sync_dir(&mut self, path: &str) -> Result<(), DiskError> {
-        self.device().sync_dir(path).map_err(named("sync the directory", path))
+        self.at(path, Last::Followed, "sync the directory", Faulty::sync_dir)
     }
 
     /// Ends the incarnation: its descriptors become invalid, and all completed operations stay.
@@ -271,6 +287,18 @@ impl Disk {
             let memory = Memory::new(*key, config.survival, config.write_back);
             Box::new(Faulty::new(LatentLayer::new(memory), *config))
         })
+    }
+
+    /// Calls `f` with a path whose symbolic links are resolved.
+    fn at<T>(
+        &mut self,
+        path: &str,
+        last: Last,
+        what: &'static str,
+        f: impl FnOnce(&mut Faulty, &str) -> Result<T, Cause>,
+    ) -> Result<T, DiskError> {
+        let device = self.device();
+        device.below().resolve(path, last).and_then(|resolved| f(device, &resolved)).map_err(named(what, path))
     }
 
     fn on<T>(

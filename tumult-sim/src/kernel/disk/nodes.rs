@@ -27,6 +27,8 @@ pub(super) struct Node {
     /// The number of operations of each class.
     pub(super) numbers: [u64; 4],
     pub(super) mode: u16,
+    /// The target, if it is a symbolic link.
+    pub(super) target: Option<Box<str>>,
     /// The access and modification times that a program has set, and the value of `modified` at that time.
     pub(super) set_times: Option<(i64, i64, Time)>,
     /// The number of failed syncs. Each descriptor that was open then reports the failure once.
@@ -65,6 +67,7 @@ impl Memory {
             Kind::File(content) => (false, content.len(), content.charged(), content.modified()),
             Kind::Dir(dir) => (true, 0, 0, dir.modified),
         };
+        let len = node.target.as_ref().map_or(len, |target| target.len() as u64);
         let set_times = node.set_times.filter(|set| set.2 == modified).map(|set| (set.0, set.1));
         let (ino, created, nlink, mode) = (node.ino, node.created, node.links, node.mode);
         Metadata { ino, is_dir, len, charged, modified, created, nlink, mode, set_times }
@@ -103,9 +106,9 @@ impl Memory {
     pub(super) fn add(&mut self, kind: Kind, key: Counter, created: Time) -> NodeId {
         self.inos += 1;
         let mode = if matches!(kind, Kind::Dir(_)) { 0o755 } else { 0o644 };
-        let (ino, numbers, set_times) = (self.inos, [0; 4], None);
+        let (ino, numbers, target, set_times) = (self.inos, [0; 4], None, None);
         let (links, pins, opens, failed_syncs) = (0, 0, 0, 0);
-        let node = Node { ino, created, kind, links, pins, opens, key, numbers, mode, set_times, failed_syncs };
+        let node = Node { ino, created, kind, links, pins, opens, key, numbers, mode, target, set_times, failed_syncs };
         let id = self.free.pop().unwrap_or_else(|| {
             self.nodes.push(None);
             NodeId(self.nodes.len() as u32 - 1)

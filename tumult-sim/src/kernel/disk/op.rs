@@ -63,9 +63,17 @@ pub(crate) struct Metadata {
 }
 
 impl Metadata {
-    /// Returns whether it is the file of a Unix socket: the type is in the upper bits of the mode.
-    pub(crate) const fn is_socket(&self) -> bool {
-        self.mode & 0o170_000 == 0o140_000
+    /// Returns the type of a special file, which is in the upper bits of the mode; 0 for other files and directories.
+    pub(crate) const fn special(&self) -> u16 {
+        self.mode & 0o170_000
+    }
+
+    pub(crate) const fn is_symlink(&self) -> bool {
+        self.special() == 0o120_000
+    }
+
+    pub(crate) const fn is_fifo(&self) -> bool {
+        self.special() == 0o010_000
     }
 }
 
@@ -113,6 +121,7 @@ pub(crate) enum Action {
     Restore = 15,
     SetAttributes = 16,
     Allocate = 17,
+    CreateSpecial = 18,
 }
 
 impl Action {
@@ -122,6 +131,7 @@ impl Action {
             Self::Write
             | Self::SetLen
             | Self::CreateDir
+            | Self::CreateSpecial
             | Self::Rename
             | Self::HardLink
             | Self::RemoveFile

@@ -3,7 +3,7 @@
 use super::error::Cause;
 
 /// Returns the components of a path from the root. `.`, `//` and `..` are resolved textually. That is correct because
-/// there are no symbolic links and because [`passed`] returns the directories that must exist.
+/// symbolic links are resolved before, and because [`passed`] returns the directories that must exist.
 pub(super) fn names(path: &str) -> Result<Vec<&str>, Cause> {
     if path.is_empty() {
         return Err(Cause::NotFound);
@@ -41,6 +41,11 @@ pub(super) fn passed(path: &str) -> Vec<Vec<&str>> {
 /// Returns whether the path must name a directory, because it ends with a slash or a dot.
 pub(super) fn is_of_directory(path: &str) -> bool {
     path.ends_with('/') || path.ends_with("/.")
+}
+
+/// Returns whether the last component is `.` or `..`, which is no entry that could be moved or replaced.
+pub(super) fn ends_with_dots(path: &str) -> bool {
+    matches!(path.trim_end_matches('/').rsplit('/').next(), Some("." | ".."))
 }
 
 #[cfg(test)]

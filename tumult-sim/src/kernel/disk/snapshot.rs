@@ -9,7 +9,7 @@ use super::nodes::{Dir, Kind, NodeId};
 
 /// The files and directories of a disk at one time, as programs saw them, including unsynced changes.
 ///
-/// After a restore, everything is durable. Hard links are preserved.
+/// After a restore, everything is durable. Hard links, symbolic links and named pipes are preserved.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Snapshot {
     /// The entries by path. A directory comes before its content.
@@ -22,19 +22,25 @@ enum Saved {
     File(Vec<u8>),
     /// Another name of the file with this path.
     Link(Box<str>),
+    /// A special file: its mode, and the target of a symbolic link.
+    Special(u16, Option<Box<str>>),
 }
 
 impl Snapshot {
-    /// Returns the paths of the files, in order.
+    /// Returns the paths of the regular files, in order.
     pub fn files(&self) -> impl Iterator<Item = &str> {
-        self.entries.iter().filter(|(_, saved)| *saved != Saved::Dir).map(|(path, _)| &**path)
+        let is_regular = |(path, saved): &&(Box<str>, Saved)| match saved {
+            Saved::Link(_) => self.read(path).is_some(),
+            saved => matches!(saved, Saved::File(_)),
+        };
+        self.entries.iter().filter(is_regular).map(|(path, _)| &**path)
     }
 
-    /// Returns the content of a file, or `None` if `path` is not a file of the snapshot.
+    /// Returns the content of a file, or `None` if `path` is not a regular file of the snapshot.
     pub fn read(&self, path: &str) -> Option<&[u8]> {
         let path = format!("/{}", super::path::names(path).ok()?.join("/"));
         match &self.entries.iter().find(|(p, _)| **p == *path)?.1 {
-            Saved::Dir => None,
+            Saved::Dir | Saved::Special(..) => None,
             Saved::File(bytes) => Some(bytes),
             Saved::Link(first) => self.read(first),
         }
@@ -59,12 +65,16 @@ impl Memory {
                 (Kind::Dir(_), _) => Saved::Dir,
                 (Kind::File(_), Some((_, path))) => Saved::Link(path.clone()),
                 (Kind::File(content), None) => {
-                    let mut bytes = vec![0; content.len() as usize];
-                    content.read_at(0, &mut bytes);
-                    if self.at(id).links > 1 {
+                    let node = self.at(id);
+                    if node.links > 1 {
                         first.push((id, path.clone()));
                     }
-                    Saved::File(bytes)
+                    let mut bytes = vec![0; content.len() as usize];
+                    content.read_at(0, &mut bytes);
+                    match self.metadata_at(id).special() {
+                        0 => Saved::File(bytes),
+                        _ => Saved::Special(node.mode, node.target.clone()),
+                    }
                 }
             };
             entries.push((path, saved));
@@ -88,6 +98,7 @@ impl Memory {
         match saved {
             Saved::Dir => self.make(path, Kind::Dir(Dir { modified: now, ..Dir::default() }), now).map(drop),
             Saved::Link(first) => self.hard_link(first, path, now),
+            Saved::Special(mode, target) => self.create_special(path, *mode, target.as_deref(), now),
             Saved::File(bytes) => {
                 let id = self.make(path, Kind::File(Content::new(now)), now)?;
                 self.change_content(id, |content| {

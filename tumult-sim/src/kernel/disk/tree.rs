@@ -9,7 +9,7 @@ use super::memory::Memory;
 use super::name_log::{CHANGES_MAX, NameChange, Place, survivors};
 use super::nodes::{Dir, Kind, NodeId};
 use super::op::{Class, Metadata};
-use super::path::{is_of_directory, names, passed};
+use super::path::{ends_with_dots, is_of_directory, names, passed};
 
 /// An entry of a directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,7 +24,7 @@ impl Memory {
     }
 
     pub(crate) fn create_dir(&mut self, path: &str, now: Time) -> Result<(), Cause> {
-        if self.find(path)?.is_some() {
+        if self.is_taken(path)? {
             return Err(Cause::Exists);
         }
         self.make(path, Kind::Dir(Dir { modified: now, ..Dir::default() }), now).map(drop)
@@ -41,11 +41,14 @@ impl Memory {
     pub(crate) fn rename(&mut self, from: &str, to: &str, now: Time) -> Result<(), Cause> {
         let node = self.find(from)?.ok_or(Cause::NotFound)?;
         let replaced = self.find(to)?;
-        if [Some(node), replaced].contains(&Some(Self::ROOT)) {
+        if [Some(node), replaced].contains(&Some(Self::ROOT)) || ends_with_dots(from) || ends_with_dots(to) {
             return Err(Cause::Busy);
         }
         let (from_dir, to_dir) = (self.parent(from)?, self.parent(to)?);
         let is_dir = self.is_dir(node);
+        if !is_dir && replaced.is_none() && is_of_directory(to) {
+            return Err(Cause::NotDirectory);
+        }
         if is_dir && names(to)?.starts_with(&names(from)?) && replaced != Some(node) {
             return Err(Cause::Invalid);
         }
@@ -69,7 +72,7 @@ impl Memory {
     /// Creates a hard link `name` to a file. The name must not exist.
     pub(crate) fn hard_link(&mut self, file: &str, name: &str, now: Time) -> Result<(), Cause> {
         let node = self.find(file)?.ok_or(Cause::NotFound)?;
-        if self.find(name)?.is_some() {
+        if self.is_taken(name)? {
             return Err(Cause::Exists);
         }
         if self.is_dir(node) {
@@ -138,6 +141,12 @@ impl Memory {
             Some(node) if is_of_directory(path) => self.dir(node).map(|_| found),
             _ => Ok(found),
         }
+    }
+
+    /// Returns whether the last name of a path exists, also if it is a file and a slash follows.
+    pub(super) fn is_taken(&self, path: &str) -> Result<bool, Cause> {
+        let name = path.trim_end_matches('/');
+        Ok(self.find(if name.is_empty() { path } else { name })?.is_some())
     }
 
     /// Returns the directory that contains the last component of a path. For the root, that is the root itself.

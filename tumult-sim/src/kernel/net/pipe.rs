@@ -206,6 +206,17 @@ impl Pipes {
         }
     }
 
+    /// Sets which ends of a named pipe are open, and wakes the waiters of both. It keeps its bytes until both are closed.
+    pub(crate) fn set_ends(&mut self, core: &mut Core, id: PipeId, reader: bool, writer: bool) {
+        let Ok(pipe) = self.get(id) else { return };
+        (pipe.reader, pipe.writer) = (reader, writer);
+        core.wake_all(&mut pipe.readers);
+        core.wake_all(&mut pipe.writers);
+        if !reader && !writer {
+            self.close(core, id, PipeEnd::Reader);
+        }
+    }
+
     /// Closes the pipes of a process that has ended, and discards their bytes.
     pub(crate) fn end_process(&mut self, core: &mut Core, process: ProcessId) {
         for id in self.0.find(|p| p.process == process) {

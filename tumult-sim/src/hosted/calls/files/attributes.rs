@@ -5,16 +5,18 @@ use std::ffi::{c_char, c_int};
 
 use libc::{gid_t, timespec, timeval, uid_t};
 
+use super::known_flags;
 use crate::hosted::calls::libc_calls;
 use crate::hosted::errno::Errno;
-use crate::hosted::files::{OpenFile, Place, Seen, look, place, text};
+use crate::hosted::files::{OpenFile, Place, Seen, disk, last, look, place, text};
 use crate::hosted::thread::Thread;
-use crate::kernel::disk::{Action, Attribute, Of};
+use crate::kernel::disk::{Action, Attribute, Last, Of};
 
 const SECOND_NS: i64 = 1_000_000_000;
 
 /// The file whose attributes change.
 enum Target {
+    /// A path whose symbolic links are resolved as the call asks.
     Path(String),
     Open(c_int),
 }
@@ -22,12 +24,13 @@ enum Target {
 /// # Safety
 /// `path` is null or a C string.
 unsafe fn target(me: &Thread, dir: c_int, path: *const c_char, flags: c_int) -> Result<Target, Errno> {
+    known_flags(flags, 0)?;
     // SAFETY: guaranteed by the caller.
     let path = unsafe { text(path) }?;
     if path.is_empty() && flags & libc::AT_EMPTY_PATH != 0 {
         return Ok(Target::Open(dir));
     }
-    match place(me, dir, path)? {
+    match place(me, dir, path, last(flags))? {
         Place::Descriptor(fd) => Ok(Target::Open(fd)),
         place => Ok(Target::Path(place.writable()?)),
     }
@@ -41,7 +44,7 @@ fn set(me: &Thread, target: &Target, attribute: Attribute) -> Result<c_int, Errn
         }
         Target::Open(fd) => {
             let open = me.life.open_at(*fd)?;
-            let file = open.is::<OpenFile>(libc::EROFS)?;
+            let file = OpenFile::behind(&open).ok_or(Errno(libc::EROFS))?;
             file.perform(Action::SetAttributes, &[], |d, fd, _| d.set_attribute(Of::File(fd), attribute))?;
             file.report(libc::IN_ATTRIB);
         }
@@ -50,13 +53,18 @@ fn set(me: &Thread, target: &Target, attribute: Attribute) -> Result<c_int, Errn
 }
 
 fn set_mode(me: &Thread, target: &Target, mode: u32) -> Result<c_int, Errno> {
+    if let Target::Path(path) = target
+        && disk(me, |d| d.metadata_as(path, Last::Kept)).is_ok_and(|found| found.is_symlink())
+    {
+        return Err(Errno(libc::EOPNOTSUPP));
+    }
     set(me, target, Attribute::Mode((mode & 0o7777) as u16))
 }
 
 /// Checks that the file exists. Owners are not stored: all files belong to root.
 fn ignore_owner(me: &Thread, target: &Target) -> Result<c_int, Errno> {
     match target {
-        Target::Path(path) => look(me, path, Action::Metadata, |d, _| d.metadata(path)).map(|_| 0),
+        Target::Path(path) => look(me, path, Action::Metadata, |d, _| d.metadata_as(path, Last::Kept)).map(|_| 0),
         Target::Open(fd) => me.life.open_at(*fd).map(|_| 0),
     }
 }
@@ -64,7 +72,7 @@ fn ignore_owner(me: &Thread, target: &Target) -> Result<c_int, Errno> {
 /// Sets the timestamps; `None` keeps the current value.
 fn set_times(me: &Thread, target: &Target, [read, written]: [Option<i64>; 2]) -> Result<c_int, Errno> {
     let seen = match target {
-        Target::Path(path) => Seen::at(me, Place::Disk(path.clone()), true)?,
+        Target::Path(path) => Seen::at(me, Place::Disk(path.clone()), Last::Kept)?,
         Target::Open(fd) => Seen::of(&*me.life.open_at(*fd)?)?,
     };
     let stat = seen.stat();
@@ -100,14 +108,17 @@ unsafe fn two_times(me: &Thread, times: *const timespec) -> Result<[Option<i64>;
 ///
 /// # Safety
 /// `times` is null or points to two readable timestamps.
-unsafe fn two_old_times(me: &Thread, times: *const timeval) -> [Option<i64>; 2] {
+unsafe fn two_old_times(me: &Thread, times: *const timeval) -> Result<[Option<i64>; 2], Errno> {
     if times.is_null() {
-        return [Some(me.life.realtime_ns()); 2];
+        return Ok([Some(me.life.realtime_ns()); 2]);
     }
     // SAFETY: guaranteed by the caller.
     let times = unsafe { std::slice::from_raw_parts(times, 2) };
-    let ns = |time: &timeval| time.tv_sec.saturating_mul(SECOND_NS).saturating_add(time.tv_usec.saturating_mul(1000));
-    [Some(ns(&times[0])), Some(ns(&times[1]))]
+    if times.iter().any(|time| !(0..SECOND_NS / 1000).contains(&time.tv_usec)) {
+        return Err(Errno(libc::EINVAL));
+    }
+    let ns = |time: &timeval| time.tv_sec.saturating_mul(SECOND_NS).saturating_add(time.tv_usec * 1000);
+    Ok([Some(ns(&times[0])), Some(ns(&times[1]))])
 }
 
 libc_calls! {
@@ -128,10 +139,10 @@ libc_calls! {
         // SAFETY: libc's contract.
         ignore_owner(me, &unsafe { target(me, libc::AT_FDCWD, path, 0) }?)
     };
-    /// Checks that the file exists, and ignores the owner.
+    /// Behaves like `chown`, but does not follow a symbolic link.
     fn lchown(path: *const c_char, _user: uid_t, _group: gid_t) -> c_int = |me| {
         // SAFETY: libc's contract.
-        ignore_owner(me, &unsafe { target(me, libc::AT_FDCWD, path, 0) }?)
+        ignore_owner(me, &unsafe { target(me, libc::AT_FDCWD, path, libc::AT_SYMLINK_NOFOLLOW) }?)
     };
     /// Checks that the file is open, and ignores the owner.
     fn fchown(fd: c_int, _user: uid_t, _group: gid_t) -> c_int = |me| ignore_owner(me, &Target::Open(fd));
@@ -156,11 +167,11 @@ libc_calls! {
     /// Behaves like `utimensat`, in microseconds.
     fn utimes(path: *const c_char, times: *const timeval) -> c_int = |me| {
         // SAFETY: libc's contract.
-        unsafe { set_times(me, &target(me, libc::AT_FDCWD, path, 0)?, two_old_times(me, times)) }
+        unsafe { set_times(me, &target(me, libc::AT_FDCWD, path, 0)?, two_old_times(me, times)?) }
     };
     /// Behaves like `utimes`, for an open file.
     fn futimes(fd: c_int, times: *const timeval) -> c_int = |me| {
         // SAFETY: libc's contract.
-        set_times(me, &Target::Open(fd), unsafe { two_old_times(me, times) })
+        set_times(me, &Target::Open(fd), unsafe { two_old_times(me, times) }?)
     };
 }

@@ -3,7 +3,7 @@
 
 use std::ffi::{c_int, c_long, c_void};
 
-use super::{attributes, copy, current, directories, io, locks, maps, names, open, stats};
+use super::{attributes, copy, current, directories, io, locks, maps, names, open, special, stats, watches};
 use crate::hosted::calls::{answer, descriptors};
 use crate::hosted::errno::Errno;
 
@@ -37,7 +37,14 @@ unsafe fn by_names(number: c_long, a: [usize; 6]) -> Option<c_int> {
             libc::SYS_renameat => names::renameat(a[0] as _, a[1] as _, a[2] as _, a[3] as _),
             libc::SYS_renameat2 => names::renameat2(a[0] as _, a[1] as _, a[2] as _, a[3] as _, a[4] as _),
             libc::SYS_linkat => names::linkat(a[0] as _, a[1] as _, a[2] as _, a[3] as _, a[4] as _),
-            libc::SYS_symlinkat => names::symlinkat(a[0] as _, a[1] as _, a[2] as _),
+            libc::SYS_symlinkat => special::symlinkat(a[0] as _, a[1] as _, a[2] as _),
+            libc::SYS_mknodat => special::mknodat(a[0] as _, a[1] as _, a[2] as _, a[3] as _),
+            libc::SYS_fchown => attributes::fchown(a[0] as _, a[1] as _, a[2] as _),
+            libc::SYS_fchownat => attributes::fchownat(a[0] as _, a[1] as _, a[2] as _, a[3] as _, a[4] as _),
+            libc::SYS_inotify_init1 => watches::inotify_init1(a[0] as _),
+            libc::SYS_inotify_add_watch => watches::inotify_add_watch(a[0] as _, a[1] as _, a[2] as _),
+            libc::SYS_inotify_rm_watch => watches::inotify_rm_watch(a[0] as _, a[1] as _),
+            libc::SYS_setxattr..=libc::SYS_fremovexattr => answer(|_| Err(Errno(libc::ENOTSUP))),
             libc::SYS_chdir => current::chdir(a[0] as _),
             libc::SYS_fchdir => current::fchdir(a[0] as _),
             libc::SYS_fchmod => attributes::fchmod(a[0] as _, a[1] as _),
@@ -75,6 +82,22 @@ unsafe fn by_names(number: c_long, a: [usize; 6]) -> Option<c_int> {
             libc::SYS_link => names::link(a[0] as _, a[1] as _),
             #[cfg(target_arch = "x86_64")]
             libc::SYS_chmod => attributes::chmod(a[0] as _, a[1] as _),
+            #[cfg(target_arch = "x86_64")]
+            libc::SYS_symlink => special::symlink(a[0] as _, a[1] as _),
+            #[cfg(target_arch = "x86_64")]
+            libc::SYS_mknod => special::mknod(a[0] as _, a[1] as _, a[2] as _),
+            #[cfg(target_arch = "x86_64")]
+            libc::SYS_chown => attributes::chown(a[0] as _, a[1] as _, a[2] as _),
+            #[cfg(target_arch = "x86_64")]
+            libc::SYS_lchown => attributes::lchown(a[0] as _, a[1] as _, a[2] as _),
+            #[cfg(target_arch = "x86_64")]
+            libc::SYS_utimes => attributes::utimes(a[0] as _, a[1] as _),
+            #[cfg(target_arch = "x86_64")]
+            libc::SYS_creat => open::creat(a[0] as _, a[1] as _),
+            #[cfg(target_arch = "x86_64")]
+            libc::SYS_utime => crate::hosted::calls::composed::utime(a[0] as _, a[1] as _),
+            #[cfg(target_arch = "x86_64")]
+            libc::SYS_futimesat => crate::hosted::calls::composed::futimesat(a[0] as _, a[1] as _, a[2] as _),
             _ => return None,
         }
     })
@@ -98,7 +121,9 @@ unsafe fn by_content(number: c_long, a: [usize; 6]) -> Option<c_long> {
             }
             libc::SYS_splice => copy::splice(a[0] as _, a[1] as _, a[2] as _, a[3] as _, a[4], a[5] as _) as c_long,
             libc::SYS_sendfile => copy::sendfile(a[0] as _, a[1] as _, a[2] as _, a[3]) as c_long,
-            libc::SYS_readlinkat => current::readlinkat(a[0] as _, a[1] as _, a[2] as _, a[3]) as c_long,
+            libc::SYS_readlinkat => special::readlinkat(a[0] as _, a[1] as _, a[2] as _, a[3]) as c_long,
+            #[cfg(target_arch = "x86_64")]
+            libc::SYS_readlink => special::readlink(a[0] as _, a[1] as _, a[2]) as c_long,
             libc::SYS_getcwd => match current::getcwd(a[0] as _, a[1]) {
                 path if path.is_null() => -1,
                 path => libc::strlen(path).cast_signed() as c_long + 1,

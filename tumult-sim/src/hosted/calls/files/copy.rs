@@ -7,11 +7,11 @@ use libc::off64_t;
 use crate::hosted::calls::libc_calls;
 use crate::hosted::descriptors::Open;
 use crate::hosted::errno::Errno;
-use crate::hosted::files::{OpenFile, RealFile};
+use crate::hosted::files::{OpenFile, RealFile, disk};
 use crate::hosted::object::{Events, Object};
 use crate::hosted::objects::pipe::End;
 use crate::hosted::thread::Thread;
-use crate::kernel::disk::Action;
+use crate::kernel::disk::{Action, Disk};
 use crate::kernel::net::PIPE_BUF;
 
 /// Maximum number of bytes that one call copies. Callers repeat the call for the rest.
@@ -78,6 +78,10 @@ unsafe fn join(
     len: usize,
     flags: c_uint,
 ) -> Result<isize, Errno> {
+    const KNOWN: c_uint = libc::SPLICE_F_MOVE | libc::SPLICE_F_NONBLOCK | libc::SPLICE_F_MORE | libc::SPLICE_F_GIFT;
+    if flags & !KNOWN != 0 {
+        return Err(Errno(libc::EINVAL));
+    }
     let (source, target) = (me.life.open_at(from.0)?, me.life.open_at(to.0)?);
     let (reads, writes) = (source.is::<End>(0), target.is::<End>(0));
     if reads.is_err() && writes.is_err() {
@@ -193,24 +197,38 @@ fn allocate(me: &Thread, fd: c_int, mode: c_int, at: off64_t, len: off64_t) -> R
         libc::FALLOC_FL_ZERO_RANGE => true,
         _ => return Err(Errno(libc::EOPNOTSUPP)),
     };
+    if !keeps && len > super::stats::UNLIMITED && disk(me, Disk::room).0.is_none() {
+        return Err(Errno(libc::ENOSPC));
+    }
     me.life.files.maps.borrow().take(file.ino);
     let what = [at.to_le_bytes(), end.to_le_bytes()].concat();
     file.perform(Action::Allocate, &what, |d, fd, now| {
         let before = d.len(fd)?;
         if !keeps {
-            d.reserve(fd, end)?;
+            // The holes before the range take no space.
+            let charged = d.metadata_of(fd)?.charged;
+            d.reserve(fd, end.min(charged.saturating_add(len)))?;
             if end > before {
                 d.set_len(fd, end, now)?;
             }
         }
-        if zeros && at < before {
-            let zeros = vec![0; (end.min(before) - at) as usize];
-            d.write_at(fd, at, &zeros, now)?;
+        if zeros {
+            for range in d.data_ranges(fd, at..end)? {
+                d.write_at(fd, range.start, &vec![0; (range.end - range.start) as usize], now)?;
+            }
         }
         Ok(())
     })?;
     file.renew();
     Ok(())
+}
+
+fn advise(me: &Thread, fd: c_int, len: off64_t, advice: c_int) -> Result<(), Errno> {
+    if me.life.open_at(fd)?.is::<End>(0).is_ok() {
+        return Err(Errno(libc::ESPIPE));
+    }
+    let is_known = (libc::POSIX_FADV_NORMAL..=libc::POSIX_FADV_NOREUSE).contains(&advice);
+    if len >= 0 && is_known { Ok(()) } else { Err(Errno(libc::EINVAL)) }
 }
 
 /// Converts a result for functions that return the error number instead of setting `errno`.
@@ -268,13 +286,13 @@ libc_calls! {
     fn posix_fallocate(fd: c_int, at: off64_t, len: off64_t) -> c_int = |me| Ok(code(allocate(me, fd, 0, at, len)));
     /// Behaves like `posix_fallocate`.
     fn posix_fallocate64(fd: c_int, at: off64_t, len: off64_t) -> c_int = |me| Ok(code(allocate(me, fd, 0, at, len)));
-    /// Checks the descriptor and ignores the advice.
-    fn posix_fadvise(fd: c_int, _at: off64_t, _len: off64_t, _advice: c_int) -> c_int = |me| {
-        Ok(code(me.life.open_at(fd).map(drop)))
+    /// Checks its arguments and ignores the advice.
+    fn posix_fadvise(fd: c_int, _at: off64_t, len: off64_t, advice: c_int) -> c_int = |me| {
+        Ok(code(advise(me, fd, len, advice)))
     };
-    /// Checks the descriptor and ignores the advice.
-    fn posix_fadvise64(fd: c_int, _at: off64_t, _len: off64_t, _advice: c_int) -> c_int = |me| {
-        Ok(code(me.life.open_at(fd).map(drop)))
+    /// Checks its arguments and ignores the advice.
+    fn posix_fadvise64(fd: c_int, _at: off64_t, len: off64_t, advice: c_int) -> c_int = |me| {
+        Ok(code(advise(me, fd, len, advice)))
     };
     /// Checks the descriptor and does nothing else.
     fn readahead(fd: c_int, _at: off64_t, _len: usize) -> isize = |me| me.life.open_at(fd).map(|_| 0);

@@ -5,9 +5,9 @@ use std::ffi::{CString, c_char, c_int};
 use crate::hosted::calls::descriptors::bytes_mut;
 use crate::hosted::calls::libc_calls;
 use crate::hosted::errno::Errno;
-use crate::hosted::files::{Flags, OpenFile, Place, Seen, disk, look, place, text};
+use crate::hosted::files::{Flags, Node, OpenFile, Place, canonical, disk, look, place, text};
 use crate::hosted::thread::Thread;
-use crate::kernel::disk::{Action, Fd};
+use crate::kernel::disk::{Action, Disk, Fd, Last};
 
 /// Makes `path` the current directory, which stays open until the next change.
 fn go_to(me: &Thread, path: &str) -> Result<c_int, Errno> {
@@ -15,6 +15,13 @@ fn go_to(me: &Thread, path: &str) -> Result<c_int, Errno> {
     let before = me.life.files.current.replace(Some(directory.fd()));
     leave(me, before);
     Ok(0)
+}
+
+/// Makes an open directory the current one.
+fn go_into(me: &Thread, fd: c_int) -> Result<c_int, Errno> {
+    let open = me.life.open_at(fd)?;
+    let name = open.is::<OpenFile>(libc::ENOTDIR)?.as_directory()?.name();
+    go_to(me, &name.ok_or(Errno(libc::ENOENT))?)
 }
 
 fn leave(me: &Thread, former: Option<Fd>) {
@@ -48,66 +55,36 @@ unsafe fn give(text: String, into: *mut c_char, size: usize) -> Result<*mut c_ch
     } else {
         into
     };
+    if into.is_null() {
+        return Err(Errno(libc::ENOMEM));
+    }
     // SAFETY: the buffer has room for `bytes`.
     unsafe { bytes_mut(into.cast(), bytes.len()) }?.copy_from_slice(bytes);
     Ok(into)
 }
 
 /// Returns the absolute path without links and dots.
-fn canonical(me: &Thread, path: &str) -> Result<String, Errno> {
-    let place = place(me, libc::AT_FDCWD, path)?.followed();
-    match &place {
+fn real_path(me: &Thread, path: &str) -> Result<String, Errno> {
+    match place(me, libc::AT_FDCWD, path, Last::Followed)? {
         Place::Disk(path) => {
-            look(me, path, Action::Metadata, |d, _| d.metadata(path))?;
-            place.canonical().ok_or(Errno(libc::ENOENT))
+            let resolve = |d: &mut Disk, _| {
+                d.metadata(&path)?;
+                Ok(canonical(&d.resolve(&path, Last::Followed)?))
+            };
+            look(me, &path, Action::Metadata, resolve)
         }
         Place::Real(path) => {
             let path = std::fs::canonicalize(path)?;
             path.into_os_string().into_string().map_err(|_| Errno(libc::EILSEQ))
         }
-        Place::Descriptor(fd) => me.life.open_at(*fd)?.is::<OpenFile>(libc::ENOENT)?.name().ok_or(Errno(libc::ENOENT)),
-        Place::Device(_) | Place::Numbers | Place::Text(..) => Ok(path.into()),
+        Place::Descriptor(fd) => {
+            OpenFile::behind(&*me.life.open_at(fd)?).and_then(OpenFile::name).ok_or(Errno(libc::ENOENT))
+        }
+        Place::Device(device) => Ok(device.path().into()),
+        Place::Text(path, _) => Ok(path.into()),
+        Place::System(path, _) => Ok(path),
         Place::Link(_) | Place::Nothing => Err(Errno(libc::ENOENT)),
     }
-}
-
-/// Reads the target of a symbolic link, without a terminating zero. Truncates it to the size of the buffer.
-///
-/// # Safety
-/// `path` is null or a C string, and `size` bytes can be written at `into`.
-unsafe fn link_at(
-    me: &Thread,
-    dir: c_int,
-    path: *const c_char,
-    into: *mut c_char,
-    size: usize,
-) -> Result<isize, Errno> {
-    // SAFETY: guaranteed by the caller.
-    let to = match place(me, dir, unsafe { text(path) }?)? {
-        Place::Link(to) => to,
-        Place::Real(path) => {
-            let to = std::fs::read_link(path)?;
-            to.into_os_string().into_string().map_err(|_| Errno(libc::EILSEQ))?
-        }
-        Place::Descriptor(fd) => {
-            let open = me.life.open_at(fd).map_err(|_| Errno(libc::ENOENT))?;
-            match open.is::<OpenFile>(0) {
-                Ok(file) => file.name().unwrap_or_else(|| "/ (deleted)".into()),
-                Err(_) => format!("anon_inode:[{}]", open.object.what()),
-            }
-        }
-        place => {
-            Seen::at(me, place, false)?;
-            return Err(Errno(libc::EINVAL));
-        }
-    };
-    if size == 0 {
-        return Err(Errno(libc::EINVAL));
-    }
-    let n = to.len().min(size);
-    // SAFETY: guaranteed by the caller.
-    unsafe { bytes_mut(into.cast(), n) }?.copy_from_slice(&to.as_bytes()[..n]);
-    Ok(n.cast_signed())
 }
 
 libc_calls! {
@@ -124,39 +101,25 @@ libc_calls! {
     /// Changes the current directory of all threads of the process.
     fn chdir(path: *const c_char) -> c_int = |me| {
         // SAFETY: libc's contract.
-        match place(me, libc::AT_FDCWD, unsafe { text(path) }?)?.followed() {
+        match place(me, libc::AT_FDCWD, unsafe { text(path) }?, Last::Followed)? {
+            Place::Descriptor(fd) => go_into(me, fd),
             Place::Disk(path) => go_to(me, &path),
             Place::Nothing => Err(Errno(libc::ENOENT)),
-            Place::Real(_) => Err(Errno(libc::EACCES)),
+            Place::Real(_) | Place::System(_, Node::Directory) => Err(Errno(libc::EACCES)),
             _ => Err(Errno(libc::ENOTDIR)),
         }
     };
     /// Behaves like `chdir`, for an open directory.
-    fn fchdir(fd: c_int) -> c_int = |me| {
-        let open = me.life.open_at(fd)?;
-        let name = open.is::<OpenFile>(libc::ENOTDIR)?.as_directory()?.name();
-        go_to(me, &name.ok_or(Errno(libc::ENOENT))?)
-    };
+    fn fchdir(fd: c_int) -> c_int = |me| go_into(me, fd);
     /// Returns the absolute path without links and dots.
     fn realpath(path: *const c_char, into: *mut c_char) -> *mut c_char = |me| {
         // SAFETY: libc's contract: a buffer has room for a path of the maximum length.
-        unsafe { give(canonical(me, text(path).map_err(null_is_invalid)?)?, into, if into.is_null() { 0 } else { 4096 }) }
+        unsafe { give(real_path(me, text(path).map_err(null_is_invalid)?)?, into, if into.is_null() { 0 } else { 4096 }) }
     };
     /// Behaves like `realpath`, with an allocated result.
     fn canonicalize_file_name(path: *const c_char) -> *mut c_char = |me| {
         // SAFETY: libc's contract.
-        unsafe { give(canonical(me, text(path).map_err(null_is_invalid)?)?, std::ptr::null_mut(), 0) }
-    };
-    /// Reads the target of a symbolic link. Only `/proc/self` and the real file system have links. Fails with EINVAL
-    /// for any other file.
-    fn readlink(path: *const c_char, into: *mut c_char, size: usize) -> isize = |me| {
-        // SAFETY: libc's contract.
-        unsafe { link_at(me, libc::AT_FDCWD, path, into, size) }
-    };
-    /// Behaves like `readlink`, relative to a directory.
-    fn readlinkat(dir: c_int, path: *const c_char, into: *mut c_char, size: usize) -> isize = |me| {
-        // SAFETY: libc's contract.
-        unsafe { link_at(me, dir, path, into, size) }
+        unsafe { give(real_path(me, text(path).map_err(null_is_invalid)?)?, std::ptr::null_mut(), 0) }
     };
 }
 

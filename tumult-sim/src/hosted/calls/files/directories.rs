@@ -12,7 +12,7 @@ use crate::hosted::descriptors::Open;
 use crate::hosted::errno::Errno;
 use crate::hosted::files::{Flags, OpenFile, RealDirectory, look, place, text};
 use crate::hosted::thread::Thread;
-use crate::kernel::disk::{Action, Metadata};
+use crate::kernel::disk::{Action, Last, Metadata};
 
 /// Offset of the name in an entry in the kernel's format (`linux_dirent64`).
 const ENTRY_HEAD: usize = 19;
@@ -65,8 +65,9 @@ fn list(me: &Thread, open: &Rc<Open>) -> Result<Vec<Entry>, Errno> {
         name: entry.name.into(),
         kind: match entry.metadata {
             Metadata { is_dir: true, .. } => libc::DT_DIR,
-            metadata if metadata.is_socket() => libc::DT_SOCK,
-            _ => libc::DT_REG,
+            metadata if metadata.special() == 0 => libc::DT_REG,
+            // The type of an entry has the value of the type in a mode.
+            metadata => (metadata.special() >> 12) as u8,
         },
         ino: entry.metadata.ino,
     }));
@@ -101,7 +102,7 @@ impl Stream {
 /// `path` is null or a C string.
 unsafe fn open_path(me: &Thread, path: *const c_char) -> Result<*mut DIR, Errno> {
     // SAFETY: guaranteed by the caller.
-    let place = place(me, libc::AT_FDCWD, unsafe { text(path) }?)?.followed();
+    let place = place(me, libc::AT_FDCWD, unsafe { text(path) }?, Last::Followed)?;
     open_place(me, &place, Flags(libc::O_DIRECTORY | libc::O_CLOEXEC), 0).map(stream)
 }
 

@@ -8,10 +8,10 @@ use crate::hosted::calls::descriptors::{bytes, bytes_mut, gather, parts, scatter
 use crate::hosted::calls::libc_calls;
 use crate::hosted::descriptors::Open;
 use crate::hosted::errno::Errno;
-use crate::hosted::files::{Device, Flags, OpenFile, Place, RealFile, place, text};
+use crate::hosted::files::{Device, Flags, OpenFile, Place, RealDirectory, RealFile, place, sought, text};
 use crate::hosted::thread::Thread;
 use crate::hosted::wait::{self, block_on};
-use crate::kernel::disk::{Action, At};
+use crate::kernel::disk::{Action, At, Last};
 
 /// The error for objects without a position, such as pipes.
 const PIPE: c_int = libc::ESPIPE;
@@ -113,6 +113,9 @@ fn seek(me: &Thread, fd: c_int, by: off64_t, whence: c_int) -> Result<off64_t, E
     if open.is::<Device>(PIPE).is_ok() {
         return Ok(0);
     }
+    if let Ok(directory) = open.is::<RealDirectory>(PIPE) {
+        return directory.advance(me, |at| sought(at, 0, by, whence).map(|to| (to, to.cast_unsigned())));
+    }
     open.is::<OpenFile>(PIPE)?.seek(me, by, whence)
 }
 
@@ -125,15 +128,16 @@ fn set_len(me: &Thread, fd: c_int, len: off64_t) -> Result<c_int, Errno> {
 /// `path` is null or a C string.
 unsafe fn set_len_at(me: &Thread, path: *const std::ffi::c_char, len: off64_t) -> Result<c_int, Errno> {
     // SAFETY: guaranteed by the caller.
-    let path = match place(me, libc::AT_FDCWD, unsafe { text(path) }?)? {
+    let path = match place(me, libc::AT_FDCWD, unsafe { text(path) }?, Last::Followed)? {
         Place::Device(_) => return Err(Errno(libc::EINVAL)),
+        Place::Descriptor(fd) => return set_len(me, fd, len),
         place => place.writable()?,
     };
     if len < 0 {
         return Err(Errno(libc::EINVAL));
     }
     let file = OpenFile::open(me, &path, Flags(libc::O_WRONLY), 0)?;
-    let result = file.set_len(len);
+    let result = if file.is_fifo { Err(Errno(libc::EINVAL)) } else { file.set_len(len) };
     file.release();
     result.map(|()| 0)
 }

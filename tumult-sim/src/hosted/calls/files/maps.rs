@@ -6,7 +6,7 @@ use libc::off64_t;
 
 use crate::hosted::calls::libc_calls;
 use crate::hosted::errno::Errno;
-use crate::hosted::files::{Device, OpenFile, PAGE, RealFile, Region, map_real};
+use crate::hosted::files::{Device, OpenFile, PAGE, RealFile, Region, disk, map_real};
 use crate::hosted::thread::Thread;
 use crate::hosted::wait::{self, block_on};
 use crate::kernel::disk::{Action, At};
@@ -41,12 +41,13 @@ unsafe fn map(me: &Thread, wanted: Wanted) -> Result<isize, Errno> {
     if len == 0 || !offset.is_multiple_of(PAGE) {
         return Err(Errno(libc::EINVAL));
     }
+    fits(offset, len)?;
     if let Ok(real) = open.is::<RealFile>(0) {
         if flags & libc::MAP_TYPE != libc::MAP_PRIVATE && protection & libc::PROT_WRITE != 0 {
             return Err(Errno(libc::EACCES));
         }
         // SAFETY: guaranteed by the caller.
-        return unsafe { map_real(address, len, protection, flags, real.descriptor(), offset) }.map(|at| at as isize);
+        return unsafe { map_real(address, len, protection, flags, real.descriptor()?, offset) }.map(|at| at as isize);
     }
     if open.is::<Device>(0).is_ok() {
         // SAFETY: guaranteed by the caller.
@@ -69,28 +70,39 @@ unsafe fn map(me: &Thread, wanted: Wanted) -> Result<isize, Errno> {
     Ok(found as isize)
 }
 
+/// Checks that a mapping fits into the address space, and ends before the largest offset.
+fn fits(offset: u64, len: usize) -> Result<(), Errno> {
+    const ADDRESSES: usize = 1 << 48;
+    if len > ADDRESSES {
+        return Err(Errno(libc::ENOMEM));
+    }
+    i64::try_from((offset + len as u64).next_multiple_of(PAGE)).map(drop).map_err(|_| Errno(libc::EOVERFLOW))
+}
+
 /// Creates a private mapping: new memory with the current contents of the file.
 ///
 /// # Safety
 /// The contract of `mmap` applies.
 unsafe fn map_copy(me: &Thread, file: &OpenFile, wanted: Wanted, offset: u64) -> Result<*mut c_void, Errno> {
-    let mut content = vec![0; (wanted.len as u64).min(file.len().saturating_sub(offset)) as usize];
-    let mut done = 0;
-    while done < content.len() {
-        match file.read_unaligned(&mut content[done..], offset + done as u64)? {
-            0 => break,
-            n => done += n,
-        }
+    me.life.files.maps.borrow().take(file.ino);
+    let ranges = disk(me, |d| d.data_ranges(file.fd(), offset..offset + wanted.len as u64));
+    let mut parts = vec![];
+    for range in ranges.map_err(std::io::Error::from)? {
+        let mut content = vec![0; (range.end - range.start) as usize];
+        file.read_unaligned(&mut content, range.start)?;
+        parts.push(((range.start - offset) as usize, content));
     }
     if wanted.flags & libc::MAP_FIXED != 0 {
         me.life.files.maps.borrow_mut().remove(wanted.address as usize, wanted.len);
     }
     let flags = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | wanted.flags & PLACE;
     let writable = libc::PROT_READ | libc::PROT_WRITE;
-    // SAFETY: guaranteed by the caller; the memory is new, and has room for `content`.
+    // SAFETY: guaranteed by the caller; the memory is new, and has room for the parts.
     unsafe {
         let found = map_real(wanted.address, wanted.len, writable, flags, -1, 0)?;
-        found.cast::<u8>().copy_from_nonoverlapping(content.as_ptr(), content.len());
+        for (at, content) in parts {
+            found.cast::<u8>().add(at).copy_from_nonoverlapping(content.as_ptr(), content.len());
+        }
         if libc::mprotect(found, wanted.len, wanted.protection) != 0 {
             return Err(std::io::Error::last_os_error().into());
         }
@@ -128,10 +140,12 @@ unsafe fn map_shared(me: &Thread, file: &OpenFile, wanted: Wanted, offset: u64) 
 /// # Safety
 /// The contract of `munmap` applies.
 unsafe fn unmap(me: &Thread, address: *mut c_void, len: usize) -> Result<c_int, Errno> {
-    let pages = len.next_multiple_of(PAGE as usize);
-    me.life.files.maps.borrow_mut().remove(address as usize, pages);
     // SAFETY: guaranteed by the caller.
-    if unsafe { libc::munmap(address, len) } == 0 { Ok(0) } else { Err(std::io::Error::last_os_error().into()) }
+    if unsafe { libc::munmap(address, len) } != 0 {
+        return Err(std::io::Error::last_os_error().into());
+    }
+    me.life.files.maps.borrow_mut().remove(address as usize, len.next_multiple_of(PAGE as usize));
+    Ok(0)
 }
 
 /// # Safety
@@ -148,6 +162,7 @@ unsafe fn remap(
     let former = maps.within(old as usize, old_len);
     if let [region] = former.as_slice() {
         let fd = maps.kept(region.ino).ok_or(Errno(libc::EFAULT))?;
+        fits(region.offset, len)?;
         maps.take(region.ino);
         maps.prepare((region.ino, fd), region.offset, len as u64, false)?;
     }

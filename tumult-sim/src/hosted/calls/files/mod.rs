@@ -10,13 +10,22 @@ pub(super) mod locks;
 mod maps;
 mod names;
 mod open;
+mod special;
 mod stats;
 mod watches;
 
-use std::ffi::{CStr, c_void};
+use std::ffi::{CStr, c_int, c_void};
+
+use crate::hosted::errno::Errno;
 
 pub(super) use by_number::system_call;
 pub(super) use open::{open_named, temporary_file};
+
+/// Checks the flags of a call that accepts `AT_SYMLINK_NOFOLLOW`, `AT_EMPTY_PATH` and `others`.
+fn known_flags(flags: c_int, others: c_int) -> Result<(), Errno> {
+    let known = libc::AT_SYMLINK_NOFOLLOW | libc::AT_EMPTY_PATH | others;
+    if flags & !known == 0 { Ok(()) } else { Err(Errno(libc::EINVAL)) }
+}
 
 /// Returns the functions of all these groups with their names.
 pub(super) fn defined() -> Vec<(&'static CStr, *const c_void)> {
@@ -30,6 +39,7 @@ pub(super) fn defined() -> Vec<(&'static CStr, *const c_void)> {
         locks::defined(),
         names::defined(),
         open::defined(),
+        special::defined(),
         stats::defined(),
         watches::defined(),
     ]

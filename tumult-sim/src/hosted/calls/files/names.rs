@@ -9,7 +9,7 @@ use crate::hosted::errno::Errno;
 use crate::hosted::files::{OpenFile, Place, look, place, text};
 use crate::hosted::thread::Thread;
 use crate::hosted::wait::block_on;
-use crate::kernel::disk::{Action, At, Disk, DiskError, Of};
+use crate::kernel::disk::{Action, At, Disk, DiskError, Last, Of};
 
 /// Returns the path on the simulated disk, for a call that changes it.
 ///
@@ -17,7 +17,7 @@ use crate::kernel::disk::{Action, At, Disk, DiskError, Of};
 /// `path` is null or a C string.
 unsafe fn on_disk(me: &Thread, dir: c_int, path: *const c_char) -> Result<String, Errno> {
     // SAFETY: guaranteed by the caller.
-    place(me, dir, unsafe { text(path) }?)?.writable()
+    place(me, dir, unsafe { text(path) }?, Last::Entry)?.writable()
 }
 
 /// Returns the path on the simulated disk, for a call that creates it. Fails with EEXIST for existing files that are
@@ -25,9 +25,9 @@ unsafe fn on_disk(me: &Thread, dir: c_int, path: *const c_char) -> Result<String
 ///
 /// # Safety
 /// `path` is null or a C string.
-unsafe fn new_on_disk(me: &Thread, dir: c_int, path: *const c_char) -> Result<String, Errno> {
+pub(super) unsafe fn new_on_disk(me: &Thread, dir: c_int, path: *const c_char) -> Result<String, Errno> {
     // SAFETY: guaranteed by the caller.
-    match place(me, dir, unsafe { text(path) }?)? {
+    match place(me, dir, unsafe { text(path) }?, Last::Entry)? {
         Place::Disk(path) => Ok(path),
         Place::Nothing => Err(Errno(libc::ENOENT)),
         _ => Err(Errno(libc::EEXIST)),
@@ -78,7 +78,7 @@ fn move_name(me: &Thread, from: &str, to: &str, flags: c_uint) -> Result<c_int, 
     let moved =
         crate::disk::gate::perform_dated(me.life.process, At::Entry(to), Action::Rename, what.as_bytes(), |d, now| {
             // The check that `to` does not exist and the move are one step.
-            if flags != 0 && d.metadata(from).is_ok() && d.metadata(to).is_ok() {
+            if flags != 0 && d.metadata_as(from, Last::Entry).is_ok() && d.metadata_as(to, Last::Entry).is_ok() {
                 return Ok(Err(Errno(libc::EEXIST)));
             }
             d.rename(from, to, now).map(Ok)
@@ -112,25 +112,20 @@ fn link_name(me: &Thread, file: &str, name: &str) -> Result<c_int, Errno> {
 unsafe fn linked(me: &Thread, dir: c_int, path: *const c_char, flags: c_int) -> Result<String, Errno> {
     // SAFETY: guaranteed by the caller.
     let path = unsafe { text(path) }?;
+    if flags & !(libc::AT_EMPTY_PATH | libc::AT_SYMLINK_FOLLOW) != 0 {
+        return Err(Errno(libc::EINVAL));
+    }
+    let last = if flags & libc::AT_SYMLINK_FOLLOW == 0 { Last::Kept } else { Last::Followed };
     let number = match path {
         "" if flags & libc::AT_EMPTY_PATH != 0 => dir,
-        _ => match place(me, dir, path)? {
-            Place::Descriptor(fd) if flags & libc::AT_SYMLINK_FOLLOW != 0 => fd,
+        _ => match place(me, dir, path, last)? {
+            Place::Descriptor(fd) => fd,
             Place::Disk(path) => return Ok(path),
             Place::Nothing => return Err(Errno(libc::ENOENT)),
             _ => return Err(Errno(libc::EXDEV)),
         },
     };
-    me.life.open_at(number)?.is::<OpenFile>(libc::EXDEV)?.name().ok_or(Errno(libc::ENOENT))
-}
-
-/// Fails for a kind of file that simulated disks do not support: with EEXIST if the name exists, otherwise with EPERM.
-fn refuse(me: &Thread, name: &str) -> Result<c_int, Errno> {
-    match look(me, name, Action::Metadata, |d, _| d.metadata(name)) {
-        Ok(_) => Err(Errno(libc::EEXIST)),
-        Err(Errno(libc::ENOENT)) => Err(Errno(libc::EPERM)),
-        Err(error) => Err(error),
-    }
+    OpenFile::behind(&*me.life.open_at(number)?).ok_or(Errno(libc::EXDEV))?.name().ok_or(Errno(libc::ENOENT))
 }
 
 libc_calls! {
@@ -149,7 +144,7 @@ libc_calls! {
         // SAFETY: libc's contract.
         unsafe {
             draw_name(pattern, 0, |path| {
-                make_directory(me, &place(me, libc::AT_FDCWD, path)?.writable()?, 0o700)
+                make_directory(me, &place(me, libc::AT_FDCWD, path, Last::Entry)?.writable()?, 0o700)
             })
         }?;
         Ok(pattern)
@@ -224,25 +219,5 @@ libc_calls! {
         // SAFETY: libc's contract.
         let paths = unsafe { (linked(me, file_dir, file, flags)?, new_on_disk(me, name_dir, name)?) };
         link_name(me, &paths.0, &paths.1)
-    };
-    /// Fails with EPERM, as on file systems without symbolic links: simulated disks have none.
-    fn symlink(_to: *const c_char, name: *const c_char) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        refuse(me, &unsafe { new_on_disk(me, libc::AT_FDCWD, name) }?)
-    };
-    /// Behaves like `symlink`.
-    fn symlinkat(_to: *const c_char, dir: c_int, name: *const c_char) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        refuse(me, &unsafe { new_on_disk(me, dir, name) }?)
-    };
-    /// Fails with EPERM: simulated disks have no named pipes and no devices.
-    fn mkfifo(name: *const c_char, _mode: u32) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        refuse(me, &unsafe { new_on_disk(me, libc::AT_FDCWD, name) }?)
-    };
-    /// Behaves like `mkfifo`.
-    fn mknod(name: *const c_char, _mode: u32, _device: libc::dev_t) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        refuse(me, &unsafe { new_on_disk(me, libc::AT_FDCWD, name) }?)
     };
 }

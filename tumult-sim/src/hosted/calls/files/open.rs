@@ -5,12 +5,12 @@ use std::rc::Rc;
 
 use crate::hosted::calls::libc_calls;
 use crate::hosted::errno::Errno;
-use crate::hosted::files::{Flags, OpenFile, Place, RealDirectory, RealFile, look, place, text};
+use crate::hosted::files::{Flags, Node, OpenFile, OpenLink, Place, RealDirectory, RealFile, disk, look, place, text};
 use crate::hosted::object::Object;
 use crate::hosted::objects::pipe::End;
 use crate::hosted::streams::is_standard;
 use crate::hosted::thread::Thread;
-use crate::kernel::disk::Action;
+use crate::kernel::disk::{Action, Last};
 
 /// Opens the file at `path`.
 ///
@@ -19,8 +19,8 @@ use crate::kernel::disk::Action;
 unsafe fn open_path(me: &Thread, dir: c_int, path: *const c_char, flags: c_int, mode: u32) -> Result<c_int, Errno> {
     // SAFETY: guaranteed by the caller.
     let path = unsafe { text(path) }?;
-    let place = place(me, dir, path)?.followed();
-    open_place(me, &place, Flags(flags), mode & !me.life.files.umask.get())
+    let flags = Flags(flags).effective();
+    open_place(me, &place(me, dir, path, flags.last())?, flags, mode & !me.life.files.umask.get())
 }
 
 /// Behaves like `open`, for a C stream.
@@ -33,7 +33,13 @@ pub(in crate::hosted::calls) unsafe fn open_named(
     flags: c_int,
 ) -> Result<c_int, Errno> {
     // SAFETY: guaranteed by the caller.
-    unsafe { open_path(me, libc::AT_FDCWD, path, flags, 0o666) }
+    let place = place(me, libc::AT_FDCWD, unsafe { text(path) }?, Flags(flags).last())?;
+    if let Place::Disk(path) = &place
+        && disk(me, |d| d.metadata(path)).is_ok_and(|found| found.is_fifo())
+    {
+        crate::hosted::calls::refuse(me, "`fopen` of a named pipe");
+    }
+    open_place(me, &place, Flags(flags), 0o666 & !me.life.files.umask.get())
 }
 
 /// Opens a temporary file, and removes its name at once.
@@ -59,10 +65,10 @@ pub(super) fn open_place(me: &Thread, place: &Place, flags: Flags, mode: u32) ->
     if let Place::Descriptor(fd) = place {
         let open = me.life.open_at(*fd).map_err(|_| Errno(libc::ENOENT))?;
         // Opening a standard stream or a pipe again gives another descriptor of it.
-        if is_standard(&open) || open.is::<End>(0).is_ok() {
+        if is_standard(&open) || open.is::<End>(0).is_ok_and(|end| end.file().is_none()) {
             return me.life.duplicate(*fd, 0, flags.has(libc::O_CLOEXEC));
         }
-        let name = open.is::<OpenFile>(libc::ENXIO)?.name().ok_or(Errno(libc::ENOENT))?;
+        let name = OpenFile::behind(&open).ok_or(Errno(libc::ENXIO))?.name().ok_or(Errno(libc::ENOENT))?;
         return open_place(me, &Place::Disk(name), flags, mode);
     }
     me.life.reserve()?;
@@ -81,6 +87,9 @@ fn open_object(me: &Thread, place: &Place, flags: Flags, mode: u32) -> Result<Rc
                 watches.changed(path, libc::IN_CREATE);
             }
             watches.changed(path, libc::IN_OPEN);
+            if file.is_fifo && !flags.has(libc::O_PATH) {
+                return Ok(Rc::new(me.life.files.fifos.open(me, file, flags)?));
+            }
             if existed && flags.has(libc::O_TRUNC) {
                 watches.changed(path, libc::IN_MODIFY);
             }
@@ -112,11 +121,19 @@ fn open_object(me: &Thread, place: &Place, flags: Flags, mode: u32) -> Result<Rc
                 Err(error) => Err(error),
             }
         }
-        Place::Numbers => {
+        Place::System(..) | Place::Link(_) if flags.has(libc::O_CREAT | libc::O_EXCL) => Err(Errno(libc::EEXIST)),
+        Place::System(path, Node::Directory) => {
             refuse(flags.writes(), libc::EISDIR)?;
-            Ok(Rc::new(RealDirectory::of_descriptors(me)))
+            Ok(Rc::new(RealDirectory::of_system(me, path)))
         }
-        Place::Link(_) | Place::Descriptor(_) | Place::Nothing => Err(Errno(libc::ENOENT)),
+        Place::System(..) | Place::Link(_) if flags.has(libc::O_DIRECTORY) => Err(Errno(libc::ENOTDIR)),
+        Place::System(_, node) => {
+            refuse(flags.writes(), libc::EACCES)?;
+            Ok(Rc::new(RealFile::of_system(*node)))
+        }
+        Place::Link(target) if flags.has(libc::O_PATH) => Ok(Rc::new(OpenLink(target.clone()))),
+        Place::Link(_) => Err(Errno(libc::ELOOP)),
+        Place::Descriptor(_) | Place::Nothing => Err(Errno(libc::ENOENT)),
     }
 }
 
@@ -208,7 +225,7 @@ unsafe fn temporary(me: &Thread, pattern: *mut c_char, suffix: c_int, flags: c_i
     // SAFETY: guaranteed by the caller.
     unsafe {
         draw_name(pattern, suffix, |path| {
-            let path = place(me, libc::AT_FDCWD, path)?;
+            let path = place(me, libc::AT_FDCWD, path, Last::Entry)?;
             open_place(me, &path, Flags(flags), 0o600)
         })
     }

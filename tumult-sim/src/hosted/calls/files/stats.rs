@@ -2,23 +2,26 @@
 
 use std::ffi::{c_char, c_int, c_uint};
 
+use super::known_flags;
 use crate::hosted::calls::libc_calls;
 use crate::hosted::errno::Errno;
-use crate::hosted::files::{Place, Seen, disk, place, text};
+use crate::hosted::files::{Place, Seen, disk, last, place, text};
 use crate::hosted::thread::Thread;
+use crate::kernel::disk::Last;
 
 /// # Safety
 /// `path` is null or a C string.
 unsafe fn seen(me: &Thread, dir: c_int, path: *const c_char, flags: c_int) -> Result<Seen, Errno> {
+    known_flags(flags, libc::AT_NO_AUTOMOUNT | libc::AT_STATX_SYNC_TYPE)?;
     // SAFETY: guaranteed by the caller.
     let path = unsafe { text(path) }?;
     if path.is_empty() && flags & libc::AT_EMPTY_PATH != 0 {
         if dir == libc::AT_FDCWD {
-            return Seen::at(me, place(me, dir, ".")?, true);
+            return Seen::at(me, place(me, dir, ".", Last::Followed)?, Last::Followed);
         }
         return Seen::of(&*me.life.open_at(dir)?);
     }
-    Seen::at(me, place(me, dir, path)?, flags & libc::AT_SYMLINK_NOFOLLOW == 0)
+    Seen::at(me, place(me, dir, path, last(flags))?, last(flags))
 }
 
 /// # Safety
@@ -34,23 +37,25 @@ unsafe fn put<T>(value: T, into: *mut T) -> Result<c_int, Errno> {
 
 /// # Safety
 /// `path` is null or a C string.
-unsafe fn may(me: &Thread, dir: c_int, path: *const c_char, mode: c_int) -> Result<c_int, Errno> {
+unsafe fn may(me: &Thread, dir: c_int, path: *const c_char, mode: c_int, flags: c_int) -> Result<c_int, Errno> {
+    known_flags(flags, libc::AT_EACCESS)?;
     if mode & !(libc::R_OK | libc::W_OK | libc::X_OK) != 0 {
         return Err(Errno(libc::EINVAL));
     }
     // SAFETY: guaranteed by the caller.
-    let place = place(me, dir, unsafe { text(path) }?)?.followed();
+    let place = place(me, dir, unsafe { text(path) }?, last(flags))?;
     let is_real = matches!(place, Place::Real(_));
-    let seen = Seen::at(me, place, true)?;
+    let seen = Seen::at(me, place, last(flags))?;
     match () {
         () if is_real && mode & libc::W_OK != 0 => Err(Errno(libc::EROFS)),
+        () if matches!(seen, Seen::System(_)) && mode & libc::W_OK != 0 => Err(Errno(libc::EACCES)),
         () if seen.may(mode) => Ok(0),
         () => Err(Errno(libc::EACCES)),
     }
 }
 
 /// Capacity in bytes that programs see on a disk without a limit.
-const UNLIMITED: u64 = 1 << 40;
+pub(super) const UNLIMITED: u64 = 1 << 40;
 /// Block size in bytes that `statfs` reports.
 const BLOCK: u64 = 4096;
 
@@ -187,17 +192,17 @@ libc_calls! {
     /// Checks whether a file exists, and whether it can be read, written or executed.
     fn access(path: *const c_char, mode: c_int) -> c_int = |me| {
         // SAFETY: libc's contract.
-        unsafe { may(me, libc::AT_FDCWD, path, mode) }
+        unsafe { may(me, libc::AT_FDCWD, path, mode, 0) }
     };
     /// Behaves like `access`, relative to a directory.
-    fn faccessat(dir: c_int, path: *const c_char, mode: c_int, _flags: c_int) -> c_int = |me| {
+    fn faccessat(dir: c_int, path: *const c_char, mode: c_int, flags: c_int) -> c_int = |me| {
         // SAFETY: libc's contract.
-        unsafe { may(me, dir, path, mode) }
+        unsafe { may(me, dir, path, mode, flags) }
     };
     /// Behaves like `access`.
     fn eaccess(path: *const c_char, mode: c_int) -> c_int = |me| {
         // SAFETY: libc's contract.
-        unsafe { may(me, libc::AT_FDCWD, path, mode) }
+        unsafe { may(me, libc::AT_FDCWD, path, mode, 0) }
     };
     /// Returns the capacity and the free space of the disk.
     fn statfs(path: *const c_char, into: *mut libc::statfs64) -> c_int = |me| {

@@ -6,6 +6,7 @@ use crate::hosted::calls::libc_calls;
 use crate::hosted::errno::Errno;
 use crate::hosted::files::{Inotify, Seen, place, text};
 use crate::hosted::thread::Thread;
+use crate::kernel::disk::Last;
 
 libc_calls! {
     /// Creates an instance that reports changes of files.
@@ -22,9 +23,9 @@ libc_calls! {
         if mask & libc::IN_ALL_EVENTS == 0 || mask & EXCLUSIVE == EXCLUSIVE {
             return Err(Errno(libc::EINVAL));
         }
+        let last = if mask & libc::IN_DONT_FOLLOW == 0 { Last::Followed } else { Last::Kept };
         // SAFETY: libc's contract.
-        let place = place(me, libc::AT_FDCWD, unsafe { text(path) }?)?;
-        let seen = Seen::at(me, place, mask & libc::IN_DONT_FOLLOW == 0)?;
+        let seen = Seen::at(me, place(me, libc::AT_FDCWD, unsafe { text(path) }?, last)?, last)?;
         let stat = seen.stat();
         if mask & libc::IN_ONLYDIR != 0 && stat.st_mode & libc::S_IFMT != libc::S_IFDIR {
             return Err(Errno(libc::ENOTDIR));

@@ -15,7 +15,7 @@ use crate::hosted::address::Address;
 use crate::hosted::errno::Errno;
 use crate::hosted::files::{disk, look, place};
 use crate::hosted::thread::Thread;
-use crate::kernel::disk::{Action, Of, OpenOptions};
+use crate::kernel::disk::{Action, Last, Of, OpenOptions};
 use datagram::Inbox;
 use stream::Queue;
 
@@ -38,12 +38,12 @@ pub(in crate::hosted) struct Names {
 }
 
 /// Returns the path in a name, or `None` for an abstract name.
-fn path_of(me: &Thread, name: &[u8]) -> Result<Option<String>, Errno> {
+fn path_of(me: &Thread, name: &[u8], last: Last) -> Result<Option<String>, Errno> {
     if name.first().is_none_or(|first| *first == 0) {
         return Ok(None);
     }
     let path = std::str::from_utf8(name).map_err(|_| Errno(libc::EILSEQ))?;
-    place(me, libc::AT_FDCWD, path)?.writable().map(Some)
+    place(me, libc::AT_FDCWD, path, last)?.writable().map(Some)
 }
 
 /// Binds a socket to `name`, or to a generated name if `name` is empty. Returns the name. A path gets a file, which
@@ -52,10 +52,10 @@ fn path_of(me: &Thread, name: &[u8]) -> Result<Option<String>, Errno> {
 /// # Errors
 /// EADDRINUSE if the path exists, or an existing socket has the name.
 fn bind(me: &Thread, names: &RefCell<Names>, name: &[u8], what: Named) -> Result<Vec<u8>, Errno> {
-    let Some(path) = path_of(me, name)? else { return names.borrow_mut().bind(name, what) };
+    let Some(path) = path_of(me, name, Last::Entry)? else { return names.borrow_mut().bind(name, what) };
     let mode = libc::S_IFSOCK | 0o777 & !me.life.files.umask.get();
     let file = look(me, &path, Action::Open, |d, now| {
-        if d.metadata(&path).is_ok() {
+        if d.metadata_as(&path, Last::Entry).is_ok() {
             return Ok(None);
         }
         let options = OpenOptions { write: true, create_new: true, ..OpenOptions::default() };
@@ -76,7 +76,7 @@ fn bind(me: &Thread, names: &RefCell<Names>, name: &[u8], what: Named) -> Result
 /// # Errors
 /// ENOENT if a path does not exist; ECONNREFUSED if no socket has the name.
 fn find(me: &Thread, names: &RefCell<Names>, name: &[u8]) -> Result<Named, Errno> {
-    let named = match path_of(me, name)? {
+    let named = match path_of(me, name, Last::Followed)? {
         None => names.borrow().hidden.get(name).cloned(),
         Some(path) => {
             let file = disk(me, |d| d.metadata(&path)).map_err(std::io::Error::from)?;
