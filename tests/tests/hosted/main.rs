@@ -12,6 +12,7 @@ mod epoll;
 mod files;
 mod identity;
 mod leaks;
+mod libraries;
 mod locks;
 mod names;
 mod os;

@@ -13,6 +13,7 @@ use super::awaits::Awaits;
 use super::calls::futex::{self, Futexes};
 use super::calls::locks::{mutexes, rwlocks};
 use super::life::Life;
+use super::loader::Loader;
 use super::statics::Statics;
 use super::thread::{Thread, me};
 use super::{footprint, wait, wakers};
@@ -27,6 +28,7 @@ pub(super) struct Guests {
     pub(super) futexes: Rc<RefCell<Futexes>>,
     lives: RefCell<Vec<Weak<Life>>>,
     statics: RefCell<BTreeMap<ProcessId, Box<Statics>>>,
+    pub(super) loaders: RefCell<BTreeMap<ProcessId, Box<Loader>>>,
     /// Numbers for the addresses at which threads wait. Addresses differ between runs, these numbers do not.
     numbers: RefCell<BTreeMap<usize, usize>>,
     /// The tasks of async runtimes, if the run finds their lines.

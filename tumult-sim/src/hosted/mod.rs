@@ -16,6 +16,7 @@
 //! - [`streams`]: the standard streams, whose lines go into the trace
 //! - [`ends`]: `exit` and `abort`
 //! - [`statics`]: statics of their own for processes
+//! - [`loader`]: shared libraries that a process loads from its disk
 //! - [`identity`]: the environment, user, limits and other properties that a process can query
 //! - [`signals`]: signal actions, masks and delivery
 //! - [`wakers`]: wakers of a process that the simulation stores, such as those of a tokio runtime
@@ -43,6 +44,7 @@ mod guard;
 mod guests;
 mod identity;
 mod life;
+mod loader;
 mod object;
 mod objects;
 mod pairs;

@@ -20,6 +20,7 @@ mod files;
 pub(super) mod futex;
 mod identity;
 mod interfaces;
+mod libraries;
 pub(super) mod limits;
 pub(super) mod locks;
 mod messages;
@@ -227,6 +228,7 @@ fn defined() -> Vec<(&'static CStr, *const c_void)> {
         files::defined(),
         identity::defined(),
         interfaces::defined(),
+        libraries::defined(),
         limits::defined(),
         locks::defined(),
         messages::defined(),

@@ -20,6 +20,8 @@ pub(super) enum Answer {
     Fail(c_int),
     /// Does nothing and returns 0.
     Ignore,
+    /// Jumps to the function with this address, in the image of the caller.
+    By(fn() -> *const ()),
 }
 
 /// A function with a fixed answer.
@@ -34,6 +36,11 @@ impl Stub {
         let name = super::name(name);
         // SAFETY: the function is never called through this type, only jumped to with the arguments of the caller.
         Self { name, answer, real: unsafe { Real::new(name) } }
+    }
+
+    /// Looks up the real function before its first call.
+    pub(super) fn look_up(&self) {
+        self.real.get();
     }
 }
 
@@ -62,6 +69,7 @@ pub(super) extern "C" fn target(stub: &'static Stub) -> *const () {
             failed as *const ()
         }
         Answer::Ignore => ignored as *const (),
+        Answer::By(function) => function(),
     }
 }
 
