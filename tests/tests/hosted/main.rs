@@ -9,6 +9,7 @@ mod clocks;
 mod deadlock;
 mod ends;
 mod epoll;
+mod extremes;
 mod files;
 mod identity;
 mod leaks;

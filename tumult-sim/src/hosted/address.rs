@@ -31,7 +31,7 @@ impl Address {
     /// Reads an address. An IPv4 address that is mapped into IPv6 is not converted.
     ///
     /// # Errors
-    /// EFAULT for a null pointer, EINVAL when the address is too short, EAFNOSUPPORT for a family that is not
+    /// EFAULT for a null pointer, EINVAL when the address is too short or too long, EAFNOSUPPORT for a family that is not
     /// simulated.
     ///
     /// # Safety
@@ -41,7 +41,7 @@ impl Address {
         if at.is_null() {
             return Err(Errno(libc::EFAULT));
         }
-        if len < PATH {
+        if !(PATH..=size_of::<libc::sockaddr_storage>()).contains(&len) {
             return Err(Errno(libc::EINVAL));
         }
         // SAFETY: the caller's promise; the length suffices for the family.

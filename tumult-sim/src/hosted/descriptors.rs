@@ -113,7 +113,7 @@ impl Descriptors {
         match fd {
             0..3 => self.standard.get_mut(fd as usize),
             PAIRS.. => self.pairs.slots.get_mut(&fd),
-            _ => self.slots.get_mut(usize::try_from(fd - self.first).ok()?),
+            _ => self.slots.get_mut(usize::try_from(fd.checked_sub(self.first)?).ok()?),
         }
     }
 
@@ -246,9 +246,12 @@ impl Life {
     /// Duplicates `fd` to the lowest free number that is at least `from`.
     ///
     /// # Errors
-    /// EBADF when `fd` is not open, EMFILE at the descriptor limit.
+    /// EBADF when `fd` is not open, EINVAL when `from` is beyond the descriptor limit, EMFILE at that limit.
     pub(super) fn duplicate(&self, fd: c_int, from: c_int, close_on_exec: bool) -> Result<c_int, Errno> {
         let open = self.open_at(fd)?;
+        if from != 0 && !self.is_below_limit(from) {
+            return Err(Errno(libc::EINVAL));
+        }
         if !count(self.process) {
             return Err(Errno(EMFILE));
         }
@@ -264,7 +267,8 @@ impl Life {
     pub(super) fn duplicate_to(&self, fd: c_int, to: c_int, close_on_exec: bool) -> Result<c_int, Errno> {
         let open = self.open_at(fd)?;
         let is_pair = to >= PAIRS && self.statics().is_none();
-        if !(0..LOWEST).contains(&to) && !is_pair && !self.descriptors.borrow().are_own(to) {
+        let is_own = self.descriptors.borrow().are_own(to) && self.is_below_limit(to);
+        if !(0..LOWEST).contains(&to) && !is_pair && !is_own {
             return Err(Errno(libc::EBADF));
         }
         let before = self.descriptors.borrow_mut().remove(to).ok();
@@ -286,6 +290,15 @@ impl Life {
             table.standard[to as usize] = Some(slot);
         }
         Ok(to)
+    }
+
+    /// Returns whether the descriptor limit allows a number. The high numbers of a process that shares statics count from
+    /// the start of its range.
+    fn is_below_limit(&self, fd: c_int) -> bool {
+        let table = self.descriptors.borrow();
+        let place = if table.first != LOWEST && table.are_own(fd) { fd - table.first } else { fd };
+        let limit = context::with(|w| w.processes.get(self.process).descriptors.limit());
+        (0..EACH).contains(&place) && place.cast_unsigned() < limit
     }
 
     /// Closes a descriptor.

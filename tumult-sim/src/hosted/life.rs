@@ -168,7 +168,9 @@ impl Life {
 
     /// Returns the thread ID of a thread; that of the main thread equals the process ID.
     pub(super) fn tid(&self, number: u32) -> i32 {
-        self.pid() + number as i32 * 1_000_000
+        // A million times a greater number would not fit.
+        const ROUND: u32 = 2000;
+        self.pid() + (number % ROUND * 1_000_000 + number / ROUND) as i32
     }
 
     /// Returns the time of the process's monotonic clock in nanoseconds, without counting a read by the program.

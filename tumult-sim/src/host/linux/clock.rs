@@ -99,9 +99,9 @@ pub(super) unsafe extern "C" fn clock_gettime(id: clockid_t, into: *mut timespec
         unsafe { into.write(clock.now(hooks)) };
         return 0;
     }
-    if let Some(hosting) = hook::current().and_then(|hooks| hooks.hosting)
-        && let Some(ns) = (hosting.cpu_ns)(id)
-    {
+    if let Some(hosting) = hook::current().and_then(|hooks| hooks.hosting) {
+        // An unmodified program has no other clocks. The real function would make a system call, which leads back here.
+        let Some(ns) = (hosting.cpu_ns)(id) else { return errno::fail(libc::EINVAL) };
         if into.is_null() {
             return errno::fail(libc::EFAULT);
         }

@@ -104,7 +104,9 @@ composed! {
     fn setpgrp() -> c_int = libc::setpgid(0, 0);
 
     /// Sends a signal to a process group.
-    fn killpg(group: pid_t, signal: c_int) -> c_int = libc::kill(-group, signal);
+    fn killpg(group: pid_t, signal: c_int) -> c_int = {
+        if group < 0 { crate::host::errno::fail(libc::EINVAL) } else { libc::kill(-group, signal) }
+    };
 
     /// Selects whether the signal interrupts system calls (`SA_RESTART`).
     fn siginterrupt(signal: c_int, interrupts: c_int) -> c_int = {
@@ -164,7 +166,7 @@ unsafe fn set_times(dir: c_int, path: *const c_char, times: *const timeval, flag
         if times.is_null() {
             return libc::utimensat(dir, path, std::ptr::null(), flags);
         }
-        let precise = |at: timeval| timespec { tv_sec: at.tv_sec, tv_nsec: at.tv_usec * 1000 };
+        let precise = |at: timeval| timespec { tv_sec: at.tv_sec, tv_nsec: at.tv_usec.saturating_mul(1000) };
         libc::utimensat(dir, path, [precise(*times), precise(*times.add(1))].as_ptr(), flags)
     }
 }

@@ -23,7 +23,7 @@ const LONGEST: usize = 0x7fff_f000;
 pub(super) unsafe fn bytes<'a>(from: *const c_void, len: usize) -> Result<&'a [u8], Errno> {
     match len.min(LONGEST) {
         0 => Ok(&[]),
-        _ if from.is_null() => Err(Errno(libc::EFAULT)),
+        _ if from.is_null() || len.cast_signed() < 0 => Err(Errno(libc::EFAULT)),
         // SAFETY: guaranteed by the caller.
         len => Ok(unsafe { std::slice::from_raw_parts(from.cast(), len) }),
     }
@@ -36,7 +36,7 @@ pub(super) unsafe fn bytes<'a>(from: *const c_void, len: usize) -> Result<&'a [u
 pub(super) unsafe fn bytes_mut<'a>(into: *mut c_void, len: usize) -> Result<&'a mut [u8], Errno> {
     match len.min(LONGEST) {
         0 => Ok(&mut []),
-        _ if into.is_null() => Err(Errno(libc::EFAULT)),
+        _ if into.is_null() || len.cast_signed() < 0 => Err(Errno(libc::EFAULT)),
         // SAFETY: guaranteed by the caller.
         len => Ok(unsafe { std::slice::from_raw_parts_mut(into.cast(), len) }),
     }
@@ -52,7 +52,9 @@ pub(super) unsafe fn parts<'a>(parts: *const iovec, count: c_int) -> Result<&'a 
         // Linux's limit (`UIO_MAXIOV`).
         Ok(count @ 1..=1024) if !parts.is_null() => {
             // SAFETY: guaranteed by the caller.
-            Ok(unsafe { std::slice::from_raw_parts(parts, count) })
+            let parts = unsafe { std::slice::from_raw_parts(parts, count) };
+            let total = parts.iter().try_fold(0_isize, |total, part| total.checked_add_unsigned(part.iov_len));
+            total.map(|_| parts).ok_or(Errno(libc::EINVAL))
         }
         _ => Err(Errno(libc::EINVAL)),
     }
@@ -217,7 +219,7 @@ libc_calls! {
 
     /// Behaves like `dup2`, with flags. Fails if the two numbers are equal.
     fn dup3(fd: c_int, to: c_int, flags: c_int) -> c_int = |me| {
-        if fd == to {
+        if fd == to || flags & !libc::O_CLOEXEC != 0 {
             return Err(Errno(libc::EINVAL));
         }
         me.life.duplicate_to(fd, to, flags & libc::O_CLOEXEC != 0)

@@ -120,7 +120,8 @@ unsafe fn wait_for(
     most: c_int,
     limit: Option<Duration>,
 ) -> Result<c_int, Errno> {
-    let most = usize::try_from(most).ok().filter(|most| *most > 0).ok_or(Errno(libc::EINVAL))?;
+    const MOST: usize = c_int::MAX as usize / size_of::<epoll_event>();
+    let most = usize::try_from(most).ok().filter(|most| (1..=MOST).contains(most)).ok_or(Errno(libc::EINVAL))?;
     if into.is_null() {
         return Err(Errno(libc::EFAULT));
     }

@@ -49,7 +49,7 @@ libc_calls! {
     fn getegid() -> gid_t = |_| Ok(USER);
 
     /// Returns 0: the process has no supplementary groups.
-    fn getgroups(_size: c_int, _into: *mut gid_t) -> c_int = |_| Ok(0);
+    fn getgroups(size: c_int, _into: *mut gid_t) -> c_int = |_| if size < 0 { Err(Errno(libc::EINVAL)) } else { Ok(0) };
 
     /// Succeeds only for the current user.
     fn setuid(to: uid_t) -> c_int = |_| if to == USER { Ok(0) } else { Err(Errno(libc::EPERM)) };
@@ -89,7 +89,7 @@ libc_calls! {
             return Err(Errno(libc::EINVAL));
         }
         // SAFETY: libc's contract: `len` bytes can be written there.
-        put(unsafe { std::slice::from_raw_parts_mut(into, len) }, "(none)");
+        put(unsafe { std::slice::from_raw_parts_mut(into, len.min(7)) }, "(none)");
         Ok(0)
     };
 
@@ -103,7 +103,7 @@ libc_calls! {
             return Err(Errno(libc::ENAMETOOLONG));
         }
         // SAFETY: libc's contract: `len` bytes can be written there.
-        put(unsafe { std::slice::from_raw_parts_mut(into, len) }, &name);
+        put(unsafe { std::slice::from_raw_parts_mut(into, name.len() + 1) }, &name);
         Ok(0)
     };
 }

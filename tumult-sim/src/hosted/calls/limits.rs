@@ -49,10 +49,12 @@ libc_calls! {
     };
 
     /// Returns the niceness that was set.
-    fn getpriority(_which: c_uint, _who: id_t) -> c_int = |me| Ok::<_, Errno>(me.life.identity.borrow().niceness);
+    fn getpriority(which: c_uint, _who: id_t) -> c_int = |me| known(which).map(|()| me.life.identity.borrow().niceness);
 
     /// Stores the niceness, which a process can only increase. It does not influence the schedule.
-    fn setpriority(_which: c_uint, _who: id_t, niceness: c_int) -> c_int = |me| set_niceness(me, niceness).map(|_| 0);
+    fn setpriority(which: c_uint, _who: id_t, niceness: c_int) -> c_int = |me| {
+        known(which).and_then(|()| set_niceness(me, niceness)).map(|_| 0)
+    };
 
     /// Behaves like `setpriority`, with a difference instead of a value.
     fn nice(by: c_int) -> c_int = |me| {
@@ -131,6 +133,11 @@ libc_calls! {
         | libc::PR_SET_VMA => Ok(0),
         _ => super::refuse(me, &format!("`prctl` with option {option}")),
     };
+}
+
+/// Checks that a priority is that of a process, a group or a user.
+fn known(which: c_uint) -> Result<(), Errno> {
+    if which <= libc::PRIO_USER { Ok(()) } else { Err(Errno(libc::EINVAL)) }
 }
 
 fn allowed(policy: c_int) -> Result<(), Errno> {

@@ -103,6 +103,11 @@ unsafe fn each(
     Ok(done)
 }
 
+/// Returns the number of a message's buffers. Fails with EMSGSIZE beyond the limit.
+fn count_of_parts(message: &msghdr) -> Result<c_int, Errno> {
+    if message.msg_iovlen <= MOST as usize { Ok(message.msg_iovlen as c_int) } else { Err(Errno(libc::EMSGSIZE)) }
+}
+
 /// Returns the time that has passed on the monotonic clock.
 fn since(me: &Thread, begun: i64) -> Duration {
     Duration::from_nanos((me.life.uptime_ns() - begun).cast_unsigned())
@@ -143,7 +148,7 @@ unsafe fn send(me: &Thread, socket: &dyn Socket, message: *const msghdr, how: Ho
     let m = unsafe { message.as_ref() }.ok_or(Errno(libc::EFAULT))?;
     // SAFETY: as above.
     let (list, cmsg, to) = unsafe {
-        let list = parts(m.msg_iov, c_int::try_from(m.msg_iovlen).map_err(|_| Errno(libc::EMSGSIZE))?)?;
+        let list = parts(m.msg_iov, count_of_parts(m)?)?;
         let cmsg = control::read(bytes(m.msg_control, m.msg_controllen)?)?;
         if cmsg.descriptors {
             super::refuse(me, "`sendmsg` with descriptors (SCM_RIGHTS)");
@@ -176,7 +181,7 @@ unsafe fn receive(
     // SAFETY: guaranteed by the caller.
     let m = unsafe { message.as_mut() }.ok_or(Errno(libc::EFAULT))?;
     // SAFETY: as above.
-    let list = unsafe { parts(m.msg_iov, c_int::try_from(m.msg_iovlen).map_err(|_| Errno(libc::EMSGSIZE))?) }?;
+    let list = unsafe { parts(m.msg_iov, count_of_parts(m)?) }?;
     let what = receiving(flags)?;
     let arrived = match list {
         // SAFETY: as above.

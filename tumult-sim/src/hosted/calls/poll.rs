@@ -111,6 +111,8 @@ fn millis(timeout: c_int) -> Option<Duration> {
 unsafe fn wait_for(me: &Thread, fds: *mut pollfd, count: nfds_t, limit: Option<Duration>) -> Result<c_int, Errno> {
     let fds = match usize::try_from(count).unwrap_or(usize::MAX) {
         0 => &mut [][..],
+        // No limit of descriptors can be higher (`fs.nr_open`).
+        count if count > 1 << 20 => return Err(Errno(libc::EINVAL)),
         _ if fds.is_null() => return Err(Errno(libc::EFAULT)),
         // SAFETY: guaranteed by the caller.
         count => unsafe { std::slice::from_raw_parts_mut(fds, count) },

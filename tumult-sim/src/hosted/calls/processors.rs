@@ -7,6 +7,7 @@ use libc::{cpu_set_t, pid_t, pthread_t, size_t};
 use super::libc_calls;
 use crate::base::Bytes;
 use crate::context;
+use crate::host::errno;
 use crate::hosted::errno::Errno;
 use crate::hosted::thread::Thread;
 
@@ -32,8 +33,7 @@ libc_calls! {
         libc::_SC_LEVEL2_CACHE_SIZE => 1 << 20,
         libc::_SC_LEVEL3_CACHE_SIZE => 8 << 20,
         libc::_SC_LEVEL3_CACHE_ASSOC => 16,
-        // SAFETY: the function has no preconditions.
-        _ => unsafe { sysconf(name) },
+        _ => constant(name)?,
     });
 
     /// Returns the number of the machine's cores.
@@ -107,6 +107,14 @@ libc_calls! {
         unsafe { into.write_bytes(0, count as usize) };
         Ok(count)
     };
+}
+
+/// Returns a constant of glibc. -1 without an error stands for no limit.
+fn constant(name: c_int) -> Result<c_long, Errno> {
+    errno::set(0);
+    // SAFETY: the function has no preconditions.
+    let value = unsafe { sysconf(name) };
+    if value == -1 && errno::get() == libc::EINVAL { Err(Errno(libc::EINVAL)) } else { Ok(value) }
 }
 
 fn core_of(me: &Thread) -> c_uint {

@@ -65,6 +65,9 @@ libc_calls! {
 
     /// Behaves like `accept`, with flags for the new descriptor.
     fn accept4(fd: c_int, address: *mut sockaddr, len: *mut socklen_t, new: c_int) -> c_int = |me| {
+        if new & !(libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC) != 0 {
+            return Err(Errno(libc::EINVAL));
+        }
         accepted(me, fd, address, len, flags(new))
     };
 

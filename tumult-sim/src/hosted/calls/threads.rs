@@ -100,7 +100,7 @@ libc_calls! {
             return Ok(libc::ERANGE);
         }
         // SAFETY: libc's contract.
-        identity::put(unsafe { std::slice::from_raw_parts_mut(into, len) }, &name);
+        identity::put(unsafe { std::slice::from_raw_parts_mut(into, name.len() + 1) }, &name);
         Ok(0)
     };
 

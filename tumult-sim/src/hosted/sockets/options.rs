@@ -182,7 +182,7 @@ impl Settings {
         let all = self.0.borrow();
         let value = all.get(&(SOL_SOCKET, name))?;
         let (seconds, micros) = (long(value, 0), long(value, 8));
-        let time = Duration::from_micros(u64::try_from(seconds).ok()?.saturating_mul(1_000_000) + micros as u64);
+        let time = Duration::from_secs(u64::try_from(seconds).ok()?) + Duration::from_micros(micros as u64);
         (!time.is_zero()).then_some(time)
     }
 

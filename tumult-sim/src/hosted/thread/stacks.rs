@@ -44,7 +44,7 @@ fn own_stack(attributes: *const pthread_attr_t) -> Option<usize> {
 }
 
 /// Returns the size of the stack that the attributes ask for, with its guard, and a copy of them. Returns `None` when the
-/// caller has provided a stack.
+/// caller has provided a stack, or the size exceeds the address space.
 pub(super) fn wanted(given: *const pthread_attr_t) -> Option<(usize, MaybeUninit<pthread_attr_t>)> {
     let mut attributes = MaybeUninit::uninit();
     let mut size = 0;
@@ -61,7 +61,7 @@ pub(super) fn wanted(given: *const pthread_attr_t) -> Option<(usize, MaybeUninit
         }
         libc::pthread_attr_getstacksize(attributes.as_ptr(), &raw mut size);
     }
-    Some((size.next_multiple_of(GUARD) + GUARD, attributes))
+    Some((size.checked_next_multiple_of(GUARD)?.checked_add(GUARD)?, attributes))
 }
 
 /// Returns the sizes of the stacks that are available.
@@ -108,18 +108,19 @@ impl Stack {
         if let Some(at) = free.iter().rposition(|stack| stack.len == len) {
             return Some(free.swap_remove(at));
         }
+        let all = len.checked_mul(MANY)?;
         let (access, flags) = (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_PRIVATE | libc::MAP_ANONYMOUS);
         let flags = flags | libc::MAP_NORESERVE | libc::MAP_STACK;
         // SAFETY: new memory, at an address that the kernel chooses.
         let begin = unsafe {
-            let begin = libc::mmap(ptr::null_mut(), MANY * len, access, flags, -1, 0);
+            let begin = libc::mmap(ptr::null_mut(), all, access, flags, -1, 0);
             if begin == libc::MAP_FAILED {
                 return None;
             }
             // Without this, a stack that is hardly used would take a huge page.
-            libc::madvise(begin, MANY * len, libc::MADV_NOHUGEPAGE);
+            libc::madvise(begin, all, libc::MADV_NOHUGEPAGE);
             // The kernel merges mappings again only if they were one mapping at their first use.
-            begin.cast::<u8>().add(MANY * len - 1).write_volatile(0);
+            begin.cast::<u8>().add(all - 1).write_volatile(0);
             begin as usize
         };
         free.extend((0..MANY).map(|n| Self { begin: begin + n * len, len }));
