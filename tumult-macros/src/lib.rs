@@ -36,7 +36,7 @@ use proc_macro::{Span, TokenStream};
 /// | `crate = ::path` | path of the library | `::tumult_sim` |
 ///
 /// The function takes `&mut Sim` and returns nothing. Other attributes (`#[should_panic]`, `#[ignore]`, `#[cfg]`) are
-/// kept.
+/// kept. A failure that `#[should_panic]` expects counts as a pass in the reports of `cargo tumult`.
 #[proc_macro_attribute]
 pub fn test(attr: TokenStream, item: TokenStream) -> TokenStream {
     entry::expand(entry::Kind::Test, attr.into(), item.into()).into()

@@ -13,13 +13,25 @@ pub use linkme;
 /// Runs a function declared with `#[tumult_sim::test]`.
 #[track_caller]
 pub fn run_test(decl: &'static TestDecl, body: fn(&mut Sim)) {
-    lab::run_test(decl, body);
+    lab::run_test(decl, body, None);
+}
+
+/// Runs a function declared with `#[tumult_sim::test]` and `#[should_panic]`, whose panic must contain `expected`.
+#[track_caller]
+pub fn run_failing_test(decl: &'static TestDecl, body: fn(&mut Sim), expected: &'static str) {
+    lab::run_test(decl, body, Some(expected));
 }
 
 /// Runs a function declared with `#[tumult_sim::experiment]`.
 #[track_caller]
 pub fn run_experiment(decl: &'static TestDecl, body: fn(&mut Experiment<'_>)) {
-    lab::run_experiment(decl, body);
+    lab::run_experiment(decl, body, None);
+}
+
+/// Runs a function declared with `#[tumult_sim::experiment]` and `#[should_panic]`, whose panic must contain `expected`.
+#[track_caller]
+pub fn run_failing_experiment(decl: &'static TestDecl, body: fn(&mut Experiment<'_>), expected: &'static str) {
+    lab::run_experiment(decl, body, Some(expected));
 }
 
 /// Runs the test of a `#[failure_mode]` that reproduces the failure.

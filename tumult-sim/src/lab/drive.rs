@@ -9,10 +9,10 @@ use crate::phase::{self, Experiment, Role};
 use crate::search::{Found, Seen, Session, Subject, TestDecl, TestKind};
 use crate::sim::Sim;
 
-/// Runs a function declared with `#[tumult_sim::test]`.
+/// Runs a function declared with `#[tumult_sim::test]`. `expected_panic` is the text of its `#[should_panic]`.
 #[track_caller]
-pub(crate) fn run_test(decl: &'static TestDecl, body: fn(&mut Sim)) {
-    let session = Session::begin(Subject::of(decl), decl, TestKind::Test, None);
+pub(crate) fn run_test(decl: &'static TestDecl, body: fn(&mut Sim), expected_panic: Option<&'static str>) {
+    let session = Session::begin(Subject::of(decl), decl, TestKind::Test, None, expected_panic);
     if session.is_elsewhere() {
         return;
     }
@@ -20,9 +20,13 @@ pub(crate) fn run_test(decl: &'static TestDecl, body: fn(&mut Sim)) {
     session.end(&found, &body, |_| true, Ok(()));
 }
 
-/// Runs a function declared with `#[experiment]`.
+/// Runs a function declared with `#[experiment]`. `expected_panic` is the text of its `#[should_panic]`.
 #[track_caller]
-pub(crate) fn run_experiment(decl: &'static TestDecl, body: fn(&mut Experiment<'_>)) {
+pub(crate) fn run_experiment(
+    decl: &'static TestDecl,
+    body: fn(&mut Experiment<'_>),
+    expected_panic: Option<&'static str>,
+) {
     let subject = Subject::of(decl);
     let title = decl.name.replace('_', " ");
     let test = move |sim: &mut Sim| {
@@ -33,7 +37,7 @@ pub(crate) fn run_experiment(decl: &'static TestDecl, body: fn(&mut Experiment<'
         fail_on(&x, found.first());
         fail_on_failed_action(&x);
     };
-    let session = Session::begin(subject, decl, TestKind::Experiment, None);
+    let session = Session::begin(subject, decl, TestKind::Experiment, None, expected_panic);
     if session.is_elsewhere() {
         return;
     }
@@ -133,12 +137,15 @@ fn check_without(
 
 #[track_caller]
 fn session(mode: &'static FailureMode, kind: TestKind) -> Session {
+    let name = format!("{}::{}", mode.module(), kind.as_str());
+    // The session comes first, so that it records a failure of the checks.
+    let session =
+        Session::begin(Subject::named(&mode.decl, &name), &mode.decl, kind, Some((mode.id, mode.title)), None);
     super::registry::check().or_panic();
     if let Some(missing) = super::unwritten::missing(mode) {
         panic!("{missing}");
     }
-    let name = format!("{}::{}", mode.module(), kind.as_str());
-    Session::begin(Subject::named(&mode.decl, &name), &mode.decl, kind, Some((mode.id, mode.title)))
+    session
 }
 
 /// Runs the scenario through all phases.

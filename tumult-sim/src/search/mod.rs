@@ -32,6 +32,7 @@ mod pinned;
 mod portfolio;
 mod regressions;
 mod replay;
+mod result_files;
 mod runner;
 mod seeds;
 mod session;

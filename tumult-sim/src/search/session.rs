@@ -6,8 +6,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Once};
 use std::time::{Instant, SystemTime};
 
-use serde::Serialize;
-
 use super::artifacts;
 use super::builder::Search;
 use super::diagnose::{as_data, gaps};
@@ -17,6 +15,7 @@ use super::found::{Found, Seen};
 use super::isolation::{Isolation, Isolator, PATIENCE};
 use super::padding::Padding;
 use super::portfolio::Strategy;
+use super::result_files::ResultFiles;
 use super::runner::{Runner, Test};
 use super::seeds::Shard;
 use super::subject::{Subject, TestDecl};
@@ -26,15 +25,14 @@ use super::worker;
 use crate::base::{Error, OrPanic as _};
 use crate::context::{Cause, Failure};
 use crate::journal::recoveries::recoveries;
-use crate::journal::{Journal, RunRecord, history, store};
+use crate::journal::{Journal, RunRecord, history};
 use crate::phase::trend;
 
 /// One test: its declaration and the settings from the environment.
 #[derive(Debug)]
 pub(crate) struct Session {
     env: Environment,
-    /// The share of this machine, if the user divides the tests among several.
-    share: Option<Shard>,
+    files: ResultFiles,
     /// Whether another machine runs this test.
     is_elsewhere: bool,
     subject: Subject,
@@ -42,24 +40,13 @@ pub(crate) struct Session {
     kind: TestKind,
     /// ID and title of a failure mode.
     mode: Option<(&'static str, &'static str)>,
+    /// For a test with `#[should_panic]`: the text that its panic must contain, which may be empty.
+    expected_panic: Option<&'static str>,
     begun: Instant,
     /// Start by the wall clock, in nanoseconds since 1970.
     started_at: i64,
     /// Whether the summary was written.
     has_left: AtomicBool,
-}
-
-/// The file of a summary. `cargo tumult merge` reads the share, to notice that the results of a machine are missing.
-#[derive(Debug, Serialize)]
-struct Written<'a> {
-    #[serde(flatten)]
-    summary: &'a Summary,
-    /// Such as `2/5`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    share: Option<String>,
-    /// The options of cargo that select the features of the test, for the command that replays it.
-    #[serde(skip_serializing_if = "str::is_empty")]
-    features: &'a str,
 }
 
 /// The run that represents a test in its history.
@@ -71,7 +58,7 @@ struct Evidence {
 }
 
 impl Session {
-    /// Starts the session of a test.
+    /// Starts the session of a test, and records the start in its folder.
     ///
     /// # Panics
     /// Panics if a `TUMULT_…` variable has an invalid value.
@@ -81,6 +68,7 @@ impl Session {
         decl: &'static TestDecl,
         kind: TestKind,
         mode: Option<(&'static str, &'static str)>,
+        expected_panic: Option<&'static str>,
     ) -> Self {
         let mut env = Environment::of_process().or_panic();
         announce(&env);
@@ -91,10 +79,12 @@ impl Session {
         if let Some((_, folder)) = env.package.as_ref().filter(|(name, _)| *name == subject.package) {
             subject.manifest_dir.clone_from(folder);
         }
-        let share = Some(env.shard).filter(|shard| shard.count > 1);
-        let needs_all_seeds = matches!(kind, TestKind::Repro | TestKind::Prevent | TestKind::Recover)
+        let files = ResultFiles::new(&subject, env.out.as_deref(), Some(env.shard).filter(|shard| shard.count > 1));
+        let judges_all_seeds = matches!(kind, TestKind::Repro | TestKind::Prevent | TestKind::Recover)
             && env.seeds.is_none()
             && env.time_budget.is_none();
+        // The seed that fails as expected may be in any share.
+        let needs_all_seeds = judges_all_seeds || expected_panic.is_some();
         let is_elsewhere = (needs_all_seeds || Bounds::of(decl).is_ok_and(|bounds| bounds.faults.is_some()))
             && env.seed.is_none()
             && env.replay.is_none()
@@ -103,20 +93,33 @@ impl Session {
                 !shard.owns(&subject.id)
             };
         let (begun, started_at, has_left) = (Instant::now(), wall_clock(), AtomicBool::new(false));
-        Self { env, share, is_elsewhere, subject, decl, kind, mode, begun, started_at, has_left }
+        let session =
+            Self { env, files, is_elsewhere, subject, decl, kind, mode, expected_panic, begun, started_at, has_left };
+        if !worker::is_worker() {
+            // A folder that cannot be written is reported with the result.
+            let _ = session.files.start(&Summary { wall_ms: 0, ..session.without_runs("did not finish") });
+        }
+        session
     }
 
     /// Returns whether another machine runs this test, and then writes a summary without seeds.
     ///
     /// With `TUMULT_SHARD`, the seeds of most tests are divided among the machines. A test whose verdict depends on all
     /// its seeds runs as a whole on one of them.
+    ///
+    /// # Panics
+    /// Panics if another machine runs a test with `#[should_panic]`, since the test passes only by its panic.
     pub(crate) fn is_elsewhere(&self) -> bool {
-        if self.is_elsewhere
-            && let Err(error) = self.leave(&self.summary(&Found::nothing(), None, true), None)
-        {
+        if !self.is_elsewhere {
+            return false;
+        }
+        if let Err(error) = self.leave(&self.summary(&Found::nothing(), None, true), None, None) {
             eprintln!("note: {error}");
         }
-        self.is_elsewhere
+        if let Some(expected) = self.expected_panic {
+            std::panic::resume_unwind(Box::new(format!("another machine runs this test, which expects: {expected}")));
+        }
+        true
     }
 
     /// Returns whether only some of the declared seeds run, so that nothing can be concluded about all of them
@@ -159,8 +162,15 @@ impl Session {
         let held = found.failure().is_none() && together.is_ok();
         let shown = found.seen().iter().find(|seen| shows(seen));
         let evidence = self.evidence(found, shown, test);
-        let summary = self.summary(found, evidence.as_ref(), held);
-        let left = self.leave(&summary, evidence);
+        let summary = self.as_the_harness_judges(self.summary(found, evidence.as_ref(), held));
+        let seeds_left = self.seeds_left(found);
+        if let Some(left) = seeds_left {
+            let (test, ran) = (&self.subject.path, found.runs());
+            let note = format!("note: the time budget ended {test} after {ran} of {} seeds\n", ran + left);
+            // The harness would hide captured output of passing tests.
+            let _ = std::io::stderr().write_all(note.as_bytes());
+        }
+        let left = self.leave(&summary, seeds_left, evidence);
         // Failures of the runs come first: a file that could not be written must not hide them.
         found.assert_held();
         if let Err(what) = together {
@@ -171,6 +181,45 @@ impl Session {
             Err(error) => eprintln!("note: {error}"),
             Ok(()) => {}
         }
+    }
+
+    /// Returns the number of seeds that did not run, if the time budget ended the search. An exhaustive search says so itself.
+    fn seeds_left(&self, found: &Found) -> Option<u64> {
+        if self.env.time_budget.is_none() || found.failure().is_some() {
+            return None;
+        }
+        let search = self.search();
+        let left = search.cases.len().saturating_sub(found.runs());
+        (left > 0 && search.bounds.faults.is_none()).then_some(left)
+    }
+
+    /// Applies `#[should_panic]` to the summary of a search: the expected failure is a pass, and no failure is one.
+    fn as_the_harness_judges(&self, summary: Summary) -> Summary {
+        let Some(expected) = self.expected_panic else { return summary };
+        // The report is the message of the panic.
+        match &summary.report {
+            Some(report) if report.contains(expected) => {
+                Summary { status: Status::Passed, token: None, signature: None, page: None, report: None, ..summary }
+            }
+            Some(_) => summary,
+            None => {
+                let signature = Some(self.signature("no seed failed, but the test has `#[should_panic]`"));
+                Summary { status: Status::Failed, signature, ..summary }
+            }
+        }
+    }
+
+    /// Returns the summary of a test that failed for a reason outside its runs.
+    fn without_runs(&self, reason: &str) -> Summary {
+        Summary {
+            signature: Some(self.signature(reason)),
+            gaps: vec![],
+            ..self.summary(&Found::nothing(), None, false)
+        }
+    }
+
+    fn signature(&self, reason: &str) -> String {
+        format!("{} {}: {reason}", self.subject.package, self.subject.path)
     }
 
     fn summary(&self, found: &Found, evidence: Option<&Evidence>, held: bool) -> Summary {
@@ -240,24 +289,12 @@ impl Session {
     }
 
     /// Writes the summary, and the journal of the representative run.
-    fn leave(&self, summary: &Summary, evidence: Option<Evidence>) -> Result<(), Error> {
-        let folder = artifacts::folder(&self.subject, self.env.out.as_deref());
-        let share = self.share.map(|Shard { index, count }| format!("{index}/{count}"));
-        let written = Written { summary, share, features: self.subject.features };
-        let json = serde_json::to_vec_pretty(&written).expect("a summary is serializable");
+    fn leave(&self, summary: &Summary, seeds_left: Option<u64>, evidence: Option<Evidence>) -> Result<(), Error> {
         self.has_left.store(true, Ordering::Relaxed);
-        store::replace(&folder.join("summary.json"), &json)?;
-        // Tests with the same name in several crates of a package share the folder. With this copy, one that passes
-        // cannot hide one that fails from `cargo tumult merge`.
-        let copy = folder.join(format!("failed-{}.json", self.subject.own_crate()));
-        if summary.status == Status::Failed {
-            store::replace(&copy, &json)?;
-        } else {
-            let _ = std::fs::remove_file(copy);
-        }
+        self.files.finish(summary, seeds_left)?;
         let Some(Evidence { token, journal: Some(mut journal) }) = evidence else { return Ok(()) };
         journal.replay_token = Some(token);
-        self.keep(&folder, &journal)
+        self.keep(self.files.folder(), &journal)
     }
 
     /// Adds a journal to the history of its test. The record beside it has what a journal must not contain: the run's
@@ -274,15 +311,12 @@ impl Session {
     }
 }
 
-/// A share of a test that panics outside its runs leaves a summary too. Otherwise `cargo tumult merge` would not miss a
-/// test that does so on all machines.
+/// A test that panics outside its runs leaves a summary too. Otherwise it would count as killed.
 impl Drop for Session {
     fn drop(&mut self) {
-        if std::thread::panicking() && self.share.is_some() && !*self.has_left.get_mut() && !worker::is_worker() {
-            let signature = format!("{} {}: panicked outside its runs", self.subject.package, self.subject.path);
-            let summary = Summary { signature: Some(signature), ..self.summary(&Found::nothing(), None, false) };
+        if std::thread::panicking() && !*self.has_left.get_mut() && !worker::is_worker() {
             // The panic of the test is the more important error.
-            let _ = self.leave(&summary, None);
+            let _ = self.leave(&self.without_runs("panicked outside its runs"), None, None);
         }
     }
 }

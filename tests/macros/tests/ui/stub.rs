@@ -70,6 +70,11 @@ pub mod __private {
         body(&mut Sim);
     }
 
+    pub fn run_failing_test(decl: &'static TestDecl, body: fn(&mut Sim), expected: &'static str) {
+        assert!(!expected.is_empty(), "no text was passed");
+        run_test(decl, body);
+    }
+
     pub fn run_experiment(decl: &'static TestDecl, body: fn(&mut Experiment<'_>)) {
         assert_ne!(decl.seeds, Some(0));
         body(&mut Experiment(std::marker::PhantomData));
