@@ -205,14 +205,16 @@ fn ineffective_recovery_action_is_reported() {
 
 #[test]
 fn unfinished_failure_mode_lists_its_missing_parts() {
-    for test in [repro, prevent, recover] {
-        assert_eq!(
-            fails(test, &BEGUN),
-            "FM_999 is not written yet; missing:\n  \
+    unchecked("unfinished_failure_mode_lists_its_missing_parts", || {
+        for test in [repro, prevent, recover] {
+            assert_eq!(
+                fails(test, &BEGUN),
+                "FM_999 is not written yet; missing:\n  \
              tests/lab.rs: the first line of its documentation, which says what fails and why\n  \
              tests/lab.rs: the invariant that it violates, in place of INV_000; in spec.md as well\n  \
              tests/lab.rs: the scenario, which violates the invariant unless `x.guarded()` is true\n  \
              spec.md beside it: Trigger, Detection"
-        );
-    }
+            );
+        }
+    });
 }
