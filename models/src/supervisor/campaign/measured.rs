@@ -1,7 +1,8 @@
 //! The three `DiRT` scenarios as the source measured them: one after the other, in one run of the `legacy` system.
 //!
 //! The runner of the source has one thread. It reports the length of a scenario as its recovery time, and most of that
-//! length consists of fixed waits. Each wait is a constant here, and the figures result from them.
+//! length consists of fixed waits. Each wait is a constant here. The waits are inferred from the times that the source
+//! reports, so the lengths are no independent results; the number of restarts is one.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -32,8 +33,6 @@ const WATCHED: Duration = Duration::from_secs(30);
 const LOADED: Duration = Duration::from_secs(5);
 /// The pause after each scenario.
 const PAUSE: Duration = Duration::from_secs(2);
-/// The time in which the runner writes its files. The source does not state it: it is the rest of the total.
-const WRITES: Duration = Duration::from_millis(200);
 /// The share of the CPU time that one busy thread uses on eight cores.
 const ONE_THREAD: f64 = 0.125;
 
@@ -48,7 +47,7 @@ const BURN: &str = "runner.burn";
 pub struct Measured {
     /// The start and the length of each scenario.
     pub lengths: Vec<(Scenario, Time, Duration)>,
-    /// The length of the whole measurement.
+    /// The length of the scenarios and their pauses.
     pub total: Duration,
     /// The number of restarts that the control plane counts at the end.
     pub restarts: u32,
@@ -134,7 +133,6 @@ fn runner(
                 sleep(PAUSE).await;
             }
             monitor.abort();
-            thread.block(WRITES).await;
             let restarts = collector.status.read(Status::restarts);
             total.update(|total| *total = (now() - begun, restarts));
             std::future::pending::<()>().await;

@@ -16,12 +16,25 @@ fn settings(loads_disk: bool) -> Settings {
 }
 
 #[test]
-fn legacy_system_has_the_figures_of_the_source() {
+fn legacy_system_restarts_its_kernels_as_often_as_the_source() {
+    // The number follows from the policy, not from the waits of the runner.
+    assert_eq!(measure(1, Policy::LEGACY.check_every).restarts, 51);
+}
+
+/// The waits are inputs that are inferred from these figures, so this test checks the runner and reproduces nothing.
+#[test]
+fn runner_follows_the_timeline_of_the_source() {
     let measured = measure(1, Policy::LEGACY.check_every);
     let rounded = |time: Duration| (time.as_secs_f64() * 10.0).round() / 10.0;
     let lengths: Vec<_> = measured.lengths.iter().map(|(scenario, _, length)| (*scenario, rounded(*length))).collect();
     assert_eq!(lengths, [(Scenario::Dirt01, 180.2), (Scenario::Dirt02, 0.2), (Scenario::Dirt03, 40.2)]);
-    assert_eq!((rounded(measured.total), measured.collected.dumps.len(), measured.restarts), (226.8, 46, 51));
+    assert_eq!(measured.collected.dumps.len(), 46);
+    let scenarios: Duration = measured.lengths.iter().map(|(_, _, length)| *length).sum();
+    assert_eq!(
+        measured.total,
+        scenarios + Duration::from_secs(3 * 2),
+        "the total has only the scenarios and their pauses"
+    );
     let passed: Vec<bool> = Outcome::measured(&measured).iter().map(Outcome::is_passed).collect();
     assert_eq!(passed, [false, true, true]);
 }
