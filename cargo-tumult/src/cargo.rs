@@ -42,7 +42,10 @@ pub(crate) fn test(args: &[String], variables: &[(&str, PathBuf)]) -> Result<Tes
     // that it announces.
     let (reader, writer) = std::io::pipe().map_err(failed)?;
     let mut command = command();
-    command.arg("test").args(progress.has_colours().then_some("--color=always")).args(args);
+    command
+        .args(["test", "--message-format=json-render-diagnostics"])
+        .args(progress.has_colours().then_some("--color=always"))
+        .args(args);
     command.envs(variables.iter().map(|(name, value)| (name, value)));
     command.stdin(Stdio::null()).stdout(writer.try_clone().map_err(failed)?).stderr(writer);
     let mut child = command.spawn().map_err(|e| not_started(&e))?;
@@ -58,6 +61,14 @@ pub(crate) fn test(args: &[String], variables: &[(&str, PathBuf)]) -> Result<Tes
     }
     let success = child.wait().map_err(failed)?.success();
     Ok(Tested { success, lines })
+}
+
+/// Returns whether `cargo test` with these arguments selects a test. The arguments must contain `--`.
+pub(crate) fn selects_a_test(args: &[String]) -> Result<bool, Error> {
+    let args: Vec<&str> = args.iter().map(String::as_str).collect();
+    // Other test runners read this list too, so its form is stable: `NAME: test` for each test.
+    let list = ask(&[&["test"], &args[..], &["--list"]].concat())?;
+    Ok(list.lines().any(|line| line.ends_with(": test")))
 }
 
 fn not_started(error: &std::io::Error) -> Error {

@@ -23,6 +23,7 @@ use crate::error::Error;
 use crate::frameworks::{Framework, is_evidence, is_reproduction};
 use crate::human::date;
 use crate::output::{line, print, say};
+use crate::text::visible;
 use crate::workspace;
 
 /// The statement with which each report begins.
@@ -138,7 +139,7 @@ impl Report {
             Format::Json => return Ok(serde_json::to_string_pretty(self).expect("it has no maps") + "\n"),
         };
         let text = text.map_err(|e| Error::new(format!("create the report: {e}")))?;
-        Ok(text.trim_end().to_owned() + "\n")
+        Ok(visible(text.trim_end()) + "\n")
     }
 
     /// Returns the IDs of the requirements without evidence.
@@ -221,11 +222,6 @@ fn unescaped(text: &str) -> String {
     text.replace("&#60;", "<").replace("&#62;", ">").replace("&#34;", "\"").replace("&#39;", "'").replace("&#38;", "&")
 }
 
-/// Escapes the text of a Markdown table cell.
-fn cell(text: &str) -> String {
-    text.replace('\\', "\\\\").replace('|', "\\|").replace(['\n', '\r'], " ")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -270,9 +266,27 @@ mod tests {
         let md = report().text(Format::Md).unwrap();
         assert!(md.contains("Without evidence: Art. 25"), "{md}");
         assert!(md.find("## Art. 25").unwrap() < md.find("## Art. 11").unwrap(), "{md}");
-        assert!(md.contains(r"a \| b <script>"), "{md}");
+        assert!(md.contains(r"a \| b \<script\>"), "{md}");
         let html = report().text(Format::Html).unwrap();
         assert!(!html.contains("<script>") && html.contains("Without evidence"), "{html}");
+    }
+
+    #[test]
+    fn no_text_of_a_user_is_markup_in_markdown() {
+        const TEXT: &str = "Vec<u8> <script>alert(1)</script> ![i](x)\n```\n# title\u{1b}";
+        let mut report = report();
+        let item = &mut report.requirements[1].evidence[0];
+        (item.experiment, item.target, item.journal) = (TEXT.into(), TEXT.into(), TEXT.into());
+        (report.skipped, report.folder) = (vec![TEXT.into()], TEXT.into());
+        let md = report.text(Format::Md).unwrap();
+        let (text, digests) = md.split_once("\n```text\n").unwrap();
+        assert_eq!(
+            text.matches(r"Vec\<u8\> \<script\>alert(1)\</script\> !\[i\](x) \`\`\` \# title").count(),
+            5,
+            "{md}"
+        );
+        assert_eq!(digests.lines().count(), 3, "two digests and the end of the block: {md}");
+        assert!(!md.contains('\u{1b}'));
     }
 
     #[test]

@@ -7,13 +7,11 @@
 //!
 //! A run also counts for a listed requirement that its author names with `x.regulatory(…)`.
 
-use std::fs;
-
 use clap::ValueEnum;
 use tumult_sim::journal::{Journal, Status, Stored};
 use tumult_sim::search::TestKind;
 
-use crate::summaries;
+use crate::record::Record;
 
 /// A regulatory framework.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -104,8 +102,7 @@ pub(crate) fn is_evidence(stored: &Stored, framework: Framework, id: &str, capab
 pub(crate) fn is_reproduction(stored: &Stored) -> bool {
     // The run's folder is `TEST/runs/NUMBER`.
     let Some(test) = stored.folder.ancestors().nth(2) else { return false };
-    let summary = fs::read_to_string(test.join("summary.json")).ok().and_then(|json| summaries::parse(&json).ok());
-    match summary {
+    match Record::read(&test.join("summary.json")).ok() {
         Some(summary) => summary.kind == TestKind::Repro,
         None => test.file_name().is_some_and(|name| name.to_string_lossy().ends_with("-repro")),
     }

@@ -7,11 +7,12 @@ use std::path::{Path, PathBuf};
 
 use tumult_sim::search::Summary;
 
+use crate::record::Record;
 use crate::workspace::{Package, Workspace};
 
 /// Removes the results of deleted tests from `summaries` and returns them. A test of a package that is not in the
 /// workspace is kept.
-pub(crate) fn split(summaries: &mut Vec<Summary>, workspace: &Workspace) -> Vec<Summary> {
+pub(crate) fn split(summaries: &mut Vec<Record>, workspace: &Workspace) -> Vec<Record> {
     let mut words: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     summaries
         .extract_if(.., |summary| {

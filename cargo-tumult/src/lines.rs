@@ -1,10 +1,12 @@
 //! Parser for the output of `cargo test`: build steps, finished tests, and lines to show.
 //!
 //! The output of cargo and of the test harness is not a stable format. It is therefore used only for the progress
-//! display and for the names of failed tests; cargo's exit code determines whether something failed. Unknown lines,
-//! such as a report, a compiler error or a crash, must always be shown.
+//! display and for the number and the names of tests. Cargo's JSON messages say whether the build succeeded, and its exit
+//! code whether a test failed. Unknown lines, such as a report, a compiler error or a crash, must always be shown.
 
 use std::collections::BTreeSet;
+
+use serde::Deserialize;
 
 /// The meaning of a line.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,6 +23,16 @@ pub(crate) enum Event {
     Show,
     /// The line can be hidden: the final table contains its information.
     Quiet,
+    /// A JSON message of cargo, which is not meant for people.
+    Message,
+}
+
+/// A JSON message of cargo.
+#[derive(Debug, Deserialize)]
+struct Message {
+    reason: String,
+    #[serde(default)]
+    success: bool,
 }
 
 /// The part of the harness's output to which a line belongs.
@@ -40,8 +52,10 @@ enum Part {
 #[derive(Debug, Default)]
 pub(crate) struct Lines {
     part: Part,
-    /// Whether a test binary was started, which means that the build succeeded.
-    pub(crate) built: bool,
+    /// Whether the build succeeded; `None` until it has ended.
+    built: Option<bool>,
+    /// Number of finished tests of the earlier test binaries.
+    ran_before: u64,
     /// Number of finished tests.
     pub(crate) ran: u64,
     /// Names of the failed tests.
@@ -51,6 +65,12 @@ pub(crate) struct Lines {
 impl Lines {
     /// Parses the next line, which must have no colour codes and no line ending.
     pub(crate) fn next(&mut self, line: &str) -> Event {
+        if self.built.is_none()
+            && let Ok(message) = serde_json::from_str::<Message>(line)
+        {
+            self.built = (message.reason == "build-finished").then_some(message.success);
+            return Event::Message;
+        }
         match self.part {
             Part::Outside => self.outside(line),
             Part::Tests => self.tests(line),
@@ -58,16 +78,28 @@ impl Lines {
         }
     }
 
+    /// Returns whether the build succeeded.
+    pub(crate) fn is_built(&self) -> bool {
+        self.built == Some(true)
+    }
+
+    /// Reads the last line of a test binary, such as `ok. 2 passed; 1 failed; 0 ignored`. It also counts the tests that
+    /// have no line of their own: in quiet mode, or if their output is not captured.
+    fn result(&mut self, line: &str) -> Event {
+        let words: Vec<&str> = line.split([' ', ';']).collect();
+        let counts = words.windows(2).filter(|pair| matches!(pair[1], "passed" | "failed"));
+        let ran = counts.filter_map(|pair| pair[0].parse().ok()).fold(self.ran_before, u64::saturating_add);
+        (self.ran, self.part) = (self.ran.max(ran), Part::Outside);
+        Event::Quiet
+    }
+
     fn outside(&mut self, line: &str) -> Event {
         if let Some(n) = begins(line) {
-            self.part = Part::Tests;
+            (self.part, self.ran_before) = (Part::Tests, self.ran);
             return Event::Begin(n);
         }
         match status(line) {
-            Some(("Running", rest)) => {
-                self.built = true;
-                Event::Target(rest.split(" (").next().unwrap_or(rest).to_owned())
-            }
+            Some(("Running", rest)) => Event::Target(rest.split(" (").next().unwrap_or(rest).to_owned()),
             Some((verb, rest)) => Event::Step(format!("{verb} {rest}")),
             None if line.is_empty() => Event::Quiet,
             None => Event::Show,
@@ -91,10 +123,7 @@ impl Lines {
                 self.part = Part::Reports;
                 Event::Quiet
             }
-            _ if line.starts_with("test result: ") => {
-                self.part = Part::Outside;
-                Event::Quiet
-            }
+            _ if line.starts_with("test result: ") => self.result(line),
             // The test binary crashed, and cargo continues with the next one.
             _ if status(line).is_some() => {
                 self.part = Part::Outside;
@@ -106,8 +135,7 @@ impl Lines {
 
     fn failures(&mut self, line: &str) -> Event {
         if line.starts_with("test result: ") {
-            self.part = Part::Outside;
-            return Event::Quiet;
+            return self.result(line);
         }
         if line == "failures:" {
             self.part = Part::Names;
@@ -149,6 +177,8 @@ mod tests {
     fn passing_tests_are_counted_and_hidden() {
         let text = "   Compiling kv v0.1.0 (/kv)
     Finished `test` profile [optimized] target(s) in 2.17s
+{\"reason\":\"compiler-artifact\"}
+{\"reason\":\"build-finished\",\"success\":true}
      Running unittests src/lib.rs (target/debug/deps/kv-0123)
 
 running 3 tests
@@ -161,7 +191,7 @@ test result: ok. 2 passed; 0 failed; 1 ignored; 0 measured; 0 filtered out; fini
 ";
         let (shown, lines) = read(text);
         assert_eq!(shown, [""; 0]);
-        assert!(lines.built && lines.failed.is_empty());
+        assert!(lines.is_built() && lines.failed.is_empty());
         assert_eq!(lines.ran, 2);
     }
 
@@ -214,10 +244,27 @@ error: test failed, to rerun pass `-p kv --lib`
     }
 
     #[test]
+    fn tests_without_lines_of_their_own_are_counted() {
+        let result = "\ntest result: ok. 2 passed; 0 failed; 1 ignored\n";
+        let (_, lines) =
+            read(&format!("running 3 tests\n..i{result}running 2 tests\ntest a ... note\nok\ntest b ... ok{result}"));
+        assert_eq!(lines.ran, 4);
+    }
+
+    #[test]
+    fn only_the_message_of_cargo_ends_the_build() {
+        let finished = |success| format!("{{\"reason\":\"build-finished\",\"success\":{success}}}\n");
+        assert!(!read(&finished(false)).1.is_built());
+        let text = finished(true) + &finished(false);
+        let (shown, lines) = read(&text);
+        assert!(lines.is_built() && shown.len() == 1, "the second line is the output of a test");
+    }
+
+    #[test]
     fn compiler_errors_and_crashes_are_shown() {
         let (shown, lines) = read("   Compiling kv v0.1.0\nerror[E0425]: cannot find value `x`\n --> src/lib.rs:1:1\n");
         assert_eq!(shown, ["error[E0425]: cannot find value `x`", " --> src/lib.rs:1:1"]);
-        assert!(!lines.built);
+        assert!(!lines.is_built());
         let crash = "     Running tests/a.rs (a-1)\nrunning 2 tests\nthread 'a' has overflowed its stack\nerror: test failed\n     \
                      Running tests/b.rs (b-1)\nrunning 1 test\ntest b ... ok\n";
         let (shown, lines) = read(crash);

@@ -25,11 +25,13 @@ mod output;
 mod pictures;
 mod pin;
 mod progress;
+mod record;
 mod replay;
 mod report;
 mod run;
 mod summaries;
 mod table;
+mod text;
 mod workspace;
 
 use std::process::ExitCode;

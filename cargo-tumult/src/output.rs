@@ -2,11 +2,14 @@
 //!
 //! `println!` panics if the reader closes the pipe, as `head` does, or if the disk is full. *Must never* panic here, and
 //! *must never* report success if the output is incomplete.
+//!
+//! Most lines contain text of users, so control characters are written as escapes.
 
 use std::fmt::Display;
 use std::io::{self, ErrorKind, Write as _};
 
 use crate::error::Error;
+use crate::text::visible;
 
 /// Writes a text to standard output.
 ///
@@ -14,6 +17,11 @@ use crate::error::Error;
 /// Fails if the text cannot be written, for example because the disk is full. A closed pipe is not an error: the reader
 /// has read enough.
 pub(crate) fn print(text: impl Display) -> Result<(), Error> {
+    print_styled(&visible(&text.to_string()))
+}
+
+/// Like [`print()`], for text with colours. The caller has escaped the text of users.
+pub(crate) fn print_styled(text: &str) -> Result<(), Error> {
     let mut out = io::stdout().lock();
     match write!(out, "{text}").and_then(|()| out.flush()) {
         Err(e) if e.kind() != ErrorKind::BrokenPipe => Err(Error::new(format!("write to standard output: {e}"))),
@@ -31,5 +39,10 @@ pub(crate) fn line(text: impl Display) -> Result<(), Error> {
 
 /// Writes a line to standard error. Write errors are ignored, since there is no other place to report them.
 pub(crate) fn say(text: impl Display) {
+    pass_on(&visible(&text.to_string()));
+}
+
+/// Like [`say`], for a line of cargo or of a test, which looks as it does with `cargo test`.
+pub(crate) fn pass_on(text: &str) {
     let _ = writeln!(io::stderr().lock(), "{text}");
 }

@@ -3,17 +3,15 @@
 //!
 //! The command must never save a run that passes: a regression test that has never failed proves nothing.
 
-use std::fs;
 use std::process::ExitCode;
 
-use tumult_sim::search::{Regressions, Summary};
+use tumult_sim::search::Regressions;
 
 use crate::args::{Features, Pin};
 use crate::error::Error;
 use crate::output;
 use crate::replay::Token;
 use crate::run::below_here;
-use crate::summaries::{self, Since};
 use crate::workspace::Workspace;
 
 /// Time limit for the explanation of the run, the same as in a test. `TUMULT_EXPLAIN` overrides it.
@@ -53,21 +51,17 @@ fn regressions(token: &Token, workspace: &Workspace) -> Result<Regressions, Erro
 
 /// Repeats the run and returns its report. Fails if the run passes.
 fn report(token: &Token, workspace: &Workspace, features: &Features) -> Result<String, Error> {
-    let out = workspace.out()?;
-    let since = Since::now(&out)?;
-    let mut variables = vec![("TUMULT_OUT", out.clone())];
-    variables.extend(std::env::var_os("TUMULT_EXPLAIN").is_none().then(|| ("TUMULT_EXPLAIN", EXPLAIN.into())));
+    let explain = std::env::var_os("TUMULT_EXPLAIN").is_none().then(|| ("TUMULT_EXPLAIN", EXPLAIN.into()));
     let path = &token.says.path;
-    if token.run(workspace, features, &variables)? {
+    let replayed = token.run(workspace, features, explain.as_slice())?;
+    if replayed.passes {
         return Err(Error::new(format!(
             "pin: {path} passes with this run, so there is nothing to pin; check out the commit at which it fails"
         )));
     }
-    let file = Summary::path(&out, &token.says.package, path);
-    let fresh = since.has(&file).unwrap_or(false);
-    let summary = fs::read_to_string(&file).ok().filter(|_| fresh).and_then(|json| summaries::parse(&json).ok());
-    let report = summary
-        .and_then(|summary| summary.report)
+    let report = replayed
+        .record
+        .and_then(|record| record.summary.report)
         .ok_or_else(|| Error::new(format!("pin: {path} failed without a report; see its output above")))?;
     // A run that is not deterministic is no reliable regression test.
     if part(&report, "SOUND").iter().any(|line| line.starts_with("SOUND   no")) {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use indicatif::{ProgressBar, ProgressStyle};
 
 use crate::lines::Event;
-use crate::output::say;
+use crate::output::pass_on;
 
 const BUILDING: &str = "{spinner} {wide_msg} {elapsed}";
 const TESTING: &str = "{spinner} [{bar:30}] {pos}/{len} {wide_msg} {elapsed}";
@@ -39,7 +39,10 @@ impl Progress {
 
     /// Displays an event, or the line itself.
     pub(crate) fn show(&mut self, event: Event, line: &str) {
-        let Some(bar) = &self.bar else { return say(line) };
+        if event == Event::Message {
+            return;
+        }
+        let Some(bar) = &self.bar else { return pass_on(line) };
         match event {
             Event::Step(step) => {
                 if let Some(name) = step.strip_prefix("Compiling ") {
@@ -64,8 +67,8 @@ impl Progress {
                 bar.inc(1);
                 bar.set_message(format!("{}: {test}", self.target));
             }
-            Event::Show => bar.suspend(|| say(line)),
-            Event::Quiet => {}
+            Event::Show => bar.suspend(|| pass_on(line)),
+            Event::Quiet | Event::Message => {}
         }
     }
 }

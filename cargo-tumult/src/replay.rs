@@ -11,6 +11,9 @@ use crate::args::{Features, Replay};
 use crate::cargo;
 use crate::error::Error;
 use crate::output::{self, say};
+use crate::record::Record;
+use crate::summaries::{self, Since};
+use crate::text::shell_words;
 use crate::workspace::Workspace;
 
 /// A replay token: its text, which the test gets, and its content.
@@ -55,37 +58,55 @@ impl Token {
     pub(crate) fn command(&self, workspace: &Workspace, features: &Features) -> String {
         let says = &self.says;
         // If the test is not in this workspace, return a command for the workspace that contains it.
-        let arguments = self
-            .arguments(workspace)
-            .map_or_else(|_| format!("-p {} -- --exact {}", says.package, says.path), |arguments| arguments.join(" "));
-        let features: String = features.options().into_iter().map(|word| word + " ").collect();
-        format!("TUMULT_REPLAY={} cargo test {features}{arguments}", self.text)
+        let elsewhere = |_| ["-p", &says.package, "--", "--exact", &says.path].map(str::to_owned).to_vec();
+        let arguments = [features.options(), self.arguments(workspace).unwrap_or_else(elsewhere)].concat();
+        format!("TUMULT_REPLAY={} cargo test {}", shell_words([&self.text]), shell_words(arguments))
     }
 
-    /// Repeats the run with these additional environment variables. Returns whether the test passed.
+    /// Repeats the run with these additional environment variables.
+    ///
+    /// The verdict comes from cargo's exit code and from the result file of the test, never from text for people, which
+    /// depends on the user's settings.
     pub(crate) fn run(
         &self,
         workspace: &Workspace,
         features: &Features,
         variables: &[(&str, PathBuf)],
-    ) -> Result<bool, Error> {
-        let mut arguments = features.options();
-        arguments.extend(self.arguments(workspace)?);
-        for warning in &self.says.warnings {
+    ) -> Result<Replayed, Error> {
+        let search::Replay { package, path, warnings, .. } = &self.says;
+        let arguments = [features.options(), self.arguments(workspace)?, vec!["--include-ignored".to_owned()]].concat();
+        for warning in warnings {
             say(format_args!("note: {warning}"));
         }
-        let mut all = vec![("TUMULT_REPLAY", self.text.as_str().into())];
+        let out = workspace.out()?;
+        let since = Since::now(&out)?;
+        let mut all = vec![("TUMULT_REPLAY", self.text.as_str().into()), ("TUMULT_OUT", out.clone())];
         all.extend_from_slice(variables);
         let tested = cargo::test(&arguments, &all)?;
-        match (tested.success, tested.lines.built) {
-            (true, _) if tested.lines.ran == 0 => Err(Error::new(format!(
-                "replay: the test `{}` no longer exists; check out the commit at which the token was created",
-                self.says.path
+        if !tested.lines.is_built() {
+            return Err(Error::new("build the test: see cargo's message above"));
+        }
+        let record = summaries::of_test(&out, package, path, since);
+        match &record {
+            None if tested.success && !cargo::selects_a_test(&arguments)? => Err(Error::new(format!(
+                "replay: the test `{path}` no longer exists, or needs other features; add `--features`, or check out the \
+                 commit at which the token was created"
             ))),
-            (success, true) => Ok(success),
-            (_, false) => Err(Error::new("build the test: see cargo's message above")),
+            // A test that did not finish was ended by its run, for example with a stack overflow.
+            Some(record) if !record.has_verdict() && !record.is_unfinished => {
+                Err(Error::new(format!("replay: the test `{path}` panicked outside its run; see its message above")))
+            }
+            _ => Ok(Replayed { passes: tested.success, record }),
         }
     }
+}
+
+/// The result of a repeated run.
+#[derive(Debug)]
+pub(crate) struct Replayed {
+    pub(crate) passes: bool,
+    /// The result file, if the test wrote one.
+    pub(crate) record: Option<Record>,
 }
 
 /// Repeats the run and prints whether it passes.
@@ -97,18 +118,17 @@ pub(crate) fn replay(args: &Replay) -> Result<ExitCode, Error> {
         // The test writes the trace to a file, because its own output contains that of cargo and the harness.
         let out = workspace.out()?;
         let failed = |e: io::Error| Error::new(format!("keep the trace in {}: {e}", out.display()));
-        fs::create_dir_all(&out).map_err(failed)?;
         let file = out.join(format!(".trace-{}", std::process::id()));
         let passes = args.token.run(&workspace, &args.features, &[("TUMULT_TRACE", file.clone())]);
         let trace = fs::read_to_string(&file);
         let _ = fs::remove_file(&file);
-        let passes = passes?;
+        let passes = passes?.passes;
         output::print(trace.map_err(failed)?)?;
         // Standard output contains only the trace, so that it can be piped.
         say(verdict(passes));
         passes
     } else {
-        let passes = args.token.run(&workspace, &args.features, &[])?;
+        let passes = args.token.run(&workspace, &args.features, &[])?.passes;
         output::line(verdict(passes))?;
         passes
     };

@@ -10,14 +10,15 @@ use std::time::Duration;
 
 use askama::Template as _;
 use tumult_sim::journal;
-use tumult_sim::search::{Status, Summary};
 
 use crate::error::Error;
 use crate::gone;
 use crate::human::duration;
 use crate::output::{line, say};
 use crate::pictures::{Named, gallery};
-use crate::summaries::{Since, Summaries};
+use crate::record::{Record, total};
+use crate::summaries::Summaries;
+use crate::text::visible;
 use crate::workspace::{self, Workspace};
 
 /// The template of the page. It escapes the text that comes from tests.
@@ -25,7 +26,9 @@ use crate::workspace::{self, Workspace};
 #[template(path = "report.html")]
 struct Page {
     tests: Vec<Row>,
+    /// Number of tests that failed or did not finish, and of the latter alone.
     failed: usize,
+    unfinished: usize,
     seeds: u64,
     virtual_time: String,
     signatures: Vec<Signature>,
@@ -39,8 +42,7 @@ const PICTURES: &str = "pictures";
 /// A test.
 #[derive(Debug)]
 struct Row {
-    summary: Summary,
-    failed: bool,
+    summary: Record,
     met: String,
     violated: String,
     score: String,
@@ -67,7 +69,7 @@ struct Gap {
 /// Writes the page and prints its path.
 pub(crate) fn report() -> Result<ExitCode, Error> {
     let out = workspace::artifacts()?;
-    let mut summaries = Summaries::read(&out, &packages(&out), Since::EVER);
+    let mut summaries = Summaries::latest(&out, &packages(&out));
     let history = journal::history(&out);
     for skipped in
         summaries.skipped.iter().map(ToString::to_string).chain(history.skipped.iter().map(ToString::to_string))
@@ -76,19 +78,22 @@ pub(crate) fn report() -> Result<ExitCode, Error> {
     }
     if let Ok((workspace, _)) = Workspace::here() {
         for gone in gone::split(&mut summaries.read, &workspace) {
-            let (package, test) = (gone.package, gone.test);
-            say(format_args!("note: left out {package} {test}: the source code no longer contains this test"));
+            say(format_args!("note: left out {}: the source code no longer contains this test", gone.full_name()));
         }
     }
     let pictures = gallery(&history.runs, &out)?;
     if summaries.read.is_empty() && pictures.is_empty() {
         return Err(Error::new(format!("find test results in {}: run `cargo tumult run` first", out.display())));
     }
+    let unfinished: Vec<String> = summaries.read.iter().filter(|s| s.is_unfinished).map(Record::full_name).collect();
     let file = out.join("report.html");
     draw(&out.join(PICTURES), &pictures)?;
     let text =
         Page::of(summaries.read, pictures, &out).render().map_err(|e| Error::new(format!("create the page: {e}")))?;
-    fs::write(&file, text).map_err(|e| Error::new(format!("write {}: {e}", file.display())))?;
+    fs::write(&file, visible(&text)).map_err(|e| Error::new(format!("write {}: {e}", file.display())))?;
+    for test in unfinished {
+        say(format_args!("note: {test} did not finish: it is still running, or its process was killed or crashed"));
+    }
     line(file.display())?;
     Ok(ExitCode::SUCCESS)
 }
@@ -104,7 +109,7 @@ fn draw(folder: &Path, pictures: &[Named]) -> Result<(), Error> {
     fs::create_dir_all(folder).map_err(|e| fail(folder, e))?;
     for named in pictures {
         let path = folder.join(&named.file);
-        fs::write(&path, &named.picture.svg).map_err(|e| fail(&path, e))?;
+        fs::write(&path, visible(&named.picture.svg)).map_err(|e| fail(&path, e))?;
     }
     Ok(())
 }
@@ -118,16 +123,13 @@ fn packages(out: &Path) -> Vec<String> {
 }
 
 impl Page {
-    fn of(summaries: Vec<Summary>, pictures: Vec<Named>, out: &Path) -> Self {
+    fn of(summaries: Vec<Record>, pictures: Vec<Named>, out: &Path) -> Self {
         let mut signatures = BTreeMap::<String, Vec<_>>::new();
         let mut gaps = BTreeMap::<(String, String), usize>::new();
         let mut runs = BTreeMap::<String, usize>::new();
         for s in &summaries {
             if let Some(signature) = &s.signature {
-                signatures
-                    .entry(signature.clone())
-                    .or_default()
-                    .push((format!("{} {}", s.package, s.test), page(s, out)));
+                signatures.entry(signature.clone()).or_default().push((s.full_name(), page(s, out)));
             }
             // Without seeds, another machine runs the test.
             *runs.entry(s.package.clone()).or_default() += usize::from(s.seeds > 0);
@@ -138,11 +140,10 @@ impl Page {
         // A single test reaches only some sites, so a gap is a site that every test of the package missed.
         let gaps = gaps.into_iter().filter(|((package, _), count)| runs.get(package) == Some(count));
         Self {
-            failed: summaries.iter().filter(|s| s.status == Status::Failed).count(),
-            seeds: summaries.iter().map(|s| s.seeds).sum(),
-            virtual_time: duration(Duration::from_nanos(
-                summaries.iter().fold(0, |n, s| n.saturating_add(s.virtual_ns)),
-            )),
+            failed: summaries.iter().filter(|s| s.is_failed()).count(),
+            unfinished: summaries.iter().filter(|s| s.is_unfinished).count(),
+            seeds: total(summaries.iter().map(|s| s.seeds)),
+            virtual_time: duration(Duration::from_nanos(total(summaries.iter().map(|s| s.virtual_ns)))),
             signatures: signatures.into_iter().map(|(text, tests)| Signature { text, tests }).collect(),
             gaps: gaps.map(|((package, line), _)| Gap { package, line }).collect(),
             pictures,
@@ -152,16 +153,14 @@ impl Page {
 }
 
 /// Returns the path of the page of a test's failing run, if the file exists.
-fn page(s: &Summary, out: &Path) -> Option<String> {
-    let path = format!("{}/{}/{}", s.package, s.test.replace("::", "-"), s.page.as_ref()?);
-    out.join(&path).is_file().then_some(path)
+fn page(s: &Record, out: &Path) -> Option<String> {
+    Some(s.page_below(out)?.iter().map(|name| name.to_string_lossy()).collect::<Vec<_>>().join("/"))
 }
 
 impl Row {
-    fn of(summary: Summary, out: &Path) -> Self {
+    fn of(summary: Record, out: &Path) -> Self {
         let violated: Vec<String> = summary.violated.iter().map(|(id, seeds)| format!("{id} in {seeds}")).collect();
         Self {
-            failed: summary.status == Status::Failed,
             met: summary.met.map_or_else(String::new, |met| format!("{met} of {}", summary.seeds)),
             violated: violated.join(", "),
             score: summary.score.map_or_else(String::new, |score| format!("{score:.2}")),
@@ -175,6 +174,8 @@ impl Row {
 
 #[cfg(test)]
 mod tests {
+    use tumult_sim::search::{Status, Summary};
+
     use super::*;
     use crate::table::tests::summary;
 
@@ -188,7 +189,7 @@ mod tests {
             ..summary()
         };
         let other = Summary { gaps: vec![gap("snapshot")], ..summary() };
-        let page = Page::of(vec![one, other], vec![], Path::new("/nowhere"));
+        let page = Page::of(vec![one.into(), other.into()], vec![], Path::new("/nowhere"));
         assert_eq!((page.failed, page.gaps.len(), page.signatures.len()), (1, 1, 1));
         let text = page.render().unwrap();
         assert!(!text.contains("<script>alert"), "{text}");

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-use tumult_sim::search::{Summary, TestKind};
+use tumult_sim::search::TestKind;
 
 use crate::args::Run;
 use crate::bundle;
@@ -13,10 +13,12 @@ use crate::campaign;
 use crate::cargo::{self, Tested};
 use crate::error::Error;
 use crate::human::{self, duration};
-use crate::output::{line, say};
+use crate::output::{line, print_styled, say};
+use crate::record::Record;
 use crate::replay::Token;
 use crate::summaries::{Since, Summaries};
 use crate::table;
+use crate::text::shell_words;
 use crate::workspace::Workspace;
 
 /// Runs the tests.
@@ -35,24 +37,32 @@ pub(crate) fn run(args: &Run) -> Result<ExitCode, Error> {
     let modes = bundle::modes(packages.iter().filter_map(|name| workspace.package(name)));
     let filters = args.filter.as_ref().map_or_else(Vec::new, |filter| filters(filter, &modes));
     let tested = cargo::test(&arguments(args, &packages, &filters), &variables(args, &out))?;
-    if !tested.success && !tested.lines.built {
+    if !tested.success && !tested.lines.is_built() {
         return Err(Error::new("build the tests: see cargo's message above"));
     }
-    if tested.success && tested.lines.ran == 0 {
+    let mut summaries = Summaries::worst(&out, &packages, since);
+    if tested.success {
+        // All tests of this run have finished, so the others belong to another process.
+        summaries.read.retain(|record| !record.is_unfinished);
+    }
+    if tested.success && tested.lines.ran == 0 && summaries.read.is_empty() {
         return Err(nothing_ran(args.filter.as_deref(), &packages, &modes));
     }
-    let summaries = Summaries::read(&out, &packages, since);
     for skipped in &summaries.skipped {
         say(format_args!("note: skipped {skipped}"));
     }
-    let command = |s: &Summary, token: &str| match token.parse::<Token>() {
-        Ok(token) => token.command(&workspace, &args.features),
-        Err(_) => format!("TUMULT_REPLAY={token} cargo test -p {} -- --exact {}", s.package, s.test),
+    let command = |s: &Record| {
+        let token = s.token.as_ref()?;
+        if let Ok(token) = token.parse::<Token>() {
+            return Some(token.command(&workspace, &args.features));
+        }
+        let arguments = shell_words(["-p", &s.package, "--", "--exact", &s.test]);
+        Some(format!("TUMULT_REPLAY={} cargo test {arguments}", shell_words([token])))
     };
     let table = table::render(&summaries.read, &tested.lines.failed, command);
     if !table.is_empty() {
         // `console` detects whether standard output supports colours.
-        line(table.replace("FAILED", &console::style("FAILED").red().bold().to_string()))?;
+        print_styled(&(table.replace("FAILED", &console::style("FAILED").red().bold().to_string()) + "\n"))?;
     }
     line(closing(&summaries, &tested, begun.elapsed()))?;
     if !summaries.read.is_empty() {
@@ -123,18 +133,20 @@ fn closing(summaries: &Summaries, tested: &Tested, wall: Duration) -> String {
     modes.sort();
     modes.dedup();
     let count = |kind| summaries.read.iter().filter(|s| s.kind == kind).count() as u64;
+    let finished = summaries.read.iter().filter(|s| !s.is_unfinished).count();
     let parts = [
         (modes.len() as u64, "failure mode"),
         (count(TestKind::Experiment), "experiment"),
         (count(TestKind::Test), "simulation test"),
-        (tested.lines.ran.saturating_sub(summaries.read.len() as u64), "other test"),
+        (tested.lines.ran.saturating_sub(finished as u64), "other test"),
     ];
     let parts: Vec<String> = parts.into_iter().filter(|(n, _)| *n > 0).map(|(n, what)| human::count(n, what)).collect();
     let what = if parts.is_empty() { "no tests".to_owned() } else { parts.join(", ") };
-    let verdict = match (tested.success, tested.lines.failed.len()) {
+    let problems = table::problems(tested.lines.failed.len(), summaries.read.len() - finished);
+    let verdict = match (tested.success, problems.is_empty()) {
         (true, _) => "all passed".to_owned(),
-        (false, 0) => "a test binary failed".to_owned(),
-        (false, n) => format!("{n} failed"),
+        (false, true) => "a test binary failed".to_owned(),
+        (false, false) => problems.join(", "),
     };
     format!("{what}: {verdict} in {}", duration(wall))
 }
@@ -188,7 +200,7 @@ mod tests {
 
     #[test]
     fn closing_line_counts_the_tests_by_kind() {
-        let summaries = Summaries { read: vec![summary(), summary()], ..Summaries::default() };
+        let summaries = Summaries { read: vec![summary().into(); 2], ..Summaries::default() };
         let lines = |ran, failed: &[&str]| {
             let mut lines = Lines::default();
             lines.ran = ran;

@@ -1,36 +1,24 @@
 //! Reads the summaries that tests write to the folder of artifacts.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use serde::Deserialize;
 use tumult_sim::search::Summary;
 
 use crate::error::Error;
+use crate::record::{Record, is_failure, is_start};
 
 /// The summaries of a run.
 #[derive(Debug, Default)]
 pub(crate) struct Summaries {
-    /// The summaries, sorted by package and test.
-    pub(crate) read: Vec<Summary>,
+    /// One record for each test, sorted by package and test.
+    pub(crate) read: Vec<Record>,
     /// Number of tests that added a run to their history.
     pub(crate) journals: u64,
-    /// The shares of the tests that are divided among machines, by package and test.
-    pub(crate) shares: BTreeMap<(String, String), Share>,
-    /// The options of cargo that select the features of the tests that have some, by package and test.
-    pub(crate) features: BTreeMap<(String, String), String>,
     /// An error message for each file that could not be read.
     pub(crate) skipped: Vec<String>,
-}
-
-/// The share of the seeds that a machine ran: number `index` of `count`, counted from 1.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Share {
-    pub(crate) count: u64,
-    pub(crate) index: u64,
 }
 
 /// The start time of a run, by the file system's clock. Older files belong to earlier runs.
@@ -61,47 +49,42 @@ impl Since {
 }
 
 impl Summaries {
-    /// Reads the summaries of the packages that were written after `since`. A missing folder counts as empty.
-    pub(crate) fn read(out: &Path, packages: &[String], since: Since) -> Self {
-        Self::read_files(out, packages, since, |folder| folder.join("summary.json"))
+    /// Reads the results of the packages that were written after `since`. A missing folder counts as empty.
+    ///
+    /// Tests with the same name in several crates of a package share a folder. If one of them has failed or did not
+    /// finish, its result is read.
+    pub(crate) fn worst(out: &Path, packages: &[String], since: Since) -> Self {
+        Self::read(out, packages, since, |folder| worst_in(folder, since))
     }
 
-    /// Reads all summaries of a machine, also old ones. Tests with the same name in several crates of a package share a
-    /// folder; if one of them has failed, its summary is read.
-    pub(crate) fn of_machine(out: &Path, packages: &[String]) -> Self {
-        Self::read_files(out, packages, Since::EVER, |folder| {
-            let names = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.file_name());
-            let failed = names.filter(|name| name.as_encoded_bytes().starts_with(b"failed-")).min();
-            folder.join(failed.unwrap_or_else(|| "summary.json".into()))
+    /// Reads the latest result of each test, of any age. The failures of crates that have not run since are ignored.
+    pub(crate) fn latest(out: &Path, packages: &[String]) -> Self {
+        Self::read(out, packages, Since::EVER, |folder| {
+            let starts = files(folder).filter(|file| is_start(file));
+            let written = |file: &PathBuf| fs::metadata(file).and_then(|about| about.modified()).ok();
+            // Of files with the same time, the last one is chosen.
+            [folder.join(SUMMARY)].into_iter().chain(starts).max_by_key(written).expect("there is a first one")
         })
     }
 
-    fn read_files(out: &Path, packages: &[String], since: Since, file_in: impl Fn(&Path) -> PathBuf) -> Self {
+    fn read(out: &Path, packages: &[String], since: Since, file_in: impl Fn(&Path) -> PathBuf) -> Self {
         let mut all = Self::default();
         for package in packages {
-            let Ok(folders) = fs::read_dir(out.join(package)) else { continue };
-            let mut folders: Vec<PathBuf> = folders.filter_map(|entry| Some(entry.ok()?.path())).collect();
+            let mut folders: Vec<PathBuf> = files(&out.join(package)).collect();
             folders.sort();
             for folder in folders {
                 let file = file_in(&folder);
-                match since.has(&file) {
-                    Ok(true) => {}
+                let record = match since.has(&file) {
+                    Ok(true) => Record::read(&file),
                     Ok(false) => continue,
                     // The folder does not belong to a test.
                     Err(e) if matches!(e.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) => continue,
-                    Err(e) => {
-                        all.skipped.push(format!("{}: {e}", file.display()));
-                        continue;
-                    }
-                }
-                let text = fs::read_to_string(&file).map_err(|e| e.to_string());
-                match text.and_then(|json| Ok((parse(&json)?, Invocation::of(&json)))) {
-                    Ok((summary, invocation)) => {
-                        let test = (summary.package.clone(), summary.test.clone());
-                        all.shares.extend(invocation.share().map(|share| (test.clone(), share)));
-                        all.features.extend(invocation.features.map(|features| (test, features)));
+                    Err(e) => Err(e.to_string()),
+                };
+                match record {
+                    Ok(record) => {
                         all.journals += u64::from(since.has(&folder.join("runs")).unwrap_or(false));
-                        all.read.push(summary);
+                        all.read.push(record);
                     }
                     Err(why) => all.skipped.push(format!("{}: {why}", file.display())),
                 }
@@ -111,43 +94,22 @@ impl Summaries {
     }
 }
 
-/// Parses a summary. The version is checked first, because other versions may lack any other field.
-pub(crate) fn parse(json: &str) -> Result<Summary, String> {
-    #[derive(Deserialize)]
-    struct Layout {
-        version: u32,
-        #[serde(default)]
-        tumult: Option<String>,
-    }
-    let layout: Layout = serde_json::from_str(json).map_err(|e| format!("it is not a summary: {e}"))?;
-    if layout.version != Summary::VERSION {
-        let by = layout.tumult.map_or_else(String::new, |version| format!(", written by tumult {version}"));
-        return Err(format!(
-            "it has layout version {}{by}, but this command reads version {}: use the same version of cargo-tumult and \
-             tumult-sim",
-            layout.version,
-            Summary::VERSION
-        ));
-    }
-    serde_json::from_str(json).map_err(|e| format!("it is damaged: {e}"))
+const SUMMARY: &str = "summary.json";
+
+/// Reads the result of one test, if it was written after `since`.
+pub(crate) fn of_test(out: &Path, package: &str, test: &str, since: Since) -> Option<Record> {
+    let file = worst_in(Summary::path(out, package, test).parent()?, since);
+    since.has(&file).ok().filter(|is_new| *is_new).and_then(|_| Record::read(&file).ok())
 }
 
-/// The fields of a summary's file that say how its machine ran the test.
-#[derive(Debug, Default, Deserialize)]
-struct Invocation {
-    share: Option<String>,
-    features: Option<String>,
+/// Returns the file of a failure in a test's folder, else that of an unfinished test, else the summary.
+fn worst_in(folder: &Path, since: Since) -> PathBuf {
+    let problems = files(folder).filter(|file| (is_failure(file) || is_start(file)) && since.has(file).unwrap_or(true));
+    problems.min_by_key(|file| (is_start(file), file.clone())).unwrap_or_else(|| folder.join(SUMMARY))
 }
 
-impl Invocation {
-    fn of(json: &str) -> Self {
-        serde_json::from_str(json).unwrap_or_default()
-    }
-
-    fn share(&self) -> Option<Share> {
-        let (index, count) = self.share.as_ref()?.split_once('/')?;
-        Some(Share { index: index.parse().ok()?, count: count.parse().ok()? })
-    }
+fn files(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path())
 }
 
 #[cfg(test)]
@@ -174,7 +136,7 @@ mod tests {
         }
 
         fn read(&self, since: Since) -> Summaries {
-            Summaries::read(&self.0, &["kv".to_owned(), "absent".to_owned()], since)
+            Summaries::worst(&self.0, &["kv".to_owned(), "absent".to_owned()], since)
         }
     }
 
@@ -200,8 +162,11 @@ mod tests {
         out.put("kv/empty/other.txt", "");
         out.put("web/a/summary.json", &json());
         let all = out.read(since);
-        assert_eq!(all.read, [summary(), summary()]);
-        assert_eq!((all.journals, all.skipped.len(), all.shares.len()), (1, 0, 0));
+        assert_eq!(
+            all.read.iter().map(|r| (r.summary.clone(), r.share)).collect::<Vec<_>>(),
+            vec![(summary(), None); 2]
+        );
+        assert_eq!((all.journals, all.skipped.len()), (1, 0));
         assert_eq!(out.read(Since(since.0 + Duration::from_secs(3600))).read, [], "older summaries are ignored");
     }
 

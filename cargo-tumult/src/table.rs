@@ -3,9 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use tumult_sim::search::{Status, Summary, TestKind};
+use tumult_sim::search::TestKind;
 
-use crate::human::duration;
+use crate::human::{count, duration};
+use crate::record::Record;
+use crate::text::one_line;
 
 /// The cells of a line.
 type Row = Vec<String>;
@@ -13,13 +15,13 @@ type Row = Vec<String>;
 /// Formats the table.
 ///
 /// `failed` contains the names of all tests that the harness reports as failed, including tests without a summary.
-/// `command` returns the shell command that replays a summary's token.
+/// `command` returns the shell command that replays a failed test, if there is one.
 pub(crate) fn render(
-    summaries: &[Summary],
+    summaries: &[Record],
     failed: &BTreeSet<String>,
-    command: impl Fn(&Summary, &str) -> String,
+    command: impl Fn(&Record) -> Option<String>,
 ) -> String {
-    let mut modes: BTreeMap<(&str, &str), Vec<&Summary>> = BTreeMap::new();
+    let mut modes: BTreeMap<(&str, &str), Vec<&Record>> = BTreeMap::new();
     let mut others = vec![];
     for summary in summaries {
         match &summary.id {
@@ -33,12 +35,18 @@ pub(crate) fn render(
     let several = others.iter().any(|s| s.package != others[0].package);
     let others: Vec<Row> = others.into_iter().map(|s| other(s, several)).collect();
     let failures = failures(summaries, failed, command);
-    let parts = [columns(&modes), columns(&others), failures];
+    let parts = [columns(modes), columns(others), budgets(summaries), failures];
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n")
 }
 
+/// Returns the parts of a closing line that count the tests that failed and those that did not finish.
+pub(crate) fn problems(failed: usize, unfinished: usize) -> Vec<String> {
+    let counts = [(failed, "failed"), (unfinished, "did not finish")];
+    counts.into_iter().filter(|(n, _)| *n > 0).map(|(n, what)| format!("{n} {what}")).collect()
+}
+
 /// Returns the line that explains the figures of the table.
-pub(crate) fn legend(summaries: &[Summary]) -> String {
+pub(crate) fn legend(summaries: &[Record]) -> String {
     let score = if summaries.iter().any(|s| s.score.is_some()) {
         "; score: resilience from 0 (outage) to 1 (no effect)"
     } else {
@@ -48,7 +56,7 @@ pub(crate) fn legend(summaries: &[Summary]) -> String {
 }
 
 /// Returns the row of a failure mode: its ID and name, the results of its tests, its score and its times.
-fn mode(id: &str, tests: &[&Summary]) -> Row {
+fn mode(id: &str, tests: &[&Record]) -> Row {
     let of = |kind: TestKind| tests.iter().find(|s| s.kind == kind);
     let name = tests.first().map_or_else(String::new, |s| s.name.replace('_', " "));
     let mut row = vec![format!("{id} {name}")];
@@ -65,10 +73,10 @@ fn mode(id: &str, tests: &[&Summary]) -> Row {
 
 /// Returns the result of one of a failure mode's tests, such as `repro  INV_001 in 41 of 64 seeds`, `prevent  64 of 64
 /// triggered` or `prevent  FAILED, INV_001 in 1 of 13 seeds`.
-fn role(s: &Summary) -> String {
-    let failed = s.status == Status::Failed;
-    if s.seeds == 0 && !failed {
-        return format!("{}  on another machine", s.kind.as_str());
+fn role(s: &Record) -> String {
+    let failed = s.is_failed();
+    if s.seeds == 0 {
+        return format!("{}  {}", s.kind.as_str(), status(s));
     }
     let verdict = if failed { "FAILED, " } else { "" };
     let violated: Vec<String> = s.violated.iter().map(|(id, seeds)| format!("{id} in {seeds}")).collect();
@@ -84,47 +92,55 @@ fn role(s: &Summary) -> String {
 }
 
 /// Returns the row of an experiment or a test, with the package's name if `with_package` is set.
-fn other(s: &Summary, with_package: bool) -> Row {
+fn other(s: &Record, with_package: bool) -> Row {
     let name = if with_package { format!("{} {}", s.package, s.test) } else { s.test.clone() };
-    let status = match s.status {
-        Status::Passed if s.seeds == 0 => "on another machine",
-        Status::Passed => "passed",
-        Status::Failed => "FAILED",
-    };
     let score = s.score.map_or_else(String::new, |score| format!("score {score:.2}"));
-    let seeds = if s.seeds == 1 { "1 seed".to_owned() } else { format!("{} seeds", s.seeds) };
     let times = format!("{} = {}", duration(wall_time(s)), duration(Duration::from_nanos(s.virtual_ns)));
-    vec![s.kind.as_str().to_owned(), name, seeds, status.to_owned(), score, times]
+    vec![s.kind.as_str().to_owned(), name, count(s.seeds, "seed"), status(s).to_owned(), score, times]
 }
 
-fn wall_time(s: &Summary) -> Duration {
+fn status(s: &Record) -> &'static str {
+    if s.is_failed() && !s.is_unfinished { "FAILED" } else { s.outcome() }
+}
+
+/// Lists the searches that the time budget ended.
+fn budgets(summaries: &[Record]) -> String {
+    let note = |s: &Record| {
+        format!("note: the time budget ended {} after {} seeds\n", one_line(&s.full_name()), s.seeds_of_all())
+    };
+    summaries.iter().filter(|s| s.seeds_left > 0).map(note).collect()
+}
+
+fn wall_time(s: &Record) -> Duration {
     Duration::from_millis(s.wall_ms)
 }
 
 /// Lists the failed tests, each with the command that replays it.
-fn failures(summaries: &[Summary], failed: &BTreeSet<String>, command: impl Fn(&Summary, &str) -> String) -> String {
+fn failures(summaries: &[Record], failed: &BTreeSet<String>, command: impl Fn(&Record) -> Option<String>) -> String {
     let mut lines = vec![];
-    let with_summary: Vec<&Summary> = summaries.iter().filter(|s| s.status == Status::Failed).collect();
+    let with_summary: Vec<&Record> = summaries.iter().filter(|s| s.is_failed()).collect();
     for s in &with_summary {
         let id = s.id.as_ref().map_or_else(String::new, |id| format!("{id}, "));
-        lines.push(format!("FAILED  {} ({id}{})\n", s.test, s.package));
-        if let Some(token) = &s.token {
-            lines.push(format!("REPLAY  {}\n", command(s, token)));
-        }
+        let why = if s.is_unfinished { " did not finish: its process was killed or crashed" } else { "" };
+        lines.push(format!("FAILED  {} ({id}{}){why}", s.test, s.package));
+        lines.extend(command(s).map(|command| format!("REPLAY  {command}")));
     }
     for name in failed.iter().filter(|name| !with_summary.iter().any(|s| s.test == **name)) {
-        lines.push(format!("FAILED  {name}\n"));
+        lines.push(format!("FAILED  {name}"));
     }
-    lines.concat()
+    lines.iter().map(|line| one_line(line) + "\n").collect()
 }
 
 /// Formats rows as aligned columns. A column that is empty in all rows is left out.
-fn columns(rows: &[Row]) -> String {
+fn columns(mut rows: Vec<Row>) -> String {
+    for cell in rows.iter_mut().flatten() {
+        *cell = one_line(cell);
+    }
     let count = rows.iter().map(Vec::len).max().unwrap_or(0);
     let width = |at: usize| rows.iter().map(|row| row[at].chars().count()).max().unwrap_or(0);
     let widths: Vec<usize> = (0..count).map(width).collect();
     let mut text = String::new();
-    for row in rows {
+    for row in &rows {
         let cells = row.iter().zip(&widths).filter(|(_, width)| **width > 0);
         let line: Vec<String> = cells.map(|(cell, width)| format!("{cell:width$}")).collect();
         text += line.join("   ").trim_end();
@@ -135,6 +151,8 @@ fn columns(rows: &[Row]) -> String {
 
 #[cfg(test)]
 pub(crate) mod tests {
+    use tumult_sim::search::{Status, Summary};
+
     use super::*;
 
     /// Returns a summary of the reproduction test of `FM_001`.
@@ -180,7 +198,10 @@ pub(crate) mod tests {
 
     fn show(summaries: &[Summary], failed: &[&str]) -> String {
         let failed = failed.iter().map(|&name| name.to_owned()).collect();
-        render(summaries, &failed, |s, token| format!("TUMULT_REPLAY={token} cargo test -p {} …", s.package))
+        let records: Vec<Record> = summaries.iter().cloned().map(Record::from).collect();
+        render(&records, &failed, |s| {
+            Some(format!("TUMULT_REPLAY={} cargo test -p {} …", s.token.as_ref()?, s.package))
+        })
     }
 
     #[test]
@@ -260,9 +281,11 @@ pub(crate) mod tests {
 
     #[test]
     fn legend_explains_the_score_only_if_there_is_one() {
-        assert_eq!(legend(&[summary()]), "times: real = simulated");
+        assert_eq!(legend(&[summary().into()]), "times: real = simulated");
         let scored = Summary { score: Some(0.5), ..summary() };
-        assert!(legend(&[summary(), scored]).ends_with("score: resilience from 0 (outage) to 1 (no effect)"));
+        assert!(
+            legend(&[summary().into(), scored.into()]).ends_with("score: resilience from 0 (outage) to 1 (no effect)")
+        );
     }
 
     #[test]

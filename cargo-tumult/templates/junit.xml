@@ -1,15 +1,23 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<testsuites name="tumult" tests="{{ tests }}" failures="{{ failed }}">
+<testsuites name="tumult" tests="{{ tests }}" failures="{{ failed }}" errors="{{ missing.len() }}">
 {% for suite in suites -%}
-<testsuite name="{{ suite.package }}" tests="{{ suite.cases.len() }}" failures="{{ suite.failed }}">
+<testsuite name="{{ suite.package }}" tests="{{ suite.cases.len() }}" failures="{{ suite.failed }}" errors="0">
 {% for case in suite.cases -%}
-<testcase classname="{{ suite.package }}" name="{{ case.summary.test }}" time="{{ case.seconds }}">
-{%- for f in case.failures %}
-<failure type="{{ f.since.as_str() }}" message="{{ f.signature }}">{% if let Some(command) = f.replay() %}{{ command }}
-{% endif %}{{ case.report }}</failure>
+<testcase classname="{{ suite.package }}" name="{{ case.name }}" time="{{ case.seconds }}">
+{%- for (f, text) in case.failures %}
+<failure type="{{ f.since.as_str() }}" message="{{ f.signature }}">{{ text }}</failure>
 {%- endfor %}
 </testcase>
 {% endfor -%}
 </testsuite>
 {% endfor -%}
+{% if !missing.is_empty() -%}
+<testsuite name="missing results" tests="{{ missing.len() }}" failures="0" errors="{{ missing.len() }}">
+{% for what in missing -%}
+<testcase classname="missing results" name="{{ what }}" time="0.000">
+<error type="missing" message="{{ what }}">{{ what }}</error>
+</testcase>
+{% endfor -%}
+</testsuite>
+{% endif -%}
 </testsuites>

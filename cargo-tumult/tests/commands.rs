@@ -12,18 +12,22 @@ use std::process::{Command, Stdio};
 /// A token of the test `tests::linearizable` in the package `kv`.
 const TOKEN: &str = "tm1:KgUwLjEuMBtrdjo6a3Y6OnRlc3RzOjpsaW5lYXJpemFibGU6H-1eAAAAAKqtjlA";
 
-/// The script. `cargo test` notes its arguments and prints the text in `harness`.
+/// The script. `cargo test` notes its arguments and prints the text in `harness`, or the list of its tests. If the script
+/// `tests` exists, it stands for them.
 const CARGO: &str = r#"#!/bin/sh
 here=$(dirname "$0")
 case "$1" in
   locate-project) echo "$here/Cargo.toml" ;;
   metadata) cat "$here/metadata.json" ;;
   test)
-    shift
+    case "$*" in *--list) sed -n 's/^test \([^ ]*\) .*/\1: test/p' "$here/harness"; exit ;; esac
+    echo '{"reason":"build-finished","success":true}'
+    shift 2
     echo "$@" >> "$here/asked"
     echo "$TUMULT_REPLAY" >> "$here/replayed"
     if [ -n "$TUMULT_TRACE" ]; then printf '0.001s  a starts\n0.002s  a exits\n' > "$TUMULT_TRACE"; fi
-    cat "$here/harness" ;;
+    cat "$here/harness"
+    if [ -f "$here/tests" ]; then sh "$here/tests"; fi ;;
 esac
 "#;
 
@@ -101,6 +105,35 @@ fn failure_mode_is_found_by_the_name_in_the_table() {
     }
     let asked = folder.read("asked");
     assert!(asked.lines().all(|line| line.contains("--features slow") && line.ends_with(" fm_001::")), "{asked}");
+}
+
+/// Returns a script for a test that writes `file` without a run, and fails.
+fn fails_with(file: &str) -> String {
+    let summary = r#"{ "version": 1, "kind": "test", "package": "kv", "test": "tests::linearizable", "name": "linearizable",
+        "status": "failed", "seeds": 0, "failures": 0, "violated": {}, "virtual_ns": 0, "wall_ms": 0, "tumult": "0.1.0" }"#;
+    format!(
+        "cd \"$TUMULT_OUT\"; mkdir -p kv/tests-linearizable; echo '{summary}' > kv/tests-linearizable/{file}; exit 101"
+    )
+}
+
+#[test]
+fn run_names_the_test_that_did_not_finish() {
+    let folder = Folder::new("unfinished", "");
+    fs::write(folder.0.join("tests"), fails_with("started-kv.json")).unwrap();
+    let (code, out, err) = folder.run(&["run"]);
+    assert!(code == Some(1) && out.contains("FAILED  tests::linearizable (kv) did not finish"), "{out} {err}");
+    assert!(out.contains("1 simulation test: 1 did not finish in"), "{out}");
+}
+
+#[test]
+fn replay_has_no_verdict_if_the_test_fails_before_its_run() {
+    let folder = Folder::new("outside", "test tests::linearizable ... FAILED\n");
+    fs::write(folder.0.join("tests"), fails_with("summary.json")).unwrap();
+    let (code, out, err) = folder.run(&["replay", TOKEN]);
+    assert!(code == Some(1) && out.is_empty() && err.contains("panicked outside its run"), "{out} {err}");
+    fs::write(folder.0.join("tests"), fails_with("started-kv.json")).unwrap();
+    let (code, out, err) = folder.run(&["replay", TOKEN]);
+    assert!(code == Some(1) && out.contains("fails with seed"), "the run ends the process: {out} {err}");
 }
 
 #[test]

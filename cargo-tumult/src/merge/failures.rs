@@ -1,4 +1,4 @@
-//! Groups the failures of all machines by their signature, and compares them with those of the last night.
+//! Groups the failures of all machines by their signature.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -7,10 +7,14 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use tumult_sim::search::{Replay, Status, Summary};
+use tumult_sim::search::Replay;
 
-use super::{Machine, printable};
-use crate::error::Error;
+use super::Machine;
+use crate::record::{Record, Share};
+use crate::text::{one_line, shell_words};
+
+/// Maximum length of the name of a copied page. File systems allow 255 bytes.
+const NAME: usize = 200;
 
 /// Whether a failure also occurred in the last night.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -18,9 +22,9 @@ use crate::error::Error;
 pub(crate) enum Since {
     /// The failure did not occur last night.
     New,
-    /// The failure occurred last night, too.
+    /// The failure occurred before, and either again or its share has not run since.
     Known,
-    /// The failure occurred last night, and not since.
+    /// The shares that found the failure have run again without it.
     Gone,
 }
 
@@ -45,6 +49,12 @@ pub(crate) struct Failure {
     pub(super) machines: BTreeSet<String>,
     /// The tests, as `package test`.
     pub(super) tests: BTreeSet<String>,
+    /// The searches that must run again before the failure is gone. Files of earlier versions have none.
+    #[serde(default)]
+    pub(super) origins: BTreeSet<Origin>,
+    /// Number of nights since the failure occurred in which these searches did not run.
+    #[serde(default)]
+    pub(super) nights_unchecked: u32,
     /// The token of the smallest run.
     pub(super) token: Option<String>,
     /// The options of cargo that select the features of its test.
@@ -52,100 +62,54 @@ pub(crate) struct Failure {
     features: Option<String>,
     /// The page of this run: its original path, and then that of its copy beside the report.
     pub(super) page: Option<PathBuf>,
+    /// The report of this run.
+    #[serde(skip)]
+    pub(super) report: Option<String>,
 }
 
-/// The failures of a night, as stored in `merged.json`.
-#[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Night {
-    version: u32,
-    /// The failures, the new ones first.
-    pub(super) failures: Vec<Failure>,
-    /// The signatures of the night before, so that merging the same results again gives the same answer.
-    before: Option<BTreeSet<String>>,
-    /// Identifies the merged results.
-    results: BTreeSet<String>,
+/// A search that ended with a failure.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct Origin {
+    /// The test, as `package test`.
+    pub(super) test: String,
+    pub(super) share: Option<Share>,
+    /// The number of seeds up to the failure.
+    pub(super) seeds: u64,
 }
 
-const VERSION: u32 = 1;
-
-impl Night {
-    /// Reads the results of the last night. If the file `is_named` by the user, it must exist.
-    pub(super) fn read(path: &Path, is_named: bool) -> Result<Option<Self>, Error> {
-        let wrong = |why: String| Error::new(format!("read the last night from {}: {why}", path.display()));
-        let text = match fs::read_to_string(path) {
-            Ok(text) => text,
-            Err(e) if e.kind() == io::ErrorKind::NotFound && !is_named => return Ok(None),
-            Err(e) => return Err(wrong(e.to_string())),
-        };
-        let night: Self = serde_json::from_str(&text)
-            .map_err(|e| wrong(format!("{e}; expected the `merged.json` of `cargo tumult merge`")))?;
-        if night.version != VERSION {
-            return Err(wrong(format!("it has version {}, but this command reads version {VERSION}", night.version)));
-        }
-        Ok(Some(night))
-    }
-
-    pub(super) fn to_json(&self) -> String {
-        serde_json::to_string_pretty(self).expect("it has only text keys") + "\n"
-    }
-
-    /// Groups the failures of the machines.
-    pub(super) fn of(machines: &[Machine], last: Option<Self>) -> Self {
-        let mut found: BTreeMap<String, Failure> = BTreeMap::new();
-        let mut results = BTreeSet::new();
-        for machine in machines {
-            for summary in &machine.summaries {
-                let Summary { package, test, seeds, wall_ms, .. } = summary;
-                results.insert(format!("{} {package} {test} {seeds} {wall_ms}", machine.name));
-                if summary.status == Status::Failed {
-                    let failure = Failure::of(summary, machine);
-                    match found.get_mut(&failure.signature) {
-                        Some(known) => known.add(failure),
-                        None => drop(found.insert(failure.signature.clone(), failure)),
-                    }
-                }
+/// Returns the failures of the machines by their signatures.
+pub(super) fn group(machines: &[Machine]) -> BTreeMap<String, Failure> {
+    let mut found: BTreeMap<String, Failure> = BTreeMap::new();
+    for machine in machines {
+        for record in machine.records.iter().filter(|record| record.is_failed()) {
+            let failure = Failure::of(record, machine);
+            match found.get_mut(&failure.signature) {
+                Some(known) => known.add(failure),
+                None => drop(found.insert(failure.signature.clone(), failure)),
             }
         }
-        let (before, mut past) = match last {
-            None => (None, vec![]),
-            Some(last) if last.results == results => {
-                let gone = last.failures.into_iter().filter(|f| f.since == Since::Gone).collect();
-                (last.before, gone)
-            }
-            Some(last) => {
-                let past: Vec<Failure> = last.failures.into_iter().filter(Failure::is_present).collect();
-                (Some(past.iter().map(|f| f.signature.clone()).collect()), past)
-            }
-        };
-        past.retain(|failure| !found.contains_key(&failure.signature));
-        let mut failures: Vec<Failure> = found.into_values().collect();
-        for failure in &mut failures {
-            let is_known = before.as_ref().is_some_and(|before| before.contains(&failure.signature));
-            failure.since = if is_known { Since::Known } else { Since::New };
-        }
-        failures.extend(past.into_iter().map(|failure| Failure { since: Since::Gone, page: None, ..failure }));
-        failures.sort_by(|a, b| (a.since, b.times, &a.signature).cmp(&(b.since, a.times, &b.signature)));
-        Self { version: VERSION, failures, before, results }
     }
+    found
 }
 
 impl Failure {
-    fn of(summary: &Summary, machine: &Machine) -> Self {
-        let test = format!("{} {}", summary.package, summary.test);
+    fn of(record: &Record, machine: &Machine) -> Self {
+        let test = record.full_name();
         // A test without a failing run failed by its verdict on all seeds, for example because nothing was violated.
-        let signature = summary.signature.as_deref().map(printable);
+        let signature = record.signature.as_deref().map(without_controls);
         let signature = signature.unwrap_or_else(|| format!("{test}: the verdict on all seeds"));
-        let folder = Summary::path(&machine.folder, &summary.package, &summary.test);
-        let page = summary.page.as_ref().map(|page| folder.with_file_name(page)).filter(|page| page.is_file());
         Self {
             signature,
             since: Since::New,
             times: 1,
             machines: [machine.name.clone()].into(),
+            origins: [Origin { test: test.clone(), share: record.share, seeds: record.seeds }].into(),
+            nights_unchecked: 0,
             tests: [test].into(),
-            token: summary.token.clone(),
-            features: machine.features.get(&(summary.package.clone(), summary.test.clone())).cloned(),
-            page,
+            token: record.token.clone(),
+            features: record.features.clone(),
+            page: record.page_below(&machine.folder).map(|page| machine.folder.join(page)),
+            report: record.report.clone(),
         }
     }
 
@@ -153,51 +117,66 @@ impl Failure {
         self.times += other.times;
         self.machines.extend(other.machines);
         self.tests.extend(other.tests);
-        let of = |token: &Option<String>| token.as_deref().map_or(size(""), size);
-        if of(&other.token) < of(&self.token) {
-            (self.token, self.features, self.page) = (other.token, other.features, other.page);
+        self.origins.extend(other.origins);
+        if size(other.token.as_deref()) < size(self.token.as_deref()) {
+            (self.token, self.features, self.page, self.report) =
+                (other.token, other.features, other.page, other.report);
         }
     }
 
     /// Returns whether the failure occurred in this night.
     pub(super) fn is_present(&self) -> bool {
-        self.since != Since::Gone
+        !self.is_gone() && self.nights_unchecked == 0
+    }
+
+    pub(super) fn is_gone(&self) -> bool {
+        self.since == Since::Gone
     }
 
     /// Returns the command that replays the smallest run.
     pub(super) fn replay(&self) -> Option<String> {
-        let features = self.features.as_ref().map_or_else(String::new, |features| format!(" {features}"));
-        Some(format!("cargo tumult replay {}{features}", self.token.as_ref()?))
+        let features = self.features.iter().flat_map(|options| options.split_whitespace());
+        Some(shell_words(["cargo", "tumult", "replay", self.token.as_ref()?].into_iter().chain(features)))
     }
 
     /// Copies the page of the smallest run to `out`, so that the folder is complete without those of the machines.
     pub(super) fn copy_page(&mut self, out: &Path) -> io::Result<()> {
-        let Some(page) = &self.page else { return Ok(()) };
+        let Some(page) = self.page.take() else { return Ok(()) };
+        let test = self.tests.first().map_or("", String::as_str);
+        let seed = page.parent().and_then(Path::file_name).unwrap_or_default().to_string_lossy();
         let allowed = |c: char| if c.is_ascii_alphanumeric() { c } else { '-' };
-        let test = self.tests.first().map_or("", String::as_str).chars().map(allowed).collect::<String>();
-        let seed = page.parent().and_then(Path::file_name).unwrap_or_default().to_string_lossy().into_owned();
-        let name = format!("{test}-{seed}.html");
-        fs::copy(page, out.join(&name))?;
+        let name: String = format!("{test}-{seed}").chars().map(allowed).collect();
+        let name = format!("{}.html", &name[name.len().saturating_sub(NAME)..]);
+        fs::copy(&page, out.join(&name))?;
         self.page = Some(name.into());
         Ok(())
     }
 }
 
+/// Removes control characters from a signature, so that a message is the same with and without them.
+fn without_controls(text: &str) -> String {
+    let is_kept = |c: char| matches!(c, '\n' | '\t') || !(c.is_control() || matches!(c, '\u{fffe}' | '\u{ffff}'));
+    text.chars().filter(|c| is_kept(*c)).collect()
+}
+
 /// Returns a measure for the size of a token's run: the number of its faults, then the length of the token. A run without
 /// a plan of its own was not shrunk, so it is larger than those with one.
-pub(super) fn size(token: &str) -> (usize, usize) {
-    let faults = token.parse::<Replay>().ok().and_then(|replay| Some(replay.plan?.lines().count()));
-    (faults.unwrap_or(usize::MAX), if token.is_empty() { usize::MAX } else { token.len() })
+pub(super) fn size(token: Option<&str>) -> (usize, usize) {
+    let faults = token.and_then(|token| Some(token.parse::<Replay>().ok()?.plan?.lines().count()));
+    (faults.unwrap_or(usize::MAX), token.map_or(usize::MAX, str::len))
 }
 
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let list = |all: &BTreeSet<String>| all.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
+        let list = |all: &BTreeSet<String>| all.iter().map(|name| one_line(name)).collect::<Vec<_>>().join(", ");
         let since = self.since.as_str().to_uppercase();
-        writeln!(f, "{since:<7} {}", self.signature)?;
+        writeln!(f, "{since:<7} {}", one_line(&self.signature))?;
         let times = if self.times == 1 { "once".to_owned() } else { format!("{} times", self.times) };
         writeln!(f, "        {times}, on {}, in {}", list(&self.machines), list(&self.tests))?;
-        match self.replay().filter(|_| self.is_present()) {
+        if self.nights_unchecked > 0 {
+            writeln!(f, "        in an earlier night; the seeds that found it have not run since")?;
+        }
+        match self.replay().filter(|_| !self.is_gone()) {
             Some(command) => writeln!(f, "REPLAY  {command}"),
             None => Ok(()),
         }
@@ -205,11 +184,14 @@ impl fmt::Display for Failure {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
+    use tumult_sim::search::{Status, Summary};
+
     use super::*;
     use crate::table::tests::summary;
 
-    fn machine(name: &str, failures: &[(&str, &str, &str)]) -> Machine {
+    /// Returns a machine with these failures, each as test, signature and token.
+    pub(in crate::merge) fn machine(name: &str, failures: &[(&str, &str, &str)]) -> Machine {
         let failed = |(test, signature, token): &(&str, &str, &str)| Summary {
             status: Status::Failed,
             test: (*test).to_owned(),
@@ -217,48 +199,26 @@ mod tests {
             token: Some((*token).to_owned()),
             ..summary()
         };
-        let summaries = failures.iter().map(failed).chain([Summary { test: "passes".into(), ..summary() }]).collect();
-        Machine { name: name.into(), folder: name.into(), summaries, ..Machine::default() }
-    }
-
-    /// Returns the state, the number and the token of each failure.
-    fn shown(night: &Night) -> Vec<(&str, &str, u64, &str)> {
-        let of = |f: &'_ Failure| (f.since.as_str(), f.times);
-        let each = night.failures.iter().map(|f| (of(f).0, &*f.signature, of(f).1, f.token.as_deref().unwrap()));
-        each.collect()
+        let all = failures.iter().map(failed).chain([Summary { test: "passes".into(), ..summary() }]);
+        Machine { name: name.into(), folder: name.into(), records: all.map(Record::from).collect(), damaged: vec![] }
     }
 
     #[test]
     fn failures_are_grouped_by_signature_with_the_smallest_run() {
         // The test of one machine prints its message in red.
         let first = machine("m1", &[("a", "\u{1b}lost", "tm1:longer"), ("b", "lost", "tm1:short")]);
-        let night = Night::of(&[first, machine("m2", &[("a", "lost", "tm1:longest"), ("a", "hung", "tm1:x")])], None);
-        assert_eq!(shown(&night), [("new", "lost", 3, "tm1:short"), ("new", "hung", 1, "tm1:x")]);
-        assert_eq!(night.failures[0].machines.len(), 2);
-        let text = night.failures[0].to_string();
+        let found = group(&[first, machine("m2", &[("a", "lost", "tm1:longest"), ("a", "hung", "tm1:x")])]);
+        assert_eq!((found.len(), found["hung"].times), (2, 1));
         let expected =
             "NEW     lost\n        3 times, on m1, m2, in kv a, kv b\nREPLAY  cargo tumult replay tm1:short\n";
-        assert_eq!(text, expected);
+        assert_eq!(found["lost"].to_string(), expected);
     }
 
     #[test]
     fn replay_command_has_the_features_of_the_smallest_run() {
         let mut gated = machine("m1", &[("a", "lost", "tm1:longer"), ("b", "lost", "tm1:short")]);
-        gated.features.insert(("kv".into(), "b".into()), "--features slow".into());
-        let command = Night::of(&[gated], None).failures[0].replay();
+        gated.records[1].features = Some("--features slow".into());
+        let command = group(&[gated])["lost"].replay();
         assert_eq!(command.as_deref(), Some("cargo tumult replay tm1:short --features slow"));
-    }
-
-    #[test]
-    fn failures_are_new_known_or_gone_since_the_last_night() {
-        let first = Night::of(&[machine("m1", &[("a", "lost", "tm1:a"), ("a", "hung", "tm1:b")])], None);
-        let today = || [machine("m1", &[("a", "lost", "tm1:a"), ("b", "late", "tm1:c")])];
-        let second = Night::of(&today(), Some(first));
-        let expected = [("new", "late", 1, "tm1:c"), ("known", "lost", 1, "tm1:a"), ("gone", "hung", 1, "tm1:b")];
-        assert_eq!(shown(&second), expected);
-        let stored = serde_json::from_str(&second.to_json()).unwrap();
-        assert_eq!(shown(&Night::of(&today(), Some(stored))), expected, "the same results are merged again");
-        let third = Night::of(&[machine("m1", &[])], Some(second));
-        assert_eq!(shown(&third), [("gone", "late", 1, "tm1:c"), ("gone", "lost", 1, "tm1:a")]);
     }
 }

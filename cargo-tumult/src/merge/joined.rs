@@ -3,28 +3,22 @@
 
 use std::collections::BTreeMap;
 
-use tumult_sim::search::{Status, Summary};
-
-use super::Machine;
 use super::failures::size;
+use super::{Machine, shares};
+use crate::record::{Record, total};
 
-/// Returns one summary for each test, sorted by package and test.
-pub(super) fn join(machines: &[Machine]) -> Vec<Summary> {
-    let mut all: BTreeMap<(&str, &str), Vec<&Summary>> = BTreeMap::new();
-    for summary in machines.iter().flat_map(|machine| &machine.summaries) {
-        all.entry((&summary.package, &summary.test)).or_default().push(summary);
-    }
-    all.into_values().map(|shares| of(&shares)).collect()
+/// Returns one record for each test, sorted by package and test.
+pub(super) fn join(machines: &[Machine]) -> Vec<Record> {
+    shares::by_test(machines).into_values().map(|shares| of(&shares)).collect()
 }
 
-fn of(shares: &[&Summary]) -> Summary {
-    let failed = |s: &Summary| s.status == Status::Failed;
+fn of(shares: &[&Record]) -> Record {
     // The smallest failing run represents the test. A share without seeds only says that another machine ran the test.
-    let failing = shares.iter().filter(|s| failed(s)).min_by_key(|s| s.token.as_deref().map_or(size(""), size));
-    let first = failing.or_else(|| shares.iter().find(|s| s.seeds > 0)).unwrap_or(&shares[0]);
-    let mut joined = (**first).clone();
-    let ran: Vec<&&Summary> = shares.iter().filter(|s| s.seeds > 0).collect();
-    let sum = |of: fn(&Summary) -> u64| ran.iter().fold(0_u64, |sum, s| sum.saturating_add(of(s)));
+    let failing = shares.iter().filter(|s| s.is_failed()).min_by_key(|s| (s.is_unfinished, size(s.token.as_deref())));
+    let first = *failing.or_else(|| shares.iter().find(|s| s.seeds > 0)).unwrap_or(&shares[0]);
+    let mut joined = first.summary.clone();
+    let ran: Vec<&&Record> = shares.iter().filter(|s| s.seeds > 0 && !s.is_repeated).collect();
+    let sum = |of: fn(&Record) -> u64| total(ran.iter().map(|s| of(s)));
     joined.seeds = sum(|s| s.seeds);
     joined.failures = sum(|s| s.failures);
     joined.virtual_ns = sum(|s| s.virtual_ns);
@@ -32,23 +26,27 @@ fn of(shares: &[&Summary]) -> Summary {
     joined.met = first.met.map(|_| sum(|s| s.met.unwrap_or(0)));
     joined.violated = BTreeMap::new();
     for (id, seeds) in ran.iter().flat_map(|s| &s.violated) {
-        *joined.violated.entry(id.clone()).or_default() += seeds;
+        let sum = joined.violated.entry(id.clone()).or_default();
+        *sum = sum.saturating_add(*seeds);
     }
     let scored: Vec<(f64, f64)> = ran.iter().filter_map(|s| Some((s.score?, s.seeds as f64))).collect();
     let weight: f64 = scored.iter().map(|(_, seeds)| seeds).sum();
     joined.score = (weight > 0.0).then(|| scored.iter().map(|(score, seeds)| score * seeds).sum::<f64>() / weight);
     // A site is unreached only if no share reached it.
     joined.gaps.retain(|gap| ran.iter().all(|s| s.gaps.contains(gap)));
-    joined
+    Record { share: None, seeds_left: sum(|s| s.seeds_left), summary: joined, ..first.clone() }
 }
 
 #[cfg(test)]
 mod tests {
+    use tumult_sim::search::{Status, Summary};
+
     use super::*;
     use crate::table::tests::summary;
 
     fn joined(shares: &[Summary]) -> Summary {
-        of(&shares.iter().collect::<Vec<_>>())
+        let records: Vec<Record> = shares.iter().cloned().map(Record::from).collect();
+        of(&records.iter().collect::<Vec<_>>()).summary
     }
 
     #[test]

@@ -3,6 +3,7 @@
 
 #[path = "../../../examples/tests/double_charge/main.rs"]
 mod double_charge;
+mod endings;
 mod recipes;
 #[path = "../common/script.rs"]
 mod script;

@@ -40,15 +40,21 @@ struct Recipe {
 }
 
 impl Recipe {
-    fn of(title: &str) -> Self {
+    /// Returns the first code block of a recipe, and the text below it.
+    fn text_of(title: &str) -> (String, String) {
         let page = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/ci.md")).unwrap();
         let section = page.split(&format!("### {title}\n")).nth(1).unwrap_or_else(|| panic!("no recipe for {title}"));
         let mut parts = section.split("```");
         let text = parts.nth(1).unwrap().split_once('\n').unwrap().1.to_owned();
+        (text, parts.next().unwrap().to_owned())
+    }
+
+    fn of(title: &str) -> Self {
+        let (text, below) = Self::text_of(title);
         let folder = Folder::new(&title.replace(' ', "-"));
         fs::create_dir(folder.0.join("package")).unwrap();
         script::write(&folder.0.join("cargo"), CARGO);
-        Self { folder, text, below: parts.next().unwrap().to_owned() }
+        Self { folder, text, below }
     }
 
     fn yaml(&self) -> Yaml {
@@ -99,6 +105,19 @@ fn variables(map: &Yaml) -> Variables {
 
 fn set(name: &str, value: &dyn Display) -> (String, String) {
     (name.to_owned(), value.to_string())
+}
+
+#[test]
+fn each_recipe_limits_the_time_of_its_job_and_of_each_test() {
+    for (title, limit) in [
+        ("GitHub Actions", "timeout-minutes: "),
+        ("GitLab", "timeout: "),
+        ("Kubernetes", "activeDeadlineSeconds: "),
+        ("Slurm", "#SBATCH --time="),
+    ] {
+        let text = Recipe::text_of(title).0;
+        assert!(text.contains(limit) && text.contains("TUMULT_TIME_BUDGET"), "{text}");
+    }
 }
 
 #[test]

@@ -1,0 +1,64 @@
+//! The results as JUnit XML, for the CI system. A failed test is a `failure`, and missing results are an `error`.
+
+use std::collections::BTreeMap;
+
+use askama::Template;
+
+use super::Failure;
+use crate::record::Record;
+
+/// The template of the file.
+#[derive(Debug, Template)]
+#[template(path = "junit.xml")]
+pub(super) struct JUnit<'a> {
+    suites: Vec<Suite<'a>>,
+    failed: usize,
+    tests: usize,
+    /// Messages about missing or damaged results.
+    missing: &'a [String],
+}
+
+/// The tests of a package.
+#[derive(Debug)]
+struct Suite<'a> {
+    package: &'a str,
+    failed: usize,
+    cases: Vec<Case<'a>>,
+}
+
+/// A test.
+#[derive(Debug)]
+struct Case<'a> {
+    name: &'a str,
+    seconds: String,
+    /// The failures of this test, each with its text.
+    failures: Vec<(&'a Failure, String)>,
+}
+
+impl<'a> JUnit<'a> {
+    pub(super) fn of(tests: &'a [Record], failures: &'a [Failure], missing: &'a [String]) -> Self {
+        let mut suites: BTreeMap<&str, Vec<Case<'_>>> = BTreeMap::new();
+        for test in tests {
+            let name = test.full_name();
+            let own = failures.iter().filter(|f| f.is_present() && f.tests.contains(&name));
+            suites.entry(&test.package).or_default().push(Case {
+                name: &test.test,
+                seconds: format!("{:.3}", test.wall_ms as f64 / 1000.0),
+                failures: own.map(|failure| (failure, text(failure))).collect(),
+            });
+        }
+        let suite = |(package, cases): (_, Vec<Case<'a>>)| {
+            let failed = cases.iter().filter(|case| !case.failures.is_empty()).count();
+            Suite { package, failed, cases }
+        };
+        let suites: Vec<Suite<'_>> = suites.into_iter().map(suite).collect();
+        let failed = suites.iter().map(|suite| suite.failed).sum();
+        Self { failed, suites, tests: tests.len() + missing.len(), missing }
+    }
+}
+
+/// Returns the text of a failure. It begins with the reason, since some systems do not show the attribute `message`.
+fn text(failure: &Failure) -> String {
+    let parts = [Some(failure.signature.clone()), failure.replay(), failure.report.clone()];
+    parts.into_iter().flatten().collect::<Vec<_>>().join("\n")
+}

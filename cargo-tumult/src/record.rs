@@ -1,0 +1,177 @@
+//! [`Record`]: the content of one result file of a test.
+
+use std::fmt;
+use std::fs;
+use std::ops::Deref;
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+use tumult_sim::search::{Status, Summary};
+
+/// A test with more seeds than this cannot have run: it would take years at a million seeds a second.
+const MOST_SEEDS: u64 = 1 << 48;
+
+/// The summary of a test, and how its machine ran it.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Record {
+    pub(crate) summary: Summary,
+    /// The share of the machine, if the tests are divided among several.
+    pub(crate) share: Option<Share>,
+    /// The options of cargo that select the features of the test.
+    pub(crate) features: Option<String>,
+    /// The number of seeds that did not run because the time budget ended the search.
+    pub(crate) seeds_left: u64,
+    /// Whether the test started and left no result. Its status is then `Failed`.
+    pub(crate) is_unfinished: bool,
+    /// Whether another record has the same seeds, so that those of this one do not count.
+    pub(crate) is_repeated: bool,
+    /// The folder of the file.
+    pub(crate) folder: PathBuf,
+}
+
+/// The share of the seeds that a machine ran: number `index` of `count`, counted from 1.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct Share {
+    pub(crate) count: u64,
+    pub(crate) index: u64,
+}
+
+impl Share {
+    fn parse(text: &str) -> Option<Self> {
+        let (index, count) = text.split_once('/')?;
+        let share = Self { index: index.parse().ok()?, count: count.parse().ok()? };
+        (1..=share.count).contains(&share.index).then_some(share)
+    }
+}
+
+impl fmt::Display for Share {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "share {} of {}", self.index, self.count)
+    }
+}
+
+/// Returns whether the file records only the start of a test.
+pub(crate) fn is_start(file: &Path) -> bool {
+    has_state(file, "started-")
+}
+
+/// Returns whether the file is the copy of a failed test's summary.
+pub(crate) fn is_failure(file: &Path) -> bool {
+    has_state(file, "failed-")
+}
+
+fn has_state(file: &Path, prefix: &str) -> bool {
+    file.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(prefix.as_bytes()))
+        && file.extension().is_some_and(|extension| extension == "json")
+}
+
+impl Record {
+    /// Reads a file. The version is checked first, because other versions may lack any other field.
+    pub(crate) fn read(file: &Path) -> Result<Self, String> {
+        #[derive(Deserialize)]
+        struct Layout {
+            version: u32,
+            tumult: Option<String>,
+        }
+        #[derive(Deserialize)]
+        struct Invocation {
+            share: Option<String>,
+            features: Option<String>,
+            seeds_left: Option<u64>,
+        }
+        let text = fs::read_to_string(file).map_err(|e| e.to_string())?;
+        let json = text.trim_start_matches('\u{feff}');
+        let layout: Layout = serde_json::from_str(json).map_err(|e| format!("it is not a summary: {e}"))?;
+        if layout.version != Summary::VERSION {
+            let by = layout.tumult.map_or_else(String::new, |version| format!(", written by tumult {version}"));
+            return Err(format!(
+                "it has layout version {}{by}, but this command reads version {}: use the same version of cargo-tumult \
+                 and tumult-sim",
+                layout.version,
+                Summary::VERSION
+            ));
+        }
+        let damaged = |why: &dyn fmt::Display| format!("it is damaged: {why}; run its test again");
+        let summary: Summary = serde_json::from_str(json).map_err(|e| damaged(&e))?;
+        let Invocation { share, features, seeds_left } = serde_json::from_str(json).map_err(|e| damaged(&e))?;
+        if summary.seeds > MOST_SEEDS {
+            return Err(damaged(&format_args!("no test runs {} seeds", summary.seeds)));
+        }
+        let share = share.map(|text| Share::parse(&text).ok_or_else(|| damaged(&format_args!("`{text}` is no share"))));
+        Ok(Self {
+            summary,
+            share: share.transpose()?,
+            features,
+            seeds_left: seeds_left.unwrap_or(0),
+            is_unfinished: is_start(file),
+            is_repeated: false,
+            folder: file.parent().unwrap_or(file).to_owned(),
+        })
+    }
+
+    /// Returns the name of the test as `package test`.
+    pub(crate) fn full_name(&self) -> String {
+        format!("{} {}", self.package, self.test)
+    }
+
+    /// Returns whether the test failed or did not finish.
+    pub(crate) fn is_failed(&self) -> bool {
+        self.status == Status::Failed
+    }
+
+    /// Returns whether the test came to a verdict on its runs: it was not killed, and did not panic outside them.
+    pub(crate) fn has_verdict(&self) -> bool {
+        !self.is_failed() || self.seeds > 0
+    }
+
+    /// Returns the result as a word for a page.
+    pub(crate) fn outcome(&self) -> &'static str {
+        match self.status {
+            Status::Failed if self.is_unfinished => "did not finish",
+            Status::Failed => "failed",
+            Status::Passed if self.seeds == 0 => "on another machine",
+            Status::Passed => "passed",
+        }
+    }
+
+    /// Returns the number of seeds that ran and, if the time budget ended the search, the number that was asked for.
+    pub(crate) fn seeds_of_all(&self) -> String {
+        match self.seeds_left {
+            0 => self.seeds.to_string(),
+            left => format!("{} of {}", self.seeds, self.seeds.saturating_add(left)),
+        }
+    }
+
+    /// Returns the page of the failing run, relative to `root`, if it is a file inside `root`. Links are followed first.
+    pub(crate) fn page_below(&self, root: &Path) -> Option<PathBuf> {
+        let page = self.folder.join(self.page.as_ref()?).canonicalize().ok().filter(|page| page.is_file())?;
+        Some(page.strip_prefix(root.canonicalize().ok()?).ok()?.to_owned())
+    }
+}
+
+impl From<Summary> for Record {
+    fn from(summary: Summary) -> Self {
+        Self {
+            summary,
+            share: None,
+            features: None,
+            seeds_left: 0,
+            is_unfinished: false,
+            is_repeated: false,
+            folder: PathBuf::new(),
+        }
+    }
+}
+
+impl Deref for Record {
+    type Target = Summary;
+
+    fn deref(&self) -> &Summary {
+        &self.summary
+    }
+}
+
+/// Adds numbers that come from files, without overflow.
+pub(crate) fn total(numbers: impl IntoIterator<Item = u64>) -> u64 {
+    numbers.into_iter().fold(0, u64::saturating_add)
+}
