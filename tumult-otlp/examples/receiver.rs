@@ -2,14 +2,19 @@
 //!
 //! Run it as `receiver grpc` or `receiver http`. With the second argument `refuses`, it rejects one span of each
 //! request; with `rejects-first`, the whole first request; and with `wants-key`, requests without the header `api-key: s e`.
+//! With `traces-only`, it has no service for metrics. With `fails 503,429 [SECONDS]`, it answers the first requests with
+//! spans with these HTTP or gRPC codes, asks to wait this long, and prints them with the path `failed`.
+//! The code `ok` accepts its request.
 //! It uses the server code of the protocol's own crates and does not depend on the code under test.
 
 use std::borrow::Cow;
 use std::io::{Read as _, Write as _};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::time::Duration;
 
 use axum::body::Bytes;
 use axum::http::{HeaderMap, StatusCode};
+use axum::response::IntoResponse as _;
 use axum::routing::post;
 use flate2::read::GzDecoder;
 use opentelemetry_proto::tonic::collector::metrics::v1::metrics_service_server::{
@@ -24,6 +29,7 @@ use prost::Message;
 use tokio::net::TcpListener;
 use tonic::codec::CompressionEncoding;
 use tonic::{Request, Response, Status};
+use tonic_types::{ErrorDetails, StatusExt as _};
 
 struct Receiver;
 
@@ -36,6 +42,14 @@ fn is(mode: &str) -> bool {
 fn rejects() -> bool {
     static FIRST: AtomicBool = AtomicBool::new(true);
     is("rejects-first") && FIRST.swap(false, Ordering::Relaxed)
+}
+
+/// Returns the code with which this request with spans fails, and the seconds that the client is asked to wait.
+fn fails() -> Option<(u16, Option<u64>)> {
+    static REQUESTS: AtomicUsize = AtomicUsize::new(0);
+    let codes = std::env::args().nth(3).filter(|_| is("fails"))?;
+    let code = codes.split(',').nth(REQUESTS.fetch_add(1, Ordering::Relaxed))?.parse().ok()?;
+    Some((code, std::env::args().nth(4).map(|seconds| seconds.parse().expect("the wait is a number"))))
 }
 
 /// Returns the response to a request with spans.
@@ -64,6 +78,11 @@ impl TraceService for Receiver {
         }
         if rejects() {
             return Err(Status::invalid_argument("bad data"));
+        }
+        if let Some((code, wait)) = fails() {
+            print("failed", request.get_ref());
+            let retry = wait.map(|seconds| ErrorDetails::with_retry_info(Some(Duration::from_secs(seconds))));
+            return Err(Status::with_error_details(i32::from(code).into(), "\u{1b}[2J", retry.unwrap_or_default()));
         }
         print("/v1/traces", request.get_ref());
         Ok(Response::new(answer()))
@@ -114,23 +133,30 @@ async fn main() {
     if std::env::args().nth(1).as_deref() == Some("http") {
         let traces = post(async |headers: HeaderMap, body: Bytes| {
             if is("wants-key") && headers.get("api-key").is_none_or(|key| key != "s e") {
-                return (StatusCode::UNAUTHORIZED, b"no key".to_vec());
+                return (StatusCode::UNAUTHORIZED, "no key").into_response();
             }
             if rejects() {
-                return (StatusCode::BAD_REQUEST, b"bad data".to_vec());
+                return (StatusCode::BAD_REQUEST, "bad data").into_response();
             }
-            take::<ExportTraceServiceRequest>("/v1/traces", &body, &answer())
+            if let Some((code, wait)) = fails() {
+                let _ = take::<ExportTraceServiceRequest>("failed", &body, &answer());
+                let status = StatusCode::from_u16(code).expect("it is an HTTP status");
+                return (status, wait.map(|seconds| [("retry-after", seconds.to_string())]), ()).into_response();
+            }
+            take::<ExportTraceServiceRequest>("/v1/traces", &body, &answer()).into_response()
         });
         let metrics = post(async |body: Bytes| {
             take::<ExportMetricsServiceRequest>("/v1/metrics", &body, &ExportMetricsServiceResponse::default())
         });
-        let router = axum::Router::new().route("/v1/traces", traces).route("/v1/metrics", metrics);
+        let router = axum::Router::new().route("/v1/traces", traces);
+        let router = if is("traces-only") { router } else { router.route("/v1/metrics", metrics) };
         axum::serve(listener, router).await.expect("the server runs until it is killed");
     } else {
         let incoming = tonic::transport::server::TcpIncoming::from(listener);
+        let metrics = MetricsServiceServer::new(Receiver).accept_compressed(CompressionEncoding::Gzip);
         tonic::transport::Server::builder()
             .add_service(TraceServiceServer::new(Receiver).accept_compressed(CompressionEncoding::Gzip))
-            .add_service(MetricsServiceServer::new(Receiver).accept_compressed(CompressionEncoding::Gzip))
+            .add_optional_service((!is("traces-only")).then_some(metrics))
             .serve_with_incoming(incoming)
             .await
             .expect("the server runs until it is killed");

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use clap::Parser;
 
 use crate::error::Error;
+use crate::resource::Attributes;
 use crate::settings::{Given, Protocol, Settings, Signal};
 
 /// Sends the journals of runs to an OpenTelemetry collector.
@@ -30,8 +31,8 @@ struct Cli {
     /// Fail if the collector cannot be reached or rejects a part of a run, instead of printing a warning.
     #[arg(long)]
     strict: bool,
-    /// Timeout of each request, in seconds [default: `OTEL_EXPORTER_OTLP_TIMEOUT` in milliseconds, else 10 s].
-    #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
+    /// Timeout of each request and its retries, in seconds; 0 is no limit [default: `OTEL_EXPORTER_OTLP_TIMEOUT` in milliseconds, else 10 s].
+    #[arg(long)]
     timeout: Option<u64>,
 }
 
@@ -40,6 +41,9 @@ struct Cli {
 pub(crate) struct Args {
     pub(crate) traces: Settings,
     pub(crate) metrics: Settings,
+    /// The signals that are not disabled.
+    pub(crate) signals: Vec<Signal>,
+    pub(crate) resource: Attributes,
     pub(crate) out: PathBuf,
     pub(crate) again: bool,
     pub(crate) strict: bool,
@@ -51,9 +55,25 @@ impl Args {
         Self::read(Cli::parse(), &|name| std::env::var_os(name).filter(|value| !value.is_empty()))
     }
 
+    pub(crate) fn of(&self, signal: Signal) -> &Settings {
+        match signal {
+            Signal::Traces => &self.traces,
+            Signal::Metrics => &self.metrics,
+        }
+    }
+
     fn read(cli: Cli, lookup: &dyn Fn(&str) -> Option<OsString>) -> Result<Self, Error> {
         let given = Given { endpoint: cli.endpoint, protocol: cli.protocol, timeout_s: cli.timeout };
+        let is_on = |signal: &Signal| lookup(&signal.switch()).is_none_or(|value| !value.eq_ignore_ascii_case("none"));
+        let signals: Vec<Signal> = [Signal::Traces, Signal::Metrics].into_iter().filter(is_on).collect();
+        if signals.is_empty() {
+            return Err(Error::new(
+                "export: OTEL_TRACES_EXPORTER and OTEL_METRICS_EXPORTER are both `none`; unset one",
+            ));
+        }
         Ok(Self {
+            signals,
+            resource: Attributes::read(lookup)?,
             traces: Settings::read(Signal::Traces, &given, lookup)?,
             metrics: Settings::read(Signal::Metrics, &given, lookup)?,
             out: cli.out.or_else(|| lookup("TUMULT_OUT").map(PathBuf::from)).unwrap_or_else(|| "target/tumult".into()),
@@ -80,6 +100,6 @@ mod tests {
         let by_line = read("export --protocol grpc --endpoint https://c:1/ --out here", &variables).unwrap();
         assert_eq!((&*by_line.traces.endpoint, by_line.metrics.protocol), ("https://c:1", Protocol::Grpc));
         assert_eq!(by_line.out, PathBuf::from("here"));
-        assert!(read("export --timeout 0", &[]).is_err());
+        assert_eq!(read("export --timeout 0", &[("OTEL_EXPORTER_OTLP_TIMEOUT", "5")]).unwrap().traces.timeout, None);
     }
 }

@@ -2,14 +2,16 @@
 //!
 //! The command reads the journals that tests have written, so tests never wait for a collector. If the collector cannot
 //! be reached, the runs stay unsent and the next export sends them. [`spans`] and [`metrics`] convert a journal,
-//! [`split`] and [`send`] transmit it, and [`sent`] records which runs were sent.
+//! [`split`], [`send`] and [`retry`] transmit it, and [`export`] records in [`sent`] what has arrived.
 
 mod args;
 mod attributes;
 mod error;
+mod export;
 mod ids;
 mod metrics;
 mod resource;
+mod retry;
 mod send;
 mod sent;
 mod settings;
@@ -17,17 +19,18 @@ mod spans;
 mod split;
 
 use std::io::{self, Write as _};
-use std::path::Path;
 use std::process::ExitCode;
 
-use tumult_sim::journal::{Stored, history};
+use tumult_sim::journal::history;
 
 use args::Args;
 use error::Error;
-use send::{Collector, Failure};
+use export::{Count, Export};
+use retry::{Failure, Reason};
+use settings::Signal;
 
 fn main() -> ExitCode {
-    match Args::of_process().and_then(|args| export(&args)) {
+    match Args::of_process().and_then(|args| run(&args)) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             say(&format!("error: {error}"));
@@ -36,98 +39,75 @@ fn main() -> ExitCode {
     }
 }
 
-/// The number of runs by their result.
-#[derive(Debug, Default)]
-struct Count {
-    sent: usize,
-    /// Sent runs of which the collector rejected a part.
-    partly: usize,
-    /// Runs that the collector rejects as a whole. They are not sent again.
-    rejected: usize,
-    /// Runs that the next export sends.
-    left: usize,
-}
-
-fn export(args: &Args) -> Result<(), Error> {
-    let runs = unsent(args);
-    let mut collector = Collector::connect(args)?;
-    let mut count = Count::default();
-    let mut lost = None;
-    for (n, run) in runs.iter().enumerate() {
-        match collector.send(spans::request(run), metrics::request(run)) {
-            Ok(said) => {
-                count.sent += 1;
-                count.partly += usize::from(said.iter().any(|(refused, _)| *refused));
-                for (_, what) in said {
-                    say(&format!("warning: {what} (run `{}`)", run.folder.display()));
-                }
-                mark(run, args);
-            }
-            Err(Failure::Rejected(error)) => {
-                count.rejected += 1;
-                say(&format!("warning: {error} (run `{}`, which is not sent again)", run.folder.display()));
-                mark(run, args);
-            }
-            Err(Failure::Failed(error)) => {
-                count.left += 1;
-                say(&format!("warning: {error} (run `{}`)", run.folder.display()));
-            }
-            Err(Failure::Unreachable(error)) => {
-                count.left += runs.len() - n;
-                lost = Some(error);
-                break;
-            }
-        }
-    }
-    conclude(args, &count, lost)
-}
-
-/// Prints the result. With `--strict`, runs that did not arrive completely are an error.
-fn conclude(args: &Args, count: &Count, lost: Option<Error>) -> Result<(), Error> {
-    let Count { sent, partly, rejected, left } = count;
-    if let Some(error) = lost {
-        let error = error.and(&format!("{left} runs stay unsent; the next export sends them"));
-        if args.strict {
-            return Err(error);
-        }
-        say(&format!("warning: {error}"));
-        return Ok(());
-    }
-    let text = format!("{sent} runs sent to {} by {}\n", args.traces.endpoint, args.traces.protocol);
-    match io::stdout().write_all(text.as_bytes()) {
-        Err(e) if e.kind() != io::ErrorKind::BrokenPipe => {
-            return Err(Error::new(format!("write to standard output: {e}")));
-        }
-        _ => {}
-    }
-    if partly + rejected + left > 0 && args.strict {
-        return Err(Error::new(format!(
-            "send all runs: the collector rejected parts of {partly} runs and all of {rejected} runs, and failed with \
-             {left} runs"
-        )));
-    }
-    Ok(())
-}
-
-/// Records that the run was sent. If that fails, the run has arrived nevertheless, and the next export repeats it.
-fn mark(run: &Stored, args: &Args) {
-    if let Err(error) = sent::mark(&run.folder, &args.traces.endpoint) {
-        say(&format!("warning: {error}; the run was sent, and the next export sends it again"));
-    }
-}
-
-/// Returns the runs that were not yet sent to this collector. Prints a warning for each unreadable journal and skips
-/// it.
-fn unsent(args: &Args) -> Vec<Stored> {
+fn run(args: &Args) -> Result<(), Error> {
+    let exports: Vec<Export<'_>> =
+        args.signals.iter().map(|signal| Export::new(*signal, args)).collect::<Result<_, _>>()?;
     let history = history(&args.out);
     for skipped in &history.skipped {
         say(&format!("warning: skipped {skipped}"));
     }
-    let wanted = |folder: &Path| args.again || !sent::is_marked(folder, &args.traces.endpoint);
-    history.runs.into_iter().filter(|run| wanted(&run.folder)).collect()
+    let mut problems = vec![];
+    let mut has_reported = false;
+    for (signal, export) in args.signals.iter().zip(exports) {
+        let count = export.send(&history.runs);
+        // The line of the traces stands for the metrics of the same runs.
+        if !has_reported && (count.sent > 0 || (count.ended_by.is_none() && Some(signal) == args.signals.first())) {
+            report(*signal, count.sent, args)?;
+            has_reported = count.sent > 0;
+        }
+        let is_down = count.ended_by.as_ref().is_some_and(|failure| failure.reason != Reason::Unsupported);
+        problems.extend(problem(*signal, count, args.strict));
+        if is_down && args.traces.endpoint == args.metrics.endpoint {
+            break;
+        }
+    }
+    let error = problems.pop_if(|_| args.strict);
+    for problem in problems {
+        say(&format!("warning: {problem}"));
+    }
+    error.map_or(Ok(()), Err)
 }
 
-/// Prints a line to standard error. Write errors are ignored, since there is no other place to report them.
+/// Prints how many runs were sent.
+fn report(signal: Signal, sent: usize, args: &Args) -> Result<(), Error> {
+    let to = args.of(signal);
+    let text = format!("{} sent to {} by {}\n", runs(signal, sent), to.endpoint, to.protocol);
+    match io::stdout().write_all(text.as_bytes()) {
+        Err(e) if e.kind() != io::ErrorKind::BrokenPipe => Err(Error::new(format!("write to standard output: {e}"))),
+        _ => Ok(()),
+    }
+}
+
+fn runs(signal: Signal, number: usize) -> String {
+    match signal {
+        Signal::Traces => format!("{number} runs"),
+        Signal::Metrics => format!("the metrics of {number} runs"),
+    }
+}
+
+/// Returns why not all data has arrived. Single runs have had their warnings, so they count only if `is_strict`.
+fn problem(signal: Signal, count: Count, is_strict: bool) -> Option<Error> {
+    let Count { partly, rejected, left, ended_by, .. } = count;
+    if let Some(Failure { reason, error }) = ended_by {
+        let fix = match reason {
+            Reason::Unsupported => {
+                format!("check the endpoint, or set {}=none if it takes no {signal}", signal.switch())
+            }
+            _ => "the next export sends them".to_owned(),
+        };
+        return Some(error.and(&format!("{} stay unsent; {fix}", runs(signal, left))));
+    }
+    (is_strict && partly + rejected + left > 0).then(|| {
+        Error::new(format!(
+            "send all {signal}: the collector rejected parts of {partly} runs and all of {rejected} runs, and failed with \
+             {left} runs"
+        ))
+    })
+}
+
+/// Prints a line to standard error. The text may come from a collector, so control characters are written as escapes.
+/// Write errors are ignored, since there is no other place to report them.
 fn say(text: &str) {
-    let _ = writeln!(io::stderr().lock(), "{text}");
+    let shown = |c: char| if c.is_control() { c.escape_default().to_string() } else { c.to_string() };
+    let _ = writeln!(io::stderr().lock(), "{}", text.chars().map(shown).collect::<String>());
 }

@@ -11,13 +11,13 @@ use crate::resource;
 use crate::spans::nanos;
 
 /// Returns the metrics request of a run, or `None` if the journal has no samples (see `Experiment::keep_samples`).
-pub(crate) fn request(run: &Stored) -> Option<ExportMetricsServiceRequest> {
+pub(crate) fn request(run: &Stored, given: &resource::Attributes) -> Option<ExportMetricsServiceRequest> {
     let metrics: Vec<Metric> = run.journal.samples.iter().flatten().map(|samples| gauge(run, samples)).collect();
     if metrics.is_empty() {
         return None;
     }
     let scope_metrics = vec![ScopeMetrics { scope: Some(resource::scope()), metrics, ..ScopeMetrics::default() }];
-    let resource = Some(resource::resource(run));
+    let resource = Some(resource::resource(run, given));
     Some(ExportMetricsServiceRequest {
         resource_metrics: vec![ResourceMetrics { resource, scope_metrics, ..ResourceMetrics::default() }],
     })

@@ -1,7 +1,8 @@
 //! Clients for collectors: gRPC, and protobuf over HTTP.
 
-use std::io::Write as _;
+use std::io::{ErrorKind, Write as _};
 use std::path::Path;
+use std::time::SystemTime;
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
@@ -14,35 +15,32 @@ use tokio::runtime::Runtime;
 use tonic::codec::CompressionEncoding;
 use tonic::metadata::{AsciiMetadataKey, AsciiMetadataValue};
 use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity};
-use tonic::{Code, Request, Response, Status};
+use tonic::{Request, Response, Status};
 use ureq::tls::{ClientCert, PemItem, PrivateKey, RootCerts, TlsConfig, parse_pem};
 
-use crate::args::Args;
 use crate::error::Error;
+use crate::retry::{Failure, Reason, retried};
 use crate::settings::{Protocol, Settings};
-use crate::split;
 
-/// The reason why a request failed.
+/// The data of one request.
 #[derive(Debug)]
-pub(crate) enum Failure {
-    /// The collector rejects this data and would reject it again.
-    Rejected(Error),
-    /// The collector failed with this data; others may arrive.
-    Failed(Error),
-    /// The collector cannot be reached, or accepts nothing from this client.
-    Unreachable(Error),
+pub(crate) enum Part {
+    Spans(ExportTraceServiceRequest),
+    Metrics(ExportMetricsServiceRequest),
 }
 
-/// A client of a collector for both signals.
+/// The answer to a request that has arrived.
 #[derive(Debug)]
-pub(crate) struct Collector {
-    traces: Client,
-    metrics: Client,
+pub(crate) struct Answer {
+    /// Whether the collector accepted all data. Rejected data must not be sent again (OTLP 1.0, "Partial Success").
+    pub(crate) is_complete: bool,
+    /// A warning of the collector, or an empty text.
+    pub(crate) message: String,
 }
 
 /// A client for one signal.
 #[derive(Debug)]
-struct Client {
+pub(crate) struct Client {
     settings: Settings,
     transport: Transport,
 }
@@ -53,46 +51,13 @@ enum Transport {
     Http(ureq::Agent),
 }
 
-impl Collector {
+impl Client {
     /// Creates a client. It connects with the first request, so an unreachable collector is reported by
     /// [`send`](Self::send).
     ///
     /// # Errors
     /// Fails if an endpoint or a certificate is invalid, or if the async runtime cannot be started.
-    pub(crate) fn connect(args: &Args) -> Result<Self, Error> {
-        Ok(Self { traces: Client::connect(&args.traces)?, metrics: Client::connect(&args.metrics)? })
-    }
-
-    /// Sends the spans and the metrics of a run.
-    ///
-    /// Returns the collector's messages, each with whether it reports rejected data; a message without rejected data is
-    /// a warning. Rejected data must not be sent again (OTLP 1.0, "Partial Success").
-    ///
-    /// # Errors
-    /// Fails if the collector cannot be reached or rejects a whole request. The error names the endpoint.
-    pub(crate) fn send(
-        &mut self,
-        spans: ExportTraceServiceRequest,
-        metrics: Option<ExportMetricsServiceRequest>,
-    ) -> Result<Vec<(bool, String)>, Failure> {
-        let mut said = vec![];
-        for part in split::traces(spans) {
-            let answer = self.traces.spans(part)?.partial_success;
-            said.extend(answer.map(|p| (p.rejected_spans, "spans", p.error_message)));
-        }
-        for part in metrics.into_iter().flat_map(split::metrics) {
-            let answer = self.metrics.metrics(part)?.partial_success;
-            said.extend(answer.map(|p| (p.rejected_data_points, "points", p.error_message)));
-        }
-        let said = said.into_iter().filter(|(n, _, why)| *n > 0 || !why.is_empty());
-        Ok(said
-            .map(|(n, what, why)| (n > 0, if n > 0 { format!("{n} {what} rejected: {why}") } else { why }))
-            .collect())
-    }
-}
-
-impl Client {
-    fn connect(settings: &Settings) -> Result<Self, Error> {
+    pub(crate) fn connect(settings: &Settings) -> Result<Self, Error> {
         let transport = match settings.protocol {
             Protocol::Http => Transport::Http(agent(settings)?),
             Protocol::Grpc => {
@@ -105,28 +70,47 @@ impl Client {
         Ok(Self { settings: settings.clone(), transport })
     }
 
-    fn spans(&self, spans: ExportTraceServiceRequest) -> Result<ExportTraceServiceResponse, Failure> {
+    /// Sends a request, and repeats it after temporary failures.
+    ///
+    /// # Errors
+    /// Fails if the collector cannot be reached or rejects the whole request. The error names the endpoint.
+    pub(crate) fn send(&self, part: &Part) -> Result<Answer, Failure> {
+        let (rejected, what, why) = retried(self.settings.timeout, || match part {
+            Part::Spans(spans) => {
+                let answer = self.spans(spans)?.partial_success.unwrap_or_default();
+                Ok((answer.rejected_spans, "spans", answer.error_message))
+            }
+            Part::Metrics(metrics) => {
+                let answer = self.metrics(metrics)?.partial_success.unwrap_or_default();
+                Ok((answer.rejected_data_points, "points", answer.error_message))
+            }
+        })?;
+        let message = if rejected > 0 { format!("{rejected} {what} rejected: {why}") } else { why };
+        Ok(Answer { is_complete: rejected <= 0, message })
+    }
+
+    fn spans(&self, spans: &ExportTraceServiceRequest) -> Result<ExportTraceServiceResponse, Failure> {
         match &self.transport {
-            Transport::Http(agent) => self.post(agent, &spans),
+            Transport::Http(agent) => self.post(agent, spans),
             Transport::Grpc { runtime, channel } => {
                 let mut client = TraceServiceClient::new(channel.clone());
                 if self.settings.compresses {
                     client = client.send_compressed(CompressionEncoding::Gzip);
                 }
-                self.call(runtime, client.export(self.request(spans)?))
+                self.call(runtime, client.export(self.request(spans.clone())?))
             }
         }
     }
 
-    fn metrics(&self, metrics: ExportMetricsServiceRequest) -> Result<ExportMetricsServiceResponse, Failure> {
+    fn metrics(&self, metrics: &ExportMetricsServiceRequest) -> Result<ExportMetricsServiceResponse, Failure> {
         match &self.transport {
-            Transport::Http(agent) => self.post(agent, &metrics),
+            Transport::Http(agent) => self.post(agent, metrics),
             Transport::Grpc { runtime, channel } => {
                 let mut client = MetricsServiceClient::new(channel.clone());
                 if self.settings.compresses {
                     client = client.send_compressed(CompressionEncoding::Gzip);
                 }
-                self.call(runtime, client.export(self.request(metrics)?))
+                self.call(runtime, client.export(self.request(metrics.clone())?))
             }
         }
     }
@@ -137,9 +121,11 @@ impl Client {
         runtime: &Runtime,
         call: impl Future<Output = Result<Response<A>, Status>>,
     ) -> Result<A, Failure> {
-        let limit = self.settings.timeout;
-        let answer = runtime.block_on(async { tokio::time::timeout(limit, call).await });
-        let answer = answer.unwrap_or_else(|_| Err(Status::deadline_exceeded(format!("timed out after {limit:?}"))));
+        let answer = runtime.block_on(async {
+            let Some(limit) = self.settings.timeout else { return call.await };
+            let answer = tokio::time::timeout(limit, call).await;
+            answer.unwrap_or_else(|_| Err(Status::deadline_exceeded(format!("timed out after {limit:?}"))))
+        });
         answer.map(Response::into_inner).map_err(|e| self.refused(&e))
     }
 
@@ -149,9 +135,8 @@ impl Client {
         for (name, value) in &self.settings.headers {
             let pair = name.parse::<AsciiMetadataKey>().ok().zip(value.parse::<AsciiMetadataValue>().ok());
             let Some((key, value)) = pair else {
-                return Err(Failure::Unreachable(Error::new(format!(
-                    "use the header `{name}`: it is not valid in gRPC"
-                ))));
+                let error = Error::new(format!("use the header `{name}`: it is not valid in gRPC"));
+                return Err(Failure { reason: Reason::Denied, error });
             };
             request.metadata_mut().insert(key, value);
         }
@@ -166,49 +151,45 @@ impl Client {
         let said = format!("{}: {}", status.code(), status.message());
         let why = if below.is_empty() { said } else { format!("{said} ({})", below.join(": ")) };
         let error = Error::new(format!("send to {} by grpc: {why}", self.settings.url));
-        match status.code() {
-            Code::ResourceExhausted if is_temporary(status.details()) => Failure::Unreachable(error),
-            Code::InvalidArgument | Code::OutOfRange | Code::ResourceExhausted => Failure::Rejected(error),
-            Code::Internal | Code::Unknown | Code::DataLoss | Code::Aborted => Failure::Failed(error),
-            _ => Failure::Unreachable(error),
-        }
+        Failure { reason: Reason::of_grpc(status), error }
     }
 
     fn post<A: Message + Default>(&self, agent: &ureq::Agent, message: &impl Message) -> Result<A, Failure> {
         let url = &self.settings.url;
-        let unreachable = |why: String| Failure::Unreachable(Error::new(format!("send to {url}: {why}")));
+        let failure = |reason, why: &str| Failure { reason, error: Error::new(format!("send to {url}: {why}")) };
+        let unreachable = |error: ureq::Error| failure(reason_of(&error), &error.to_string());
         let mut body = message.encode_to_vec();
         let mut request = agent.post(url).header("content-type", "application/x-protobuf");
         if self.settings.compresses {
             let mut gzip = GzEncoder::new(vec![], Compression::default());
-            body = gzip.write_all(&body).and_then(|()| gzip.finish()).map_err(|e| unreachable(e.to_string()))?;
+            body = gzip.write_all(&body).and_then(|()| gzip.finish()).expect("a vector accepts all bytes");
             request = request.header("content-encoding", "gzip");
         }
         for (name, value) in &self.settings.headers {
             request = request.header(name, value);
         }
-        let mut answer = request.send(&body[..]).map_err(|e| unreachable(e.to_string()))?;
+        let mut answer = request.send(&body[..]).map_err(unreachable)?;
         let status = answer.status();
-        let said = answer.body_mut().read_to_vec().map_err(|e| unreachable(e.to_string()))?;
+        // The status decides, also if the body is cut off: accepted data must not be sent again.
+        let said = answer.body_mut().read_to_vec().unwrap_or_default();
         if status.is_success() {
             // The collector answered with success, so a body that does not decode counts as an empty response.
             return Ok(A::decode(&said[..]).unwrap_or_default());
         }
         let text: String = String::from_utf8_lossy(&said).chars().filter(|c| !c.is_control()).take(200).collect();
-        let error = Error::new(format!("send to {url}: http status: {status} {text}").trim_end().to_owned());
-        Err(match status.as_u16() {
-            400 | 413 | 415 | 422 => Failure::Rejected(error),
-            500 => Failure::Failed(error),
-            _ => Failure::Unreachable(error),
-        })
+        let retry_after = answer.headers().get("retry-after").and_then(|value| value.to_str().ok());
+        let reason = Reason::of_http(status.as_u16(), retry_after, SystemTime::now());
+        Err(failure(reason, format!("http status: {status} {text}").trim_end()))
     }
 }
 
-/// Returns whether the details of a gRPC status say when to retry (OTLP 1.0, "Failures"). A collector that is overloaded
-/// adds them; one that finds the message too large does not.
-fn is_temporary(details: &[u8]) -> bool {
-    const RETRY: &[u8] = b"google.rpc.RetryInfo";
-    details.windows(RETRY.len()).any(|part| part == RETRY)
+/// Returns the reason for an HTTP request without an answer. Connections may recover; certificates and URLs do not.
+fn reason_of(error: &ureq::Error) -> Reason {
+    match error {
+        ureq::Error::Io(e) if e.kind() != ErrorKind::InvalidData => Reason::Temporary(None),
+        ureq::Error::Timeout(_) | ureq::Error::HostNotFound | ureq::Error::ConnectionFailed => Reason::Temporary(None),
+        _ => Reason::Denied,
+    }
 }
 
 fn agent(settings: &Settings) -> Result<ureq::Agent, Error> {
@@ -220,8 +201,9 @@ fn agent(settings: &Settings) -> Result<ureq::Agent, Error> {
         let key = PrivateKey::from_pem(&read(key)?).map_err(|e| unusable(key, &e))?;
         tls = tls.client_cert(Some(ClientCert::new_with_certs(&certificates(certificate)?, key)));
     }
-    let config = ureq::Agent::config_builder().timeout_global(Some(settings.timeout)).http_status_as_error(false);
-    Ok(config.tls_config(tls.build()).build().into())
+    let config = ureq::Agent::config_builder().timeout_global(settings.timeout).http_status_as_error(false);
+    // A redirect would drop the body, and the answer of its target would count as success.
+    Ok(config.max_redirects(0).tls_config(tls.build()).build().into())
 }
 
 fn channel(settings: &Settings, runtime: &Runtime) -> Result<Channel, Error> {
@@ -264,16 +246,4 @@ fn read(path: &Path) -> Result<Vec<u8>, Error> {
 
 fn unusable(path: &Path, why: &dyn std::fmt::Display) -> Error {
     Error::new(format!("read the certificate or key `{}`: {why}", path.display()))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn exhausted_collector_is_temporary_only_with_a_time_to_retry() {
-        // A `google.rpc.Status` with code 8 and one detail, whose type is at its beginning.
-        let details = b"\x08\x08\x1a\x2a\x0a\x28type.googleapis.com/google.rpc.RetryInfo";
-        assert!(is_temporary(details) && !is_temporary(b"\x08\x08") && !is_temporary(b""));
-    }
 }

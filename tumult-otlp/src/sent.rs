@@ -1,30 +1,46 @@
-//! Records which runs were sent: a file in the run's folder with one line for each collector.
+//! Records which data of a run was sent: a file in the run's folder, with a line for each signal and collector.
 
 use std::fs;
 use std::io::Write as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use crate::error::Error;
 
 const FILE: &str = "sent-by-otlp";
 
-/// Returns whether the run in `folder` was sent to `endpoint`.
-pub(crate) fn is_marked(folder: &Path, endpoint: &str) -> bool {
-    fs::read_to_string(folder.join(FILE)).is_ok_and(|lines| lines.lines().any(|line| line == endpoint))
+/// The marks of one run, such as `traces http://localhost:4318`. A line with only an endpoint, as earlier versions wrote
+/// it, stands for both signals.
+#[derive(Debug)]
+pub(crate) struct Marks {
+    path: PathBuf,
+    lines: Vec<String>,
 }
 
-/// Records that the run in `folder` was sent to `endpoint`, once.
-///
-/// # Errors
-/// Fails if the file cannot be written. The error names its path.
-pub(crate) fn mark(folder: &Path, endpoint: &str) -> Result<(), Error> {
-    if is_marked(folder, endpoint) {
-        return Ok(());
+impl Marks {
+    /// Reads the marks of the run in `folder`.
+    pub(crate) fn read(folder: &Path) -> Self {
+        let path = folder.join(FILE);
+        let lines = fs::read_to_string(&path).unwrap_or_default().lines().map(str::to_owned).collect();
+        Self { path, lines }
     }
-    let path = folder.join(FILE);
-    let opened = fs::OpenOptions::new().create(true).append(true).open(&path);
-    let written = opened.and_then(|mut file| file.write_all(format!("{endpoint}\n").as_bytes()));
-    written.map_err(|e| Error::new(format!("write `{}`: {e}", path.display())))
+
+    pub(crate) fn has(&self, mark: &str) -> bool {
+        self.lines.iter().any(|line| line == mark)
+    }
+
+    /// Adds a mark, once.
+    ///
+    /// # Errors
+    /// Fails if the file cannot be written. The error names its path.
+    pub(crate) fn add(&mut self, mark: &str) -> Result<(), Error> {
+        if self.has(mark) {
+            return Ok(());
+        }
+        self.lines.push(mark.to_owned());
+        let opened = fs::OpenOptions::new().create(true).append(true).open(&self.path);
+        let written = opened.and_then(|mut file| file.write_all(format!("{mark}\n").as_bytes()));
+        written.map_err(|e| Error::new(format!("write `{}`: {e}", self.path.display())))
+    }
 }
 
 #[cfg(test)]
@@ -32,13 +48,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn runs_are_marked_as_sent_per_collector() {
+    fn each_mark_is_stored_once() {
         let folder = tempfile::tempdir().unwrap();
-        mark(folder.path(), "http://a:1").unwrap();
-        mark(folder.path(), "http://b:1").unwrap();
-        mark(folder.path(), "http://a:1").unwrap();
-        assert_eq!(fs::read_to_string(folder.path().join(FILE)).unwrap(), "http://a:1\nhttp://b:1\n");
-        assert!(is_marked(folder.path(), "http://a:1") && is_marked(folder.path(), "http://b:1"));
-        assert!(!is_marked(folder.path(), "http://b"));
+        for mark in ["traces http://a:1", "traces http://b:1", "traces http://a:1"] {
+            Marks::read(folder.path()).add(mark).unwrap();
+        }
+        assert_eq!(fs::read_to_string(folder.path().join(FILE)).unwrap(), "traces http://a:1\ntraces http://b:1\n");
+        let marks = Marks::read(folder.path());
+        assert!(marks.has("traces http://b:1") && !marks.has("traces http://b") && !marks.has("metrics http://b:1"));
     }
 }

@@ -38,7 +38,8 @@ pub(crate) struct Settings {
     /// The endpoint as the user gave it, which identifies the collector in the markers of sent runs.
     pub(crate) endpoint: String,
     pub(crate) headers: Vec<(String, String)>,
-    pub(crate) timeout: Duration,
+    /// The time limit of a request; `None` is no limit.
+    pub(crate) timeout: Option<Duration>,
     pub(crate) compresses: bool,
     /// Files with the trusted certificates, and with the certificate and the key of this client.
     pub(crate) certificate: Option<PathBuf>,
@@ -61,11 +62,22 @@ impl Signal {
         }
     }
 
+    /// Returns the variable whose value `none` disables the signal.
+    pub(crate) fn switch(self) -> String {
+        format!("OTEL_{}_EXPORTER", self.as_str())
+    }
+
     const fn path(self) -> &'static str {
         match self {
             Self::Traces => "/v1/traces",
             Self::Metrics => "/v1/metrics",
         }
+    }
+}
+
+impl fmt::Display for Signal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.as_str().to_lowercase())
     }
 }
 
@@ -136,10 +148,14 @@ impl Settings {
             (Some(seconds), _) => Duration::from_secs(seconds),
             (None, None) => Duration::from_secs(10),
             (None, Some((name, value))) => match value.parse() {
-                Ok(ms) if ms > 0 => Duration::from_millis(ms),
-                _ => return Err(wrong(&name, &value, "expected a number of milliseconds, such as `10000`")),
+                Ok(ms) => Duration::from_millis(ms),
+                Err(_) => {
+                    return Err(wrong(&name, &value, "expected a number of milliseconds, such as `10000`, or `0`"));
+                }
             },
         };
+        // The specification makes 0 no limit. The clock cannot express the end of a very long one.
+        let timeout = Some(timeout).filter(|timeout| !timeout.is_zero() && u32::try_from(timeout.as_secs()).is_ok());
         let compresses = match variable("COMPRESSION") {
             None => false,
             Some((name, value)) => match &*value {
@@ -164,20 +180,25 @@ impl Settings {
     }
 }
 
-/// Parses headers such as `api-key=secret,tenant=a%20b`: the format of W3C Baggage, without properties.
+/// Parses headers such as `api-key=secret,tenant=a%20b`.
 fn headers(variable: &str, value: &str) -> Result<Vec<(String, String)>, Error> {
-    let pairs = value.split(',').map(str::trim).filter(|pair| !pair.is_empty());
-    let parse = |pair: &str| {
-        let (name, value) = pair.split_once('=')?;
-        let value = percent_decode_str(value.trim()).decode_utf8().ok()?;
-        (!name.trim().is_empty()).then(|| (name.trim().to_lowercase(), value.into_owned()))
-    };
     // The message does not contain the value, which is usually a secret.
     let fix = "expected pairs such as `api-key=secret,tenant=a`";
-    pairs.map(|pair| parse(pair).ok_or_else(|| Error::new(format!("read the variable {variable}: {fix}")))).collect()
+    let pairs = pairs(value).ok_or_else(|| Error::new(format!("read the variable {variable}: {fix}")))?;
+    Ok(pairs.into_iter().map(|(name, value)| (name.to_lowercase(), value)).collect())
 }
 
-fn wrong(variable: &str, value: &str, fix: &str) -> Error {
+/// Parses names with percent-encoded values: the format of W3C Baggage, without properties.
+pub(crate) fn pairs(text: &str) -> Option<Vec<(String, String)>> {
+    let decoded = |text: &str| Some(percent_decode_str(text.trim()).decode_utf8().ok()?.into_owned());
+    let parse = |pair: &str| {
+        let (name, value) = pair.split_once('=')?;
+        decoded(name).filter(|name| !name.is_empty()).zip(decoded(value))
+    };
+    text.split(',').map(str::trim).filter(|pair| !pair.is_empty()).map(parse).collect()
+}
+
+pub(crate) fn wrong(variable: &str, value: &str, fix: &str) -> Error {
     Error::new(format!("read the variable {variable}=`{value}`: {fix}"))
 }
 
@@ -236,13 +257,25 @@ mod tests {
         let traces = read(Signal::Traces, &Given::default(), &variables).unwrap();
         let pair = |name: &str, value: &str| (name.to_owned(), value.to_owned());
         assert_eq!(traces.headers, [pair("api-key", "s e"), pair("tenant", "a")]);
-        assert_eq!((traces.timeout, traces.compresses), (Duration::from_millis(1500), true));
+        assert_eq!((traces.timeout, traces.compresses), (Some(Duration::from_millis(1500)), true));
         assert_eq!(
             (traces.certificate, traces.client),
             (Some("ca.pem".into()), Some(("me.pem".into(), "me.key".into())))
         );
         let metrics = read(Signal::Metrics, &Given::default(), &variables).unwrap();
         assert_eq!(metrics.headers, [pair("api-key", "other")]);
+    }
+
+    #[test]
+    fn timeout_of_zero_is_no_limit() {
+        let timeout = |timeout_s, variables: &[(&str, &str)]| {
+            read(Signal::Traces, &Given { timeout_s, ..Given::default() }, variables).unwrap().timeout
+        };
+        assert_eq!(timeout(None, &[]), Some(Duration::from_secs(10)));
+        assert_eq!(
+            [timeout(None, &[("TIMEOUT", "0")]), timeout(Some(0), &[]), timeout(Some(u64::MAX), &[])],
+            [None; 3]
+        );
     }
 
     #[test]

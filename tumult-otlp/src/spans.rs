@@ -13,10 +13,10 @@ use crate::attributes::{self, PROBE, of, text};
 use crate::{ids, resource};
 
 /// Returns the trace request of a run.
-pub(crate) fn request(run: &Stored) -> ExportTraceServiceRequest {
+pub(crate) fn request(run: &Stored, given: &resource::Attributes) -> ExportTraceServiceRequest {
     let spans = Run { trace: ids::trace(&run.journal, &run.run), run }.spans();
     let scope_spans = vec![ScopeSpans { scope: Some(resource::scope()), spans, ..ScopeSpans::default() }];
-    let resource = Some(resource::resource(run));
+    let resource = Some(resource::resource(run, given));
     ExportTraceServiceRequest {
         resource_spans: vec![ResourceSpans { resource, scope_spans, ..ResourceSpans::default() }],
     }

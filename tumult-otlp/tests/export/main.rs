@@ -5,6 +5,7 @@ mod collector;
 mod connections;
 mod planted;
 mod receiver;
+mod specification;
 
 use std::path::Path;
 use std::process::{Command, Output};
@@ -22,6 +23,8 @@ fn planted_runs() -> tempfile::TempDir {
     let out = tempfile::tempdir().unwrap();
     let mut command = Command::new(std::env::current_exe().unwrap());
     command.args(["planted::", "--include-ignored", "--test-threads=1"]).env("TUMULT_OUT", out.path());
+    // The journals do not depend on the explanation of the failure, which takes seconds.
+    command.env("TUMULT_EXPLAIN", "off");
     for name in ["CI", "TUMULT_SEED", "TUMULT_SEEDS", "TUMULT_REPLAY", "TUMULT_SHARD", "TUMULT_CHECK"] {
         command.env_remove(name);
     }
@@ -37,6 +40,9 @@ fn export(endpoint: &str, protocol: &str, out: &Path, more: &[&str]) -> Output {
 
 fn export_with(vars: &[(&str, &str)], endpoint: &str, protocol: &str, out: &Path, more: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_cargo-tumult-export"));
+    for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("OTEL_")) {
+        command.env_remove(name);
+    }
     command.args(["--endpoint", endpoint, "--protocol", protocol, "--out"]).arg(out).args(more);
     command.envs(vars.iter().copied()).output().unwrap()
 }
