@@ -183,7 +183,7 @@ impl Session {
         }
     }
 
-    /// Returns the number of seeds that did not run, if the time budget ended the search. An exhaustive search says so itself.
+    /// Returns the number of seeds that the time budget left out. An exhaustive search prints its own note.
     fn seeds_left(&self, found: &Found) -> Option<u64> {
         if self.env.time_budget.is_none() || found.failure().is_some() {
             return None;
