@@ -282,3 +282,33 @@ fn ipv6_socket_receives_mapped_ipv4_addresses() {
         assert_eq!(inner.send_to(b"x", "10.0.0.1:9").unwrap_err().kind(), ErrorKind::InvalidInput);
     });
 }
+
+#[test]
+fn each_sent_datagram_is_an_edge_for_writers_only() {
+    use std::os::fd::AsRawFd;
+
+    use libc::{EPOLLET, EPOLLIN, EPOLLOUT};
+
+    let edges = super::os::both(|| {
+        let [socket, peer] = [(); 2].map(|()| UdpSocket::bind("127.0.0.1:0").unwrap());
+        let watchers = [EPOLLIN, EPOLLOUT].map(|events| {
+            let epoll = super::os::Epoll::new();
+            epoll.add(socket.as_raw_fd(), events | EPOLLET, 0);
+            epoll
+        });
+        // An edge that must come is awaited, because a busy machine may deliver it late.
+        let look = |due: [bool; 2]| [0, 1].map(|n| watchers[n].wait(1, if due[n] { 10_000 } else { 0 }).len());
+        let mut edges = vec![look([false, true]), look([false, false])];
+        peer.send_to(b"in", socket.local_addr().unwrap()).unwrap();
+        edges.push(look([true, false]));
+        for _ in 0..2 {
+            socket.send_to(b"out", peer.local_addr().unwrap()).unwrap();
+            edges.push(look([false, true]));
+        }
+        socket.send_to(&vec![0; 70_000], peer.local_addr().unwrap()).unwrap_err();
+        edges.push(look([false, false]));
+        watchers.map(|epoll| super::os::close(epoll.0));
+        edges
+    });
+    assert_eq!(edges, [[0, 1], [0, 0], [1, 0], [0, 1], [0, 1], [0, 0]]);
+}

@@ -103,13 +103,13 @@ impl fmt::Display for Time {
 pub struct Bytes(pub u64);
 
 impl Bytes {
-    /// Returns `n` KiB.
+    /// Returns `n` KiB, limited to `u64::MAX` bytes.
     pub const fn kib(n: u64) -> Self {
-        Self(n << 10)
+        Self(n.saturating_mul(1 << 10))
     }
-    /// Returns `n` MiB.
+    /// Returns `n` MiB, limited to `u64::MAX` bytes.
     pub const fn mib(n: u64) -> Self {
-        Self(n << 20)
+        Self(n.saturating_mul(1 << 20))
     }
 }
 

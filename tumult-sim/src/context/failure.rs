@@ -347,7 +347,10 @@ impl fmt::Display for Failure {
                 write!(f, "time limit: {} not finished at {}", self.waiting(), self.at)?;
                 table(f, tasks)
             }
-            Cause::NotRecovered { how, what, site } => write!(f, "{}: {what}   {site}", how.name()),
+            Cause::NotRecovered { how, what, site } => {
+                let (first, states) = what.split_at(what.find('\n').unwrap_or(what.len()));
+                write!(f, "{}: {first}   {site}{states}", how.name())
+            }
             Cause::Tainted { what } => write!(f, "not replayable: {what}"),
             Cause::Nondeterminism { what } => write!(f, "not deterministic: {what}"),
             Cause::Crashed { how, said } => {

@@ -1,13 +1,30 @@
 //! Error numbers, as libc's functions return them.
 
+use std::borrow::Cow;
 use std::ffi::c_int;
 use std::io;
 
+use super::thread::me;
+use crate::context;
 use crate::kernel::disk::DiskError;
+use crate::trace::Hint;
 
 /// An error number of Linux.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Errno(pub(super) c_int);
+
+impl Errno {
+    /// Returns the error of a call that Linux may accept and the simulation does not. If the run fails later, its report
+    /// says that the process "used `what`". The world must not be borrowed.
+    #[cold]
+    pub(super) fn refused(number: c_int, what: impl Into<Cow<'static, str>>) -> Self {
+        if let Some(me) = me() {
+            let hint = Hint::Refused { what: what.into(), errno: number };
+            context::with(|w| w.core.trace.hint(w.core.now, me.life.process, hint));
+        }
+        Self(number)
+    }
+}
 
 impl From<io::Error> for Errno {
     /// The simulated resources report errors by a number or by std's kinds.

@@ -37,6 +37,8 @@ pub(crate) struct FailureText<'a> {
 /// The results of examining a failure. Lists have one line for each entry.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Details {
+    /// The actions of the simulation that a user may not expect.
+    pub(crate) hints: Vec<String>,
     /// The faults and processes that the failure needs.
     pub(crate) why: Vec<String>,
     /// The faults of the plan, if it is unknown which of them are needed.
@@ -74,6 +76,7 @@ impl FailureText<'_> {
         };
         put("FOUND", &self.found(), "");
         put("WHAT", &self.what(), "  ");
+        put("HINT", &self.details.hints.join("\n"), "");
         put("WHY", &self.details.why.join("\n"), "");
         put("PLAN", &self.details.plan.join("\n"), "");
         put("BUDGET", self.budget, "  ");

@@ -307,7 +307,8 @@ fn led_to(recorded: &RunOutcome, located: &RunOutcome, failure: &Failure) -> Det
     let how = if hung { vec![] } else { scene.how() };
     let until = if hung { recorded.ended_at } else { failure.at };
     let last = if how.is_empty() { scene.last(LAST, until) } else { vec![] };
-    Details { how, last, ..Details::default() }
+    let hints = if located.recording.is_some() { located.hints() } else { recorded.hints() };
+    Details { hints, how, last, ..Details::default() }
 }
 
 /// Lists the sites of the test's package that no run reached.

@@ -131,6 +131,7 @@ impl Sim {
             self.liveness.excused = Some(format!("from {} on {excess}", open.window.since));
             return;
         }
+        let states = self.liveness.states.lines();
         let world = self.run.world.borrow();
         let (before, now) = (open.activity.as_ref(), Activity::of(&world));
         let polls =
@@ -159,7 +160,7 @@ impl Sim {
         let faults: Vec<String> = active.iter().map(|f| format!("{} {}", f.id, f.what)).collect();
         let active = if faults.is_empty() { String::new() } else { format!("; still active: {}", faults.join(", ")) };
         let (within, since) = (open.requirement.within, open.window.since);
-        let what = format!("{why} {within:?} after {ended} at {since}; {activity}{active}");
+        let what = format!("{why} {within:?} after {ended} at {since}; {activity}{active}{states}");
         let site = open.requirement.site.clone();
         drop(world);
         self.run.fail(Cause::NotRecovered { how, what, site }, None);

@@ -4,6 +4,7 @@ use std::panic::Location;
 use std::time::Duration;
 
 use super::Sim;
+use super::states::States;
 use crate::base::{Time, nanos};
 use crate::invariant::{History, Load, Logs, Replicas, Requirement};
 
@@ -17,6 +18,8 @@ pub(super) struct Liveness {
     pub(super) replicas: Vec<String>,
     /// The reason that the system did not have to recover.
     pub(super) excused: Option<String>,
+    /// The states that the report of a failure prints.
+    pub(super) states: States,
 }
 
 impl Sim {
@@ -27,7 +30,7 @@ impl Sim {
     /// the system must recover despite it, unless it breaks a quorum of the declared [`budget`](Self::budget).
     ///
     /// The report of a failure distinguishes a deadlock, in which nothing happens, from a livelock, in which events
-    /// continue.
+    /// continue. It prints the observed states; see [`show`](Self::show).
     ///
     /// ```
     /// use std::time::Duration;

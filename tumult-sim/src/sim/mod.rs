@@ -8,6 +8,7 @@ mod control;
 mod disks;
 mod faults;
 mod guesses;
+mod hints;
 mod histories;
 mod hub;
 mod isolation;
@@ -27,6 +28,7 @@ mod preempt;
 mod report;
 mod roles;
 mod run_once;
+mod states;
 mod stepwise;
 mod stub;
 mod workload;
@@ -349,7 +351,9 @@ impl Sim {
     fn observed_as<T: Send + 'static>(&mut self, key: (&'static str, &'static str), value: T) -> Observed<T> {
         self.observed.push(key);
         self.run.world.borrow_mut().core.trace.observed(key.1);
-        Observed::new(self.observed.len() as u32 - 1, value)
+        let state = Observed::new(self.observed.len() as u32 - 1, value);
+        self.liveness.states.declare(key.1, &state);
+        state
     }
 
     /// Requires that the invariant holds at all times. It is checked whenever the observed value has changed.

@@ -7,6 +7,7 @@ mod echo;
 mod features;
 mod filter;
 mod hash;
+mod hints;
 mod kind;
 mod logs;
 mod recorder;
@@ -20,6 +21,7 @@ pub(crate) use features::Features;
 pub use filter::LogFilter;
 pub use hash::TraceHash;
 pub(crate) use hash::fold_bytes;
+pub(crate) use hints::{Hint, Hints};
 pub use kind::Kind;
 pub use logs::Log;
 pub(crate) use logs::Mark;
@@ -27,7 +29,7 @@ pub(crate) use recorder::Place;
 pub use recorder::{Record, Recording};
 pub(crate) use sites::Locate;
 
-use crate::base::Time;
+use crate::base::{ProcessId, Time};
 
 /// The trace of a run in progress.
 #[derive(Debug)]
@@ -45,6 +47,7 @@ pub(crate) struct Trace {
     echo: Option<Box<dyn Echo>>,
     /// Finds the user code that causes an event, for a recording.
     locate: Option<Box<dyn Locate>>,
+    hints: Hints,
 }
 
 impl Trace {
@@ -59,6 +62,7 @@ impl Trace {
             features: None,
             echo: None,
             locate: None,
+            hints: Hints::default(),
         }
     }
 
@@ -225,6 +229,18 @@ impl Trace {
         }
     }
 
+    /// Keeps a hint about `process` for the report. Not part of the trace.
+    #[cold]
+    pub(crate) fn hint(&mut self, now: Time, process: ProcessId, hint: Hint) {
+        let task_runs = self.locates() && self.kind_of(self.step) == Some(Kind::Poll);
+        let place = self.locate.as_mut().filter(|_| task_runs).and_then(|locate| locate.here());
+        self.hints.add(hint, process, now, place);
+    }
+
+    pub(crate) const fn hints(&self) -> &Hints {
+        &self.hints
+    }
+
     /// Returns whether lines of user code are recorded.
     pub(crate) fn locates(&self) -> bool {
         self.locate.is_some()
@@ -294,6 +310,7 @@ impl Trace {
         }
         let mut recording = std::mem::take(&mut self.recording);
         recording.finish(self.locate.take().map(|mut locate| locate.places()).unwrap_or_default());
+        recording.hints = self.hints.clone();
         Some(recording)
     }
 }

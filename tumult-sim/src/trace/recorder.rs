@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::causes::{Causes, Effects, NO_EVENT};
 use super::logs::{Log, Logs, Mark};
 use super::sites::{Locate, Sites};
-use super::{Kind, TraceHash};
+use super::{Hints, Kind, TraceHash};
 use crate::base::{Site, Time};
 
 /// All events of a run, in order, with their causes. Each event takes 44 bytes plus its payload.
@@ -24,6 +24,8 @@ pub struct Recording {
     /// Texts about single events, in order.
     explained: Vec<(u32, String)>,
     logs: Logs,
+    #[serde(default)]
+    pub(super) hints: Hints,
     #[serde(skip)]
     awaited: Awaited,
 }
@@ -323,6 +325,11 @@ impl Recording {
     pub(crate) fn explanation(&self, index: usize) -> Option<&str> {
         let at = self.explained.binary_search_by_key(&(index as u32), |(event, _)| *event).ok()?;
         Some(&self.explained[at].1)
+    }
+
+    /// Describes the hints of the run. `names` are those of its processes.
+    pub(crate) fn hints(&self, names: &[String]) -> Vec<String> {
+        self.hints.describe(names, self.sites.places())
     }
 
     /// Returns the line of user code that caused the event at `index`: the innermost one on the stack, if the debug

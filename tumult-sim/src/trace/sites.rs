@@ -39,6 +39,10 @@ impl Sites {
         self.places = places;
     }
 
+    pub(super) fn places(&self) -> &[String] {
+        &self.places
+    }
+
     pub(super) fn of(&self, event: usize) -> Option<&str> {
         let at = self.of.binary_search_by_key(&event, |(e, _)| *e as usize).ok()?;
         self.places.get(self.of[at].1 as usize).map(String::as_str).filter(|place| !place.is_empty())

@@ -10,6 +10,7 @@ use super::libc_calls;
 use crate::hosted::descriptors::Open;
 use crate::hosted::errno::Errno;
 use crate::hosted::files::OpenFile;
+use crate::hosted::objects::pipe;
 use crate::hosted::thread::Thread;
 use crate::hosted::wait;
 
@@ -248,6 +249,13 @@ fn control(me: &Thread, fd: c_int, command: c_int, argument: usize) -> Result<c_
         libc::F_GETFL => Ok(me.life.open_at(fd)?.status.get()),
         libc::F_SETFL => {
             let open = me.life.open_at(fd)?;
+            if flags & libc::O_DIRECT != 0 && open.is::<pipe::End>(0).is_ok() {
+                super::refuse(me, "`fcntl` with O_DIRECT on a pipe");
+            }
+            // Sockets and the other objects with events have no direct I/O.
+            if flags & libc::O_DIRECT != 0 && open.object.can_be_polled() {
+                return Err(Errno(libc::EINVAL));
+            }
             open.status.set(open.status.get() & !CHANGEABLE | flags & CHANGEABLE);
             open.object.set_status(open.status.get());
             Ok(0)

@@ -27,14 +27,32 @@ const fn is_read(len: usize, flags: c_int) -> bool {
     len > 0 && flags & !(libc::MSG_DONTWAIT | libc::MSG_NOSIGNAL | libc::MSG_CMSG_CLOEXEC) == 0
 }
 
+/// The flags of a sending call that [`sending`] must see.
+const RARE: c_int = libc::MSG_OOB | libc::MSG_FASTOPEN | libc::MSG_MORE;
+
+/// Refuses urgent data, which is not simulated.
+fn without_urgent_data(flags: c_int) -> Result<(), Errno> {
+    if flags & libc::MSG_OOB == 0 { Ok(()) } else { Err(Errno::refused(libc::EINVAL, "urgent data (MSG_OOB)")) }
+}
+
+/// Converts the flags of a sending call. The result has no data and no destination yet.
+///
+/// # Errors
+/// EINVAL for urgent data. EOPNOTSUPP for data in a SYN, as on a Linux that has this feature turned off.
+pub(super) fn sending(flags: c_int) -> Result<Outgoing<'static>, Errno> {
+    without_urgent_data(flags)?;
+    if flags & libc::MSG_FASTOPEN != 0 {
+        return Err(Errno::refused(libc::EOPNOTSUPP, "TCP Fast Open (MSG_FASTOPEN)"));
+    }
+    Ok(Outgoing { more: flags & libc::MSG_MORE != 0, ..Outgoing::plain(&[]) })
+}
+
 /// Converts the flags of a receiving call.
 ///
 /// # Errors
 /// EINVAL for urgent data, which is not simulated.
 pub(super) fn receiving(flags: c_int) -> Result<Receiving, Errno> {
-    if flags & libc::MSG_OOB != 0 {
-        return Err(Errno(libc::EINVAL));
-    }
+    without_urgent_data(flags)?;
     let is_set = |flag| flags & flag != 0;
     Ok(Receiving { peek: is_set(libc::MSG_PEEK), all: is_set(libc::MSG_WAITALL), refused: is_set(libc::MSG_ERRQUEUE) })
 }
@@ -45,7 +63,8 @@ libc_calls! {
         wait::interleave(me);
         // SAFETY: libc's contract.
         unsafe {
-            if let (Ok(from), Some(id)) = (bytes(from, len), me.life.stream_at(fd))
+            if flags & RARE == 0
+                && let (Ok(from), Some(id)) = (bytes(from, len), me.life.stream_at(fd))
                 && let Some(sent) = with_stream(id, |s| at_once(s.write(from, || None::<Waiter>)))
             {
                 return sent;
@@ -120,7 +139,7 @@ unsafe fn send_to(
     let open = me.life.open_at(fd)?;
     // SAFETY: guaranteed by the caller.
     let from = unsafe { bytes(from, len) }?;
-    let sent = socket_of(&open)?.send(me, &Outgoing { to, ..Outgoing::plain(from) }, how(&open, flags))?;
+    let sent = socket_of(&open)?.send(me, &Outgoing { bytes: from, to, ..sending(flags)? }, how(&open, flags))?;
     Ok(sent.cast_signed())
 }
 

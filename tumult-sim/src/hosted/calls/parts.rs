@@ -9,7 +9,7 @@ use libc::{mmsghdr, msghdr, timespec};
 use super::descriptors::{bytes, bytes_mut, gather, parts, scatter};
 use super::epoll::span;
 use super::libc_calls;
-use super::messages::{how, receiving};
+use super::messages::{how, receiving, sending};
 use super::sockets::socket_of;
 use crate::hosted::address::Address;
 use crate::hosted::control;
@@ -28,7 +28,7 @@ libc_calls! {
         wait::interleave(me);
         let open = me.life.open_at(fd)?;
         // SAFETY: libc's contract.
-        let sent = unsafe { send(me, socket_of(&open)?, message, how(&open, flags)) }?;
+        let sent = unsafe { send(me, socket_of(&open)?, message, flags, how(&open, flags)) }?;
         Ok(sent.cast_signed())
     };
 
@@ -76,7 +76,7 @@ unsafe fn send_many(
     let open = me.life.open_at(fd)?;
     let (socket, how) = (socket_of(&open)?, how(&open, flags));
     // SAFETY: guaranteed by the caller.
-    unsafe { each(messages, count, |message| send(me, socket, message, how)) }
+    unsafe { each(messages, count, |message| send(me, socket, message, flags, how)) }
 }
 
 /// Calls `one` for each message until it fails, and stores the length of each. Returns the number of messages, or the
@@ -143,7 +143,13 @@ unsafe fn receive_many(
 
 /// # Safety
 /// The contract of `sendmsg` applies.
-unsafe fn send(me: &Thread, socket: &dyn Socket, message: *const msghdr, how: How) -> Result<usize, Errno> {
+unsafe fn send(
+    me: &Thread,
+    socket: &dyn Socket,
+    message: *const msghdr,
+    flags: c_int,
+    how: How,
+) -> Result<usize, Errno> {
     // SAFETY: guaranteed by the caller.
     let m = unsafe { message.as_ref() }.ok_or(Errno(libc::EFAULT))?;
     // SAFETY: as above.
@@ -160,7 +166,8 @@ unsafe fn send(me: &Thread, socket: &dyn Socket, message: *const msghdr, how: Ho
         };
         (list, cmsg, to)
     };
-    let one = |from: &[u8]| socket.send(me, &Outgoing { bytes: from, to: to.as_ref(), segment: cmsg.segment }, how);
+    let what = Outgoing { to: to.as_ref(), segment: cmsg.segment, ..sending(flags)? };
+    let one = |from: &[u8]| socket.send(me, &Outgoing { bytes: from, ..what }, how);
     match list {
         // SAFETY: guaranteed by the caller.
         [part] => one(unsafe { bytes(part.iov_base, part.iov_len) }?),

@@ -2,7 +2,7 @@
 //! functions that always fail or do nothing.
 
 use super::stubs::{Answer, Stub, stubs};
-use Answer::{Fail, Ignore, Refuse};
+use Answer::{Deny, Fail, Ignore, Refuse};
 
 const PROGRAMS: &str = "declare the other program as a process of the simulation, with `process::program`";
 const SHARED: &str = "share memory between the threads of one process, and connect processes by sockets";
@@ -71,13 +71,13 @@ stubs! {
         pthread_setschedprio pthread_mutex_setprioceiling addmntent isfdtype;
 
     // Programs use these functions to ask for features. Like an older Linux, the simulation does not have them.
-    Fail(libc::ENOSYS) => pidfd_open pidfd_getfd pidfd_send_signal process_madvise process_mrelease fsopen fsconfig
+    Deny(libc::ENOSYS) => pidfd_open pidfd_getfd pidfd_send_signal process_madvise process_mrelease fsopen fsconfig
         fsmount fspick open_tree move_mount mount_setattr pkey_alloc pkey_free pkey_get pkey_set pkey_mprotect;
     // Simulated disks have no extended attributes, like some file systems of Linux.
-    Fail(libc::ENOTSUP) => getxattr lgetxattr fgetxattr setxattr lsetxattr fsetxattr listxattr llistxattr flistxattr
+    Deny(libc::ENOTSUP) => getxattr lgetxattr fgetxattr setxattr lsetxattr fsetxattr listxattr llistxattr flistxattr
         removexattr lremovexattr fremovexattr name_to_handle_at open_by_handle_at;
     // Simulated processes have no special rights.
-    Fail(libc::EPERM) => mount umount umount2 pivot_root swapon swapoff quotactl acct reboot vhangup klogctl iopl
+    Deny(libc::EPERM) => mount umount umount2 pivot_root swapon swapoff quotactl acct reboot vhangup klogctl iopl
         ioperm init_module delete_module sethostid revoke;
     // Simulated processes have no children.
     Fail(libc::ECHILD) => wait __wait wait3 wait4 waitid waitpid __waitpid;

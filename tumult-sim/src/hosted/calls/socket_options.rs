@@ -63,7 +63,10 @@ libc_calls! {
                 *me.life.descriptors.borrow_mut().close_on_exec(fd)? = request == libc::FIOCLEX;
             }
             // No simulated object is a terminal.
-            _ => return Err(Errno(libc::ENOTTY)),
+            libc::TCGETS..=libc::TIOCSPGRP | libc::TIOCGWINSZ | libc::TIOCSWINSZ | libc::TCGETS2 => {
+                return Err(Errno(libc::ENOTTY));
+            }
+            _ => return Err(Errno::refused(libc::ENOTTY, format!("ioctl with request {request:#x}"))),
         }
         Ok(0)
     };
@@ -78,10 +81,14 @@ fn set(socket: &dyn Socket, of: (c_int, c_int), value: &[u8]) -> Result<(), Errn
             socket.join(IpAddr::from(group), name == libc::IP_ADD_MEMBERSHIP)
         }
         // The simulated network has no IPv6 groups.
-        (libc::IPPROTO_IPV6, libc::IPV6_ADD_MEMBERSHIP | libc::IPV6_DROP_MEMBERSHIP) => Err(Errno(libc::ENODEV)),
+        (libc::IPPROTO_IPV6, libc::IPV6_ADD_MEMBERSHIP | libc::IPV6_DROP_MEMBERSHIP) => {
+            Err(Errno::refused(libc::ENODEV, "IPv6 multicast"))
+        }
         _ => {
             socket.settings().set((family, sort), of, value)?;
-            socket.apply()
+            socket.apply()?;
+            socket.act_on(of);
+            Ok(())
         }
     }
 }

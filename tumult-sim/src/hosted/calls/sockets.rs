@@ -126,15 +126,17 @@ fn make(me: &Thread, family: c_int, sort: c_int, protocol: c_int) -> Result<Rc<d
         libc::AF_INET6 => Family::V6,
         libc::AF_UNIX => return make_unix(me, sort, protocol),
         // Linux has more address families. None of them is simulated.
-        _ => return Err(Errno(libc::EAFNOSUPPORT)),
+        _ => return Err(Errno::refused(libc::EAFNOSUPPORT, format!("a socket of address family {family}"))),
     };
     match (sort & !(libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC), protocol) {
         (libc::SOCK_STREAM, 0 | libc::IPPROTO_TCP) => Ok(Rc::new(TcpSocket::new(process, family))),
         (libc::SOCK_DGRAM, 0 | libc::IPPROTO_UDP) => Ok(Rc::new(UdpSocket::new(process, family))),
-        (libc::SOCK_STREAM | libc::SOCK_DGRAM, _) => Err(Errno(libc::EPROTONOSUPPORT)),
+        (libc::SOCK_STREAM | libc::SOCK_DGRAM, _) => {
+            Err(Errno::refused(libc::EPROTONOSUPPORT, format!("a socket of protocol {protocol}")))
+        }
         // Raw sockets require administrator rights.
-        (libc::SOCK_RAW, _) => Err(Errno(libc::EPERM)),
-        _ => Err(Errno(libc::ESOCKTNOSUPPORT)),
+        (libc::SOCK_RAW, _) => Err(Errno::refused(libc::EPERM, "a raw socket")),
+        (sort, _) => Err(Errno::refused(libc::ESOCKTNOSUPPORT, format!("a socket of type {sort}"))),
     }
 }
 

@@ -8,7 +8,8 @@ use std::ffi::{CStr, c_int};
 
 use super::answer;
 use crate::context::{self, Cause};
-use crate::host::{Real, errno, in_original};
+use crate::host::{self, Real, errno, in_original};
+use crate::hosted::errno::Errno;
 use crate::hosted::thread::{Thread, simulated};
 
 /// The answer to a simulated thread.
@@ -16,8 +17,10 @@ use crate::hosted::thread::{Thread, simulated};
 pub(super) enum Answer {
     /// Fails the run. The text names an alternative.
     Refuse(&'static str),
-    /// Returns -1, with this `errno`.
+    /// Returns -1 with this `errno`, as Linux would in the same situation.
     Fail(c_int),
+    /// Returns -1 with this `errno`, although Linux may accept the call. The report of a failing run names it.
+    Deny(c_int),
     /// Does nothing and returns 0.
     Ignore,
     /// Jumps to the function with this address, in the image of the caller.
@@ -66,6 +69,10 @@ pub(super) extern "C" fn target(stub: &'static Stub) -> *const () {
         }
         Answer::Fail(number) => {
             errno::set(number);
+            failed as *const ()
+        }
+        Answer::Deny(number) => {
+            errno::set(host::outside(|| Errno::refused(number, stub.name.to_string_lossy())).0);
             failed as *const ()
         }
         Answer::Ignore => ignored as *const (),

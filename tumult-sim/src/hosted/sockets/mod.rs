@@ -33,11 +33,13 @@ pub(super) struct Outgoing<'a> {
     pub(super) to: Option<&'a Address>,
     /// Splits the data into several datagrams of this length (`UDP_SEGMENT`).
     pub(super) segment: Option<usize>,
+    /// Whether the next call continues the data (`MSG_MORE`).
+    pub(super) more: bool,
 }
 
 impl<'a> Outgoing<'a> {
     pub(super) const fn plain(bytes: &'a [u8]) -> Self {
-        Self { bytes, to: None, segment: None }
+        Self { bytes, to: None, segment: None, more: false }
     }
 }
 
@@ -85,6 +87,9 @@ pub(super) trait Socket: Object {
     fn apply(&self) -> Result<(), Errno> {
         Ok(())
     }
+
+    /// Performs the action of an option that is a request instead of a state, after the program has set it.
+    fn act_on(&self, _option: (c_int, c_int)) {}
 
     fn bind(&self, me: &Thread, to: &Address) -> Result<(), Errno>;
 

@@ -34,7 +34,7 @@ struct Known {
     text: &'static str,
     shape: Shape,
     default: c_int,
-    /// Whether the option takes effect.
+    /// Whether the option takes effect in every run. Those marked `nagle` do so only with `TcpConfig::nagle`.
     #[cfg_attr(not(test), expect(dead_code, reason = "a test compares it with the documentation"))]
     counts: bool,
 }
@@ -51,6 +51,7 @@ macro_rules! known {
         }),*]
     };
     (@ counts) => { true };
+    (@ nagle) => { false };
     (@ ignored) => { false };
 }
 
@@ -79,9 +80,9 @@ const KNOWN: &[Known] = known! {
     IPPROTO_TCP TCP_KEEPINTVL Int 75 counts;
     IPPROTO_TCP TCP_KEEPCNT Int 9 counts;
     IPPROTO_TCP TCP_USER_TIMEOUT Int 0 counts;
-    IPPROTO_TCP TCP_NODELAY Int 0 ignored;
-    IPPROTO_TCP TCP_CORK Int 0 ignored;
-    IPPROTO_TCP TCP_QUICKACK Int 1 ignored;
+    IPPROTO_TCP TCP_NODELAY Int 0 nagle;
+    IPPROTO_TCP TCP_CORK Int 0 nagle;
+    IPPROTO_TCP TCP_QUICKACK Int 1 nagle;
     IPPROTO_TCP TCP_MAXSEG Int 65_483 ignored;
     IPPROTO_TCP TCP_DEFER_ACCEPT Int 0 ignored;
     IPPROTO_TCP TCP_SYNCNT Int 6 ignored;
@@ -131,7 +132,7 @@ impl Settings {
     /// ENOPROTOOPT for an unknown option, EINVAL for a value that is too short or out of range, EDOM for an invalid
     /// time.
     pub(in crate::hosted) fn set(&self, kind: (c_int, c_int), of: (c_int, c_int), value: &[u8]) -> Result<(), Errno> {
-        let known = find(kind, of).ok_or(Errno(libc::ENOPROTOOPT))?;
+        let known = find(kind, of)?;
         let value = match known.shape {
             Shape::Text => value.iter().copied().take_while(|b| *b != 0).collect(),
             Shape::Int => {
@@ -156,7 +157,7 @@ impl Settings {
     /// # Errors
     /// ENOPROTOOPT for an unknown option.
     pub(in crate::hosted) fn get(&self, kind: (c_int, c_int), of: (c_int, c_int)) -> Result<Vec<u8>, Errno> {
-        let known = find(kind, of).ok_or(Errno(libc::ENOPROTOOPT))?;
+        let known = find(kind, of)?;
         let set = self.0.borrow().get(&of).cloned();
         Ok(set.unwrap_or_else(|| match known.shape {
             Shape::Int => known.default.to_ne_bytes().to_vec(),
@@ -195,8 +196,9 @@ impl Settings {
 }
 
 /// Returns the option if sockets of this family and type support it.
-fn find((family, sort): (c_int, c_int), of: (c_int, c_int)) -> Option<&'static Known> {
-    let known = KNOWN.iter().find(|k| (k.level, k.name) == of)?;
+fn find((family, sort): (c_int, c_int), of: (c_int, c_int)) -> Result<&'static Known, Errno> {
+    let unknown = || Errno::refused(libc::ENOPROTOOPT, format!("socket option {} of level {}", of.1, of.0));
+    let known = KNOWN.iter().find(|k| (k.level, k.name) == of).ok_or_else(unknown)?;
     let has = match known.level {
         IPPROTO_TCP => family != libc::AF_UNIX && sort == libc::SOCK_STREAM,
         SOL_UDP => family != libc::AF_UNIX && sort == libc::SOCK_DGRAM,
@@ -204,7 +206,7 @@ fn find((family, sort): (c_int, c_int), of: (c_int, c_int)) -> Option<&'static K
         IPPROTO_IPV6 => family == libc::AF_INET6,
         _ => true,
     };
-    has.then_some(known)
+    has.then_some(known).ok_or(Errno(libc::ENOPROTOOPT))
 }
 
 /// Checks a number like Linux, and returns the value that `getsockopt` will return.

@@ -1,12 +1,14 @@
 //! TCP sockets: new, listening or connected.
 
+mod options;
+mod transfer;
+
 use std::cell::{Cell, RefCell};
 use std::ffi::c_int;
 use std::net::{Shutdown, SocketAddr};
 use std::rc::Rc;
-use std::time::Duration;
 
-use libc::{IPPROTO_IPV6, IPPROTO_TCP, SOL_SOCKET};
+use libc::IPPROTO_TCP;
 
 use super::options::Settings;
 use super::{Arrived, Outgoing, Receiving, Socket, try_stream, wait_for, with_stream, with_tcp};
@@ -17,10 +19,11 @@ use crate::hosted::errno::Errno;
 use crate::hosted::object::{Events, How, Object};
 use crate::hosted::thread::Thread;
 use crate::hosted::wait::wake_all;
-use crate::kernel::net::tcp::{Keepalive, ListenerId, Reservation, Standing, StreamId, StreamOptions};
-use crate::kernel::net::{Local, Scope};
+use crate::kernel::net::Local;
+use crate::kernel::net::tcp::{ListenerId, Reservation, Standing, StreamId};
 use crate::kernel::task::{Waiter, Waiters};
 use crate::net::{bindable, is_own, process_for};
+pub(super) use options::scope_of;
 
 /// Maximum number of connections that wait at a listener, whatever the program requests (`net.core.somaxconn`).
 const LONGEST_QUEUE: usize = 4096;
@@ -92,20 +95,6 @@ impl TcpSocket {
         self.family.shown(address)
     }
 
-    fn options(&self) -> StreamOptions {
-        let seconds = |name| Duration::from_secs(self.settings.int(IPPROTO_TCP, name) as u64);
-        let keepalive = self.settings.is_on(SOL_SOCKET, libc::SO_KEEPALIVE).then(|| Keepalive {
-            idle: seconds(libc::TCP_KEEPIDLE),
-            interval: seconds(libc::TCP_KEEPINTVL),
-            count: self.settings.int(IPPROTO_TCP, libc::TCP_KEEPCNT) as u32,
-        });
-        let patience = match self.settings.int(IPPROTO_TCP, libc::TCP_USER_TIMEOUT) {
-            0 => None,
-            ms => Some(Duration::from_millis(ms as u64)),
-        };
-        StreamOptions { keepalive, abortive: self.settings.linger() == Some(0), patience }
-    }
-
     /// Starts to connect.
     fn begin(&self, to: SocketAddr) -> Result<(), Errno> {
         let process = process_for(self.process, to.ip()).ok_or(Errno(libc::ENETUNREACH))?;
@@ -118,7 +107,10 @@ impl TcpSocket {
         let (from, to) = ((self.process, at.source(bound.ip()), bound.port()), (process, at, to.port()));
         let exists = with(|w| process.index() < w.processes.len());
         let id = with_tcp(|tcp, core| tcp.connect(core, from, to, exists))?;
-        with_stream(id, |s| s.set_options(self.options()));
+        with_stream(id, |s| {
+            s.set_options(self.options());
+            self.apply_flags(s);
+        });
         self.become_a(State::Stream { id, known: false });
         Ok(())
     }
@@ -149,44 +141,6 @@ impl TcpSocket {
             s.close();
         });
         self.become_a(State::Fresh);
-    }
-
-    #[inline]
-    fn receive_stream(&self, me: &Thread, into: &mut [u8], peek: bool, how: How) -> Result<usize, Errno> {
-        let id = self.stream().ok_or(Errno(libc::ENOTCONN))?;
-        let limit = || self.settings.patience(libc::SO_RCVTIMEO);
-        wait_for(me, "bytes of a TCP stream", how, limit, |waiter| {
-            let waiter = || waiter.map(|make| make());
-            try_stream(id, |s| if peek { s.peek(into, waiter) } else { s.read(into, waiter) })
-        })
-    }
-
-    /// Waits until `count` bytes can be read, or until no more arrive.
-    fn wait_for_bytes(&self, me: &Thread, count: usize) -> Result<(), Errno> {
-        let id = self.stream().ok_or(Errno(libc::ENOTCONN))?;
-        let limit = || self.settings.patience(libc::SO_RCVTIMEO);
-        let arrived = wait_for(me, "bytes of a TCP stream", How { nonblocking: false }, limit, |waiter| {
-            let waits = with_stream(id, |s| {
-                let now = s.standing();
-                let waits = now.unread < count as u64 && !(now.no_more || now.closed || now.failed);
-                if let Some(waiter) = waiter.filter(|_| waits) {
-                    s.watch(waiter(), true);
-                }
-                waits
-            });
-            Ok((waits != Some(true)).then_some(()))
-        });
-        // At the timeout, the bytes that have arrived are returned.
-        if arrived == Err(Errno(libc::EAGAIN)) { Ok(()) } else { arrived }
-    }
-
-    /// Writes once, as much as there is room for.
-    #[inline]
-    fn send_some(&self, me: &Thread, id: StreamId, from: &[u8], how: How) -> Result<usize, Errno> {
-        let limit = || self.settings.patience(libc::SO_SNDTIMEO);
-        wait_for(me, "room in the buffer of a TCP stream", how, limit, |waiter| {
-            try_stream(id, |s| s.write(from, || waiter.map(|make| make())))
-        })
     }
 }
 
@@ -294,19 +248,13 @@ impl Socket for TcpSocket {
     }
 
     fn apply(&self) -> Result<(), Errno> {
-        if let Some(port) = self.port.get() {
-            let reuse = self.settings.is_on(SOL_SOCKET, libc::SO_REUSEADDR);
-            with(|w| w.net.tcp.common.ports.share(self.process, port, reuse));
+        self.apply_options()
+    }
+
+    fn act_on(&self, option: (c_int, c_int)) {
+        if let (Some(id), (IPPROTO_TCP, libc::TCP_QUICKACK)) = (self.stream(), option) {
+            with_stream(id, |s| s.set_quickack(self.settings.is_on(option.0, option.1)));
         }
-        let Some(id) = self.stream() else { return Ok(()) };
-        let options = self.options();
-        try_stream(id, |s| {
-            // Setting the options restarts the keepalive timer, so unchanged options are not set.
-            if s.options() != options {
-                s.set_options(options);
-            }
-            Ok(())
-        })
     }
 
     fn bind(&self, _: &Thread, to: &Address) -> Result<(), Errno> {
@@ -316,7 +264,7 @@ impl Socket for TcpSocket {
         }
         bindable(self.process, address)?;
         let at = (address.port(), scope_of(address, &self.settings));
-        let reuse = self.settings.is_on(SOL_SOCKET, libc::SO_REUSEADDR);
+        let reuse = self.reuses();
         let (reserved, port) = with_tcp(|tcp, core| tcp.common.ports.reserve(self.process, at, reuse, core.now))?;
         self.port.set(Some(reserved));
         self.bound.set(Some(SocketAddr::new(address.ip(), port)));
@@ -332,7 +280,7 @@ impl Socket for TcpSocket {
         }
         let bound = self.bound();
         let at = (bound.port(), scope_of(bound, &self.settings));
-        let reuse = self.settings.is_on(SOL_SOCKET, libc::SO_REUSEADDR);
+        let reuse = self.reuses();
         // Linux treats a negative backlog as a very large one.
         let backlog = usize::try_from(backlog).unwrap_or(LONGEST_QUEUE).min(LONGEST_QUEUE);
         let (id, port) =
@@ -369,9 +317,7 @@ impl Socket for TcpSocket {
         new.state.set(State::Stream { id, known: true });
         new.bound.set(Some(local));
         let new = Self { settings: self.settings.clone(), ..new };
-        if new.options() != StreamOptions::default() {
-            new.apply()?;
-        }
+        new.apply()?;
         let peer = new.shown(peer);
         Ok((Rc::new(new), peer))
     }
@@ -439,57 +385,15 @@ impl Socket for TcpSocket {
     }
 
     fn send(&self, me: &Thread, what: &Outgoing<'_>, how: How) -> Result<usize, Errno> {
-        // The destination is ignored, because a stream has a peer.
-        let id = self.stream().ok_or(Errno(libc::EPIPE))?;
-        let mut done = self.send_some(me, id, what.bytes, how)?;
-        // A blocking call writes everything, unless an error occurs.
-        while done < what.bytes.len() && !how.nonblocking {
-            match self.send_some(me, id, &what.bytes[done..], how) {
-                Ok(n) => done += n,
-                Err(error) => {
-                    // The call returns what it has written. As on Linux, the next call reports the error.
-                    let error = std::io::Error::from_raw_os_error(error.0).kind();
-                    with_stream(id, |s| s.keep_error(error));
-                    break;
-                }
-            }
-        }
-        Ok(done)
+        self.send_bytes(me, what, how)
     }
 
     fn receive(&self, me: &Thread, into: &mut [u8], what: Receiving, how: How) -> Result<Arrived, Errno> {
-        if what.refused {
-            return Err(Errno(libc::EAGAIN));
-        }
-        if into.is_empty() {
-            // As on Linux, this waits for data.
-            self.receive_stream(me, &mut [0], true, how)?;
-            return Ok(Arrived::stream(0));
-        }
-        if what.peek && what.all && !how.nonblocking {
-            self.wait_for_bytes(me, into.len())?;
-        }
-        let mut done = self.receive_stream(me, into, what.peek, how)?;
-        while what.all && !what.peek && !how.nonblocking && done > 0 && done < into.len() {
-            match self.receive_stream(me, &mut into[done..], false, how) {
-                Ok(n @ 1..) => done += n,
-                Ok(0) | Err(_) => break,
-            }
-        }
-        Ok(Arrived::stream(done))
+        self.receive_bytes(me, into, what, how)
     }
 
     fn take_error(&self) -> c_int {
         let error = self.stream().and_then(|id| with_stream(id, |s| s.take_error().err())?);
         error.map_or(0, |kind| Errno::from(kind).0)
-    }
-}
-
-/// Returns the scope of a socket that is bound to an address. With `IPV6_V6ONLY`, `::` does not stand for the IPv4
-/// addresses too.
-pub(super) fn scope_of(address: SocketAddr, settings: &Settings) -> Scope {
-    match Scope::of(address.ip()) {
-        Scope::Any if settings.is_on(IPPROTO_IPV6, libc::IPV6_V6ONLY) => Scope::ONLY_V6,
-        scope => scope,
     }
 }

@@ -151,11 +151,21 @@ impl Object for UdpSocket {
     }
 
     fn watch(&self, waiter: &mut dyn FnMut() -> Waiter) {
-        match self.id.get() {
-            Some(id) => with(|w| w.net.stacks.watch(id, waiter())),
-            None => {
-                self.watchers.borrow_mut().add(waiter());
-            }
+        // A caller that waits is not interested in writing, which is always possible.
+        self.watch_for(Events::IN, waiter);
+    }
+
+    fn watch_for(&self, wanted: Events, waiter: &mut dyn FnMut() -> Waiter) {
+        let Some(id) = self.id.get() else {
+            self.watchers.borrow_mut().add(waiter());
+            return;
+        };
+        let (reads, writes) = wanted.sides();
+        if reads {
+            with(|w| w.net.stacks.watch(id, waiter()));
+        }
+        if writes {
+            with(|w| w.net.stacks.watch_sends(id, waiter()));
         }
     }
 
@@ -254,16 +264,22 @@ impl Socket for UdpSocket {
         let sender = Sender { id, process: self.process, local: self.local.get(), broadcasts };
         let set = usize::try_from(self.settings.int(SOL_UDP, libc::UDP_SEGMENT)).unwrap_or(0);
         let segment = what.segment.unwrap_or(set);
+        let send = |datagram: &[u8]| {
+            with(|w| -> Result<(), Errno> {
+                sender.send(w, datagram, to)?;
+                // Linux frees the memory of each datagram that has left, which is an edge of `EPOLLOUT`.
+                w.net.stacks.has_sent(&mut w.core, id);
+                Ok(())
+            })
+        };
         if segment == 0 || segment >= what.bytes.len() {
-            with(|w| sender.send(w, what.bytes, to))?;
+            send(what.bytes)?;
             return Ok(what.bytes.len());
         }
         if what.bytes.len().div_ceil(segment) > MOST_SEGMENTS {
             return Err(Errno(libc::EINVAL));
         }
-        for datagram in what.bytes.chunks(segment) {
-            with(|w| sender.send(w, datagram, to))?;
-        }
+        what.bytes.chunks(segment).try_for_each(send)?;
         Ok(what.bytes.len())
     }
 

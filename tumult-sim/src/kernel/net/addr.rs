@@ -100,6 +100,14 @@ impl Scope {
         }
     }
 
+    /// Returns the loopback address if the scope has no other address.
+    pub(crate) fn loopback(self, process: ProcessId) -> Option<IpAddr> {
+        match self {
+            Self::One(at) if at != Local::EXTERNAL => Some(at.ip(process)),
+            _ => None,
+        }
+    }
+
     /// Returns whether two sockets with these scopes cannot share a port.
     pub(crate) fn overlaps(self, other: Self) -> bool {
         match (self, other) {

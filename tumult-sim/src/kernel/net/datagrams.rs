@@ -5,7 +5,7 @@ use super::{Drop, Local, Net};
 use crate::base::{Bytes, ProcessId, Time};
 use crate::kernel::core::Core;
 use crate::kernel::time::Pending;
-use crate::trace::Kind;
+use crate::trace::{Hint, Kind};
 
 /// The longest payload of a datagram: a packet of 65,535 bytes without the IPv4 and UDP headers.
 pub(crate) const LONGEST: usize = 65_507;
@@ -90,6 +90,11 @@ impl Net {
     pub(super) fn refuse(&mut self, core: &mut Core, slot: u32) {
         let p = self.packets.get_mut(slot);
         let (from, to, number) = (p.from, p.to, p.number);
+        if p.at[1] == Local::EXTERNAL
+            && let Some(bound) = self.stacks.scopes(to, p.to_port).find_map(|scope| scope.loopback(to))
+        {
+            core.trace.hint(core.now, from, Hint::BoundToLoopback { server: to.0, bound, port: p.to_port });
+        }
         p.refuse();
         if self.stacks.notified(p).is_none() {
             return self.packets.remove(slot);

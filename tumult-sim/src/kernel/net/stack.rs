@@ -33,6 +33,8 @@ pub(super) struct Socket {
     keeps_refused: [bool; 2],
     refused: PacketList,
     readers: Waiters,
+    /// Waiters for sent datagrams and for errors.
+    writers: Waiters,
 }
 
 /// The peer of a connected socket.
@@ -151,7 +153,9 @@ impl Stacks {
         while s.take(false, packets, |_| ()).or_else(|| s.take(true, packets, |_| ())).is_some() {}
         self.ports[s.process as usize].bound.retain(|b| *b != (s.port, index));
         self.members.retain(|m| m.2 != index);
-        s.readers.take()
+        let mut waiters = s.readers.take();
+        waiters.append(&mut s.writers.take());
+        waiters
     }
 
     /// Closes all sockets of a process and returns their waiters.
@@ -226,11 +230,33 @@ impl Stacks {
         }
     }
 
-    /// Wakes the waiters of a socket.
+    /// Registers `waiter` to be woken when the socket has sent its next datagram, and by the next error.
+    pub(crate) fn watch_sends(&mut self, id: SocketId, waiter: Waiter) {
+        if let Some(s) = self.socket(id) {
+            s.writers.add(waiter);
+        }
+    }
+
+    /// Wakes the waiters for sent datagrams.
+    pub(crate) fn has_sent(&mut self, core: &mut Core, id: SocketId) {
+        if let Some(s) = self.socket(id) {
+            core.wake_all(&mut s.writers);
+        }
+    }
+
+    /// Wakes all waiters of a socket.
     pub(crate) fn wake(&mut self, core: &mut Core, id: SocketId) {
         if let Some(s) = self.socket(id) {
             core.wake_all(&mut s.readers);
+            core.wake_all(&mut s.writers);
         }
+    }
+
+    /// Returns the scopes of the sockets at a port.
+    pub(super) fn scopes(&self, process: ProcessId, port: u16) -> impl Iterator<Item = Scope> {
+        let bound = self.ports.get(process.index()).map_or(&[][..], |ports| &ports.bound);
+        let same = bound[bound.partition_point(|b| b.0 < port)..].iter().take_while(move |b| b.0 == port);
+        same.map(|b| self.sockets[b.1].scope)
     }
 
     // ---- refused datagrams
@@ -264,6 +290,7 @@ impl Stacks {
             packets.remove(reply);
         }
         core.wake_all(&mut s.readers);
+        core.wake_all(&mut s.writers);
     }
 
     /// Removes the first refused datagram that a socket keeps, after `read` has seen it. The pending error is then that

@@ -42,7 +42,7 @@ impl ClockConfig {
     #[track_caller]
     pub fn drift_ppm(self, ppm: i64) -> Self {
         assert!(
-            ppm.abs() < 1_000_000,
+            ppm.unsigned_abs() < 1_000_000,
             "invalid clock drift of {ppm} ppm: it must be between -999,999 and 999,999 parts in a million"
         );
         Self { drift_ppm: ppm, ..self }

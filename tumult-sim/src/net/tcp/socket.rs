@@ -53,7 +53,7 @@ impl TcpSocket {
     }
 
     /// Sets `SO_REUSEADDR`: whether a listener may take a port that connections of an earlier incarnation still hold.
-    /// Without it, a server that closed its connections first cannot bind its port again for a minute.
+    /// Both the earlier and the new listener need it. Without it, a server that closed its connections first cannot bind its port again for a minute.
     ///
     /// # Errors
     /// Never fails: the signature matches tokio's.
@@ -175,6 +175,7 @@ impl TcpSocket {
         let at = Local::of(address.ip());
         let (from, to) = ((me, at.source(bound.ip()), bound.port()), (process, at, address.port()));
         let id = call(|tcp, core| tcp.connect(core, from, to, exists))?;
+        with(|w| w.net.stream(&mut w.core, id, |s| s.set_reuse(self.reuse.get())));
         let stream = TcpStream::new(id, place);
         stream.connected().await?;
         if self.options.get() != StreamOptions::default() {

@@ -142,12 +142,24 @@ impl TcpStream {
         self.call(|s| s.shutdown(how))
     }
 
-    /// Does nothing: segments are never held back, as with `TCP_NODELAY`.
+    /// Sets `TCP_NODELAY`: small writes are not held back. Only [`TcpConfig::nagle`](crate::net::TcpConfig::nagle) makes
+    /// a stream hold them back.
     ///
     /// # Errors
-    /// Never fails: the signature matches tokio's.
-    pub fn set_nodelay(&self, _: bool) -> io::Result<()> {
-        Ok(())
+    /// Fails when the process of the stream has ended.
+    pub fn set_nodelay(&self, nodelay: bool) -> io::Result<()> {
+        self.call(|s| {
+            s.set_nodelay(nodelay);
+            Ok(())
+        })
+    }
+
+    /// Returns whether `TCP_NODELAY` is set.
+    ///
+    /// # Errors
+    /// Fails when the process of the stream has ended.
+    pub fn nodelay(&self) -> io::Result<bool> {
+        self.call(|s| Ok(s.nodelay()))
     }
 
     /// Sets how a drop closes the connection; see [`TcpSocket::set_linger`].

@@ -386,3 +386,35 @@ fn reset_fault_does_not_affect_listeners_or_other_connections() {
     assert_eq!(sim.run().output::<bool>(client), Some(&true));
     assert!(!sim.fault_outcomes()[0].is_met(), "the process had no connections");
 }
+
+#[test]
+fn request_in_two_parts_stalls_with_nagle_unless_nodelay_is_set() {
+    let millis = |nagle: bool, nodelay: bool| {
+        let mut sim = Sim::new(1);
+        sim.tcp(TcpConfig::default().nagle(nagle).split(0.0));
+        sim.links().constant_latency(MS);
+        sim.process("server", || async {
+            let (mut stream, _) = TcpListener::bind(80).await.unwrap().accept().await.unwrap();
+            while stream.read_exact(&mut [0; 8]).await.is_ok() {
+                stream.write_all(b"!").await.unwrap();
+            }
+        });
+        let client = sim.client("client", move || async move {
+            let mut stream = TcpStream::connect("server:80").await.unwrap();
+            stream.set_nodelay(nodelay).unwrap();
+            assert_eq!(stream.nodelay().unwrap(), nodelay);
+            let mut millis = vec![];
+            for _ in 0..3 {
+                let begun = Instant::now();
+                stream.write_all(b"head").await.unwrap();
+                stream.write_all(b"body").await.unwrap();
+                stream.read_exact(&mut [0]).await.unwrap();
+                millis.push(begun.elapsed().as_millis());
+            }
+            millis
+        });
+        sim.run().output::<Vec<u128>>(client).unwrap().clone()
+    };
+    assert_eq!(millis(true, false), [4, 44, 44], "the second part takes a round trip, and then the delay too");
+    assert_eq!([millis(true, true), millis(false, false)], [[2; 3]; 2]);
+}

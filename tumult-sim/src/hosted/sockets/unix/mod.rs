@@ -42,7 +42,8 @@ fn path_of(me: &Thread, name: &[u8], last: Last) -> Result<Option<String>, Errno
     if name.first().is_none_or(|first| *first == 0) {
         return Ok(None);
     }
-    let path = std::str::from_utf8(name).map_err(|_| Errno(libc::EILSEQ))?;
+    let path =
+        std::str::from_utf8(name).map_err(|_| Errno::refused(libc::EILSEQ, "a socket path that is not UTF-8"))?;
     place(me, libc::AT_FDCWD, path, last)?.writable().map(Some)
 }
 

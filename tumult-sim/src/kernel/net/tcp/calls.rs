@@ -10,6 +10,7 @@ use super::{ACK, Address, Side, StreamOptions};
 use crate::base::{Time, prefetch};
 use crate::kernel::net::{copy, wait};
 use crate::kernel::task::Waiter;
+use crate::trace::Hint;
 
 impl Side<'_> {
     /// Returns the addresses of this end and of its peer.
@@ -71,6 +72,9 @@ impl Side<'_> {
     ) -> io::Result<Option<usize>> {
         if self.end.readable() > 0 {
             self.core.trace.took(self.id.end);
+            if self.end.in_pieces && self.end.readable() < buffer.len() as u64 {
+                self.core.trace.hint(self.core.now, self.end.process(), Hint::ShortRead);
+            }
             return Ok(Some(copy(self.peer.buffer.get(self.end.read, self.end.received), buffer)));
         }
         // The end of the peer's stream takes precedence over an error. A local shutdown for reading does not, and data
@@ -118,6 +122,9 @@ impl Side<'_> {
         let n = data.len().min(room as usize);
         end.buffer.write(&data[..n]);
         self.output();
+        if self.common.config.nagle {
+            self.has_written();
+        }
         Ok(Some(n))
     }
 
@@ -175,6 +182,16 @@ impl Side<'_> {
 
     pub(crate) const fn options(&self) -> StreamOptions {
         self.end.options
+    }
+
+    /// Sets `SO_REUSEADDR`: whether other sockets with this option may bind the port of this end.
+    pub(crate) fn set_reuse(&mut self, reuse: bool) {
+        let (end, ports) = (&mut *self.end, &mut self.common.ports);
+        if end.is_live() && end.reuse != reuse {
+            ports.release(end.process(), end.claim());
+            end.reuse = reuse;
+            ports.take(end.process(), end.claim());
+        }
     }
 
     /// Sets the options, and restarts the keepalive timer.

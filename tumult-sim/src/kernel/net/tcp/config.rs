@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use crate::base::{Bytes, Probability, Time, nanos};
 
-/// Configuration of TCP, for all machines of a run. The defaults are those of Linux.
+/// Configuration of TCP, for all machines of a run. The defaults are those of Linux, except that
+/// [Nagle's algorithm](Self::nagle) is off.
 ///
 /// ```
 /// use std::time::Duration;
@@ -27,6 +28,7 @@ pub struct TcpConfig {
     pub(crate) rto_max_ns: u64,
     pub(crate) delayed_ack_ns: u64,
     pub(crate) time_wait: Duration,
+    pub(crate) nagle: bool,
 }
 
 /// The retransmission timeout before the first measurement of a round trip (RFC 6298, 2.1).
@@ -58,7 +60,7 @@ impl Default for TcpConfig {
     /// - a send buffer and a receive buffer of 128 KiB each; the send buffer has 4 MiB on the loopback
     /// - retransmission timeouts from 200 ms to 2 min; at most 15 retransmissions (about 15 min), or 6 for a SYN (about
     ///   2 min)
-    /// - acknowledgements delayed by up to 40 ms
+    /// - acknowledgements delayed by up to 40 ms, and no Nagle's algorithm
     /// - ports of closed connections held for 60 s
     fn default() -> Self {
         Self {
@@ -73,6 +75,7 @@ impl Default for TcpConfig {
             rto_max_ns: nanos(Duration::from_secs(120)),
             delayed_ack_ns: nanos(Duration::from_millis(40)),
             time_wait: Duration::from_secs(60),
+            nagle: false,
         }
     }
 }
@@ -114,7 +117,7 @@ impl TcpConfig {
     }
 
     /// Sets the probability that a segment arrives in two pieces, a short time apart. This finds programs that assume
-    /// that one read returns one message.
+    /// that one read returns one message. Default: 0.1.
     ///
     /// # Panics
     /// Panics if `p` is not within 0..=1.
@@ -151,8 +154,17 @@ impl TcpConfig {
         Self { delayed_ack_ns: nanos(by), ..self }
     }
 
-    /// Sets how long the port of the end that closed first is held (`TIME_WAIT`). This affects listeners that do not
-    /// reuse addresses.
+    /// Sets whether streams use Nagle's algorithm, as those of Linux do without `TCP_NODELAY`: a small write is held back
+    /// until the previous small one is acknowledged. A peer that answers requests [delays](Self::delayed_ack) this
+    /// acknowledgement, so a request that is written in two parts takes 40 ms longer. Default: no.
+    ///
+    /// A write is small if it is shorter than a [`segment`](Self::segment). Ethernet has segments of 1,460 bytes.
+    pub fn nagle(self, on: bool) -> Self {
+        Self { nagle: on, ..self }
+    }
+
+    /// Sets how long the port of the end that closed first is held (`TIME_WAIT`). A listener can take it earlier
+    /// only if both sockets have `SO_REUSEADDR`.
     pub fn time_wait(self, d: Duration) -> Self {
         Self { time_wait: d, ..self }
     }

@@ -6,6 +6,8 @@ use std::time::Duration;
 use super::Address;
 use super::buffer::Buffer;
 use super::config::{FIRST_WINDOW_SEGMENTS, RTO_FIRST, RTO_UNMEASURED, TcpConfig, after};
+use super::nagle::Nagle;
+use super::ports::Claim;
 use crate::base::{ProcessId, Time, nanos};
 use crate::kernel::net::Local;
 use crate::kernel::task::Waiters;
@@ -52,6 +54,8 @@ pub(super) struct End {
     process: u32,
     local: Local,
     pub(super) port: u16,
+    /// Whether other sockets with `SO_REUSEADDR` may bind its port.
+    pub(super) reuse: bool,
     pub(super) state: State,
     /// Whether a program holds it.
     pub(super) owned: bool,
@@ -103,6 +107,8 @@ pub(super) struct End {
     pub(super) advertised: u64,
     /// The number of received segments that were not acknowledged yet.
     pub(super) unacknowledged: u32,
+    /// Whether the received bytes end with the first piece of a split segment.
+    pub(super) in_pieces: bool,
 
     // ---- timers
     pub(super) rto_at: Time,
@@ -114,6 +120,7 @@ pub(super) struct End {
     pub(super) armed: [Time; 3],
 
     pub(super) options: StreamOptions,
+    pub(super) nagle: Nagle,
     /// The number of keepalive probes without an answer.
     pub(super) probes: u32,
     /// The time since which data is unacknowledged or held back by a closed window.
@@ -153,6 +160,10 @@ impl End {
 
     pub(super) const fn address(&self) -> Address {
         (self.process(), self.local, self.port)
+    }
+
+    pub(super) const fn claim(&self) -> Claim {
+        Claim { port: self.port, local: self.local, reuse: self.reuse }
     }
 
     /// Returns whether the connection is being established or is open.

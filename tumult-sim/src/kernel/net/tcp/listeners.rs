@@ -19,6 +19,8 @@ pub(crate) struct ListenerId(Id);
 pub(super) struct Listener {
     pub(super) process: ProcessId,
     backlog: usize,
+    /// Whether it has `SO_REUSEADDR`, which its connections inherit.
+    reuse: bool,
     /// The ends that wait to be accepted by the program.
     queue: VecDeque<StreamId>,
     readers: Waiters,
@@ -35,10 +37,17 @@ impl Tcp {
         now: Time,
     ) -> io::Result<(ListenerId, u16)> {
         let port = self.common.ports.select(process, at, (reuse, own), now)?;
-        let listener = Listener { process, backlog, queue: VecDeque::new(), readers: Waiters::default() };
+        let listener = Listener { process, backlog, reuse, queue: VecDeque::new(), readers: Waiters::default() };
         let id = self.common.listeners.insert_lowest(listener);
         self.common.ports.listen(process, (port, at.1), own, id.slot);
         Ok((ListenerId(id), port))
+    }
+
+    /// Sets `SO_REUSEADDR` for the connections that a listener accepts from now on.
+    pub(crate) fn set_reuse(&mut self, id: ListenerId, reuse: bool) {
+        if let Some(listener) = self.common.listeners.get_mut(id.0) {
+            listener.reuse = reuse;
+        }
     }
 
     /// Returns whether a connection is waiting to be accepted.
@@ -105,16 +114,21 @@ impl Side<'_> {
     /// Handles a SYN for a connection that has no accepting end yet. It is refused if no listener has the port.
     pub(super) fn admit(&mut self, edge: u64) {
         let at = self.end.address();
-        let Some(slot) = self.common.ports.listener(at) else { return self.say(RST) };
+        let Some(slot) = self.common.ports.listener(at) else {
+            if let Some(hint) = self.common.ports.misunderstood(at) {
+                self.core.trace.hint(self.core.now, self.peer.process(), hint);
+            }
+            return self.say(RST);
+        };
         let listener = &self.common.listeners[slot];
         if listener.queue.len() > listener.backlog {
             // As on Linux, one connection more than the backlog may wait, and those in the handshake do not count. The
             // queue is full: the SYN is dropped, and the peer will retransmit it.
             return;
         }
-        self.common.ports.take(at.0, at.2);
         *self.end = End::new(at, State::Accepting, self.end.send_buffer, &self.common.config);
-        (self.end.listener, self.end.edge) = (Some(slot), edge);
+        (self.end.listener, self.end.edge, self.end.reuse) = (Some(slot), edge, listener.reuse);
+        self.common.ports.take(at.0, self.end.claim());
         self.send_syn(false);
         self.arm();
     }

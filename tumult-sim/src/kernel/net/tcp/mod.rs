@@ -7,6 +7,7 @@
 //! | `listeners.rs` | listening and accepting |
 //! | `send.rs` | sending: windows, retransmission, congestion control, timers |
 //! | `receive.rs` | the handling of received segments |
+//! | `nagle.rs` | Nagle's algorithm, which is optional |
 //! | `end.rs`, `buffer.rs`, `segment.rs` | one end of a connection; the bytes of one direction; segments in flight |
 //! | `ports.rs`, `config.rs` | port allocation; buffer sizes and timeouts |
 //!
@@ -20,13 +21,14 @@
 //! each packet has its own fate. Lost segments are retransmitted by the simulated machine, as by a real one. The
 //! protocol follows RFC 9293, with RFC 6298 (timeouts), RFC 5681 and 6582 (congestion control: slow start, fast
 //! retransmit, `NewReno`) and RFC 1122 (delayed acknowledgements, keepalive). It omits the wrapping of sequence
-//! numbers, urgent data, and Nagle's algorithm.
+//! numbers and urgent data.
 
 mod buffer;
 mod calls;
 mod config;
 mod end;
 mod listeners;
+mod nagle;
 mod ports;
 mod receive;
 mod segment;
@@ -186,9 +188,9 @@ impl Tcp {
         } else if ports.waits(from.0, (from.2, to), core.now) || !self.connections.find(joins).is_empty() {
             return Err(io::ErrorKind::AddrNotAvailable.into());
         }
-        ports.take(from.0, from.2);
         let buffer = if from.0 == to.0 { config.loopback_buffer } else { config.send_buffer };
         let ends = [End::new(from, State::Connecting, buffer, config), End::new(to, State::Absent, buffer, config)];
+        ports.take(from.0, ends[0].claim());
         let [id, _] = StreamId::both(self.connections.insert(ends));
         self.visit(core, id, |side| {
             side.end.owned = true;
@@ -252,7 +254,7 @@ impl Side<'_> {
         }
         // An end in TIME_WAIT holds its port for a fixed time, however long its peer stays open.
         if was != State::TimeWait {
-            self.common.ports.release(end.process(), end.port);
+            self.common.ports.release(end.process(), end.claim());
         }
         self.wake();
     }

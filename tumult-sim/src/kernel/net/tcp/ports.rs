@@ -8,6 +8,7 @@ use super::Address;
 use crate::base::{ProcessId, Time};
 use crate::kernel::net::ephemeral::Ephemeral;
 use crate::kernel::net::{Local, Scope};
+use crate::trace::Hint;
 
 /// The time after which a connection on the loopback can take the port of a closed one (Linux: `tcp_tw_reuse`).
 const LOOPBACK_REUSE: Duration = Duration::from_secs(1);
@@ -29,9 +30,19 @@ struct Reserved {
     reuse: bool,
 }
 
+/// The use of a port by one end of a connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Claim {
+    pub(super) port: u16,
+    pub(super) local: Local,
+    /// Whether its socket has `SO_REUSEADDR`.
+    pub(super) reuse: bool,
+}
+
 /// A port in `TIME_WAIT`.
 #[derive(Clone, Copy, Debug)]
 struct Held {
+    claim: Claim,
     since: Time,
     until: Time,
 }
@@ -41,8 +52,8 @@ struct Held {
 struct Machine {
     listeners: Vec<(u16, Scope, u32)>,
     reserved: Vec<Reserved>,
-    /// The number of connection ends that use each port.
-    used: BTreeMap<u16, u32>,
+    /// The number of connection ends that have each claim.
+    used: BTreeMap<Claim, u32>,
     /// Ports in `TIME_WAIT`, each with the peer of its connection.
     held: BTreeMap<(u16, Address), Held>,
     /// The length of `held` at which it is swept next.
@@ -51,10 +62,16 @@ struct Machine {
 }
 
 impl Machine {
-    /// Returns whether a port is in `TIME_WAIT`.
-    fn holds(&self, port: u16, now: Time) -> bool {
-        let all = self.held.range((port, LOWEST)..);
-        all.take_while(|((held, _), _)| *held == port).any(|(_, held)| held.until > now)
+    /// Returns the claims of the connections that use a port.
+    fn users(&self, port: u16) -> impl Iterator<Item = &Claim> {
+        let lowest = Claim { port, local: Local::EXTERNAL, reuse: false };
+        self.used.range(lowest..).map(|(claim, _)| claim).take_while(move |claim| claim.port == port)
+    }
+
+    /// Returns the claims of the connections that hold a port in `TIME_WAIT`.
+    fn holders(&self, port: u16, now: Time) -> impl Iterator<Item = &Claim> {
+        let all = self.held.range((port, LOWEST)..).map(|(_, held)| held);
+        all.take_while(move |held| held.claim.port == port).filter(move |held| held.until > now).map(|held| &held.claim)
     }
 
     /// Returns whether the last connection between a port and a peer is still in `TIME_WAIT`. `p` is this machine.
@@ -85,9 +102,26 @@ impl Ports {
         listeners.iter().find(|l| l.0 == port && l.1.takes(at)).map(|l| l.2)
     }
 
+    /// Explains why no listener accepts connections to an address, if the reason is that each process has its own
+    /// loopback.
+    pub(super) fn misunderstood(&self, (p, at, port): Address) -> Option<Hint> {
+        let scopes =
+            |p: usize| self.machines.get(p).into_iter().flat_map(|m| &m.listeners).filter(|l| l.0 == port).map(|l| l.1);
+        if at == Local::EXTERNAL {
+            let bound = scopes(p.index()).find_map(|scope| scope.loopback(p))?;
+            return Some(Hint::BoundToLoopback { server: p.0, bound, port });
+        }
+        // Programs try both loopback addresses of `localhost`, so a listener at the other one needs no hint.
+        if scopes(p.index()).next().is_some() {
+            return None;
+        }
+        let server = (0..self.machines.len()).find(|other| scopes(*other).next().is_some())?;
+        Some(Hint::ListensElsewhere { server: server as u32, port })
+    }
+
     /// Selects the port at which a socket binds or listens: the requested one if it is free, or an ephemeral one for
-    /// port 0. `reuse` allows ports of connections that still exist or have just closed, and those of other sockets
-    /// with `reuse` that do not listen. `own` is the reservation of the socket itself.
+    /// port 0. As on Linux, two sockets can share an address only if both have `reuse` and the first does not listen.
+    /// Connections count as sockets, also in `TIME_WAIT`. `own` is the reservation of the socket itself.
     pub(super) fn select(
         &mut self,
         p: ProcessId,
@@ -102,7 +136,7 @@ impl Ports {
         let listens = m.listeners.iter().any(|l| l.0 == port && l.1.overlaps(scope));
         let is_other = |r: &&Reserved| Some(r.by) != own && r.port == port && r.scope.overlaps(scope);
         let reserved = m.reserved.iter().filter(is_other).any(|r| !(reuse && r.reuse));
-        let connected = !reuse && own.is_none() && (m.used.contains_key(&port) || m.holds(port, now));
+        let connected = m.users(port).chain(m.holders(port, now)).any(|c| scope.takes(c.local) && !(reuse && c.reuse));
         if listens || reserved || connected { Err(io::ErrorKind::AddrInUse.into()) } else { Ok(port) }
     }
 
@@ -129,10 +163,11 @@ impl Ports {
         let m = self.machine(p);
         let mut ephemeral = std::mem::take(&mut m.ephemeral);
         let port = ephemeral.next(|port| {
-            m.used.contains_key(&port)
+            m.users(port).next().is_some()
                 || m.listeners.iter().any(|l| l.0 == port)
                 || m.reserved.iter().any(|r| r.port == port)
-                || !m.held.is_empty() && to.map_or_else(|| m.holds(port, now), |to| m.waits(p, (port, to), now))
+                || !m.held.is_empty()
+                    && to.map_or_else(|| m.holders(port, now).next().is_some(), |to| m.waits(p, (port, to), now))
         });
         m.ephemeral = ephemeral;
         port
@@ -143,25 +178,25 @@ impl Ports {
         self.machine(p).waits(p, connection, now)
     }
 
-    pub(super) fn take(&mut self, p: ProcessId, port: u16) {
-        *self.machine(p).used.entry(port).or_default() += 1;
+    pub(super) fn take(&mut self, p: ProcessId, claim: Claim) {
+        *self.machine(p).used.entry(claim).or_default() += 1;
     }
 
-    pub(super) fn release(&mut self, p: ProcessId, port: u16) {
+    pub(super) fn release(&mut self, p: ProcessId, claim: Claim) {
         let used = &mut self.machine(p).used;
-        if let Some(n @ 2..) = used.remove(&port) {
-            used.insert(port, n - 1);
+        if let Some(n @ 2..) = used.remove(&claim) {
+            used.insert(claim, n - 1);
         }
     }
 
     /// Holds the port of a connection from `now` until the given time.
-    pub(super) fn hold(&mut self, p: ProcessId, connection: (u16, Address), now: Time, until: Time) {
+    pub(super) fn hold(&mut self, p: ProcessId, (claim, peer): (Claim, Address), now: Time, until: Time) {
         let m = self.machine(p);
         if m.held.len() >= m.sweep_at.max(SWEEP_AT) {
             m.held.retain(|_, held| held.until > now);
             m.sweep_at = 2 * m.held.len();
         }
-        m.held.insert(connection, Held { since: now, until });
+        m.held.insert((claim.port, peer), Held { claim, since: now, until });
     }
 
     /// Releases the reserved ports of a process that has ended. After a power loss, its machine forgets the held ones.
@@ -210,6 +245,10 @@ mod tests {
         (ProcessId(process), Local::EXTERNAL, port)
     }
 
+    const fn claim(port: u16) -> Claim {
+        Claim { port, local: Local::EXTERNAL, reuse: false }
+    }
+
     fn at(ms: u64) -> Time {
         Time::ZERO + Duration::from_millis(ms)
     }
@@ -220,7 +259,7 @@ mod tests {
             let (mut ports, to) = (Ports::default(), peer(other, 80));
             let mut held = 0;
             while let Some(port) = ports.ephemeral(ME, Some(to), at(0)) {
-                ports.hold(ME, (port, to), at(0), at(60_000));
+                ports.hold(ME, (claim(port), to), at(0), at(60_000));
                 held += 1;
             }
             assert_eq!(held, 28_232);
@@ -235,7 +274,7 @@ mod tests {
         let mut ports = Ports::default();
         for n in 0..100_000_u32 {
             let now = at(u64::from(n) * 100);
-            ports.hold(ME, (40_000, peer(n, 80)), now, now + Duration::from_secs(60));
+            ports.hold(ME, (claim(40_000), peer(n, 80)), now, now + Duration::from_secs(60));
         }
         assert!(ports.machine(ME).held.len() <= 2 * SWEEP_AT);
     }

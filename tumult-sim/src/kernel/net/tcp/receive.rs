@@ -111,8 +111,10 @@ impl Side<'_> {
             return self.say(ACK);
         }
         end.received = upto;
+        end.in_pieces = s.has(PIECE);
         end.unacknowledged += u32::from(!s.has(PIECE));
-        if end.ahead.is_empty() && end.unacknowledged < ACKNOWLEDGE_EVERY {
+        let every = if config.nagle && end.nagle.acknowledges_at_once(self.core.now) { 1 } else { ACKNOWLEDGE_EVERY };
+        if end.ahead.is_empty() && end.unacknowledged < every {
             end.ack_at = end.ack_at.min(after(self.core.now, config.delayed_ack_ns));
         } else {
             end.close_gaps();
@@ -132,7 +134,7 @@ impl Side<'_> {
         } else if self.peer.state == State::Open && !self.peer.has_ended() {
             // The end that closed first stays in TIME_WAIT, because its last acknowledgement may be lost.
             let until = now + self.common.config.time_wait;
-            self.common.ports.hold(end.process(), (end.port, self.peer.address()), now, until);
+            self.common.ports.hold(end.process(), (end.claim(), self.peer.address()), now, until);
             self.finish(State::TimeWait, None);
         } else {
             self.finish(State::Closed, None);

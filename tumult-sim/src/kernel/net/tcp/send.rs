@@ -24,6 +24,7 @@ impl Tcp {
                 return;
             }
             if side.end.ack_at <= now {
+                side.end.nagle.waited_in_vain();
                 side.say(ACK);
             }
             if side.end.alive_at <= now {
@@ -71,7 +72,7 @@ impl Side<'_> {
 
     /// Sends up to `len` bytes from `seq` as one segment, with a FIN if they end the stream.
     #[inline(always)]
-    fn transmit(&mut self, seq: u64, len: u64) {
+    pub(super) fn transmit(&mut self, seq: u64, len: u64) {
         let len = len.min(self.end.buffer.left_in_block(seq));
         let last = self.end.ending && seq + len == self.end.buffer.end();
         self.emit(if last { FIN } else { ACK }, seq, len);
@@ -93,9 +94,13 @@ impl Side<'_> {
     #[inline(always)]
     pub(super) fn output(&mut self) {
         let was_idle = !self.end.in_flight();
-        // This loop ends: each round sends something, and the buffer and the windows are bounded.
-        while let Some(len) = self.end.sendable(&self.common.config) {
-            self.transmit(self.end.next, len);
+        if self.common.config.nagle {
+            self.transmit_by_nagle();
+        } else {
+            // This loop ends: each round sends something, and the buffer and the windows are bounded.
+            while let Some(len) = self.end.sendable(&self.common.config) {
+                self.transmit(self.end.next, len);
+            }
         }
         let end = &mut *self.end;
         // The timer covers data in flight, and data that a closed window holds back: the window is then probed.

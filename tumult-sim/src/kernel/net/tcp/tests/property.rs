@@ -53,7 +53,8 @@ impl Run {
         let config = TcpConfig::default()
             .segment(Bytes(size(100)))
             .send_buffer(Bytes(size(100)))
-            .receive_buffer(Bytes(size(100)));
+            .receive_buffer(Bytes(size(100)))
+            .nagle(seed.is_multiple_of(3));
         let tiny = config.segment.min(config.send_buffer).min(config.receive_buffer) < 10;
         let longest = if tiny { 300 } else { 20_000 };
         let mut programs: Vec<_> = (0..2 * CLIENTS).map(|_| Program::default()).collect();
