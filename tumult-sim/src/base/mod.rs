@@ -33,7 +33,7 @@ pub use names::Site;
 pub use probability::Probability;
 pub use seed::Seed;
 pub use signal::Signal;
-pub(crate) use time::nanos;
 pub use time::{Bytes, Time};
+pub(crate) use time::{nanos, saturating_secs};
 pub use traffic::{Bandwidth, BurstLoss};
 pub use zone::{Part, Zone};

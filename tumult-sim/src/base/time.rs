@@ -23,6 +23,8 @@ impl Time {
     pub const ZERO: Self = Self(0);
     /// The latest possible time, 584 years after the start.
     pub const MAX: Self = Self(u64::MAX);
+    /// The latest time that a run reaches. Sums saturate at [`MAX`](Self::MAX), so an event at that time is never due.
+    pub(crate) const LAST: Self = Self(u64::MAX - 1);
 
     /// Returns the time `ns` nanoseconds after the start.
     #[inline]
@@ -58,6 +60,11 @@ impl Time {
 #[inline]
 pub(crate) fn nanos(d: Duration) -> u64 {
     u64::try_from(d.as_nanos()).unwrap_or(u64::MAX)
+}
+
+/// Returns a duration of `secs` seconds, which must not be negative, limited to [`Duration::MAX`].
+pub(crate) fn saturating_secs(secs: f64) -> Duration {
+    Duration::try_from_secs_f64(secs).unwrap_or(Duration::MAX)
 }
 
 impl Add<Duration> for Time {

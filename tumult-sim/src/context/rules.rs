@@ -48,6 +48,12 @@ fn judge(run: &Run, packet: u32) -> (Fate, Option<Vec<u8>>) {
             rewritten = Some(bytes);
         }
     }
+    assert!(
+        fate.copies <= Fate::COPIES_MAX,
+        "failed to make {} copies of a packet: rules can make at most {}",
+        fate.copies,
+        Fate::COPIES_MAX
+    );
     if header.tcp.is_some()
         && let Some(new) = rewritten.as_ref().filter(|new| new.len() != bytes.len())
     {

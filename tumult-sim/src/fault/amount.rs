@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use super::What;
-use crate::base::{Bandwidth, Probability};
+use crate::base::{Bandwidth, Probability, saturating_secs};
 
 /// The field of a fault that determines its severity.
 pub(super) enum Amount<'a> {
@@ -25,7 +25,7 @@ impl What {
         let mut what = self.clone();
         match what.amount_mut()? {
             Amount::Probability(p) => *p = Probability::new(p.get() * share).ok()?,
-            Amount::Delay(d) => *d = d.mul_f64(share),
+            Amount::Delay(d) => *d = saturating_secs(d.as_secs_f64() * share),
             Amount::Bandwidth(limit) => *limit = Bandwidth::bytes_per_second((limit.get() as f64 / share) as u64),
             Amount::Offset(ns) => *ns = some(*ns / 1_000_000) * 1_000_000,
             Amount::Rate(ppm) => *ppm = some(*ppm),

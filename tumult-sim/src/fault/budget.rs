@@ -220,10 +220,11 @@ impl Budget {
 
 /// Returns the time in which a fault is active; the end is exclusive.
 pub(super) fn span(fault: &PlannedFault) -> (Time, Time) {
+    const INSTANT: Duration = Duration::from_nanos(1);
     match (&fault.when, fault.lasts) {
         (When::On(_), _) => (Time::ZERO, Time::MAX),
-        (When::At(at), Some(lasts)) => (*at, Time::from_nanos((*at + lasts).as_nanos().max(at.as_nanos() + 1))),
-        (When::At(at), None) if fault.what.kind().is_instant() => (*at, Time::from_nanos(at.as_nanos() + 1)),
+        (When::At(at), Some(lasts)) => (*at, *at + lasts.max(INSTANT)),
+        (When::At(at), None) if fault.what.kind().is_instant() => (*at, *at + INSTANT),
         (When::At(at), None) => (*at, Time::MAX),
     }
 }

@@ -9,7 +9,7 @@ use super::budget::{is_active, takes, within};
 use super::replicas::Atlas;
 use super::style::Style;
 use super::{Between, FaultKind, Plan, PlannedFault, Profile, What, When};
-use crate::base::{Error, Key, Kind, Probability, Stream, Time};
+use crate::base::{Error, Key, Kind, Probability, Stream, Time, saturating_secs};
 
 /// Maximum number of faults in a plan. A profile that exceeds it has the wrong rate.
 const FAULTS_MAX: u64 = 10_000;
@@ -58,7 +58,7 @@ impl Profile {
                 break;
             }
             let mut stream = key.numbered(n).stream();
-            at += whole_ms(every.mul_f64(-libm::log(1.0 - stream.unit())));
+            at += whole_ms(saturating_secs(every.as_secs_f64() * -libm::log(1.0 - stream.unit())));
             if at >= end {
                 break;
             }
@@ -117,14 +117,14 @@ fn weighted(weights: &[(FaultKind, u32)], mut draw: u64) -> FaultKind {
 
 /// Rounds down to whole milliseconds, because people read and edit drawn plans.
 pub(super) fn whole_ms(d: Duration) -> Duration {
-    Duration::from_millis(d.as_millis() as u64)
+    Duration::new(d.as_secs(), d.subsec_millis() * 1_000_000)
 }
 
 /// Draws a duration, uniform in its logarithm, so that short and long durations are equally frequent.
 fn log_uniform(stream: &mut Stream, low: Duration, high: Duration) -> Duration {
     let low_s = low.as_secs_f64().max(1e-3);
     let ratio = (high.as_secs_f64() / low_s).max(1.0);
-    let drawn = whole_ms(Duration::from_secs_f64(low_s * libm::pow(ratio, stream.unit())));
+    let drawn = whole_ms(saturating_secs(low_s * libm::pow(ratio, stream.unit())));
     drawn.clamp(low, high)
 }
 

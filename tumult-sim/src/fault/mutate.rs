@@ -72,7 +72,7 @@ impl Profile {
             6 => {
                 let (low, high) = (self.lasts.0.as_secs_f64().max(1e-3), self.lasts.1.as_secs_f64());
                 let drawn = low * libm::pow((high / low).max(1.0), stream.unit());
-                let lasts = whole_ms(Duration::from_secs_f64(drawn)).clamp(self.lasts.0, self.lasts.1);
+                let lasts = whole_ms(crate::base::saturating_secs(drawn)).clamp(self.lasts.0, self.lasts.1);
                 faults[one].lasts = faults[one].lasts.map(|_| lasts);
             }
             _ => drop(faults.remove(one)),

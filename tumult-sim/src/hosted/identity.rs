@@ -141,9 +141,9 @@ impl Table {
 }
 
 impl Life {
-    /// Returns the number of cores of the process's machine.
+    /// Returns the number of cores of the process's machine, limited to the 8,192 that Linux supports.
     pub(super) fn cores(&self) -> u32 {
-        context::with(|w| w.machines.cpu(self.process).cores())
+        context::with(|w| w.machines.cpu(self.process).cores()).min(8192)
     }
 
     /// Returns the name of the process, which is also the host name of its machine.

@@ -7,12 +7,19 @@ use std::time::Duration;
 
 use super::action::{ACTION_LIMIT, Begun};
 use super::conclude::{conclude, hypothesis_violated};
+use super::experiment::Declared;
 use super::experiment::{Experiment, Role};
 use super::{Facts, watch};
 use crate::base::Time;
+use crate::context::Cause;
 use crate::fault::Outcome;
 use crate::journal::{ActionRecord, Epoch, Journal, Phase, ProbeMode, Status};
 use crate::trace::Kind;
+
+/// The longest experiment: 100 years.
+const LENGTH_MAX: Duration = Duration::from_secs(100 * 365 * 86_400);
+/// Maximum number of samples of one probe. All of them are kept until the end of the run.
+const SAMPLES_MAX: u128 = 100_000_000;
 
 /// The phase boundaries.
 #[derive(Clone, Copy, Debug, Default)]
@@ -40,6 +47,9 @@ struct Pipeline<'x, 'a> {
 /// If the run fails for a reason other than a violated invariant, as [`Sim::run`](crate::Sim::run) does.
 #[track_caller]
 pub(crate) fn run(experiment: &mut Experiment<'_>) {
+    if let Some(message) = length_flaw(&experiment.declared) {
+        experiment.fail_at(Time::ZERO, Cause::Setup { message });
+    }
     experiment.collect_violations();
     let epoch = Epoch::from_nanos(experiment.config().epoch_ns);
     let mut journal = Journal::begin(experiment.declared.title.clone(), experiment.seed(), epoch.at(Time::ZERO));
@@ -56,6 +66,26 @@ pub(crate) fn run(experiment: &mut Experiment<'_>) {
     experiment.failed_action = failed;
     experiment.outside_any_process(|| drop(said));
     experiment.end();
+}
+
+/// Returns why the experiment cannot run, if it is too long for virtual time or for the memory of its samples.
+fn length_flaw(declared: &Declared) -> Option<String> {
+    let slowest = declared.probes.iter().map(|s| s.probe.interval()).max().unwrap_or_default();
+    let phases = [slowest.saturating_mul(declared.warmup), declared.baseline, declared.during, declared.baseline];
+    let length = phases.into_iter().fold(Duration::ZERO, Duration::saturating_add);
+    if length > LENGTH_MAX {
+        return Some(format!(
+            "failed to run an experiment of {length:?}: it can last at most 100 years; shorten its phases or its warm-up"
+        ));
+    }
+    let probe = declared.probes.iter().map(|s| &s.probe).min_by_key(|probe| probe.interval())?;
+    let (name, interval) = (probe.name(), probe.interval());
+    (length.as_nanos() / interval.as_nanos() > SAMPLES_MAX).then(|| {
+        format!(
+            "failed to sample the probe `{name}` every {interval:?} for {length:?}: a probe can have at most \
+             {SAMPLES_MAX} samples; choose a longer interval or shorter phases"
+        )
+    })
 }
 
 impl Pipeline<'_, '_> {

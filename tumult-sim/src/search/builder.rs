@@ -16,7 +16,7 @@ use super::seeds::{Cases, Shard};
 use super::subject::{Subject, TestDecl};
 use super::token::Token;
 use super::worker;
-use crate::base::{Error, Seed};
+use crate::base::{Error, OrPanic, Seed};
 use crate::kernel::task::Schedule;
 use crate::sim::{Sim, SimConfig};
 use crate::trace::{LogFilter, TraceHash};
@@ -26,6 +26,9 @@ const SEEDS: u64 = 100;
 
 /// Default time limit for shrinking and explaining the first failing case of a test.
 const EXPLAIN: Duration = Duration::from_secs(20);
+
+/// The longest limit of real time: 100 years. A longer one would overflow when it is added to the current time.
+const LONGEST: Duration = Duration::from_secs(100 * 365 * 86_400);
 
 /// A search over many seeds, as `#[tumult_sim::test]` runs it. Use it in tools, and in tests that expect a failure.
 ///
@@ -129,7 +132,7 @@ impl Search {
             search.bounds = Bounds::of(decl)?;
         }
         if let Some(schedule) = decl.schedule {
-            search.config.schedule = schedule.parse()?;
+            search.config.schedule = schedule.parse::<Schedule>()?.checked()?;
         }
         let total = env.seeds.or(decl.seeds).unwrap_or(SEEDS);
         search.cases = Cases::Numbered { test: search.subject.id.clone(), total, shard: env.shard };
@@ -177,8 +180,12 @@ impl Search {
     }
 
     /// Sets the order in which ready tasks run.
+    ///
+    /// # Panics
+    /// Panics if the depth of [`Schedule::Pct`] is above 100,000.
+    #[track_caller]
     pub fn schedule(mut self, schedule: Schedule) -> Self {
-        self.config.schedule = schedule;
+        self.config.schedule = schedule.checked().or_panic();
         self
     }
 
@@ -204,7 +211,7 @@ impl Search {
     #[track_caller]
     pub fn patience(mut self, patience: Duration) -> Self {
         assert!(!patience.is_zero(), "the patience of a search must not be 0");
-        self.patience = patience.max(Duration::from_millis(1));
+        self.patience = patience.clamp(Duration::from_millis(1), LONGEST);
         self
     }
 
@@ -232,7 +239,7 @@ impl Search {
     /// inevitable, and what else fails. Tests of the harness do this for 20 s unless `TUMULT_EXPLAIN` says otherwise; a
     /// search in code does it only if this method is called.
     pub fn explain(mut self, budget: Duration) -> Self {
-        self.explains = (!budget.is_zero()).then_some(budget);
+        self.explains = (!budget.is_zero()).then_some(budget.min(LONGEST));
         self
     }
 
@@ -261,7 +268,7 @@ impl Search {
 
     /// Starts no further seed after `budget` of real time.
     pub fn time_budget(mut self, budget: Duration) -> Self {
-        self.time_budget = Some(budget);
+        self.time_budget = Some(budget.min(LONGEST));
         self
     }
 

@@ -22,6 +22,9 @@ use crate::base::Seed;
 use crate::host::Lane;
 use crate::sim::{RunOutcome, Sim, SimConfig, Surroundings, run_once};
 
+/// Maximum number of threads that make runs, whatever the user asks for.
+const JOBS_MAX: usize = 1024;
+
 /// The function under test, called once for each run.
 pub(crate) type Test<'a> = &'a (dyn Fn(&mut Sim) + Sync);
 
@@ -156,7 +159,7 @@ impl<'a> Runner<'a> {
             }
             kept
         };
-        let jobs = self.jobs.min(usize::try_from(end - first).unwrap_or(usize::MAX)).max(1);
+        let jobs = self.jobs.min(usize::try_from(end - first).unwrap_or(usize::MAX)).clamp(1, JOBS_MAX);
         let mut all = if jobs == 1 {
             worker()
         } else {

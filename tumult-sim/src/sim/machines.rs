@@ -15,7 +15,7 @@ impl<'a> MachineSetter<'a> {
         Self { run, on }
     }
 
-    /// Sets the number of cores. Default: 4.
+    /// Sets the number of cores. Default: 4. Unmodified programs see at most 8,192 of them, as on Linux.
     ///
     /// # Panics
     /// Panics if `cores` is 0.

@@ -124,13 +124,14 @@ impl Sim {
     /// Creates a simulation with these settings.
     ///
     /// # Panics
-    /// Panics if two sites of the linked program have the same name (see [`Catalogue`](crate::invariant::Catalogue)).
+    /// Panics if two sites of the linked program have the same name (see [`Catalogue`](crate::invariant::Catalogue)),
+    /// or if the depth of [`Schedule::Pct`](crate::Schedule::Pct) is above 100,000.
     #[track_caller]
     pub fn with_config(config: SimConfig) -> Self {
         crate::invariant::Catalogue::linked().or_panic();
         let run = Run::new(WorldConfig {
             seed: config.seed,
-            schedule: config.schedule,
+            schedule: config.schedule.checked().or_panic(),
             record: config.record,
             epoch_ns: config.epoch_ns,
             microstep_limit: config.microstep_limit,

@@ -66,8 +66,7 @@ impl Clock {
 
 /// Splits nanoseconds into seconds and the remaining nanoseconds.
 fn split(ns: i64) -> timespec {
-    let seconds = ns.div_euclid(NS_PER_S);
-    timespec { tv_sec: seconds, tv_nsec: ns - seconds * NS_PER_S }
+    timespec { tv_sec: ns.div_euclid(NS_PER_S), tv_nsec: ns.rem_euclid(NS_PER_S) }
 }
 
 type ClockGettime = unsafe extern "C" fn(clockid_t, *mut timespec) -> c_int;

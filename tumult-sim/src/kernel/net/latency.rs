@@ -96,7 +96,7 @@ impl Sampler {
     pub(super) fn sample(&self, draw: u64) -> u64 {
         match *self {
             Self::Uniform { low, span } => low + scale(draw, span),
-            Self::Exponential { floor, mean } => floor + exponential(mean, draw),
+            Self::Exponential { floor, mean } => floor.saturating_add(exponential(mean, draw)),
             Self::LogNormal { median, sigma } => log_normal(median, sigma, draw),
         }
     }
@@ -122,7 +122,7 @@ impl Default for Latency {
 #[track_caller]
 fn millis(ms: f64) -> Duration {
     Duration::try_from_secs_f64(ms / 1e3)
-        .unwrap_or_else(|_| panic!("invalid latency `{ms}` ms: it must be finite and not negative"))
+        .unwrap_or_else(|_| panic!("invalid latency `{ms:?}` ms: it must be between 0 and 1e22"))
 }
 
 /// Returns a standard normal variate by the trigonometric Box–Muller transform (Box & Muller 1958). The high half of

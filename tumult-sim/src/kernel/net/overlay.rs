@@ -199,7 +199,7 @@ impl Overlays {
             let loses = o.change == LinkChange::LoseMessage(sent.number);
             let mut slows = true;
             match o.change {
-                LinkChange::Delay(d) => w.delay += d,
+                LinkChange::Delay(d) => w.delay = w.delay.saturating_add(d),
                 LinkChange::Throttle(limit) if w.bandwidth.is_none_or(|lowest| limit < lowest) => {
                     w.bandwidth = Some(limit);
                 }

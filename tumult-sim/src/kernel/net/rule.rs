@@ -107,6 +107,9 @@ pub(crate) struct Fate {
 }
 
 impl Fate {
+    /// Maximum number of copies of one packet. Each of them takes memory until it arrives.
+    pub(crate) const COPIES_MAX: u32 = 1_000_000;
+
     /// Applies a verdict. Returns the new payload if the verdict replaces it.
     pub(crate) fn decide(&mut self, verdict: PacketAction) -> Option<Vec<u8>> {
         match verdict {

@@ -21,6 +21,19 @@ pub enum Schedule {
     Pct(u32),
 }
 
+impl Schedule {
+    /// Returns the schedule, or an error if its depth exceeds the number of polls at which priorities can fall.
+    pub(crate) fn checked(self) -> Result<Self, Error> {
+        match self {
+            Self::Pct(depth) if f64::from(depth) > PCT_POLLS => {
+                let message = format!("use the schedule `{self}`: the depth must be at most {PCT_POLLS}; try 2 to 5");
+                Err(Error::new(Kind::Config, message))
+            }
+            _ => Ok(self),
+        }
+    }
+}
+
 impl fmt::Display for Schedule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -82,7 +82,7 @@ impl Clock {
     /// Returns the time that passes on this clock during `passed_ns` of virtual time.
     #[cold]
     fn drifted(&self, passed_ns: u64) -> u64 {
-        (i128::from(passed_ns) * (BILLION + i128::from(self.drift_ppb)) / BILLION) as u64
+        u64::try_from(i128::from(passed_ns) * (BILLION + i128::from(self.drift_ppb)) / BILLION).unwrap_or(u64::MAX)
     }
 
     /// Reads the monotonic clock, in nanoseconds since the machine booted.

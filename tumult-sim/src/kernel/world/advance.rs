@@ -22,6 +22,7 @@ impl World {
     /// Advances to the next instant that has events, but not beyond `limit`, and processes all events of that instant.
     #[inline(always)]
     pub(crate) fn advance(&mut self, limit: Time) -> Advance {
+        let limit = limit.min(Time::LAST);
         self.acting.end();
         if let Some((at, packet)) = self.core.queue.take_arrival(limit) {
             self.move_to(at);

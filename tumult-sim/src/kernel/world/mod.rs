@@ -177,6 +177,7 @@ impl World {
 
     /// Advances to `limit`, although no event is due before it.
     pub(crate) fn idle_until(&mut self, limit: Time) {
+        let limit = limit.min(Time::LAST);
         self.core.now = self.core.now.max(limit);
     }
 

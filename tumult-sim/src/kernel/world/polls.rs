@@ -139,7 +139,7 @@ impl World {
     /// Schedules the cues that wait for this poll of `process`, for just after the current instant.
     #[cold]
     fn note_act(&mut self, process: ProcessId) {
-        let after = Time::from_nanos(self.core.now.as_nanos() / 1_000 * 1_000 + 1_000);
+        let after = Time::from_nanos((self.core.now.as_nanos() / 1_000 * 1_000).saturating_add(1_000));
         let queue = &mut self.core.queue;
         self.awaited.retain_mut(|awaited| {
             awaited.left -= u64::from(awaited.processes.contains(process));

@@ -275,7 +275,8 @@ impl End {
     /// Updates the round-trip estimate with a measurement that began at `began` (RFC 6298, 2.2 to 2.4).
     #[inline]
     pub(super) fn measure(&mut self, began: Time, now: Time, config: &TcpConfig) {
-        let took = now.as_nanos().saturating_sub(began.as_nanos());
+        // The limit of 36 years keeps the estimates from overflowing.
+        let took = now.as_nanos().saturating_sub(began.as_nanos()).min(u64::MAX / 16);
         match self.srtt {
             None => {
                 self.srtt = Some(took);

@@ -185,7 +185,7 @@ impl Side<'_> {
             _ => config.retries,
         };
         // The first probe of a closed window is not a retransmission.
-        let limit = limit + u32::from(end.state == State::Open && !end.in_flight());
+        let limit = limit.saturating_add(u32::from(end.state == State::Open && !end.in_flight()));
         if end.stalled_at == Time::MAX {
             end.stalled_at = Time::from_nanos(now.as_nanos().saturating_sub(end.rto));
         }
@@ -221,11 +221,10 @@ impl Side<'_> {
         }
         let Some(k) = end.options.keepalive else { return };
         if end.is_sending() {
-            // Retransmissions already probe the peer, with their own limit.
-            end.alive_at = now + k.idle.max(Duration::from_nanos(1));
+            // Retransmissions already probe the peer, with their own limit. Its answer restarts the timer.
             return;
         }
-        let silent = k.idle + k.interval * end.probes;
+        let silent = k.idle.saturating_add(k.interval.saturating_mul(end.probes));
         if end.options.patience.map_or(end.probes >= k.count, |patience| end.probes > 0 && silent >= patience) {
             return self.abort(Some(io::ErrorKind::TimedOut));
         }
