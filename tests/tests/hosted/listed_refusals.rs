@@ -94,7 +94,7 @@ fn cases() -> Vec<Case> {
         "`O_TMPFILE`" => Errno(EOPNOTSUPP) { libc::open(c"/tmp".as_ptr(), libc::O_TMPFILE | libc::O_RDWR, 0o600) }
         "`fallocate` modes that move data" => Errno(EOPNOTSUPP) { libc::fallocate(file(), libc::FALLOC_FL_COLLAPSE_RANGE, 0, 4096) }
         "`fallocate` modes that move data" => Errno(EOPNOTSUPP) { libc::fallocate(file(), libc::FALLOC_FL_INSERT_RANGE, 0, 4096) }
-        "`mknod`" => Errno(EPERM) { libc::mknod(c"/tmp/device".as_ptr(), libc::S_IFCHR, 0) }
+        "`mknod` of devices" => Errno(EPERM) { libc::mknod(c"/tmp/device".as_ptr(), libc::S_IFCHR, 0) }
         "names that are not UTF-8" => Errno(EILSEQ) { libc::mkdir(c"/tmp/\xff".as_ptr(), 0o700) }
         "`RENAME_EXCHANGE`" => Errno(EINVAL) {
             file();
@@ -106,21 +106,22 @@ fn cases() -> Vec<Case> {
         }
         "`fdopen` of sockets and pipes" => Run("`fdopen`") { libc::fdopen(stream(), c"r".as_ptr()).addr() }
         "`fdopen` of sockets and pipes" => Run("`fdopen`") { libc::fdopen(pipe(0)[0], c"r".as_ptr()).addr() }
+        "`fopen` of named pipes" => Run("`fopen`") {
+            libc::mkfifo(c"/tmp/pipe".as_ptr(), 0o600);
+            libc::fopen(c"/tmp/pipe".as_ptr(), c"r+".as_ptr()).addr()
+        }
         "`prctl` options with effects" => Run("`prctl`") { libc::prctl(libc::PR_SET_CHILD_SUBREAPER, 0) }
     })
 }
 
 /// Words of the column that are no calls, or that other tests cover.
-const OTHER_WORDS: [&str; 7] = [
+const OTHER_WORDS: [&str; 5] = [
     "setting a clock:",
     "named semaphores",
     "except names",
     "which most are with [`shares_statics`](#statics)",
     // `refused::time_zones_other_than_utc_are_rejected_outside_of_a_search`
     "a `TZ` other than UTC in runs that are not [isolated](#isolation)",
-    // `files::names`
-    "`symlink*`",
-    "`mkfifo`",
 ];
 
 /// Returns the cells of the column.
