@@ -59,6 +59,21 @@ fn refused_call_is_named_with_its_error_and_line() {
 }
 
 #[test]
+fn refused_file_calls_are_named() {
+    let main = || {
+        // SAFETY: the paths are C strings.
+        let results = unsafe {
+            [
+                libc::mknod(c"/device".as_ptr(), libc::S_IFCHR, 0),
+                libc::open(c"/tmp".as_ptr(), libc::O_TMPFILE | libc::O_RDWR, 0o600),
+            ]
+        };
+        assert_eq!(results, [0, 3]);
+    };
+    assert_has(&hints("files", |sim| _ = sim.client("app", program(main))), &["mknod of a device", "O_TMPFILE"]);
+}
+
+#[test]
 fn missing_function_is_named() {
     let attribute = || {
         // SAFETY: both names are C strings, and the size is 0.

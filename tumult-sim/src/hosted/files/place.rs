@@ -46,7 +46,8 @@ pub(in crate::hosted) unsafe fn text<'a>(path: *const c_char) -> Result<&'a str,
         return Err(Errno(libc::EFAULT));
     }
     // SAFETY: guaranteed by the caller.
-    let path = unsafe { CStr::from_ptr(path) }.to_str().map_err(|_| Errno(libc::EILSEQ))?;
+    let path = unsafe { CStr::from_ptr(path) }.to_str();
+    let path = path.map_err(|_| Errno::refused(libc::EILSEQ, "a path that is not UTF-8"))?;
     if path.len() >= PATH_MAX {
         return Err(Errno(libc::ENAMETOOLONG));
     }

@@ -23,7 +23,7 @@ unsafe fn by_names(number: c_long, a: [usize; 6]) -> Option<c_int> {
     Some(unsafe {
         match number {
             libc::SYS_openat => open::openat(a[0] as _, a[1] as _, a[2] as _, a[3] as _),
-            libc::SYS_openat2 => answer(|_| Err(Errno(libc::ENOSYS))),
+            libc::SYS_openat2 => answer(|_| Err(Errno::refused(libc::ENOSYS, "openat2"))),
             libc::SYS_close => descriptors::close(a[0] as _),
             libc::SYS_statx => stats::statx(a[0] as _, a[1] as _, a[2] as _, a[3] as _, a[4] as _),
             libc::SYS_fstat => stats::fstat(a[0] as _, a[1] as _),
@@ -44,7 +44,9 @@ unsafe fn by_names(number: c_long, a: [usize; 6]) -> Option<c_int> {
             libc::SYS_inotify_init1 => watches::inotify_init1(a[0] as _),
             libc::SYS_inotify_add_watch => watches::inotify_add_watch(a[0] as _, a[1] as _, a[2] as _),
             libc::SYS_inotify_rm_watch => watches::inotify_rm_watch(a[0] as _, a[1] as _),
-            libc::SYS_setxattr..=libc::SYS_fremovexattr => answer(|_| Err(Errno(libc::ENOTSUP))),
+            libc::SYS_setxattr..=libc::SYS_fremovexattr => {
+                answer(|_| Err(Errno::refused(libc::ENOTSUP, "extended attributes")))
+            }
             libc::SYS_chdir => current::chdir(a[0] as _),
             libc::SYS_fchdir => current::fchdir(a[0] as _),
             libc::SYS_fchmod => attributes::fchmod(a[0] as _, a[1] as _),

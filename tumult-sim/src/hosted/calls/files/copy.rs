@@ -195,7 +195,7 @@ fn allocate(me: &Thread, fd: c_int, mode: c_int, at: off64_t, len: off64_t) -> R
         0 => false,
         libc::FALLOC_FL_PUNCH_HOLE if keeps => true,
         libc::FALLOC_FL_ZERO_RANGE => true,
-        _ => return Err(Errno(libc::EOPNOTSUPP)),
+        _ => return Err(Errno::refused(libc::EOPNOTSUPP, format!("fallocate with mode {mode:#x}"))),
     };
     if !keeps && len > super::stats::UNLIMITED && disk(me, Disk::room).0.is_none() {
         return Err(Errno(libc::ENOSPC));

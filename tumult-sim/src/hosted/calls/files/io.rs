@@ -101,7 +101,11 @@ unsafe fn write_parts(me: &Thread, fd: c_int, list: *const iovec, count: c_int, 
 /// Checks the flags of `preadv2` and `pwritev2`. Only `RWF_HIPRI` is accepted. The callers handle the offset -1, which
 /// stands for the file position.
 fn version_two(flags: c_int) -> Result<(), Errno> {
-    if flags & !libc::RWF_HIPRI == 0 { Ok(()) } else { Err(Errno(libc::EOPNOTSUPP)) }
+    if flags & !libc::RWF_HIPRI == 0 {
+        Ok(())
+    } else {
+        Err(Errno::refused(libc::EOPNOTSUPP, format!("preadv2 or pwritev2 with flags {flags:#x}")))
+    }
 }
 
 fn seek(me: &Thread, fd: c_int, by: off64_t, whence: c_int) -> Result<off64_t, Errno> {

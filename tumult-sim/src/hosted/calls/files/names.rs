@@ -72,7 +72,7 @@ fn remove_name(
 
 fn move_name(me: &Thread, from: &str, to: &str, flags: c_uint) -> Result<c_int, Errno> {
     if flags & !libc::RENAME_NOREPLACE != 0 {
-        return Err(Errno(libc::EINVAL));
+        return Err(Errno::refused(libc::EINVAL, format!("renameat2 with flags {flags:#x}")));
     }
     let what = [from, to].join("\0");
     let moved =

@@ -60,7 +60,7 @@ pub(in crate::hosted::calls) fn temporary_file(me: &Thread) -> Result<c_int, Err
 pub(super) fn open_place(me: &Thread, place: &Place, flags: Flags, mode: u32) -> Result<c_int, Errno> {
     const O_TMPFILE: c_int = 0o20_000_000;
     if flags.has(O_TMPFILE) {
-        return Err(Errno(libc::EOPNOTSUPP));
+        return Err(Errno::refused(libc::EOPNOTSUPP, "O_TMPFILE"));
     }
     if let Place::Descriptor(fd) = place {
         let open = me.life.open_at(*fd).map_err(|_| Errno(libc::ENOENT))?;

@@ -37,7 +37,8 @@ unsafe fn make_node(me: &Thread, dir: c_int, name: *const c_char, mode: mode_t) 
         0 | libc::S_IFREG => 0,
         kind @ (S_IFIFO | libc::S_IFSOCK) => kind,
         // Devices need a privilege.
-        libc::S_IFCHR | libc::S_IFBLK | libc::S_IFDIR => return Err(Errno(libc::EPERM)),
+        libc::S_IFCHR | libc::S_IFBLK => return Err(Errno::refused(libc::EPERM, "mknod of a device")),
+        libc::S_IFDIR => return Err(Errno(libc::EPERM)),
         _ => return Err(Errno(libc::EINVAL)),
     };
     // SAFETY: guaranteed by the caller.
