@@ -1,12 +1,17 @@
 //! Time and memory of linearizability checks: `cargo bench -p tumult-check --bench linearizability [name]`.
 
+use std::cell::Cell;
+
 use divan::{AllocProfiler, Bencher};
 use tumult_check::Outcome;
-use tumult_check::linearizability::check;
-use tumult_check::models::{Register, RegisterInput, RegisterOutput};
+use tumult_check::linearizability::{Limits, Monitor, check, check_monitored};
+use tumult_check::models::{KeyValue, Queue, Register, RegisterInput, RegisterOutput};
 
 mod histories;
-use histories::{Load, Registers, registers};
+#[path = "../tests/linearizability/loads.rs"]
+mod loads;
+use histories::{Load, Registers, recording, registers};
+use loads::{Store, queue, store, with_stale_get};
 
 #[global_allocator]
 static ALLOCATOR: AllocProfiler = AllocProfiler::system();
@@ -61,4 +66,47 @@ fn compare_and_set_5_clients(bencher: Bencher<'_, '_>, operations: usize) {
 fn compare_and_set_5_clients_10_percent_timeouts(bencher: Bencher<'_, '_>, operations: usize) {
     let history = registers(Load { clients: 5, operations, timeouts: 10 }, 5, 50);
     bencher.bench(|| assert!(check(&Register { initial: 0 }, &history).is_linearizable()));
+}
+
+fn store_of_50_clients(operations: usize) -> Store {
+    store(1, Load { clients: 50, operations, timeouts: 0 }, 10)
+}
+
+/// Ends a check as soon as it has its verdict.
+#[derive(Default)]
+struct VerdictOnly(Cell<bool>);
+
+impl Monitor for VerdictOnly {
+    fn should_stop(&self) -> bool {
+        self.0.get()
+    }
+
+    fn violation_found(&self, _: Option<&str>) {
+        self.0.set(true);
+    }
+}
+
+#[divan::bench(args = [2_000, 20_000], sample_count = 5, sample_size = 1)]
+fn key_value_50_clients(bencher: Bencher<'_, '_>, operations: usize) {
+    let history = store_of_50_clients(operations);
+    bencher.bench(|| assert!(check(&KeyValue, &history).is_linearizable()));
+}
+
+#[divan::bench(args = [2_000, 20_000], sample_count = 5, sample_size = 1)]
+fn key_value_50_clients_stale_get_verdict(bencher: Bencher<'_, '_>, operations: usize) {
+    let history = with_stale_get(store_of_50_clients(operations));
+    let verdict = || check_monitored(&KeyValue, &history, Limits::default(), &VerdictOnly::default());
+    bencher.bench(|| assert!(verdict().is_violation()));
+}
+
+#[divan::bench(args = [2_000, 20_000], sample_count = 5, sample_size = 1)]
+fn key_value_50_clients_stale_get_explained(bencher: Bencher<'_, '_>, operations: usize) {
+    let history = with_stale_get(store_of_50_clients(operations));
+    bencher.bench(|| assert!(check(&KeyValue, &history).is_violation()));
+}
+
+#[divan::bench(args = [300, 3_000], sample_count = 5, sample_size = 1)]
+fn queue_10_clients(bencher: Bencher<'_, '_>, operations: usize) {
+    let history = queue(1, Load { clients: 10, operations, timeouts: 0 }, 50);
+    bencher.bench(|| assert!(check(&Queue::new(), &history).is_linearizable()));
 }

@@ -10,14 +10,20 @@
 //! | [`linearizability`] | is there one order of the operations that explains all answers? |
 //! | [`timeline`] | shows a contradiction on a time axis, as text and as SVG |
 //! | [`transactions`] | which isolation anomalies does a history of transactions contain? |
+//! | [`workloads`] | Jepsen's workloads: bank, set, queue, unique IDs, … |
+//! | [`checker`] | judges the text of a file with any of these, and refuses one that shows nothing |
 
+pub mod checker;
 pub mod history;
 pub mod linearizability;
 pub mod models;
 pub mod timeline;
 pub mod transactions;
+pub mod workloads;
 
 mod recorded;
+mod text;
 
 pub use history::{ClientId, History, Operation, Outcome};
 pub use recorded::{ModelName, Report, check_recorded, check_recorded_registers};
+pub use text::printable;

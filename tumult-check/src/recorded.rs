@@ -3,15 +3,17 @@
 use std::fmt;
 use std::str::FromStr;
 
+use rustc_hash::FxHashSet;
 use serde_json::Value;
 
-use crate::History;
-use crate::history::{ReadError, RecordedHistory};
-use crate::linearizability::{Decision, Limits, check_within};
+use crate::history::{Call, ReadError, RecordedHistory};
+use crate::linearizability::{Decision, Limits, Monitor, check_monitored};
 use crate::models::{
-    Counter, Json, KeyValue, Keyed, Lease, Log, Model, Mutex, Queue, Recordable, Register, Set, Stack, from_recorded,
+    Counter, Json, KeyValue, Keyed, Lease, Log, Model, Mutex, Queue, Recordable, Register, Set, Stack, from_json,
+    from_recorded,
 };
 use crate::timeline::Timeline;
+use crate::{History, Outcome, printable};
 
 /// A ready model, by the name that users write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -91,7 +93,7 @@ impl fmt::Display for Report {
             Decision::Violation(violation) => {
                 write!(f, "not linearizable")?;
                 if let Some(key) = violation.key.as_ref().filter(|key| !key.is_empty()) {
-                    write!(f, " at key `{key}`")?;
+                    write!(f, " at key `{}`", printable(key))?;
                 }
                 writeln!(f, ": {violation}\n")?;
                 writeln!(f, "{}", self.timeline.as_ref().map(Timeline::to_text).unwrap_or_default())?;
@@ -103,7 +105,7 @@ impl fmt::Display for Report {
 
 /// Checks whether a recorded history is linearizable.
 ///
-/// Each `key` is a separate object.
+/// Each `key` is a separate object. A [`Checker`](crate::checker::Checker) also refuses a file that shows nothing.
 ///
 /// # Errors
 ///
@@ -126,25 +128,7 @@ impl fmt::Display for Report {
 /// # Ok::<(), history::ReadError>(())
 /// ```
 pub fn check_recorded(history: &RecordedHistory, model: ModelName, limits: Limits) -> Result<Report, ReadError> {
-    match model {
-        ModelName::Register => {
-            let compare_and_set = history.operations.iter().find(|operation| operation.input.f == "cas");
-            if let Some(operation) = compare_and_set {
-                let reason = "unknown operation `cas`: choose the model `cas-register`";
-                return Err(ReadError::new(operation.input.line, reason));
-            }
-            judge(&Keyed(Register::<Json>::default()), history, limits)
-        }
-        ModelName::CasRegister => judge(&Keyed(Register::<Json>::default()), history, limits),
-        ModelName::KeyValue => judge(&KeyValue, history, limits),
-        ModelName::Counter => judge(&Keyed(Counter::default()), history, limits),
-        ModelName::Set => judge(&Keyed(Set::<Json>::new()), history, limits),
-        ModelName::Queue => judge(&Keyed(Queue::<Json>::new()), history, limits),
-        ModelName::Stack => judge(&Keyed(Stack::<Json>::new()), history, limits),
-        ModelName::Log => judge(&Keyed(Log::<Json>::new()), history, limits),
-        ModelName::Mutex => judge(&Keyed(Mutex), history, limits),
-        ModelName::Lease => judge(&Keyed(Lease), history, limits),
-    }
+    check_model(history, model, &Value::Null, limits, &())
 }
 
 /// Checks whether a recorded history of registers that start with the value `initial` is linearizable.
@@ -159,16 +143,80 @@ pub fn check_recorded_registers(
     initial: &Value,
     limits: Limits,
 ) -> Result<Report, ReadError> {
-    judge(&Keyed(Register { initial: Json::from(initial.clone()) }), history, limits)
+    check_model(history, ModelName::CasRegister, initial, limits, &())
 }
 
-fn judge<M: Recordable>(model: &M, recorded: &RecordedHistory, limits: Limits) -> Result<Report, ReadError> {
-    let history = from_recorded::<M>(recorded)?;
-    Ok(report(model, &history, limits))
+/// Checks a history with a ready model. Registers start with the value `initial`.
+pub(crate) fn check_model(
+    history: &RecordedHistory,
+    model: ModelName,
+    initial: &Value,
+    limits: Limits,
+    monitor: &dyn Monitor,
+) -> Result<Report, ReadError> {
+    match model {
+        ModelName::Register | ModelName::CasRegister => {
+            let compare_and_set = history.operations.iter().find(|operation| operation.input.f == "cas");
+            if let Some(operation) = compare_and_set.filter(|_| model == ModelName::Register) {
+                let reason = "unknown operation `cas`: choose the model `cas-register`";
+                return Err(ReadError::new(operation.input.line, reason));
+            }
+            judge(&Keyed(Register { initial: Json::from(initial.clone()) }), history, limits, monitor)
+        }
+        ModelName::KeyValue => judge(&KeyValue, history, limits, monitor),
+        ModelName::Counter => judge(&Keyed(Counter::default()), history, limits, monitor),
+        ModelName::Set => judge(&Keyed(Set::<Json>::new()), history, limits, monitor),
+        ModelName::Queue => judge(&Keyed(Queue::<Json>::new()), &without_drains(history)?, limits, monitor),
+        ModelName::Stack => judge(&Keyed(Stack::<Json>::new()), history, limits, monitor),
+        ModelName::Log => judge(&Keyed(Log::<Json>::new()), history, limits, monitor),
+        ModelName::Mutex => judge(&Keyed(Mutex), history, limits, monitor),
+        ModelName::Lease => judge(&Keyed(Lease), history, limits, monitor),
+    }
 }
 
-fn report<M: Model>(model: &M, history: &History<M::Input, M::Output>, limits: Limits) -> Report {
-    let verdict = check_within(model, history, limits);
+/// Replaces each `drain` by the dequeues that it consists of. They have its times, so they keep their order.
+fn without_drains(history: &RecordedHistory) -> Result<RecordedHistory, ReadError> {
+    let enqueues = history.operations.iter().filter(|operation| operation.input.f == "enqueue").count();
+    let mut operations = vec![];
+    // One drain with an unknown outcome can remove all elements, so a later one of the same key explains nothing more.
+    let mut crashed = FxHashSet::default();
+    for operation in &history.operations {
+        if operation.input.f != "drain" {
+            operations.push(operation.clone());
+            continue;
+        }
+        let dequeue = |outcome| operation.with(Call { f: "dequeue".to_owned(), ..operation.input.clone() }, outcome);
+        match &operation.outcome {
+            Outcome::Unknown if crashed.insert(&operation.input.key) => {
+                operations.extend(std::iter::repeat_n(dequeue(Outcome::Unknown), enqueues));
+            }
+            Outcome::Unknown | Outcome::Failed => {}
+            Outcome::Ok(answer) => {
+                let elements: Option<Vec<Value>> =
+                    from_json(answer).map_err(|reason| ReadError::new(operation.input.line, reason))?;
+                operations.extend(elements.into_iter().flatten().chain([Value::Null]).map(Outcome::Ok).map(dequeue));
+            }
+        }
+    }
+    Ok(History { operations })
+}
+
+pub(crate) fn judge<M: Recordable>(
+    model: &M,
+    recorded: &RecordedHistory,
+    limits: Limits,
+    monitor: &dyn Monitor,
+) -> Result<Report, ReadError> {
+    Ok(report(model, &from_recorded::<M>(recorded)?, limits, monitor))
+}
+
+pub(crate) fn report<M: Model>(
+    model: &M,
+    history: &History<M::Input, M::Output>,
+    limits: Limits,
+    monitor: &dyn Monitor,
+) -> Report {
+    let verdict = check_monitored(model, history, limits, monitor);
     let timeline = match &verdict {
         Decision::Violation(violation) => Some(Timeline::new(model, history, violation)),
         Decision::Linearizable | Decision::Unknown(_) => None,

@@ -4,7 +4,7 @@ use tumult_check::History;
 use tumult_check::models::{RegisterInput, RegisterOutput};
 
 #[path = "../../tests/linearizability/recording.rs"]
-mod recording;
+pub(crate) mod recording;
 pub(crate) use recording::Load;
 use recording::{Random, record};
 

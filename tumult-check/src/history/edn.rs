@@ -1,23 +1,35 @@
 //! A reader for EDN, the data notation of Clojure.
 
-use serde_json::{Map, Number, Value};
+use serde_json::{Map, Value};
 
 use super::event::ReadError;
+use super::value::{keyword, number, plain, set};
 
 /// Deepest nesting of collections.
 const DEPTH_MAX: usize = 100;
+
+/// Deepest nesting of maps in the keys of maps. A key becomes text, whose escapes double with each level.
+const KEY_DEPTH_MAX: usize = 4;
 
 /// Reads forms from a text and converts them to JSON values.
 pub(super) struct Reader<'a> {
     rest: &'a str,
     pub(super) line: usize,
     depth: usize,
+    key_depth: usize,
+    /// Whether a collection had the symbol `...`, with which Clojure's printer leaves out elements.
+    pub(super) is_abbreviated: bool,
 }
 
 impl<'a> Reader<'a> {
     /// A reader of `text`, the first line of which has the number `line`.
     pub(super) fn new(text: &'a str, line: usize) -> Self {
-        Self { rest: text, line, depth: 0 }
+        Self { rest: text, line, depth: 0, key_depth: 0, is_abbreviated: false }
+    }
+
+    /// Returns the text that is not read yet.
+    pub(super) fn rest(&self) -> &'a str {
+        self.rest
     }
 
     fn error(&self, reason: impl Into<String>) -> ReadError {
@@ -73,7 +85,11 @@ impl<'a> Reader<'a> {
                 self.next();
                 self.nested(Self::form)
             }
-            _ => Ok(atom(self.token())),
+            _ => {
+                let token = self.token();
+                self.is_abbreviated |= token == "...";
+                Ok(atom(token))
+            }
         }
     }
 
@@ -100,28 +116,52 @@ impl<'a> Reader<'a> {
             }
         }
         self.next();
+        values.shrink_to_fit();
         Ok(values)
     }
 
     fn map(&mut self) -> Result<Value, ReadError> {
-        let line = self.line;
-        let forms = self.sequence('}')?;
-        if forms.len() % 2 == 1 {
-            return Err(ReadError::new(line, "the map has a key without a value: add the value"));
-        }
+        let open = self.line;
+        self.next();
         let mut map = Map::new();
-        let mut forms = forms.into_iter();
-        while let (Some(key), Some(value)) = (forms.next(), forms.next()) {
-            map.insert(key.as_str().map_or_else(|| key.to_string(), str::to_owned), value);
+        loop {
+            let key = match self.peek()? {
+                Some('}') => break,
+                None => return Err(ReadError::new(open, "the collection is not closed: add `}`")),
+                Some(_) => self.key()?,
+            };
+            if self.peek()? == Some('}') {
+                return Err(ReadError::new(open, "the map has a key without a value: add the value"));
+            }
+            if map.contains_key(&key) {
+                return Err(self.error(format!("the map has the key `{key}` twice: remove one")));
+            }
+            map.insert(key, self.form()?);
         }
+        self.next();
+        map.sort_keys();
         Ok(Value::Object(map))
+    }
+
+    /// Reads the key of a map, as text.
+    fn key(&mut self) -> Result<String, ReadError> {
+        if self.key_depth == KEY_DEPTH_MAX {
+            return Err(self.error(format!("maps are nested in keys deeper than {KEY_DEPTH_MAX} levels: flatten them")));
+        }
+        self.key_depth += 1;
+        let key = self.form();
+        self.key_depth -= 1;
+        Ok(match plain(key?) {
+            Value::String(key) => key,
+            key => key.to_string(),
+        })
     }
 
     /// Reads a form that begins with `#`: a set, a tagged literal, a regular expression or a special number.
     fn dispatch(&mut self) -> Result<Value, ReadError> {
         self.next();
         match self.rest.chars().next() {
-            Some('{') => self.sequence('}').map(Value::Array),
+            Some('{') => self.sequence('}').map(set),
             Some('"' | '\'' | '#') => {
                 self.rest = self.rest.trim_start_matches(['\'', '#']);
                 self.form()
@@ -155,16 +195,25 @@ impl<'a> Reader<'a> {
                 Some('f') => '\u{c}',
                 Some(c @ ('"' | '\\' | '\'')) => c,
                 Some('u') => {
-                    let code = self.rest.get(1..5).and_then(|code| u32::from_str_radix(code, 16).ok());
-                    let Some(code) = code else { return Err(self.error("`\\u` needs four hexadecimal digits")) };
-                    self.skip(4);
-                    // Half of a surrogate pair is no character.
-                    char::from_u32(code).unwrap_or(char::REPLACEMENT_CHARACTER)
+                    self.unicode(&mut text)?;
+                    continue;
                 }
                 _ => return Err(self.error("unknown escape in a string: write `\\\\` for a backslash")),
             });
             self.next();
         }
+    }
+
+    /// Reads an escape such as `u00e9` after its backslash, or two that form a surrogate pair.
+    fn unicode(&mut self, text: &mut String) -> Result<(), ReadError> {
+        let unit = |at: usize| self.rest.get(at..at + 4).and_then(|code| u16::from_str_radix(code, 16).ok());
+        let Some(first) = unit(1) else { return Err(self.error("`\\u` needs four hexadecimal digits")) };
+        let second = unit(7).filter(|_| self.rest.get(5..7) == Some("\\u"));
+        let decoded = char::decode_utf16([first].into_iter().chain(second)).next().and_then(Result::ok);
+        // Half of a surrogate pair is no character, and stays an escape.
+        text.push_str(&decoded.map_or_else(|| format!("\\u{first:04x}"), String::from));
+        self.skip(if decoded.is_some_and(|c| c.len_utf16() == 2) { 11 } else { 5 });
+        Ok(())
     }
 
     /// Reads a character such as `\a` or `\newline`.
@@ -194,8 +243,8 @@ fn is_end(c: char) -> bool {
 
 /// Converts a number, a keyword or a symbol.
 fn atom(token: &str) -> Value {
-    if let Some(keyword) = token.strip_prefix(':') {
-        return keyword.trim_start_matches(':').into();
+    if token.starts_with(':') {
+        return keyword(token.trim_start_matches(':'));
     }
     match token {
         "nil" => return Value::Null,
@@ -206,11 +255,7 @@ fn atom(token: &str) -> Value {
     if !token.trim_start_matches(['+', '-']).starts_with(|c: char| c.is_ascii_digit()) {
         return token.into();
     }
-    let digits = token.strip_prefix('+').unwrap_or(token).trim_end_matches(['N', 'M']);
-    let integer = digits.parse::<i64>().map(Value::from).or_else(|_| digits.parse::<u64>().map(Value::from));
-    let float = || digits.parse().ok().filter(|_| digits.contains(['.', 'e', 'E'])).and_then(Number::from_f64);
-    // Ratios and integers of more than 64 bits stay text, which keeps them exact.
-    integer.unwrap_or_else(|_| float().map_or_else(|| token.into(), Value::Number))
+    number(token.strip_prefix('+').unwrap_or(token).trim_end_matches(['N', 'M']))
 }
 
 #[cfg(test)]
@@ -220,7 +265,7 @@ mod tests {
     use super::*;
 
     fn read(text: &str) -> Result<Value, ReadError> {
-        Reader::new(text, 1).form()
+        Reader::new(text, 1).form().map(plain)
     }
 
     #[test]
@@ -232,7 +277,8 @@ mod tests {
             ("123456789012345678901234567890", json!("123456789012345678901234567890")),
             ("[:a :b/c d - true false]", json!(["a", "b/c", "d", "-", true, false])),
             ("{:a 1, \"b\" [2] 3 {}}", json!({"a": 1, "b": [2], "3": {}})),
-            ("#{1 2}", json!([1, 2])),
+            ("#{10 2 1}", json!([1, 2, 10])),
+            (r#""\ud83d\ude00\ud83d\u0041""#, json!("😀\\ud83dA")),
             ("#inst \"2020-01-01\"", json!("2020-01-01")),
             ("#jepsen.history.Op{:f :read}", json!({"f": "read"})),
             ("[#'a/b #\"x+\" ##Inf ^{:m 1} c]", json!(["a/b", "x+", "Inf", "c"])),
@@ -252,6 +298,8 @@ mod tests {
             ("\n[1", 2, "not closed"),
             ("[1\n\"a]", 2, "string is not closed"),
             ("{:a}", 1, "key without a value"),
+            ("{:a 1 :a 2}", 1, "twice"),
+            ("{{{{{{1 1} 1} 1} 1} 1} 1}", 1, "nested in keys"),
             ("\n\n)", 3, "unexpected `)`"),
             ("", 1, "ends"),
             ("#_", 1, "ends"),

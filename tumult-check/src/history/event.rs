@@ -7,6 +7,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{ClientId, History, Operation, Outcome};
+use crate::printable;
 
 /// A history as it stands in a file: operations are names with JSON values.
 pub type RecordedHistory = History<Call, Value>;
@@ -60,20 +61,27 @@ pub struct ReadError {
 impl ReadError {
     /// An error at `line`, counted from 1, with the reason and the fix.
     pub(crate) fn new(line: usize, reason: impl Into<String>) -> Self {
-        Self { line, reason: reason.into(), text: String::new() }
+        Self { line, reason: printable(&reason.into()), text: String::new() }
     }
 
     /// Adds the text of the line.
-    pub(super) fn quoting(mut self, file: &str) -> Self {
+    pub(crate) fn quoting(mut self, file: &str) -> Self {
         let line = file.lines().nth(self.line.saturating_sub(1)).unwrap_or_default().trim();
         self.text = line.chars().take(120).collect();
         if self.text.len() < line.len() {
             self.text.push('…');
         }
+        self.text = printable(&self.text.replace('\t', " "));
         self
     }
 
-    /// Returns the number of the line, from 1; 0 if the history comes from no file.
+    /// Adds a sentence to the reason.
+    pub(crate) fn with_hint(mut self, hint: &str) -> Self {
+        self.reason = format!("{}. {hint}", self.reason);
+        self
+    }
+
+    /// Returns the number of the line, from 1; 0 if the history comes from no file, or the error concerns all of it.
     pub fn line(&self) -> usize {
         self.line
     }
@@ -81,7 +89,10 @@ impl ReadError {
 
 impl fmt::Display for ReadError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "line {}: {}", self.line, self.reason)?;
+        if self.line > 0 {
+            write!(f, "line {}: ", self.line)?;
+        }
+        f.write_str(&self.reason)?;
         if self.text.is_empty() { Ok(()) } else { write!(f, "\n  {}", self.text) }
     }
 }
@@ -113,7 +124,7 @@ pub(super) fn pair(mut events: Vec<Event>) -> Result<RecordedHistory, ReadError>
                 ));
             }
             *pending = Some(operations.len());
-            let input = Call { f: f.clone(), key, value: value.clone(), line };
+            let input = Call { f: f.clone(), key: key.clone(), value: value.clone(), line };
             // Without invocations an operation may have started as soon as the previous one had completed.
             let invoked = if only_completions { *last } else { time };
             operations.push(Operation { client, input, outcome: Outcome::Unknown, invoked, completed: None });
@@ -127,6 +138,14 @@ pub(super) fn pair(mut events: Vec<Event>) -> Result<RecordedHistory, ReadError>
             return Err(ReadError::new(line, reason));
         };
         *last = time;
+        if !key.is_null() && key != operation.input.key {
+            let Call { key: invoked, line: at, .. } = &operation.input;
+            let reason = format!(
+                "process {client} completes `{f}` of key {key}, but its invocation in line {at} has the key {invoked}: \
+                 write the same `key` in both events"
+            );
+            return Err(ReadError::new(line, reason));
+        }
         match kind {
             EventType::Invoke | EventType::Info => continue,
             EventType::Ok if f != operation.input.f => {

@@ -21,10 +21,12 @@
 //! | `f` | name of the operation; `txn` if missing |
 //! | `value` | arguments in an `invoke` event, the answer in an `ok` event |
 //! | `key` | optional: the part of the object that the operation uses |
-//! | `time` | optional: nanoseconds since the start of the history |
+//! | `time` | optional: nanoseconds since the start of the history; -1 stands for none |
 //!
 //! Other fields are ignored, and so are events of the process `nemesis`. An operation without a completion has an
 //! unknown outcome. If any event has no `time`, the order of the lines is the time.
+//!
+//! Numbers are never rounded: one that has too many digits for 64 bits becomes a string. `1.0` equals `1`.
 //!
 //! # EDN
 //!
@@ -35,18 +37,27 @@
 //! {:process 0, :type :ok, :f :write, :value 3}
 //! ```
 //!
-//! Keywords become strings, sets and lists become arrays, and the tags of tagged literals are dropped.
+//! Lists become arrays, sets become sorted arrays, and the tags of tagged literals are dropped. Keywords become strings,
+//! and keep their colon only if the values also contain the string with their name. Collections may be nested 100 levels
+//! deep, and maps in the keys of maps 4 levels.
 //!
 //! # Jepsen's text log
 //!
-//! Process, type, operation and value, separated by white space: `0 :invoke :write 3`. A logger's prefix that ends with
-//! ` - ` is skipped.
+//! Process, type, operation and value, separated by white space: `0 :invoke :write 3`. An error may follow, also on
+//! several lines. In `jepsen.log` and in the output of Jepsen and Maelstrom, the prefixes of the logger and all other
+//! messages are skipped.
 
 mod edn;
 mod event;
+mod fields;
 mod file;
+mod json;
+mod log;
+mod value;
 
 pub use event::{Call, ReadError, RecordedHistory};
+pub(crate) use fields::{Recording, WithoutValue};
+pub(crate) use file::read_recording;
 pub use file::{read, write};
 
 /// A client that performs one operation at a time: a thread, a connection or a session.
@@ -71,7 +82,8 @@ impl<I, O> History<I, O> {
 /// One call of a client.
 ///
 /// Operations of different clients count as concurrent if one completes at the very time at which the other is invoked.
-/// A recorder that knows the order of all events should therefore give each event a time of its own.
+/// A recorder that knows the order of all events should therefore give each event a time of its own. Operations
+/// of one client that have the same times took effect in the order of the history.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Operation<I, O> {
     /// The client that called.

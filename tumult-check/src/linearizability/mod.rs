@@ -14,15 +14,18 @@
 //! with thousands of timed-out writes of few different values is cheap; a queue with more than about 20 timed-out
 //! operations that could each explain an answer may reach the [`Limits`].
 //!
-//! The result depends on the history, the model and the limits alone, never on the clock.
+//! The result depends on the history, the model and the limits alone, never on the clock. Only a [`Monitor`] can
+//! end a check earlier.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use crate::history::sort_by_time;
 use crate::models::{Access, Model};
 use crate::{History, Operation, Outcome};
 
+mod keys;
+mod lookahead;
+mod monitor;
 mod order;
 mod problem;
 mod search;
@@ -31,9 +34,10 @@ mod sessions;
 mod states;
 mod window;
 
-use order::Order;
-use problem::Problem;
-use search::{Blocked, Found, Search};
+use keys::Contradiction;
+use monitor::Budget;
+pub use monitor::Monitor;
+use search::Blocked;
 pub use sessions::{Guarantee, WeakerModels};
 use window::Window;
 
@@ -72,7 +76,7 @@ pub struct Violation {
     /// be larger than necessary if the search for it reached a limit.
     pub window: Vec<usize>,
     /// The operations that last wrote what the window read, in the order of their invocation. They are not part of the
-    /// contradiction, but help to understand it.
+    /// contradiction, but help to understand it. A window of more than 100 operations has none.
     pub sources: Vec<usize>,
     /// The longest valid prefix that was found: an order that explains all operations that completed before
     /// [`Violation::blocked`].
@@ -93,26 +97,26 @@ impl fmt::Display for Violation {
     }
 }
 
-/// Bounds on the work of a check, for each key.
+/// Bounds on the work of a check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Maximum number of calls of the model's step function.
+    /// Maximum number of calls of the model's step function in one search for one key.
     pub steps: u64,
     /// Estimated memory of the visited configurations, in bytes.
     pub bytes: usize,
 }
 
 impl Default for Limits {
-    /// 200 million steps and 2 GiB.
+    /// 200 million steps and 1 GiB.
     fn default() -> Self {
-        Self { steps: 200_000_000, bytes: 2 << 30 }
+        Self { steps: 200_000_000, bytes: 1 << 30 }
     }
 }
 
 /// The limit at which a check was given up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Limit {
-    /// [`Limits::steps`].
+    /// [`Limits::steps`], or the [`Monitor`] ended the check.
     Steps,
     /// [`Limits::bytes`].
     Memory,
@@ -136,31 +140,31 @@ pub fn check<M: Model>(model: &M, history: &History<M::Input, M::Output>) -> Dec
 
 /// Checks whether `history` is linearizable, and gives up at `limits`.
 ///
-/// If several keys contain violations, the earliest one is reported.
+/// The keys are searched in turns with growing limits. If several have a violation that is equally easy to find, the
+/// earliest one is reported.
 pub fn check_within<M: Model>(model: &M, history: &History<M::Input, M::Output>, limits: Limits) -> Decision {
-    let mut unknown = None;
-    let mut earliest: Option<Contradiction> = None;
-    let time = |found: &Contradiction| history.operations[found.blocked.operation].completed.unwrap_or(u64::MAX);
-    for (key, positions) in by_key(model, history) {
-        match check_key(model, history, &positions, limits) {
-            Ok(None) => {}
-            Ok(Some(blocked)) => {
-                let found = Contradiction { key, positions, blocked };
-                if earliest.as_ref().is_none_or(|earliest| time(&found) < time(earliest)) {
-                    earliest = Some(found);
-                }
-            }
-            Err(limit) => unknown = unknown.or(Some(limit)),
-        }
-    }
-    let Some(Contradiction { key, positions, blocked }) = earliest else {
-        return unknown.map_or(Decision::Linearizable, Decision::Unknown);
+    check_monitored(model, history, limits, &())
+}
+
+/// Checks like [`check_within`], reports the progress to `monitor`, and gives up when it says so.
+pub fn check_monitored<M: Model>(
+    model: &M,
+    history: &History<M::Input, M::Output>,
+    limits: Limits,
+    monitor: &dyn Monitor,
+) -> Decision {
+    let budget = Budget { limits, monitor };
+    let Contradiction { key, positions, blocked } = match keys::find_contradiction(model, history, budget) {
+        Ok(Some(contradiction)) => contradiction,
+        Ok(None) => return Decision::Linearizable,
+        Err(limit) => return Decision::Unknown(limit),
     };
+    monitor.violation_found(key.as_deref());
     // Many searches are necessary. None of them may cost much more than proving the violation did.
-    let each = Limits { steps: limits.steps.min(2 * blocked.steps + EXPLANATION_STEPS), ..limits };
-    let window = Window::new(model, history, &positions, blocked.operation, each).smallest();
-    let sources = sources(model, history, &positions, &window);
-    let weaker = sessions::weaker_models(model, history, &[&window[..], &sources].concat(), limits);
+    let each = budget.at_most(2 * blocked.steps + EXPLANATION_STEPS);
+    let window = Window::new(model, history, &positions, blocked.latest, each).smallest();
+    let sources = if window.len() > SOURCES_WINDOW_MAX { vec![] } else { sources(model, history, &positions, &window) };
+    let weaker = sessions::weaker_models(model, history, &[&window[..], &sources].concat(), budget);
     let Blocked { prefix, operation: blocked, .. } = blocked;
     Decision::Violation(Box::new(Violation { key, window, sources, prefix, blocked, weaker }))
 }
@@ -190,60 +194,11 @@ fn sources<M: Model>(
     sources
 }
 
-/// A key whose operations contradict each other.
-struct Contradiction {
-    key: Option<String>,
-    positions: Vec<usize>,
-    blocked: Blocked,
-}
+/// Size of the largest window whose sources are looked for.
+const SOURCES_WINDOW_MAX: usize = 100;
 
 /// Steps that each search for the smallest window may take at least.
 const EXPLANATION_STEPS: u64 = 5_000;
-
-/// Steps of the first search for a key, besides 20 for each operation.
-const FIRST_STEPS: u64 = 100_000;
-
-/// Searches for an explanation of the operations of one key, and returns where a violation blocks it.
-///
-/// Most histories are explained at once. If not, a contradiction among few operations is much easier to prove than that
-/// no order of all operations exists, so the check tries both with ever more steps.
-fn check_key<M: Model>(
-    model: &M,
-    history: &History<M::Input, M::Output>,
-    positions: &[usize],
-    limits: Limits,
-) -> Result<Option<Blocked>, Limit> {
-    let mut operations = positions.iter().map(|at| (*at, &history.operations[*at]));
-    let mut problem = Problem::new(model, &mut operations, &|_| false, false);
-    let mut steps = FIRST_STEPS + 20 * positions.len() as u64;
-    loop {
-        steps = steps.min(limits.steps);
-        let attempt = Limits { steps, ..limits };
-        match Search::new(&mut problem, Order::RealTime).run(attempt) {
-            Found::Explanation => return Ok(None),
-            Found::Contradiction(blocked) => return Ok(Some(blocked)),
-            Found::Limit(limit, blocked) => {
-                let window = Window::new(model, history, positions, blocked.operation, attempt);
-                if let Some((_, steps)) = window.few() {
-                    return Ok(Some(Blocked { steps, ..blocked }));
-                }
-                if limit == Limit::Memory || steps == limits.steps {
-                    return Err(limit);
-                }
-            }
-        }
-        steps = steps.saturating_mul(8);
-    }
-}
-
-/// The positions of the operations of each key, by ascending invocation.
-fn by_key<M: Model>(model: &M, history: &History<M::Input, M::Output>) -> BTreeMap<Option<String>, Vec<usize>> {
-    let mut keys: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    for at in in_order(history) {
-        keys.entry(model.key(&history.operations[at].input)).or_default().push(at);
-    }
-    keys
-}
 
 /// The positions of all operations that may have taken effect, by ascending invocation.
 fn in_order<I, O>(history: &History<I, O>) -> Vec<usize> {

@@ -139,6 +139,12 @@ impl<'p> Remaining<'p> {
         if number == 0 { self.next.len() as u32 } else { number }
     }
 
+    /// Returns those of the ascending `numbers` that are left.
+    pub(super) fn among(&self, numbers: &[u32]) -> impl Iterator<Item = u32> {
+        let later = &numbers[numbers.partition_point(|number| *number < self.first())..];
+        later.iter().copied().filter(|number| self.contains(*number))
+    }
+
     /// Whether `number` is left.
     fn contains(&self, number: u32) -> bool {
         number != 0 && self.next[self.previous[number as usize] as usize] == number

@@ -3,6 +3,7 @@
 use indexmap::IndexMap;
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
+use super::Monitor;
 use super::states::{Call, Interned, States};
 use crate::history::sort_by_time;
 use crate::models::{Access, Model};
@@ -19,8 +20,10 @@ pub(super) struct Step {
     /// `u64::MAX` if the operation never completed.
     pub(super) completed: u64,
     /// The number, from 1, of the required operation of the same client that completed at the very time of the
-    /// invocation, or 0. It comes first although the times do not say so.
+    /// invocation or has the same times, or 0. It comes first although the times do not say so.
     pub(super) follows: u32,
+    /// The search tries operations with a lower rank first.
+    pub(super) rank: u64,
 }
 
 /// Optional operations with the same input and answer, which the search uses in the order of their invocation.
@@ -43,6 +46,8 @@ pub(super) struct Problem<'a> {
     pub(super) clients: usize,
     /// Whether all members of each class belong to one client.
     pub(super) by_client: bool,
+    /// Whether the model gave the operations ranks.
+    pub(super) is_ranked: bool,
     pub(super) states: Box<dyn States + 'a>,
 }
 
@@ -56,14 +61,17 @@ impl<'a> Problem<'a> {
         operations: &mut dyn Iterator<Item = (usize, &'a Operation<M::Input, M::Output>)>,
         relaxed: &dyn Fn(usize) -> bool,
         by_client: bool,
+        monitor: &dyn Monitor,
     ) -> Self {
+        let operations: Vec<_> = operations.collect();
+        let ranks = model.ranks(&mut operations.iter().map(|(_, it)| (&it.input, it.outcome.answer(), it.invoked)));
         let (mut required, mut calls) = (vec![], vec![]);
         let mut optional: Vec<Optional<'a, M>> = vec![];
         // Classes differ in their answers if the input is the same.
         let mut classes = FxHashMap::<_, Vec<usize>>::default();
-        // For each client the number of its latest required operation, and the time of its completion.
-        let mut clients: IndexMap<ClientId, (u32, u64), FxBuildHasher> = IndexMap::default();
-        for (index, operation) in operations {
+        // For each client the number of its latest required operation, and the times of that operation.
+        let mut clients: IndexMap<ClientId, (u32, u64, u64), FxBuildHasher> = IndexMap::default();
+        for (at, (index, operation)) in operations.into_iter().enumerate() {
             let Operation { client, input, outcome, invoked, completed } = operation;
             let access = model.access(input);
             let (output, completed) = match outcome {
@@ -76,12 +84,14 @@ impl<'a> Problem<'a> {
             let client = clients.entry(*client);
             let number = client.index() as u32;
             let latest = client.or_default();
-            let follows = if latest.1 == *invoked { latest.0 } else { 0 };
-            let step = Step { index, client: number, access, invoked: *invoked, completed, follows };
+            let follows =
+                if latest.2 == *invoked || (latest.1, latest.2) == (*invoked, completed) { latest.0 } else { 0 };
+            let rank = ranks.get(at).copied().unwrap_or_default();
+            let step = Step { index, client: number, access, invoked: *invoked, completed, follows, rank };
             if matches!(outcome, Outcome::Ok(_)) && !relaxed(index) {
                 required.push(step);
                 calls.push((input, output));
-                *latest = (required.len() as u32, completed);
+                *latest = (required.len() as u32, *invoked, completed);
             } else if access.writes() {
                 let classes = classes.entry((input, by_client.then_some(number), follows)).or_default();
                 let is_same = |(class, call): &Optional<'a, M>| {
@@ -98,9 +108,10 @@ impl<'a> Problem<'a> {
                 class.members.push(step);
             }
         }
-        let (optional, effects): (_, Vec<_>) = observed(model, &calls, optional).into_iter().unzip();
+        let (optional, effects): (_, Vec<_>) = observed(model, &calls, optional, monitor).into_iter().unzip();
         calls.extend(effects);
-        Self { required, optional, clients: clients.len(), by_client, states: Box::new(Interned::new(model, calls)) }
+        let states = Box::new(Interned::new(model, calls));
+        Self { required, optional, clients: clients.len(), by_client, is_ranked: !ranks.is_empty(), states }
     }
 }
 
@@ -112,12 +123,17 @@ fn observed<'a, M: Model>(
     model: &M,
     required: &[Call<'a, M>],
     mut unobserved: Vec<Optional<'a, M>>,
+    monitor: &dyn Monitor,
 ) -> Vec<Optional<'a, M>> {
     let mut kept: Vec<Optional<'a, M>> = vec![];
     for (call, last_observer) in required.iter().rev().zip((1..=required.len() as u32).rev()) {
         let mut next = kept.len();
         let mut observer = Some(*call);
         while let Some((input, output)) = observer.filter(|_| !unobserved.is_empty()) {
+            if monitor.should_stop() {
+                // It is always correct to keep an operation.
+                kept.extend(unobserved.drain(..).map(|(class, call)| (Class { last_observer, ..class }, call)));
+            }
             let observes = |(_, (effect, _)): &mut Optional<'a, M>| model.can_observe(input, output, effect);
             let found = unobserved.extract_if(.., observes);
             kept.extend(found.map(|(class, call)| (Class { last_observer, ..class }, call)));

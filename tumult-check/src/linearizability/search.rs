@@ -2,12 +2,20 @@
 
 use rustc_hash::FxHashSet;
 
+use super::Limit;
+use super::lookahead::{Lookahead, Prospect};
+use super::monitor::Budget;
 use super::order::{Horizon, Order, Remaining};
 use super::problem::{Class, Problem, Step};
 use super::seen::Seen;
 use super::states::States;
-use super::{Limit, Limits};
 use crate::models::Access;
+
+/// Number of steps between two questions to the monitor.
+const MONITOR_STEPS: u64 = 256;
+
+/// Stands for each state that is overwritten before it is read.
+const UNREAD: u32 = u32::MAX;
 
 /// The result of a search.
 pub(super) enum Found {
@@ -25,23 +33,30 @@ pub(super) struct Blocked {
     pub(super) prefix: Vec<usize>,
     /// The earliest operation to complete that has no explanation.
     pub(super) operation: usize,
+    /// The last operation to complete whose answer ended a path of the search.
+    pub(super) latest: usize,
     /// Steps that the search took.
     pub(super) steps: u64,
 }
 
 /// A search by the algorithm of Wing and Gong with the improvements of Lowe and of Porcupine.
 ///
-/// Three rules keep the search small without losing an explanation:
+/// Four rules keep the search small without losing an explanation:
 ///
 /// - An operation that only reads is placed as soon as its answer is right.
 /// - An optional operation is placed only where it changes the state, and only if the next operation needs the change.
 /// - A configuration is left at once if it was visited with the same or fewer optional operations.
+/// - A state is left at once if one of the next answers cannot follow from it.
 pub(super) struct Search<'p> {
     required: &'p [Step],
     optional: &'p [Class],
     states: &'p mut dyn States,
     remaining: Remaining<'p>,
     seen: Seen,
+    lookahead: Option<Lookahead<'p>>,
+    /// The completion and the position of the last answer that the lookahead found hopeless.
+    hopeless: Option<(u64, usize)>,
+    is_ranked: bool,
     /// The operations that have taken effect, in order: required ones by number, then classes of optional ones.
     trail: Vec<u32>,
     /// The candidates of all open nodes, one after the other.
@@ -74,8 +89,11 @@ struct Best {
 
 impl<'p> Search<'p> {
     pub(super) fn new(problem: &'p mut Problem<'_>, order: Order) -> Self {
-        let Problem { required, optional, clients, by_client, states } = problem;
+        let Problem { required, optional, clients, by_client, is_ranked, states } = problem;
         Self {
+            lookahead: Lookahead::new(required, optional, &**states).filter(|_| matches!(order, Order::RealTime)),
+            hopeless: None,
+            is_ranked: *is_ranked,
             required,
             optional,
             states: &mut **states,
@@ -90,7 +108,8 @@ impl<'p> Search<'p> {
     }
 
     /// Runs the search.
-    pub(super) fn run(&mut self, limits: Limits) -> Found {
+    pub(super) fn run(&mut self, Budget { limits, monitor }: Budget<'_>) -> Found {
+        let mut next_question = 0;
         let initial = self.states.initial();
         self.enter(initial, 0, None);
         loop {
@@ -99,6 +118,12 @@ impl<'p> Search<'p> {
             }
             if self.taken() > limits.steps {
                 return Found::Limit(Limit::Steps, self.blocked());
+            }
+            if self.steps >= next_question {
+                next_question = self.steps + MONITOR_STEPS;
+                if monitor.should_stop() {
+                    return Found::Limit(Limit::Steps, self.blocked());
+                }
             }
             if self.seen.bytes + self.states.bytes() > limits.bytes {
                 return Found::Limit(Limit::Memory, self.blocked());
@@ -128,7 +153,7 @@ impl<'p> Search<'p> {
 
     /// Returns the steps that the search has taken.
     pub(super) fn taken(&self) -> u64 {
-        self.steps + self.seen.steps()
+        self.steps + self.seen.steps() + self.lookahead.as_ref().map_or(0, |lookahead| lookahead.steps)
     }
 
     /// The number of the last required operation; greater numbers are classes of optional operations.
@@ -164,14 +189,41 @@ impl<'p> Search<'p> {
             }
             before_optional = None;
         };
-        if self.remaining.len > 0 && !self.seen.insert(state, self.remaining.first(), horizon) {
+        if self.remaining.len > 0 && !self.is_promising(state, horizon) {
             self.candidates.truncate(start);
             self.undo(trail);
             return;
         }
         self.optional_candidates(horizon);
+        if self.is_ranked {
+            self.sort_candidates(start);
+        }
         let deadline = horizon.deadline;
         self.nodes.push(Node { state, trail, candidates: start, next: start, before_optional, deadline });
+    }
+
+    /// Records the configuration, and returns whether it is new and may lead to an explanation.
+    fn is_promising(&mut self, state: u32, horizon: Horizon) -> bool {
+        let prospect = self.lookahead.as_mut().map(|lookahead| lookahead.prospect(state, &self.remaining, self.states));
+        let state = match prospect {
+            None | Some(Prospect::Open) => state,
+            Some(Prospect::Unread) => UNREAD,
+            Some(Prospect::Hopeless(number)) => {
+                let Step { completed, index, .. } = self.required[number as usize - 1];
+                self.hopeless = self.hopeless.max(Some((completed, index)));
+                return false;
+            }
+        };
+        self.seen.insert(state, self.remaining.first(), horizon)
+    }
+
+    /// Orders the candidates from `start` on by their ranks.
+    fn sort_candidates(&mut self, start: usize) {
+        let last = self.last();
+        self.candidates[start..].sort_by_key(|choice| match choice.checked_sub(last + 1) {
+            Some(class) => self.optional[class as usize].members[self.seen.used[class as usize] as usize].rank,
+            None => self.required[*choice as usize - 1].rank,
+        });
     }
 
     /// Appends the classes of which a further member may take effect.
@@ -225,8 +277,9 @@ impl<'p> Search<'p> {
         let prefix = self.history_positions(&self.best.trail);
         let explained: FxHashSet<_> = prefix.iter().collect();
         let left = self.required.iter().filter(|step| !explained.contains(&step.index));
-        let operation = left.min_by_key(|step| (step.completed, step.index)).map_or(0, |step| step.index);
-        Blocked { prefix, operation, steps: self.taken() }
+        let first = left.map(|step| (step.completed, step.index)).min();
+        let (operation, latest) = (first.unwrap_or_default().1, first.max(self.hopeless).unwrap_or_default().1);
+        Blocked { prefix, operation, latest, steps: self.taken() }
     }
 
     /// Translates a trail into positions in the history.

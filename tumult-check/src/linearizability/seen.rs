@@ -5,7 +5,7 @@ use rustc_hash::FxHashMap;
 use super::order::Horizon;
 
 /// Estimated memory of one visited configuration besides its set of operations, in bytes.
-const ENTRY_BYTES: usize = 88;
+const ENTRY_BYTES: usize = 128;
 
 /// The configurations that a search has visited.
 ///

@@ -2,10 +2,13 @@
 
 use std::fmt;
 
+use rustc_hash::FxHashSet;
+
+use super::in_order;
+use super::monitor::Budget;
 use super::order::Order;
 use super::problem::Problem;
 use super::search::{Found, Search};
-use super::{Limits, in_order};
 use crate::History;
 use crate::models::{Access, Model};
 
@@ -112,10 +115,10 @@ pub(super) fn weaker_models<M: Model>(
     model: &M,
     history: &History<M::Input, M::Output>,
     window: &[usize],
-    limits: Limits,
+    budget: Budget<'_>,
 ) -> WeakerModels {
     let all = Guarantee::ALL.into_iter().fold(Guarantees::default(), Guarantees::with);
-    let satisfies = |guarantees| satisfies(model, history, window, guarantees, limits);
+    let satisfies = |guarantees| satisfies(model, history, window, guarantees, budget);
     if satisfies(all) == Some(true) {
         return WeakerModels { holds: Guarantee::ALL.to_vec(), ..WeakerModels::default() };
     }
@@ -140,18 +143,22 @@ fn satisfies<M: Model>(
     history: &History<M::Input, M::Output>,
     window: &[usize],
     guarantees: Guarantees,
-    limits: Limits,
+    budget: Budget<'_>,
 ) -> Option<bool> {
+    if budget.monitor.should_stop() {
+        return None;
+    }
     let positions = in_order(history);
+    let window: FxHashSet<_> = window.iter().copied().collect();
     let joint = Joint(model);
-    let mut left = limits.steps.min(STEPS);
-    let mut search = |window: Option<&[usize]>, lag| {
+    let mut left = budget.limits.steps.min(STEPS);
+    let mut search = |window: Option<&FxHashSet<usize>>, lag| {
         let mut operations = positions.iter().map(|at| (*at, &history.operations[*at]));
         let relaxed = |at| window.is_some_and(|window| !window.contains(&at));
-        let mut problem = Problem::new(&joint, &mut operations, &relaxed, window.is_none());
+        let mut problem = Problem::new(&joint, &mut operations, &relaxed, window.is_none(), budget.monitor);
         let mut search = Search::new(&mut problem, Order::Sessions { guarantees, lag });
         // The first searches leave some steps for the wider ones.
-        let found = search.run(Limits { steps: left / 2, ..limits });
+        let found = search.run(budget.at_most(left / 2));
         left = left.saturating_sub(search.taken());
         match found {
             Found::Explanation => Some(true),
@@ -160,7 +167,7 @@ fn satisfies<M: Model>(
         }
     };
     // A contradiction among few operations is one for the whole history.
-    if search(Some(window), usize::MAX) == Some(false) {
+    if search(Some(&window), usize::MAX) == Some(false) {
         return Some(false);
     }
     if positions.len() as u64 > STEPS / 2 {

@@ -4,7 +4,7 @@ use std::cell::Cell;
 
 use rustc_hash::FxHashSet;
 
-use super::Limits;
+use super::monitor::Budget;
 use super::order::Order;
 use super::problem::Problem;
 use super::search::{Found, Search};
@@ -30,7 +30,7 @@ pub(super) struct Window<'a, M: Model> {
     /// The possible operations with an answer, the latest completion first.
     answered: Vec<usize>,
     blocked: usize,
-    limits: Limits,
+    each: Budget<'a>,
     /// Steps that are left for all searches.
     budget: Cell<u64>,
 }
@@ -38,13 +38,13 @@ pub(super) struct Window<'a, M: Model> {
 impl<'a, M: Model> Window<'a, M> {
     /// Selects from `positions`, the operations of one key, those that were invoked before `blocked` completed.
     ///
-    /// `limits` apply to each search.
+    /// `each` applies to each search.
     pub(super) fn new(
         model: &'a M,
         history: &'a History<M::Input, M::Output>,
         positions: &[usize],
         blocked: usize,
-        limits: Limits,
+        each: Budget<'a>,
     ) -> Self {
         let operations = &history.operations;
         let completed = |at: usize| operations[at].completed.unwrap_or(u64::MAX);
@@ -55,26 +55,26 @@ impl<'a, M: Model> Window<'a, M> {
         // Later operations can only explain answers that came later still.
         let end = answered.first().map_or(0, |at| completed(*at));
         let possible: Vec<_> = invoked_before(end).collect();
-        let budget = Cell::new(limits.steps.saturating_add(possible.len() as u64).saturating_mul(SEARCHES));
-        Self { model, history, possible, answered, blocked, limits, budget }
+        let budget = Cell::new(each.limits.steps.saturating_add(possible.len() as u64).saturating_mul(SEARCHES));
+        Self { model, history, possible, answered, blocked, each, budget }
     }
 
     fn problem(&self, kept: &[usize]) -> Problem<'a> {
         let kept: FxHashSet<_> = kept.iter().copied().collect();
         let mut operations = self.possible.iter().map(|at| (*at, &self.history.operations[*at]));
-        Problem::new(self.model, &mut operations, &|at| !kept.contains(&at), false)
+        Problem::new(self.model, &mut operations, &|at| !kept.contains(&at), false, self.each.monitor)
     }
 
     /// Returns the steps that prove a contradiction among the operations in `kept`, if there is one.
     fn contradiction(&self, kept: &[usize]) -> Option<u64> {
         let budget = self.budget.get();
-        if budget == 0 {
+        if budget == 0 || self.each.monitor.should_stop() {
+            self.budget.set(0);
             return None;
         }
-        let steps = self.limits.steps.min(budget);
         let mut problem = self.problem(kept);
         let mut search = Search::new(&mut problem, Order::RealTime);
-        let found = search.run(Limits { steps, ..self.limits });
+        let found = search.run(self.each.at_most(budget));
         // Preparing a search takes about a step for each operation.
         self.budget.set(budget.saturating_sub(search.taken() + self.possible.len() as u64));
         matches!(found, Found::Contradiction(_)).then(|| search.taken())

@@ -5,12 +5,13 @@ use std::fmt::Debug;
 use std::hash::Hash;
 use std::marker::PhantomData;
 
+use rustc_hash::FxHashMap;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::recorded::{call, from_json, to_json, unknown};
-use super::{Access, Model, Recordable};
+use super::{Access, Invocations, Model, Recordable};
 use crate::ClientId;
 use crate::history::Call;
 
@@ -20,6 +21,9 @@ use crate::history::Call;
 /// |---|---|---|
 /// | `enqueue` | the element | |
 /// | `dequeue` | | the element, or `null` if the queue is empty |
+///
+/// [`check_recorded`](crate::check_recorded) also accepts `drain`, whose answer is a list: it stands for a `dequeue` of each
+/// element, and for one that finds the queue empty.
 pub type Queue<T> = Buffer<T, false>;
 
 /// A stack: last in, first out. It is empty at first.
@@ -108,6 +112,28 @@ impl<T: Clone + Eq + Hash + Debug, const LIFO: bool> Model for Buffer<T, LIFO> {
             (Some(BufferOutput::Taken(_)), BufferInput::Take) => true,
             _ => false,
         }
+    }
+
+    /// Takes come first. Elements enter a queue in the order in which they were asked for.
+    fn ranks(&self, operations: &mut Invocations<'_, '_, BufferInput<T>, BufferOutput<T>>) -> Vec<u64> {
+        if LIFO {
+            return vec![];
+        }
+        let operations: Vec<_> = operations.collect();
+        let mut takes: FxHashMap<&T, VecDeque<u64>> = FxHashMap::default();
+        for (_, output, invoked) in &operations {
+            if let Some(BufferOutput::Taken(Some(element))) = output {
+                takes.entry(element).or_default().push_back(*invoked);
+            }
+        }
+        let rank = |(input, output, _): (&BufferInput<T>, Option<_>, u64)| match input {
+            BufferInput::Put(element) => {
+                takes.get_mut(element).and_then(VecDeque::pop_front).map_or(u64::MAX - 1, |at| at.saturating_add(1))
+            }
+            BufferInput::Take if output.is_some() => 0,
+            BufferInput::Take => u64::MAX,
+        };
+        operations.into_iter().map(rank).collect()
     }
 
     fn state_bytes(&self, state: &VecDeque<T>) -> usize {

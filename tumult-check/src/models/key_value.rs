@@ -100,7 +100,7 @@ impl Model for KeyValue {
                 return right.then(|| state.clone());
             }
             (KeyValueOperation::Put(value), output) => (value.clone(), output.is_none_or(is_done)),
-            (KeyValueOperation::Append(text), output) => (state.clone() + text, output.is_none_or(is_done)),
+            (KeyValueOperation::Append(text), output) => ([state.as_str(), text].concat(), output.is_none_or(is_done)),
             (KeyValueOperation::CompareAndSet { expected, new }, output) => {
                 let swapped = state == expected;
                 let next = if swapped { new } else { state };
@@ -136,6 +136,20 @@ impl Model for KeyValue {
             KeyValueOperation::Put(new) | KeyValueOperation::CompareAndSet { new, .. } => {
                 seen.starts_with(new.as_str())
             }
+        }
+    }
+
+    fn overwrites(&self, input: &KeyValueInput) -> bool {
+        matches!(input.operation, KeyValueOperation::Put(_) | KeyValueOperation::CompareAndSet { .. })
+    }
+
+    fn can_lead_to(&self, state: &String, input: &KeyValueInput, output: &KeyValueOutput) -> bool {
+        match (&input.operation, output) {
+            (KeyValueOperation::Get, KeyValueOutput::Value(seen))
+            | (KeyValueOperation::CompareAndSet { expected: seen, .. }, KeyValueOutput::Swapped(true)) => {
+                seen.starts_with(state.as_str())
+            }
+            _ => true,
         }
     }
 

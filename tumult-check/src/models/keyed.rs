@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::{Access, Model, Recordable};
+use super::{Access, Invocations, Model, Recordable};
 use crate::ClientId;
 use crate::history::Call;
 
@@ -53,6 +53,18 @@ impl<M: Model> Model for Keyed<M> {
 
     fn can_observe(&self, (_, input): &Self::Input, output: Option<&M::Output>, (_, effect): &Self::Input) -> bool {
         self.0.can_observe(input, output, effect)
+    }
+
+    fn overwrites(&self, (_, input): &Self::Input) -> bool {
+        self.0.overwrites(input)
+    }
+
+    fn can_lead_to(&self, state: &M::State, (_, input): &Self::Input, output: &M::Output) -> bool {
+        self.0.can_lead_to(state, input, output)
+    }
+
+    fn ranks(&self, operations: &mut Invocations<'_, '_, Self::Input, M::Output>) -> Vec<u64> {
+        self.0.ranks(&mut operations.map(|((_, input), output, invoked)| (input, output, invoked)))
     }
 
     fn state_bytes(&self, state: &M::State) -> usize {

@@ -95,6 +95,16 @@ impl<T: Clone + Eq + Hash + Debug> Model for Log<T> {
         }
     }
 
+    fn can_lead_to(&self, state: &Vec<T>, input: &LogInput<T>, output: &LogOutput<T>) -> bool {
+        match (input, output) {
+            (LogInput::Read { from }, LogOutput::Entries(entries)) => {
+                entries.starts_with(state.get(*from..).unwrap_or_default())
+            }
+            (_, LogOutput::Offset(offset)) => *offset >= state.len(),
+            _ => true,
+        }
+    }
+
     fn state_bytes(&self, state: &Vec<T>) -> usize {
         size_of_val(state) + state.capacity() * size_of::<T>()
     }

@@ -6,6 +6,7 @@
 //! | model | object |
 //! |---|---|
 //! | [`Register`] | one value with read, write and compare-and-set |
+//! | [`MultiRegister`] | several values that transactions read and write together |
 //! | [`KeyValue`] | strings by key, with get, put, append and compare-and-set |
 //! | [`Counter`] | a number with add and read |
 //! | [`Set`] | a set with add, remove, contains and read |
@@ -23,6 +24,7 @@ mod key_value;
 mod keyed;
 mod lease;
 mod log;
+mod multi_register;
 mod mutex;
 mod recorded;
 mod register;
@@ -34,8 +36,10 @@ pub use key_value::{KeyValue, KeyValueInput, KeyValueOperation, KeyValueOutput};
 pub use keyed::Keyed;
 pub use lease::{Lease, LeaseInput, LeaseOutput, LeaseState};
 pub use log::{Log, LogInput, LogOutput};
+pub use multi_register::MultiRegister;
 pub use mutex::{Mutex, MutexInput, MutexOutput};
 pub use recorded::{Json, Recordable, from_recorded, to_recorded};
+pub(crate) use recorded::{call, from_json, to_json, unknown};
 pub use register::{Register, RegisterInput, RegisterOutput};
 pub use set::{Set, SetInput, SetOutput};
 
@@ -111,6 +115,29 @@ pub trait Model {
         true
     }
 
+    /// Returns whether `input` may replace the state instead of adding to it, as a put does and an append does not.
+    ///
+    /// If it may and its access is [`Access::Write`], the next state must not depend on the earlier one. `false` is always
+    /// correct for a model that does not implement [`can_lead_to`](Model::can_lead_to).
+    fn overwrites(&self, _input: &Self::Input) -> bool {
+        false
+    }
+
+    /// Returns whether `input` could get the answer `output` in `state`, or after further operations that do not
+    /// [overwrite](Model::overwrites) it.
+    ///
+    /// The search leaves a state as soon as one of the next answers rules it out. `true` is always correct. If `false`, and
+    /// an overwriting operation could help, [`can_observe`](Model::can_observe) must hold for that operation.
+    fn can_lead_to(&self, _state: &Self::State, _input: &Self::Input, _output: &Self::Output) -> bool {
+        true
+    }
+
+    /// Returns a rank for each of the operations of one key, or none at all. Of concurrent operations, the search tries
+    /// those with the lowest rank first. Ranks change the time of a check, and never its verdict.
+    fn ranks(&self, _operations: &mut Invocations<'_, '_, Self::Input, Self::Output>) -> Vec<u64> {
+        vec![]
+    }
+
     /// Returns the memory that `state` takes, in bytes, for the memory limit of a check.
     fn state_bytes(&self, _state: &Self::State) -> usize {
         size_of::<Self::State>()
@@ -124,6 +151,9 @@ pub trait Model {
         }
     }
 }
+
+/// Operations in the order of their invocation: the request, the answer if there was one, and the time of the invocation.
+pub type Invocations<'i, 'a, I, O> = dyn Iterator<Item = (&'a I, Option<&'a O>, u64)> + 'i;
 
 /// The kind of access of an operation to the state of an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -132,21 +132,21 @@ impl<'de> Deserialize<'de> for Json {
 }
 
 /// A call without a key.
-pub(super) fn call(f: &str, value: impl Serialize) -> Call {
+pub(crate) fn call(f: &str, value: impl Serialize) -> Call {
     Call { f: f.to_owned(), value: to_json(value), ..Call::default() }
 }
 
 /// Converts an element of a model for a file.
-pub(super) fn to_json(value: impl Serialize) -> Value {
+pub(crate) fn to_json(value: impl Serialize) -> Value {
     serde_json::to_value(value).unwrap_or_else(|error| error.to_string().into())
 }
 
 /// Converts an element of a file to one of a model.
-pub(super) fn from_json<T: DeserializeOwned>(value: &Value) -> Result<T, String> {
+pub(crate) fn from_json<T: DeserializeOwned>(value: &Value) -> Result<T, String> {
     T::deserialize(value).map_err(|error| format!("invalid value {value}: {error}"))
 }
 
 /// The error for an operation that a model does not have.
-pub(super) fn unknown<T>(call: &Call, expected: &str) -> Result<T, String> {
+pub(crate) fn unknown<T>(call: &Call, expected: &str) -> Result<T, String> {
     Err(format!("unknown operation `{}`: expected {expected}", call.f))
 }

@@ -117,6 +117,10 @@ impl<T: Clone + Eq + Hash + Debug> Model for Register<T> {
         }
     }
 
+    fn overwrites(&self, input: &Self::Input) -> bool {
+        !matches!(input, RegisterInput::Read)
+    }
+
     fn describe(&self, input: &Self::Input, output: Option<&Self::Output>) -> String {
         match (input, output) {
             (RegisterInput::Read, Some(RegisterOutput::Value(value))) => format!("read → {value:?}"),

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use crate::history::sort_by_time;
 use crate::linearizability::Violation;
 use crate::models::Model;
-use crate::{ClientId, History};
+use crate::{ClientId, History, printable};
 
 mod svg;
 mod text;
@@ -97,7 +97,7 @@ impl Timeline {
             let operation = &history.operations[*at];
             Bar {
                 client: operation.client,
-                label: model.describe(&operation.input, operation.outcome.answer()),
+                label: printable(&model.describe(&operation.input, operation.outcome.answer())),
                 invoked: operation.invoked,
                 completed: operation.completed,
                 role: if sources.contains(at) {
@@ -115,7 +115,7 @@ impl Timeline {
     /// Shows each client by the name that `name` returns. The default is `client 3`.
     #[must_use]
     pub fn with_names(mut self, name: impl Fn(ClientId) -> String) -> Self {
-        self.names = self.clients().into_iter().map(|client| (client, name(client))).collect();
+        self.names = self.clients().into_iter().map(|client| (client, printable(&name(client)))).collect();
         self
     }
 

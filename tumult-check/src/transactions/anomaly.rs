@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::Level;
+use super::{Isolation, Level};
 
 /// The orders that a cycle of dependencies relies on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -87,8 +87,32 @@ impl Anomaly {
     }
 
     /// Returns whether a history with this anomaly violates `level`.
-    pub fn rules_out(self, level: Level) -> bool {
-        self.prohibited_by().iter().any(|&weakest| level.implies(weakest))
+    pub fn rules_out(self, level: impl Into<Isolation>) -> bool {
+        let kept_order = match level.into() {
+            Isolation::Level(level) => return self.prohibited_by().iter().any(|&weakest| level.implies(weakest)),
+            Isolation::StrongSessionSnapshot => Scope::Process,
+            Isolation::StrongSnapshot => Scope::RealTime,
+        };
+        match self {
+            Self::G0(scope) | Self::G1c(scope) | Self::GSingle(scope) | Self::GNonadjacent(scope) => {
+                scope <= kept_order
+            }
+            _ => self.rules_out(Level::SnapshotIsolation),
+        }
+    }
+
+    /// Returns the anomaly that this one is if the order of the versions was derived from the orders of `assumed`.
+    pub(super) fn relying_on(self, assumed: Scope) -> Self {
+        match self {
+            // In each order of these versions, a transaction misses a write that an earlier transaction made or saw.
+            Self::CyclicVersions => Self::GSingle(assumed),
+            Self::G0(scope) => Self::G0(scope.max(assumed)),
+            Self::G1c(scope) => Self::G1c(scope.max(assumed)),
+            Self::GSingle(scope) => Self::GSingle(scope.max(assumed)),
+            Self::GNonadjacent(scope) => Self::GNonadjacent(scope.max(assumed)),
+            Self::G2Item(scope) => Self::G2Item(scope.max(assumed)),
+            other => other,
+        }
     }
 }
 

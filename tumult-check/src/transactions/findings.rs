@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::Anomaly;
 use super::intern::TransactionId;
 use super::report::{Finding, Report};
+use super::{Anomaly, Isolation, Scope};
 
 /// The anomalies found so far, with a limited number of examples for each.
 #[derive(Default)]
@@ -24,6 +24,23 @@ impl Findings {
         if examples.len() < Report::EXAMPLES_MAX {
             let transactions = transactions.iter().map(|&id| id as usize).collect();
             examples.push(Finding { anomaly, transactions, explanation: explanation() });
+        }
+    }
+
+    /// Returns the levels that no anomaly rules out.
+    pub(super) fn possible_levels(&self) -> Vec<Isolation> {
+        Isolation::all().filter(|&level| !self.examples.keys().any(|anomaly| anomaly.rules_out(level))).collect()
+    }
+
+    /// Adds the anomalies that were found with the orders of `assumed`, if they rule out a further level.
+    pub(super) fn add_relying_on(&mut self, assumed: Scope, found: Self) {
+        let possible = self.possible_levels();
+        for Finding { anomaly, transactions, explanation } in found.examples.into_values().flatten() {
+            let anomaly = anomaly.relying_on(assumed);
+            if possible.iter().any(|&level| anomaly.rules_out(level)) {
+                let transactions: Vec<_> = transactions.into_iter().map(|id| id as TransactionId).collect();
+                self.add(anomaly, &transactions, || explanation);
+            }
         }
     }
 

@@ -57,6 +57,7 @@ mod findings;
 mod generate;
 mod graph;
 mod intern;
+mod isolation;
 mod json;
 mod level;
 mod micro_op;
@@ -71,6 +72,7 @@ use std::hash::Hash;
 pub use anomaly::{Anomaly, Scope};
 pub use error::HistoryError;
 pub use generate::{ListTransactions, RegisterTransactions, Workload};
+pub use isolation::Isolation;
 pub use json::{check_recorded_list_append, check_recorded_rw_register};
 pub use level::Level;
 pub use micro_op::{ListHistory, ListOp, RegisterHistory, RegisterOp};
@@ -93,10 +95,16 @@ where
     V: Eq + Hash + Display,
 {
     let interned = intern::intern(history)?;
-    Ok(check(&interned, |findings| versions::list_versions(&interned, findings)))
+    let mut findings = direct(&interned);
+    let versions = versions::list_versions(&interned, &mut findings);
+    report_cycles(&interned, &versions, &mut findings);
+    Ok(report(&interned, findings))
 }
 
 /// Checks a history of transactions that write registers and read them.
+///
+/// Each level is judged with the order of versions that it implies: a session's level with that of each client, and a
+/// level that keeps real time with that of time. `options` are guarantees to assume at all levels.
 ///
 /// # Errors
 ///
@@ -110,20 +118,47 @@ where
     V: Eq + Hash + Display,
 {
     let interned = intern::intern(history)?;
-    let versions = |findings: &mut _| versions::register_versions(&interned, options, findings);
-    Ok(check(&interned, versions))
+    Ok(check_registers(&interned, options))
 }
 
-fn check(interned: &Interned<'_>, versions: impl FnOnce(&mut Findings) -> Versions) -> Report {
+fn check_registers(interned: &Interned<'_>, mut options: RegisterOptions) -> Report {
+    let search = |options, findings: &mut Findings| {
+        let versions = versions::register_versions(interned, options, findings);
+        report_cycles(interned, &versions, findings);
+    };
+    let mut findings = direct(interned);
+    search(options, &mut findings);
+    for (scope, weakest) in
+        [(Scope::Process, Isolation::StrongSessionSnapshot), (Scope::RealTime, Isolation::StrongSnapshot)]
+    {
+        options.sequential_keys = true;
+        options.linearizable_keys |= scope == Scope::RealTime;
+        if findings.possible_levels().contains(&weakest) {
+            let mut further = Findings::default();
+            search(options, &mut further);
+            findings.add_relying_on(scope, further);
+        }
+    }
+    report(interned, findings)
+}
+
+/// Finds the anomalies that need no order of versions.
+fn direct(interned: &Interned<'_>) -> Findings {
     let mut findings = Findings::default();
     direct::report_direct(interned, &mut findings);
-    let versions = versions(&mut findings);
-    let graph = dependencies::dependencies(interned, &versions);
+    findings
+}
+
+fn report_cycles(interned: &Interned<'_>, versions: &Versions, findings: &mut Findings) {
+    let graph = dependencies::dependencies(interned, versions);
     for (anomaly, cycles) in cycles::cycles(&graph, interned.transactions.len() as u32) {
         for (_, cycle) in cycles {
             let transactions: Vec<_> = cycle.steps.iter().map(|step| step.transaction).collect();
-            findings.add(anomaly, &transactions, || words::cycle(interned, &versions, &cycle));
+            findings.add(anomaly, &transactions, || words::cycle(interned, versions, &cycle));
         }
     }
+}
+
+fn report(interned: &Interned<'_>, findings: Findings) -> Report {
     Report::new(interned.committed().count(), findings.into_sorted())
 }

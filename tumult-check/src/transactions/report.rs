@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::{Anomaly, Level};
+use super::{Anomaly, Isolation, Level};
 
 /// The anomalies of a history, and the isolation levels that they rule out.
 ///
@@ -51,7 +51,8 @@ impl Report {
     }
 
     /// Returns whether no anomaly was found that `level` prohibits.
-    pub fn allows(&self, level: Level) -> bool {
+    pub fn allows(&self, level: impl Into<Isolation>) -> bool {
+        let level = level.into();
         !self.findings.iter().any(|finding| finding.anomaly.rules_out(level))
     }
 

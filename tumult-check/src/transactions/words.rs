@@ -177,9 +177,17 @@ fn because(evidence: Evidence) -> &'static str {
 
 /// Explains why the order of a register's values is a contradiction.
 pub(super) fn version_cycle(interned: &Interned<'_>, walk: &[(VersionId, Evidence)]) -> String {
+    /// Number of steps that are shown at each end of a long cycle.
+    const SHOWN: usize = 5;
     let key = walk.first().map_or(0, |&(version, _)| interned.key_of(version));
     let mut text = format!("  The values of key {} have no order:", interned.keys[key as usize]);
     for (position, &(from, evidence)) in walk.iter().enumerate() {
+        if (SHOWN..walk.len().saturating_sub(SHOWN)).contains(&position) {
+            if position == SHOWN {
+                let _ = write!(text, "\n    … {} further values in this order …", walk.len() - 2 * SHOWN);
+            }
+            continue;
+        }
         let to = walk[(position + 1) % walk.len()].0;
         let (from, to) = (version(interned, from), version(interned, to));
         let reason = match evidence {

@@ -7,7 +7,8 @@ use proptest::prelude::*;
 use proptest::test_runner::{Config, TestRunner};
 use tumult_check::linearizability::{Decision, check};
 use tumult_check::models::{
-    Counter, Json, KeyValue, Lease, Log, Model, Mutex, Queue, Recordable, Register, Set, Stack, from_recorded,
+    Counter, Json, KeyValue, Lease, Log, Model, MultiRegister, Mutex, Queue, Recordable, Register, Set, Stack,
+    from_recorded,
 };
 use tumult_check::{History, Operation, Outcome};
 
@@ -140,6 +141,20 @@ fn verdicts_on_registers_equal_those_of_trying_every_order() {
 }
 
 #[test]
+fn verdicts_on_multi_registers_equal_those_of_trying_every_order() {
+    let calls = &[
+        r#"txn=[["w",0,1],["w",1,1]]>[["w",0,1],["w",1,1]]"#,
+        r#"txn=[["w",0,0]]>[["w",0,0]]"#,
+        r#"txn=[["r",0,null],["w",1,2]]>[["r",0,1],["w",1,2]]"#,
+        r#"txn=[["w",1,1],["r",1,null]]>[["w",1,1],["r",1,1]]"#,
+        r#"txn=[["r",0,null],["r",1,null]]>[["r",0,0],["r",1,null]]"#,
+        r#"txn=[["r",0,null],["r",1,null]]>[["r",0,0],["r",1,1]]"#,
+        r#"txn=[["r",1,null]]>[["r",1,2]]"#,
+    ];
+    compare(&MultiRegister::<u8, u8> { initial: [(0, 0)].into() }, 3_000, calls);
+}
+
+#[test]
 fn verdicts_on_key_value_stores_equal_those_of_trying_every_order() {
     let calls = &[
         "x.get>",
@@ -154,6 +169,9 @@ fn verdicts_on_key_value_stores_equal_those_of_trying_every_order() {
         "y.append=a",
         "x.cas=[\"b\",\"\"]>false",
     ];
+    compare(&KeyValue, 3_000, calls);
+    // Most of these states are overwritten before they are read.
+    let calls = &["x.append=a", "x.append=b", "x.append=c", "x.put=c", "x.put=", "x.get>c", "x.get>ca", "x.get>ba"];
     compare(&KeyValue, 3_000, calls);
 }
 

@@ -3,5 +3,7 @@
 mod brute_force;
 mod generated;
 mod known;
+mod limits;
+mod loads;
 mod notation;
 mod recording;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use tumult_check::transactions::{
-    Level, ListOp, RegisterOp, RegisterOptions, Report, check_list_append, check_rw_register,
+    Isolation, Level, ListOp, RegisterOp, RegisterOptions, Report, check_list_append, check_rw_register,
 };
 use tumult_check::{History, Operation, Outcome};
 
@@ -47,6 +47,43 @@ fn extend<M: Run + PartialEq>(
         *state = before;
         false
     })
+}
+
+/// Returns whether each transaction can commit after those in `order`, and read a snapshot that `level` allows.
+///
+/// `order` has the position of each committed transaction with the state after it.
+fn has_snapshots<M: Run + PartialEq>(
+    operations: &[Operation<Vec<M>, Vec<M>>],
+    level: Isolation,
+    order: &mut Vec<(usize, BTreeMap<u64, Vec<u64>>)>,
+) -> bool {
+    let is_left = |at: &usize| operations[*at].outcome != Outcome::Failed && order.iter().all(|(done, _)| done != at);
+    let left: Vec<_> = (0..operations.len()).filter(is_left).collect();
+    let written = |at: usize| operations[at].input.iter().filter_map(|it| Some((it.key(), it.written()?)));
+    let must_see = |first: usize, second: usize| {
+        let (a, b) = (&operations[first], &operations[second]);
+        let by_client = a.client == b.client && first < second && level != Level::SnapshotIsolation.into();
+        let by_time = level == Isolation::StrongSnapshot && a.completed < Some(b.invoked);
+        matches!(a.outcome, Outcome::Ok(_)) && (by_client || by_time)
+    };
+    left.iter().all(|at| operations[*at].outcome == Outcome::Unknown)
+        || left.iter().any(|&next| {
+            let state = |len: usize| order[..len].last().map(|(_, state)| state.clone()).unwrap_or_default();
+            let conflicts = |other: usize| written(other).any(|(key, _)| written(next).any(|(own, _)| own == key));
+            let is_snapshot = |len: usize| {
+                order[len..].iter().all(|(other, _)| !conflicts(*other) && !must_see(*other, next))
+                    && apply(&operations[next], &mut state(len))
+            };
+            if left.iter().any(|other| must_see(*other, next)) || !(0..=order.len()).any(is_snapshot) {
+                return false;
+            }
+            let mut after = state(order.len());
+            written(next).for_each(|(key, value)| after.entry(key).or_default().push(value));
+            order.push((next, after));
+            let found = has_snapshots(operations, level, order);
+            order.pop();
+            found
+        })
 }
 
 /// Applies a transaction, and returns whether its reads are right.
@@ -160,5 +197,31 @@ fn a_register_history_with_a_serial_order_is_never_rejected() {
             assert!(report.allows(level) || !expected, "history {number}, {level}: {history:#?}\n{report}");
         }
     }
-    assert!(found * 10 > violations * 8, "found {found} of {violations} violations");
+    assert!(found * 100 > violations * 99, "found {found} of {violations} violations");
+}
+
+#[test]
+fn snapshot_verdicts_equal_those_of_a_search_for_snapshots() {
+    let mut random = Random::new(3);
+    let mut violations = [0; 3];
+    for number in 0..5_000 {
+        let lists = random_history(
+            &mut random,
+            |key, value| ListOp::Append { key, value },
+            |key| ListOp::Read { key, values: None },
+        );
+        let write = |key, value| RegisterOp::Write { key, value };
+        let registers = random_history(&mut random, write, |key| RegisterOp::Read { key, value: None });
+        let of_lists = check_list_append(&lists).unwrap();
+        let of_registers = check_rw_register(&registers, RegisterOptions::default()).unwrap();
+        let levels = [Level::SnapshotIsolation.into(), Isolation::StrongSessionSnapshot, Isolation::StrongSnapshot];
+        for (level, violations) in levels.into_iter().zip(&mut violations) {
+            let expected = has_snapshots(&lists.operations, level, &mut vec![]);
+            *violations += u32::from(!expected);
+            assert_eq!(of_lists.allows(level), expected, "history {number}, {level}: {lists:?}\n{of_lists}");
+            let is_right = of_registers.allows(level) || !has_snapshots(&registers.operations, level, &mut vec![]);
+            assert!(is_right, "history {number}, {level}: {registers:?}\n{of_registers}");
+        }
+    }
+    assert!(violations.is_sorted_by(|a, b| a < b) && violations[0] > 500 && violations[2] < 4_500, "{violations:?}");
 }

@@ -33,8 +33,10 @@ fn a_serial_history_is_strict_serializable() {
 }
 
 #[test]
-fn blind_writes_of_one_register_have_no_known_order() {
-    expect("1@0-1 wx1; 2@2-3 wx2; 3@4-5 rx1", "", STRICT_SERIALIZABLE);
+fn blind_writes_have_the_order_that_each_level_implies() {
+    expect("1@0-3 wx1; 2@2-3 wx2; 3@4-5 rx1", "", STRICT_SERIALIZABLE);
+    expect("1@0-1 wx1; 2@2-3 wx2; 3@4-5 rx1", "G-single-realtime", STRONG_SESSION_SERIALIZABLE);
+    expect("1@0-1 wx1; 1@2-3 wx2; 1@4-5 rx1", "G-single-process", SERIALIZABLE);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! The partial order of the values of each register.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 use super::{Evidence, Versions};
 use crate::transactions::findings::Findings;
@@ -11,7 +11,7 @@ use crate::transactions::{Anomaly, words};
 /// Guarantees of the database that reveal more of the order of a register's values.
 ///
 /// Without them, the order follows from the initial state and from transactions that read a register before they write
-/// it. A database that breaks an assumed guarantee is reported with `cyclic-versions` or another anomaly.
+/// it, and from the level that is judged. A database that breaks an assumed guarantee is reported with `cyclic-versions` or another anomaly.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct RegisterOptions {
     /// Assumes that each client uses the versions of each key in their order.
@@ -149,19 +149,27 @@ fn report_cycles(interned: &Interned<'_>, graph: &Versions, cycles: &Components,
         if std::mem::replace(&mut reported[component as usize], true) {
             continue;
         }
-        // Each node of a component has a successor in it, so the walk returns to a node that it has visited.
-        let mut walk: Vec<(VersionId, Evidence)> = Vec::new();
-        let mut node = start;
-        while !walk.iter().any(|&(visited, _)| visited == node) {
-            let Some(edge) = graph.edges(node).iter().find(|edge| cycles.common(node, edge.to).is_some()) else {
-                break;
-            };
-            walk.push((node, edge.label));
-            node = edge.to;
-        }
-        walk.drain(..walk.iter().position(|&(visited, _)| visited == node).unwrap_or_default());
+        let walk = shortest_cycle(graph, cycles, start);
         let writers: Vec<_> =
             walk.iter().filter_map(|&(version, _)| interned.values.get(version as usize)?.writer).collect();
         findings.add(Anomaly::CyclicVersions, &writers, || words::version_cycle(interned, &walk));
     }
+}
+
+/// Returns a shortest cycle through `start`: each version with the evidence that it precedes the next one.
+fn shortest_cycle(graph: &Versions, cycles: &Components, start: VersionId) -> Vec<(VersionId, Evidence)> {
+    let mut reached_from = BTreeMap::new();
+    let mut queue = VecDeque::from([start]);
+    while let Some(node) = queue.pop_front().filter(|_| !reached_from.contains_key(&start)) {
+        for edge in graph.edges(node).iter().filter(|edge| cycles.common(node, edge.to).is_some()) {
+            reached_from.entry(edge.to).or_insert_with(|| {
+                queue.push_back(edge.to);
+                (node, edge.label)
+            });
+        }
+    }
+    let earlier = |&(node, _): &(VersionId, Evidence)| reached_from.get(&node).copied().filter(|_| node != start);
+    let mut cycle: Vec<_> = std::iter::successors(reached_from.get(&start).copied(), earlier).collect();
+    cycle.reverse();
+    cycle
 }
