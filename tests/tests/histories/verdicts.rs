@@ -2,8 +2,9 @@
 
 use tumult_sim::check::linearizability::Limits;
 use tumult_sim::check::models::{Model, Recordable, Register, RegisterInput, RegisterOutput};
-use tumult_sim::check::transactions::{Level, ListOp};
-use tumult_sim::history::{History, ListAppend, Operations};
+use tumult_sim::check::transactions::{Isolation, Level, ListOp, RegisterOp};
+use tumult_sim::check::workloads::{Bank, BankInput, BankOutput};
+use tumult_sim::history::{History, ListAppend, Operations, ReadWriteRegister};
 use tumult_sim::time::sleep;
 use tumult_sim::{Cause, Failure, Sim, Verdict, invariant};
 
@@ -94,6 +95,51 @@ fn transactions_are_checked_for_an_isolation_level() {
     let invalid = run(Level::Serializable, 1).unwrap();
     assert!(matches!(invalid.cause, Cause::Undecided { .. }), "{invalid}");
     assert!(invalid.to_string().contains("write each value to a key at most once"), "{invalid}");
+}
+
+#[test]
+fn stale_read_of_a_register_violates_the_levels_of_a_session() {
+    let run = |level: Isolation, value| -> Option<Failure> {
+        let mut sim = Sim::new(1);
+        let history = sim.history::<ReadWriteRegister>("registers");
+        sim.isolation(&history, level);
+        sim.client("client", async move {
+            for value in [1, 2] {
+                let write = vec![RegisterOp::Write { key: 0, value }];
+                history.invoke(write.clone()).ok(write);
+            }
+            let read = |value| vec![RegisterOp::Read { key: 0, value }];
+            history.invoke(read(None)).ok(read(Some(value)));
+        });
+        sim.try_run().err()
+    };
+    assert_eq!(run(Level::Serializable.into(), 1), None);
+    for level in [Level::StrictSerializable.into(), Isolation::StrongSessionSnapshot, Isolation::StrongSnapshot] {
+        assert_eq!(run(level, 2), None);
+        let text = run(level, 1).unwrap().to_string();
+        assert!(text.starts_with(&format!("registers must be {level}: found G-single-process")), "{text}");
+    }
+}
+
+#[test]
+fn workload_holds_only_if_its_property_was_seen() {
+    let run = |balance: Option<i64>| -> Option<Failure> {
+        let mut sim = Sim::new(1);
+        let history = sim.history("bank");
+        sim.satisfies(&history, Bank::<u64>::new(100));
+        sim.client("client", async move {
+            history.invoke(BankInput::Transfer { from: 0, to: 1, amount: 40 }).ok(BankOutput::Transferred);
+            let read = history.invoke(BankInput::Read);
+            if let Some(balance) = balance {
+                read.ok(BankOutput::balances([(0, 60), (1, balance)]));
+            }
+        });
+        sim.try_run().err()
+    };
+    assert_eq!(run(Some(40)), None);
+    let text = run(Some(0)).unwrap().to_string();
+    assert!(text.starts_with("bank must keep its total: found wrong-total"), "{text}");
+    assert!(matches!(run(None).unwrap().cause, Cause::Undecided { .. }));
 }
 
 /// A counter that never gives out a number twice.

@@ -1,7 +1,8 @@
 //! Histories: the operations that clients perform, with their times and outcomes, and checks of their consistency.
 //!
 //! A [`History`] is declared with [`Sim::history`](crate::Sim::history) and used by any number of processes. At the end
-//! of the run it is checked: [`Sim::linearizable`](crate::Sim::linearizable), [`Sim::isolation`](crate::Sim::isolation).
+//! of the run it is checked: [`Sim::linearizable`](crate::Sim::linearizable), [`Sim::isolation`](crate::Sim::isolation),
+//! [`Sim::satisfies`](crate::Sim::satisfies).
 //!
 //! ```
 //! use tumult_sim::Sim;
@@ -28,7 +29,7 @@ use std::ops::Deref;
 use crate::invariant::Observed;
 
 pub use operations::Operations;
-pub use recorded::{ListAppend, ReadWriteRegister, Recorded, Transactional};
+pub use recorded::{ListAppend, OfWorkload, ReadWriteRegister, Recorded, Transactional};
 
 /// Records the operations of clients on one object or service. Clones record into the same history.
 ///

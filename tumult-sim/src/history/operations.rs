@@ -8,10 +8,11 @@ use tumult_check::history::{self, Call};
 use tumult_check::linearizability::{self, Limits, check_within};
 use tumult_check::models::Recordable;
 use tumult_check::timeline::Timeline;
-use tumult_check::transactions::Level;
+use tumult_check::transactions::Isolation;
+use tumult_check::workloads::{Assessment, Workload};
 use tumult_check::{ClientId, History, Operation, Outcome};
 
-use super::{Recorded, Transactional};
+use super::{OfWorkload, Recorded, Transactional};
 use crate::base::{ProcessId, Time};
 use crate::context::{Cause, current, with};
 use crate::invariant::Verdict;
@@ -191,7 +192,8 @@ impl<W: Transactional> Operations<W> {
     ///
     /// The text of a violation names the anomalies and explains an example of each. If the history is invalid, for
     /// example because a value was written twice, the run fails with [`Cause::Undecided`].
-    pub fn isolation(&self, level: Level) -> Verdict {
+    pub fn isolation(&self, level: impl Into<Isolation>) -> Verdict {
+        let level = level.into();
         let report = match W::report(&self.history) {
             Ok(report) => report,
             Err(error) => return self.undecided(&format!("cannot check the isolation of transactions: {error}")),
@@ -202,6 +204,25 @@ impl<W: Transactional> Operations<W> {
         let mut names: Vec<String> = findings.iter().map(|found| found.anomaly.to_string()).collect();
         names.dedup();
         Verdict::Violated(format!("found {}\n{}", names.join(", "), report.to_string().trim_end()))
+    }
+}
+
+/// Checks of the operations of a workload.
+impl<W: Workload<Input: Send, Output: Send> + 'static> Operations<OfWorkload<W>> {
+    /// Checks whether the operations have the property that `workload` requires.
+    ///
+    /// The text of a violation has an example of each kind. If the operations show too little, for example because no read
+    /// succeeded, the run fails with [`Cause::Undecided`].
+    pub fn satisfies(&self, workload: &W) -> Verdict {
+        let findings = match workload.check(&self.history) {
+            Assessment::Holds(_) => return Verdict::Holds,
+            Assessment::Undecided(reason) => return self.undecided(&reason),
+            Assessment::Violated(findings) => findings,
+        };
+        self.blame(findings.first().map_or(&[], |first| &first.operations));
+        let names: Vec<_> = findings.iter().map(|finding| finding.name).collect();
+        let examples: Vec<_> = findings.iter().map(ToString::to_string).collect();
+        Verdict::Violated(format!("found {}\n{}", names.join(", "), examples.join("\n")))
     }
 }
 

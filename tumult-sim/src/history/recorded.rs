@@ -12,8 +12,10 @@ use tumult_check::models::Recordable;
 use tumult_check::transactions::{
     HistoryError, ListOp, RegisterOp, RegisterOptions, Report, check_list_append, check_rw_register,
 };
+use tumult_check::workloads::Workload;
 
-/// The types of the operations in a history: a [model](crate::check::models), [`ListAppend`] or [`ReadWriteRegister`].
+/// The types of the operations in a history: a [model](crate::check::models), [`ListAppend`], [`ReadWriteRegister`] or
+/// [`OfWorkload`].
 pub trait Recorded: 'static {
     /// A requested operation with its arguments.
     type Input: Send + 'static;
@@ -42,6 +44,23 @@ where
 
     fn answer(output: &M::Output) -> Value {
         <M as Recordable>::answer(output)
+    }
+}
+
+/// The operations of a [workload](crate::check::workloads), which [`Sim::satisfies`](crate::Sim::satisfies) checks.
+#[derive(Debug)]
+pub struct OfWorkload<W>(PhantomData<W>);
+
+impl<W: Workload<Input: Send, Output: Send> + 'static> Recorded for OfWorkload<W> {
+    type Input = W::Input;
+    type Output = W::Output;
+
+    fn call(input: &W::Input) -> Call {
+        W::call(input)
+    }
+
+    fn answer(output: &W::Output) -> Value {
+        W::answer(output)
     }
 }
 

@@ -20,10 +20,11 @@ mod checks {
     use std::panic::Location;
 
     use tumult_check::models::Recordable;
-    use tumult_check::transactions::Level;
+    use tumult_check::transactions::Isolation;
+    use tumult_check::workloads::Workload;
 
     use super::HistoryFile;
-    use crate::history::{History, Operations, Recorded, Transactional};
+    use crate::history::{History, OfWorkload, Operations, Recorded, Transactional};
     use crate::invariant::{InvariantInfo, Verdict, When, intern};
     use crate::sim::Sim;
 
@@ -84,9 +85,35 @@ mod checks {
         ///
         /// A violation has the history's name as its ID.
         #[track_caller]
-        pub fn isolation<W: Transactional>(&mut self, history: &History<W>, level: Level) {
+        pub fn isolation<W: Transactional>(&mut self, history: &History<W>, level: impl Into<Isolation>) {
+            let level = level.into();
             let title = intern::text(&format!("must be {level}"));
             self.check_history(history, title, move |operations| operations.isolation(level));
+        }
+
+        /// Requires that the operations of a history have the property of a [workload](crate::check::workloads), such as
+        /// the constant total of a bank. Checked at the end of the run.
+        ///
+        /// A violation has the history's name as its ID. A history that shows too little fails the run as undecided.
+        ///
+        /// ```
+        /// use tumult_sim::Sim;
+        /// use tumult_sim::check::workloads::{Bank, BankInput, BankOutput};
+        ///
+        /// let mut sim = Sim::new(1);
+        /// let history = sim.history("bank");
+        /// sim.satisfies(&history, Bank::<u64>::new(100));
+        /// sim.client("auditor", async move {
+        ///     history.invoke(BankInput::Read).ok(BankOutput::balances([(0, 60), (1, 40)]));
+        /// });
+        /// sim.run();
+        /// ```
+        #[track_caller]
+        pub fn satisfies<W>(&mut self, history: &History<OfWorkload<W>>, workload: W)
+        where
+            W: Workload<Input: Send, Output: Send> + 'static,
+        {
+            self.check_history(history, W::REQUIREMENT, move |operations| operations.satisfies(&workload));
         }
 
         #[track_caller]
