@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 
 use crate::bundle::{Name, Number};
-use crate::check::{Judge, Level, level};
+use crate::check::Check;
 use crate::copied;
 use crate::frameworks::Framework;
 use crate::replay::Token;
@@ -182,23 +182,6 @@ pub(crate) struct New {
     /// Package in which to create the failure mode.
     #[arg(long, short, value_name = "NAME")]
     pub(crate) package: Option<String>,
-}
-
-/// Options of `cargo tumult check`.
-#[derive(Debug, Args)]
-pub(crate) struct Check {
-    /// Files with one history each; `-` reads standard input.
-    #[arg(required = true, value_name = "FILE")]
-    pub(crate) files: Vec<PathBuf>,
-    /// The object or the kind of transactions that the operations belong to.
-    #[arg(long, short, value_name = "MODEL", value_parser = Judge::parser())]
-    pub(crate) model: Judge,
-    /// Initial value of a `register` or `cas-register`, for example 0 [default: null].
-    #[arg(long, value_name = "VALUE")]
-    pub(crate) initial: Option<String>,
-    /// Isolation level that transactions must satisfy, for example `serializable` [default: strict-serializable].
-    #[arg(long, value_name = "LEVEL", value_parser = level())]
-    pub(crate) level: Option<Level>,
 }
 
 /// Options of `cargo tumult pin`.
