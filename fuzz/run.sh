@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Fuzzes one target, or all of them, for the given number of seconds each: fuzz/run.sh 300 [token|plan|journal]
+# Fuzzes one target, or all of them, for the given number of seconds each: fuzz/run.sh 300 [token|plan|journal|history]
 #
 # This is equivalent to `cargo fuzz run -s none TARGET` but does not need `cargo fuzz`: without a sanitizer, the same
 # flags work on a stable toolchain, and a C++ compiler builds libfuzzer.
@@ -17,7 +17,7 @@ flags+=" -Cllvm-args=-sanitizer-coverage-trace-compares -Ccodegen-units=1"
 # With `--target`, RUSTFLAGS do not apply to build scripts.
 RUSTFLAGS="$flags" cargo build --release --target "$host" --bins
 
-for target in ${2:-token plan journal}; do
+for target in ${2:-token plan journal history}; do
   mkdir -p "$found/$target"
   "${CARGO_TARGET_DIR:-target}/$host/release/$target" "$found/$target" "corpus/$target" \
     -max_total_time="$seconds" -dict="$target.dict" -artifact_prefix="$found/$target-" -timeout=10 -rss_limit_mb=2048 \

@@ -2,6 +2,8 @@
 //! parsing the result returns the same value. Invalid input must return an error and never panic.
 
 use libfuzzer_sys::Corpus;
+use tumult_check::checker::{Checker, Kind};
+use tumult_check::history::{read, write};
 use tumult_sim::fault::{Plan, PlannedFault};
 use tumult_sim::journal::{Journal, RunRecord};
 use tumult_sim::search::{Replay, Search};
@@ -56,6 +58,20 @@ pub fn journal(data: &[u8]) -> Option<()> {
     let journal = Journal::from_json(&text).ok()?;
     let json = journal.to_json().expect("a parsed value must serialize");
     assert_eq!(Journal::from_json(&json).expect("written JSON must parse"), journal);
+    Some(())
+}
+
+/// Tests recorded histories, with each model.
+pub fn history(data: &[u8]) -> Option<()> {
+    let text = String::from_utf8_lossy(data);
+    let history = read(&text).ok()?;
+    let again = read(&write(&history)).expect("written lines must parse");
+    assert_eq!(again.operations.len(), history.operations.len());
+    for kind in Kind::all() {
+        let mut checker = Checker::new(kind);
+        checker.limits.steps = 10_000;
+        let _ = checker.check(&text, &());
+    }
     Some(())
 }
 
