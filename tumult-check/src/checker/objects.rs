@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{Checker, Judgement, Verdict};
 use crate::history::{Call, ReadError, RecordedHistory};
-use crate::linearizability::{Decision, Monitor};
+use crate::linearizability::{Decision, Limit, Monitor};
 use crate::models::{Json, Keyed, MultiRegister, Mutex, from_recorded};
 use crate::recorded::{Report, check_model, judge, report};
 use crate::text::count;
@@ -117,8 +117,10 @@ fn judgement(report: &Report, history: &RecordedHistory, hint: Option<&str>) -> 
         Decision::Violation(_) => {
             Verdict::Violated.with(hint.map_or_else(|| report.to_string(), |hint| format!("{report}\n{hint}")))
         }
-        Decision::Unknown(_) => Verdict::Undecided.with(format!(
-            "{report}; check a shorter part of the history, or one with fewer operations of unknown outcome"
-        )),
+        Decision::Unknown(limit) => {
+            let raise = if limit == Limit::Memory { "raise `--memory-limit`, or " } else { "" };
+            let shorten = "check a shorter part of the history, or one with fewer operations of unknown outcome";
+            Verdict::Undecided.with(format!("{report}; {raise}{shorten}"))
+        }
     }
 }

@@ -89,7 +89,7 @@ fn set_is_violated(operations: &[Recorded], finally: bool) -> bool {
     let reads = answers(operations, "read");
     let adds = possible(operations, "add");
     reads.clone().any(|(read, list)| {
-        let is_added = |element| adds.clone().any(|add| add.input.value == *element && !precedes(read, add));
+        let is_added = |element: &Value| adds.clone().any(|add| add.input.value == *element && !precedes(read, add));
         let is_missed = |element: &Value| {
             let mut present = reads.clone().filter(|(_, list)| elements(list).contains(element)).map(|(read, _)| read);
             let mut witnesses = adds.clone().filter(|add| add.input.value == *element).chain(present.clone());
