@@ -47,7 +47,7 @@ fn status(events: &[Value]) -> u8 {
                 operations.push(Operation { client, input, outcome: Outcome::Unknown, invoked: time, completed: None });
             }
             ("ok", Some(it)) if it.input.f == f => {
-                (it.outcome, it.completed) = (Outcome::Ok(event["value"].clone()), Some(time))
+                (it.outcome, it.completed) = (Outcome::Ok(event["value"].clone()), Some(time));
             }
             ("info", Some(it)) => it.completed = Some(time),
             _ => return 2,
