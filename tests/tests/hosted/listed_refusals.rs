@@ -87,6 +87,7 @@ fn cases() -> Vec<Case> {
         "`MSG_OOB`" => Errno(EINVAL) { libc::sendmmsg(stream(), &mut empty_message(), 1, libc::MSG_OOB) }
         "`MSG_OOB`" => Errno(EINVAL) { libc::recv(stream(), [0_u8].as_mut_ptr().cast(), 1, libc::MSG_OOB) }
         "`MSG_OOB`" => Errno(EINVAL) { libc::recvmsg(stream(), &mut empty_message().msg_hdr, libc::MSG_OOB) }
+        "`MSG_FASTOPEN`" => Errno(EOPNOTSUPP) { libc::send(stream(), c"x".as_ptr().cast(), 1, libc::MSG_FASTOPEN) }
         "`UDP_GRO`" => Errno(ENOPROTOOPT) {
             let socket = libc::socket(libc::AF_INET, libc::SOCK_DGRAM, 0);
             libc::setsockopt(socket, libc::SOL_UDP, libc::UDP_GRO, [1].as_ptr().cast(), 4)
@@ -158,6 +159,20 @@ fn listed_arguments_are_refused() {
     }
 }
 
+#[test]
+fn failing_run_names_each_refusal_that_is_an_error() {
+    // `clock_nanosleep` is answered below the layer that knows the process.
+    let errors =
+        cases().into_iter().filter(|(words, refusal, _)| matches!(refusal, Errno(..)) && *words != "CPU clocks");
+    for (words, _, call) in errors {
+        let mut sim = Sim::new(1);
+        sim.client("main", program(move || Err::<(), _>(call())));
+        let panic = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| sim.run())).unwrap_err();
+        let message = panic.downcast_ref::<String>().unwrap();
+        assert!(message.contains("\nhint: main used "), "{words}: {message}");
+    }
+}
+
 /// Covers the rest of the column, so an entry that is added to the reference needs a refusal.
 #[test]
 fn listed_functions_fail_the_run_with_their_name() {
@@ -192,13 +207,6 @@ fn listed_functions_fail_the_run_with_their_name() {
         called += 1;
     }
     assert!(called > 50, "only {called} functions were found in the reference");
-}
-
-#[test]
-fn data_in_a_syn_is_refused() {
-    // SAFETY: the buffer has one byte.
-    let send = || unsafe { libc::send(stream(), c"x".as_ptr().cast(), 1, libc::MSG_FASTOPEN) } as i64;
-    assert_eq!(outcome(send), Ok((-1, Some(libc::EOPNOTSUPP))));
 }
 
 #[test]
