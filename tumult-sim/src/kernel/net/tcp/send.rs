@@ -13,6 +13,8 @@ use crate::kernel::time::Pending;
 
 /// Number of duplicate acknowledgements that indicate a lost segment (RFC 5681, 3.2).
 const DUPLICATES: u32 = 3;
+/// A keepalive timer with a shorter idle time rests during retransmissions, because its events would fill the run.
+const BUSY_IDLE: Duration = Duration::from_millis(10);
 
 impl Tcp {
     /// Handles a timer event of the end with this number.
@@ -221,7 +223,11 @@ impl Side<'_> {
         }
         let Some(k) = end.options.keepalive else { return };
         if end.is_sending() {
-            // Retransmissions already probe the peer, with their own limit. Its answer restarts the timer.
+            // Retransmissions already probe the peer, with their own limit. Its answer restarts the timer, so
+            // it could rest. But its events are a part of the trace hashes that tokens store.
+            if k.idle >= BUSY_IDLE {
+                end.alive_at = now + k.idle;
+            }
             return;
         }
         let silent = k.idle.saturating_add(k.interval.saturating_mul(end.probes));
