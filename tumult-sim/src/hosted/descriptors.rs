@@ -249,7 +249,8 @@ impl Life {
     /// EBADF when `fd` is not open, EINVAL when `from` is beyond the descriptor limit, EMFILE at that limit.
     pub(super) fn duplicate(&self, fd: c_int, from: c_int, close_on_exec: bool) -> Result<c_int, Errno> {
         let open = self.open_at(fd)?;
-        if from != 0 && !self.is_below_limit(from) {
+        // std asks for `LOWEST`, and expects EMFILE however low the limit is.
+        if !(0..=LOWEST).contains(&from) && !self.is_below_limit(from) {
             return Err(Errno(libc::EINVAL));
         }
         if !count(self.process) {
@@ -292,11 +293,11 @@ impl Life {
         Ok(to)
     }
 
-    /// Returns whether the descriptor limit allows a number. The high numbers of a process that shares statics count from
-    /// the start of its range.
+    /// Returns whether the descriptor limit allows a number. Numbers count from the start of the process's range,
+    /// because the limit does not include the standard streams.
     fn is_below_limit(&self, fd: c_int) -> bool {
         let table = self.descriptors.borrow();
-        let place = if table.first != LOWEST && table.are_own(fd) { fd - table.first } else { fd };
+        let place = if table.are_own(fd) { fd - table.first } else { fd };
         let limit = context::with(|w| w.processes.get(self.process).descriptors.limit());
         (0..EACH).contains(&place) && place.cast_unsigned() < limit
     }

@@ -4,7 +4,7 @@
 mod arguments;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ffi::{CStr, CString, c_char, c_int, c_void};
+use std::ffi::{CString, c_int, c_void};
 use std::sync::{Arc, Mutex, mpsc};
 use std::thread;
 use std::time::Duration;
@@ -12,6 +12,7 @@ use std::time::Duration;
 use tumult_sim::Sim;
 use tumult_sim::process::program;
 
+use crate::os::result;
 use crate::threads::alone;
 use arguments::Arguments;
 
@@ -55,14 +56,22 @@ fn simulated(name: &str) -> Option<unsafe extern "C" fn(i64, i64, i64, i64, i64,
     unsafe { std::mem::transmute(found) }
 }
 
-/// Returns the name of an error number, such as `EBADF`.
+/// Returns the name of an error number that the tables use, such as `EBADF`. glibc has such a function only since 2.32.
 fn error_name(number: c_int) -> String {
-    unsafe extern "C" {
-        fn strerrorname_np(number: c_int) -> *const c_char;
+    macro_rules! name_among {
+        ($($name:ident)*) => {
+            match number {
+                $(libc::$name => stringify!($name).to_owned(),)*
+                _ => std::io::Error::from_raw_os_error(number).to_string(),
+            }
+        };
     }
-    // SAFETY: the function returns null or a constant C string.
-    let name = unsafe { strerrorname_np(number).as_ref().map(|name| CStr::from_ptr(name)) };
-    name.map_or_else(|| number.to_string(), |name| name.to_string_lossy().into_owned())
+    name_among! {
+        EACCES EADDRINUSE EADDRNOTAVAIL EAFNOSUPPORT EAGAIN EALREADY EBADF EBUSY ECONNREFUSED ECONNRESET EDESTADDRREQ
+        EDOM EEXIST EFAULT EFBIG EINPROGRESS EINVAL EIO EISCONN EISDIR ELOOP EMFILE EMSGSIZE ENAMETOOLONG ENODEV
+        ENOENT ENOMEM ENOPROTOOPT ENOSPC ENOTCONN ENOTDIR ENOTEMPTY ENOTSOCK ENOTTY ENXIO EOPNOTSUPP EOVERFLOW EPERM
+        EPIPE EPROTONOSUPPORT ERANGE EROFS ESOCKTNOSUPPORT ESPIPE ESRCH ETIMEDOUT EXDEV
+    }
 }
 
 impl Call {
@@ -183,4 +192,23 @@ fn huge_sparse_file_takes_no_memory() {
         }
     });
     assert_eq!(seen, (b'x', [0]));
+}
+
+#[test]
+fn descriptors_within_a_low_limit_can_be_duplicated_and_replaced() {
+    use std::os::fd::AsRawFd;
+    for shares_statics in [false, true] {
+        let main = program(|| {
+            let first = std::fs::File::open("/dev/null").unwrap();
+            let second = first.try_clone().unwrap();
+            assert_eq!(first.try_clone().unwrap_err().raw_os_error(), Some(libc::EMFILE));
+            // SAFETY: `second` stays open, and no file has the number after it.
+            let replace = |by: c_int| result(unsafe { libc::dup2(first.as_raw_fd(), second.as_raw_fd() + by) });
+            assert_eq!([0, 1].map(replace), [Ok(second.as_raw_fd()), Err(libc::EBADF)]);
+        });
+        let mut sim = Sim::new(1);
+        let main = sim.client("main", if shares_statics { main.shares_statics() } else { main });
+        sim.descriptor_limit(main, 2);
+        sim.run();
+    }
 }
