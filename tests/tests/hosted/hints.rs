@@ -221,3 +221,12 @@ fn failed_recovery_prints_the_observed_states() {
     let states = ["`leader` is None\n", "`term` is Term(7)\n", "`votes` is [3, 0, ", "…\n", "`log` is not printed"];
     assert_has(report, &states);
 }
+
+#[test]
+fn failed_recovery_does_not_read_a_state_in_which_a_thread_waits() {
+    let mut sim = Sim::new(1);
+    let queue = sim.observe("queue", 0_u32);
+    sim.process("node", program(move || queue.update(|_| thread::sleep(Duration::from_secs(100)))));
+    sim.recovers(Duration::from_secs(1), || false);
+    assert_has(&sim.try_run().unwrap_err().to_string(), &["`queue` is in use by a thread"]);
+}

@@ -62,6 +62,12 @@ impl<T: Send + 'static> Observed<T> {
         self.cell.id
     }
 
+    /// Returns whether a thread waits within an access, or was killed there.
+    pub(crate) fn is_in_use(&self) -> bool {
+        self.cell.own(try_current());
+        self.cell.borrowed.get()
+    }
+
     /// Begins an access. Until it ends, threads of a program switch only at libc calls, because another one could access
     /// the state too.
     #[inline]

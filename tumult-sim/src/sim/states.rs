@@ -14,12 +14,14 @@ const STATES_MAX: usize = 12;
 /// Maximum number of characters of one value.
 const LENGTH_MAX: usize = 400;
 
+type Printer = Box<dyn Fn() -> Option<String>>;
+
 /// An observed state with a name.
 struct State {
     id: u32,
     name: &'static str,
     /// Returns the current value as text, or `None` if its type is not known to implement `Debug`.
-    print: Box<dyn Fn() -> Option<String>>,
+    print: Printer,
 }
 
 /// The observed states that have a name.
@@ -50,8 +52,7 @@ impl Sim {
         // Fails now instead of in the report if the state belongs to another run.
         state.read(|_| ());
         if let Some(known) = self.liveness.states.0.iter_mut().find(|known| known.id == state.id()) {
-            let state = state.clone();
-            known.print = Box::new(move || Some(state.read(|value| format!("{value:?}"))));
+            known.print = printer(state, |value| Some(format!("{value:?}")));
         }
     }
 }
@@ -60,8 +61,7 @@ impl States {
     /// Adds a state, unless it has no name.
     pub(super) fn declare<T: Send + 'static>(&mut self, name: &'static str, state: &Observed<T>) {
         if !name.is_empty() {
-            let (id, state) = (state.id(), state.clone());
-            self.0.push(State { id, name, print: Box::new(move || state.read(|value| print_common(value))) });
+            self.0.push(State { id: state.id(), name, print: printer(state, |value| print_common(value)) });
         }
     }
 
@@ -81,6 +81,12 @@ impl Debug for States {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_list().entries(self.0.iter().map(|state| state.name)).finish()
     }
+}
+
+/// Returns a printer that does not read a state in use, because that would replace the failure by a panic.
+fn printer<T: Send + 'static>(state: &Observed<T>, print: fn(&T) -> Option<String>) -> Printer {
+    let state = state.clone();
+    Box::new(move || if state.is_in_use() { Some("in use by a thread".to_owned()) } else { state.read(print) })
 }
 
 fn shortened(mut value: String) -> String {
