@@ -33,6 +33,15 @@ fn connection(reuse: bool) -> (TcpListener, TcpStream, TcpStream) {
     (listener, client, served)
 }
 
+/// Closes a listener, and waits for its end: a child process of another test can hold a copy for a moment.
+fn close(listener: TcpListener) {
+    let address = listener.local_addr().unwrap();
+    drop(listener);
+    while TcpStream::connect(address).is_ok() {
+        std::thread::sleep(std::time::Duration::from_millis(10));
+    }
+}
+
 #[test]
 fn port_of_a_connection_is_bound_only_if_both_sockets_reuse_it() {
     let binds = both(|| {
@@ -41,7 +50,7 @@ fn port_of_a_connection_is_bound_only_if_both_sockets_reuse_it() {
             let address = listener.local_addr().unwrap();
             let binds = || bound(address, new).is_some();
             let listening = binds();
-            drop(listener);
+            close(listener);
             let open = binds();
             served.shutdown(std::net::Shutdown::Write).unwrap();
             assert_eq!(client.read(&mut [0]).unwrap(), 0);
@@ -74,7 +83,7 @@ fn option_can_be_changed_on_a_listener_and_on_a_connection() {
         let address = listener.local_addr().unwrap();
         socket2::SockRef::from(&listener).set_reuse_address(true).unwrap();
         let _later = (TcpStream::connect(address).unwrap(), listener.accept().unwrap());
-        drop(listener);
+        close(listener);
         [false, true, false].map(|reuse| {
             socket2::SockRef::from(&served).set_reuse_address(reuse).unwrap();
             bound(address, true).is_some()
@@ -88,7 +97,7 @@ fn connection_holds_its_port_only_at_its_own_address() {
     let binds = both(|| {
         let (listener, _client, _served) = connection(false);
         let port = listener.local_addr().unwrap().port();
-        drop(listener);
+        close(listener);
         [[127, 0, 0, 1], [127, 0, 0, 2]].map(|ip| bound((ip, port).into(), false).is_some())
     });
     assert_eq!(binds, [false, true]);
