@@ -17,7 +17,9 @@ libc_calls! {
             libc::CLOCK_MONOTONIC | libc::CLOCK_BOOTTIME => Of::Monotonic,
             libc::CLOCK_REALTIME => Of::Realtime,
             // Alarm clocks can wake a sleeping machine, which requires a privilege that the program does not have.
-            libc::CLOCK_REALTIME_ALARM | libc::CLOCK_BOOTTIME_ALARM => return Err(Errno::refused(libc::EPERM, "a timerfd with an alarm clock")),
+            libc::CLOCK_REALTIME_ALARM | libc::CLOCK_BOOTTIME_ALARM => {
+                return Err(Errno::refused(libc::EPERM, "a timerfd with an alarm clock"));
+            }
             _ => return Err(Errno(libc::EINVAL)),
         };
         if flags & !(libc::TFD_CLOEXEC | libc::TFD_NONBLOCK) != 0 {

@@ -53,7 +53,8 @@ impl TcpSocket {
     }
 
     /// Sets `SO_REUSEADDR`: whether a listener may take a port that connections of an earlier incarnation still hold.
-    /// Both the earlier and the new listener need it. Without it, a server that closed its connections first cannot bind its port again for a minute.
+    /// Both the earlier and the new listener need it. Without it, a server that closed its connections first cannot
+    /// bind its port again for a minute.
     ///
     /// # Errors
     /// Never fails: the signature matches tokio's.
