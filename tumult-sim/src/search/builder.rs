@@ -16,7 +16,7 @@ use super::seeds::{Cases, Shard};
 use super::subject::{Subject, TestDecl};
 use super::token::Token;
 use super::worker;
-use crate::base::{Error, OrPanic, Seed};
+use crate::base::{Error, Seed};
 use crate::kernel::task::Schedule;
 use crate::sim::{Sim, SimConfig};
 use crate::trace::{LogFilter, TraceHash};
@@ -132,7 +132,7 @@ impl Search {
             search.bounds = Bounds::of(decl)?;
         }
         if let Some(schedule) = decl.schedule {
-            search.config.schedule = schedule.parse::<Schedule>()?.checked()?;
+            search.config.schedule = schedule.parse()?;
         }
         let total = env.seeds.or(decl.seeds).unwrap_or(SEEDS);
         search.cases = Cases::Numbered { test: search.subject.id.clone(), total, shard: env.shard };
@@ -180,12 +180,8 @@ impl Search {
     }
 
     /// Sets the order in which ready tasks run.
-    ///
-    /// # Panics
-    /// Panics if the depth of [`Schedule::Pct`] is above 100,000.
-    #[track_caller]
     pub fn schedule(mut self, schedule: Schedule) -> Self {
-        self.config.schedule = schedule.checked().or_panic();
+        self.config.schedule = schedule;
         self
     }
 

@@ -131,7 +131,7 @@ impl Sim {
         crate::invariant::Catalogue::linked().or_panic();
         let run = Run::new(WorldConfig {
             seed: config.seed,
-            schedule: config.schedule.checked().or_panic(),
+            schedule: config.schedule,
             record: config.record,
             epoch_ns: config.epoch_ns,
             microstep_limit: config.microstep_limit,

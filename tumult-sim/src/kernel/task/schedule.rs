@@ -21,19 +21,6 @@ pub enum Schedule {
     Pct(u32),
 }
 
-impl Schedule {
-    /// Returns the schedule, or an error if its depth exceeds the number of polls at which priorities can fall.
-    pub(crate) fn checked(self) -> Result<Self, Error> {
-        match self {
-            Self::Pct(depth) if f64::from(depth) > PCT_POLLS => {
-                let message = format!("use the schedule `{self}`: the depth must be at most {PCT_POLLS}; try 2 to 5");
-                Err(Error::new(Kind::Config, message))
-            }
-            _ => Ok(self),
-        }
-    }
-}
-
 impl fmt::Display for Schedule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -63,6 +50,8 @@ impl FromStr for Schedule {
 /// not known in advance. So they are spread evenly over the orders of magnitude up to this limit: short runs reach some
 /// of them, and long runs have some late ones.
 const PCT_POLLS: f64 = 100_000.0;
+/// A greater depth would only need more memory: almost every poll up to that limit is a change point already.
+const PCT_DEPTH_MAX: u32 = 1_000_000;
 
 /// The state of the scheduling policy.
 #[derive(Debug)]
@@ -83,7 +72,7 @@ impl Policy {
         let mut changes = vec![];
         if let Schedule::Pct(depth) = schedule {
             let mut stream: Stream = key.child("pct").stream();
-            changes.extend((1..depth).map(|_| libm::pow(PCT_POLLS, stream.unit()) as u64));
+            changes.extend((1..depth.min(PCT_DEPTH_MAX)).map(|_| libm::pow(PCT_POLLS, stream.unit()) as u64));
             changes.sort_unstable_by(|a, b| b.cmp(a));
         }
         Self { own: schedule, schedule, woken: 0, changes, polls: 0, fallen: 0 }
