@@ -65,10 +65,8 @@ pub(crate) struct Lines {
 impl Lines {
     /// Parses the next line, which must have no colour codes and no line ending.
     pub(crate) fn next(&mut self, line: &str) -> Event {
-        // Cargo's progress bar may precede a message in the same line.
-        let after_bar = line.rsplit('\r').next().unwrap_or(line);
         if self.built.is_none()
-            && let Ok(message) = serde_json::from_str::<Message>(after_bar)
+            && let Ok(message) = serde_json::from_str::<Message>(line)
         {
             self.built = (message.reason == "build-finished").then_some(message.success);
             return Event::Message;
@@ -257,9 +255,6 @@ error: test failed, to rerun pass `-p kv --lib`
     fn only_the_message_of_cargo_ends_the_build() {
         let finished = |success| format!("{{\"reason\":\"build-finished\",\"success\":{success}}}\n");
         assert!(!read(&finished(false)).1.is_built());
-        let with_bar = format!("    Building [=> ] 1/3: kv\r{}", finished(true));
-        let (shown, lines) = read(&with_bar);
-        assert!(lines.is_built() && shown.is_empty(), "{shown:?}");
         let text = finished(true) + &finished(false);
         let (shown, lines) = read(&text);
         assert!(lines.is_built() && shown.len() == 1, "the second line is the output of a test");

@@ -5,11 +5,10 @@
 use std::fmt::Write as _;
 
 /// Replaces the characters that control a terminal, reorder text or are forbidden in XML by escapes such as `\u001b`,
-/// which are also valid in the strings of JSON. Tabs stay, and each line break becomes `\n`: git may check out the
-/// templates with those of Windows.
+/// which are also valid in the strings of JSON. Line breaks and tabs stay.
 pub(crate) fn visible(text: &str) -> String {
     let mut shown = String::with_capacity(text.len());
-    for c in text.replace("\r\n", "\n").chars() {
+    for c in text.chars() {
         let is_special = matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{fffe}' | '\u{ffff}');
         if is_special || (c.is_control() && !matches!(c, '\n' | '\t')) {
             let _ = write!(shown, "\\u{:04x}", u32::from(c));
@@ -59,7 +58,6 @@ mod tests {
     fn control_characters_become_escapes_and_other_text_stays() {
         assert_eq!(visible("a\u{1b}[2J\u{7}\r\u{9b}\u{202e}\u{ffff}"), r"a\u001b[2J\u0007\u000d\u009b\u202e\uffff");
         assert_eq!(visible("größe\t名前\n"), "größe\t名前\n");
-        assert_eq!(visible("<?xml?>\r\n<a/>\r\n"), "<?xml?>\n<a/>\n");
         assert_eq!(one_line("a\r\nb\nREPLAY"), "a b REPLAY");
     }
 

@@ -162,10 +162,10 @@ fn planted_lost_reply(sim: &mut Sim) {
     sim.run();
 }
 
-/// Counts forever, so that no two rounds of the loop are equal.
+/// Counts for centuries. Unlike a wait, the loop would end by itself.
 fn count() {
     let mut n = 0_u64;
-    loop {
+    while n < u64::MAX {
         n = black_box(n + 1);
     }
 }

@@ -237,12 +237,53 @@ fn hanging_run_is_terminated_and_reported() {
         });
     });
     let failure = found.failure().unwrap();
-    assert!(matches!(&failure.cause, Cause::Hung { said, .. } if said == "last words\n"), "{failure}");
+    let Cause::Hung { said, .. } = &failure.cause else { panic!("{failure}") };
+    assert!(said.starts_with("last words\nprocess `") && said.contains(" tests/tests/isolation.rs:"), "{failure}");
     let report = found.report().unwrap();
     println!("{report}");
     for word in ["did not end within 1 s of real time", "notes \"about to hang\"", "not replayed"] {
         assert!(report.contains(word), "`{word}` is missing in\n{report}");
     }
+}
+
+/// The threads make calls and let time pass, so that only the limit of real time ends the run.
+#[test]
+fn run_that_does_not_end_is_reported_with_its_busy_threads() {
+    let work = || {
+        loop {
+            (0..100_000).for_each(|n| _ = std::hint::black_box(n));
+            std::thread::sleep(Duration::from_nanos(1));
+        }
+    };
+    let found = search("busy").seeds(1).patience(Duration::from_millis(500)).run(|sim| {
+        let main = move || {
+            std::thread::Builder::new().name("worker".into()).spawn(work).unwrap().join().unwrap();
+        };
+        sim.client("app", tumult_sim::process::program(main));
+        sim.run();
+    });
+    let report = found.report().unwrap();
+    assert!(report.contains("thread 1 `worker` of process `app` computes at"), "{report}");
+    assert!(report.contains("busy_threads::{{closure}}") && report.contains("isolation.rs:"), "{report}");
+}
+
+/// Only the first run is killed, as by a defect of the simulator or by a lack of memory.
+#[test]
+fn kill_that_does_not_repeat_is_not_blamed_on_the_program() {
+    let id = std::env::var("TUMULT_CHILD").map_or(std::process::id(), |parent| parent.parse().unwrap());
+    let mark = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("killed-once-{id}"));
+    let found = search("killed once").seeds(1).run(|sim| {
+        if std::fs::File::create_new(&mark).is_ok() {
+            // SAFETY: the signal ends the process of this run.
+            unsafe { libc::raise(libc::SIGKILL) };
+        }
+        sim.client("app", || sleep(Duration::from_millis(1)));
+        sim.run();
+    });
+    std::fs::remove_file(mark).unwrap();
+    let failure = found.failure().unwrap();
+    assert!(matches!(&failure.cause, Cause::Simulator { what } if what.contains("signal 9")), "{failure}");
+    assert!(!found.report().unwrap().contains("static"), "{failure}");
 }
 
 #[test]

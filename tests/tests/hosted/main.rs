@@ -4,6 +4,7 @@
 #![allow(clippy::needless_for_each, reason = "threads are joined in one line")]
 
 mod atomics;
+mod busy;
 mod c11;
 mod clocks;
 mod deadlock;

@@ -17,9 +17,9 @@ fn computing_thread_never_yields() {
             thread::sleep(Duration::from_secs(1));
             // SAFETY: the function has no precondition.
             unsafe { libc::getppid() };
-            // Unlike a thread that spins, it would be slowed down if it had to yield.
+            // Unlike a wait, this loop would end by itself.
             let mut n = 0_u64;
-            loop {
+            while n < u64::MAX {
                 n = std::hint::black_box(n + 1);
             }
         });

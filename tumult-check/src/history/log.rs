@@ -100,17 +100,13 @@ fn event<'a>(text: &'a str, line: usize, events: &mut Events) -> Result<(&'a str
     if words.next() == Some("nemesis") {
         return Ok((text, line, true));
     }
+    // The value of a failed operation is not needed, and some tests print an exception in its place.
     let is_error = matches!(words.next(), Some("fail" | "info"));
     for name in &["process", "type", "f", "value"][..if is_error { 3 } else { 4 }] {
         if reader.peek()?.is_none() || reader.line != line {
             return Err(not_an_event(line));
         }
         fields.insert((*name).to_owned(), reader.form()?);
-    }
-    if is_error {
-        // Some tests print an exception in place of the value, which is needed only in a file without invocations.
-        fields
-            .extend(Reader::new(first_line(reader.rest()), line).form().ok().map(|value| ("value".to_owned(), value)));
     }
     if reader.is_abbreviated {
         return Err(ReadError::new(line, "the log abbreviates the value with `...`: check `history.edn` instead"));

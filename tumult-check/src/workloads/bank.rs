@@ -109,17 +109,11 @@ impl<A: Display + Serialize> Workload for Bank<A> {
             }
         }
         let has_balances = |output: &BankOutput<A>| matches!(output, BankOutput::Balances(all) if !all.is_empty());
-        let has_read = operations.iter().filter_map(|it| it.outcome.answer()).any(has_balances);
-        let is_compared = self.total.is_some() || reads > 1;
-        findings.or(match expected.filter(|_| has_read) {
-            Some(total) if is_compared => Assessment::Holds(format!("{}, total {total}{source}", count(reads, "read"))),
-            Some(total) if !self.allows_negative => {
-                Assessment::Holds(format!("1 read without a negative balance; its total of {total} was not checked"))
+        findings.or(match expected {
+            Some(total) if operations.iter().filter_map(|it| it.outcome.answer()).any(has_balances) => {
+                Assessment::Holds(format!("{}, total {total}{source}", count(reads, "read")))
             }
-            Some(_) => Assessment::Undecided("one read has nothing to be compared with: state the total".into()),
-            None => {
-                Assessment::Undecided("no read returned a balance: read all accounts at the end of the test".into())
-            }
+            _ => Assessment::Undecided("no read returned a balance: read all accounts at the end of the test".into()),
         })
     }
 

@@ -1,11 +1,10 @@
-//! Long forks: reads that saw writes in different orders.
+//! Long forks: two reads that saw two writes in different orders.
 
 use std::fmt::Display;
 use std::hash::Hash;
 use std::marker::PhantomData;
 
-use indexmap::{IndexMap, IndexSet};
-use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
+use rustc_hash::{FxHashMap, FxHashSet};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -19,9 +18,8 @@ use crate::{History, Outcome, printable};
 
 /// Transactions that write each register once, and that read several. All reads must agree on the order of the writes.
 ///
-/// In a long fork, one read sees `x` but not `y`, and another one sees `y` but not `x`; more reads can form a longer
-/// cycle. Parallel snapshot isolation allows it, and snapshot isolation does not. The time grows with the square of the
-/// number of keys in one read.
+/// In a long fork, one read sees `x` but not `y`, and another one sees `y` but not `x`. Parallel snapshot isolation allows
+/// it, and snapshot isolation does not. The time grows with the square of the number of keys in one read.
 ///
 /// | recorded operation | arguments | answer |
 /// |---|---|---|
@@ -56,9 +54,9 @@ impl<K: Eq + Hash + Display + Serialize, V: Eq + Display + Serialize> Workload f
             return Assessment::Undecided(printable(&format!("key {key} is written twice: write each key once")));
         }
         let mut findings = Findings::default();
-        // The first read that returned a value of each key.
+        // The first read that returned a value of each key, and the first one that saw one key but not another one.
         let mut values: FxHashMap<&K, (usize, &V)> = FxHashMap::default();
-        let mut orders = Orders::default();
+        let mut orders: FxHashMap<(&K, &K), usize> = FxHashMap::default();
         let mut reads = 0;
         for (at, operation) in operations.iter().enumerate() {
             let Some(output) = operation.outcome.answer() else { continue };
@@ -90,17 +88,6 @@ impl<K: Eq + Hash + Display + Serialize, V: Eq + Display + Serialize> Workload f
                 }
             }
         }
-        // A fork of two reads is easier to understand, and is reported already.
-        let has_pair = orders.keys().any(|&(seen, missed)| orders.contains_key(&(missed, seen)));
-        if !has_pair && let Some(cycle) = cycle(&orders) {
-            let readers: Vec<_> = cycle.iter().map(|order| orders[order]).collect();
-            findings.add("long-fork", &readers, || {
-                let text = |order @ (seen, missed): &(&K, &K)| {
-                    format!("{} saw key {seen} but not {missed}", name(operations, orders[order]))
-                };
-                cycle.iter().map(text).collect::<Vec<_>>().join(", and ")
-            });
-        }
         findings.or(if reads < 2 {
             Assessment::Undecided("fewer than two transactions read several keys: read groups of keys together".into())
         } else {
@@ -115,33 +102,6 @@ impl<K: Eq + Hash + Display + Serialize, V: Eq + Display + Serialize> Workload f
     fn answer(output: &Self::Output) -> Value {
         to_json(output)
     }
-}
-
-/// For a pair of keys, the first read that saw the first key but not the second one.
-type Orders<'a, K> = IndexMap<(&'a K, &'a K), usize, FxBuildHasher>;
-
-/// Returns pairs that form a cycle, so that no order of the writes satisfies them all.
-fn cycle<'a, K: Eq + Hash>(orders: &Orders<'a, K>) -> Option<Vec<(&'a K, &'a K)>> {
-    let mut later: FxHashMap<&K, Vec<&K>> = FxHashMap::default();
-    for &(seen, missed) in orders.keys() {
-        later.entry(seen).or_default().push(missed);
-    }
-    // A depth-first search that removes each pair that it follows, and so takes linear time.
-    let mut path = IndexSet::<&K, FxBuildHasher>::default();
-    for &(start, _) in orders.keys() {
-        path.insert(start);
-        while let Some(&last) = path.last() {
-            let Some(next) = later.get_mut(last).and_then(Vec::pop) else {
-                path.pop();
-                continue;
-            };
-            if let (first, false) = path.insert_full(next) {
-                let keys = path[first..].iter().copied();
-                return Some(keys.clone().zip(keys.skip(1).chain([next])).collect());
-            }
-        }
-    }
-    None
 }
 
 fn written_keys<K, V>(steps: &[RegisterOp<K, V>]) -> impl Iterator<Item = &K> {

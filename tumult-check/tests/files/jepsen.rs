@@ -1,7 +1,5 @@
 //! Histories as Jepsen, Knossos and Maelstrom write them.
 
-use tumult_check::transactions::Level;
-
 use crate::{checker, expect, serial};
 
 #[test]
@@ -59,18 +57,6 @@ fn errors_may_contain_dashes_and_line_breaks() {
     }
     expect(&checker("register"), &serial(&["write \"a - b\"", "read nil > \"a - b\""]), 0, "(2 operations)");
     expect(&checker("register"), &(serial(&["write 1"]) + "stray text\n"), 2, "line 3: not an event");
-}
-
-#[test]
-fn completion_without_an_answer_has_the_arguments_if_there_are_no_invocations() {
-    let history = |read| format!("0 :info :write 3 timed out\n1 :ok :read {read}\n");
-    expect(&checker("register"), &history(3), 2, "no `invoke` events");
-    expect(&checker("register"), &history(4), 1, "read → 4");
-    let mut lists = checker("list-append");
-    lists.level = Some(Level::Serializable.into());
-    let history = |outcome| format!("0 {outcome} :txn [[:append 0 1]]\n1 :ok :txn [[:r 0 [1]]]\n");
-    expect(&lists, &history(":info"), 0, "serializable");
-    expect(&lists, &history(":fail"), 1, "G1a");
 }
 
 #[test]

@@ -110,29 +110,19 @@ fn set_verdicts_equal_those_of_comparing_all_pairs() {
     compare(&set, &calls, |operations| set_is_violated(operations, false));
 }
 
-/// Returns a read of these keys. `seen` has a bit for each key that has a value.
-fn read_of(keys: &[u32], seen: u32) -> String {
-    let step = |key: u32, seen: u32| serde_json::json!(["r", key, (seen >> key & 1 == 1).then_some(1)]);
-    let steps = |seen| keys.iter().map(|key| step(*key, seen)).collect::<Value>();
-    format!("read={}>{}", steps(0), steps(seen))
-}
-
 #[test]
 fn long_fork_is_found_if_no_order_of_three_writes_explains_the_reads() {
-    let of_all_keys = (0..8).map(|seen| read_of(&[0, 1, 2], seen)).collect();
-    // No two of these contradict each other.
-    let of_two_keys = vec![read_of(&[0, 1], 1), read_of(&[1, 2], 2), read_of(&[2, 0], 4), read_of(&[0, 1], 3)];
-    for calls in [of_all_keys, of_two_keys] {
-        compare(&checker("long-fork"), &calls.iter().map(String::as_str).collect::<Vec<_>>(), |operations| {
-            let explains = |order: &[u32; 3]| {
-                answers(operations, "read").all(|(_, steps)| {
-                    let step = |key: &u32| elements(steps).iter().find(|step| step[1] == *key);
-                    order.iter().filter_map(step).map(|step| step[2].is_null()).is_sorted()
-                })
-            };
-            ![[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]].iter().any(explains)
-        });
-    }
+    let read = |seen: u32| {
+        let steps = |seen: u32| [0, 1, 2].map(|key| serde_json::json!(["r", key, (seen >> key & 1 == 1).then_some(1)]));
+        format!("read={}>{}", Value::from(steps(0).to_vec()), Value::from(steps(seen).to_vec()))
+    };
+    let calls: Vec<_> = (0..8).map(read).collect();
+    compare(&checker("long-fork"), &calls.iter().map(String::as_str).collect::<Vec<_>>(), |operations| {
+        let explains = |order: &[usize; 3]| {
+            answers(operations, "read").all(|(_, steps)| order.map(|key| steps[key][2].is_null()).is_sorted())
+        };
+        ![[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]].iter().any(explains)
+    });
 }
 
 #[test]

@@ -33,11 +33,7 @@ undecided 0:transfer={"from":0,"to":1} 0:read>{"0":10}
 "#;
     let mut bank = checker("bank");
     expect(&bank, histories);
-    let (_, text) = judge(&bank, &notation::history(r#"0:read>{"0":7}"#));
-    assert!(text.contains("its total of 7 was not checked"), "{text}");
-    bank.negative_balances = true;
-    expect(&bank, "undecided 0:read>{\"0\":7}\nvalid 0:read>{\"0\":7} 0:read>{\"0\":7}");
-    bank.total = Some(10);
+    (bank.total, bank.negative_balances) = (Some(10), true);
     expect(&bank, "valid 0:read>{\"0\":11,\"1\":-1}\nwrong-total 0:read>{\"0\":9} 0:read>{\"0\":9}");
 }
 

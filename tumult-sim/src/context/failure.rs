@@ -68,7 +68,7 @@ pub enum Cause {
         /// All live tasks.
         tasks: Vec<TaskRow>,
     },
-    /// Too many polls at one instant of virtual time.
+    /// Too many polls at one instant of virtual time, or an unmodified program that is busy for too long.
     Stall {
         /// The number of polls.
         polls: u64,
@@ -112,6 +112,11 @@ pub enum Cause {
         patience: Duration,
         /// The last output of the process; may be empty.
         said: String,
+    },
+    /// The simulator itself has failed, or the machine that runs it. This says nothing about the code under test.
+    Simulator {
+        /// The failure.
+        what: String,
     },
     /// The fault plan or the declaration of the simulation is invalid.
     Setup {
@@ -218,6 +223,7 @@ impl Failure {
             Cause::Nondeterminism { .. } => ("nondeterminism", ""),
             Cause::Crashed { how, .. } => ("crashed", how),
             Cause::Hung { .. } => ("hung", ""),
+            Cause::Simulator { what } => ("simulator", what),
             Cause::Setup { message } => ("setup", message),
         };
         format!("{kind} {}", normalised(text)).trim_end().to_owned()
@@ -340,7 +346,13 @@ impl fmt::Display for Failure {
                 table(f, tasks)
             }
             Cause::Stall { polls, tasks } => {
-                write!(f, "stall: {polls} polls without progress of virtual time")?;
+                // The task that has exceeded the limit is ready.
+                let is_thread = |task: &TaskRow| task.ready && task.thread.is_some();
+                if tasks.iter().any(|task| Some(&task.process) == self.process.as_ref() && is_thread(task)) {
+                    write!(f, "stall: {} is busy without ever waiting", self.process.as_deref().unwrap_or_default())?;
+                } else {
+                    write!(f, "stall: {polls} polls without progress of virtual time")?;
+                }
                 table(f, tasks)
             }
             Cause::TimeLimit { tasks } => {
@@ -355,19 +367,21 @@ impl fmt::Display for Failure {
             Cause::Nondeterminism { what } => write!(f, "not deterministic: {what}"),
             Cause::Crashed { how, said } => {
                 write!(f, "the run's process {how}")?;
-                last_output(f, said)
+                last_output(f, said, 12)
             }
             Cause::Hung { patience, said } => {
                 write!(f, "the run did not end within {} s of real time and was terminated", patience.as_secs())?;
-                last_output(f, said)
+                // The output ends with the busy threads and their lines.
+                last_output(f, said, 30)
             }
+            Cause::Simulator { what } => write!(f, "the simulator has failed, not the tested code: {what}"),
             Cause::Setup { message } => f.write_str(message),
         }
     }
 }
 
-/// Writes the last lines that a process printed.
-fn last_output(f: &mut fmt::Formatter<'_>, said: &str) -> fmt::Result {
+/// Writes the last lines that a process printed, at most `most`.
+fn last_output(f: &mut fmt::Formatter<'_>, said: &str, most: usize) -> fmt::Result {
     // The backtrace of std is long and shows only the simulator below the run.
     let lines = said.lines().take_while(|line| *line != "stack backtrace:");
     let lines: Vec<&str> = lines.filter(|line| !line.trim().is_empty()).collect();
@@ -375,7 +389,7 @@ fn last_output(f: &mut fmt::Formatter<'_>, said: &str) -> fmt::Result {
         return f.write_str("; it had no output");
     }
     f.write_str("; its last output:")?;
-    lines[lines.len().saturating_sub(12)..].iter().try_for_each(|line| write!(f, "\n  {line}"))
+    lines[lines.len().saturating_sub(most)..].iter().try_for_each(|line| write!(f, "\n  {line}"))
 }
 
 #[cfg(test)]

@@ -1,14 +1,18 @@
 //! Finds out what another thread computes: a run that never waits cannot report itself.
 //!
-//! The thread is interrupted, and captures its own stack. This *must never* change the run.
+//! The thread is interrupted, and captures its own stack. That allocates memory, and so would move the addresses that an
+//! isolated run gets afterwards. Such a run is therefore examined only when it is given up.
 
 use std::backtrace::Backtrace;
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
+use super::isolation::isolated;
 use super::{Locator, Run, try_current};
-use crate::host::real;
+use crate::host::fork;
+use crate::host::real::{self, Interrupted};
 
 const DEFAULT: (u64, u64) = (5, 60);
 /// Interval in milliseconds at which the threads of unmodified programs are checked.
@@ -54,7 +58,7 @@ pub(crate) fn polls(kernel_thread: i32) -> Option<u64> {
     const NONE: u64 = u64::MAX;
     static POLLS: AtomicU64 = AtomicU64::new(NONE);
     // Allocates nothing, because the run continues.
-    let tell = || {
+    let tell = |_| {
         let is_native = |run: &&Run| run.guests.try_borrow().is_ok_and(|guests| guests.is_none());
         let run = try_current().filter(|run| run.is_here() && run.executes.get()).filter(is_native);
         let world = run.and_then(|run| run.world.try_borrow().ok()).filter(|world| world.actor().is_some());
@@ -65,46 +69,70 @@ pub(crate) fn polls(kernel_thread: i32) -> Option<u64> {
     Some(POLLS.load(Ordering::Relaxed)).filter(|polls| is_told && *polls != NONE)
 }
 
-/// The work of a thread that has computed for a long time.
-pub(crate) struct Seen {
-    process: String,
-    /// The lines of the program, innermost first.
-    lines: Vec<String>,
+/// Warns of a run that makes no progress on the kernel thread, and prints its lines unless that could change it.
+pub(crate) fn warn(kernel_thread: i32, warning: fmt::Arguments<'_>) {
+    fork::say(warning);
+    if !isolated() {
+        print_lines(kernel_thread, outside_libc);
+    }
 }
 
-/// Returns what the kernel thread computes; `None` if it executes no process of a run, or never leaves libc.
-pub(crate) fn look(kernel_thread: i32) -> Option<Seen> {
-    // Some instructions have no line, so that the innermost function would be missing.
-    const SAMPLES: u32 = 3;
-    let resolve = |(process, stack): Sample| Seen { process, lines: Locator::new().program_frames(&stack.to_string()) };
-    (0..SAMPLES).map_while(|_| sample(kernel_thread)).map(resolve).max_by_key(|seen| seen.lines.len())
+/// Prints the lines that the run on the kernel thread executes, and ends the process.
+pub(crate) fn give_up(kernel_thread: i32) -> ! {
+    // A thread that never leaves libc is probably blocked there. If it holds a lock of libc, the parent kills the process.
+    if isolated() && !print_lines(kernel_thread, outside_libc) {
+        print_lines(kernel_thread, |at| here(at).is_some_and(keep));
+    }
+    fork::give_up()
 }
 
-/// The name of a process, and the stack of its thread.
+/// A process or one of its threads, and its stack.
 type Sample = (String, Backtrace);
 
-fn sample(kernel_thread: i32) -> Option<Sample> {
+/// The sample that the interrupted thread has taken.
+static TAKEN: Mutex<Option<Sample>> = Mutex::new(None);
+
+/// Prints each process or thread that `take` finds at work, with its lines. Returns whether there is any.
+fn print_lines(kernel_thread: i32, take: fn(Interrupted) -> bool) -> bool {
+    /// Several threads may be busy, and some instructions have no line, so that the innermost function would be missing.
+    const SAMPLES: u32 = 16;
+    /// Maximum number of lines of one stack.
+    const LINES: usize = 6;
     // The watchdogs of several jobs may look at the same time.
     static ONE: Mutex<()> = Mutex::new(());
-    static TAKEN: Mutex<Option<Sample>> = Mutex::new(None);
     let _one = ONE.lock().unwrap_or_else(PoisonError::into_inner);
-    let tell = || here().is_some_and(|sample| TAKEN.try_lock().map(|mut place| *place = Some(sample)).is_ok());
-    let is_told = real::call_on(kernel_thread, tell);
-    TAKEN.lock().unwrap_or_else(PoisonError::into_inner).take().filter(|_| is_told)
-}
-
-fn here() -> Option<Sample> {
-    let run = try_current().filter(|run| run.is_here())?;
-    // The simulator itself is at work if the world is borrowed.
-    let world = run.world.try_borrow().ok()?;
-    let process = world.actor().map(|actor| world.processes.get(actor.process).name.to_string())?;
-    Some((process, Backtrace::force_capture()))
-}
-
-impl fmt::Display for Seen {
-    /// Writes the process and the lines of its program, innermost first.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "process `{}` computes at", self.process)?;
-        self.lines.iter().try_for_each(|line| write!(f, "\n    {line}"))
+    let sample = |_| real::call_on(kernel_thread, take).then(|| TAKEN.lock().ok()?.take())?;
+    let samples: Vec<Sample> = (0..SAMPLES).map_while(sample).collect();
+    let mut busy: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for (name, stack) in samples {
+        let (lines, longest) = (Locator::new().program_frames(&stack.to_string()), busy.entry(name).or_default());
+        if lines.len() > longest.len() {
+            *longest = lines;
+        }
     }
+    for (name, lines) in &busy {
+        fork::say(format_args!("{name} computes at\n    {}", lines[..lines.len().min(LINES)].join("\n    ")));
+    }
+    !busy.is_empty()
+}
+
+fn outside_libc(at: Interrupted) -> bool {
+    !at.in_libc && here(at).is_some_and(keep)
+}
+
+fn keep(sample: Sample) -> bool {
+    TAKEN.try_lock().map(|mut place| *place = Some(sample)).is_ok()
+}
+
+/// Takes a sample of the calling thread, unless the simulator itself is at work.
+fn here(at: Interrupted) -> Option<Sample> {
+    let run = try_current()?;
+    let world = run.world.try_borrow().ok()?;
+    let process = format!("process `{}`", world.processes.get(world.actor()?.process).name);
+    let guests = run.guests.try_borrow().ok()?;
+    let name = match guests.as_ref().and_then(|guests| guests.calling_thread()) {
+        Some(thread) => at.in_program.then(|| format!("{thread} of {process}"))?,
+        None => run.is_here().then_some(process)?,
+    };
+    Some((name, Backtrace::force_capture()))
 }

@@ -49,6 +49,9 @@ pub(crate) trait Attendant {
 pub(crate) trait Guests: Any {
     /// Returns the thread that corresponds to a task, for reports, with the lines that it executes if requested.
     fn thread(&self, task: TaskId, finds_lines: bool) -> Option<ThreadRow>;
+    /// Returns the name of the calling thread in reports, if it belongs to a program.
+    #[cfg_attr(not(answers_libc), expect(dead_code, reason = "no thread can be interrupted"))]
+    fn calling_thread(&self) -> Option<String>;
     /// Returns the waiting tasks of the programs' own async runtimes, for reports, if the run finds their lines.
     fn tasks(&self) -> Vec<(ProcessId, ThreadRow)>;
     /// Returns a waker that calls `waker`, which was made by the program of the calling thread, in its process.
@@ -96,7 +99,7 @@ pub(crate) struct Run {
     /// Where threads of unmodified programs are preempted, in addition to libc calls.
     pub(crate) preempts: Cell<Preempts>,
     /// Number of existing values of [`Unpreempted`].
-    unpreempted: Cell<u32>,
+    pub(crate) unpreempted: Cell<u32>,
     /// Whether reports name the lines at which the tasks of the programs' own async runtimes wait.
     pub(crate) finds_awaits: Cell<bool>,
     /// Records the `tracing` events of the run's threads.

@@ -112,6 +112,11 @@ impl context::Guests for Guests {
         Some(ThreadRow { name, waits_for, backtrace })
     }
 
+    fn calling_thread(&self) -> Option<String> {
+        // This may interrupt a change of the name.
+        me().filter(|me| me.name.try_borrow().is_ok()).map(named)
+    }
+
     fn tasks(&self) -> Vec<(ProcessId, ThreadRow)> {
         self.awaits.as_ref().map_or_else(Vec::new, |awaits| awaits.borrow().rows())
     }

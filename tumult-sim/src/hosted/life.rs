@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
+use super::busy;
 use super::calls::ANSWERS;
 use super::calls::futex::Futexes;
 use super::descriptors::Descriptors;
@@ -68,6 +69,7 @@ pub(crate) struct Life {
     held: RefCell<Vec<Waiter>>,
     /// Number of times that its threads have yielded.
     pub(super) turns: Cell<u64>,
+    pub(super) work: busy::OfProcess,
     /// Number of times that its threads have read the time-stamp counter.
     counter_reads: Cell<u64>,
     /// Wakers of the program that the simulation stores.
@@ -134,6 +136,7 @@ impl Life {
             alone: Cell::new(None),
             held: RefCell::default(),
             turns: Cell::new(0),
+            work: busy::OfProcess::default(),
             counter_reads: Cell::new(0),
             wakers: Wakers::default(),
             names: Rc::default(),
@@ -202,7 +205,7 @@ impl Life {
     /// Returns the time of the process's monotonic clock in nanoseconds.
     #[allow(clippy::unused_self, reason = "the hook reads the clock of the current process")]
     pub(super) fn monotonic_ns(&self) -> i64 {
-        i64::try_from((ANSWERS.monotonic_ns)()).unwrap_or(i64::MAX)
+        i64::try_from(since_boot((context::ANSWERS.monotonic_ns)())).unwrap_or(i64::MAX)
     }
 
     /// Reads the processor's time-stamp counter. The duration of each read is drawn.
@@ -215,7 +218,7 @@ impl Life {
 
     #[allow(clippy::unused_self, reason = "same as above")]
     pub(super) fn realtime_ns(&self) -> i64 {
-        (ANSWERS.realtime_ns)()
+        (context::ANSWERS.realtime_ns)()
     }
 
     /// Adds a running thread.

@@ -24,6 +24,7 @@
 //! - [`footprint`]: changes to the operating system process while programs run
 //! - [`undo`]: preparations for runs that can be undone
 //! - [`guests`]: state that all hosted processes of a run share, and the reports about their threads
+//! - [`busy`]: the time that passes for threads that never wait
 //! - [`watchdog`]: detects a thread that never yields
 //! - [`allocator`]: preemption at allocations
 //! - [`calls`]: the definitions of libc's functions, one group per file
@@ -33,6 +34,7 @@
 mod address;
 mod allocator;
 mod awaits;
+mod busy;
 mod calls;
 mod control;
 mod descriptors;

@@ -5,6 +5,7 @@ use std::pin::pin;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use super::busy;
 use super::errno::Errno;
 use super::object::How;
 use super::thread::{Thread, me};
@@ -25,6 +26,7 @@ pub(super) fn block_on<F: Future>(why: &'static str, future: F) -> F::Output {
         if let Poll::Ready(output) = future.as_mut().poll(&mut Context::from_waker(&waker)) {
             return output;
         }
+        me.polling.take();
         me.give_turn(why);
     }
 }
@@ -76,6 +78,7 @@ pub(super) fn interruptible<T>(
             return Ok(None);
         }
         me.heard.set(false);
+        me.polling.take();
         me.give_turn(why);
         match ready(me) {
             None if interrupts != Interrupts::Nothing && handled() != before => return Err(Errno(libc::EINTR)),
@@ -153,15 +156,12 @@ pub(super) fn sleep_ns(ns: u64, call: &'static str) {
 
 /// Under a random schedule, one of this many calls lets other threads of the process run first.
 const PREEMPTED: u64 = 4;
-/// A thread that passes this many preemption points without yielding yields even if no other thread is ready. So a
-/// thread that makes calls in an endless loop is reported as a stall of the run and does not run forever.
-const GOES_ON: u32 = 64;
 
 /// Preemption point at a call that does not wait; the schedule decides whether other threads of the process run first.
-/// It costs one branch in a process with one thread. It usually does not yield when no other thread is ready, since
-/// only the current thread can make another one ready at this instant.
+/// The thread does not yield when no other one is ready, since only it can make another one ready at this instant.
 #[inline]
 pub(super) fn interleave(me: &Thread) {
+    busy::pay_for_calls(me);
     if me.life.is_threaded() {
         may_interleave(me);
     }
@@ -169,15 +169,16 @@ pub(super) fn interleave(me: &Thread) {
 
 #[inline(never)]
 fn may_interleave(me: &Thread) {
-    let world = current().world.borrow();
-    if !yields(me, world.config().schedule) {
-        return;
-    }
-    let others = world.core.tasks.any_queued(world.processes.get(me.life.process).tasks);
-    drop(world);
-    if others || me.goes_on() > GOES_ON {
+    let schedule = current().world.borrow().config().schedule;
+    if yields(me, schedule) && others_are_ready(me) {
         yield_now(me);
     }
+}
+
+/// Returns whether another thread of the process can run at this instant.
+pub(super) fn others_are_ready(me: &Thread) -> bool {
+    let world = current().world.borrow();
+    world.core.tasks.any_queued(world.processes.get(me.life.process).tasks)
 }
 
 /// Returns whether the schedule lets other threads of the process run first.
@@ -212,9 +213,8 @@ fn may_let_woken_run(me: &Thread) {
     match world.core.tasks.take_stirred() {
         Stirred::Nothing => {}
         Stirred::Now => {
-            let others = world.core.tasks.any_queued(world.processes.get(me.life.process).tasks);
             drop(world);
-            if others && yields(me, schedule) {
+            if others_are_ready(me) && yields(me, schedule) {
                 yield_now(me);
             }
         }
@@ -245,61 +245,6 @@ pub(super) fn wakes_early(me: &Thread) -> bool {
 pub(super) fn yield_now(me: &Thread) {
     crate::context::with(|w| w.core.wake(me.waiter()));
     me.give_turn("its next turn");
-}
-
-/// Maximum number of yields at one instant. A thread that yields more often is in a busy wait, so time must pass.
-const YIELDS_MAX: u32 = 16;
-/// After this many microseconds of a busy wait, each yield lets time pass.
-const EACH_PASSES_US: u64 = 256;
-/// The share of a long busy wait that its next yield adds to it, beyond a microsecond. So a busy wait that never ends
-/// soon reaches the time limit of the run, and any other one ends hardly later than it would.
-const LONGER: u64 = 256;
-/// The share for busy waits of more than a second. Most of them never end.
-const LONGER_LATE: u64 = 32;
-const LATE_US: u64 = 1_000_000;
-
-/// Handles `sched_yield`: lets other threads that are ready at this instant run first.
-///
-/// A loop that works and yields looks like a busy wait, as does an async runtime that polls for events between its tasks.
-/// So yields take longer only after a quarter of the polls that native tasks may make at one instant. With more, the
-/// report of an endless loop would take over ten seconds.
-pub(super) fn yield_to_others(me: &Thread) {
-    let (turn, waited_us) = me.busy.get();
-    let waited_us = if turn == me.turns.get() { waited_us } else { 0 };
-    let (now, short_yields) = crate::context::with(|w| (w.now(), w.config().microstep_limit / 4));
-    let passes = waited_us >= EACH_PASSES_US || me.yields_at(now) > YIELDS_MAX;
-    let share = if waited_us < LATE_US { LONGER } else { LONGER_LATE };
-    let span_us = if passes { 1 + waited_us.saturating_sub(short_yields) / share } else { 0 };
-    if passes {
-        block_on("the passing of time (a busy wait)", sleep(Duration::from_micros(span_us)));
-    } else {
-        yield_now(me);
-    }
-    me.busy.set((me.turns.get(), waited_us + span_us));
-}
-
-/// Up to this duration in microseconds, each suspension of a spinning thread takes twice as long as the previous one.
-const SPIN_US_DOUBLED: u64 = 10_000;
-
-/// Suspends a thread that waits in a loop without calls. Each further suspension takes longer, since it costs
-/// milliseconds of real time to detect one. So a thread that spins forever soon reaches the time limit of the run.
-#[cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "spins are found on x86-64 only"))]
-pub(super) fn spin(me: &Thread) {
-    let (turn, last) = me.spun.get();
-    let longer = if last < SPIN_US_DOUBLED { 2 * last } else { last + last / 8 };
-    let span = if turn == me.turns.get() { longer.max(1) } else { 1 };
-    block_on("the passing of time (a spinning thread)", sleep(Duration::from_micros(span)));
-    me.spun.set((me.turns.get(), span));
-    me.has_yielded();
-}
-
-/// Handles a call that polls without waiting. When it finds nothing, other threads run first. Repeated polling lets
-/// time pass, so that a busy wait ends.
-pub(super) fn glance<T>(me: &Thread, mut found: impl FnMut() -> Option<T>) -> Option<T> {
-    found().or_else(|| {
-        yield_to_others(me);
-        found().inspect(|_| me.busy.set((0, 0)))
-    })
 }
 
 /// Wakes all `waiters`.

@@ -1,13 +1,14 @@
 //! Detects a hosted thread that does not yield. The rest of its run cannot continue meanwhile, so the run would never
 //! end and never report the problem itself. If the thread spins, it is made to yield ([`strict`]).
 //!
-//! After 5 s of computing, a message on standard error names the thread, its process, its last libc call and the lines
-//! that it executes; after 60 s the program is aborted. `TUMULT_WATCHDOG=SECONDS,SECONDS` sets other times,
+//! After 5 s of computing, a message on standard error names the thread, its process and its last libc call; after
+//! 60 s the program is aborted. [`look`](mod@look) adds the lines that the thread executes. `TUMULT_WATCHDOG=SECONDS,SECONDS` sets other times,
 //! `TUMULT_WATCHDOG=off` disables the watchdog, so that a thread that spins never yields. Otherwise the variable does not
 //! affect the result of a run.
 
 use std::cell::OnceCell;
 use std::ffi::{CStr, c_char, c_void};
+use std::fmt;
 use std::mem::MaybeUninit;
 use std::ptr;
 use std::sync::atomic::{AtomicBool, AtomicI32, AtomicPtr, AtomicU64, Ordering};
@@ -15,7 +16,7 @@ use std::sync::{Mutex, PoisonError};
 
 use super::strict;
 use super::thread::Thread;
-use crate::context::look::{INTERVAL_MS, limits, look as look_at, spent_ms};
+use crate::context::look::{self, INTERVAL_MS, limits, spent_ms};
 use crate::context::{isolation, with};
 use crate::host::{audit, fork, real};
 
@@ -108,8 +109,11 @@ impl Turns {
     pub(super) fn call(&self, name: &'static CStr) {
         self.call.store(name.as_ptr().cast_mut(), Ordering::Relaxed);
     }
+}
 
-    fn describe(&self) -> String {
+impl fmt::Display for Turns {
+    /// Names the thread. It allocates nothing, because the run continues after a warning.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let ids = self.ids.load(Ordering::Relaxed);
         let (process, thread) = ((ids >> 32) as u32, ids as u32);
         let names = self.names.lock().unwrap_or_else(PoisonError::into_inner);
@@ -121,8 +125,8 @@ impl Turns {
             // SAFETY: `call` stored the address of a static text.
             unsafe { CStr::from_ptr(call) }.to_string_lossy()
         };
-        let thread = if thread == 0 { "the main thread".to_owned() } else { format!("thread {thread}") };
-        format!("{thread} of process `{name}` (last libc call: {call})")
+        if thread == 0 { f.write_str("the main thread") } else { write!(f, "thread {thread}") }?;
+        write!(f, " of process `{name}` (last libc call: {call})")
     }
 }
 
@@ -192,7 +196,8 @@ pub(crate) fn look() {
         let looks = turns.looks.fetch_add(1, Ordering::Relaxed) + 1;
         // Rarer with time, since each request slows a computation down.
         if looks.is_power_of_two() {
-            strict::look_for_spin(turns.kernel_thread.load(Ordering::Relaxed));
+            let is_long = looks > 1 && turns.spent_ms.load(Ordering::Relaxed) >= 1_000;
+            strict::look_for_spin(turns.kernel_thread.load(Ordering::Relaxed), looks, is_long);
         }
         if looks != 1 && !looks.is_multiple_of(SECOND) {
             continue;
@@ -207,17 +212,18 @@ pub(crate) fn look() {
         let before_ms = turns.spent_ms.fetch_add(new_ms, Ordering::Relaxed);
         let passes = |s: u64| (before_ms + 1..=before_ms + new_ms).contains(&(s * 1_000));
         if passes(abort) {
-            fork::say(format_args!("tumult: {} has not yielded for {abort} s: aborting", turns.describe()));
-            fork::give_up();
+            fork::say(format_args!("tumult: {turns} has not yielded for {abort} s: aborting"));
+            look::give_up(thread);
         }
         if passes(warn) {
-            let seen = look_at(thread);
-            let seen = seen.map(|seen| format!("\n{seen}")).unwrap_or_default();
-            fork::say(format_args!(
-                "tumult: {} has not yielded for {warn} s: it runs a long computation, spins, or waits for something that \
-                 is not simulated; the program is aborted after {abort} s (TUMULT_WATCHDOG){seen}",
-                turns.describe()
-            ));
+            look::warn(
+                thread,
+                format_args!(
+                    "tumult: {turns} has not yielded for {warn} s: it runs a long computation, waits for something that is not \
+                 simulated, or waits in a loop that needs a `std::thread::yield_now()`; the program is aborted after \
+                 {abort} s (TUMULT_WATCHDOG)"
+                ),
+            );
         }
     }
 }

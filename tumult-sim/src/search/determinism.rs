@@ -6,9 +6,10 @@ use super::culprit::{Circumstance, Parting, unseen};
 use super::padding::Padding;
 use super::runner::Runner;
 use super::subject::Subject;
-use super::worker::{Order, Worker};
+use super::worker::{Order, Worker, is_killed_from_outside};
 use crate::base::{Error, Kind};
-use crate::context::Cause;
+use crate::context::{Cause, Failure};
+use crate::host::fork::SLOWDOWN_MAX;
 use crate::report::Scene;
 use crate::sim::{RunOutcome, SimConfig};
 use crate::trace::TraceHash;
@@ -42,7 +43,8 @@ impl Judge<'_> {
                 return Err(Error::new(Kind::Io, message.clone()));
             }
             if again.trace != *before {
-                return Ok(Some((n, self.parted_here(config, *before, again.trace))));
+                let cause = again.failure.as_ref().and_then(interruption);
+                return Ok(Some((n, cause.unwrap_or_else(|| self.parted_here(config, *before, again.trace)))));
             }
         }
         if self.new_process { self.differs_in_new_process(runs) } else { Ok(None) }
@@ -59,7 +61,8 @@ impl Judge<'_> {
         let there = self.elsewhere(runs.iter().map(|run| &run.0), false)?;
         for (n, ((config, before), there)) in runs.iter().zip(there).enumerate() {
             if there.trace != *before {
-                return Ok(Some((n, self.parted_there(config, *before, there.trace)?)));
+                let cause = there.failure.as_ref().and_then(interruption);
+                return Ok(Some((n, cause.map_or_else(|| self.parted_there(config, *before, there.trace), Ok)?)));
             }
         }
         Ok(None)
@@ -79,7 +82,8 @@ impl Judge<'_> {
         let isolator = &self.runner.isolator;
         let isolated = isolator.is_on().then_some(isolator.patience);
         // The new process runs one job beside other work, so it gets many times the time that all runs took here.
-        let patience = PATIENCE + self.took * 50 + isolated.unwrap_or_default();
+        let patience =
+            (PATIENCE + self.took * 50).saturating_add(isolated.unwrap_or_default().saturating_mul(SLOWDOWN_MAX));
         let padding = if record { Padding::number(1) } else { Padding::NONE };
         let mut worker = Worker::start(&isolator.place, isolated.is_some()).map_err(failed)?;
         let run = |config| {
@@ -113,6 +117,21 @@ impl Judge<'_> {
             "seed {seed} ran here and in a new process with different results: trace {here} and trace {there}\n{why}"
         );
         Ok(Cause::Nondeterminism { what })
+    }
+}
+
+/// Returns the cause to report for a failure that another run of the same seed did not have, unless the program is to
+/// blame for the difference.
+pub(super) fn interruption(failure: &Failure) -> Option<Cause> {
+    match &failure.cause {
+        Cause::Hung { .. } => Some(failure.cause.clone()),
+        Cause::Crashed { how, .. } if is_killed_from_outside(how) => Some(Cause::Simulator {
+            what: format!(
+                "the run's process {how}, but not in another run of the same seed; unless the machine has run out of \
+                 memory or another program has sent the signal, please report this"
+            ),
+        }),
+        _ => None,
     }
 }
 

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use super::artifacts;
-use super::determinism::Judge;
+use super::determinism::{Judge, interruption};
 use super::explain::{Near, Other, Scope, explain, scope};
 use super::found::Failed;
 use super::logs::Logs;
@@ -207,6 +207,9 @@ impl Diagnosis<'_> {
                 return Err(cause.clone());
             }
             if replay.trace != case.trace {
+                if let Some(cause) = replay.failure.iter().chain([failure]).find_map(interruption) {
+                    return Err(cause);
+                }
                 let cause = self.judge.parted_here(&case.config, case.trace, replay.trace);
                 return Err(with_first_failure(cause, failure));
             }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::base::Seed;
 use crate::context::isolation::isolated;
-use crate::context::look::{INTERVAL_MS, limits, look, polls, spent_ms, this_thread};
+use crate::context::look::{self, INTERVAL_MS, limits, polls, spent_ms, this_thread};
 use crate::host::fork;
 use crate::hosted;
 
@@ -37,7 +37,7 @@ impl Watched {
         // The number of polls at the last look, and the time that the thread has spent since it changed.
         let (mut last, mut cpu_ms, mut all_ms) = (None, 0, 0);
         let mut last_runs = 1;
-        while !wait(has_ended, look_ms) {
+        while !self.wait(has_ended, look_ms) {
             // A look interrupts the thread, so short runs are left alone.
             let runs = self.runs.load(Ordering::Relaxed);
             let is_long = runs == last_runs;
@@ -53,29 +53,34 @@ impl Watched {
             all_ms += spent.1;
             if all_ms >= abort * 1_000 {
                 fork::say(format_args!("tumult: seed {seed} has not awaited anything for {abort} s: aborting"));
-                fork::give_up();
+                look::give_up(thread);
             } else if before_ms < warn * 1_000 && all_ms >= warn * 1_000 {
-                let seen = look(thread).map(|seen| format!("\n{seen}")).unwrap_or_default();
-                fork::say(format_args!(
-                    "tumult: seed {seed} cannot continue, because it has not awaited anything for {warn} s; the program \
-                     is aborted after {abort} s (TUMULT_WATCHDOG){seen}"
-                ));
+                look::warn(
+                    thread,
+                    format_args!(
+                        "tumult: seed {seed} cannot continue, because it has not awaited anything for {warn} s; the program \
+                     is aborted after {abort} s (TUMULT_WATCHDOG)"
+                    ),
+                );
             }
         }
     }
-}
 
-/// Waits for at most `ms` milliseconds, and returns whether the runs have ended. In a process for isolated runs, this
-/// thread also does the work of the watchdog of unmodified programs, which saves the creation of a thread.
-fn wait(has_ended: &dyn Fn(Duration) -> bool, ms: u64) -> bool {
-    if !isolated() {
-        return has_ended(Duration::from_millis(ms));
-    }
-    for _ in 0..ms / INTERVAL_MS {
-        if has_ended(Duration::from_millis(INTERVAL_MS)) {
-            return true;
+    /// Waits for at most `ms` milliseconds, and returns whether the runs have ended. In a process for isolated runs, this
+    /// thread also does the work of the watchdog of unmodified programs, which saves the creation of a thread.
+    fn wait(&self, has_ended: &dyn Fn(Duration) -> bool, ms: u64) -> bool {
+        if !isolated() {
+            return has_ended(Duration::from_millis(ms));
         }
-        hosted::look();
+        for _ in 0..(ms / INTERVAL_MS).max(1) {
+            if has_ended(Duration::from_millis(INTERVAL_MS)) {
+                return true;
+            }
+            if fork::is_overdue() {
+                look::give_up(self.thread.load(Ordering::Relaxed));
+            }
+            hosted::look();
+        }
+        false
     }
-    false
 }

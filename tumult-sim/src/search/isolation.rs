@@ -9,7 +9,7 @@ use super::runner::Runner;
 use super::worker::{Order, Place, START, Worker};
 use crate::base::Time;
 use crate::context::Cause;
-use crate::host::fork::FORKS;
+use crate::host::fork::{FORKS, SLOWDOWN_MAX};
 use crate::sim::{RunOutcome, SimConfig};
 
 /// Whether the runs of a search are made outside the process of the test.
@@ -71,7 +71,7 @@ impl Isolator {
 
     fn ask(&self, order: &Order) -> Result<RunOutcome, String> {
         let mut worker = self.worker()?;
-        let outcome = worker.ask(order, self.patience + START)?;
+        let outcome = worker.ask(order, self.patience.saturating_mul(SLOWDOWN_MAX).saturating_add(START))?;
         self.idle.lock().unwrap_or_else(PoisonError::into_inner).push(worker);
         Ok(outcome)
     }

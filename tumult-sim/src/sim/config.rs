@@ -24,10 +24,12 @@ pub struct SimConfig {
     /// Wall-clock time at the start, in nanoseconds since the Unix epoch. Default: 2026-01-01 00:00 UTC, within the
     /// validity of common test certificates.
     pub epoch_ns: i64,
-    /// Maximum number of polls at one instant of virtual time; the run fails beyond it. Default: 100,000.
+    /// The limit for work at one instant of virtual time. Default: 100,000.
     ///
-    /// A quarter of it is the number of yields in a row that take a microsecond each in an unmodified program. Further
-    /// ones take longer and longer, so that an endless loop reaches the time limit.
+    /// The run fails if native tasks are polled more often. An unmodified program can make this many calls for free;
+    /// further ones take a microsecond each, and the run fails after 1,000 times as many. Half of it is the number of
+    /// yields in a row that take a microsecond each. Further ones take longer and longer, so that an endless loop reaches
+    /// the time limit.
     pub microstep_limit: u64,
     /// Whether [`buggify!`](crate::buggify) sites may fire. Default: no.
     pub buggify: bool,

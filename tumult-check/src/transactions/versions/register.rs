@@ -11,8 +11,7 @@ use crate::transactions::{Anomaly, words};
 /// Guarantees of the database that reveal more of the order of a register's values.
 ///
 /// Without them, the order follows from the initial state and from transactions that read a register before they write
-/// it, and from the level that is judged. A database that breaks an assumed guarantee is reported with
-/// `cyclic-versions` or another anomaly.
+/// it, and from the level that is judged. A database that breaks an assumed guarantee is reported with `cyclic-versions` or another anomaly.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct RegisterOptions {
     /// Assumes that each client uses the versions of each key in their order.

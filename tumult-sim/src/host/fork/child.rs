@@ -32,6 +32,18 @@ pub(super) const WAITS: u8 = 3;
 /// Whether this process was forked for isolated runs.
 pub(super) static IS_CHILD: AtomicBool = AtomicBool::new(false);
 
+/// Whether the parent has announced that it will kill this process, because the run has exceeded its time.
+pub(super) static IS_OVERDUE: AtomicBool = AtomicBool::new(false);
+
+/// Returns the signal of that announcement.
+pub(super) fn overdue_signal() -> libc::c_int {
+    libc::SIGRTMAX() - 1
+}
+
+extern "C" fn on_overdue(_: libc::c_int) {
+    IS_OVERDUE.store(true, Ordering::Relaxed);
+}
+
 /// Prepares the child: its standard input is empty, its output goes to the parent, and it is killed when the parent
 /// ends.
 pub(super) fn begin(parent: u32, nothing: &File, prints: &PipeWriter) {
@@ -45,6 +57,7 @@ pub(super) fn begin(parent: u32, nothing: &File, prints: &PipeWriter) {
         }
         // No core dumps: a search may crash a thousand times. To get one, run without isolation.
         libc::setrlimit(libc::RLIMIT_CORE, &raw const none);
+        libc::signal(overdue_signal(), on_overdue as *const () as libc::sighandler_t);
         libc::dup2(nothing.as_raw_fd(), 0);
         libc::dup2(prints.as_raw_fd(), 1);
         libc::dup2(prints.as_raw_fd(), 2);

@@ -8,11 +8,14 @@ use std::os::fd::{AsRawFd as _, BorrowedFd, FromRawFd as _, OwnedFd, RawFd};
 use std::time::{Duration, Instant};
 
 use super::child::{self, CLEAN, MORE, PIECE, WAITS};
+use super::patience::Patience;
 use super::snapshot::Store;
 use super::{Ending, Order, Run, Tail};
 
 /// Exit code of a child that gives up a run, because a computation does not end.
 pub(super) const GIVEN_UP: i32 = 102;
+/// The time that a child gets after its limit, to print what it is doing.
+const LAST_WORDS: Duration = Duration::from_secs(10);
 /// Polling interval for the end of a child, on kernels without pidfd (before 5.3).
 const LOOK_MS: i32 = 5;
 /// Number of runs in a row that could have been undone, after which a child takes a snapshot. That costs as much as a fork.
@@ -121,13 +124,20 @@ impl Child {
     ) -> Ending {
         #[expect(clippy::disallowed_methods, reason = "the real clock limits a child that hangs")]
         let begun = Instant::now();
+        let id = self.id.expect("the child has not been reaped");
+        let (mut limit, mut is_overdue) = (Patience::new(id, patience), false);
         let mut open = [true, true];
         let mut buffer = [0; PIECE];
         loop {
-            let left = patience.saturating_sub(begun.elapsed());
-            if left.is_zero() {
-                return Ending::Hung(patience.as_secs());
-            }
+            let Some(left) = limit.next_wait() else {
+                if std::mem::replace(&mut is_overdue, true) {
+                    return Ending::Hung(patience.as_secs());
+                }
+                // SAFETY: the child is our own and has not been waited for, so no other process has its ID.
+                unsafe { libc::kill(id, child::overdue_signal()) };
+                limit = Patience::new(id, LAST_WORDS);
+                continue;
+            };
             let watched = [
                 if open[0] { self.answers.as_raw_fd() } else { -1 },
                 if open[1] { self.output.as_raw_fd() } else { -1 },
@@ -154,13 +164,17 @@ impl Child {
                 continue;
             }
             if waits {
-                return Ending::Exited(0);
+                // A child that was told of its end would give up its next run.
+                return if is_overdue { Ending::Hung(patience.as_secs()) } else { Ending::Exited(0) };
             }
             if (ended || self.ends.is_none())
                 && let Some(ending) = self.reap(libc::WNOHANG)
             {
-                let gave_up = ending == Ending::Exited(GIVEN_UP);
-                return if gave_up { Ending::Hung(begun.elapsed().as_secs()) } else { ending };
+                return match ending {
+                    _ if is_overdue => Ending::Hung(patience.as_secs()),
+                    Ending::Exited(GIVEN_UP) => Ending::Hung(begun.elapsed().as_secs()),
+                    ending => ending,
+                };
             }
         }
     }

@@ -1,7 +1,7 @@
 //! Child processes for isolated runs.
 //!
 //! - `layout`: the same addresses in each process; `code`: code that is mapped before the fork
-//! - `forks`: the parent's side: fork, supervision, end; `child`: the other side
+//! - `forks`, `patience`: the parent's side: fork, supervision, end; `child`: the other side
 //! - `snapshot`: undoes a run, so that the next one needs no fork
 //!
 //! This module may kill the process that it has forked. It *must never* let such a process outlive its parent, nor
@@ -15,6 +15,8 @@ mod code;
 mod forks;
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
 mod layout;
+#[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
+mod patience;
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
 mod shared;
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
@@ -38,10 +40,13 @@ pub(crate) use layout::{addresses_are_fixed, fix_addresses, fix_heap};
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
 pub(crate) use shared::Shared;
 #[cfg(answers_libc)]
-pub(crate) use urgent::{give_up, say};
+pub(crate) use urgent::{give_up, is_overdue, say};
 
 /// Whether this system supports a process for each run.
 pub(crate) const FORKS: bool = cfg!(all(target_os = "linux", target_env = "gnu", not(miri)));
+
+/// On a busy machine, a run may take this many times its limit of real time.
+pub(crate) const SLOWDOWN_MAX: u32 = 10;
 
 /// Makes a run in a forked process, on the lane if there is one. It reads the order and writes the answer. Returns whether
 /// the run has changed nothing in the process but the contents of its memory.

@@ -7,7 +7,7 @@ use std::mem::ManuallyDrop;
 use std::os::fd::FromRawFd as _;
 use std::sync::atomic::Ordering;
 
-use super::child::IS_CHILD;
+use super::child::{IS_CHILD, IS_OVERDUE};
 use super::forks::GIVEN_UP;
 use super::layout::TERMINAL;
 
@@ -19,6 +19,11 @@ pub(crate) fn say(text: fmt::Arguments<'_>) {
         let terminal = ManuallyDrop::new(unsafe { File::from_raw_fd(TERMINAL) });
         let _ = writeln!(&*terminal, "{text}");
     }
+}
+
+/// Returns whether the run of this process has exceeded its limit of real time, and is about to be killed.
+pub(crate) fn is_overdue() -> bool {
+    IS_OVERDUE.load(Ordering::Relaxed)
 }
 
 /// Ends this process, because a computation does not end.

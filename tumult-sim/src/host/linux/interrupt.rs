@@ -1,7 +1,7 @@
 //! Calls a function on another thread, which a signal interrupts for it.
 //!
-//! This *must never* change what the thread does next, so the handler keeps `errno`, and its calls are not simulated. It
-//! does nothing while the thread is in a function of libc, which may hold a lock that the function needs.
+//! This *must never* change what the thread does next, so the handler keeps `errno`, and its calls are not simulated. The
+//! function learns where the thread was interrupted, because libc may hold a lock there that the function needs.
 
 use std::ffi::{c_int, c_void};
 use std::mem::MaybeUninit;
@@ -10,10 +10,10 @@ use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
 use super::{errno, reals as real};
-use crate::host::outside;
+use crate::host::{is_hosting, outside};
 
 /// By default, this signal is ignored.
-const SIGNAL: c_int = libc::SIGWINCH;
+pub(crate) const INTERRUPT: c_int = libc::SIGWINCH;
 /// Number of attempts, and the time for each in milliseconds.
 const ATTEMPTS: u32 = 50;
 const ATTEMPT_MS: u32 = 4;
@@ -23,8 +23,16 @@ static CALL: AtomicUsize = AtomicUsize::new(0);
 /// Number of calls that have returned true.
 static DONE: AtomicU32 = AtomicU32::new(0);
 
+/// The place at which a thread was interrupted.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Interrupted {
+    pub(crate) in_libc: bool,
+    /// In an unmodified program, not in the simulation of one of its calls.
+    pub(crate) in_program: bool,
+}
+
 /// Calls `f` on the kernel thread, until it returns true. Returns whether it did.
-pub(crate) fn call_on(kernel_thread: i32, f: fn() -> bool) -> bool {
+pub(crate) fn call_on(kernel_thread: i32, f: fn(Interrupted) -> bool) -> bool {
     static ONE: Mutex<()> = Mutex::new(());
     let _one = ONE.lock().unwrap_or_else(PoisonError::into_inner);
     libc_code();
@@ -34,23 +42,23 @@ pub(crate) fn call_on(kernel_thread: i32, f: fn() -> bool) -> bool {
     unsafe {
         (*action.as_mut_ptr()).sa_sigaction = on_signal as *const () as usize;
         (*action.as_mut_ptr()).sa_flags = libc::SA_SIGINFO | libc::SA_RESTART;
-        if real::sigaction(SIGNAL, action.as_ptr(), before.as_mut_ptr()) != 0 {
+        if real::sigaction(INTERRUPT, action.as_ptr(), before.as_mut_ptr()) != 0 {
             return false;
         }
     }
     let done = (0..ATTEMPTS).any(|_| attempt(kernel_thread, f));
     // SAFETY: the call above has filled in the previous action.
-    unsafe { real::sigaction(SIGNAL, before.as_ptr(), ptr::null_mut()) };
+    unsafe { real::sigaction(INTERRUPT, before.as_ptr(), ptr::null_mut()) };
     done
 }
 
-fn attempt(kernel_thread: i32, f: fn() -> bool) -> bool {
+fn attempt(kernel_thread: i32, f: fn(Interrupted) -> bool) -> bool {
     let before = DONE.load(Ordering::Acquire);
     CALL.store(f as usize, Ordering::Release);
     #[expect(clippy::disallowed_methods, reason = "the real ID, for a real signal")]
     let process = std::process::id();
     // SAFETY: the signal has a handler.
-    unsafe { libc::syscall(libc::SYS_tgkill, process, kernel_thread, SIGNAL) };
+    unsafe { libc::syscall(libc::SYS_tgkill, process, kernel_thread, INTERRUPT) };
     let is_done = || DONE.load(Ordering::Acquire) != before;
     for _ in 0..ATTEMPT_MS {
         let pause = libc::timespec { tv_sec: 0, tv_nsec: 1_000_000 };
@@ -94,14 +102,13 @@ fn interrupted_at(context: *mut c_void) -> usize {
 /// Called by the kernel only.
 unsafe extern "C" fn on_signal(_: c_int, _: *mut libc::siginfo_t, context: *mut c_void) {
     let at = interrupted_at(context);
-    if libc_code().iter().any(|(from, to)| (*from..*to).contains(&at)) {
-        return;
-    }
+    let in_libc = libc_code().iter().any(|(from, to)| (*from..*to).contains(&at));
+    let interrupted = Interrupted { in_libc, in_program: is_hosting() };
     let call = CALL.swap(0, Ordering::AcqRel);
     if call != 0 {
         // SAFETY: `attempt` has stored a function of this type.
-        let f = unsafe { std::mem::transmute::<usize, fn() -> bool>(call) };
-        if errno::kept(|| outside(f)) {
+        let f = unsafe { std::mem::transmute::<usize, fn(Interrupted) -> bool>(call) };
+        if errno::kept(|| outside(|| f(interrupted))) {
             DONE.fetch_add(1, Ordering::Release);
         }
     }

@@ -46,6 +46,7 @@ mod users;
 use std::ffi::{CStr, c_int, c_long, c_void};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use super::busy;
 use super::ends;
 use super::errno::Errno;
 use super::life::since_boot;
@@ -57,7 +58,14 @@ use crate::host::{self, Hooks, Hosting, errno};
 
 /// Answers to libc calls on simulated threads, as far as the calls of native processes are answered too.
 pub(super) static ANSWERS: Hooks = Hooks {
-    monotonic_ns: || since_boot((context::ANSWERS.monotonic_ns)()),
+    monotonic_ns: || {
+        me().inspect(|me| busy::pay_for_reads(me));
+        since_boot((context::ANSWERS.monotonic_ns)())
+    },
+    realtime_ns: || {
+        me().inspect(|me| busy::pay_for_reads(me));
+        (context::ANSWERS.realtime_ns)()
+    },
     blocking_sleep: wait::sleep_ns,
     hosting: Some(&HOSTING),
     ..context::ANSWERS
@@ -71,9 +79,11 @@ static HOSTING: Hosting = Hosting {
     monotonic_ns: || {
         // A recorded run notes each read of the clock, which this path does not do.
         let mut world = context::try_current()?.world.try_borrow_mut().ok().filter(|w| !w.core.trace.records())?;
-        Some(context::read_clock(&mut world, |clock, now| {
-            (since_boot(clock.read_monotonic(now)), clock.steady_reads())
-        }))
+        context::read_clock(&mut world, |clock, now| {
+            // A thread that has read the clock so often may have to wait first.
+            let is_steady = clock.steady_reads() > 0;
+            is_steady.then(|| (since_boot(clock.read_monotonic(now)), clock.steady_reads()))
+        })
     },
     sleep_until: |wall_ns| {
         answer::<()>(|me| {
@@ -137,6 +147,7 @@ pub(super) fn answer_inline<R: Failing>(
     let call = || {
         let result = body(me);
         wait::let_woken_run(me);
+        busy::count_call(me);
         result
     };
     let result = host::outside(|| catch_unwind(AssertUnwindSafe(call))).unwrap_or_else(|_| panicked(me));
@@ -149,8 +160,11 @@ pub(super) fn answer_inline<R: Failing>(
 #[cold]
 fn panicked(me: &Thread) -> ! {
     let caught = take_panic();
-    context::current().fail(Cause::Panic { message: caught.message, site: caught.site }, Some(me.life.process));
-    me.stop()
+    let what = format!("it panicked in a call of libc: {}   {}", caught.message, caught.site);
+    host::outside(|| {
+        context::current().fail(Cause::Simulator { what }, Some(me.life.process));
+        me.stop()
+    })
 }
 
 /// Fails the run because the simulation does not support a call. The thread does not continue.
@@ -290,7 +304,7 @@ fn system_call(number: c_long, arguments: [usize; 6]) -> c_long {
             processors::get(me, thread, b, c as *mut libc::cpu_set_t).map(|bytes| bytes as c_long)
         }),
         libc::SYS_sched_yield => answer(|me| {
-            wait::yield_to_others(me);
+            busy::yield_to_others(me);
             Ok(0)
         }),
         // SAFETY: the caller keeps the contract of the system call.
@@ -317,7 +331,7 @@ fn unknown(me: &Thread, number: c_long) -> Result<c_long, Errno> {
         libc::SYS_kcmp,
     ];
     if number >= NEWER || PROBES.contains(&number) {
-        return Err(Errno(libc::ENOSYS));
+        return Err(Errno::refused(libc::ENOSYS, format!("system call {number}")));
     }
     refuse(me, &format!("`syscall` number {number}"))
 }

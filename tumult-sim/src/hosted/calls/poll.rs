@@ -128,7 +128,7 @@ fn wait_until(
     mut look: impl FnMut(&Thread, bool) -> c_int,
 ) -> Result<c_int, Errno> {
     if limit == Some(Duration::ZERO) {
-        return Ok(wait::glance(me, || Some(look(me, false)).filter(|n| *n > 0)).unwrap_or(0));
+        return Ok(crate::hosted::busy::poll(me, || Some(look(me, false)).filter(|n| *n > 0)).unwrap_or(0));
     }
     let found = wait::interruptible(me, why, limit, Interrupts::ByAny, |me| match look(me, true) {
         0 => None,

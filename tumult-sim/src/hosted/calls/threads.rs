@@ -121,7 +121,7 @@ libc_calls! {
 
     /// Lets other threads run first.
     fn sched_yield() -> c_int = |me| {
-        wait::yield_to_others(me);
+        crate::hosted::busy::yield_to_others(me);
         Ok::<_, Errno>(0)
     };
 }

@@ -12,10 +12,13 @@
 use std::arch::asm;
 use std::cell::Cell;
 
-use super::spins::allow_requests;
+use libc::ucontext_t;
+
+use super::steps::{register, while_suspended};
 use crate::base::{Counter, SUSPENSION, scale_draw};
 use crate::context::{self, Preempts};
 use crate::host::{self, errno};
+use crate::hosted::busy;
 use crate::hosted::life::Life;
 use crate::hosted::thread::{Thread, me};
 use crate::kernel::task::Schedule;
@@ -110,28 +113,37 @@ fn begin(me: &Thread) {
         }
         me.calls_left.set(NEVER);
         let name = process.name.to_string();
-        world.config().schedule != Schedule::Fifo && world.sites.suspends((me.life.process, &name))
+        let suspends = world.config().schedule != Schedule::Fifo && world.sites.suspends((me.life.process, &name));
+        if suspends {
+            let draw = |number| me.choices.draw(number, SLOT);
+            // Each further operation is half as likely. A suspension before an operation is mostly the same as one after
+            // the previous operation.
+            let left = 1 + draw(3).trailing_zeros();
+            // Here, outside of simulated code, no request of the watchdog can have begun other steps.
+            UNTIL.set((Until::Atomic { left, after: draw(4).is_multiple_of(4) }, STEPS));
+        }
+        suspends
     };
     if !errno::kept(|| host::outside(begins)) {
         return;
     }
-    let draw = |number| me.choices.draw(number, SLOT);
-    // Each further operation is half as likely. A suspension before an operation is mostly the same as one after the
-    // previous operation.
-    let left = 1 + draw(3).trailing_zeros();
-    UNTIL.set((Until::Atomic { left, after: draw(4).is_multiple_of(4) }, STEPS));
     host::has_called();
     // SAFETY: sets the trap flag, for which SIGTRAP has a handler.
     unsafe { asm!("pushfq; or dword ptr [rsp], 0x100; popfq") };
 }
 
-/// Handles a single step, after which the instruction at `at` is executed. Returns whether another step follows; `None`
-/// if the thread does not look for an atomic operation.
-pub(super) fn on_step(at: usize) -> Option<bool> {
+/// Returns whether the calling thread executes single steps for a suspension.
+pub(super) fn is_stepping() -> bool {
+    UNTIL.get().0 != Until::Now
+}
+
+/// Handles the moment before an instruction. Returns whether another step follows.
+pub(super) fn on_step(context: &ucontext_t) -> bool {
     let (until, steps) = UNTIL.get();
-    let me = me().filter(|_| until != Until::Now)?;
+    let (me, at) = (me().expect("only hosted threads are suspended"), register(context, libc::REG_RIP));
     let is_own = is_own(me, at);
-    let ends = steps.own == 0 || steps.all == 0 || !host::is_hosting() || host::has_called();
+    let is_spent = steps.own == 0 || steps.all == 0;
+    let ends = is_spent || !host::is_hosting() || host::has_called() || returns_from_handler(context);
     let next = match until {
         _ if ends => Until::Now,
         Until::Atomic { .. } if !is_own => until,
@@ -146,41 +158,37 @@ pub(super) fn on_step(at: usize) -> Option<bool> {
     let left = Steps { own: steps.own.saturating_sub(is_own.into()), all: steps.all.saturating_sub(1) };
     UNTIL.set((next, if begins { LAST_STEPS } else { left }));
     if ends && until == Until::End {
-        host::outside(|| {
-            allow_requests();
-            me.stop()
-        });
+        while_suspended(|| me.stop());
     }
-    Some(next != Until::Now)
+    next != Until::Now
 }
 
-/// Lets the other threads run, and returns the end of the next steps. Returns `None` if the thread is in a function of
-/// the simulation, or panics: then it holds a lock of std that the simulation uses too.
+/// Returns whether the next instruction is the system call that ends a signal handler, such as that of a raw system call.
+fn returns_from_handler(context: &ucontext_t) -> bool {
+    let at = register(context, libc::REG_RIP) as *const u8;
+    // SAFETY: the processor executes the instruction there next, and one that begins with 0x0f has a second byte.
+    register(context, libc::REG_RAX) == libc::SYS_rt_sigreturn as usize
+        && unsafe { at.read() == 0x0f && at.add(1).read() == 0x05 }
+}
+
+/// Lets the other threads run, and returns the end of the next steps. Returns `None` if the thread cannot be suspended here.
 fn suspend(me: &Thread) -> Option<Until> {
     let run = context::current();
-    if !run.preempts_now().at_atomics || run.world.try_borrow_mut().is_err() || std::thread::panicking() {
+    if !run.preempts_now().at_atomics || !busy::can_be_suspended() {
         return None;
     }
-    // A request for a search for spins may now interrupt the simulation, and begins other steps.
-    UNTIL.set((Until::Now, STEPS));
-    errno::kept(|| {
-        host::outside(|| {
-            allow_requests();
-            context::with(|w| w.point(SUSPENSION));
-            host::hide_time();
-            let preempts = run.preempts.replace(Preempts { at_atomics: false, ..run.preempts.get() });
-            me.lend(|| run_others(run, me.choices.below(0)));
-            run.preempts.set(preempts);
-            me.count_turn();
-        });
+    while_suspended(|| {
+        context::with(|w| w.point(SUSPENSION));
+        let preempts = run.preempts.replace(Preempts { at_atomics: false, ..run.preempts.get() });
+        me.lend(|| run_others(run, me.choices.below(0)));
+        run.preempts.set(preempts);
+        me.count_turn();
     });
-    // The simulation has called libc on this thread.
-    host::has_called();
     Some(if me.life.is_alive() { Until::Now } else { Until::End })
 }
 
 /// Returns whether the address is in the code of the program, not of a shared library.
-fn is_own(me: &Thread, at: usize) -> bool {
+pub(super) fn is_own(me: &Thread, at: usize) -> bool {
     unsafe extern "C" {
         // Symbols that the linker defines for the executable's code.
         static __executable_start: u8;

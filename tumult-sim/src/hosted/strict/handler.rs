@@ -15,8 +15,8 @@ pub(super) type OnSignal = unsafe extern "C" fn(c_int, *mut libc::siginfo_t, *mu
 pub(super) struct Handler {
     signal: c_int,
     flags: c_int,
-    /// Another signal, which is blocked while the handler runs; 0 for none.
-    blocked: c_int,
+    /// Signals that are blocked while the handler runs.
+    blocked: &'static [c_int],
     function: OnSignal,
     is_installed: AtomicBool,
     /// The previous action, while this one is installed. It is not on the heap, whose addresses would then depend on
@@ -32,12 +32,12 @@ impl Handler {
     pub(super) const fn new(signal: c_int, flags: c_int, function: OnSignal) -> Self {
         let flags = flags | libc::SA_SIGINFO | libc::SA_NODEFER;
         let before = UnsafeCell::new(MaybeUninit::zeroed());
-        Self { signal, flags, blocked: 0, function, is_installed: AtomicBool::new(false), before }
+        Self { signal, flags, blocked: &[], function, is_installed: AtomicBool::new(false), before }
     }
 
-    /// Blocks another signal while the handler runs.
-    pub(super) const fn blocking(mut self, signal: c_int) -> Self {
-        self.blocked = signal;
+    /// Blocks signals while the handler runs.
+    pub(super) const fn blocking(mut self, signals: &'static [c_int]) -> Self {
+        self.blocked = signals;
         self
     }
 
@@ -51,8 +51,8 @@ impl Handler {
         unsafe {
             (*action.as_mut_ptr()).sa_sigaction = self.function as usize;
             (*action.as_mut_ptr()).sa_flags = self.flags;
-            if self.blocked != 0 {
-                libc::sigaddset(&raw mut (*action.as_mut_ptr()).sa_mask, self.blocked);
+            for signal in self.blocked {
+                libc::sigaddset(&raw mut (*action.as_mut_ptr()).sa_mask, *signal);
             }
             real::sigaction(self.signal, ptr::null(), self.before.get().cast());
             real::sigaction(self.signal, action.as_ptr(), ptr::null_mut());

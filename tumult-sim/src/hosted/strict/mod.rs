@@ -20,6 +20,8 @@ mod handler;
 #[cfg(target_arch = "x86_64")]
 mod spins;
 #[cfg(target_arch = "x86_64")]
+mod steps;
+#[cfg(target_arch = "x86_64")]
 mod tsc;
 
 #[cfg(target_arch = "x86_64")]
@@ -34,11 +36,12 @@ pub(crate) use audit::{audit, can_be_undone};
 #[cfg(target_arch = "x86_64")]
 pub(super) fn begin() {
     if !is_off() {
+        spins::prepare();
         crate::host::audit::harmless(|| {
             calls::HANDLER.install();
             tsc::HANDLER.install();
-            spins::REQUESTED.install();
-            spins::STEPPED.install();
+            steps::REQUESTED.install();
+            steps::STEPPED.install();
             trap();
         });
     }
@@ -75,8 +78,8 @@ pub(super) fn end() {
         crate::host::audit::harmless(|| {
             tsc::release();
             calls::release();
-            spins::STEPPED.remove();
-            spins::REQUESTED.remove();
+            steps::STEPPED.remove();
+            steps::REQUESTED.remove();
             tsc::HANDLER.remove();
         });
         if !crate::host::audit::is_on() {
@@ -85,13 +88,15 @@ pub(super) fn end() {
     }
 }
 
-/// Lets the hosted thread of a kernel thread yield if it is spinning. Without traps, the signal has no effect.
+/// Lets the hosted thread of a kernel thread yield if it is spinning. Its turn has lasted for `intervals` of the watchdog,
+/// and `is_long` if that was a second of CPU time. Without traps, the signal has no effect.
 #[cfg(target_arch = "x86_64")]
-pub(super) fn look_for_spin(kernel_thread: i32) {
+pub(super) fn look_for_spin(kernel_thread: i32, intervals: u64, is_long: bool) {
+    spins::announce(intervals, is_long);
     #[expect(clippy::disallowed_methods, reason = "the real ID, for a real signal")]
     let process = std::process::id();
     // SAFETY: the signal is ignored unless its handler is installed.
-    unsafe { libc::syscall(libc::SYS_tgkill, process, kernel_thread, spins::REQUEST) };
+    unsafe { libc::syscall(libc::SYS_tgkill, process, kernel_thread, steps::REQUEST) };
 }
 
 #[cfg(target_arch = "x86_64")]
@@ -125,7 +130,7 @@ pub(super) const fn has_called(_: &super::thread::Thread) {}
 
 /// Does nothing.
 #[cfg(not(target_arch = "x86_64"))]
-pub(super) const fn look_for_spin(_: i32) {}
+pub(super) const fn look_for_spin(_: i32, _: u64, _: bool) {}
 
 /// Does nothing: other architectures have no traps.
 #[cfg(not(target_arch = "x86_64"))]

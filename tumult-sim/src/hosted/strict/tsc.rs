@@ -4,13 +4,13 @@
 use std::ffi::{c_int, c_void};
 
 use super::handler::Handler;
-use crate::host::{audit, hosting};
+use crate::host::{audit, hosting, real};
 use crate::hosted::thread::me;
 
 /// Replaces std's handler, which reports stack overflows. It uses the alternate stack like that one, so that a stack
-/// overflow is still reported. That stack is too small for the search for spins, which therefore waits.
+/// overflow is still reported. That stack is too small for the watchdog's signals, which therefore wait.
 pub(super) static HANDLER: Handler =
-    Handler::new(libc::SIGSEGV, libc::SA_ONSTACK, on_fault).blocking(super::spins::REQUEST);
+    Handler::new(libc::SIGSEGV, libc::SA_ONSTACK, on_fault).blocking(&[super::steps::REQUEST, real::INTERRUPT]);
 
 /// Traps the instructions on the calling kernel thread.
 pub(super) fn trap() {

@@ -26,6 +26,7 @@ use std::rc::Rc;
 
 use self::pthread::Origin;
 use self::switch::Context;
+use super::busy::Polling;
 use super::life::Life;
 use super::signals::{self, OfThread};
 use super::strict;
@@ -99,15 +100,7 @@ pub(crate) struct Thread {
     yields: Cell<(Time, u32)>,
     /// Number of times that it has yielded.
     pub(in crate::hosted) turns: Cell<u64>,
-    /// The turn after the last yield of a busy wait, and the duration of that wait so far in microseconds.
-    pub(in crate::hosted) busy: Cell<(u64, u64)>,
-    /// The turn after the last suspension for spinning, and the duration of that suspension in microseconds.
-    pub(in crate::hosted) spun: Cell<(u64, u64)>,
-    /// The loop without calls in which it was last found, the turn, and how often the process had read its clock; and
-    /// the CPU time at which it was found there first.
-    pub(in crate::hosted) found_in: Cell<((u64, u64, u64), i64)>,
-    /// Number of preemption points that it has passed since it last yielded.
-    gone_on: Cell<u32>,
+    pub(in crate::hosted) polling: Cell<Polling>,
     /// Whether it has read from a socket pair since its last wait. It may then be about to forward a signal
     /// notification.
     pub(in crate::hosted) heard: Cell<bool>,
@@ -197,10 +190,7 @@ impl Thread {
             alternate_stack: Cell::new(None),
             yields: Cell::new((Time::ZERO, 0)),
             turns: Cell::new(0),
-            busy: Cell::new((0, 0)),
-            spun: Cell::new((0, 0)),
-            found_in: Cell::new(((0, 0, 0), 0)),
-            gone_on: Cell::new(0),
+            polling: Cell::default(),
             heard: Cell::new(false),
             calls_left: Cell::new(strict::calls_before(life, number, choices)),
         })
@@ -245,7 +235,6 @@ impl Thread {
     /// Counts one more turn, which is charged as CPU time.
     pub(in crate::hosted) fn count_turn(&self) {
         self.turns.set(self.turns.get() + 1);
-        self.gone_on.set(0);
         self.life.turns.set(self.life.turns.get() + 1);
     }
 
@@ -295,12 +284,6 @@ impl Thread {
         n
     }
 
-    /// Counts a preemption point at which the thread continues, and returns their number since its last yield.
-    pub(in crate::hosted) fn goes_on(&self) -> u32 {
-        self.gone_on.set(self.gone_on.get() + 1);
-        self.gone_on.get()
-    }
-
     /// Returns the thread's name. Without one it is the beginning of the process's name, as in a real kernel.
     pub(in crate::hosted) fn shown_name(&self) -> String {
         let name = self.name.borrow();
@@ -325,14 +308,6 @@ impl Thread {
     pub(in crate::hosted) fn calls(&self, name: &'static CStr) {
         if let Some(turns) = self.watched.get() {
             turns.call(name);
-        }
-    }
-
-    /// Tells the watchdog that the thread has yielded, also if no other thread ran meanwhile.
-    pub(in crate::hosted) fn has_yielded(&self) {
-        if let Some(turns) = self.watched.get() {
-            turns.end();
-            turns.begin(self);
         }
     }
 

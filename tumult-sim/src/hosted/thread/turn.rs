@@ -10,6 +10,7 @@ use super::pthread::run_main;
 use super::{State, Thread};
 use crate::base::{Error, Kind};
 use crate::context::{self, waiter};
+use crate::hosted::busy;
 use crate::hosted::life::Life;
 use crate::kernel::task::Waiter;
 
@@ -49,6 +50,7 @@ impl Future for Turn {
         if thread.life.holds(thread.number, || waiter(cx.waker())) {
             return Poll::Pending;
         }
+        busy::begin_turn(thread);
         match thread.resume() {
             State::Leaving => {
                 thread.go_home();

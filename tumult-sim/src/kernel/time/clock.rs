@@ -110,6 +110,11 @@ impl Clock {
         (SPIN_READS - 1).saturating_sub(self.reads)
     }
 
+    /// Returns the number of reads since the process last yielded.
+    pub(crate) const fn reads(&self) -> u32 {
+        self.reads
+    }
+
     /// Counts `times` reads that a caller answered from a cached value.
     #[inline]
     pub(crate) fn was_read(&mut self, times: u32) {

@@ -53,6 +53,17 @@ impl World {
         Next::Poll(next.0)
     }
 
+    /// Does not count the current poll towards the limit of this instant, because its task lets time pass by itself.
+    #[inline]
+    pub(crate) fn exempt_poll(&mut self) {
+        self.polls_left = self.polls_left.saturating_add(1);
+    }
+
+    /// Lets the next poll at this instant exceed the limit.
+    pub(crate) fn stall(&mut self) {
+        self.polls_left = 0;
+    }
+
     /// Returns the step that precedes the next poll, if there is one.
     #[inline(never)]
     fn next_on_agenda(&mut self) -> Option<Next> {

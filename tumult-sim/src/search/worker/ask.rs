@@ -242,6 +242,12 @@ fn decode((how, code): (u8, i32)) -> Ending {
     }
 }
 
+/// Returns whether the description of a crash names a signal of the simulator's own traps, or one that the system or
+/// another program sends: SIGTRAP, SIGKILL, SIGTERM or SIGSYS.
+pub(in crate::search) fn is_killed_from_outside(how: &str) -> bool {
+    [5, 9, 15, 31].into_iter().any(|signal| how == killed(signal))
+}
+
 fn killed(signal: i32) -> String {
     format!("was killed by signal {signal}{}", signal_name(signal))
 }
@@ -249,6 +255,7 @@ fn killed(signal: i32) -> String {
 fn signal_name(signal: i32) -> &'static str {
     match signal {
         4 => " (illegal instruction)",
+        5 => " (trap)",
         6 => " (abort)",
         7 => " (bus error)",
         8 => " (arithmetic error)",

@@ -20,10 +20,10 @@ mod stub;
 mod wire;
 
 #[cfg(unix)]
-pub(super) use ask::{START, Worker};
+pub(super) use ask::{START, Worker, is_killed_from_outside};
 pub(super) use place::{Assignment, Duty, Place};
 #[cfg(unix)]
 pub(super) use serve::{assignment, is_worker, serve};
 #[cfg(not(unix))]
-pub(super) use stub::{START, Worker, assignment, is_worker, serve};
+pub(super) use stub::{START, Worker, assignment, is_killed_from_outside, is_worker, serve};
 pub(super) use wire::Order;

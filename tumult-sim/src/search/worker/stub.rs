@@ -33,3 +33,8 @@ pub(in crate::search) fn is_worker() -> bool {
 pub(in crate::search) fn serve(_: &Runner<'_>) -> ! {
     std::process::exit(1)
 }
+
+/// Returns false, as no run has a process of its own.
+pub(in crate::search) const fn is_killed_from_outside(_: &str) -> bool {
+    false
+}

@@ -33,6 +33,7 @@ enum CauseWire {
     Nondeterminism { what: String },
     Crashed { how: String, said: String },
     Hung { patience: Duration, said: String },
+    Simulator { what: String },
     Setup { message: String },
 }
 
@@ -106,6 +107,7 @@ impl From<&Cause> for CauseWire {
             Cause::Nondeterminism { what } => Self::Nondeterminism { what },
             Cause::Crashed { how, said } => Self::Crashed { how, said },
             Cause::Hung { patience, said } => Self::Hung { patience, said },
+            Cause::Simulator { what } => Self::Simulator { what },
             Cause::Setup { message } => Self::Setup { message },
         }
     }
@@ -130,6 +132,7 @@ impl From<CauseWire> for Cause {
             CauseWire::Nondeterminism { what } => Self::Nondeterminism { what },
             CauseWire::Crashed { how, said } => Self::Crashed { how, said },
             CauseWire::Hung { patience, said } => Self::Hung { patience, said },
+            CauseWire::Simulator { what } => Self::Simulator { what },
             CauseWire::Setup { message } => Self::Setup { message },
         }
     }
