@@ -1,13 +1,12 @@
 #!/usr/bin/env bash
 # Checks the published packages as their users meet them: the licences and sources of all dependencies, the public API
-# compared with a revision (default: main), the oldest supported Rust, and the oldest dependencies that the libraries
+# compared with revisions (default: main), the oldest supported Rust, and the oldest dependencies that the libraries
 # allow.
 #
 # The script installs the tools that are missing.
 # Advisories need a database from the network: `cargo deny check advisories`.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-revision=${1:-main}
 libraries=(tumult-macros tumult-check tumult-sim)
 
 if ! cargo deny --version >/dev/null 2>&1; then
@@ -15,20 +14,24 @@ if ! cargo deny --version >/dev/null 2>&1; then
 fi
 cargo deny check bans licenses sources
 
-if ! git rev-parse --quiet --verify "$revision^{commit}" >/dev/null; then
-  echo "skipped: this clone lacks the revision $revision, with which the public API is compared"
-elif ! cargo semver-checks --version >/dev/null 2>&1; then
+if ! cargo semver-checks --version >/dev/null 2>&1; then
   # It is built from its source, so it is kept outside the target folder. Optimising it would take ten more minutes.
   tools=${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/tumult-tools
   PATH=$tools/bin:$PATH
   env -u CARGO_TARGET_DIR -u RUSTFLAGS cargo install --quiet --locked --debug --root "$tools" cargo-semver-checks@0.51.0 \
     --config 'profile.dev.package."*".opt-level=0' --config profile.dev.debug=false
 fi
-# Macros have no signatures to compare.
-for library in tumult-sim tumult-check; do
-  if git cat-file -e "$revision:$library/Cargo.toml" 2>/dev/null; then
-    cargo semver-checks --baseline-rev "$revision" --package "$library"
+for revision in "${@:-main}"; do
+  if ! git rev-parse --quiet --verify "$revision^{commit}" >/dev/null; then
+    echo "skipped: this clone lacks the revision $revision, with which the public API is compared"
+    continue
   fi
+  # Macros have no signatures to compare.
+  for library in tumult-sim tumult-check; do
+    if git cat-file -e "$revision:$library/Cargo.toml" 2>/dev/null; then
+      cargo semver-checks --baseline-rev "$revision" --package "$library"
+    fi
+  done
 done
 
 oldest=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)
