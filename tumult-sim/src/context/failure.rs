@@ -346,9 +346,8 @@ impl fmt::Display for Failure {
                 table(f, tasks)
             }
             Cause::Stall { polls, tasks } => {
-                // The task that has exceeded the limit is ready.
-                let is_thread = |task: &TaskRow| task.ready && task.thread.is_some();
-                if tasks.iter().any(|task| Some(&task.process) == self.process.as_ref() && is_thread(task)) {
+                let is_main_thread = |task: &&TaskRow| task.wait_of_main_thread().is_some();
+                if tasks.iter().filter(is_main_thread).any(|task| Some(&task.process) == self.process.as_ref()) {
                     write!(f, "stall: {} is busy without ever waiting", self.process.as_deref().unwrap_or_default())?;
                 } else {
                     write!(f, "stall: {polls} polls without progress of virtual time")?;

@@ -74,6 +74,8 @@ impl Instruction {
                 return Some(Self::default());
             }
             Opcode::RDRAND | Opcode::RDSEED | Opcode::PUSHF | Opcode::POPF | Opcode::INT => return None,
+            // With the prefix `rep`, each of these is a loop without a branch.
+            Opcode::MOVS | Opcode::STOS | Opcode::LODS | Opcode::SCAS | Opcode::CMPS => return None,
             // SAFETY: the first word of a thread's control block contains its own address.
             _ if decoded.prefixes.fs() => unsafe { asm!("mov {}, fs:0", out(reg) visitor.base) },
             _ => {}
