@@ -28,7 +28,9 @@ use crate::base::{Error, Kind};
 
 /// Real libc functions on which the threads of unmodified programs are built.
 pub(crate) mod reals {
-    pub(crate) use super::interrupt::{INTERRUPT, Interrupted, call_on, libc_code};
+    #[cfg(all(hosts_programs, target_arch = "x86_64"))]
+    pub(crate) use super::interrupt::INTERRUPT;
+    pub(crate) use super::interrupt::{Interrupted, call_on, libc_code};
     pub(crate) use super::objects::executable_object;
     pub(crate) use super::pthread::sigaction;
     pub(crate) use super::pthread::{

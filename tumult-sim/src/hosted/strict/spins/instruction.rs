@@ -73,9 +73,7 @@ impl Instruction {
             Opcode::ENDBR64 | Opcode::VZEROUPPER | Opcode::PREFETCH0 | Opcode::PREFETCH1 => {
                 return Some(Self::default());
             }
-            Opcode::RDRAND | Opcode::RDSEED | Opcode::PUSHF | Opcode::POPF | Opcode::INT => return None,
-            // With the prefix `rep`, each of these is a loop without a branch.
-            Opcode::MOVS | Opcode::STOS | Opcode::LODS | Opcode::SCAS | Opcode::CMPS => return None,
+            opcode if has_hidden_effects(opcode) => return None,
             // SAFETY: the first word of a thread's control block contains its own address.
             _ if decoded.prefixes.fs() => unsafe { asm!("mov {}, fs:0", out(reg) visitor.base) },
             _ => {}
@@ -105,6 +103,13 @@ unsafe fn decode_at(at: usize) -> Option<(x86::Instruction, usize)> {
     let bytes = unsafe { std::slice::from_raw_parts(at as *const u8, LONGEST) };
     let decoded = InstDecoder::default().decode_slice(bytes).ok()?;
     Some((decoded, at + decoded.len().to_const() as usize))
+}
+
+/// Returns whether an instruction does more than its operands show: it draws random numbers, uses the trap flag, or is a
+/// loop without a branch, with the prefix `rep`.
+fn has_hidden_effects(opcode: Opcode) -> bool {
+    use Opcode::{CMPS, INT, LODS, MOVS, POPF, PUSHF, RDRAND, RDSEED, SCAS, STOS};
+    matches!(opcode, RDRAND | RDSEED | PUSHF | POPF | INT | MOVS | STOS | LODS | SCAS | CMPS)
 }
 
 /// Returns whether the instruction only copies its second operand to the first one. The decoder counts the first one as an
