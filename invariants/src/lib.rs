@@ -42,7 +42,7 @@
 //! tells whether a failure is metastable.
 //!
 //! The states are independent of the model that reports to them. [`Status`] and its [declared](Status::may_become)
-//! transitions come from the specification, so a model with wrong transitions is detected.
+//! transitions are declared here, not in the model, so a model with wrong transitions is detected.
 
 mod attempts;
 mod audit;

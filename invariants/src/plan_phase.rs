@@ -1,4 +1,4 @@
-//! The phases of a rollout plan, and the transitions between them that the specification declares.
+//! The phases of a rollout plan, and the permitted transitions between them.
 
 use std::fmt;
 
@@ -34,7 +34,7 @@ impl PlanPhase {
         matches!(self, Self::Completed | Self::Cancelled | Self::RolledBack)
     }
 
-    /// Returns whether the specification declares the transition from this phase to `to`.
+    /// Returns whether the transition from this phase to `to` is permitted.
     pub fn may_become(self, to: Self) -> bool {
         use PlanPhase::{Active, Cancelled, Completed, Draft, Paused, Published, RolledBack};
         match self {

@@ -23,7 +23,7 @@ impl Status {
     /// All statuses.
     pub const ALL: [Self; 5] = [Self::Leased, Self::InProgress, Self::Committed, Self::Done, Self::Aborted];
 
-    /// Returns whether the specification declares this transition. The declared ones are LEASED → `IN_PROGRESS` →
+    /// Returns whether this transition is declared. The declared ones are LEASED → `IN_PROGRESS` →
     /// COMMITTED → DONE, and LEASED or `IN_PROGRESS` → ABORTED.
     pub const fn may_become(self, to: Self) -> bool {
         use Status::{Aborted, Committed, Done, InProgress, Leased};

@@ -86,7 +86,7 @@ fn campaign(args: &Args, scenarios: &[Scenario]) -> Result<bool, String> {
 
     let folder = write(args.seed, &legacy, &fixed)?;
     let outcomes = fixed.outcomes(Mode::Fixed);
-    // The measurement always includes the three scenarios of its source.
+    // The measurement always includes the three `DiRT` scenarios.
     let mut before = legacy.outcomes(Mode::Legacy);
     before.retain(|outcome| scenarios.contains(&outcome.scenario));
     artifacts::print(table(&before, &outcomes))?;

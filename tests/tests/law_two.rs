@@ -1,4 +1,4 @@
-//! Law 2: every random draw has a key that names its purpose. An unrelated fault therefore changes neither the fate of
+//! Every random draw has a key that names its purpose. An unrelated fault therefore changes neither the fate of
 //! message `n` on an unaffected link nor the priority of wake `n` of a task.
 
 use std::collections::BTreeMap;

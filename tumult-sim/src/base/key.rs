@@ -1,5 +1,5 @@
-//! Keys for random decisions. Each decision is keyed by its purpose, never by the moment at which it is drawn ("law
-//! 2"). So an additional decision does not change the others.
+//! Keys for random decisions. Each decision is keyed by its purpose, never by the moment at which it is drawn.
+//! So an additional decision does not change the others.
 //!
 //! A [`Key`] is derived from the seed by a path of stable names. The derivation function is ChaCha8: the parent is the
 //! ChaCha key, the hash of the name is the stream number, and the first 32 bytes of output are the child. A key

@@ -1,4 +1,4 @@
-//! Converts a journal into flat `resilience.*` attributes, with the names of the lifecycle's specification.
+//! Converts a journal into flat `resilience.*` attributes, such as those that `cargo tumult export` sends.
 //!
 //! Baseline and during are measured for each probe, so their attributes carry the probe's name. The attributes of post
 //! exist once for all probes together and once for each probe. Values that are absent in the journal have no attribute.

@@ -1,5 +1,4 @@
-//! A journal with all fields set, for tests. It uses the example figures of the lifecycle's specification where they
-//! exist.
+//! A journal with all fields set, for tests.
 
 use super::*;
 use crate::base::{Seed, Time};

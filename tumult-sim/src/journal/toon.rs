@@ -1,4 +1,4 @@
-//! Serializes journals as TOON, the format in which the lifecycle's specification writes them.
+//! Serializes journals as TOON, a compact text form of JSON's data model.
 //!
 //! The `serde_toon` crate is tested with the fixtures of the format's specification. In addition, each journal is read
 //! back after it was serialized, and rejected if it differs.

@@ -243,7 +243,7 @@ words! {
 mod tests {
     use super::*;
 
-    /// Checks the spellings of the specification against serde and `Display`.
+    /// Checks that serde and `Display` write these words.
     fn spelled<T: Serialize + Copy + fmt::Display>(all: &[T], words: &[&str]) {
         let json: Vec<String> = all.iter().map(|w| serde_json::to_string(w).unwrap().replace('"', "")).collect();
         let display: Vec<String> = all.iter().map(ToString::to_string).collect();
@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_spelled_as_in_the_specification() {
+    fn values_keep_their_stored_spellings() {
         spelled(Outcome::ALL, &["no_impact", "degraded", "partial_outage", "full_outage"]);
         spelled(Status::ALL, &["completed", "deviated", "failed", "aborted", "interrupted"]);
         spelled(Shape::ALL, &["none", "graceful", "catastrophic"]);

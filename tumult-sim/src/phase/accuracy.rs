@@ -23,7 +23,7 @@ pub(super) struct Actual {
     pub(super) data_loss: Option<bool>,
 }
 
-/// Estimate accuracy (lifecycle specification, "Analysis"): 0.4·(1 − |Δoutcome|/3) +
+/// Estimate accuracy: 0.4·(1 − |Δoutcome|/3) +
 /// 0.3·(1 − min(1, |Δrecovery| / max(expected, actual))) + 0.2·(1 − |Δdegradation|) + 0.1·\[data loss as predicted\].
 ///
 /// A term that was not predicted, or whose actual value is unknown, is left out.

@@ -90,7 +90,7 @@ mod tests {
         post: PostRecord,
     }
 
-    /// All phases over one probe: 120 s with the mean and the deviation of the specification's example, 60 s of
+    /// All phases over one probe: 120 s with the mean 45.2 and the deviation 3.8, 60 s of
     /// `under_fault`, and 120 s of which the first `bad` samples are outside the thresholds.
     fn run(under_fault: impl Fn(usize) -> Option<f64>, bad: usize) -> Run {
         let probe = Probe::new("latency", Unit::Milliseconds, Duration::from_secs(1));
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn analysis_matches_the_example_of_the_specification() {
+    fn analysis_matches_the_worked_example() {
         let run = run(|i| Some(if i == 30 { 198.4 } else { 60.0 }), 2);
         let estimate = Estimate::no_impact().recovery_s(4.0).degradation(0.15).data_loss(false);
         let a = analysis(&run, Some(&estimate), &VerifyRecord::watching(["INV_001", "INV_002"]));

@@ -7,8 +7,8 @@ const VARIATION_MAX: f64 = 0.5;
 /// Range above which a baseline has spikes, as a multiple of the median.
 const RANGE_MEDIANS_MAX: f64 = 10.0;
 
-/// Returns the reasons why a baseline is anomalous, or an empty list if it is not (lifecycle specification,
-/// "Baseline"): n < `min_samples`, or σ / |mean| > 0.5, or max − min > 10 · |median|.
+/// Returns the reasons why a baseline is anomalous, or an empty list if it is not:
+/// n < `min_samples`, or σ / |mean| > 0.5, or max − min > 10 · |median|.
 ///
 /// The mean and the median enter as magnitudes, so that a gauge with negative values is judged like its mirror image.
 /// If they are 0, any variation is anomalous, and a constant 0 is not.

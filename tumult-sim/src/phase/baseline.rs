@@ -85,15 +85,15 @@ mod tests {
         Probe::new("latency", Unit::Milliseconds, Duration::from_secs(1))
     }
 
-    /// 60 samples of 41.4 and 60 of 49.0 have the mean 45.2 and the deviation 3.8 of the specification's example.
-    fn spec_samples() -> impl Iterator<Item = Option<f64>> {
+    /// 60 samples of 41.4 and 60 of 49.0 have the mean 45.2 and the deviation 3.8.
+    fn example_samples() -> impl Iterator<Item = Option<f64>> {
         (0..120).map(|i| Some(if i % 2 == 0 { 41.4 } else { 49.0 }))
     }
 
     #[test]
-    fn baseline_matches_the_example_of_the_specification() {
+    fn baseline_matches_the_worked_example() {
         let warm_up = std::iter::repeat_n(Some(900.0), 10);
-        let b = BaselineRules::default().probe(&latency(), &each_second(warm_up.chain(spec_samples())), 10);
+        let b = BaselineRules::default().probe(&latency(), &each_second(warm_up.chain(example_samples())), 10);
         assert_eq!((b.samples, b.warmup_samples, b.failed_samples, b.interval_s), (120, 10, 0, 1.0));
         assert_eq!((b.method, b.unit, b.anomalous), (MethodName::MeanStddev, Unit::Milliseconds, false));
         for (figure, expected) in [
@@ -111,7 +111,7 @@ mod tests {
 
     #[test]
     fn failed_samples_are_counted_and_do_not_enter_the_figures() {
-        let b = BaselineRules::default().probe(&latency(), &each_second(spec_samples().chain([None, None])), 0);
+        let b = BaselineRules::default().probe(&latency(), &each_second(example_samples().chain([None, None])), 0);
         assert_eq!((b.samples, b.failed_samples, b.anomalous), (122, 2, false));
         assert!((b.mean.unwrap() - 45.2).abs() < 1e-9);
     }
@@ -127,7 +127,7 @@ mod tests {
 
     #[test]
     fn one_anomalous_probe_marks_the_baseline_and_aborts_if_configured() {
-        let (calm, short) = (each_second(spec_samples()), each_second([1.0]));
+        let (calm, short) = (each_second(example_samples()), each_second([1.0]));
         let (probe, rules) = (latency(), BaselineRules::default());
         let abort = BaselineRules { on_anomaly: OnAnomaly::Abort, ..rules };
         let good = rules.all([(&probe, &calm, 0)]);

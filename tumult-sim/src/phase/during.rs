@@ -12,7 +12,7 @@ pub(crate) struct FaultWindow {
     pub(crate) until: Time,
 }
 
-/// Returns the record of one probe (lifecycle specification, "During"). The onset is the first sample outside the
+/// Returns the record of one probe. The onset is the first sample outside the
 /// thresholds after the first fault became active. The peak is the greatest |x − mean|; its percentage is 100 times the
 /// peak divided by the mean.
 ///
@@ -88,7 +88,7 @@ mod tests {
         Probe::new("latency", Unit::Milliseconds, Duration::from_secs(1))
     }
 
-    /// Mean 45.2 and deviation 3.8, as in the specification's example: the normal range is 37.6 to 52.8.
+    /// Mean 45.2 and deviation 3.8: the normal range is 37.6 to 52.8.
     fn baseline() -> ProbeBaseline {
         let samples = (0..120).map(|i| if i % 2 == 0 { 41.4 } else { 49.0 });
         BaselineRules::default().probe(&probe(), &each_second(samples), 0)
@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn peak_matches_the_example_of_the_specification() {
+    fn peak_matches_the_worked_example() {
         let curve = [45.0, 50.0, 60.0, 100.0, 150.0, 198.4, 150.0, 198.4, 100.0, 50.0];
         let d = observe(&probe(), &baseline(), &each_second(curve), Some(fault(1, 10)), EPOCH);
         assert_eq!(d.peak_value, Some(198.4));

@@ -3,7 +3,7 @@
 use super::statistics::Summary;
 use crate::journal::{Bounds, MethodName};
 
-/// Derives a probe's thresholds from its baseline (lifecycle specification, "Baseline"). Both bounds are inclusive.
+/// Derives a probe's thresholds from its baseline. Both bounds are inclusive.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Method {
     /// 0 ..= p95 × 1.2.
@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn thresholds_match_the_example_of_the_specification() {
+    fn thresholds_match_the_worked_example() {
         let summary = Summary { mean: 45.2, stddev: 3.8, p95: 52.3, ..Summary::of([45.2]).unwrap() };
         let Bounds { lower, upper } = Method::MeanStddev { n: Method::STDDEVS }.bounds(&summary);
         assert!((lower.unwrap() - 37.6).abs() < 1e-9 && (upper.unwrap() - 52.8).abs() < 1e-9);

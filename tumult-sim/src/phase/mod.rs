@@ -1,8 +1,7 @@
 //! The six phases of an experiment. An [`Experiment`] declares it and `pipeline` drives a simulation through it. The
 //! other modules are pure functions that turn samples into journal records.
 //!
-//! The lifecycle specification defines the figures. Each function quotes its formula, and tests compare each one with
-//! numbers calculated by hand.
+//! Each function states the formula of its figure, and tests compare it with a worked example.
 //!
 //! | phase | items |
 //! |---|---|

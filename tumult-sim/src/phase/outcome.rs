@@ -44,7 +44,7 @@ fn availability(sampled: &[(&Probe, &Series)]) -> Option<f64> {
     (n > 0).then(|| sum / n as f64)
 }
 
-/// Whether 10 consecutive samples have no success (lifecycle specification, "During"). With several probes, the 10
+/// Whether 10 consecutive samples have no success. With several probes, the 10
 /// samples are from one probe, and no other probe may have a success in the same time: a system that still serves
 /// requests is not in full outage.
 fn full_outage(sampled: &[(&Probe, &Series)]) -> bool {

@@ -27,7 +27,7 @@ pub(crate) struct DataChecks {
 }
 
 impl PostRules {
-    /// Returns the recovery of one probe (lifecycle specification, "Post"). The probe recovers at the first sample of
+    /// Returns the recovery of one probe. The probe recovers at the first sample of
     /// the first 10 consecutive samples within the thresholds (10 is the default of `recovered_samples`). The duration
     /// is the time from the start of the rollback to that sample.
     ///
@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn compliance_matches_the_example_of_the_specification() {
+    fn compliance_matches_the_worked_example() {
         let record = all(vec![post(&[198.4], back_after(2))]);
         assert_eq!((record.samples_within_threshold, record.recovery_samples), (118, 120));
         assert_eq!(format!("{:.3}", record.compliance_ratio.unwrap()), "0.983");

@@ -25,7 +25,7 @@ const CAP_VIOLATED: f64 = 0.5;
 const RECOVERY_TARGETS_MAX: f64 = 4.0;
 
 impl Scored {
-    /// Returns the score and its terms (lifecycle specification, "Analysis"): 0.30·(invariants held / checked) +
+    /// Returns the score and its terms: 0.30·(invariants held / checked) +
     /// 0.25·recovery + 0.25·availability during the fault + 0.20·compliance ratio, at most 0.50 if an invariant was
     /// violated. A term without data is left out; without any terms there is no score.
     pub(super) fn score(&self) -> (Option<f64>, Vec<ScoreTerm>) {

@@ -11,7 +11,7 @@ const CLIFF_SAMPLES: usize = 3;
 /// Part of the peak's deviation above which a catastrophic degradation stays.
 const CLIFF_KEEPS: f64 = 0.8;
 
-/// Returns the shape of the degradation after an onset (lifecycle specification, "During"). It is catastrophic if at
+/// Returns the shape of the degradation after an onset. It is catastrophic if at
 /// least 80 % of the rise from threshold to peak happens within two samples of the onset *and* the samples then stay
 /// within 20 % of the peak for at least half the fault; otherwise it is graceful. Without a breach there is no shape.
 ///

@@ -56,14 +56,14 @@ pub(super) fn mean(values: &[f64]) -> Option<f64> {
     Some(first + values.iter().map(|x| x - first).sum::<f64>() / values.len() as f64)
 }
 
-/// Returns the standard deviation of the population: √(Σ(x − mean)² / n), without Bessel's correction (lifecycle
-/// specification, "Baseline": the samples are the whole population, not a draw from a larger one).
+/// Returns the standard deviation of the population: √(Σ(x − mean)² / n), without Bessel's correction, because
+/// the samples are the whole population, not a draw from a larger one.
 fn stddev(values: &[f64], mean: f64) -> f64 {
     libm::sqrt(values.iter().map(|x| (x - mean) * (x - mean)).sum::<f64>() / values.len() as f64)
 }
 
-/// Returns the `p`th percentile of `sorted`: the value at rank p/100·(n − 1), interpolated linearly (lifecycle
-/// specification, "Baseline"; type 7 of Hyndman and Fan 1996, "Sample Quantiles in Statistical Packages").
+/// Returns the `p`th percentile of `sorted`: the value at rank p/100·(n − 1), interpolated linearly (type 7 of
+/// Hyndman and Fan 1996, "Sample Quantiles in Statistical Packages").
 ///
 /// Returns `None` without samples. `p` must be within 0..=100.
 pub(super) fn percentile(sorted: &[f64], p: f64) -> Option<f64> {

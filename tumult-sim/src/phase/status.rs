@@ -19,7 +19,7 @@ pub(crate) struct Facts {
 }
 
 impl Facts {
-    /// Returns the status (lifecycle specification, "Analysis"): aborted if a hypothesis failed before the fault;
+    /// Returns the status: aborted if a hypothesis failed before the fault;
     /// failed if an action failed; deviated if a hypothesis or an invariant was violated; otherwise completed, or
     /// interrupted if the run was stopped early. `interrupted` ranks last, because findings from before the stop remain
     /// valid.

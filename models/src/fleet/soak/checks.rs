@@ -9,7 +9,7 @@ use super::round::ROUNDS_A_DAY;
 
 /// Number of days after which the checkpoint with two of the checks takes place.
 const WEEK: usize = 7;
-/// Number of days for which the source of the thresholds is written.
+/// Number of days for which the thresholds are stated.
 const MONTH: usize = 30;
 const STARTS_WITHIN: Duration = Duration::from_secs(10);
 pub(super) const FLEET: usize = 100;

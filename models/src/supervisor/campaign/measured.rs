@@ -1,8 +1,8 @@
-//! The three `DiRT` scenarios as the source measured them: one after the other, in one run of the `legacy` system.
+//! The three `DiRT` scenarios as they ran on the real system: one after the other, in one run of the `legacy` system.
 //!
-//! The runner of the source has one thread. It reports the length of a scenario as its recovery time, and most of that
-//! length consists of fixed waits. Each wait is a constant here. The waits are inferred from the times that the source
-//! reports, so the lengths are no independent results; the number of restarts is one.
+//! The real runner has one thread. It reports the length of a scenario as its recovery time, and most of that
+//! length consists of fixed waits. Each wait is a constant here. The waits are inferred from the times of the real
+//! run, so the lengths are no independent results; the number of restarts is one.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -94,7 +94,7 @@ pub fn measure(seed: u64, check_every: Duration) -> Measured {
         let collector = Collector::new(x, &system);
         runner(x, &collector, &lengths, &total);
         x.baseline(5 * SECOND).during(240 * SECOND);
-        x.estimate(Estimate::no_impact().because("the source expects that the watchdog restarts the kernels"));
+        x.estimate(Estimate::no_impact().because("the watchdog is expected to restart the kernels"));
         let (record, collected) = (system.observers().record.clone(), collector.collected);
         move || (lengths.get(), total.get(), record.get(), collected.get())
     });
@@ -145,7 +145,7 @@ async fn snapshot(thread: &Thread, collector: &Collector) {
     collector.take();
 }
 
-/// Begins the faults of a scenario, with the waits of the source.
+/// Begins the faults of a scenario, with the waits of the real runner.
 async fn inject(scenario: Scenario, thread: &Thread) {
     match scenario {
         Scenario::Dirt01 => {

@@ -2,7 +2,7 @@
 //!
 //! Each run is an experiment of six phases with an estimate. The recovery time is that of phase POST: from the start of
 //! the rollback to the first of ten consecutive healthy samples. The three `DiRT` scenarios of the `legacy` system are
-//! repeated as the source measured them ([`measure`]).
+//! repeated as they ran on the real system ([`measure`]).
 //!
 //! ```
 //! use tumult_models::supervisor::Mode;

@@ -36,7 +36,7 @@ impl Outcome {
         }
     }
 
-    /// Returns the results of the measured scenarios. Their recovery time is their length, as in the source.
+    /// Returns the results of the measured scenarios. Their recovery time is their length, as in the real run.
     pub fn measured(measured: &Measured) -> Vec<Self> {
         let of = |(scenario, _, length): &(Scenario, Time, Duration)| Self {
             scenario: *scenario,

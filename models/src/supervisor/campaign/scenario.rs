@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tumult_sim::phase::Estimate;
 
-/// A scenario. The names are those of the source: disaster recovery tests (DiRT), failures under load (FIT), and checks
+/// A scenario. The names stand for disaster recovery tests (DiRT), failures under load (FIT), and checks
 /// of consistency as Jepsen makes them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Scenario {

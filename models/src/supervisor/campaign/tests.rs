@@ -1,4 +1,4 @@
-//! Tests of the scenarios: the figures of the source, the repairs, and each guard that the checkers need.
+//! Tests of the scenarios: the figures of the real run, the repairs, and each guard that the checkers need.
 
 use std::time::Duration;
 
