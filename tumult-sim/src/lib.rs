@@ -1,5 +1,55 @@
 //! Deterministic simulation testing: runs a distributed system in virtual time and replays any failure from its seed.
 //!
+//! A [`Sim`] contains processes on separate machines, their network, disks and clocks, and the [`Fault`]s that they
+//! meet. A process is an unmodified program, or a model that uses the sockets and timers of this crate.
+//!
+//! # Test a tokio service
+//!
+//! With the feature `tokio`, on Linux with glibc, `process::tokio` runs an async function unchanged. This client gets
+//! its answer although packets are lost and the server is down for three seconds:
+//!
+//! ```
+//! # #[cfg(all(feature = "tokio", target_os = "linux", target_env = "gnu"))] {
+//! use std::io;
+//! use std::time::Duration;
+//! use tokio::io::{AsyncReadExt, AsyncWriteExt};
+//! use tokio::net::{TcpListener, TcpStream};
+//! use tokio::time::sleep;
+//! use tumult_sim::{Fault, Sim, process};
+//!
+//! async fn serve() -> io::Result<()> {
+//!     let listener = TcpListener::bind("0.0.0.0:80").await?;
+//!     loop {
+//!         let (mut stream, _) = listener.accept().await?;
+//!         stream.write_u8(42).await?;
+//!     }
+//! }
+//!
+//! async fn request() -> io::Result<u8> {
+//!     loop {
+//!         match TcpStream::connect("server:80").await {
+//!             Ok(mut stream) => return stream.read_u8().await,
+//!             Err(_) => sleep(Duration::from_millis(100)).await,
+//!         }
+//!     }
+//! }
+//!
+//! let mut sim = Sim::new(0x5eed);
+//! let server = sim.process("server", process::tokio(serve));
+//! let client = sim.client("client", process::tokio(async || request().await.unwrap()));
+//! sim.link(client, server).loss(0.1);
+//! sim.fault(Fault::kill(server).lasting(Duration::from_secs(3)));
+//!
+//! let report = sim.run();
+//! assert_eq!(report.output::<u8>(client), Some(&42));
+//! assert!(report.ended_at().as_secs_f64() > 3.0); // virtual time
+//! # }
+//! ```
+//!
+//! # Test a model
+//!
+//! Native processes use [`net`], [`disk`], [`time`] and [`task`]. They run on every platform, and are the fastest:
+//!
 //! ```
 //! use std::time::Duration;
 //! use tumult_sim::{Fault, Sim, net::rpc};
@@ -17,8 +67,13 @@
 //! assert!(sim.run().ended_at().as_secs_f64() > 0.3);
 //! ```
 //!
+//! # Run many seeds
+//!
 //! In your own crate, a test is a function `#[tumult_sim::test(seeds = 500)] fn name(sim: &mut Sim)`. It runs once for
-//! each seed. The report of a failing seed contains the command that replays it.
+//! each seed, and each seed draws other latencies, losses and orders of tasks. The report of a failing seed explains the
+//! cause, and contains the command that replays the run. [`test`](macro@test) lists the options.
+//!
+//! # Modules
 //!
 //! | module | contents |
 //! |---|---|
@@ -35,15 +90,18 @@
 //! | [`trace`] | the events of a run, and their hash |
 //! | [`collections`] | maps and sets whose iteration order is the same in every run |
 //!
-//! Feature `host` (default): on Linux with glibc, the simulation answers libc calls for the time and for entropy
-//! (`Instant::now()`, `rand`, the keys of `HashMap`) that simulated code makes. On other platforms it has no effect.
+//! # Features
 //!
-//! Feature `hosting`: processes can run unmodified programs, see [`process::program`]. Feature `tokio` includes it and
-//! adds processes that run on a tokio runtime.
-//!
-//! Feature `check`: [`Sim`] records histories of clients and checks them for linearizability and transaction isolation.
-//!
-//! Feature `toon`: journals are also written as TOON. Feature `regex`: hypotheses can match text against a pattern.
+//! | feature | effect |
+//! |---|---|
+//! | `host` (default) | on Linux with glibc, simulates libc's time and entropy: `Instant::now()`, `rand`, `HashMap` |
+//! | `hosting` | runs unmodified programs: [`process::program`] |
+//! | `tokio` | includes `hosting`, adds `process::tokio`, and implements tokio's I/O traits for streams |
+//! | `futures-io` | implements the I/O traits of futures-io for streams |
+//! | `check` | records histories of clients, and checks them for linearizability and transaction isolation |
+//! | `proptest` | draws workloads from proptest strategies |
+//! | `regex` | lets hypotheses match text against a pattern |
+//! | `toon` | also writes journals as TOON |
 
 #![cfg_attr(
     not(all(hosts_programs, target_arch = "x86_64")),
