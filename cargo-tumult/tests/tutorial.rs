@@ -18,8 +18,16 @@ enum Step {
     Run(Vec<String>),
     /// The expected output of the last command: these lines in this order, possibly with others between them.
     Printed(Vec<String>),
-    /// A file that is replaced, or a text that is appended to it.
-    Write { file: String, text: String, is_added: bool },
+    /// A text for a file.
+    Write { file: String, text: String, edit: Edit },
+}
+
+/// The way in which a text gets into its file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Edit {
+    Create,
+    Replace,
+    Append,
 }
 
 /// Returns the code blocks of a page. The line above a file's block contains its path, as the last text in backquotes.
@@ -36,9 +44,11 @@ fn steps(page: &str) -> Vec<Step> {
             _ => {
                 let said = above.trim_end().lines().last().unwrap_or_default();
                 let file = said.rsplit('`').nth(1).unwrap_or_else(|| panic!("no file is named in: {said}"));
-                let is_added = said.contains("Add");
-                assert!(is_added || said.contains("in place of what is there"), "where does this go: {said}");
-                Step::Write { file: file.to_owned(), text: text.to_owned() + "\n", is_added }
+                let phrases =
+                    [("Create", Edit::Create), ("in place of what is there", Edit::Replace), ("Add", Edit::Append)];
+                let found = phrases.into_iter().find(|(phrase, _)| said.contains(phrase));
+                let (_, edit) = found.unwrap_or_else(|| panic!("where does this go: {said}"));
+                Step::Write { file: file.to_owned(), text: text.to_owned() + "\n", edit }
             }
         });
         rest = after;
@@ -69,10 +79,14 @@ impl Reader {
                 }
                 self.succeeded = true;
             }
-            Step::Write { file, text, is_added } => {
+            Step::Write { file, text, edit } => {
                 let path = self.folder.join(file);
-                let before = fs::read_to_string(&path).unwrap_or_else(|e| panic!("{file} is not there yet: {e}"));
-                let text = if *is_added { before + "\n" + text } else { text.clone() };
+                assert_eq!(path.exists(), *edit != Edit::Create, "whether {file} exists");
+                let text = match edit {
+                    Edit::Append => fs::read_to_string(&path).unwrap() + "\n" + text,
+                    Edit::Create | Edit::Replace => text.clone(),
+                };
+                fs::create_dir_all(path.parent().unwrap()).unwrap();
                 fs::write(path, text).unwrap();
             }
         }
@@ -195,13 +209,14 @@ fn tutorial_commands_and_output_match() {
 #[test]
 fn tutorial_blocks_are_parsed_as_commands_output_and_files() {
     let page = "A.\n\n```sh\ncd a\ncargo test\n```\n\n```text\nok\n```\n\nAdd this to `a.rs`:\n\n```rust\nfn a() {}\n```\n\
-                Into `b.md`, in place of what is there:\n\n```markdown\n# B\n```\n";
-    let file = |file: &str, text: &str, is_added| Step::Write { file: file.into(), text: text.into(), is_added };
+                Into `b.md`, in place of what is there:\n\n```markdown\n# B\n```\n\nCreate `c.rs`:\n\n```rust\nfn c() {}\n```\n";
+    let file = |file: &str, text: &str, edit| Step::Write { file: file.into(), text: text.into(), edit };
     let expected = [
         Step::Run(vec!["cd a".into(), "cargo test".into()]),
         Step::Printed(vec!["ok".into()]),
-        file("a.rs", "fn a() {}\n", true),
-        file("b.md", "# B\n", false),
+        file("a.rs", "fn a() {}\n", Edit::Append),
+        file("b.md", "# B\n", Edit::Replace),
+        file("c.rs", "fn c() {}\n", Edit::Create),
     ];
     assert_eq!(steps(page), expected);
 }

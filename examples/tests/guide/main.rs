@@ -2,3 +2,6 @@
 
 mod faults;
 mod migrated;
+mod paid_once;
+mod payments;
+mod recovery;

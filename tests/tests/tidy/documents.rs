@@ -45,7 +45,8 @@ pub(crate) fn wrong_commands(tree: &Tree) -> Vec<String> {
 const WITH_FOREIGN_CODE: &str = "docs/migrating.md";
 
 /// Returns the Rust blocks of the README and of the user guide that are not part of a source file, whitespace aside. Code
-/// in source files is compiled and run. The user guide consists of the pages directly in `docs/`.
+/// in source files is compiled and run. The imports at the start of a block can be anywhere in the same file. The user
+/// guide consists of the pages directly in `docs/`.
 pub(crate) fn uncompiled_code(tree: &Tree) -> Vec<String> {
     let dense = |text: &str| text.split_whitespace().collect::<String>();
     let sources: Vec<String> = tree.rust().map(|(_, text)| dense(text)).collect();
@@ -55,13 +56,42 @@ pub(crate) fn uncompiled_code(tree: &Tree) -> Vec<String> {
         for block in text.split("```rust").skip(1).filter_map(|rest| rest.split("```").next()) {
             let (options, code) = block.split_once('\n').unwrap_or((block, ""));
             let is_foreign = path == WITH_FOREIGN_CODE && options == ",ignore";
-            let sought = dense(code);
-            if !is_foreign && !sources.iter().any(|source| source.contains(&sought)) {
+            let (imported, rest) = split_imports(code);
+            let sought = dense(rest);
+            let has_it =
+                |source: &String| source.contains(&sought) && imported.iter().all(|item| imports(source, item));
+            if !is_foreign && !sources.iter().any(has_it) {
                 found.push(format!("{path}: this code is in no source file:\n{code}"));
             }
         }
     }
     found
+}
+
+/// Returns the full paths of the items that `code` imports at its start, and the rest of the code.
+fn split_imports(mut code: &str) -> (Vec<String>, &str) {
+    let mut items = vec![];
+    while let Some((import, rest)) = code.trim_start().strip_prefix("use ").and_then(|code| code.split_once(';')) {
+        items.extend(paths(&import.split_whitespace().collect::<String>()));
+        code = rest;
+    }
+    (items, code)
+}
+
+/// Returns whether a source file, without its whitespace, imports the item.
+fn imports(source: &str, item: &str) -> bool {
+    let after_use = source.match_indices("use").filter_map(|(at, word)| source[at + word.len()..].split_once(';'));
+    after_use.flat_map(|(import, _)| paths(import)).any(|path| path == item)
+}
+
+/// Expands `a::{b,c}` to `a::b` and `a::c`. An import with nested braces stays as it is.
+fn paths(import: &str) -> Vec<String> {
+    match import.strip_suffix('}').and_then(|import| import.split_once('{')) {
+        Some((prefix, names)) if !names.contains('{') => {
+            names.split_terminator(',').map(|name| format!("{prefix}{name}")).collect()
+        }
+        _ => vec![import.to_owned()],
+    }
 }
 
 /// Returns links to missing files of the tree. Anchors and external links are not checked.
@@ -133,6 +163,16 @@ mod tests {
             assert_eq!(of("```rust\nfn b() {}\n```\n```rust\nfn c() {}\n```\n").len(), 1);
             assert_eq!(of("```rust,ignore\nfn c() {}\n```\n").len(), 1);
         }
+    }
+
+    #[test]
+    fn imports_of_a_block_must_be_in_the_file_of_its_code() {
+        let sources = [("a.rs", "use x::{A, B};\nfn a() {}\nfn b() {}\n"), ("c.rs", "use x::C;\n")];
+        let of = |page| uncompiled_code(&Tree::of(&[("docs/a.md", page), sources[0], sources[1]]));
+        assert!(of("```rust\nuse x::A;\n\nfn b() {}\n```\n").is_empty());
+        assert!(of("```rust\nuse x::{B, A};\nfn b() {}\n```\n").is_empty());
+        assert_eq!(of("```rust\nuse x::{A, C};\n\nfn b() {}\n```\n").len(), 1);
+        assert_eq!(of("```rust\nuse x::A;\n\nfn c() {}\n```\n").len(), 1);
     }
 
     #[test]
