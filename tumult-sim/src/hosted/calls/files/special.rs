@@ -21,12 +21,12 @@ fn create(me: &Thread, path: &str, mode: mode_t, target: Option<&str>) -> Result
 /// # Safety
 /// `target` and `name` are null or C strings.
 unsafe fn make_link(me: &Thread, target: *const c_char, dir: c_int, name: *const c_char) -> Result<c_int, Errno> {
-    // SAFETY: guaranteed by the caller.
+    // SAFETY: the caller passes the target as a C string.
     let target = unsafe { text(target) }?;
     if target.is_empty() {
         return Err(Errno(libc::ENOENT));
     }
-    // SAFETY: guaranteed by the caller.
+    // SAFETY: the caller passes the name as a C string.
     create(me, &unsafe { new_on_disk(me, dir, name) }?, libc::S_IFLNK | 0o777, Some(target))
 }
 
@@ -41,7 +41,7 @@ unsafe fn make_node(me: &Thread, dir: c_int, name: *const c_char, mode: mode_t) 
         libc::S_IFDIR => return Err(Errno(libc::EPERM)),
         _ => return Err(Errno(libc::EINVAL)),
     };
-    // SAFETY: guaranteed by the caller.
+    // SAFETY: the caller passes the name as a C string.
     create(me, &unsafe { new_on_disk(me, dir, name) }?, kind | mode & 0o7777 & !me.life.files.umask.get(), None)
 }
 
@@ -82,10 +82,10 @@ unsafe fn read_link(
 ) -> Result<isize, Errno> {
     // Linux takes the size as an `int`.
     let size = usize::try_from(size as c_int).ok().filter(|size| *size > 0).ok_or(Errno(libc::EINVAL))?;
-    // SAFETY: guaranteed by the caller.
+    // SAFETY: the caller passes the path as a C string.
     let target = target_of(me, dir, unsafe { text(path) }?)?;
     let n = target.len().min(size);
-    // SAFETY: guaranteed by the caller.
+    // SAFETY: the caller's buffer has `size` bytes, and `n` is not greater.
     unsafe { bytes_mut(into.cast(), n) }?.copy_from_slice(&target.as_bytes()[..n]);
     Ok(n.cast_signed())
 }
@@ -93,42 +93,42 @@ unsafe fn read_link(
 libc_calls! {
     /// Creates a symbolic link. Its target need not exist.
     fn symlink(target: *const c_char, name: *const c_char) -> c_int = |me| {
-        // SAFETY: libc's contract.
+        // SAFETY: libc requires C strings for the target and the name.
         unsafe { make_link(me, target, AT_FDCWD, name) }
     };
     /// Behaves like `symlink`, relative to a directory.
     fn symlinkat(target: *const c_char, dir: c_int, name: *const c_char) -> c_int = |me| {
-        // SAFETY: libc's contract.
+        // SAFETY: libc requires C strings for the target and the name.
         unsafe { make_link(me, target, dir, name) }
     };
     /// Reads the target of a symbolic link. Fails with EINVAL for any other file.
     fn readlink(path: *const c_char, into: *mut c_char, size: usize) -> isize = |me| {
-        // SAFETY: libc's contract.
+        // SAFETY: libc requires a C string, and a buffer of `size` bytes.
         unsafe { read_link(me, AT_FDCWD, path, into, size) }
     };
     /// Behaves like `readlink`, relative to a directory.
     fn readlinkat(dir: c_int, path: *const c_char, into: *mut c_char, size: usize) -> isize = |me| {
-        // SAFETY: libc's contract.
+        // SAFETY: libc requires a C string, and a buffer of `size` bytes.
         unsafe { read_link(me, dir, path, into, size) }
     };
     /// Creates a named pipe.
     fn mkfifo(name: *const c_char, mode: mode_t) -> c_int = |me| {
-        // SAFETY: libc's contract.
+        // SAFETY: libc requires a C string for the name.
         unsafe { make_node(me, AT_FDCWD, name, mode | S_IFIFO) }
     };
     /// Behaves like `mkfifo`, relative to a directory.
     fn mkfifoat(dir: c_int, name: *const c_char, mode: mode_t) -> c_int = |me| {
-        // SAFETY: libc's contract.
+        // SAFETY: libc requires a C string for the name.
         unsafe { make_node(me, dir, name, mode | S_IFIFO) }
     };
     /// Creates an empty file, a named pipe or the file of a socket. Fails with EPERM for a device.
     fn mknod(name: *const c_char, mode: mode_t, _device: dev_t) -> c_int = |me| {
-        // SAFETY: libc's contract.
+        // SAFETY: libc requires a C string for the name.
         unsafe { make_node(me, AT_FDCWD, name, mode) }
     };
     /// Behaves like `mknod`, relative to a directory.
     fn mknodat(dir: c_int, name: *const c_char, mode: mode_t, _device: dev_t) -> c_int = |me| {
-        // SAFETY: libc's contract.
+        // SAFETY: libc requires a C string for the name.
         unsafe { make_node(me, dir, name, mode) }
     };
 }
