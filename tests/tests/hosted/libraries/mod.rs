@@ -233,7 +233,9 @@ fn failing_run_shows_the_program_above_and_below_the_library() {
     fn calls_library() {
         type Call = extern "C" fn(extern "C" fn() -> c_int) -> c_int;
         // SAFETY: the function has this type.
-        unsafe { std::mem::transmute::<*mut c_void, Call>(Library::open(PLUGIN).symbol(c"call"))(waits) };
+        let call = unsafe { std::mem::transmute::<*mut c_void, Call>(Library::open(PLUGIN).symbol(c"call")) };
+        // An optimised build would replace this function's frame by that of its last call.
+        std::hint::black_box(call(waits));
     }
     let files = files();
     let mut sim = Sim::new(1);
