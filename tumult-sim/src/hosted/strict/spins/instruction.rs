@@ -73,7 +73,7 @@ impl Instruction {
             Opcode::ENDBR64 | Opcode::VZEROUPPER | Opcode::PREFETCH0 | Opcode::PREFETCH1 => {
                 return Some(Self::default());
             }
-            opcode if has_hidden_effects(opcode) => return None,
+            _ if has_hidden_effects(&decoded) => return None,
             // SAFETY: the first word of a thread's control block contains its own address.
             _ if decoded.prefixes.fs() => unsafe { asm!("mov {}, fs:0", out(reg) visitor.base) },
             _ => {}
@@ -105,11 +105,13 @@ unsafe fn decode_at(at: usize) -> Option<(x86::Instruction, usize)> {
     Some((decoded, at + decoded.len().to_const() as usize))
 }
 
-/// Returns whether an instruction does more than its operands show: it draws random numbers, uses the trap flag, or is a
-/// loop without a branch, with the prefix `rep`.
-fn has_hidden_effects(opcode: Opcode) -> bool {
+/// Returns whether an instruction does more than its operands show: it draws random numbers, uses the trap flag, is a
+/// loop without a branch (with the prefix `rep`), or accesses both the stack and a thread-local.
+fn has_hidden_effects(decoded: &x86::Instruction) -> bool {
     use Opcode::{CMPS, INT, LODS, MOVS, POPF, PUSHF, RDRAND, RDSEED, SCAS, STOS};
+    let opcode = decoded.opcode();
     matches!(opcode, RDRAND | RDSEED | PUSHF | POPF | INT | MOVS | STOS | LODS | SCAS | CMPS)
+        || decoded.prefixes.fs() && matches!(opcode, Opcode::CALL | Opcode::PUSH | Opcode::POP)
 }
 
 /// Returns whether the instruction only copies its second operand to the first one. The decoder counts the first one as an
@@ -226,7 +228,10 @@ impl Visitor<'_> {
 
     fn span(&mut self, address: Option<u64>, len: u32) -> Span {
         self.is_known &= address.is_some();
-        Span { at: self.base.wrapping_add(address.unwrap_or(0) as usize), len: len as usize }
+        let address = address.unwrap_or(0) as usize;
+        // Thread-locals are below the base of their segment, but the decoder omits the sign of a constant offset.
+        let at = if self.base == 0 { address } else { self.base.wrapping_add_signed(address as i32 as isize) };
+        Span { at, len: len as usize }
     }
 }
 
