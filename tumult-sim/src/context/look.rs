@@ -128,10 +128,15 @@ fn keep(sample: Sample) -> bool {
 fn here(at: Interrupted) -> Option<Sample> {
     let run = try_current()?;
     let world = run.world.try_borrow().ok()?;
-    let process = format!("process `{}`", world.processes.get(world.actor()?.process).name);
+    let actor = world.actor()?;
+    let process = format!("process `{}`", world.processes.get(actor.process).name);
     let guests = run.guests.try_borrow().ok()?;
     let name = match guests.as_ref().and_then(|guests| guests.calling_thread()) {
         Some(thread) => at.in_program.then(|| format!("{thread} of {process}"))?,
+        // The stack cannot be unwound during the switch to a thread.
+        None if guests.as_ref().zip(actor.task).is_some_and(|(guests, task)| guests.may_be_thread(task)) => {
+            return None;
+        }
         None => run.is_here().then_some(process)?,
     };
     Some((name, Backtrace::force_capture()))

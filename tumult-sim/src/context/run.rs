@@ -52,6 +52,9 @@ pub(crate) trait Guests: Any {
     /// Returns the name of the calling thread in reports, if it belongs to a program.
     #[cfg_attr(not(answers_libc), expect(dead_code, reason = "no thread can be interrupted"))]
     fn calling_thread(&self) -> Option<String>;
+    /// Returns whether a task is a thread of a program, or the list of threads is being changed.
+    #[cfg_attr(not(answers_libc), expect(dead_code, reason = "no thread can be interrupted"))]
+    fn may_be_thread(&self, task: TaskId) -> bool;
     /// Returns the waiting tasks of the programs' own async runtimes, for reports, if the run finds their lines.
     fn tasks(&self) -> Vec<(ProcessId, ThreadRow)>;
     /// Returns a waker that calls `waker`, which was made by the program of the calling thread, in its process.

@@ -117,6 +117,11 @@ impl context::Guests for Guests {
         me().filter(|me| me.name.try_borrow().is_ok()).map(named)
     }
 
+    fn may_be_thread(&self, task: TaskId) -> bool {
+        let lacks = |life: Rc<Life>| life.threads.try_borrow().is_ok_and(|all| !all.iter().any(|t| t.is_task(task)));
+        !self.lives.try_borrow().is_ok_and(|lives| lives.iter().filter_map(Weak::upgrade).all(lacks))
+    }
+
     fn tasks(&self) -> Vec<(ProcessId, ThreadRow)> {
         self.awaits.as_ref().map_or_else(Vec::new, |awaits| awaits.borrow().rows())
     }
