@@ -6,9 +6,9 @@ use std::process::{Command, Output};
 use std::time::Duration;
 
 use tumult_sim::Experiment;
+use tumult_sim::experiments::{Estimate, Unit};
 use tumult_sim::fault::Fault;
 use tumult_sim::net::rpc;
-use tumult_sim::phase::{Estimate, Unit};
 use tumult_sim::time::sleep;
 
 const S: fn(u64) -> Duration = Duration::from_secs;

@@ -120,7 +120,10 @@ fn new_failure_mode_uses_the_existing_module_and_the_renamed_library() {
     assert!(done, "{text}");
     assert_eq!(folder.read("src/chaos.rs"), "//! The failure modes.\n\nmod fm_001_a;\nmod fm_002_b;\n");
     let scenario = folder.read("src/chaos/fm_002_b/mod.rs");
-    assert!(scenario.contains("use sim::lab::INV_000;") && scenario.contains(", crate = ::sim)]"), "{scenario}");
+    assert!(
+        scenario.contains("use sim::failure_modes::INV_000;") && scenario.contains(", crate = ::sim)]"),
+        "{scenario}"
+    );
 }
 
 #[test]

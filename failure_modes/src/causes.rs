@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use tumult_sim::failure_modes::failure_modes;
 use tumult_sim::fault::Plan;
-use tumult_sim::lab::failure_modes;
 use tumult_sim::search::Replay;
 
 use crate::runs::{name, run};

@@ -4,7 +4,7 @@
 use std::fmt::Write as _;
 
 use tumult_invariants::Bounds;
-use tumult_sim::lab::{failure_modes, invariants};
+use tumult_sim::failure_modes::{failure_modes, invariants};
 
 use crate::page::is_fresh;
 use crate::systems::{CONTROL_PLANE, JOB_QUEUE, QUORUM, SUPERVISOR, System};

@@ -56,8 +56,8 @@ impl System {
 
 #[test]
 fn each_id_belongs_to_one_system() {
-    let modes = tumult_sim::lab::failure_modes().expect("the catalog has no errors");
-    let invariants = tumult_sim::lab::invariants().expect("the catalog has no errors");
+    let modes = tumult_sim::failure_modes::failure_modes().expect("the catalog has no errors");
+    let invariants = tumult_sim::failure_modes::invariants().expect("the catalog has no errors");
     for id in modes.iter().map(|mode| mode.id).chain(invariants.iter().map(|invariant| invariant.id)) {
         assert_eq!(SYSTEMS.iter().filter(|system| system.has(id)).count(), 1, "{id}: add its system to `SYSTEMS`");
     }

@@ -7,9 +7,9 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use tumult_sim::__private::{TestDecl, prevent, recover, repro};
+use tumult_sim::experiments::Phase;
 use tumult_sim::fault::{Condition, Fault};
 use tumult_sim::invariant::{Invariant, InvariantInfo, Verdict};
-use tumult_sim::phase::Phase;
 use tumult_sim::time::sleep;
 use tumult_sim::{Experiment, FailureMode, process, violated};
 
@@ -113,7 +113,7 @@ modes! {
     NEVER_MET = Conduct { unguarded: RIGHTS, guarded: NONE, point: "resting" };
 }
 
-static UNNAMED: [&InvariantInfo; 1] = [tumult_sim::lab::INV_000.info];
+static UNNAMED: [&InvariantInfo; 1] = [tumult_sim::failure_modes::INV_000.info];
 static BEGUN: FailureMode = FailureMode {
     title: "(unwritten) What happens.",
     violates: &UNNAMED,

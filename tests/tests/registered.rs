@@ -42,6 +42,6 @@ fn main() {
     assert!(FM_001.spec.starts_with("# FM_001: retry duplication"));
     assert_eq!((FM_001.decl.module, FM_001.decl.seeds), (module_path!(), Some(32)));
     assert!(!FM_001.decl.manifest_dir.is_empty());
-    let registered = tumult_sim::lab::failure_modes().unwrap();
+    let registered = tumult_sim::failure_modes::failure_modes().unwrap();
     assert_eq!(registered.iter().map(|mode| mode.id).collect::<Vec<_>>(), ["FM_001"]);
 }

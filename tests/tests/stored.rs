@@ -9,10 +9,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use child::run;
+use tumult_sim::experiments::{Estimate, Unit};
 use tumult_sim::fault::{Fault, Profile};
 use tumult_sim::journal::{Journal, history};
 use tumult_sim::net::rpc;
-use tumult_sim::phase::{Estimate, Unit};
 use tumult_sim::search::{Replay, Status, Summary};
 use tumult_sim::time::{Instant, sleep};
 use tumult_sim::{Experiment, Sim};

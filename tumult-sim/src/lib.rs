@@ -84,8 +84,8 @@
 //! | [`fault`] | faults, fault plans, and profiles from which faults are drawn |
 //! | [`invariant`](mod@invariant) | conditions that must hold over observed state; code sites that must be reached |
 //! | `history` | recorded operations of clients, and checks of their consistency (feature `check`) |
-//! | [`phase`], [`journal`] | experiments in six phases, and the evidence that they record |
-//! | [`lab`] | failure modes: one scenario, three tests |
+//! | [`experiments`], [`journal`] | experiments in six phases, and the evidence that they record |
+//! | [`failure_modes`] | failure modes: one scenario, three tests |
 //! | [`search`] | runs with many seeds, replay, determinism checks |
 //! | [`trace`] | the events of a run, and their hash |
 //! | [`collections`] | maps and sets whose iteration order is the same in every run |
@@ -103,58 +103,34 @@
 //! | `regex` | lets hypotheses match text against a pattern |
 //! | `toon` | also writes journals as TOON |
 
-#![cfg_attr(
-    not(all(hosts_programs, target_arch = "x86_64")),
-    allow(
-        dead_code,
-        unused_imports,
-        reason = "parts of the kernel are used by unmodified programs only, some on x86-64"
-    )
-)]
-
 #[doc(hidden)]
 #[path = "private.rs"]
 pub mod __private;
-mod base;
-pub mod collections;
-mod context;
-pub mod cpu;
-mod current;
-pub mod disk;
-pub mod fault;
-#[cfg(feature = "check")]
-pub mod history;
-mod host;
-#[cfg_attr(not(hosts_programs), path = "hosted/elsewhere.rs")]
-#[allow(clippy::many_single_char_names, reason = "parameters of system calls keep their conventional names")]
-mod hosted;
-pub mod invariant;
-pub mod journal;
-mod kernel;
-pub mod lab;
-pub mod mem;
-pub mod net;
-pub mod phase;
-pub mod process;
-mod report;
-pub mod search;
-mod sim;
-pub mod task;
-pub mod time;
-pub mod trace;
 
-pub use base::{Bytes, Error, Seed, Time};
-pub use context::{Cause, Failure};
 #[doc(inline)]
-pub use fault::Fault;
+pub use tumult_base::{Bytes, Error, Seed, Time, collections};
 #[doc(inline)]
-pub use invariant::{Invariant, InvariantInfo, Observed, Verdict};
-pub use kernel::task::Schedule;
+pub use tumult_journal as journal;
 #[doc(inline)]
-pub use lab::FailureMode;
+pub use tumult_kernel::{task::Schedule, trace};
 #[doc(inline)]
-pub use phase::Experiment;
-pub use sim::{AliasSetter, LinkSetter, MachineSetter, Process, Report, Sim, SimConfig};
+pub use tumult_runner::{failure_modes, failure_modes::FailureMode, search};
+#[doc(inline)]
+pub use tumult_runtime::runtime::{Cause, Failure};
+#[doc(inline)]
+pub use tumult_runtime::{cpu, disk, mem, net, select, task, time};
+#[cfg(feature = "check")]
+#[doc(inline)]
+pub use tumult_scenario::history;
+#[doc(inline)]
+pub use tumult_scenario::invariant::{Invariant, InvariantInfo, Observed, Verdict};
+#[doc(inline)]
+pub use tumult_scenario::sim::{AliasSetter, LinkSetter, MachineSetter, Process, Report, Sim, SimConfig};
+#[doc(inline)]
+pub use tumult_scenario::{buggify, reachable, sometimes, unreachable, violated};
+#[doc(inline)]
+pub use tumult_scenario::{experiments, experiments::Experiment, fault, fault::Fault, invariant, process};
+
 /// The checkers and the models of recorded histories: the crate `tumult-check`.
 #[cfg(feature = "check")]
 pub use tumult_check as check;
@@ -162,15 +138,29 @@ pub use tumult_macros::{experiment, failure_mode, invariant, test};
 
 // Types that are now in the module they belong to. They stay available here.
 #[doc(hidden)]
-pub use base::{
+pub use tumult_base::{
     Bandwidth, BurstLoss, Choices, ClockChange, Counter, DiskChange, Effect, Incarnation, Key, Latent, LinkChange,
     NameChange, NameFailure, NameId, OverlayId, Part, Probability, ProcessId, ProcessSet, Reach, RuleId, Site, Stream,
     Zone,
 };
 #[doc(hidden)]
-pub use context::{TaskRow, ThreadRow};
+pub use tumult_kernel::process::Exit;
 #[doc(hidden)]
-pub use kernel::process::Exit;
+pub use tumult_runtime::runtime::{TaskRow, ThreadRow};
+
+/// The former name of [`experiments`].
+#[doc(hidden)]
+#[deprecated(note = "use `tumult_sim::experiments`")]
+pub mod phase {
+    pub use crate::experiments::*;
+}
+
+/// The former name of [`failure_modes`].
+#[doc(hidden)]
+#[deprecated(note = "use `tumult_sim::failure_modes`")]
+pub mod lab {
+    pub use crate::failure_modes::*;
+}
 
 /// The former name of [`process`]. Its programs share the statics of the test, as they always have.
 #[doc(hidden)]
@@ -188,7 +178,7 @@ pub mod body {
     /// Runs an async closure like [`process::tokio`](crate::process::tokio), with the statics of the test.
     #[cfg(feature = "tokio")]
     pub fn tokio<F: AsyncFn() -> T + 'static, T: 'static>(main: F) -> Program<impl Fn() -> T + 'static> {
-        Program::sharing(move || crate::process::runtime().block_on(main()))
+        crate::process::tokio_sharing(main)
     }
 }
 
@@ -202,12 +192,12 @@ pub mod __isolation_test {
 
     /// Returns whether this operating system process serves isolated runs.
     pub fn isolated() -> bool {
-        crate::context::isolation::isolated()
+        tumult_runtime::runtime::isolation::isolated()
     }
 }
 
 /// Hooks for this project's own tests of the libc interface from outside the crate; not part of the public API.
 #[doc(hidden)]
 pub mod __host_test {
-    pub use crate::host::{ANSWERED, Guard, Hooks, enter, outside, refuse_sleep, take_panic};
+    pub use tumult_interpose::{ANSWERED, Guard, Hooks, enter, outside, refuse_sleep, take_panic};
 }

@@ -3,7 +3,7 @@
 use std::panic;
 use std::sync::{Arc, Mutex};
 
-use tumult_sim::phase::Estimate;
+use tumult_sim::experiments::Estimate;
 
 /// Returns the source location at which `f` panics.
 fn panics_at(f: fn()) -> (String, u32) {

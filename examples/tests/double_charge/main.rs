@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
+use tumult_sim::experiments::{Estimate, Phase, Phases};
 use tumult_sim::fault::{Condition, point};
 use tumult_sim::net::rpc;
-use tumult_sim::phase::{Estimate, Phase, Phases};
 use tumult_sim::{Experiment, Fault, Observed, Verdict, failure_mode, invariant, violated};
 
 /// The number of payments for each order.

@@ -2,7 +2,7 @@
 
 use tumult_models::job_queue::JobQueue;
 use tumult_sim::Experiment;
-use tumult_sim::lab::{Once, Part, once};
+use tumult_sim::failure_modes::{Once, Part, once};
 
 use super::{Column, Kind};
 use crate::{

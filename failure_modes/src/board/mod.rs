@@ -180,7 +180,7 @@ fn every_policy_is_needed_and_every_test_needs_one() {
 #[test]
 fn each_test_of_the_catalog_has_a_column() {
     let columns: Vec<&str> = columns::all().iter().map(|column| column.name).collect();
-    let modes = tumult_sim::lab::failure_modes().expect("the catalog has no errors");
+    let modes = tumult_sim::failure_modes::failure_modes().expect("the catalog has no errors");
     for mode in modes.into_iter().filter(|mode| JOB_QUEUE.has(mode.id)) {
         for (part, is_there) in [("prevent", true), ("recover", mode.recover)] {
             let name = format!("{} {part}", mode.id);

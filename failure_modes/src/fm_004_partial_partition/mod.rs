@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tumult_invariants::{Bounds, INV_006};
 use tumult_models::job_queue::{JobQueue, Renewal};
-use tumult_sim::phase::Estimate;
+use tumult_sim::experiments::Estimate;
 use tumult_sim::{Experiment, failure_mode};
 
 pub(crate) fn queue(guarded: bool) -> JobQueue {

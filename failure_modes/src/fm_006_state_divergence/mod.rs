@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use tumult_invariants::INV_008;
 use tumult_models::job_queue::JobQueue;
+use tumult_sim::experiments::Estimate;
 use tumult_sim::fault::Fault;
-use tumult_sim::phase::Estimate;
 use tumult_sim::{Experiment, failure_mode};
 
 pub(crate) fn queue(guarded: bool) -> JobQueue {

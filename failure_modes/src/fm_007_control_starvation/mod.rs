@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use tumult_invariants::{Bounds, INV_009};
 use tumult_models::job_queue::{Control, Handle, JobQueue};
+use tumult_sim::experiments::{Estimate, Unit};
 use tumult_sim::fault::Fault;
-use tumult_sim::phase::{Estimate, Unit};
 use tumult_sim::{Experiment, Process, Sim, failure_mode};
 
 const MS: Duration = Duration::from_millis(1);

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use tumult_invariants::{Bounds, INV_006, INV_010};
 use tumult_models::job_queue::{Handle, JobQueue, Load};
+use tumult_sim::experiments::Estimate;
 use tumult_sim::fault::Fault;
-use tumult_sim::phase::Estimate;
 use tumult_sim::{Experiment, Sim, failure_mode};
 
 const MS: Duration = Duration::from_millis(1);

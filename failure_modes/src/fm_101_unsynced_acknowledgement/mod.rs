@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tumult_invariants::{INV_101, INV_102};
 use tumult_models::quorum::{Federation, Policy};
-use tumult_sim::phase::Estimate;
+use tumult_sim::experiments::Estimate;
 use tumult_sim::{Experiment, Fault, failure_mode};
 
 /// Nodes acknowledge records that are only in the page cache, and a power loss removes them from all nodes.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tumult_invariants::INV_103;
 use tumult_models::quorum::{Federation, Policy};
 use tumult_sim::disk::DiskConfig;
-use tumult_sim::phase::Estimate;
+use tumult_sim::experiments::Estimate;
 use tumult_sim::{Experiment, failure_mode};
 
 /// One node has a slower disk, so its copies are always aborted, and it lacks the records until the next sync.

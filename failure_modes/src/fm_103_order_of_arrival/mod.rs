@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use tumult_invariants::{INV_104, INV_106, RecordId};
 use tumult_models::quorum::{Connector, Federation, Merge, NewRecord, Policy};
+use tumult_sim::experiments::{Estimate, Phases};
 use tumult_sim::journal::Phase;
-use tumult_sim::phase::{Estimate, Phases};
 use tumult_sim::time::interval;
 use tumult_sim::{Experiment, failure_mode};
 

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use tumult_invariants::{INV_101, RecordId};
 use tumult_models::quorum::{Connector, Federation, NewRecord, Policy};
+use tumult_sim::experiments::{Estimate, Phases};
 use tumult_sim::fault::ahead;
 use tumult_sim::journal::Phase;
-use tumult_sim::phase::{Estimate, Phases};
 use tumult_sim::time::sleep;
 use tumult_sim::{Experiment, Fault, failure_mode};
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tumult_invariants::INV_102;
 use tumult_models::quorum::{Federation, Policy};
-use tumult_sim::phase::Estimate;
+use tumult_sim::experiments::Estimate;
 use tumult_sim::{Experiment, Fault, failure_mode};
 
 /// A partition splits four nodes into two pairs, and both pairs accept writes.

@@ -7,8 +7,8 @@ use std::time::Duration;
 use tumult_invariants::RecordId;
 use tumult_models::quorum::{Federation, Policy, note};
 use tumult_sim::Fault;
+use tumult_sim::failure_modes::{Part, once};
 use tumult_sim::journal::Phase;
-use tumult_sim::lab::{Part, once};
 use tumult_sim::time::sleep;
 
 fn records(seed: u64, same_id: bool) -> usize {

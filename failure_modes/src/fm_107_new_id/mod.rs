@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tumult_invariants::INV_105;
 use tumult_models::quorum::{Federation, Policy};
-use tumult_sim::phase::Estimate;
+use tumult_sim::experiments::Estimate;
 use tumult_sim::{Experiment, Fault, failure_mode};
 
 /// A write misses its quorum, but its record spreads later, and the client has already created another one.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tumult_invariants::INV_103;
 use tumult_models::quorum::{Federation, Policy};
-use tumult_sim::phase::Estimate;
+use tumult_sim::experiments::Estimate;
 use tumult_sim::{Experiment, Fault, failure_mode};
 
 /// A node misses 100 records during a partition, and its catch-up query returns only 20 of them.

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use tumult_invariants::INV_201;
 use tumult_models::fleet::{Definition, Fleet, Policy};
+use tumult_sim::experiments::Estimate;
 use tumult_sim::fault::{Condition, Fault};
-use tumult_sim::phase::Estimate;
 use tumult_sim::{Experiment, failure_mode};
 
 const MS: Duration = Duration::from_millis(1);

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use tumult_invariants::INV_206;
 use tumult_models::fleet::{Definition, Fleet, Handle, Limits, Operator, Policy, RecoveryPolicy};
+use tumult_sim::experiments::Estimate;
 use tumult_sim::fault::Fault;
-use tumult_sim::phase::Estimate;
 use tumult_sim::time::{interval, sleep};
 use tumult_sim::{Experiment, Sim, failure_mode};
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tumult_invariants::INV_205;
 use tumult_models::fleet::{Definition, Fleet, Policy};
-use tumult_sim::phase::Estimate;
+use tumult_sim::experiments::Estimate;
 use tumult_sim::time::sleep;
 use tumult_sim::{Experiment, failure_mode};
 

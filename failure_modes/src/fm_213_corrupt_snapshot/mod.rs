@@ -5,8 +5,8 @@ use std::time::Duration;
 use tumult_invariants::INV_212;
 use tumult_models::supervisor::{Operator, OperatorRequest, Policy, SNAPSHOTS, Supervisor};
 use tumult_sim::disk::Zone;
+use tumult_sim::experiments::Estimate;
 use tumult_sim::fault::Fault;
-use tumult_sim::phase::Estimate;
 use tumult_sim::{Experiment, failure_mode};
 
 const SECOND: Duration = Duration::from_secs(1);

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use tumult_invariants::INV_010;
 use tumult_models::supervisor::{Kernel, Policy, Supervisor, TriggerRequest, connect};
+use tumult_sim::experiments::Estimate;
 use tumult_sim::fault::Fault;
-use tumult_sim::phase::Estimate;
 use tumult_sim::{Experiment, failure_mode};
 
 const SECOND: Duration = Duration::from_secs(1);

@@ -4,8 +4,8 @@ use std::io;
 use std::time::Duration;
 
 use tumult_invariants::{Answer, Counted};
+use tumult_sim::experiments::Unit;
 use tumult_sim::net::rpc::Client;
-use tumult_sim::phase::Unit;
 use tumult_sim::process::random_duration;
 use tumult_sim::task::spawn;
 use tumult_sim::time::{Instant, now, sleep, timeout};

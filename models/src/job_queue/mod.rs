@@ -62,7 +62,7 @@ mod worker;
 use std::time::Duration;
 
 use tumult_invariants::Bounds;
-use tumult_sim::phase::Unit;
+use tumult_sim::experiments::Unit;
 use tumult_sim::{Experiment, Sim};
 
 pub use event::Event;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use tumult_sim::phase::{Estimate, Probe, Unit};
-use tumult_sim::{Experiment, Fault, lab};
+use tumult_sim::experiments::{Estimate, Probe, Unit};
+use tumult_sim::{Experiment, Fault, failure_modes};
 
 use super::pick::Pick;
 use super::setters::setters;
@@ -35,7 +35,7 @@ fn probe<'a>(e: &'a mut Experiment<'_>, x: &Pick, interval: Duration) -> &'a mut
 #[test]
 fn experiments_accept_or_refuse_extreme_values() {
     super::check(30 * OF_EXPERIMENT.len() as u64, |x| {
-        lab::journal(x.seed, "extreme values", |e| {
+        failure_modes::journal(x.seed, "extreme values", |e| {
             let worker = e.process("worker", std::future::pending::<()>);
             e.trigger(Fault::pause(worker).lasting(x.of(&[SECOND, SECOND, Duration::MAX])));
             if x.of(&[false, true]) {

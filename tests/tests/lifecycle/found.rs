@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use tumult_sim::experiments::Unit;
 use tumult_sim::fault::{FaultKind, Plan, Profile};
 use tumult_sim::journal::read;
-use tumult_sim::phase::Unit;
 use tumult_sim::search::Replay;
 use tumult_sim::{Experiment, Invariant, InvariantInfo, Verdict, violated};
 

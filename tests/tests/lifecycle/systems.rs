@@ -3,10 +3,10 @@
 
 use std::time::Duration;
 
+use tumult_sim::experiments::{Estimate, Phase, RollbackPolicy, Tolerance, Unit};
 use tumult_sim::fault::Fault;
 use tumult_sim::journal::{BlastRadius, ProbeMode, Severity};
 use tumult_sim::net::rpc;
-use tumult_sim::phase::{Estimate, Phase, RollbackPolicy, Tolerance, Unit};
 use tumult_sim::time::{Instant, sleep};
 use tumult_sim::{Experiment, Invariant, InvariantInfo, Observed, Process, Verdict, violated};
 

@@ -14,50 +14,41 @@ struct Absence {
     except: &'static [&'static str],
 }
 
-const SIM: &str = "tumult-sim/src/";
-const MACHINE: &[&str] = &["tumult-sim/src/kernel/", "tumult-sim/src/base/", "tumult-sim/src/trace/"];
+const SIM: &str = "crates/";
+const MACHINE: &[&str] = &["crates/kernel/src/", "crates/base/src/"];
 
 const ABSENCES: &[Absence] = &[
     Absence {
         invariant: 1,
-        words: &[
-            "async",
-            ".await",
-            "thread_local!",
-            "static",
-            "std::thread",
-            "std::fs",
-            "std::sync",
-            "std::rc",
-            "unsafe",
-        ],
+        words: &["async", ".await", "thread_local!", "static", "std::thread", "std::fs", "std::sync", "std::rc"],
         within: MACHINE,
-        except: &["tumult-sim/src/base/cache.rs"],
+        except: &[],
     },
     Absence {
         invariant: 3,
         words: &["thread_local!"],
         within: &[SIM],
-        except: &["tumult-sim/src/context/", "tumult-sim/src/host/", "tumult-sim/src/hosted/"],
+        except: &["crates/runtime/src/runtime/", "crates/interpose/src/", "crates/linux/src/"],
     },
     Absence {
         invariant: 6,
         words: &["extern"],
         within: &[SIM],
-        except: &["tumult-sim/src/host/", "tumult-sim/src/hosted/"],
+        except: &["crates/interpose/src/", "crates/linux/src/"],
     },
     Absence {
         invariant: 7,
         words: &["unsafe"],
         within: &[SIM, "tumult-macros/", "models/", "invariants/", "failure_modes/", "cargo-tumult/"],
         except: &[
-            "tumult-sim/src/base/cache.rs",
-            "tumult-sim/src/context/",
-            "tumult-sim/src/host/",
-            "tumult-sim/src/hosted/",
-            "tumult-sim/src/invariant/observed.rs",
-            "tumult-sim/src/task/spawn.rs",
-            "tumult-sim/src/time/timeout.rs",
+            "crates/base/src/cache.rs",
+            "crates/runtime/src/runtime/",
+            "crates/interpose/src/",
+            "crates/linux/src/",
+            "crates/scenario/src/invariant/observed.rs",
+            "crates/scenario/src/no_linux.rs",
+            "crates/runtime/src/task/spawn.rs",
+            "crates/runtime/src/time/timeout.rs",
         ],
     },
     Absence { invariant: 16, words: &["waker().clone()"], within: &[SIM], except: &[] },
@@ -66,7 +57,7 @@ const ABSENCES: &[Absence] = &[
 /// Returns every forbidden word with its place.
 pub(crate) fn violations(tree: &Tree) -> Vec<String> {
     let mut found = vec![];
-    for (path, text) in tree.rust() {
+    for (path, text) in tree.rust().filter(|(path, _)| !path.contains("/tests/simulated/")) {
         let code = without_tests(&code(text)).0;
         for a in ABSENCES.iter().filter(|a| begins(path, a.within) && !begins(path, a.except)) {
             for word in a.words {
@@ -106,23 +97,23 @@ mod tests {
     #[test]
     fn forbidden_words_are_reported_only_in_their_modules() {
         for text in ["async fn f() {}", "fn f() { g().await }", "static A: u8 = 0;", "use std::sync::Arc;"] {
-            assert_eq!(planted("tumult-sim/src/kernel/net/link.rs", text), 1, "{text}");
-            assert_eq!(planted("tumult-sim/src/net/udp.rs", text), 0, "{text}");
+            assert_eq!(planted("crates/kernel/src/net/link.rs", text), 1, "{text}");
+            assert_eq!(planted("crates/runtime/src/net/udp.rs", text), 0, "{text}");
         }
-        assert_eq!(planted("tumult-sim/src/kernel/a.rs", "fn f(_: &'static str, asynchronous: u8) {} // async"), 0);
+        assert_eq!(planted("crates/kernel/src/a.rs", "fn f(_: &'static str, asynchronous: u8) {} // async"), 0);
     }
 
     #[test]
     fn unsafe_code_outside_the_listed_modules_is_reported() {
         assert_eq!(planted("models/src/a.rs", "fn f() { unsafe { g() } }"), 1);
-        assert_eq!(planted("tumult-sim/src/context/run.rs", "fn f() { unsafe { g() } }"), 0);
+        assert_eq!(planted("crates/runtime/src/runtime/run.rs", "fn f() { unsafe { g() } }"), 0);
         assert_eq!(planted("models/src/a.rs", "#[cfg(test)]\nmod tests { fn f() { unsafe { g() } } }"), 0);
     }
 
     #[test]
     fn stored_copy_of_a_waker_is_reported() {
-        assert_eq!(planted("tumult-sim/src/net/rpc/client.rs", "fn f() { g(Some(cx.waker().clone())) }"), 1);
-        assert_eq!(planted("tumult-sim/src/net/rpc/client.rs", "fn f() { g(Some(stored(cx.waker()))) }"), 0);
+        assert_eq!(planted("crates/runtime/src/net/rpc/client.rs", "fn f() { g(Some(cx.waker().clone())) }"), 1);
+        assert_eq!(planted("crates/runtime/src/net/rpc/client.rs", "fn f() { g(Some(stored(cx.waker()))) }"), 0);
     }
 
     #[test]

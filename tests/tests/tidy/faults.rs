@@ -2,8 +2,8 @@
 
 use tumult_sim::fault::FaultKind;
 
-use super::imports::module;
 use super::source::Tree;
+use super::source::module;
 
 const PAGE: &str = "docs/reference/faults.md";
 const DATA: &str = "tests/tests/tidy/data/faults.toml";
@@ -55,16 +55,16 @@ fn rows(page: &str) -> Vec<Vec<&str>> {
     lines.map(|l| l.trim_matches('|').split('|').map(str::trim).collect()).collect()
 }
 
-/// Returns whether `path` names a test function in `tumult-sim` or in `tests/tests`. The function may be in the `tests`
-/// module of its file, or in a file of the folder `tests` beside it.
+/// Returns whether `path` names a test function in `tests/tests`, or in `crates` if it begins with the name of a folder
+/// there. The function may be in the `tests` module of its file, or in a file of the folder `tests` beside it.
 pub(crate) fn exists(tree: &Tree, path: &str) -> bool {
     let Some((place, name)) = path.rsplit_once("::") else { return false };
     let declared = format!("fn {name}(");
     tree.rust().any(|(file, text)| {
-        let Some(file) = file.strip_prefix("tumult-sim/src/").or_else(|| file.strip_prefix("tests/tests/")) else {
+        let Some(file) = file.strip_prefix("crates/").or_else(|| file.strip_prefix("tests/tests/")) else {
             return false;
         };
-        let here = module(file).join("::");
+        let here = module(&file.replacen("/src/", "/", 1).replacen("/tests/simulated/", "/", 1)).join("::");
         let beside = here.rsplit_once("::tests::").map(|(above, name)| format!("{above}::{name}::tests"));
         (here == place || format!("{here}::tests") == place || beside.is_some_and(|beside| beside == place))
             && (text.match_indices(&declared).any(|(at, _)| is_test(&text[..at])) || is_case(text, name))

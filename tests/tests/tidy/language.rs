@@ -3,7 +3,7 @@
 
 use std::cmp::Ordering;
 
-use super::imports::words;
+use super::source::words;
 use super::source::{Tree, block_end, code, comments, line};
 
 /// Question words that no function name begins with. A name states the subject, the condition and the result.

@@ -9,9 +9,7 @@ mod documents;
 mod faults;
 mod files;
 mod ids;
-mod imports;
 mod language;
-mod layers;
 mod linux;
 mod packages;
 mod source;
@@ -37,15 +35,9 @@ fn packages_inherit_the_workspace_settings() {
 }
 
 #[test]
-fn modules_import_only_from_lower_layers() {
-    none(&layers::violations(&tree()));
-}
-
-#[test]
 fn architecture_page_lists_the_tested_layers() {
     let page = tree().text("docs/contributing/architecture.md").to_owned();
     assert_eq!(table::layers(&page, "Layers of the workspace"), table::owned(packages::LAYERS));
-    assert_eq!(table::layers(&page, "Layers of tumult-sim"), table::owned(layers::LAYERS));
 }
 
 #[test]

@@ -5,8 +5,13 @@ use super::table::layer_of;
 
 /// The layers from bottom to top. A package depends only on packages of lower layers.
 pub(crate) const LAYERS: &[&[&str]] = &[
-    &["tumult-macros", "tumult-check"],
+    &["tumult-base", "tumult-macros", "tumult-check"],
     &["tumult-attributes"],
+    &["tumult-kernel", "tumult-interpose", "tumult-journal"],
+    &["tumult-runtime"],
+    &["tumult-linux"],
+    &["tumult-scenario"],
+    &["tumult-runner"],
     &["tumult-sim"],
     &["tumult-features"],
     &["tumult-invariants"],
@@ -65,7 +70,12 @@ pub(crate) fn layers(tree: &Tree) -> Vec<String> {
             found.push(format!("the package {name} has no layer"));
             continue;
         };
-        for on in dependencies(table).iter().filter(|on| ours(on) && layer_of(LAYERS, on) >= Some(layer)) {
+        let mut table = table.clone();
+        if layer_of(LAYERS, "tumult-sim") > Some(layer) {
+            // The examples in the documentation of the library's parts use the whole library.
+            table.remove("dev-dependencies");
+        }
+        for on in dependencies(&table).iter().filter(|on| ours(on) && layer_of(LAYERS, on) >= Some(layer)) {
             found.push(format!("the package {name} depends on {on}, which is not in a lower layer"));
         }
     }

@@ -184,6 +184,24 @@ pub(crate) fn line(text: &str, at: usize) -> usize {
     text[..at].matches('\n').count() + 1
 }
 
+/// Returns the module of a file below `src/`: `a/b.rs` and `a/b/mod.rs` give `[a, b]`, `lib.rs` gives `[]`.
+pub(crate) fn module(path: &str) -> Vec<String> {
+    let path = path.strip_suffix(".rs").unwrap_or(path);
+    let mut parts: Vec<String> = path.split('/').map(str::to_owned).collect();
+    if matches!(parts.last().map(String::as_str), Some("mod" | "lib")) {
+        parts.pop();
+    }
+    parts
+}
+
+/// Returns the words of blanked code with their positions.
+pub(crate) fn words(code: &str) -> impl Iterator<Item = (usize, &str)> {
+    let bytes = code.as_bytes();
+    let begins = move |i: &usize| is_word(bytes[*i]) && (*i == 0 || !is_word(bytes[*i - 1]));
+    let length = move |at: usize| bytes[at..].iter().take_while(|b| is_word(**b)).count();
+    (0..bytes.len()).filter(begins).map(move |at| (at, &code[at..at + length(at)]))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -10,8 +10,7 @@ const OF_TESTS: &str = "TUMULT_TEST_";
 
 /// Returns variables without a row, and rows without a variable.
 pub(crate) fn violations(tree: &Tree) -> Vec<String> {
-    let sources =
-        tree.rust().filter(|(path, _)| path.starts_with("tumult-sim/src/") || path.starts_with("cargo-tumult/src/"));
+    let sources = tree.rust().filter(|(path, _)| path.starts_with("crates/") || path.starts_with("cargo-tumult/src/"));
     let read: BTreeSet<&str> = sources.flat_map(|(_, text)| named(text, '"')).collect();
     let rows: BTreeSet<&str> =
         tree.text(PAGE).lines().filter_map(|l| named(l.strip_prefix("| ")?, '`').next()).collect();
@@ -39,7 +38,7 @@ mod tests {
     fn undocumented_and_unused_variables_are_reported() {
         let tree = Tree::of(&[
             (PAGE, "| `TUMULT_SEED=0x1` | |\n| `TUMULT_GONE` | |\n"),
-            ("tumult-sim/src/a.rs", "fn f() { var(\"TUMULT_SEED\"); var(\"TUMULT_NEW\"); var(\"TUMULT_TEST_X\"); }"),
+            ("crates/a.rs", "fn f() { var(\"TUMULT_SEED\"); var(\"TUMULT_NEW\"); var(\"TUMULT_TEST_X\"); }"),
         ]);
         let found = violations(&tree);
         assert_eq!(found.len(), 2, "{found:?}");

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use tumult_sim::experiments::{Estimate, Unit};
 use tumult_sim::fault::Fault;
 use tumult_sim::net::rpc;
-use tumult_sim::phase::{Estimate, Unit};
 use tumult_sim::time::{Instant, sleep};
 use tumult_sim::{Experiment, Observed, Process, Verdict, violated};
 

@@ -8,10 +8,10 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use tumult_invariants::{Conclusion, RecordId, Shortfall, WriteAnswer};
+use tumult_sim::experiments::{Estimate, Phases};
+use tumult_sim::failure_modes::{Part, once};
 use tumult_sim::fault::quiet_since;
 use tumult_sim::journal::Phase;
-use tumult_sim::lab::{Part, once};
-use tumult_sim::phase::{Estimate, Phases};
 use tumult_sim::task::spawn;
 use tumult_sim::time::{now, sleep};
 use tumult_sim::{Experiment, Observed};

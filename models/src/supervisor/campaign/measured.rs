@@ -8,12 +8,12 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
+use tumult_sim::experiments::Estimate;
 use tumult_sim::fault::{Condition, point};
 use tumult_sim::journal::{Journal, Phase};
-use tumult_sim::phase::Estimate;
 use tumult_sim::task::spawn;
 use tumult_sim::time::{now, sleep};
-use tumult_sim::{Experiment, Fault, Observed, Time, lab};
+use tumult_sim::{Experiment, Fault, Observed, Time, failure_modes};
 
 use super::super::{CURRENT, IncidentRecord, Mode, Policy, Status, Supervisor};
 use super::Scenario;
@@ -80,24 +80,25 @@ impl Thread {
 
 /// Runs the measurement. The watchdog checks the kernels every `check_every`.
 pub fn measure(seed: u64, check_every: Duration) -> Measured {
-    let (journal, (lengths, (total, restarts), record, collected)) = lab::journal(seed, "DiRT, as measured", |x| {
-        let system = Supervisor::new(Policy { check_every, ..Mode::Legacy.policy() }).install_in(x);
-        let kill = |kernel| Fault::kill(system.kernel(kernel)).lasting(SECOND).on(Condition::point(KILL));
-        x.trigger(KILLED.map(kill));
-        let silence = lose_heartbeats(x, &system);
-        x.trigger(silence.on(Condition::point(SILENCE)).lasting(AFTER_SILENCE));
-        x.trigger(CURRENT.map(|name| corrupt(&system, name).on(Condition::point(CORRUPT))));
-        x.trigger(Fault::steal_cpu(system.control(), ONE_THREAD).on(Condition::point(BURN)));
+    let (journal, (lengths, (total, restarts), record, collected)) =
+        failure_modes::journal(seed, "DiRT, as measured", |x| {
+            let system = Supervisor::new(Policy { check_every, ..Mode::Legacy.policy() }).install_in(x);
+            let kill = |kernel| Fault::kill(system.kernel(kernel)).lasting(SECOND).on(Condition::point(KILL));
+            x.trigger(KILLED.map(kill));
+            let silence = lose_heartbeats(x, &system);
+            x.trigger(silence.on(Condition::point(SILENCE)).lasting(AFTER_SILENCE));
+            x.trigger(CURRENT.map(|name| corrupt(&system, name).on(Condition::point(CORRUPT))));
+            x.trigger(Fault::steal_cpu(system.control(), ONE_THREAD).on(Condition::point(BURN)));
 
-        let lengths = x.observe("lengths", vec![]);
-        let total = x.observe("total", (Duration::ZERO, 0));
-        let collector = Collector::new(x, &system);
-        runner(x, &collector, &lengths, &total);
-        x.baseline(5 * SECOND).during(240 * SECOND);
-        x.estimate(Estimate::no_impact().because("the watchdog is expected to restart the kernels"));
-        let (record, collected) = (system.observers().record.clone(), collector.collected);
-        move || (lengths.get(), total.get(), record.get(), collected.get())
-    });
+            let lengths = x.observe("lengths", vec![]);
+            let total = x.observe("total", (Duration::ZERO, 0));
+            let collector = Collector::new(x, &system);
+            runner(x, &collector, &lengths, &total);
+            x.baseline(5 * SECOND).during(240 * SECOND);
+            x.estimate(Estimate::no_impact().because("the watchdog is expected to restart the kernels"));
+            let (record, collected) = (system.observers().record.clone(), collector.collected);
+            move || (lengths.get(), total.get(), record.get(), collected.get())
+        });
     Measured { lengths, total, restarts, record, collected, journal }
 }
 

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use tumult_sim::phase::Estimate;
+use tumult_sim::experiments::Estimate;
 
 /// A scenario. The names stand for disaster recovery tests (DiRT), failures under load (FIT), and checks
 /// of consistency as Jepsen makes them.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tumult_sim::check::transactions::ListHistory;
 use tumult_sim::history::{History, ListAppend};
 use tumult_sim::journal::{Journal, Unit};
-use tumult_sim::{Experiment, Observed, lab};
+use tumult_sim::{Experiment, Observed, failure_modes};
 
 use super::super::{IncidentRecord, Mode, Policy, Status, Supervisor, System};
 use super::collector::{Collected, Collector, INTERVAL};
@@ -79,7 +79,7 @@ pub fn run(scenario: Scenario, seed: u64, settings: Settings) -> Trial {
 /// Runs a scenario once, with these protections.
 pub(super) fn run_with(scenario: Scenario, seed: u64, settings: Settings, policy: Policy) -> Trial {
     let title = format!("{} {}, {}", scenario.id(), scenario.title(), settings.mode);
-    let (journal, end) = lab::journal(seed, &title, |x| declare(x, scenario, settings, policy));
+    let (journal, end) = failure_modes::journal(seed, &title, |x| declare(x, scenario, settings, policy));
     let End { record, restarts, collected, traffic, mut flaws, transactions } = end;
     let anomalies = match transactions.filter(|_| journal.verify.violated.iter().any(|v| v.invariant == "transactions"))
     {

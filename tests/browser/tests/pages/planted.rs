@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use tumult_sim::experiments::Unit;
 use tumult_sim::fault::{Fault, ahead};
 use tumult_sim::invariant::{Invariant, InvariantInfo, Verdict};
 use tumult_sim::net::UdpSocket;
-use tumult_sim::phase::Unit;
 use tumult_sim::process::{note, random_below};
 use tumult_sim::time::{sleep, timeout};
 use tumult_sim::{Experiment, Sim, violated};

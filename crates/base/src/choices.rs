@@ -1,0 +1,144 @@
+//! [`Choices`]: selects which random decisions of a run are made by its seed. All others take a default: messages
+//! arrive intact, once and in order, after the median latency of their link; ready tasks run in the order in which they
+//! were woken; `buggify!` sites do not fire.
+//!
+//! Random decisions do not depend on each other (see `key.rs`), so some of them can be kept while the others take their
+//! default. A failing run is shrunk in this way, and its replay token contains the result.
+
+use serde::{Deserialize, Serialize};
+
+use super::Time;
+
+/// The period in which the seed makes the decisions of one kind.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Drawn {
+    #[default]
+    Always,
+    Never,
+    /// From the first time (inclusive) to the second (exclusive).
+    Within(Time, Time),
+}
+
+impl Drawn {
+    #[inline]
+    pub fn at(self, now: Time) -> bool {
+        match self {
+            Self::Always => true,
+            Self::Never => false,
+            Self::Within(from, until) => from <= now && now < until,
+        }
+    }
+}
+
+/// Identifies message `number` of the link from one process to another.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct MessageName {
+    pub from: String,
+    pub to: String,
+    pub number: u64,
+}
+
+/// The `hit`th visit of a process to a `buggify!` site, at which the site fired.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Fired {
+    pub site: String,
+    /// Empty for code outside any process.
+    pub process: String,
+    pub hit: u64,
+}
+
+/// The name under which an early return of a wait is recorded as a [`Fired`] hit. It is no `buggify!` site: waits on
+/// conditions and futexes may return early on every real system.
+pub const EARLY_WAKE: &str = "spurious wake-up";
+
+/// The name under which the suspension of a thread at an atomic operation is recorded. It is no `buggify!` site either.
+pub const SUSPENSION: &str = "suspension at an atomic operation";
+
+impl Fired {
+    /// Describes the hit in a report.
+    pub fn words(&self) -> String {
+        let by = if self.process.is_empty() { "the test" } else { &self.process };
+        if self.site == EARLY_WAKE {
+            return format!("wait {} of {by} on a condition returns early (a spurious wake-up)", self.hit);
+        }
+        if self.site == SUSPENSION {
+            return format!("a thread of {by} is suspended at an atomic operation, while the others run");
+        }
+        format!("buggify!({:?}) fires at hit {} of {by}", self.site, self.hit)
+    }
+}
+
+/// From event `event` of the trace on, every decision is drawn with other keys, which `salt` selects.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Branch {
+    pub event: u64,
+    pub salt: u64,
+}
+
+/// A step in the shrinking of a drawn workload, as in the value trees of [`proptest`](https://docs.rs/proptest).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Step {
+    /// Goes to the next simpler value.
+    Simplify,
+    /// Goes halfway back, because the last step went too far.
+    Complicate,
+}
+
+/// The random decisions that a run does not make by its seed. They are part of a shrunk run's token. By default there
+/// are none.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Choices {
+    /// The messages that a link may lose, duplicate, damage or reorder at random; `None`: all.
+    #[doc(hidden)]
+    pub messages: Option<Vec<MessageName>>,
+    /// The period in which message latencies and the segment sizes of streams are drawn.
+    #[doc(hidden)]
+    pub latency: Drawn,
+    /// Whether drawn latencies are only among the shortest or the longest of their link. Races show when one message is
+    /// slow and another is fast.
+    #[doc(hidden)]
+    pub edges: bool,
+    /// The period in which the order of ready tasks is drawn.
+    #[doc(hidden)]
+    pub schedule: Drawn,
+    /// The `buggify!` sites that may fire; `None`: all.
+    #[doc(hidden)]
+    pub buggify: Option<Vec<Fired>>,
+    /// Processes that are never started.
+    #[doc(hidden)]
+    pub absent: Vec<String>,
+    /// The shrinking steps of each drawn workload, in the order of the draws.
+    #[doc(hidden)]
+    pub workloads: Vec<Vec<Step>>,
+    #[doc(hidden)]
+    pub branch: Option<Branch>,
+}
+
+impl Choices {
+    /// Returns whether every decision is made by the seed.
+    #[doc(hidden)]
+    pub fn is_default(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// Returns the process names that the choices contain.
+    #[doc(hidden)]
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        let messages = self.messages.iter().flatten().flat_map(|m| [&*m.from, &*m.to]);
+        let sites = self.buggify.iter().flatten().map(|f| &*f.process).filter(|name| !name.is_empty());
+        messages.chain(sites).chain(self.absent.iter().map(String::as_str))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn time_span_includes_its_start_but_not_its_end() {
+        let at = Time::from_nanos;
+        let span = Drawn::Within(at(5), at(7));
+        assert_eq!([4, 5, 6, 7].map(|t| span.at(at(t))), [false, true, true, false]);
+        assert!(Drawn::Always.at(at(0)) && !Drawn::Never.at(at(0)));
+    }
+}

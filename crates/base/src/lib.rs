@@ -1,0 +1,42 @@
+//! The lowest layer: units, IDs, seeds, keys and random streams, effects, errors.
+//!
+//! This crate is a part of [tumult-sim](https://docs.rs/tumult-sim), and has no stable interface of its own.
+
+mod cache;
+mod choices;
+pub mod collections;
+mod disk_change;
+mod effect;
+mod error;
+pub mod fold;
+mod ids;
+mod key;
+mod name_change;
+mod names;
+mod probability;
+mod seed;
+mod signal;
+mod time;
+mod traffic;
+mod zone;
+
+pub use cache::prefetch;
+pub use choices::Choices;
+pub use choices::{Branch, Drawn, EARLY_WAKE, Fired, MessageName, SUSPENSION, Step};
+pub use disk_change::{DiskChange, Latent};
+pub use effect::SmearId;
+pub use effect::{ClockChange, Effect, LinkChange, OverlayId, ProcessSet, Reach, RuleId};
+pub use error::Error;
+pub use error::{Kind, OrPanic};
+pub use ids::{Incarnation, ProcessId};
+pub use key::{Counter, Key, Stream};
+pub use key::{scale as scale_draw, stable_hash, unit as unit_draw};
+pub use name_change::{NameChange, NameFailure, NameId};
+pub use names::Site;
+pub use probability::Probability;
+pub use seed::Seed;
+pub use signal::Signal;
+pub use time::{Bytes, Time};
+pub use time::{nanos, saturating_secs};
+pub use traffic::{Bandwidth, BurstLoss};
+pub use zone::{Part, Zone};

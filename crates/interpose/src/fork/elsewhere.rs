@@ -1,0 +1,73 @@
+//! Stand-ins for platforms on which a run cannot have a process of its own: every operation fails or does nothing.
+
+use std::io;
+use std::process::Command;
+use std::time::Duration;
+
+use super::{Ending, Order, Run, Tail};
+
+pub fn fix_addresses(_: &mut Command) {}
+
+pub fn fix_heap(_: bool) {}
+
+pub fn addresses_are_fixed() -> bool {
+    false
+}
+
+/// Returns true, so that the caller waits by reading.
+pub fn is_readable_within<F>(_: F, _: Option<Duration>) -> bool {
+    true
+}
+
+/// Forks no process.
+#[derive(Debug)]
+pub struct Forks;
+
+impl Forks {
+    pub(crate) fn new(_: bool) -> Self {
+        Self
+    }
+    pub(crate) fn lasting(&self) -> u64 {
+        0
+    }
+    pub(crate) fn ask<P>(
+        &mut self,
+        _: P,
+        _: Order<'_>,
+        _: Duration,
+        _: &mut Tail,
+        _: &mut dyn FnMut(&[u8]),
+        _: Run<'_>,
+    ) -> Ending {
+        Ending::Unmade(0)
+    }
+}
+
+/// An empty piece of memory, which is not shared.
+#[derive(Clone, Copy, Debug)]
+pub struct Shared;
+
+impl Shared {
+    pub(crate) fn new(_: usize) -> io::Result<Self> {
+        Ok(Self)
+    }
+    pub(crate) fn len(self) -> usize {
+        0
+    }
+    pub(crate) fn write(self, _: usize, _: &[u8]) {}
+    pub(crate) fn read(self, _: usize, _: &mut [u8]) {}
+}
+
+/// Nothing, as no process is forked.
+#[derive(Debug)]
+pub struct Code;
+
+impl Code {
+    pub(crate) fn new() -> io::Result<Self> {
+        Ok(Self)
+    }
+    pub(crate) fn report(&self) -> io::Result<()> {
+        Ok(())
+    }
+    pub(crate) fn map(&self, _: impl Fn(usize)) {}
+}

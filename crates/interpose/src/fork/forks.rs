@@ -1,0 +1,260 @@
+//! Forks the processes for isolated runs, one at a time, and supervises them.
+//!
+//! Nothing here allocates, so that each child starts with the same heap.
+
+use std::fs::File;
+use std::io::{self, PipeReader, PipeWriter, Read};
+use std::os::fd::{AsRawFd as _, BorrowedFd, FromRawFd as _, OwnedFd, RawFd};
+use std::time::{Duration, Instant};
+
+use super::child::{self, CLEAN, MORE, PIECE, WAITS};
+use super::patience::Patience;
+use super::snapshot::Store;
+use super::{Ending, Order, Run, Tail};
+
+/// Exit code of a child that gives up a run, because a computation does not end.
+pub(super) const GIVEN_UP: i32 = 102;
+/// The time that a child gets after its limit, to print what it is doing.
+const LAST_WORDS: Duration = Duration::from_secs(10);
+/// Polling interval for the end of a child, on kernels without pidfd (before 5.3).
+const LOOK_MS: i32 = 5;
+/// Number of runs in a row that could have been undone, after which a child takes a snapshot. That costs as much as a fork.
+const CLEAN_RUNS: u32 = 2;
+
+/// The source of processes for isolated runs.
+#[derive(Debug)]
+pub struct Forks {
+    /// `None` if runs cannot be undone.
+    store: Option<Store>,
+    /// The child that has undone its last run.
+    waiting: Option<Child>,
+    /// Number of runs since the last one with [lasting](Self::lasting) effects, and the number of those.
+    clean: u32,
+    lasting: u64,
+}
+
+/// A forked process. It is killed when this value is dropped.
+#[derive(Debug)]
+struct Child {
+    /// `None` when it has ended.
+    id: Option<libc::pid_t>,
+    /// Becomes readable when the process ends.
+    ends: Option<OwnedFd>,
+    orders: PipeWriter,
+    answers: File,
+    output: PipeReader,
+}
+
+impl Forks {
+    /// If `undoes` is set, a child may undo its run and make the next one.
+    pub fn new(undoes: bool) -> Self {
+        Self { store: undoes.then(Store::new).flatten(), waiting: None, clean: 0, lasting: 0 }
+    }
+
+    /// Returns the number of runs with lasting effects: no snapshot could have undone them.
+    pub fn lasting(&self) -> u64 {
+        self.lasting
+    }
+
+    /// Lets a child call `run`, which reads what `order` writes. The bytes that it writes are passed to
+    /// `answer`, piece by piece; the end of its printed output is kept in `said`. The child is killed when the run takes
+    /// longer than `patience`, or when the peer of `parent` hangs up.
+    ///
+    /// In the child, the calling thread is the only one, and `run` is the function of the call that has forked it.
+    pub fn ask(
+        &mut self,
+        parent: BorrowedFd<'_>,
+        order: Order<'_>,
+        patience: Duration,
+        said: &mut Tail,
+        answer: &mut dyn FnMut(&[u8]),
+        run: Run<'_>,
+    ) -> Ending {
+        // The first run maps code that later ones find in place, so it says nothing about them.
+        let store = self.store.filter(|_| self.clean >= CLEAN_RUNS || self.lasting == 1);
+        // If the system has killed a waiting child, that is no fault of this run.
+        self.waiting.take_if(|child| child.reap(libc::WNOHANG).is_some());
+        let mut child = match self.waiting.take().map_or_else(|| Child::fork(store, run), Ok) {
+            Ok(child) => child,
+            Err(error) => return Ending::Unmade(error.raw_os_error().unwrap_or(0)),
+        };
+        // An error means that the child has ended, which is noticed next.
+        let _ = order(&mut child.orders);
+        let mut mark = MORE;
+        let ending = child.supervise(parent, patience, said, answer, &mut mark);
+        if matches!(mark, CLEAN | WAITS) {
+            self.clean = self.clean.saturating_add(1);
+        } else {
+            (self.clean, self.lasting) = (0, self.lasting + 1);
+        }
+        self.waiting = Some(child).filter(|child| ending == Ending::Exited(0) && child.id.is_some());
+        ending
+    }
+}
+
+impl Child {
+    fn fork(store: Option<Store>, run: Run<'_>) -> io::Result<Self> {
+        let (received, orders) = io::pipe()?;
+        let (answers, answered) = pair_with_boundaries()?;
+        let (output, prints) = io::pipe()?;
+        let nothing = File::open("/dev/null")?;
+        #[expect(clippy::disallowed_methods, reason = "the real ID: the child checks that this process is its parent")]
+        let parent = std::process::id();
+        // SAFETY: the child has only this thread. It takes no lock that another thread could have held at the fork: glibc
+        // makes `malloc` usable, and the caller forks while no other thread runs code of its own.
+        match unsafe { libc::fork() } {
+            -1 => Err(io::Error::last_os_error()),
+            0 => {
+                child::begin(parent, &nothing, &prints);
+                drop((orders, answers, output, prints, nothing));
+                child::live(&received, &answered, store, run)
+            }
+            id => Ok(Self { id: Some(id), ends: pidfd(id), orders, answers, output }),
+        }
+    }
+
+    /// Passes on what the child sends until its run has ended, and keeps the mark of the last piece.
+    fn supervise(
+        &mut self,
+        parent: BorrowedFd<'_>,
+        patience: Duration,
+        said: &mut Tail,
+        answer: &mut dyn FnMut(&[u8]),
+        mark: &mut u8,
+    ) -> Ending {
+        #[expect(clippy::disallowed_methods, reason = "the real clock limits a child that hangs")]
+        let begun = Instant::now();
+        let id = self.id.expect("the child has not been reaped");
+        let (mut limit, mut is_overdue) = (Patience::new(id, patience), false);
+        let mut open = [true, true];
+        let mut buffer = [0; PIECE];
+        loop {
+            let Some(left) = limit.next_wait() else {
+                if std::mem::replace(&mut is_overdue, true) {
+                    return Ending::Hung(patience.as_secs());
+                }
+                // SAFETY: the child is our own and has not been waited for, so no other process has its ID.
+                unsafe { libc::kill(id, child::overdue_signal()) };
+                limit = Patience::new(id, LAST_WORDS);
+                continue;
+            };
+            let watched = [
+                if open[0] { self.answers.as_raw_fd() } else { -1 },
+                if open[1] { self.output.as_raw_fd() } else { -1 },
+                self.ends.as_ref().map_or(-1, OwnedFd::as_raw_fd),
+                parent.as_raw_fd(),
+            ];
+            let (waits, most_ms) = (*mark == WAITS, i32::try_from(left.as_millis() + 1).unwrap_or(i32::MAX));
+            let wait_ms = if self.ends.is_some() { most_ms } else { LOOK_MS };
+            let [answers, prints, ended, gone] = poll(watched, if waits { 0 } else { wait_ms });
+            if answers {
+                open[0] = take(&mut self.answers, &mut buffer, |piece| {
+                    *mark = piece[0];
+                    answer(&piece[1..]);
+                });
+            }
+            if prints {
+                open[1] = take(&mut self.output, &mut buffer, |bytes| said.push(bytes));
+            }
+            if gone {
+                return Ending::Unwanted;
+            }
+            // The end counts only when both pipes are empty, so that no output of the child is lost.
+            if answers || prints {
+                continue;
+            }
+            if waits {
+                // A child that was told of its end would give up its next run.
+                return if is_overdue { Ending::Hung(patience.as_secs()) } else { Ending::Exited(0) };
+            }
+            if (ended || self.ends.is_none())
+                && let Some(ending) = self.reap(libc::WNOHANG)
+            {
+                return match ending {
+                    _ if is_overdue => Ending::Hung(patience.as_secs()),
+                    Ending::Exited(GIVEN_UP) => Ending::Hung(begun.elapsed().as_secs()),
+                    ending => ending,
+                };
+            }
+        }
+    }
+
+    /// Returns how the child ended, if it has ended.
+    fn reap(&mut self, how: i32) -> Option<Ending> {
+        let (id, mut status) = (self.id?, 0);
+        // SAFETY: the child is our own and has not been waited for; the status lives as long as the call.
+        if unsafe { libc::waitpid(id, &raw mut status, how) } != id {
+            return None;
+        }
+        self.id = None;
+        if libc::WIFSIGNALED(status) {
+            return Some(Ending::Killed(libc::WTERMSIG(status)));
+        }
+        Some(Ending::Exited(libc::WEXITSTATUS(status)))
+    }
+}
+
+impl Drop for Child {
+    fn drop(&mut self) {
+        if let Some(id) = self.id {
+            // SAFETY: the child is our own and has not been waited for, so no other process has its ID.
+            unsafe { libc::kill(id, libc::SIGKILL) };
+            self.reap(0);
+        }
+    }
+}
+
+/// Reads once. Returns false at the end of the pipe.
+fn take(from: &mut impl Read, buffer: &mut [u8], mut f: impl FnMut(&[u8])) -> bool {
+    match from.read(buffer) {
+        Ok(0) => false,
+        Ok(n) => {
+            f(&buffer[..n]);
+            true
+        }
+        Err(error) => error.kind() == io::ErrorKind::Interrupted,
+    }
+}
+
+/// Returns two connected sockets. Each read from one returns the bytes of one write to the other.
+fn pair_with_boundaries() -> io::Result<(File, File)> {
+    let mut pair = [0; 2];
+    // SAFETY: the array has room for two descriptors. They are new, so these are their only owners.
+    unsafe {
+        if libc::socketpair(libc::AF_UNIX, libc::SOCK_SEQPACKET | libc::SOCK_CLOEXEC, 0, pair.as_mut_ptr()) != 0 {
+            return Err(io::Error::last_os_error());
+        }
+        Ok((File::from_raw_fd(pair[0]), File::from_raw_fd(pair[1])))
+    }
+}
+
+/// Returns a descriptor that becomes readable when the child ends.
+fn pidfd(child: libc::pid_t) -> Option<OwnedFd> {
+    // SAFETY: the arguments are two numbers, and the returned descriptor is new, so this is its only owner.
+    unsafe {
+        let fd = libc::syscall(libc::SYS_pidfd_open, child, 0);
+        (fd >= 0).then(|| OwnedFd::from_raw_fd(fd as RawFd))
+    }
+}
+
+/// Waits until a descriptor is readable, or the wait is interrupted. Returns false if the time has passed instead.
+pub fn is_readable_within(fd: BorrowedFd<'_>, time: Option<Duration>) -> bool {
+    let mut watched = libc::pollfd { fd: fd.as_raw_fd(), events: libc::POLLIN, revents: 0 };
+    let wait_ms = time.and_then(|time| i32::try_from(time.as_millis() + 1).ok()).unwrap_or(-1);
+    // SAFETY: the structure lives as long as the call.
+    unsafe { libc::poll(&raw mut watched, 1, wait_ms) != 0 }
+}
+
+/// Waits until one of the descriptors is readable or closed, and returns which ones.
+fn poll(watched: [RawFd; 4], wait_ms: i32) -> [bool; 4] {
+    // The last descriptor is only watched for a hang-up, which `poll` always reports.
+    let events = [libc::POLLIN, libc::POLLIN, libc::POLLIN, 0];
+    let mut fds = [0, 1, 2, 3].map(|n: usize| libc::pollfd { fd: watched[n], events: events[n], revents: 0 });
+    // SAFETY: the array lives as long as the call, and its length is given.
+    let n = unsafe { libc::poll(fds.as_mut_ptr(), fds.len() as libc::nfds_t, wait_ms) };
+    if n < 0 {
+        // The call was interrupted, so nothing is known.
+        return [false; 4];
+    }
+    fds.map(|fd| fd.revents != 0)
+}

@@ -1,0 +1,36 @@
+//! The end of a run that cannot end by itself.
+
+use std::fmt;
+use std::fs::File;
+use std::io::Write as _;
+use std::mem::ManuallyDrop;
+use std::os::fd::FromRawFd as _;
+use std::sync::atomic::Ordering;
+
+use super::child::{IS_CHILD, IS_OVERDUE};
+use super::forks::GIVEN_UP;
+use super::layout::TERMINAL;
+
+/// Prints a line that cannot wait for the end of the run.
+pub fn say(text: fmt::Arguments<'_>) {
+    eprintln!("{text}");
+    if IS_CHILD.load(Ordering::Relaxed) {
+        // SAFETY: `fix_addresses` has opened the descriptor, and nothing closes it. Without it, the write fails.
+        let terminal = ManuallyDrop::new(unsafe { File::from_raw_fd(TERMINAL) });
+        let _ = writeln!(&*terminal, "{text}");
+    }
+}
+
+/// Returns whether the run of this process has exceeded its limit of real time, and is about to be killed.
+pub fn is_overdue() -> bool {
+    IS_OVERDUE.load(Ordering::Relaxed)
+}
+
+/// Ends this process, because a computation does not end.
+pub fn give_up() -> ! {
+    if !IS_CHILD.load(Ordering::Relaxed) {
+        std::process::abort();
+    }
+    // SAFETY: the call ends the process.
+    unsafe { libc::_exit(GIVEN_UP) }
+}

@@ -1,0 +1,105 @@
+//! Replacement of libc's time and random functions: code of a simulated process gets the clocks and the entropy of the
+//! run.
+//!
+//! On Linux with glibc this crate defines these libc functions in the test binary. The definitions take precedence
+//! over the shared library, for Rust, for C, and for callers that use `dlsym`. On a thread that runs simulated code,
+//! [`Hooks`] answer the calls. On every other thread the call goes to the real function, at the cost of one
+//! thread-local read. On other platforms nothing is defined: native processes work, but see the real clocks and entropy
+//! ([`ANSWERED`] is false).
+//!
+//! `docs/reference/linux.md` lists the functions and their differences from Linux.
+//!
+//! This crate is a part of [tumult-sim](https://docs.rs/tumult-sim), and has no stable interface of its own.
+
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "the tests compare simulated with real values"))]
+
+#[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
+mod boundary;
+pub mod fork;
+#[cfg_attr(not(answers_libc), allow(dead_code, reason = "unused where no libc function is defined"))]
+mod hook;
+
+#[cfg(answers_libc)]
+mod linux;
+
+#[cfg(test)]
+#[allow(dead_code, reason = "only builds that define libc functions have tests that use it")]
+mod testing;
+
+#[cfg(answers_libc)]
+pub use linux::defined_names;
+#[cfg(answers_libc)]
+pub use linux::image::{
+    Image, is_in_image, observe_wakers, original_function, original_static, prepare, prepare_image,
+};
+#[cfg(answers_libc)]
+pub use linux::{
+    Floats, Hosting, Real, Returns, RobustList, Start, ThreadEnd, audit, check_each, errno, hosting, is_of_libc, ns_of,
+    pthread_create, reals as real,
+};
+
+pub use hook::{Guard, Hooks, enter, outside, refuse_sleep, take_panic};
+pub use hook::{has_called, is_hosting};
+pub use linux::Lane;
+
+/// Stand-ins for platforms on which no libc function is defined.
+#[cfg(not(answers_libc))]
+mod linux {
+    pub(super) const ANSWERED: bool = false;
+
+    /// Has no values, as no thread runs an unmodified program.
+    pub(crate) enum Hosting {}
+
+    /// Has no values, as each thread needs its own kernel thread.
+    #[derive(Debug)]
+    pub(crate) enum Lane {}
+
+    impl Lane {
+        pub(crate) const fn start() -> Option<Self> {
+            None
+        }
+
+        #[allow(dead_code, reason = "unused where no process is forked")]
+        pub(super) const fn boundary(&self) -> usize {
+            match *self {}
+        }
+
+        pub(crate) fn run<S, W>(&self, _: String, _: S, _: W) {
+            match *self {}
+        }
+    }
+
+    pub(super) fn check() -> Result<(), tumult_base::Error> {
+        Ok(())
+    }
+
+    pub(super) fn frames(into: &mut Vec<usize>, _: usize) {
+        into.clear();
+    }
+
+    pub(super) const fn hide_time() -> u32 {
+        0
+    }
+}
+
+/// Returns the static itself: the program has only one image.
+#[cfg(not(answers_libc))]
+pub fn original_static<T>(of: &'static T) -> &'static T {
+    of
+}
+
+/// Discards the cached value of the clock, because time may pass or a read must be counted. Returns the number of reads
+/// that the calling thread has answered from the cache.
+#[inline]
+pub fn hide_time() -> u32 {
+    linux::hide_time()
+}
+
+/// Writes the return addresses of the calling thread's stack to `into`, innermost first, at most `most`. The list is
+/// empty where no libc function is defined. Call it [`outside`] of simulated code.
+pub fn frames(into: &mut Vec<usize>, most: usize) {
+    linux::frames(into, most);
+}
+
+/// Whether this build answers libc's clocks and entropy from the simulation.
+pub const ANSWERED: bool = linux::ANSWERED;

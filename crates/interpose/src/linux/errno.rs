@@ -1,0 +1,56 @@
+//! The calling thread's `errno`.
+
+use std::ffi::c_int;
+
+use super::super::hook;
+
+/// The address of a thread's `errno`.
+pub struct Place(*mut c_int);
+
+impl Place {
+    /// Returns the address for the calling thread. Thread-locals move with a thread when another kernel thread runs it.
+    #[inline]
+    pub fn here() -> Self {
+        // SAFETY: the function has no precondition.
+        Self(unsafe { libc::__errno_location() })
+    }
+
+    #[inline]
+    pub fn get(&self) -> c_int {
+        // SAFETY: glibc's pointer refers to the calling thread's own variable, which is valid as long as the thread.
+        unsafe { *self.0 }
+    }
+
+    #[inline]
+    pub fn set(&self, value: c_int) {
+        // SAFETY: as in `get`.
+        unsafe { *self.0 = value }
+    }
+}
+
+pub fn get() -> c_int {
+    Place::here().get()
+}
+
+pub fn set(value: c_int) {
+    Place::here().set(value);
+}
+
+/// Sets `errno` and returns −1, the error result of libc's functions.
+pub fn fail<R: From<i8>>(value: c_int) -> R {
+    set(value);
+    R::from(-1)
+}
+
+/// Runs `f` and restores `errno` afterwards.
+pub fn kept<R>(f: impl FnOnce() -> R) -> R {
+    let before = get();
+    let answer = f();
+    set(before);
+    answer
+}
+
+/// Calls a hook like [`hook::ask`] and preserves `errno`.
+pub(crate) fn ask<R>(f: impl FnOnce() -> R) -> Option<R> {
+    kept(|| hook::ask(f))
+}

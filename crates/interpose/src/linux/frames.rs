@@ -1,0 +1,72 @@
+//! The calling thread's stack as a list of addresses, which identifies a place in the code without a symbol lookup.
+
+use std::ffi::{c_int, c_void};
+
+unsafe extern "C" {
+    fn _Unwind_Backtrace(visit: extern "C" fn(*mut c_void, *mut c_void) -> c_int, argument: *mut c_void) -> c_int;
+    fn _Unwind_GetIP(frame: *mut c_void) -> usize;
+    fn _Unwind_GetCFA(frame: *mut c_void) -> usize;
+}
+
+/// Results of the visitor: `_URC_NO_REASON` continues with the next frame, `_URC_NORMAL_STOP` stops.
+const GO_ON: c_int = 0;
+const STOP: c_int = 4;
+
+struct Walk<'a> {
+    into: &'a mut Vec<usize>,
+    most: usize,
+}
+
+extern "C" fn visit(frame: *mut c_void, argument: *mut c_void) -> c_int {
+    // SAFETY: `argument` is the walk that `frames` passed. It outlives the call, and nothing else uses it meanwhile.
+    let walk = unsafe { &mut *argument.cast::<Walk<'_>>() };
+    if walk.into.len() == walk.most {
+        return STOP;
+    }
+    // SAFETY: the unwinder passed this frame for the duration of the call.
+    walk.into.push(unsafe { _Unwind_GetIP(frame) });
+    GO_ON
+}
+
+/// Writes the return addresses of the calling thread's stack to `into`, innermost first, at most `most`.
+pub(in super::super) fn frames(into: &mut Vec<usize>, most: usize) {
+    into.clear();
+    into.reserve(most);
+    let mut walk = Walk { into, most };
+    // SAFETY: `visit` has the signature that the unwinder calls, and its argument lives until this call returns.
+    // `visit` does not panic: the vector has capacity for every address.
+    unsafe { _Unwind_Backtrace(visit, (&raw mut walk).cast()) };
+}
+
+/// The return addresses on a stack, with their places. They show that the stack is still the same, in much less time than
+/// unwinding takes.
+#[derive(Debug)]
+pub struct Returns(Vec<(usize, usize)>);
+
+impl Returns {
+    /// Notes the return addresses on the calling thread's stack beyond `from`, an address in the frame of a caller.
+    pub fn beyond(from: usize) -> Self {
+        extern "C" fn visit(frame: *mut c_void, argument: *mut c_void) -> c_int {
+            // SAFETY: `argument` is the vector below. The unwinder passes a frame of this stack, and the address at which
+            // it continues is the last word before the frame.
+            unsafe {
+                let at = _Unwind_GetCFA(frame) - size_of::<usize>();
+                (*argument.cast::<Vec<(usize, usize)>>()).push((at, (at as *const usize).read()));
+            }
+            GO_ON
+        }
+        let mut all: Vec<(usize, usize)> = vec![];
+        // SAFETY: same as in `frames`.
+        unsafe { _Unwind_Backtrace(visit, (&raw mut all).cast()) };
+        all.retain(|(at, _)| *at > from);
+        Self(all)
+    }
+
+    /// Returns whether they are in the same places again. The caller must be on the same stack, at the same depth. On
+    /// other processors than x86-64, the place of a return address varies, and the result is false.
+    pub fn are_there(&self) -> bool {
+        // SAFETY: the words are on the stack of the caller.
+        let is_there = |(at, value): &(usize, usize)| unsafe { (*at as *const usize).read() } == *value;
+        cfg!(target_arch = "x86_64") && self.0.iter().all(is_there)
+    }
+}

@@ -1,0 +1,164 @@
+//! Observes the wakers of the program's async runtimes.
+//!
+//! A future that waits clones the waker of its task. When the wait has ended, the clone is called or dropped. The
+//! functions for this are in constants of the program, one [`RawWakerVTable`](std::task::RawWakerVTable) for each kind
+//! of task. This module replaces them by its own, which report the operation and continue with the original one.
+//!
+//! A table is found by the names of its functions, which std and all common runtimes call alike.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::CStr;
+use std::io;
+use std::ops::Range;
+use std::os::unix::fs::FileExt as _;
+use std::sync::OnceLock;
+use std::task::RawWaker;
+
+use super::Image;
+use super::area::{READ_WRITE, map, result};
+use super::counters::{number, sections};
+use super::executable::{Executable, load, open};
+use super::original::{original_function, original_static};
+
+/// Receives the address of a task and whether its waker is cloned. Otherwise a clone is called or dropped.
+pub(crate) type Observer = fn(usize, bool);
+
+/// Parts of the names of the functions in a table.
+const NAMES: [&CStr; 4] = [c"clone", c"wake", c"wake_by_ref", c"drop"];
+/// The positions of the functions that are replaced.
+const CLONE: usize = 0;
+const WAKE: usize = 1;
+const DROP: usize = 3;
+const WORD: usize = size_of::<usize>();
+
+/// The tables with the same functions.
+#[derive(Debug)]
+struct Tables {
+    functions: [usize; 4],
+    places: Vec<usize>,
+}
+
+#[derive(Debug)]
+struct Observed {
+    observer: Observer,
+    /// The pages with the constants, in the original.
+    constants: Range<usize>,
+    tables: Vec<Tables>,
+}
+
+static OBSERVED: OnceLock<Observed> = OnceLock::new();
+
+/// Reports the use of all wakers of the program from now on. In a program without symbols, it has no effect.
+pub fn observe_wakers(observer: Observer) {
+    if OBSERVED.get().is_none()
+        && let Ok(executable) = Executable::read()
+        && let Ok(tables) = find(&executable)
+    {
+        OBSERVED.get_or_init(|| Observed { observer, constants: executable.constants, tables }).replace(0);
+    }
+}
+
+impl Image {
+    /// Reports the use of wakers also in this image, if it is reported in the original.
+    pub fn observe_wakers(&self) {
+        if let Some(observed) = OBSERVED.get() {
+            observed.replace(self.distance);
+        }
+    }
+}
+
+fn find(executable: &Executable) -> io::Result<Vec<Tables>> {
+    let named = functions_named(executable)?;
+    let mut found: BTreeMap<[usize; 4], Vec<usize>> = BTreeMap::new();
+    for &at in executable.constant_pointers.iter().filter(|at| executable.constants.contains(&(*at + DROP * WORD))) {
+        // SAFETY: these are constants of the original.
+        let functions = [0, 1, 2, 3].map(|n| unsafe { load(at + n * WORD) });
+        if functions.iter().zip(&named).all(|(function, named)| named.contains(function)) {
+            found.entry(functions).or_default().push(at);
+        }
+    }
+    Ok(found.into_iter().map(|(functions, places)| Tables { functions, places }).collect())
+}
+
+/// Returns the addresses of the functions whose names contain each of [`NAMES`].
+fn functions_named(executable: &Executable) -> io::Result<[BTreeSet<usize>; 4]> {
+    const SYMBOLS: usize = 2;
+    let file = open().map_err(io::Error::other)?;
+    let (sections, _) = sections(&file)?;
+    let content = |section: &[u8]| {
+        let mut content = vec![0; number::<8>(section, 32)];
+        file.read_exact_at(&mut content, number::<8>(section, 24) as u64).map(|()| content)
+    };
+    let Some(symbols) = sections.iter().find(|section| number::<4>(*section, 4) == SYMBOLS) else {
+        return Ok(<[BTreeSet<usize>; 4]>::default());
+    };
+    let (names, symbols) = (content(&sections[number::<4>(symbols, 40)])?, content(symbols)?);
+    let of = |part: &CStr| {
+        let is_named = |symbol: &&[u8]| {
+            let name = names.get(number::<4>(symbol, 0)..).and_then(|names| CStr::from_bytes_until_nul(names).ok());
+            // SAFETY: both are strings of C. The search of std is slow in a debug build.
+            name.is_some_and(|name| unsafe { !libc::strstr(name.as_ptr(), part.as_ptr()).is_null() })
+        };
+        symbols.chunks_exact(24).filter(is_named).map(|symbol| executable.base + number::<8>(symbol, 8)).collect()
+    };
+    Ok(NAMES.map(of))
+}
+
+impl Observed {
+    /// Replaces the functions in the image with this distance. If the kernel refuses memory, nothing is reported there.
+    fn replace(&self, distance: usize) {
+        let (begin, len) = (self.constants.start + distance, self.constants.len());
+        // The constants cannot be written, so a changed copy takes their place.
+        let private = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS;
+        let Ok(copy) = map(0, len, READ_WRITE, private, None) else { return };
+        // SAFETY: the copy is as large as the constants, which contain the tables and never change. All functions in a
+        // table get the data of a waker.
+        unsafe {
+            std::ptr::copy_nonoverlapping(begin as *const u8, copy as *mut u8, len);
+            for (tables, ours) in self.tables.iter().zip(ours()) {
+                for (at, (function, ours)) in tables.places.iter().flat_map(|at| ours.map(|ours| (at, ours))) {
+                    ((copy + at - self.constants.start + function * WORD) as *mut usize).write(ours + distance);
+                }
+            }
+            libc::mprotect(copy as _, len, libc::PROT_READ);
+            let flags = libc::MREMAP_MAYMOVE | libc::MREMAP_FIXED;
+            drop(result(libc::mremap(copy as _, len, len, flags, begin as *mut libc::c_void)));
+        }
+    }
+}
+
+/// Reports an operation, and returns the address of the original function in the image of the caller.
+fn report(table: usize, function: usize, task: *const ()) -> usize {
+    let observed = original_static(&OBSERVED).get().expect("it was set before the functions were replaced");
+    (observed.observer)(task.addr(), function == CLONE);
+    let here: fn(usize, usize, *const ()) -> usize = report;
+    let distance = here as usize - original_function(here).unwrap_or(here) as usize;
+    observed.tables[table].functions[function] + distance
+}
+
+unsafe fn clone<const TABLE: usize>(task: *const ()) -> RawWaker {
+    let original = report(TABLE, CLONE, task);
+    // SAFETY: the function has this type, and the caller keeps its contract.
+    unsafe { std::mem::transmute::<usize, unsafe fn(*const ()) -> RawWaker>(original)(task) }
+}
+
+/// Calls or drops a waker.
+unsafe fn end<const TABLE: usize, const FUNCTION: usize>(task: *const ()) {
+    let original = report(TABLE, FUNCTION, task);
+    // SAFETY: same as above.
+    unsafe { std::mem::transmute::<usize, unsafe fn(*const ())>(original)(task) }
+}
+
+/// Returns the functions that replace those of each table, with their positions. Further tables stay as they are.
+fn ours() -> impl Iterator<Item = [(usize, usize); 3]> {
+    macro_rules! of_tables {
+        ($($table:literal)*) => {
+            [$([
+                (CLONE, clone::<$table> as *const () as usize),
+                (WAKE, end::<$table, WAKE> as *const () as usize),
+                (DROP, end::<$table, DROP> as *const () as usize),
+            ]),*]
+        };
+    }
+    of_tables!(0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 25 26 27 28 29 30 31).into_iter()
+}

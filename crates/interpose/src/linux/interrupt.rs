@@ -1,0 +1,115 @@
+//! Calls a function on another thread, which a signal interrupts for it.
+//!
+//! This *must never* change what the thread does next, so the handler keeps `errno`, and its calls are not simulated. The
+//! function learns where the thread was interrupted, because libc may hold a lock there that the function needs.
+
+use std::ffi::{c_int, c_void};
+use std::mem::MaybeUninit;
+use std::ptr;
+use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
+use std::sync::{Mutex, OnceLock, PoisonError};
+
+use super::{errno, reals as real};
+use crate::{is_hosting, outside};
+
+/// By default, this signal is ignored.
+pub const INTERRUPT: c_int = libc::SIGWINCH;
+/// Number of attempts, and the time for each in milliseconds.
+const ATTEMPTS: u32 = 50;
+const ATTEMPT_MS: u32 = 4;
+
+/// The function to call; 0 if there is none.
+static CALL: AtomicUsize = AtomicUsize::new(0);
+/// Number of calls that have returned true.
+static DONE: AtomicU32 = AtomicU32::new(0);
+
+/// The place at which a thread was interrupted.
+#[derive(Clone, Copy, Debug)]
+pub struct Interrupted {
+    pub in_libc: bool,
+    /// In an unmodified program, not in the simulation of one of its calls.
+    pub in_program: bool,
+}
+
+/// Calls `f` on the kernel thread, until it returns true. Returns whether it did.
+pub fn call_on(kernel_thread: i32, f: fn(Interrupted) -> bool) -> bool {
+    static ONE: Mutex<()> = Mutex::new(());
+    let _one = ONE.lock().unwrap_or_else(PoisonError::into_inner);
+    libc_code();
+    let mut before = MaybeUninit::<libc::sigaction>::zeroed();
+    let mut action = MaybeUninit::<libc::sigaction>::zeroed();
+    // SAFETY: zeroed values are valid, and the handler has the type that SA_SIGINFO requires.
+    unsafe {
+        (*action.as_mut_ptr()).sa_sigaction = on_signal as *const () as usize;
+        (*action.as_mut_ptr()).sa_flags = libc::SA_SIGINFO | libc::SA_RESTART;
+        if real::sigaction(INTERRUPT, action.as_ptr(), before.as_mut_ptr()) != 0 {
+            return false;
+        }
+    }
+    let done = (0..ATTEMPTS).any(|_| attempt(kernel_thread, f));
+    // SAFETY: the call above has filled in the previous action.
+    unsafe { real::sigaction(INTERRUPT, before.as_ptr(), ptr::null_mut()) };
+    done
+}
+
+fn attempt(kernel_thread: i32, f: fn(Interrupted) -> bool) -> bool {
+    let before = DONE.load(Ordering::Acquire);
+    CALL.store(f as usize, Ordering::Release);
+    #[expect(clippy::disallowed_methods, reason = "the real ID, for a real signal")]
+    let process = std::process::id();
+    // SAFETY: the signal has a handler.
+    unsafe { libc::syscall(libc::SYS_tgkill, process, kernel_thread, INTERRUPT) };
+    let is_done = || DONE.load(Ordering::Acquire) != before;
+    for _ in 0..ATTEMPT_MS {
+        let pause = libc::timespec { tv_sec: 0, tv_nsec: 1_000_000 };
+        // SAFETY: the time can be read; the sleep is real, as this thread is not simulated.
+        unsafe { libc::nanosleep(&raw const pause, ptr::null_mut()) };
+        if is_done() {
+            return true;
+        }
+    }
+    // A handler that begins later finds no function.
+    CALL.store(0, Ordering::Release);
+    is_done()
+}
+
+/// Returns the addresses of libc's code. The first call allocates.
+pub fn libc_code() -> &'static [(usize, usize)] {
+    static CODE: OnceLock<Vec<(usize, usize)>> = OnceLock::new();
+    CODE.get_or_init(|| {
+        let maps = std::fs::read_to_string("/proc/self/maps").unwrap_or_default();
+        let ranges = maps.lines().filter(|line| line.contains("/libc") || line.contains("/ld-"));
+        let number = |text: &str| usize::from_str_radix(text, 16).ok();
+        let parse = |line: &str| {
+            let (from, to) = line.split(' ').next()?.split_once('-')?;
+            Some((number(from)?, number(to)?))
+        };
+        ranges.filter_map(parse).collect()
+    })
+}
+
+/// Returns the address at which the thread was interrupted.
+fn interrupted_at(context: *mut c_void) -> usize {
+    // SAFETY: the kernel passes a valid pointer to a handler.
+    let machine = unsafe { &(*context.cast::<libc::ucontext_t>()).uc_mcontext };
+    #[cfg(target_arch = "x86_64")]
+    return machine.gregs[libc::REG_RIP as usize] as usize;
+    #[cfg(target_arch = "aarch64")]
+    return machine.pc as usize;
+}
+
+/// # Safety
+/// Called by the kernel only.
+unsafe extern "C" fn on_signal(_: c_int, _: *mut libc::siginfo_t, context: *mut c_void) {
+    let at = interrupted_at(context);
+    let in_libc = libc_code().iter().any(|(from, to)| (*from..*to).contains(&at));
+    let interrupted = Interrupted { in_libc, in_program: is_hosting() };
+    let call = CALL.swap(0, Ordering::AcqRel);
+    if call != 0 {
+        // SAFETY: `attempt` has stored a function of this type.
+        let f = unsafe { std::mem::transmute::<usize, fn(Interrupted) -> bool>(call) };
+        if errno::kept(|| outside(|| f(interrupted))) {
+            DONE.fetch_add(1, Ordering::Release);
+        }
+    }
+}

@@ -1,0 +1,218 @@
+//! Serializes journals as TOON, a compact text form of JSON's data model.
+//!
+//! The `serde_toon` crate is tested with the fixtures of the format's specification. In addition, each journal is read
+//! back after it was serialized, and rejected if it differs.
+
+use serde_json::Value;
+
+use super::json::{Version, Versioned as _};
+use super::{Journal, json_path};
+use tumult_base::{Error, Kind};
+
+impl Journal {
+    /// Returns the journal as TOON. Equal journals give equal bytes.
+    ///
+    /// # Errors
+    /// Returns an error if the journal contains a number that is not finite, since TOON cannot represent it.
+    pub fn to_toon(&self) -> Result<String, Error> {
+        let fail = |why: String| Error::new(Kind::Journal, format!("write the journal as TOON: {why}"));
+        let toon = serde_toon::to_string(self).map_err(|e| fail(e.to_string()))?;
+        match Self::from_toon(&toon) {
+            Ok(back) if back == *self => Ok(toon),
+            Ok(_) => Err(fail("it contains a number that is not finite".to_owned())),
+            Err(error) => Err(fail(format!("it would not read back: {error}"))),
+        }
+    }
+
+    /// Parses a journal from the output of [`to_toon`](Self::to_toon), of this version or an older one. Fields that the
+    /// older version did not have are absent.
+    ///
+    /// # Errors
+    /// Returns an error that names the field or the line if `toon` is malformed or has a newer schema version.
+    pub fn from_toon(toon: &str) -> Result<Self, Error> {
+        let fail = |why: String| Error::new(Kind::Journal, format!("read the journal: {why}"));
+        // Convert to JSON first: the fields of a TOON table are known only after the whole table was read.
+        let value: Value = serde_toon::from_str(toon).map_err(|e| fail(format!("it is damaged: {e}")))?;
+        let json = value.to_string();
+        let version: Version = serde_json::from_str(&json).map_err(|e| fail(format!("it is damaged: {e}")))?;
+        version.check::<Self>().map_err(fail)?;
+        let journal: Self = serde_json::from_str(&json).map_err(|e| {
+            // The position in the JSON text means nothing to the reader of the TOON text.
+            let why = e.to_string();
+            fail(format!("at `{}`: {}", json_path::at(&json, &e), why.split(" at line ").next().unwrap_or(&why)))
+        })?;
+        Ok(journal.made_current())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::example::full;
+    use crate::{
+        ActionRecord, Bounds, Epoch, EstimateRecord, HypothesisCheck, HypothesisRecord, Outcome, ProbeMode,
+        ProbeSamples, ScoreTerm, Status,
+    };
+    use tumult_base::{Seed, Time};
+
+    #[test]
+    fn toon_round_trips() {
+        for journal in [full(), Journal::begin("bare", Seed(u64::MAX), i64::MIN)] {
+            assert_eq!(Journal::from_toon(&journal.to_toon().unwrap()).unwrap(), journal);
+        }
+    }
+
+    #[test]
+    fn journal_is_serialized_as_toon() {
+        let toon = full().to_toon().unwrap();
+        for line in ["schema_version: 2", "status: deviated", "seed: \"0x5eed1f3a\"", "target: replicated log"] {
+            let bare = line.replace('"', "");
+            assert!(toon.lines().any(|l| l == line || l == bare), "{line} is not in {toon}");
+        }
+        assert_eq!(full().to_toon().unwrap(), toon, "equal journals give equal bytes");
+    }
+
+    #[test]
+    fn damaged_or_unknown_toon_is_rejected() {
+        let good = full().to_toon().unwrap();
+        for (from, to, expected) in [
+            ("schema_version: 2\n", "schema_version: 7\n", "schema version 7"),
+            ("schema_version: 2\n", "", "no `schema_version`"),
+            ("status: deviated", "status: wavy", "`status`"),
+            ("status: deviated", "status: deviated\nstate: x", "`state`"),
+            ("status: deviated", "status: \"deviated", "damaged"),
+        ] {
+            assert!(good.contains(from), "{from} is not in {good}");
+            let error = Journal::from_toon(&good.replacen(from, to, 1)).unwrap_err();
+            assert!(error.is_journal() && error.to_string().contains(expected), "{expected}: {error}");
+        }
+    }
+
+    #[test]
+    fn journal_with_a_non_finite_number_has_no_toon() {
+        for bad in [f64::NAN, f64::INFINITY] {
+            let mut journal = full();
+            journal.during.as_mut().unwrap().probes[0].peak_value = Some(bad);
+            assert!(journal.to_toon().unwrap_err().to_string().contains("as TOON"));
+        }
+    }
+
+    /// Strings with a special meaning in TOON, and arbitrary ones.
+    fn awkward() -> impl Strategy<Value = String> {
+        let known = [
+            "",
+            " ",
+            "null",
+            "true",
+            "-",
+            "- x",
+            "#",
+            "# x",
+            "[3]:",
+            "a[2]{x,y}:",
+            "{",
+            "1",
+            "1e5",
+            "-0",
+            "05",
+            "0x1",
+            "a: b",
+            "a,b",
+            "a|b",
+            "\t",
+            "\n",
+            "\r\n",
+            "\\",
+            "\"",
+            "\\\"",
+            "none",
+            "\u{feff}x",
+            "\u{0}",
+            "\u{7f}",
+            "\u{2028}",
+            "é",
+            "🦀",
+        ];
+        prop_oneof![prop::sample::select(known.to_vec()).prop_map(str::to_owned), any::<String>(), "[ -~]{0,12}"]
+    }
+
+    fn number() -> impl Strategy<Value = f64> {
+        use proptest::num::f64::{NEGATIVE, NORMAL, POSITIVE, SUBNORMAL, ZERO};
+        prop_oneof![
+            NORMAL | SUBNORMAL | ZERO | POSITIVE | NEGATIVE,
+            (-5..5_i8).prop_map(f64::from),
+            Just(45.2),
+            Just(1e100),
+            Just(9_007_199_254_740_993.0),
+        ]
+        .prop_map(|x| if x.is_finite() { x } else { 1.0 })
+    }
+
+    fn maybe() -> impl Strategy<Value = Option<f64>> {
+        prop::option::of(number())
+    }
+
+    prop_compose! {
+        fn checks()(
+            all in prop::collection::vec((any::<i64>(), maybe(), prop::option::of(awkward()), any::<bool>()), 0..4),
+        ) -> Vec<HypothesisCheck> {
+            let check = |(epoch_ns, value, text, held)| {
+                HypothesisCheck { mode: ProbeMode::Continuous, epoch_ns, value, text, held, _non_exhaustive: () }
+            };
+            all.into_iter().map(check).collect()
+        }
+    }
+
+    prop_compose! {
+        fn journals()(
+            (title, target) in (awkward(), prop::option::of(awkward())),
+            tags in prop::collection::btree_map(awkward(), awkward(), 0..4),
+            rationale in prop::option::of(prop::option::of(awkward())),
+            (seed, ns, end) in (any::<u64>(), any::<i64>(), any::<i64>()),
+            (a, b, c) in (maybe(), maybe(), number()),
+            checks in checks(),
+            samples in prop::option::of(prop::collection::vec(maybe(), 0..6)),
+            terms in prop::collection::vec((awkward(), number(), maybe()), 0..4),
+            actions in prop::collection::vec((awkward(), prop::option::of(awkward())), 0..4),
+            bare in any::<bool>(),
+        ) -> Journal {
+            let mut journal = if bare { Journal::begin(title.clone(), Seed(seed), ns) } else { full() };
+            (journal.experiment_title, journal.target, journal.tags) = (title.clone(), target, tags);
+            journal.seed = Seed(seed);
+            journal.estimate = rationale.map(|rationale| EstimateRecord {
+                rationale, expected_recovery_s: a, ..EstimateRecord::of(Outcome::Degraded)
+            });
+            journal.hypotheses = vec![HypothesisRecord { title: title.clone(), tolerance: title, checks, _non_exhaustive: () }];
+            journal.samples = samples.map(|values| {
+                let times = (0..).map(Time::from_nanos);
+                vec![ProbeSamples::new("p", Epoch::from_nanos(ns), times.zip(values)); 2]
+            });
+            if let Some(probe) = journal.baseline.as_mut().and_then(|all| all.probes.first_mut()) {
+                (probe.bounds, probe.mean) = (Bounds { lower: a, upper: b }, b);
+            }
+            if let Some(analysis) = journal.analysis.as_mut() {
+                let term = |(term, weight, value)| ScoreTerm { term, weight, value, _non_exhaustive: () };
+                analysis.score_terms = terms.into_iter().map(term).collect();
+            }
+            let action = |(name, error): (String, Option<String>)| ActionRecord::new(name, error.map_or(Ok(None), Err), ns, end);
+            journal.method_results = actions.into_iter().map(action).collect();
+            journal.end(Status::Completed, end);
+            journal.duration_s = c;
+            journal
+        }
+    }
+
+    proptest! {
+        /// Journals with arbitrary contents, as TOON and as JSON.
+        #[test]
+        fn arbitrary_journals_round_trip(journal in journals()) {
+            let toon = journal.to_toon().unwrap();
+            let back = Journal::from_toon(&toon).unwrap();
+            prop_assert_eq!(&back, &journal);
+            prop_assert_eq!(back.duration_s.to_bits(), (journal.duration_s + 0.0).to_bits());
+            prop_assert_eq!(Journal::from_json(&journal.to_json().unwrap()).unwrap(), journal);
+        }
+    }
+}

@@ -1,0 +1,124 @@
+//! File attributes: permissions, times, the current path of an open file, and the free space.
+//!
+//! Permissions and times are durable immediately, as if each change were synced. They are stored for programs that read
+//! them again, but permissions are not enforced.
+
+use tumult_base::Bytes;
+
+use super::Disk;
+use super::error::{Cause, DiskError};
+use super::faulty::Faulty;
+use super::memory::Memory;
+use super::nodes::{Kind, NodeId};
+use super::op::{At, Class, Fd};
+
+/// An attribute that a program can set.
+#[derive(Clone, Copy, Debug)]
+pub enum Attribute {
+    Mode(u16),
+    /// The access and modification times, in nanoseconds since the Unix epoch.
+    Times(i64, i64),
+}
+
+/// The target of a change: an open file, or a path.
+#[derive(Clone, Copy, Debug)]
+pub enum Of<'a> {
+    File(Fd),
+    Path(&'a str),
+}
+
+impl Disk {
+    /// Sets permissions or times.
+    pub fn set_attribute(&mut self, of: Of<'_>, attribute: Attribute) -> Result<(), DiskError> {
+        let device = self.device();
+        device.set_attribute(of, attribute).map_err(|cause| {
+            let path = match of {
+                Of::File(fd) => device.path(fd).unwrap_or("a closed file"),
+                Of::Path(path) => path,
+            };
+            DiskError::new(cause, "set attributes of", path)
+        })
+    }
+
+    /// Sets the permissions of a new file or directory, as part of its creation.
+    pub fn set_new_mode(&mut self, of: Of<'_>, mode: u16) {
+        let below = self.device().below_mut();
+        let id = match of {
+            Of::File(fd) => below.node_of(fd).ok(),
+            Of::Path(path) => below.find(path).ok().flatten(),
+        };
+        if let Some(id) = id {
+            below.set_attribute(id, Attribute::Mode(mode));
+        }
+    }
+
+    /// Returns a current path of an open file, or `None` if it was removed or is not open.
+    pub fn name_of(&mut self, fd: Fd) -> Option<String> {
+        self.device().below().name_of(fd)
+    }
+
+    /// Makes everything durable, as if each file and each directory were synced.
+    pub fn sync_disk(&mut self) -> Result<(), DiskError> {
+        self.device().sync_disk().map_err(|cause| DiskError::new(cause, "sync all of", "/"))
+    }
+
+    /// Returns the capacity, if it is limited, and the used space.
+    pub fn room(&mut self) -> (Option<Bytes>, Bytes) {
+        let device = self.device();
+        (device.capacity(), device.below().used())
+    }
+}
+
+impl Faulty {
+    fn set_attribute(&mut self, of: Of<'_>, attribute: Attribute) -> Result<(), Cause> {
+        let (id, at) = match of {
+            Of::File(fd) => (self.below().node_of(fd)?, At::File(fd)),
+            Of::Path(path) => (self.below().find(path)?.ok_or(Cause::NotFound)?, At::Entry(path)),
+        };
+        self.refuse(at, Class::Write)?;
+        self.below_mut().set_attribute(id, attribute);
+        Ok(())
+    }
+}
+
+impl Faulty {
+    /// Syncs the whole disk. A sync error of the root directory makes it fail without any effect.
+    fn sync_disk(&mut self) -> Result<(), Cause> {
+        self.refuse(At::Dir("/"), Class::Sync)?;
+        self.below_mut().sync_disk();
+        Ok(())
+    }
+}
+
+impl Memory {
+    fn sync_disk(&mut self) {
+        for node in self.nodes.iter_mut().flatten() {
+            if let Kind::File(content) = &mut node.kind {
+                content.sync();
+            }
+        }
+        self.sync_all_entries();
+    }
+
+    fn set_attribute(&mut self, id: NodeId, attribute: Attribute) {
+        let modified = self.metadata_at(id).modified;
+        let node = self.at_mut(id);
+        match attribute {
+            // The type of a special file, in the upper bits, cannot be changed.
+            Attribute::Mode(mode) => node.mode = node.mode & !0o7777 | mode,
+            Attribute::Times(read, written) => node.set_times = Some((read, written, modified)),
+        }
+    }
+
+    fn name_of(&self, fd: Fd) -> Option<String> {
+        let id = self.node_of(fd).ok()?;
+        if id == Self::ROOT {
+            return Some("/".into());
+        }
+        // Usually the file is still at the path by which it was opened.
+        let opened = self.path(fd).filter(|path| self.find(path).is_ok_and(|found| found == Some(id)));
+        let opened = opened.filter(|path| path.starts_with('/') && !path.contains("/.") && !path.contains("//"));
+        let opened = opened.map(|path| path.trim_end_matches('/').to_owned());
+        opened.or_else(|| self.entries().into_iter().find(|(_, other)| *other == id).map(|(path, _)| path))
+    }
+}

@@ -1,0 +1,151 @@
+//! Parameters of a simulated disk: latency, capacity, throughput, and the behaviour at a power loss.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use tumult_base::{Bytes, Probability, nanos, scale_draw};
+
+/// Parameters of a simulated disk: latency, capacity, throughput, and the behaviour at a power loss.
+///
+/// The duration of an operation is uniformly distributed within a range. An empty range (`d..d`) always gives `d`.
+///
+/// ```
+/// # use tumult_kernel as tumult_sim;
+/// use std::time::Duration;
+/// use tumult_sim::disk::DiskConfig;
+/// let spinning = DiskConfig::default().sync(Duration::from_millis(4)..Duration::from_millis(12));
+/// # let _ = spinning;
+/// ```
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct DiskConfig {
+    pub(crate) read: Latency,
+    pub(crate) write: Latency,
+    pub(crate) sync: Latency,
+    pub(crate) look: Latency,
+    pub(crate) capacity: Option<Bytes>,
+    pub(crate) survival: Probability,
+    pub(crate) write_back: Bytes,
+    pub(crate) iops: Option<u64>,
+    pub(crate) bandwidth: Option<Bytes>,
+}
+
+impl Default for DiskConfig {
+    /// Returns the parameters of a data-centre SSD: 80 to 100 µs for a read, 20 to 25 µs for a write to the page cache,
+    /// and 1 to 1.2 ms for a sync. Capacity and throughput are unlimited, and each pending sector survives a power loss
+    /// with probability ½.
+    fn default() -> Self {
+        let micros = |low, high| Latency::new(Duration::from_micros(low)..Duration::from_micros(high));
+        Self {
+            read: micros(80, 100),
+            write: micros(20, 25),
+            sync: micros(1000, 1200),
+            look: micros(5, 6),
+            capacity: None,
+            survival: Probability::new(0.5).expect("½ is a probability"),
+            write_back: Bytes::mib(8),
+            iops: None,
+            bandwidth: None,
+        }
+    }
+}
+
+impl DiskConfig {
+    /// Sets the duration of a read.
+    pub fn read(mut self, takes: Range<Duration>) -> Self {
+        self.read = Latency::new(takes);
+        self
+    }
+
+    /// Sets the duration of a write, and of all other operations that change the disk: create, rename, remove,
+    /// truncate.
+    pub fn write(mut self, takes: Range<Duration>) -> Self {
+        self.write = Latency::new(takes);
+        self
+    }
+
+    /// Sets the duration of a sync, of a file or of a directory.
+    pub fn sync(mut self, takes: Range<Duration>) -> Self {
+        self.sync = Latency::new(takes);
+        self
+    }
+
+    /// Sets the duration of lookups: opening a file, reading metadata, and listing a directory.
+    pub fn look(mut self, takes: Range<Duration>) -> Self {
+        self.look = Latency::new(takes);
+        self
+    }
+
+    /// Sets the capacity for file content. Writes beyond it fail with ENOSPC. By default, it is unlimited.
+    pub const fn capacity(mut self, bytes: Bytes) -> Self {
+        self.capacity = Some(bytes);
+        self
+    }
+
+    /// Sets the probability that a pending sector, length or directory entry survives a power loss. The default is ½.
+    /// At 0, a power loss removes all unsynced data, which hides defects of code that relies on its absence.
+    ///
+    /// # Panics
+    /// Panics if `p` is not within 0..=1.
+    #[track_caller]
+    pub fn survival<P: TryInto<Probability, Error: std::fmt::Display>>(mut self, p: P) -> Self {
+        self.survival = tumult_base::OrPanic::or_panic(p.try_into());
+        self
+    }
+
+    /// Sets the amount of unsynced data of a file beyond which the system writes it back automatically, as every page
+    /// cache does. The default is 8 MiB.
+    pub const fn write_back(mut self, bytes: Bytes) -> Self {
+        self.write_back = bytes;
+        self
+    }
+
+    /// Limits the number of reads, writes and syncs per second, to at least 1. Further operations wait.
+    pub const fn iops(mut self, operations: u64) -> Self {
+        self.iops = Some(operations);
+        self
+    }
+
+    /// Limits the number of bytes that are read and written per second, to at least 1. Further operations wait.
+    pub const fn bandwidth(mut self, bytes_per_second: Bytes) -> Self {
+        self.bandwidth = Some(bytes_per_second);
+        self
+    }
+}
+
+/// The range of an operation's duration.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Latency {
+    low: Duration,
+    spread_ns: u64,
+}
+
+impl Latency {
+    fn new(takes: Range<Duration>) -> Self {
+        Self { low: takes.start, spread_ns: nanos(takes.end.saturating_sub(takes.start)) }
+    }
+
+    pub(super) const fn at(self, draw: u64) -> Duration {
+        self.low.saturating_add(Duration::from_nanos(scale_draw(draw, self.spread_ns)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn disk_latency_stays_in_its_range() {
+        let (low, high) = (Duration::from_micros(80), Duration::from_micros(100));
+        assert_eq!(Latency::new(low..high).at(0), low);
+        let top = Latency::new(low..high).at(u64::MAX);
+        assert!(low < top && top < high, "{top:?}");
+        assert_eq!(Latency::new(high..low).at(u64::MAX), high);
+        assert_eq!(Latency::new(low..low).at(u64::MAX), low);
+    }
+
+    #[test]
+    #[should_panic(expected = "1.5")]
+    fn survival_above_one_panics() {
+        let _ = DiskConfig::default().survival(1.5);
+    }
+}

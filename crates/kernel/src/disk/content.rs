@@ -1,0 +1,267 @@
+//! The content of a file: the page cache, and the durable state below it.
+//!
+//! The page cache is stored completely, and the durable state only where it differs: a copy of each dirty page, and the
+//! list of changes since the last sync. So a clean file needs only the memory for its bytes, and a sync only discards
+//! the dirty state.
+//!
+//! A sector is the unit that the drive writes atomically. After a power loss, each sector of the file has the state
+//! after any one of the pending changes, or the state before all of them, because the page cache may be written back at
+//! any time. The same applies to the length. Sectors are independent of each other, which models torn writes.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use tumult_base::{Bytes, Counter, Probability, Time};
+
+use super::pages::{PAGE, Pages, pieces};
+use super::survivors::Survivors;
+
+/// The number of bytes that a drive writes atomically: the traditional sector, and the smallest in use.
+pub(super) const SECTOR: u64 = 512;
+
+/// The cost of a pending change in addition to its bytes. It ensures that many small changes are written back too.
+const CHANGE_OVERHEAD: u64 = 64;
+
+/// The content of a file.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Content {
+    pages: Pages,
+    len: u64,
+    modified: Time,
+    dirty: Option<Box<Dirty>>,
+    dropped: Option<Box<Dropped>>,
+    /// The end of the range for which space was allocated before it is written.
+    reserved: u64,
+}
+
+/// The differences between the durable state and the page cache.
+#[derive(Clone, Debug)]
+struct Dirty {
+    len: u64,
+    modified: Time,
+    pages: BTreeMap<u64, Vec<u8>>,
+    changes: Vec<Change>,
+    bytes: u64,
+    /// The pages that were synced by themselves, and the length. Only changes from this index on are pending for them.
+    synced: BTreeMap<u64, usize>,
+    len_synced: usize,
+}
+
+/// Differences between the durable state and the page cache that the system no longer knows of: a sync failed, and the
+/// pages that it should have written are marked as clean. A later sync does not write them; only writing to a page
+/// again does.
+#[derive(Clone, Debug, Default)]
+struct Dropped {
+    len: Option<u64>,
+    pages: BTreeMap<u64, Vec<u8>>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Change {
+    /// The number of the operation in its file, which determines the random draws for its outcome.
+    pub(super) number: u64,
+    pub(super) len_before: u64,
+    pub(super) len_after: u64,
+    /// The offset and the written bytes; `None` if only the length was changed.
+    pub(super) written: Option<(u64, Box<[u8]>)>,
+}
+
+impl Content {
+    pub(super) fn new(now: Time) -> Self {
+        Self { modified: now, ..Self::default() }
+    }
+
+    pub(super) const fn len(&self) -> u64 {
+        self.len
+    }
+
+    /// Returns the space that the file uses. Holes use none, unless space was allocated for them.
+    pub(super) fn charged(&self) -> u64 {
+        self.pages.stored().max(self.reserved)
+    }
+
+    /// Returns how many of `len` bytes can be written at `offset` if `free` further bytes are available.
+    pub(super) fn fits(&self, offset: u64, len: usize, free: u64) -> usize {
+        self.pages.fits(offset, len, free.saturating_add(self.charged() - self.pages.stored()))
+    }
+
+    /// Allocates the space for all bytes up to `end`.
+    pub(super) fn reserve(&mut self, end: u64) {
+        self.reserved = self.reserved.max(end);
+    }
+
+    pub(super) const fn modified(&self) -> Time {
+        self.modified
+    }
+
+    /// Reads up to the end of the file. Returns fewer bytes than requested there, and none beyond it.
+    pub(super) fn read_at(&self, offset: u64, buf: &mut [u8]) -> usize {
+        let n = usize::try_from(self.len.saturating_sub(offset)).unwrap_or(usize::MAX).min(buf.len());
+        self.pages.read(offset, &mut buf[..n]);
+        n
+    }
+
+    /// Returns the numbers of the pages in `range` that have data.
+    pub(super) fn data_pages(&self, range: Range<u64>) -> Vec<u64> {
+        self.pages.numbers(range)
+    }
+
+    /// Writes `data`, which is pending until a sync. A gap after the old end reads as zeros.
+    pub(super) fn write_at(&mut self, number: u64, offset: u64, data: &[u8], now: Time, limit: Bytes) {
+        let len_before = self.len;
+        let len_after = len_before.max(offset + data.len() as u64);
+        let Self { pages, dropped, .. } = self;
+        let dirty = self.dirty.get_or_insert_with(|| Box::new(Dirty::new(len_before, self.modified, dropped)));
+        for (page, ..) in pieces(offset, data.len(), PAGE) {
+            dirty.pages.entry(page).or_insert_with(|| image(page, pages, dropped));
+        }
+        dirty.push(Change { number, len_before, len_after, written: Some((offset, data.into())) });
+        pages.write(offset, data);
+        self.len = len_after;
+        self.changed(now, limit);
+    }
+
+    /// Truncates the file or extends it with zeros. The change is pending until a sync.
+    pub(super) fn set_len(&mut self, number: u64, len: u64, now: Time, limit: Bytes) {
+        let len_before = self.len;
+        let Self { pages, dropped, .. } = self;
+        let dirty = self.dirty.get_or_insert_with(|| Box::new(Dirty::new(len_before, self.modified, dropped)));
+        if len < len_before {
+            if !len.is_multiple_of(PAGE) {
+                let page = len / PAGE;
+                dirty.pages.entry(page).or_insert_with(|| image(page, pages, dropped));
+            }
+            for (page, bytes) in pages.cut(len) {
+                dirty.pages.entry(page).or_insert(bytes);
+            }
+            if let Some(dropped) = dropped {
+                dirty.pages.append(&mut dropped.pages.split_off(&(len / PAGE)));
+            }
+        }
+        dirty.push(Change { number, len_before, len_after: len, written: None });
+        self.reserved = self.reserved.min(len);
+        self.len = len;
+        self.changed(now, limit);
+    }
+
+    fn changed(&mut self, now: Time, limit: Bytes) {
+        self.modified = now;
+        if self.dirty.as_ref().is_some_and(|dirty| dirty.bytes > limit.0) {
+            self.sync();
+        }
+    }
+
+    /// Makes data and length durable.
+    pub(super) fn sync(&mut self) {
+        self.dirty = None;
+    }
+
+    /// Makes the pages from `from` to `to` durable, and the length.
+    pub(super) fn sync_range(&mut self, from: u64, to: u64) {
+        let Self { pages, dirty: Some(dirty), len, .. } = self else { return };
+        let changes = dirty.changes.len();
+        for (page, image) in dirty.pages.range_mut(from / PAGE..to.div_ceil(PAGE)) {
+            *image = pages.copy(*page);
+            dirty.synced.insert(*page, changes);
+        }
+        (dirty.len, dirty.len_synced) = (*len, changes);
+    }
+
+    /// Returns whether there are unsynced changes.
+    pub(super) const fn is_dirty(&self) -> bool {
+        self.dirty.is_some()
+    }
+
+    /// Fails a sync and marks the pending changes as written. Returns `false` if there were none.
+    pub(super) fn drop_pending(&mut self) -> bool {
+        let Some(dirty) = self.dirty.take() else { return false };
+        let dropped = self.dropped.get_or_insert_default();
+        if dirty.len != self.len {
+            dropped.len.get_or_insert(dirty.len);
+        }
+        for (page, image) in dirty.pages {
+            dropped.pages.entry(page).or_insert(image);
+        }
+        true
+    }
+
+    /// Fails a sync and reverts the pending changes. Returns `false` if there were none.
+    pub(super) fn revert_pending(&mut self) -> bool {
+        let Some(dirty) = self.dirty.take() else { return false };
+        self.put_back(dirty.pages, dirty.len);
+        self.modified = dirty.modified;
+        true
+    }
+
+    fn put_back(&mut self, images: BTreeMap<u64, Vec<u8>>, len: u64) {
+        for (page, image) in images {
+            self.pages.put(page, image);
+        }
+        self.len = len;
+        self.pages.cut(len);
+    }
+
+    /// Changes stored bytes in the page cache and in the durable state, without a write. Bytes beyond the end are
+    /// ignored.
+    pub(super) fn scribble(&mut self, offset: u64, bytes: &[u8]) {
+        let fits = self.len.saturating_sub(offset).min(bytes.len() as u64) as usize;
+        let bytes = &bytes[..fits];
+        self.pages.write(offset, bytes);
+        let Self { dirty, dropped, .. } = self;
+        let below = [dirty.as_mut().map(|d| &mut d.pages), dropped.as_mut().map(|d| &mut d.pages)];
+        for images in below.into_iter().flatten() {
+            for (page, start, range) in pieces(offset, bytes.len(), PAGE) {
+                if let Some(image) = images.get_mut(&page) {
+                    let end = (start + range.len()).max(image.len());
+                    image.resize(end, 0);
+                    image[start..start + range.len()].copy_from_slice(&bytes[range]);
+                }
+            }
+        }
+    }
+
+    /// Handles a power loss. `fates` provides the random draws that decide what survives.
+    pub(super) fn power_loss(&mut self, fates: Counter, survival: Probability) {
+        if let Some(dropped) = self.dropped.take() {
+            self.put_back(dropped.pages, dropped.len.unwrap_or(self.len));
+        }
+        let Some(dirty) = self.dirty.take() else { return };
+        let Dirty { len, modified, pages: images, changes, synced, len_synced, .. } = *dirty;
+        let survivors = Survivors::draw(fates, survival, &changes, &images, (len, len_synced), synced);
+        if !survivors.any() {
+            self.modified = modified;
+        }
+        for (page, image) in images {
+            self.pages.put(page, image);
+        }
+        self.len = survivors.len;
+        for (i, change) in changes.iter().enumerate() {
+            survivors.replay(i, change, &mut self.pages);
+        }
+        // Bytes beyond the surviving end must not reappear when the file grows again.
+        self.pages.cut(self.len);
+        self.reserved = self.reserved.min(self.len);
+    }
+}
+
+impl Dirty {
+    fn new(len: u64, modified: Time, dropped: &mut Option<Box<Dropped>>) -> Self {
+        let len = dropped.as_mut().and_then(|dropped| dropped.len.take()).unwrap_or(len);
+        let (pages, synced) = (BTreeMap::new(), BTreeMap::new());
+        Self { len, modified, pages, changes: Vec::new(), bytes: 0, synced, len_synced: 0 }
+    }
+
+    fn push(&mut self, change: Change) {
+        self.bytes += CHANGE_OVERHEAD + change.written.as_ref().map_or(0, |(_, data)| data.len() as u64);
+        self.changes.push(change);
+    }
+}
+
+/// Returns the durable state of a page that becomes dirty.
+fn image(page: u64, pages: &Pages, dropped: &mut Option<Box<Dropped>>) -> Vec<u8> {
+    dropped.as_mut().and_then(|dropped| dropped.pages.remove(&page)).unwrap_or_else(|| pages.copy(page))
+}
+
+#[cfg(test)]
+#[path = "tests/content.rs"]
+mod tests;

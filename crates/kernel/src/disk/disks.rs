@@ -1,0 +1,161 @@
+//! The disks of all processes, the waiters of stalled disks, and the trace events of disk operations.
+
+use std::time::Duration;
+
+use super::error::Cause;
+use super::{Action, At, Disk, DiskConfig, DiskError, Fd};
+use crate::core::Core;
+use crate::task::Waiter;
+use crate::trace::{Kind, NO_EVENT};
+use tumult_base::{DiskChange, Key, ProcessId, Time};
+
+/// Marks a failed operation in the second word of its trace event. The rest of the word is then the errno.
+const FAILED: u64 = 1 << 63;
+
+/// The disks of all processes, by process.
+#[derive(Debug, Default)]
+pub struct Disks(Vec<Slot>);
+
+#[derive(Debug)]
+struct Slot {
+    disk: Disk,
+    waiters: Vec<Waiter>,
+    /// The trace event of the last fault that changed it.
+    changed: u32,
+}
+
+impl Disks {
+    /// Adds the disk of the process that was just declared. Its key is derived from the name, so that adding other
+    /// processes does not change it.
+    pub(crate) fn add(&mut self, name: &str, key: &Key) {
+        let disk = Disk::new(&key.child("disk").child(name), DiskConfig::default());
+        self.0.push(Slot { disk, waiters: vec![], changed: NO_EVENT });
+    }
+
+    /// Derives new random keys from the current ones; later draws use them.
+    pub(crate) fn branch(&mut self, salt: u64) {
+        self.0.iter_mut().for_each(|slot| slot.disk.branch(salt));
+    }
+
+    pub fn configure(&mut self, id: ProcessId, config: DiskConfig) {
+        self.0[id.index()].disk.configure(config);
+    }
+
+    /// Returns the disk itself, for operations that the trace does not record.
+    pub fn get_mut(&mut self, id: ProcessId) -> &mut Disk {
+        &mut self.0[id.index()].disk
+    }
+
+    /// Returns how many operations of a process were affected by changes of this kind.
+    pub fn felt(&self, id: ProcessId, change: &DiskChange) -> u64 {
+        self.0[id.index()].disk.felt(change)
+    }
+
+    /// Returns the duration of the next operation of this kind.
+    pub fn cost(&mut self, now: Time, id: ProcessId, at: At<'_>, action: Action, bytes: u64) -> Duration {
+        self.get_mut(id).cost(now, at, action.class(), bytes)
+    }
+
+    /// Registers `waiter` for the end of a stall. Returns it if the disk is not stalled or has an equal waiter.
+    pub fn wait(&mut self, id: ProcessId, waiter: Waiter) -> Option<Waiter> {
+        let Slot { disk, waiters, .. } = &mut self.0[id.index()];
+        if !disk.stalled() || waiters.iter().any(|w| w.same(&waiter)) {
+            return Some(waiter);
+        }
+        waiters.push(waiter);
+        disk.feel_stall();
+        None
+    }
+
+    /// Performs an operation at `at` and records it in the trace. `what` is the path or the data.
+    pub fn perform<R>(
+        &mut self,
+        core: &mut Core,
+        (id, at): (ProcessId, At<'_>),
+        (action, what): (Action, &[u8]),
+        f: impl FnOnce(&mut Disk, Time) -> Result<R, DiskError>,
+    ) -> Result<R, DiskError> {
+        let result = f(self.get_mut(id), core.now);
+        note(core, id, action, &result.as_ref().map(|_| what));
+        self.name(core, id, at);
+        self.blame(core, id, result.is_err());
+        result
+    }
+
+    /// Fails to open a file because the process has reached its limit of descriptors, and records that in the trace.
+    pub fn refuse_open(core: &mut Core, id: ProcessId, path: &str) -> DiskError {
+        let error = DiskError::new(Cause::TooManyOpen, "open", path);
+        note(core, id, Action::Open, &Err(&error));
+        error
+    }
+
+    /// Reads from a file, and records the data in the trace.
+    pub fn read_at(
+        &mut self,
+        core: &mut Core,
+        id: ProcessId,
+        fd: Fd,
+        offset: u64,
+        buf: &mut [u8],
+    ) -> Result<usize, DiskError> {
+        let result = self.get_mut(id).read_at(fd, offset, buf);
+        note(core, id, Action::Read, &result.as_ref().map(|n| &buf[..*n]));
+        self.name(core, id, At::File(fd));
+        self.blame(core, id, result.is_err());
+        result
+    }
+
+    /// Adds the path of an open file to the event of an operation on it, for reports.
+    #[inline]
+    fn name(&mut self, core: &mut Core, id: ProcessId, at: At<'_>) {
+        if let At::File(fd) = at
+            && core.trace.locates()
+        {
+            let path = self.get_mut(id).name_of(fd);
+            core.trace.explain(core.trace.next() - 1, path.unwrap_or_default());
+        }
+    }
+
+    /// Links a failed operation in the trace to the last fault that changed the disk.
+    #[inline]
+    fn blame(&self, core: &mut Core, id: ProcessId, failed: bool) {
+        if failed {
+            let failed = core.trace.next() - 1;
+            core.trace.link(failed, self.0[id.index()].changed);
+        }
+    }
+
+    /// Handles the end of a process, by a power loss if `power` is set. Returns the waiters of the disk.
+    pub(crate) fn end(&mut self, id: ProcessId, power: bool) -> Vec<Waiter> {
+        let Slot { disk, waiters, .. } = &mut self.0[id.index()];
+        if power {
+            disk.power_loss();
+        } else {
+            disk.kill();
+        }
+        std::mem::take(waiters)
+    }
+
+    /// Applies or ends a fault. The end of a stall wakes the waiters. Returns `false` if nothing changed.
+    pub(crate) fn apply(&mut self, core: &mut Core, id: ProcessId, change: &DiskChange) -> bool {
+        let Slot { disk, waiters, changed } = &mut self.0[id.index()];
+        *changed = core.trace.next();
+        let before = disk.apply(change.clone());
+        if !disk.stalled() {
+            for waiter in std::mem::take(waiters) {
+                core.wake(waiter);
+            }
+        }
+        note(core, id, Action::Change, &Ok(format!("{change:?}").as_bytes()));
+        before != *change
+    }
+}
+
+fn note(core: &mut Core, id: ProcessId, action: Action, result: &Result<&[u8], &DiskError>) {
+    let word = core.pair(id.0, action as u32);
+    let (outcome, bytes) = match result {
+        Ok(bytes) => (bytes.len() as u64, *bytes),
+        Err(e) => (FAILED | e.errno() as u64, e.path().as_bytes()),
+    };
+    core.trace.note(core.now, Kind::Disk, word, outcome, bytes);
+}

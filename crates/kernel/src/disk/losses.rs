@@ -1,0 +1,123 @@
+//! The difference that a power loss makes to the files of a disk, as text for reports.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+
+use super::memory::Memory;
+use super::nodes::Kind;
+
+/// Number of files that a report names.
+const NAMED: usize = 3;
+/// Number of bytes of each file that are compared. Files can reserve more space than the machine has.
+const COMPARED: u64 = 1 << 20;
+
+/// The files of a disk, by path.
+#[derive(Debug)]
+pub(crate) struct Files(BTreeMap<String, File>);
+
+#[derive(Debug)]
+struct File {
+    /// The number of its inode, which a rename keeps.
+    ino: u64,
+    len: u64,
+    /// Its first bytes.
+    bytes: Vec<u8>,
+}
+
+impl Memory {
+    pub(crate) fn files(&self) -> Files {
+        let file = |(path, id)| match &self.at(id).kind {
+            Kind::Dir(_) => None,
+            Kind::File(content) => {
+                let mut bytes = vec![0; content.len().min(COMPARED) as usize];
+                content.read_at(0, &mut bytes);
+                Some((path, File { ino: self.at(id).ino, len: content.len(), bytes }))
+            }
+        };
+        Files(self.entries().into_iter().filter_map(file).collect())
+    }
+}
+
+impl Files {
+    /// Describes the files that differ in `after`, the state after a power loss. Empty if nothing was lost.
+    pub(crate) fn losses(&self, after: &Self) -> String {
+        // Many temporary files may be gone. A file with other contents is more likely to be the reason of a failure.
+        let (mut all, mut others) = (vec![], vec![]);
+        let is_back = |(path, file): &(&String, &File)| self.0.get(*path).is_none_or(|other| other.ino != file.ino);
+        let mut back: Vec<_> = after.0.iter().filter(is_back).collect();
+        for (path, before) in &self.0 {
+            let former_name = back.iter().position(|(_, file)| file.ino == before.ino);
+            match (after.0.get(path), former_name) {
+                (Some(file), _) if file.ino == before.ino => all.extend(before.loss(file, path)),
+                (_, Some(n)) => {
+                    let (former, file) = back.remove(n);
+                    all.push(format!("the rename of {former} to {path} is lost"));
+                    all.extend(before.loss(file, former));
+                }
+                (Some(_), None) => all.push(format!("the replacement of {path} is lost")),
+                (None, None) => others.push(format!("{path} is gone")),
+            }
+        }
+        back.retain(|(path, _)| !self.0.contains_key(*path));
+        all.extend(others.into_iter().chain(back.iter().map(|(path, _)| format!("{path} is back"))));
+        let more = all.len().saturating_sub(NAMED);
+        all.truncate(NAMED);
+        let mut text = all.join(", ");
+        if more > 0 {
+            // Writing to a `String` cannot fail.
+            let _ = write!(text, " and {more} more");
+        }
+        text
+    }
+}
+
+impl File {
+    /// Describes the writes that are missing in `after`, if any.
+    fn loss(&self, after: &Self, path: &str) -> Option<String> {
+        if after.len != self.len {
+            return Some(format!("{path} has {} of {} bytes", after.len, self.len));
+        }
+        let lost = self.bytes.iter().zip(&after.bytes).filter(|(before, after)| before != after).count();
+        (lost > 0).then(|| format!("{path} lost {lost} written bytes"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::tests::CREATE;
+    use super::super::{Disk, DiskConfig};
+    use tumult_base::{Key, Probability, Seed, Time};
+
+    const NOW: Time = Time::ZERO;
+
+    #[test]
+    fn lost_names_lengths_and_bytes_are_described() {
+        let config = DiskConfig { survival: Probability::NEVER, ..DiskConfig::default() };
+        let mut disk = Disk::new(&Key::root(Seed(1)), config);
+        for path in ["/grown", "/old", "/written"] {
+            let fd = disk.open(path, CREATE, NOW).unwrap();
+            disk.write_at(fd, 0, b"data", NOW).unwrap();
+            disk.sync_all(fd).unwrap();
+        }
+        disk.sync_dir("/").unwrap();
+        let same = disk.files().unwrap();
+        assert_eq!(same.losses(&disk.files().unwrap()), "");
+        for (path, offset, bytes) in [("/grown", 4, "more"), ("/new", 0, "data"), ("/written", 1, "AT")] {
+            let fd = disk.open(path, CREATE, NOW).unwrap();
+            disk.write_at(fd, offset, bytes.as_bytes(), NOW).unwrap();
+        }
+        disk.remove_file("/old", NOW).unwrap();
+        let before = disk.files().unwrap();
+        disk.power_loss();
+        let text = before.losses(&disk.files().unwrap());
+        assert_eq!(text, "/grown has 4 of 8 bytes, /written lost 2 written bytes, /new is gone and 1 more");
+
+        disk.rename("/grown", "/moved", NOW).unwrap();
+        disk.open("/temporary", CREATE, NOW).unwrap();
+        disk.rename("/temporary", "/written", NOW).unwrap();
+        let before = disk.files().unwrap();
+        disk.power_loss();
+        let text = before.losses(&disk.files().unwrap());
+        assert_eq!(text, "the rename of /grown to /moved is lost, the replacement of /written is lost");
+    }
+}

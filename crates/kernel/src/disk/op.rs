@@ -1,0 +1,163 @@
+//! Types for disk operations: descriptors, open options, metadata, and the keys of random draws.
+
+use tumult_base::Time;
+
+use super::error::Cause;
+
+/// The descriptor of an open file or directory. It is invalid after it was closed, and after the end of its
+/// incarnation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Fd {
+    pub(super) slot: u32,
+    pub(super) serial: u32,
+}
+
+/// The options for opening a file, as in [`std::fs::OpenOptions`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "these are the six flags that std has")]
+pub struct OpenOptions {
+    #[doc(hidden)]
+    pub read: bool,
+    #[doc(hidden)]
+    pub write: bool,
+    #[doc(hidden)]
+    pub append: bool,
+    #[doc(hidden)]
+    pub truncate: bool,
+    #[doc(hidden)]
+    pub create: bool,
+    #[doc(hidden)]
+    pub create_new: bool,
+}
+
+impl OpenOptions {
+    pub(super) const fn writes(self) -> bool {
+        self.write || self.append
+    }
+
+    pub(super) const fn creates(self) -> bool {
+        self.create || self.create_new
+    }
+
+    /// Rejects the combinations that std rejects.
+    pub(super) const fn check(self) -> Result<(), Cause> {
+        let nothing = !self.read && !self.writes();
+        let useless = (self.truncate || self.creates()) && !self.writes();
+        let torn = self.append && self.truncate && !self.create_new;
+        if nothing || useless || torn { Err(Cause::Invalid) } else { Ok(()) }
+    }
+}
+
+/// The metadata of a file or directory.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Metadata {
+    /// The inode number, which is unique on its disk and never reused.
+    #[doc(hidden)]
+    pub ino: u64,
+    #[doc(hidden)]
+    pub is_dir: bool,
+    #[doc(hidden)]
+    pub len: u64,
+    /// The space that it uses in bytes.
+    #[doc(hidden)]
+    pub charged: u64,
+    #[doc(hidden)]
+    pub modified: Time,
+    #[doc(hidden)]
+    pub created: Time,
+    /// The number of its names; 0 if it was removed and is only open.
+    #[doc(hidden)]
+    pub nlink: u32,
+    /// The permissions that programs have set. They are not enforced.
+    #[doc(hidden)]
+    pub mode: u16,
+    /// The access and modification times that a program has set, in nanoseconds since the Unix epoch. The next write
+    /// clears them.
+    #[doc(hidden)]
+    pub set_times: Option<(i64, i64)>,
+}
+
+impl Metadata {
+    /// Returns the type of a special file, which is in the upper bits of the mode; 0 for other files and directories.
+    #[doc(hidden)]
+    pub const fn special(&self) -> u16 {
+        self.mode & 0o170_000
+    }
+
+    #[doc(hidden)]
+    pub const fn is_symlink(&self) -> bool {
+        self.special() == 0o120_000
+    }
+
+    #[doc(hidden)]
+    pub const fn is_fifo(&self) -> bool {
+        self.special() == 0o010_000
+    }
+}
+
+/// The classes of operations. Operations are numbered per class and file, so an additional read does not change the
+/// outcome of writes, and operations on one file do not change those on others.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Class {
+    Read,
+    Write,
+    Sync,
+    Look,
+}
+
+/// The target of an operation, which provides the key for its random draws.
+#[derive(Clone, Copy, Debug)]
+pub enum At<'a> {
+    /// An open file.
+    File(Fd),
+    /// A directory.
+    Dir(&'a str),
+    /// An entry of a directory, by its path.
+    Entry(&'a str),
+}
+
+/// The kinds of operations, as the trace numbers them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u32)]
+pub enum Action {
+    Open = 0,
+    Read = 1,
+    Write = 2,
+    SetLen = 3,
+    Sync = 4,
+    Metadata = 5,
+    CreateDir = 6,
+    ReadDir = 7,
+    SyncDir = 8,
+    Rename = 9,
+    RemoveFile = 10,
+    RemoveDir = 11,
+    /// A fault was applied or ended.
+    Change = 12,
+    HardLink = 13,
+    Snapshot = 14,
+    Restore = 15,
+    SetAttributes = 16,
+    Allocate = 17,
+    CreateSpecial = 18,
+}
+
+impl Action {
+    pub(super) const fn class(self) -> Class {
+        match self {
+            Self::Read => Class::Read,
+            Self::Write
+            | Self::SetLen
+            | Self::CreateDir
+            | Self::CreateSpecial
+            | Self::Rename
+            | Self::HardLink
+            | Self::RemoveFile
+            | Self::RemoveDir
+            | Self::SetAttributes
+            | Self::Allocate => Class::Write,
+            Self::Sync | Self::SyncDir => Class::Sync,
+            Self::Open | Self::Metadata | Self::ReadDir | Self::Change | Self::Snapshot | Self::Restore => Class::Look,
+        }
+    }
+}

@@ -1,0 +1,17 @@
+//! The simulated machines as plain state machines: no I/O, no globals, no async. Their methods take `&mut self` and the
+//! current virtual time.
+//!
+//! This crate is a part of [tumult-sim](https://docs.rs/tumult-sim), and has no stable interface of its own.
+
+#![forbid(unsafe_code)]
+
+pub mod core;
+pub mod disk;
+pub mod net;
+pub mod process;
+pub mod resources;
+pub mod sites;
+pub mod task;
+pub mod time;
+pub mod trace;
+pub mod world;

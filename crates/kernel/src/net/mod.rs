@@ -1,0 +1,202 @@
+//! The simulated network: links, the overlays that faults put on them, and the sockets of each process. These are state
+//! machines without I/O.
+//!
+//! | file | content |
+//! |---|---|
+//! | `transit.rs` | the path of a packet: it is sent, and then delivered or dropped |
+//! | `passage.rs` | what a link does to a packet |
+//! | `link.rs`, `latency.rs` | the links and their settings |
+//! | `rough.rs`, `overlay.rs`, `chosen.rs` | rare settings of links, link faults, and selected random decisions |
+//! | `stack.rs`, `datagrams.rs` | datagram sockets |
+//! | `streams.rs`, `tcp/` | streams |
+//! | `slab.rs` | the table for sockets, connections, listeners and pipes |
+
+mod addr;
+pub(crate) mod chosen;
+mod datagrams;
+mod directory;
+mod ephemeral;
+mod latency;
+mod link;
+pub mod memory;
+mod overlay;
+mod packet;
+mod passage;
+mod pipe;
+mod rough;
+mod rule;
+mod slab;
+mod stack;
+mod streams;
+pub mod tcp;
+#[cfg(test)]
+mod tests;
+mod transit;
+
+pub use addr::{Local, Scope, address_of, process_at};
+pub use datagrams::LONGEST;
+pub use datagrams::UdpConfig;
+pub use directory::{Directory, PATIENCE};
+pub use latency::Latency;
+pub use link::LinkConfig;
+pub(crate) use link::Links;
+pub use packet::Drop;
+pub use packet::{Packet, Packets, copy};
+pub use pipe::{PIPE_BUF, PipeEnd, PipeId, PipeStanding, Pipes};
+pub use rule::{Fate, NamedRules};
+pub use rule::{PacketAction, PacketView};
+pub use stack::{Peer, SocketId, Stacks};
+pub use streams::TcpFlags;
+pub use tcp::TcpConfig;
+
+use crate::core::Core;
+use crate::task::{Waiter, Waiters};
+use crate::time::Pending;
+use crate::trace::Kind;
+use rough::Rough;
+use tcp::Tcp;
+use tumult_base::{Key, LinkChange, OverlayId, ProcessId, ProcessSet, Reach, RuleId};
+
+/// The network of a run.
+#[derive(Debug)]
+pub struct Net {
+    pub links: Links,
+    pub stacks: Stacks,
+    pub packets: Packets,
+    pub tcp: Tcp,
+    pub pipes: Pipes,
+    pub directory: Directory,
+    rough: Rough,
+    /// Whether no rule, fault or selected decision affects any packet.
+    is_calm: bool,
+    key: Key,
+    /// The number of sent packets.
+    pub sent: u64,
+    /// Its limit is at most [`LONGEST`].
+    pub udp: UdpConfig,
+    /// Whether packets must wait for the verdict of rules: there is an unnamed rule, or a fault enables a named one.
+    pub ruled: bool,
+    unnamed_rules: usize,
+    pub rules: NamedRules,
+}
+
+impl Net {
+    pub(crate) fn new(key: &Key) -> Self {
+        Self {
+            links: Links::default(),
+            stacks: Stacks::default(),
+            packets: Packets::default(),
+            tcp: Tcp::default(),
+            pipes: Pipes::default(),
+            directory: Directory::new(key),
+            rough: Rough::default(),
+            is_calm: true,
+            key: key.child("net"),
+            sent: 0,
+            udp: UdpConfig::default(),
+            ruled: false,
+            unnamed_rules: 0,
+            rules: NamedRules::default(),
+        }
+    }
+
+    /// Derives new random keys from the current ones; later draws use them.
+    pub(crate) fn branch(&mut self, salt: u64) {
+        self.key = self.key.numbered(salt);
+        self.links.branch(salt);
+        self.directory.branch(salt);
+    }
+
+    /// Adds the next process to the network. Random draws of links are keyed by names, so adding processes or declaring
+    /// them in another order does not change what happens to the messages of a link.
+    pub(crate) fn add_host(&mut self, name: &str) {
+        self.links.add_host(name, self.key.child(name).counter());
+    }
+
+    // ---- faults
+
+    pub(crate) fn overlay(&mut self, core: &mut Core, id: OverlayId, reach: Reach, change: LinkChange) {
+        let begins = core.trace.next();
+        core.trace.note(core.now, Kind::Overlay, u64::from(id.0), 1, &[]);
+        self.rough.overlays.lay((id, begins), reach, change, core.now);
+        self.is_calm = false;
+    }
+
+    /// Selects the random decisions about messages that take effect; `None` if all do.
+    pub(crate) fn choose(&mut self, chosen: Option<chosen::Chosen>) {
+        self.rough.chosen = chosen;
+        self.settle();
+    }
+
+    fn settle(&mut self) {
+        self.is_calm = !self.ruled && self.rough.chosen.is_none() && self.rough.overlays.is_calm();
+    }
+
+    /// Ends an overlay. The packets that it held arrive now, in order. Returns `false` if there is no overlay with this
+    /// id.
+    pub(crate) fn lift(&mut self, core: &mut Core, id: OverlayId) -> bool {
+        let Some(held) = self.rough.overlays.lift(id) else { return false };
+        self.settle();
+        let ends = core.trace.next();
+        core.trace.note(core.now, Kind::Overlay, u64::from(id.0), 0, &[]);
+        for packet in held {
+            core.trace.release(self.packets.get(packet).cause, ends);
+            core.queue.push(core.now, Pending::Deliver(packet));
+        }
+        true
+    }
+
+    /// Returns how many packets an active overlay has treated differently than their links would have.
+    pub fn overlay_hits(&self, id: OverlayId) -> Option<u64> {
+        self.rough.overlays.hits(id)
+    }
+
+    /// Ends the effect of all overlays on packets between two processes of `healed`, for the rest of the run. Packets
+    /// that were held arrive now.
+    pub fn heal_between(&mut self, core: &mut Core, healed: ProcessSet) {
+        let packets = &self.packets;
+        let ends = |packet| (packets.get(packet).from, packets.get(packet).to);
+        for packet in self.rough.overlays.heal(healed, ends) {
+            core.queue.push(core.now, Pending::Deliver(packet));
+        }
+    }
+
+    /// Sets the number of unnamed rules.
+    pub fn set_unnamed_rules(&mut self, n: usize) {
+        self.unnamed_rules = n;
+        self.ruled = n > 0 || self.rules.any_on();
+        self.settle();
+    }
+
+    /// Enables a named rule for a fault, or withdraws that.
+    pub(crate) fn switch_rule(&mut self, rule: RuleId, on: bool) {
+        self.rules.switch(rule, on);
+        self.set_unnamed_rules(self.unnamed_rules);
+    }
+
+    // ---- ends
+
+    /// Closes the sockets of a process that has ended. Its machine closes the TCP streams, or forgets them after a
+    /// power loss.
+    pub(crate) fn end_process(&mut self, core: &mut Core, process: ProcessId, power_loss: bool) {
+        let readers = self.stacks.close_all(process, &mut self.packets);
+        core.discard(readers);
+        self.pipes.end_process(core, process);
+        self.streams(core, |tcp, core| tcp.end_process(core, process, power_loss));
+    }
+
+    /// Closes a datagram socket. Returns its waiters, which must be dropped where user code may run.
+    pub fn close(&mut self, socket: SocketId) -> Vec<Waiter> {
+        self.stacks.close(socket, &mut self.packets)
+    }
+}
+
+/// Registers a waiter, if there is one, and returns the result of a call that cannot proceed.
+#[inline(always)]
+#[expect(clippy::unnecessary_wraps, reason = "the callers return the result as it is")]
+fn wait<T>(core: &mut Core, waiters: &mut Waiters, waiter: impl Into<Option<Waiter>>) -> std::io::Result<Option<T>> {
+    if let Some(waiter) = waiter.into() {
+        core.register(waiters, waiter);
+    }
+    Ok(None)
+}

@@ -1,0 +1,152 @@
+//! Connects TCP with the network: segments travel as packets, and timers are events.
+
+use std::time::Duration;
+
+use super::packet::Content;
+use super::passage::slot;
+use super::tcp::{ACK, FIN, PROBE, RST, SYN, Side, StreamId, Tcp};
+use super::{Drop, Net, Packet, PacketView};
+use crate::core::Core;
+use crate::time::Pending;
+use crate::trace::Kind;
+use tumult_base::{Counter, ProcessId, Time, scale_draw};
+
+/// The draw slot for the position at which a segment is split, in the counter below the message's number.
+const SPLIT_AT: u64 = 6;
+/// The delay between the two pieces of a split segment.
+const SPLIT_BY: Duration = Duration::from_micros(50);
+
+impl Net {
+    /// Calls TCP, and then sends the segments that it has queued.
+    #[inline(always)]
+    pub fn streams<R>(&mut self, core: &mut Core, call: impl FnOnce(&mut Tcp, &mut Core) -> R) -> R {
+        let result = call(&mut self.tcp, core);
+        self.flush(core);
+        result
+    }
+
+    /// Makes a call on one stream. Returns `None` if the program no longer holds the stream.
+    #[inline(always)]
+    pub fn stream<R>(&mut self, core: &mut Core, id: StreamId, call: impl FnOnce(&mut Side<'_>) -> R) -> Option<R> {
+        let result = self.tcp.held(core, id, call);
+        self.flush(core);
+        result
+    }
+
+    #[inline(always)]
+    fn flush(&mut self, core: &mut Core) {
+        if !self.tcp.common.outgoing.is_empty() {
+            self.send_segments(core);
+        }
+    }
+
+    #[inline(never)]
+    fn send_segments(&mut self, core: &mut Core) {
+        // This iterates by index because `offer` borrows all of `self`. It queues nothing new.
+        for n in 0..self.tcp.common.outgoing.len() {
+            let o = self.tcp.common.outgoing[n];
+            self.offer(core, |packets| {
+                let (slot, p) = packets.put(o.from, o.to, &[]);
+                p.content = Content::Segment(o.segment);
+                (slot, p)
+            });
+        }
+        self.tcp.common.outgoing.clear();
+    }
+
+    /// Handles a timer of a stream.
+    pub(crate) fn stream_timer(&mut self, core: &mut Core, end: u32) {
+        core.follow(core.trace.timer_cause(end));
+        self.streams(core, |tcp, core| tcp.timer(core, end));
+    }
+
+    /// Resets all connections of a process. Returns `false` if it has none.
+    pub(crate) fn reset_streams(&mut self, core: &mut Core, process: ProcessId) -> bool {
+        self.streams(core, |tcp, core| tcp.reset_all(core, process))
+    }
+
+    /// Delivers a segment, or the first of its two pieces.
+    #[inline(never)]
+    pub(super) fn deliver_segment(&mut self, core: &mut Core, slot: u32) {
+        let p = self.packets.get_mut(slot);
+        let Content::Segment(mut s) = p.content else { unreachable!("the caller has found a segment") };
+        if s.len > 0 {
+            core.trace.arrived(s.to.end);
+        }
+        let first = usize::from(s.split);
+        if first > 0 {
+            (p.content, s) = (Content::Segment(s.rest()), s.first());
+            core.queue.push(core.now + SPLIT_BY, Pending::Deliver(slot));
+        }
+        let is_known = self.tcp.arrive(core, &s, &p.bytes);
+        let (kind, why) =
+            if is_known || first > 0 { (Kind::Deliver, 0) } else { (Kind::Drop, Drop::NoListener as u64) };
+        core.trace.note_after(p.cause, core.now, (kind, core.pair(p.from.0, p.to.0), why << 56 | p.number), &[]);
+        if first > 0 {
+            // The second piece keeps its part of a payload that a rule has replaced.
+            p.bytes.drain(..first.min(p.bytes.len()));
+        } else {
+            self.packets.remove(slot);
+        }
+        self.flush(core);
+    }
+
+    /// Returns a packet as a rule sees it.
+    pub fn view(&self, slot: u32, at: Time) -> PacketView<'_> {
+        let p @ &Packet { from, from_port, to, to_port, .. } = self.packets.get(slot);
+        let tcp = if let Content::Segment(s) = p.content { Some(TcpFlags::of(s.flags)) } else { None };
+        PacketView { from, from_port, to, to_port, bytes: self.tcp.payload(p), tcp, at }
+    }
+}
+
+impl Tcp {
+    /// Records in the trace that a segment is sent, and decides whether and where it is split. The decision uses the
+    /// lower half of the draw for the loss, which needs only the upper half.
+    #[inline(always)]
+    pub(super) fn sent(&self, core: &mut Core, p: &mut Packet, link: Counter, is_drawn: bool) {
+        let (Content::Segment(s), split) = (&mut p.content, self.common.config.split) else { return };
+        let ports = u64::from(p.from_port) << 16 | u64::from(p.to_port);
+        core.trace.note(core.now, Kind::Segment, ports, core.pair(s.flags.into(), s.len.into()), &[]);
+        if is_drawn && s.len > 1 && split.possible() && split.hit(link.draw(p.number, slot::LOSS) << 32) {
+            s.split = 1 + scale_draw(link.below(p.number).draw(0, SPLIT_AT), u64::from(s.len) - 1) as u16;
+        }
+    }
+
+    /// Returns the payload of a packet. It is empty for a segment whose bytes have been received and released.
+    #[inline(always)]
+    pub(super) fn payload<'a>(&'a self, p: &'a Packet) -> &'a [u8] {
+        match &p.content {
+            Content::Segment(segment) if p.bytes.is_empty() => self.bytes_of(segment),
+            _ => &p.bytes,
+        }
+    }
+}
+
+/// The flags of a TCP segment, as rules and reports see them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "as in the header")]
+pub struct TcpFlags {
+    /// Opens a connection. With `ack`, it accepts one.
+    pub syn: bool,
+    /// Acknowledges received data. All segments do, except the first.
+    pub ack: bool,
+    /// Ends its direction of the stream.
+    pub fin: bool,
+    /// Resets the connection.
+    pub rst: bool,
+    /// Probes whether the peer still answers.
+    pub probe: bool,
+}
+
+impl TcpFlags {
+    #[doc(hidden)]
+    pub const fn of(flags: u8) -> Self {
+        Self {
+            syn: flags & SYN != 0,
+            ack: flags & ACK != 0,
+            fin: flags & FIN != 0,
+            rst: flags & RST != 0,
+            probe: flags & PROBE != 0,
+        }
+    }
+}

@@ -1,0 +1,70 @@
+//! The readiness of a stream for `poll`, and the wakes of its waiters.
+
+use super::Side;
+use super::end::State;
+use crate::task::Waiter;
+
+/// The state of one end of a connection, as `poll` needs it. The flags are independent of each other.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each is independent of the others")]
+pub struct Standing {
+    /// The handshake is not complete.
+    pub connecting: bool,
+    /// The number of bytes that can be read.
+    pub unread: u64,
+    /// Whether the send buffer counts as writable.
+    pub roomy: bool,
+    /// Whether no more data can arrive: the peer has ended its stream, or the program has shut down reading.
+    pub no_more: bool,
+    /// Whether the program has ended its own stream.
+    pub ending: bool,
+    /// Whether the connection has ended.
+    pub closed: bool,
+    /// Whether there is an error that has not been reported to the program.
+    pub failed: bool,
+}
+
+impl Side<'_> {
+    #[inline(always)]
+    pub fn standing(&mut self) -> Standing {
+        let (roomy, end) = (self.end.is_roomy(), &mut *self.end);
+        // A caller that finds little space must be woken when there is more.
+        end.starved |= !roomy;
+        Standing {
+            connecting: end.state == State::Connecting,
+            unread: end.readable(),
+            roomy,
+            no_more: end.finished || end.read_shut,
+            ending: end.ending,
+            closed: !end.is_live(),
+            failed: end.error.is_some(),
+        }
+    }
+
+    /// Registers `waiter` to be woken at the next change, whatever the current state: when data arrives, when the
+    /// connection ends or fails, and, if it waits for `space`, when a nearly full send buffer has space again.
+    #[inline(always)]
+    pub fn watch(&mut self, waiter: Waiter, space: bool) {
+        self.core.register(if space { &mut self.end.watchers } else { &mut self.end.readers }, waiter);
+    }
+
+    /// Wakes all waiters.
+    pub fn wake(&mut self) {
+        self.wake_readers();
+        self.wake_writers();
+    }
+
+    #[inline(always)]
+    pub(super) fn wake_readers(&mut self) {
+        self.core.wake_all(&mut self.end.readers);
+        self.core.wake_all(&mut self.end.watchers);
+    }
+
+    #[inline(always)]
+    pub(super) fn wake_writers(&mut self) {
+        self.core.wake_all(&mut self.end.writers);
+        if std::mem::take(&mut self.end.starved) {
+            self.core.wake_all(&mut self.end.watchers);
+        }
+    }
+}

@@ -1,0 +1,254 @@
+//! The state of one process, and the table of all processes.
+
+use std::collections::BTreeMap;
+
+use super::Descriptors;
+use crate::task::{NO_TASKS, TaskId, Waiter};
+use crate::time::Clock;
+use crate::trace::NO_EVENT;
+use tumult_base::{Incarnation, Key, ProcessId, Site, Stream, Time, prefetch};
+
+/// The way in which an incarnation of a process ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u8)]
+pub enum Exit {
+    /// The process function returned.
+    Finished = 0,
+    /// A fault or an unhandled signal killed it, or its grace period expired.
+    Killed = 1,
+    /// The machine lost power.
+    PowerLost = 2,
+    /// The process panicked.
+    Panicked = 3,
+    /// The process was killed because memory ran out.
+    OutOfMemory = 4,
+    /// The process called `exit` with a status other than 0.
+    Exited(i32) = 5,
+    /// The process called `abort`, or raised a fatal signal.
+    Aborted = 6,
+}
+
+/// The current state of a process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u8)]
+pub enum State {
+    /// Declared; it starts when the run begins.
+    Declared,
+    Running,
+    Paused,
+    Ended(Exit),
+}
+
+/// The time span of one incarnation of a process, and how it ended. `end` is `None` while the process is alive.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LifeSpan {
+    pub process: ProcessId,
+    pub incarnation: Incarnation,
+    pub from: Time,
+    pub end: Option<(Time, Exit)>,
+}
+
+/// One process.
+#[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
+pub struct Process {
+    pub name: Box<str>,
+    pub site: Site,
+    /// Whether this is a client process: the run ends when all client processes have finished.
+    pub primary: bool,
+    /// Whether a panic ends only this process, and not the run.
+    pub survives_panic: bool,
+    pub state: State,
+    pub incarnation: Incarnation,
+    /// The start time of the current incarnation.
+    pub(crate) since: Time,
+    /// The trace event of the last change of its state.
+    pub changed: u32,
+    /// The task that runs its process function.
+    pub main: Option<TaskId>,
+    /// Head of the list of its tasks.
+    pub tasks: u32,
+    pub clock: Clock,
+    pub descriptors: Descriptors,
+    /// Number of times that its tasks were polled.
+    pub polls: u64,
+    key: Key,
+    /// Created at the first draw, so that idle processes stay small.
+    random: Option<Box<Stream>>,
+    entropy: Option<Box<Stream>>,
+    /// Whether it was asked to terminate.
+    pub asked_to_end: bool,
+    pub waits_for_end: Vec<Waiter>,
+    /// Waits of an unmodified program for a calendar time. They are woken when its wall clock is stepped.
+    pub waits_for_step: Vec<Waiter>,
+    /// Pending signals, as a bit set: signal number n is bit n − 1.
+    pub signals: u64,
+    /// Signals that it handles, so that they do not kill it. An unmodified program has all bits set.
+    pub takes_signals: u64,
+    /// Signals for which a task waits through the API of the simulation. The handlers of an unmodified program do not
+    /// get them.
+    pub awaits_signals: u64,
+    /// Whether locks of its program stay locked if it is killed, because they are in statics that it shares.
+    pub leaves_locks: bool,
+    /// The end of the grace period of the last shutdown request.
+    pub(crate) grace_until: Option<Time>,
+}
+
+impl Process {
+    #[inline]
+    pub fn is_alive(&self) -> bool {
+        matches!(self.state, State::Running | State::Paused)
+    }
+
+    /// Starts to load what a poll needs into the cache.
+    pub(crate) fn load(&self) {
+        prefetch(&self.polls);
+        prefetch(&self.clock);
+    }
+
+    /// Returns the random key of the current incarnation: each incarnation draws other values.
+    pub fn incarnation_key(&self) -> Key {
+        self.key.numbered(u64::from(self.incarnation.0))
+    }
+
+    /// Derives new random keys from the current ones; later draws use them.
+    fn branch(&mut self, salt: u64) {
+        self.key = self.key.numbered(salt);
+        self.random = None;
+        self.entropy = None;
+    }
+
+    /// Returns the random stream of the process.
+    pub(crate) fn random(&mut self) -> &mut Stream {
+        if self.random.is_none() {
+            self.random = Some(Box::new(self.incarnation_key().child("random").stream()));
+        }
+        self.random.as_mut().expect("just made")
+    }
+
+    /// Returns the stream that the process reads as entropy of the operating system.
+    pub(crate) fn entropy(&mut self) -> &mut Stream {
+        if self.entropy.is_none() {
+            self.entropy = Some(Box::new(self.incarnation_key().child("entropy").stream()));
+        }
+        self.entropy.as_mut().expect("just made")
+    }
+
+    /// Begins the next incarnation: clears the state that belonged to the last one.
+    pub(crate) fn next_incarnation(&mut self) {
+        self.incarnation.0 += 1;
+        self.main = None;
+        self.random = None;
+        self.entropy = None;
+        self.descriptors.clear();
+        self.asked_to_end = false;
+        self.signals = 0;
+        self.takes_signals = 0;
+        self.awaits_signals = 0;
+        self.grace_until = None;
+    }
+}
+
+/// All processes of a run, in the order in which they were declared.
+#[derive(Debug, Default)]
+pub struct Processes {
+    cells: Vec<Process>,
+    by_name: BTreeMap<Box<str>, ProcessId>,
+    /// Completed incarnations, in the order in which they ended. Only faults restart processes, so the fault plan
+    /// bounds their number.
+    past: Vec<LifeSpan>,
+}
+
+impl Processes {
+    /// Declares a process. Returns `Err` with the existing process if the name is taken.
+    pub(crate) fn declare(
+        &mut self,
+        name: &str,
+        primary: bool,
+        site: Site,
+        key: &Key,
+        clock: Clock,
+    ) -> Result<ProcessId, ProcessId> {
+        if let Some(id) = self.by_name.get(name) {
+            return Err(*id);
+        }
+        let id = ProcessId(self.cells.len() as u32);
+        self.by_name.insert(name.into(), id);
+        self.cells.push(Process {
+            name: name.into(),
+            site,
+            primary,
+            survives_panic: false,
+            state: State::Declared,
+            incarnation: Incarnation(0),
+            since: Time::ZERO,
+            changed: NO_EVENT,
+            main: None,
+            tasks: NO_TASKS,
+            clock,
+            descriptors: Descriptors::default(),
+            polls: 0,
+            key: key.child("process").child(name),
+            random: None,
+            entropy: None,
+            asked_to_end: false,
+            waits_for_end: vec![],
+            waits_for_step: vec![],
+            signals: 0,
+            takes_signals: 0,
+            leaves_locks: false,
+            awaits_signals: 0,
+            grace_until: None,
+        });
+        Ok(id)
+    }
+
+    /// Derives new random keys for all processes, as [`Process::branch`] does.
+    pub(crate) fn branch(&mut self, salt: u64) {
+        self.cells.iter_mut().for_each(|process| process.branch(salt));
+    }
+
+    /// Stores the time span of an incarnation that has ended.
+    pub(crate) fn record_incarnation(&mut self, id: ProcessId, until: Time, exit: Exit) {
+        let p = self.get(id);
+        let span = LifeSpan { process: id, incarnation: p.incarnation, from: p.since, end: Some((until, exit)) };
+        self.past.push(span);
+    }
+
+    /// Returns all incarnations, including the current ones, sorted by process and incarnation.
+    pub fn lives(&self) -> Vec<LifeSpan> {
+        let alive = self.iter().filter(|(_, p)| p.is_alive());
+        let now = alive.map(|(id, p)| LifeSpan { process: id, incarnation: p.incarnation, from: p.since, end: None });
+        let mut all: Vec<LifeSpan> = self.past.iter().copied().chain(now).collect();
+        all.sort_by_key(|life| (life.process, life.incarnation));
+        all
+    }
+
+    pub fn named(&self, name: &str) -> Option<ProcessId> {
+        self.by_name.get(name).copied()
+    }
+
+    #[inline]
+    pub fn get(&self, id: ProcessId) -> &Process {
+        &self.cells[id.index()]
+    }
+
+    /// Returns a process if it exists.
+    #[inline]
+    pub(crate) fn find(&self, id: ProcessId) -> Option<&Process> {
+        self.cells.get(id.index())
+    }
+
+    #[inline]
+    pub fn get_mut(&mut self, id: ProcessId) -> &mut Process {
+        &mut self.cells[id.index()]
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = (ProcessId, &Process)> {
+        (0..).map(ProcessId).zip(&self.cells)
+    }
+
+    pub fn len(&self) -> usize {
+        self.cells.len()
+    }
+}

@@ -1,0 +1,8 @@
+//! Processes: their state, their incarnations, their random streams and their open descriptors.
+
+mod cell;
+mod descriptors;
+
+pub use cell::Exit;
+pub use cell::{LifeSpan, Process, Processes, State};
+pub(crate) use descriptors::Descriptors;

@@ -1,0 +1,18 @@
+//! Tasks as the scheduler sees them: their state, the set of ready tasks, and the order in which these run.
+
+mod causes;
+mod cells;
+mod id;
+mod interests;
+mod ready;
+mod schedule;
+mod sort;
+#[cfg(test)]
+mod tests;
+mod waiters;
+
+pub use cells::{NO_TASKS, Row, Stirred, Tasks, Why};
+pub use id::{TaskId, Waiter};
+pub use interests::{Interests, SetId};
+pub use schedule::Schedule;
+pub use waiters::Waiters;

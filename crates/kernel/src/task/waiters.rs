@@ -1,0 +1,101 @@
+//! The waiters for one event.
+
+use super::{TaskId, Waiter};
+
+/// Waiters in the order of their registration.
+#[derive(Debug, Default)]
+pub struct Waiters {
+    who: Who,
+    listed: Vec<Waiter>,
+}
+
+/// Mostly a single task waits, which needs no list.
+#[derive(Clone, Copy, Debug, Default)]
+enum Who {
+    #[default]
+    Nobody,
+    Only(TaskId),
+    Listed,
+}
+
+impl Waiters {
+    /// Adds a waiter. If an equal one is registered already, `waiter` is returned.
+    #[inline(always)]
+    pub fn add(&mut self, waiter: Waiter) -> Option<Waiter> {
+        if matches!(waiter, Waiter::Task(task) if self.add_first(task)) { None } else { self.add_another(waiter) }
+    }
+
+    /// Adds a task if no task waits, and returns whether it did.
+    #[inline(always)]
+    pub fn add_first(&mut self, task: TaskId) -> bool {
+        let is_first = matches!(self.who, Who::Nobody);
+        if is_first {
+            self.who = Who::Only(task);
+        }
+        is_first
+    }
+
+    /// Returns the task that waits, if there is no other waiter.
+    pub(crate) const fn only(&self) -> Option<TaskId> {
+        if let Who::Only(task) = self.who { Some(task) } else { None }
+    }
+
+    #[inline(never)]
+    fn add_another(&mut self, waiter: Waiter) -> Option<Waiter> {
+        if self.only().is_some_and(|only| waiter.same(&Waiter::Task(only))) {
+            return Some(waiter);
+        }
+        if let Who::Only(only) = std::mem::replace(&mut self.who, Who::Listed) {
+            self.listed.push(Waiter::Task(only));
+        }
+        if self.listed.iter().any(|listed| listed.same(&waiter)) {
+            return Some(waiter);
+        }
+        self.listed.push(waiter);
+        None
+    }
+
+    /// Removes all waiters and calls `wake` with each, in order.
+    #[inline(always)]
+    pub fn wake(&mut self, mut wake: impl FnMut(Waiter)) {
+        if let Who::Only(task) = self.who {
+            self.who = Who::Nobody;
+            wake(Waiter::Task(task));
+        } else if let Who::Listed = self.who {
+            self.wake_listed(wake);
+        }
+    }
+
+    #[inline(never)]
+    fn wake_listed(&mut self, wake: impl FnMut(Waiter)) {
+        self.who = Who::Nobody;
+        self.listed.drain(..).for_each(wake);
+    }
+
+    /// Removes and returns all waiters.
+    pub fn take(&mut self) -> Vec<Waiter> {
+        let mut all = vec![];
+        self.wake(|waiter| all.push(waiter));
+        all
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn waiters_are_woken_once_in_order_of_registration() {
+        let waiter = |n| Waiter::Task(TaskId::from_bits(n));
+        let mut all = Waiters::default();
+        for n in [3, 1, 3, 2, 1] {
+            all.add(waiter(n));
+        }
+        let mut woken = vec![];
+        all.wake(|w| woken.push(w));
+        let ids: Vec<_> = woken.iter().map(|w| if let Waiter::Task(id) = w { id.bits() } else { 0 }).collect();
+        assert_eq!(ids, [3, 1, 2]);
+        all.wake(|_| unreachable!());
+        assert!(all.take().is_empty());
+    }
+}

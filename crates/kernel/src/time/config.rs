@@ -1,0 +1,38 @@
+//! Configuration of a process's clock.
+
+use std::time::Duration;
+
+/// Configuration of a process's clock. By default, it shows the true time.
+///
+/// `Sim::clock` sets it, and has an example.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ClockConfig {
+    pub(super) offset_ns: i64,
+    pub(super) drift_ppm: i64,
+}
+
+impl ClockConfig {
+    /// Sets the wall clock ahead of the true time by `by` at the start.
+    pub fn ahead(self, by: Duration) -> Self {
+        Self { offset_ns: i64::try_from(by.as_nanos()).unwrap_or(i64::MAX), ..self }
+    }
+
+    /// Sets the wall clock behind the true time by `by` at the start.
+    pub fn behind(self, by: Duration) -> Self {
+        Self { offset_ns: -self.ahead(by).offset_ns, ..self }
+    }
+
+    /// Makes the monotonic clock and the wall clock run faster by `ppm` parts in a million, or slower if `ppm` is
+    /// negative. While a fault makes the clock drift, the drift of the fault replaces this one.
+    ///
+    /// # Panics
+    /// Panics if `ppm` is 1,000,000 or more, or -1,000,000 or less.
+    #[track_caller]
+    pub fn drift_ppm(self, ppm: i64) -> Self {
+        assert!(
+            ppm.unsigned_abs() < 1_000_000,
+            "invalid clock drift of {ppm} ppm: it must be between -999,999 and 999,999 parts in a million"
+        );
+        Self { drift_ppm: ppm, ..self }
+    }
+}

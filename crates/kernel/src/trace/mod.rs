@@ -1,0 +1,323 @@
+//! The trace of a run: every event is folded into a running hash, and kept in full if the run is recorded.
+//!
+//! *Must never* draw random numbers, or change the run.
+
+mod causes;
+mod echo;
+mod features;
+mod filter;
+mod hash;
+mod hints;
+mod kind;
+mod logs;
+mod recorder;
+mod sites;
+
+pub use causes::Effects;
+#[doc(hidden)]
+pub use causes::NO_EVENT;
+#[doc(hidden)]
+pub use echo::Echo;
+#[doc(hidden)]
+pub use features::Features;
+pub use filter::LogFilter;
+pub use hash::TraceHash;
+#[doc(hidden)]
+pub use hints::{Hint, Hints};
+pub use kind::Kind;
+pub use logs::Log;
+#[doc(hidden)]
+pub use logs::Mark;
+#[doc(hidden)]
+pub use recorder::Place;
+pub use recorder::{Record, Recording};
+#[doc(hidden)]
+pub use sites::Locate;
+pub use tumult_base::{Counter, Effect, Key, Site, Stream};
+
+use tumult_base::{ProcessId, Time};
+
+/// The trace of a run in progress.
+#[derive(Debug)]
+#[doc(hidden)]
+pub struct Trace {
+    hash: TraceHash,
+    events: u64,
+    /// The event that causes the current ones; [`NO_EVENT`] if there is none. Used only for the recording.
+    step: u32,
+    /// Whether events are used for more than the hash.
+    keeps: bool,
+    records: bool,
+    recording: Recording,
+    features: Option<Box<Features>>,
+    /// Receives everything that is recorded, as it occurs.
+    echo: Option<Box<dyn Echo>>,
+    /// Finds the user code that causes an event, for a recording.
+    locate: Option<Box<dyn Locate>>,
+    hints: Hints,
+}
+
+impl Trace {
+    pub fn new(record: bool) -> Self {
+        Self {
+            hash: TraceHash::default(),
+            events: 0,
+            step: NO_EVENT,
+            keeps: record,
+            records: record,
+            recording: Recording::default(),
+            features: None,
+            echo: None,
+            locate: None,
+            hints: Hints::default(),
+        }
+    }
+
+    /// Replaces the memory of the recording, and returns the former one. No event is recorded in either.
+    pub fn replace_room(&mut self, room: Recording) -> Recording {
+        debug_assert!(self.recording.is_empty() && room.is_empty());
+        std::mem::replace(&mut self.recording, room)
+    }
+
+    /// Adds an event. [`Kind`] defines the meaning of `a` and `b`; `bytes` is the payload, which is hashed completely.
+    #[inline(always)]
+    pub fn note(&mut self, now: Time, kind: Kind, a: u64, b: u64, bytes: &[u8]) {
+        self.note_after(self.step, now, (kind, a, b), bytes);
+    }
+
+    /// Adds an event that is caused by `cause` instead of the current event.
+    #[inline(always)]
+    pub(crate) fn note_after(&mut self, cause: u32, now: Time, (kind, a, b): (Kind, u64, u64), bytes: &[u8]) {
+        if self.keeps { self.keep(cause, now, kind, (a, b), bytes) } else { self.count(kind, (a, b), bytes) }
+    }
+
+    /// Adds an event to the hash alone, which suffices unless the trace [keeps](Self::keeps) events.
+    #[inline(always)]
+    pub(crate) fn count(&mut self, kind: Kind, (a, b): (u64, u64), bytes: &[u8]) {
+        self.events += 1;
+        self.hash.fold(kind, a, b, bytes);
+    }
+
+    /// Adds an event that is used for more than the hash. A separate function, so that a run without a recording only
+    /// pays for a branch.
+    #[inline(never)]
+    fn keep(&mut self, cause: u32, at: Time, kind: Kind, (a, b): (u64, u64), bytes: &[u8]) {
+        self.count(kind, (a, b), bytes);
+        let record = Record { at, kind, a, b, bytes, hash: self.hash };
+        if let Some(features) = &mut self.features {
+            features.note(kind, a, b, bytes);
+        }
+        if self.records {
+            self.recording.push_after(cause, record);
+            if let Some(locate) = &mut self.locate {
+                self.recording.locate(self.step, &mut **locate);
+            }
+            if let Some(echo) = &mut self.echo {
+                echo.event(record);
+            }
+        }
+    }
+
+    /// Returns the event that causes the current ones.
+    #[inline]
+    pub const fn step(&self) -> u32 {
+        self.step
+    }
+
+    /// Sets the event that causes all following ones. The kernel calls this through `Core::follow`.
+    #[inline]
+    pub(crate) fn follow(&mut self, event: u32) {
+        self.step = event;
+    }
+
+    /// Returns the number of the next event. It wraps around beyond 2³²; no recording is that long.
+    #[inline]
+    pub const fn next(&self) -> u32 {
+        self.events as u32
+    }
+
+    /// Returns whether events are used for more than the hash.
+    pub(crate) const fn keeps(&self) -> bool {
+        self.keeps
+    }
+
+    /// Whether the run is recorded. Data that only a recording needs is not collected otherwise.
+    #[inline]
+    pub const fn records(&self) -> bool {
+        self.records
+    }
+
+    /// Adds `cause` as a further cause of the current event.
+    #[inline]
+    pub fn also(&mut self, cause: u32) {
+        if self.records {
+            self.recording.also(self.step, cause);
+        }
+    }
+
+    /// Returns the kind of a recorded event.
+    pub fn kind_of(&self, event: u32) -> Option<Kind> {
+        Some(self.recording.get(event as usize)?.kind)
+    }
+
+    /// Returns the time of the last recorded poll of a task.
+    pub fn last_poll(&self, task: u32) -> Option<Time> {
+        let mut latest_first = (0..self.recording.len()).rev().filter_map(|n| self.recording.get(n));
+        latest_first.find(|r| r.kind == Kind::Poll && r.a_low() == task).map(|r| r.at)
+    }
+
+    /// Adds `cause` as a further cause of `event`.
+    pub fn link(&mut self, event: u32, cause: u32) {
+        if self.records {
+            self.recording.also(event, cause);
+        }
+    }
+
+    /// Adds `end`, the event that ended the hold of a packet, as a further cause of the delivery of the packet sent by
+    /// `send`.
+    pub(crate) fn release(&mut self, send: u32, end: u32) {
+        if self.records {
+            self.recording.release(send, end);
+        }
+    }
+
+    /// Makes the current event the cause of the next timer at this end of a stream.
+    #[inline]
+    pub(crate) fn due(&mut self, end: u32) {
+        if self.records {
+            self.recording.due(end, self.step);
+        }
+    }
+
+    /// Records that the current event delivered bytes to this end of a stream.
+    pub(crate) fn arrived(&mut self, end: u32) {
+        if self.records {
+            self.recording.arrived(end, self.step);
+        }
+    }
+
+    /// Records that the current event read the bytes that had arrived at this end of a stream.
+    pub(crate) fn took(&mut self, end: u32) {
+        if self.records {
+            self.recording.took(self.step, end);
+        }
+    }
+
+    /// Returns the cause of the next timer at this end of a stream.
+    pub(crate) fn timer_cause(&self, end: u32) -> u32 {
+        if self.records { self.recording.timer_cause(end) } else { NO_EVENT }
+    }
+
+    /// Starts to collect the [`Features`] of the run.
+    pub(crate) fn collect_features(&mut self) {
+        self.features = Some(Box::default());
+        self.keeps = true;
+    }
+
+    pub fn take_features(&mut self) -> Option<Box<Features>> {
+        self.features.take()
+    }
+
+    /// Forwards everything that is recorded to `echo` from now on. If the run is not recorded, nothing is forwarded.
+    pub fn echo_to(&mut self, echo: Box<dyn Echo>) {
+        self.echo = Some(echo);
+    }
+
+    /// Records from now on which user code causes an event, if the run is recorded. This allocates memory during the
+    /// run, which may change a run that depends on addresses.
+    pub fn locate_by(&mut self, locate: Box<dyn Locate>) {
+        self.locate = Some(locate);
+    }
+
+    /// Adds a text about an event to the recording. Not part of the trace.
+    pub fn explain(&mut self, event: u32, text: String) {
+        if self.records && !text.is_empty() {
+            self.recording.explain(event, text);
+        }
+    }
+
+    /// Keeps a hint about `process` for the report. Not part of the trace.
+    #[cold]
+    pub fn hint(&mut self, now: Time, process: ProcessId, hint: Hint) {
+        let task_runs = self.locates() && self.kind_of(self.step) == Some(Kind::Poll);
+        let place = self.locate.as_mut().filter(|_| task_runs).and_then(|locate| locate.here());
+        self.hints.add(hint, process, now, place);
+    }
+
+    pub const fn hints(&self) -> &Hints {
+        &self.hints
+    }
+
+    /// Returns whether lines of user code are recorded.
+    pub fn locates(&self) -> bool {
+        self.locate.is_some()
+    }
+
+    /// Adds the name of the next observed state to the recording. Not part of the trace.
+    pub fn observed(&mut self, name: &'static str) {
+        // Also without a recording, so that later allocations have the same addresses.
+        self.recording.observed(name);
+    }
+
+    /// Reports the declaration of a process to the echo. Not part of the trace.
+    pub fn named(&mut self, process: &str) {
+        if self.records
+            && let Some(echo) = &mut self.echo
+        {
+            echo.process(process);
+        }
+    }
+
+    /// Records which task the latest event spawned. Kept only in a recording, and not part of the hash.
+    #[inline]
+    pub fn label(&mut self, task: u32, name: &'static str, site: Site) {
+        if self.records {
+            self.recording.label(task, name.into(), site.into());
+            if let Some(echo) = &mut self.echo {
+                echo.spawned(task, name, site);
+            }
+        }
+    }
+
+    /// Adds a `tracing` event of the code under test after the latest trace event. Kept only in a recording, and not
+    /// part of the hash.
+    pub fn log(&mut self, log: &Log<'_>) {
+        if self.records {
+            self.recording.log(&Log { after: self.events as usize, ..*log });
+        }
+    }
+
+    /// Like [`log`](Self::log), for the start of a span. Returns the span's number.
+    pub fn span_begins(&mut self, log: &Log<'_>) -> Option<u32> {
+        self.records.then(|| self.recording.span_begins(&Log { after: self.events as usize, ..*log }))
+    }
+
+    /// Records the end of the span `number`.
+    pub fn span_ends(&mut self, number: u32, now: Time) {
+        self.recording.span_ends(number, now, self.events as usize);
+    }
+
+    /// Adds a change of the virtual time to the hash. It is not an event of its own.
+    #[inline]
+    pub(crate) fn advance(&mut self, now: Time) {
+        self.hash.time(now);
+    }
+
+    pub fn hash(&self) -> TraceHash {
+        self.hash
+    }
+
+    pub fn events(&self) -> u64 {
+        self.events
+    }
+
+    pub fn take_recording(&mut self) -> Option<Recording> {
+        if !self.records {
+            return None;
+        }
+        let mut recording = std::mem::take(&mut self.recording);
+        recording.finish(self.locate.take().map(|mut locate| locate.places()).unwrap_or_default());
+        recording.hints = self.hints.clone();
+        Some(recording)
+    }
+}

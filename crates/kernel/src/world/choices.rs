@@ -1,0 +1,67 @@
+//! Decisions that override those of the seed: explicitly chosen ones, and a branch that continues a run with other
+//! random keys.
+
+use std::collections::BTreeSet;
+
+use super::World;
+use crate::net::chosen::Chosen;
+use crate::time::Pending;
+use tumult_base::{Branch, Choices, Drawn, ProcessId};
+
+/// A branch that is never taken: no run has `u64::MAX` events.
+pub(super) const NO_BRANCH: Branch = Branch { event: u64::MAX, salt: 0 };
+
+impl World {
+    /// Applies `choices`. Call it once, before the run starts and after all processes that `choices` names are
+    /// declared.
+    ///
+    /// # Errors
+    /// Returns the first name that belongs to no process.
+    pub fn choose(&mut self, choices: &Choices) -> Result<(), String> {
+        if let Some(unknown) = choices.names().find(|name| self.processes.named(name).is_none()) {
+            return Err(unknown.to_owned());
+        }
+        let id = |name: &str| self.processes.named(name).expect("checked above");
+        let messages =
+            choices.messages.as_ref().map(|those| those.iter().map(|m| (id(&m.from), id(&m.to), m.number)).collect());
+        if messages.is_some() || choices.edges || choices.latency != Drawn::Always {
+            let (latency, edges) = (choices.latency, choices.edges);
+            self.net.choose(Some(Chosen { messages, latency, edges }));
+        }
+        self.sites.chosen.clone_from(&choices.buggify);
+        if choices.schedule != Drawn::Always {
+            self.core.tasks.draw_order(choices.schedule.at(self.core.now));
+        }
+        if let Drawn::Within(from, until) = choices.schedule {
+            self.core.queue.push(from.max(self.core.now), Pending::DrawnOrder);
+            self.core.queue.push(until.max(self.core.now), Pending::FixedOrder);
+        }
+        self.branch = choices.branch.unwrap_or(NO_BRANCH);
+        self.core.out.agenda.await_branch(choices.branch.is_some());
+        // The run does not wait for absent client processes. The set removes duplicate names.
+        let absent: BTreeSet<ProcessId> = choices.absent.iter().map(|name| id(name)).collect();
+        self.primaries_left -= absent.into_iter().filter(|p| self.processes.get(*p).primary).count();
+        Ok(())
+    }
+
+    /// Replaces the random keys of everything that is drawn after this event. Values that were drawn before stay: the
+    /// fault plan, the workload, and packets in flight. Decisions that were fixed by `choices` are drawn from now on,
+    /// so that each salt shows one possible continuation of the run.
+    #[cold]
+    pub(super) fn take_branch(&mut self) {
+        let salt = self.branch.salt;
+        self.branch = NO_BRANCH;
+        self.core.out.agenda.await_branch(false);
+        self.branched = true;
+        self.net.choose(None);
+        self.sites.chosen = None;
+        self.core.tasks.draw_order(true);
+        self.key = self.key.numbered(salt);
+        self.setup = self.key.child("setup").stream();
+        self.core.tasks.branch(salt);
+        self.processes.branch(salt);
+        self.net.branch(salt);
+        self.disks.branch(salt);
+        self.sites.branch(salt);
+    }
+}

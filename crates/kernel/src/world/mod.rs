@@ -1,0 +1,298 @@
+//! The world: it owns all state of a run. Only the world advances time and applies effects.
+
+mod actor;
+mod advance;
+mod ahead;
+mod choices;
+mod effects;
+mod lives;
+mod memory;
+mod polls;
+
+use std::time::Duration;
+
+use super::core::Core;
+use super::disk::Disks;
+use super::net::Net;
+use super::process::{Process, Processes, State};
+use super::resources::Machines;
+use super::sites::Sites;
+use super::task::{Schedule, TaskId, Why};
+use super::time::{Clock, Pending};
+use crate::trace::Kind;
+use tumult_base::{Branch, Key, ProcessId, Seed, Site, Stream, Time, nanos};
+
+pub use actor::Actor;
+pub use advance::Advance;
+pub use memory::OUT_OF_MEMORY;
+pub use polls::Next;
+
+/// Parameters of a world.
+#[derive(Clone, Copy, Debug)]
+pub struct WorldConfig {
+    pub seed: Seed,
+    pub schedule: Schedule,
+    pub record: bool,
+    /// The initial wall-clock time, in nanoseconds since the Unix epoch.
+    pub epoch_ns: i64,
+    /// Maximum number of polls at one instant of virtual time; the run fails beyond it.
+    pub microstep_limit: u64,
+}
+
+/// The complete state of a run, except for the futures of its tasks.
+#[derive(Debug)]
+pub struct World {
+    pub core: Core,
+    pub processes: Processes,
+    pub net: Net,
+    pub disks: Disks,
+    pub machines: Machines,
+    pub sites: Sites,
+    acting: actor::Acting,
+    ahead: ahead::Ahead,
+    pub key: Key,
+    /// Randomness and entropy of code that runs outside any process, such as the test function itself.
+    pub(crate) setup: Stream,
+    pub primaries_left: usize,
+    pub polls: u64,
+    /// Number of further polls at this instant before the run counts as stalled.
+    polls_left: u64,
+    config: WorldConfig,
+    /// Named points for which a cue is waiting.
+    watched: Vec<Watch>,
+    /// Polls for which a cue is waiting.
+    awaited: Vec<polls::Awaited>,
+    /// Whether polls are needed for more than the hash of the trace.
+    follows_polls: bool,
+    /// The clock of code that runs outside any process, such as the test function.
+    setup_clock: Clock,
+    /// The event after which other random keys are used, and the salt of these keys.
+    branch: Branch,
+    /// Whether that event has been reached.
+    branched: bool,
+}
+
+#[derive(Debug)]
+struct Watch {
+    process: Option<ProcessId>,
+    name: Box<str>,
+    left: u64,
+    cue: u32,
+}
+
+impl World {
+    pub fn new(config: WorldConfig) -> Self {
+        let key = Key::root(config.seed);
+        let mut world = Self {
+            core: Core::new(config.schedule, &key, config.record),
+            processes: Processes::default(),
+            net: Net::new(&key),
+            disks: Disks::default(),
+            machines: Machines::default(),
+            sites: Sites::new(&key),
+            acting: actor::Acting::NOBODY,
+            ahead: ahead::Ahead::default(),
+            setup: key.child("setup").stream(),
+            key,
+            primaries_left: 0,
+            polls: 0,
+            polls_left: config.microstep_limit,
+            config,
+            watched: vec![],
+            awaited: vec![],
+            follows_polls: false,
+            setup_clock: Clock::new(Time::ZERO, config.epoch_ns),
+            branch: choices::NO_BRANCH,
+            branched: false,
+        };
+        world.choose_to_follow_polls();
+        world
+    }
+
+    #[inline]
+    pub fn now(&self) -> Time {
+        self.core.now
+    }
+
+    pub fn config(&self) -> &WorldConfig {
+        &self.config
+    }
+
+    /// Returns the time that the wall clock of `process` shows, relative to the start of the run. It wraps around for
+    /// earlier times.
+    pub fn date_of(&self, process: ProcessId) -> Time {
+        let wall = self.processes.get(process).clock.wall_at(self.core.now);
+        Time::from_nanos(wall.wrapping_sub(self.config.epoch_ns).cast_unsigned())
+    }
+
+    // ---- tasks
+
+    /// Creates a task of `process`. It is a child of the current task if that belongs to the same process, else a root
+    /// task.
+    pub fn spawn(&mut self, process: ProcessId, name: &'static str, site: Site) -> TaskId {
+        let parent = self.actor().filter(|a| a.process == process).and_then(|a| a.task);
+        let (key, number) = parent
+            .and_then(|t| self.core.tasks.child_key(t))
+            .unwrap_or_else(|| (self.processes.get(process).incarnation_key().child("tasks").counter(), 0));
+        let p: &mut Process = self.processes.get_mut(process);
+        // The cause of the first poll is the spawn event, which is recorded below.
+        self.core.tasks.follow(self.core.trace.next());
+        let id = self.core.tasks.spawn(process, &mut p.tasks, key, name, site);
+        if p.state == State::Paused {
+            // The simulation itself spawns it, so that the process handles an event when it resumes.
+            self.core.tasks.freeze(p.tasks, true);
+        }
+        self.core.tasks.follow(self.core.trace.step());
+        let (child, parent) = (
+            self.core.pair(process.0, id.index()),
+            self.core.pair(parent.map_or(u32::MAX, TaskId::index), number as u32),
+        );
+        self.core.trace.note(self.core.now, Kind::Spawn, child, parent, &[]);
+        self.core.trace.label(id.index(), name, site);
+        self.choose_to_follow_polls();
+        id
+    }
+
+    /// Ends a task. Its future is left to be dropped later, except with `Why::Finished`, where it is gone already.
+    pub fn end_task(&mut self, id: TaskId, why: Why) -> bool {
+        if !self.core.tasks.is_alive(id) {
+            return false;
+        }
+        let process = self.core.tasks.process_of(id);
+        let p = self.processes.get_mut(process);
+        let incarnation = p.incarnation;
+        self.core.tasks.end(id, &mut p.tasks);
+        let pair = self.core.pair(process.0, id.index());
+        self.core.trace.note(self.core.now, Kind::End, pair, why as u64, &[]);
+        if why == Why::Finished {
+            self.core.tasks.release(id);
+        } else {
+            self.core.out.ended.push((id, incarnation));
+            self.core.out.agenda.defer();
+        }
+        true
+    }
+
+    // ---- time
+
+    /// Advances to `limit`, although no event is due before it.
+    pub fn idle_until(&mut self, limit: Time) {
+        let limit = limit.min(Time::LAST);
+        self.core.now = self.core.now.max(limit);
+    }
+
+    /// Schedules a cue for the time `at`.
+    pub fn cue_at(&mut self, at: Time, cue: u32) {
+        self.core.queue.push(at.max(self.core.now), Pending::Cue(cue));
+    }
+
+    /// Makes a cue due immediately, before any other event.
+    pub fn cue_now(&mut self, cue: u32) {
+        self.core.out.cues.push(cue);
+        self.core.out.agenda.defer();
+    }
+
+    /// Returns the clock of the current process, or that of the test function.
+    #[inline]
+    pub fn clock(&mut self) -> &mut Clock {
+        match self.actor() {
+            Some(a) => {
+                let clock = &mut self.processes.get_mut(a.process).clock;
+                self.core.trace.also(clock.changed);
+                clock
+            }
+            None => &mut self.setup_clock,
+        }
+    }
+
+    /// Converts a duration on the clock of the current process to virtual time.
+    #[inline]
+    pub fn to_virtual(&self, local: Duration) -> Duration {
+        self.acting_process().map_or(local, |p| p.clock.to_virtual(local))
+    }
+
+    /// Returns the virtual time after `local` has passed on the clock of the current process, and the reading of its
+    /// monotonic clock then; 0 outside any process.
+    #[inline(always)]
+    pub fn after(&self, local: Duration) -> (Time, u64) {
+        let now = self.core.now;
+        let Some(process) = self.acting_process() else { return (now + local, 0) };
+        process.clock.after(now, nanos(local))
+    }
+
+    /// Returns whether the monotonic clock of the current process shows `deadline_ns`, if that is quick to find out.
+    #[inline(always)]
+    pub fn surely_shows(&self, deadline_ns: u64) -> bool {
+        self.acting_process().is_some_and(|p| p.clock.surely_shows(self.core.now, deadline_ns))
+    }
+
+    /// Returns the virtual time until the monotonic clock of the current process shows `deadline_ns`, or `None` if that
+    /// time has been reached.
+    pub fn left_until(&self, deadline_ns: u64) -> Option<Duration> {
+        self.acting_process()?.clock.left_until(self.core.now, deadline_ns)
+    }
+
+    // ---- points
+
+    /// Schedules a cue for the `nth` time from now that `process`, or any process if `None`, reaches the point `name`.
+    pub fn watch(&mut self, process: Option<ProcessId>, name: &str, nth: u64, cue: u32) {
+        self.watched.push(Watch { process, name: name.into(), left: nth, cue });
+    }
+
+    /// Records that the current process reaches a named point. Returns `true` if a cue was waiting for it.
+    pub fn point(&mut self, name: &str) -> bool {
+        self.reach(self.living_actor(), name)
+    }
+
+    /// Records that `process` reaches a named point. Returns `true` if a cue was waiting for it.
+    fn reach(&mut self, process: Option<ProcessId>, name: &str) -> bool {
+        let word = self.core.pair(process.map_or(u32::MAX, |p| p.0), 0);
+        self.core.trace.note(self.core.now, Kind::Point, word, 0, name.as_bytes());
+        let mut due = false;
+        let cues = &mut self.core.out.cues;
+        self.watched.retain_mut(|w| {
+            if *w.name != *name || w.process.is_some_and(|p| Some(p) != process) {
+                return true;
+            }
+            w.left -= 1;
+            if w.left == 0 {
+                cues.push(w.cue);
+                due = true;
+            }
+            w.left > 0
+        });
+        if due {
+            self.core.out.agenda.defer();
+        }
+        due
+    }
+
+    // ---- randomness
+
+    /// Returns the random stream of the current process, or that of the test function.
+    pub fn random(&mut self) -> &mut Stream {
+        match self.actor() {
+            Some(a) => self.processes.get_mut(a.process).random(),
+            None => &mut self.setup,
+        }
+    }
+
+    /// Fills `bytes` with the entropy that the operating system would return to the current process.
+    pub fn fill_entropy(&mut self, bytes: &mut [u8]) {
+        let process = self.acting_number();
+        match self.actor() {
+            Some(a) => self.processes.get_mut(a.process).entropy().fill(bytes),
+            None => self.setup.fill(bytes),
+        }
+        let word = self.core.pair(process, 1);
+        self.core.trace.note(self.core.now, Kind::Draw, word, bytes.len() as u64, bytes);
+    }
+
+    /// Returns a random number for the current task and its current wake, one per `slot`. `select!` uses it.
+    pub fn draw_for_wake(&mut self, slot: u64) -> u64 {
+        match self.actor() {
+            Some(Actor { task: Some(task), .. }) => self.core.tasks.draw_for_wake(task, slot),
+            _ => self.setup.bits(),
+        }
+    }
+}

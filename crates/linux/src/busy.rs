@@ -1,0 +1,217 @@
+//! Busy threads. Code takes no virtual time, so a thread that waits in a loop would stop the clock. One rule prevents
+//! that: **work at one instant is free up to a limit, and beyond it takes time.**
+//!
+//! | work | free | then takes |
+//! |---|---|---|
+//! | calls of a process | `microstep_limit` | 1 µs, and 5 µs for each switch of threads |
+//! | reads of the clock in one turn | 256 | 1 µs |
+//! | yields and empty polls of a thread | 16 | 1 µs, and more the longer the thread has polled |
+//! | a loop without calls that cannot end by itself (`strict::spins`) | none | until the memory that it reads changes |
+//!
+//! The first two prices are about those of a real machine, so that long work which ends exceeds no time-out that it would
+//! keep there. The last two rows are certainly waits. Their time passes faster and faster, so that an endless one reaches
+//! the time limit of the run.
+
+use std::cell::Cell;
+use std::time::Duration;
+
+use super::thread::Thread;
+use super::wait::{block_on, others_are_ready, yield_now};
+use tumult_base::Time;
+use tumult_kernel::world::World;
+use tumult_runtime::runtime;
+use tumult_runtime::time::sleep;
+
+/// The price of a switch of threads, in microseconds. A call costs one.
+const SWITCH_US: u64 = 5;
+/// A thread is suspended once for this many calls, which is much faster than a suspension for each.
+const BATCH: u64 = 32;
+/// The run fails when a process has paid for this many times its free calls without a break.
+const STALL_FACTOR: u64 = 1_000;
+/// Free reads of the clock in one turn.
+const FREE_READS: u32 = 256;
+/// Free yields of a thread at one instant.
+const FREE_YIELDS: u32 = 16;
+/// After this many microseconds of yields, a thread gets no more free ones.
+const FREE_YIELDS_END_US: u64 = 256;
+/// Each suspension of a spinning thread lasts for its whole wait so far, divided by this number.
+const SPIN_DIVISOR: u64 = 8;
+
+/// The work of a process.
+#[derive(Debug, Default)]
+pub(super) struct OfProcess {
+    /// The number of all calls, and the number up to which they are free.
+    calls: Cell<u64>,
+    free_until: Cell<u64>,
+    /// The instant of the last turn of a thread.
+    instant: Cell<Option<Time>>,
+    /// Number of threads that are suspended for their work. Meanwhile, a new instant brings no free calls.
+    suspended: Cell<u32>,
+    /// The price of the work since the free calls ended, and the part of it that no thread has paid yet.
+    charged_us: Cell<u64>,
+    owed_us: Cell<u64>,
+    /// Number of turns that have ended in a loop without calls.
+    spins: Cell<u64>,
+}
+
+/// The polling of a thread since it last waited for something else than the passing of time.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Polling {
+    /// The price of its yields, and the part of it that it has not paid yet.
+    charged_us: u64,
+    owed_us: u64,
+    /// Whether it has used up its free reads of the clock.
+    reads_clock: bool,
+}
+
+impl OfProcess {
+    #[inline]
+    fn is_busy(&self) -> bool {
+        self.calls.get() > self.free_until.get()
+    }
+
+    fn charge(&self, price_us: u64) {
+        self.charged_us.set(self.charged_us.get() + price_us);
+        self.owed_us.set(self.owed_us.get() + price_us);
+    }
+}
+
+/// Counts a switch to the thread.
+#[inline]
+pub(super) fn begin_turn(thread: &Thread) {
+    let work = &thread.life.work;
+    let (now, limit) = runtime::with(|w| {
+        w.exempt_poll();
+        (w.now(), w.config().microstep_limit)
+    });
+    let is_new_instant = work.instant.replace(Some(now)) != Some(now);
+    if work.suspended.get() > 0 {
+        return;
+    }
+    if is_new_instant {
+        work.free_until.set(work.calls.get().saturating_add(limit));
+        work.charged_us.set(0);
+        work.owed_us.set(0);
+    } else if work.is_busy() {
+        work.charge(SWITCH_US);
+    }
+}
+
+/// Counts a call at its end.
+#[inline]
+pub(super) fn count_call(me: &Thread) {
+    let work = &me.life.work;
+    work.calls.set(work.calls.get() + 1);
+    if work.is_busy() {
+        work.charge(1);
+        // With shared statics, the caller may hold a lock that the test needs, such as that of the allocator or of the
+        // standard output. Such a thread pays only where threads switch anyway.
+        if me.life.statics().is_some() {
+            pay_for_calls(me);
+        }
+    }
+}
+
+/// Suspends the thread if its process owes enough time for calls.
+#[inline]
+pub(super) fn pay_for_calls(me: &Thread) {
+    if me.life.work.owed_us.get() >= BATCH {
+        pay_owed(me);
+    }
+}
+
+#[cold]
+fn pay_owed(me: &Thread) {
+    if !can_be_suspended() {
+        return;
+    }
+    let work = &me.life.work;
+    if work.charged_us.get() / STALL_FACTOR > runtime::with(|w| w.config().microstep_limit) {
+        runtime::with(World::stall);
+        yield_now(me);
+    }
+    suspend(me, work.owed_us.take());
+}
+
+/// Suspends a thread that has read the clock too often. Otherwise only its own clock would advance, and it could time out
+/// before other threads have run.
+pub(super) fn pay_for_reads(me: &Thread) {
+    // An allocator may read the clock while it holds its lock.
+    if me.life.locks_in_allocator || !can_be_suspended() {
+        return;
+    }
+    let (reads, steady) = runtime::with(|w| runtime::read_clock(w, |clock, _| (clock.reads(), clock.steady_reads())));
+    let polling = me.polling.get();
+    let is_busy = polling.reads_clock || polling.charged_us >= FREE_YIELDS_END_US || me.life.work.is_busy();
+    if steady == 0 && (reads >= FREE_READS || is_busy) {
+        me.polling.set(Polling { reads_clock: true, ..polling });
+        suspend(me, 2 * BATCH);
+    }
+}
+
+/// Handles `sched_yield`: lets other threads that are ready at this instant run first.
+///
+/// A loop that works and yields looks like a wait, as does an async runtime with a paused clock. So the price rises
+/// slowly: with the default `microstep_limit`, 100,000 yields take 0.3 s, and 700,000 a day.
+pub(super) fn yield_to_others(me: &Thread) {
+    let mut polling = me.polling.get();
+    let (now, limit) = runtime::with(|w| (w.now(), w.config().microstep_limit));
+    let has_free_yields = polling.charged_us < FREE_YIELDS_END_US;
+    if has_free_yields && me.yields_at(now) <= FREE_YIELDS {
+        return yield_now(me);
+    }
+    let price_us = 1 + polling.charged_us / limit.div_ceil(2).max(1);
+    polling.charged_us = polling.charged_us.saturating_add(price_us);
+    polling.owed_us = polling.owed_us.saturating_add(price_us);
+    let pays = has_free_yields || polling.owed_us / BATCH >= price_us;
+    let span_us = if pays { std::mem::take(&mut polling.owed_us) } else { 0 };
+    me.polling.set(polling);
+    if pays {
+        suspend(me, span_us);
+    } else if others_are_ready(me) {
+        yield_now(me);
+    }
+}
+
+/// Handles a call that polls without waiting. When it finds nothing, it counts as a yield.
+pub(super) fn poll<T>(me: &Thread, mut found: impl FnMut() -> Option<T>) -> Option<T> {
+    let found = found().or_else(|| {
+        yield_to_others(me);
+        found()
+    });
+    found.inspect(|_| me.polling.set(Polling::default()))
+}
+
+/// Suspends a thread that has waited for `waited_us` in a loop without calls, until `is_due` returns true or another
+/// thread of the process has worked: that one may expect the loop to do its work. Returns the new duration of the wait.
+#[cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "spins are found on x86-64 only"))]
+pub(super) fn spin(me: &Thread, mut waited_us: u64, is_due: impl Fn() -> bool) -> u64 {
+    let spins = &me.life.work.spins;
+    let working_turns = || me.life.turns.get().wrapping_sub(spins.get());
+    let before = working_turns();
+    loop {
+        let span_us = 1 + waited_us / SPIN_DIVISOR;
+        spins.set(spins.get() + 1);
+        block_on("the passing of time (a spinning thread)", sleep(Duration::from_micros(span_us)));
+        waited_us = waited_us.saturating_add(span_us);
+        if is_due() || working_turns() != before {
+            return waited_us;
+        }
+    }
+}
+
+/// Returns false while the thread is in a function of the simulation, or panics: then it holds a lock of std that the
+/// simulation uses too.
+pub(super) fn can_be_suspended() -> bool {
+    let is_idle = |run: &runtime::Run| run.unpreempted.get() == 0 && run.world.try_borrow_mut().is_ok();
+    runtime::try_current().is_some_and(is_idle) && !std::thread::panicking()
+}
+
+/// Lets `span_us` microseconds pass for the thread's work.
+fn suspend(me: &Thread, span_us: u64) {
+    let (suspended, polling) = (&me.life.work.suspended, me.polling.get());
+    suspended.set(suspended.get() + 1);
+    block_on("the passing of time (a busy wait)", sleep(Duration::from_micros(span_us)));
+    suspended.set(suspended.get() - 1);
+    me.polling.set(polling);
+}

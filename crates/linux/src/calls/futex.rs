@@ -1,0 +1,273 @@
+//! Futexes, on which the locks of std and of other crates are built. They are called through libc's `syscall`.
+//!
+//! Waiters of one word are woken in the order in which they arrived, as in the Linux kernel. The schedule decides which
+//! of the woken threads runs first.
+
+use std::ffi::{c_int, c_long};
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
+
+use libc::timespec;
+
+use crate::descriptors::crossed;
+use crate::errno::Errno;
+use crate::thread::Thread;
+use crate::wait::{self, Limit};
+use tumult_interpose::{ns_of, real};
+use tumult_kernel::task::{TaskId, Waiter};
+use tumult_runtime::runtime;
+use tumult_runtime::runtime::isolation::isolated;
+
+/// The reason of a wait in reports, if the function that has called the futex is unknown.
+pub(crate) const WAITS: &str = "a futex (a lock, a channel, a parked thread)";
+
+/// The value of the word at which a thread waits in std's `thread::park`.
+const PARKED: u32 = u32::MAX;
+
+/// The waiters, with the address of the word at which each waits.
+#[derive(Debug, Default)]
+pub(crate) struct Futexes {
+    waiting: Vec<Waiting>,
+    next: u64,
+}
+
+#[derive(Debug)]
+struct Waiting {
+    number: u64,
+    word: usize,
+    bits: u32,
+    waiter: Waiter,
+}
+
+impl Futexes {
+    /// Removes the waiters of a task that has ended.
+    pub(crate) fn forget(&mut self, task: TaskId) {
+        self.waiting.retain(|w| !matches!(w.waiter, Waiter::Task(t) if t == task));
+    }
+
+    /// Adds a waiter at `word`. Returns its number, for [`is_waiting`](Self::is_waiting) and
+    /// [`give_up`](Self::give_up).
+    pub(crate) fn add(&mut self, word: usize, bits: u32, waiter: Waiter) -> u64 {
+        self.next += 1;
+        self.waiting.push(Waiting { number: self.next, word, bits, waiter });
+        self.next
+    }
+
+    pub(crate) fn is_waiting(&self, number: u64) -> bool {
+        self.waiting.iter().any(|w| w.number == number)
+    }
+
+    /// Removes a waiter that has not been woken.
+    pub(crate) fn give_up(&mut self, number: u64) {
+        self.waiting.retain(|w| w.number != number);
+    }
+
+    /// Removes and returns the waiters to wake: at most `most` of those at `word` that have a bit in common with
+    /// `bits`.
+    pub(crate) fn take(&mut self, word: usize, most: usize, bits: u32) -> Vec<Waiter> {
+        let mut left = most;
+        let mut taken = |w: &mut Waiting| {
+            let taken = left > 0 && w.word == word && w.bits & bits != 0;
+            left -= usize::from(taken);
+            taken
+        };
+        self.waiting.extract_if(.., |w| taken(w)).map(|w| w.waiter).collect()
+    }
+
+    /// Moves at most `most` waiters from `word` to `to`. Returns their number.
+    fn requeue(&mut self, word: usize, to: usize, most: usize) -> usize {
+        let moved = self.waiting.iter_mut().filter(|w| w.word == word).take(most);
+        moved.map(|w| w.word = to).count()
+    }
+}
+
+/// The arguments of the system call.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Arguments {
+    pub(super) word: usize,
+    pub(super) operation: c_int,
+    pub(super) value: u32,
+    /// A timeout, or the maximum number of waiters to move.
+    pub(super) timeout: usize,
+    pub(super) other: usize,
+    pub(super) more: u32,
+}
+
+/// Implements the `futex` system call.
+///
+/// # Safety
+/// The contract of the system call applies.
+pub(super) unsafe fn call(me: &Thread, a: Arguments) -> Result<c_long, Errno> {
+    let command = a.operation & !(libc::FUTEX_PRIVATE_FLAG | libc::FUTEX_CLOCK_REALTIME);
+    if a.word == 0 || !a.word.is_multiple_of(4) {
+        return Err(Errno(libc::EINVAL));
+    }
+    match command {
+        libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET => {
+            wait::interleave(me);
+            // SAFETY: guaranteed by the caller, unless it is null.
+            let limit = match unsafe { (a.timeout as *const timespec).as_ref() } {
+                None => None,
+                Some(time) => Some(limit(me, time, a.operation)?),
+            };
+            let bits = if command == libc::FUTEX_WAIT { u32::MAX } else { a.more };
+            if bits == 0 {
+                return Err(Errno(libc::EINVAL));
+            }
+            // SAFETY: guaranteed by the caller.
+            unsafe { wait_at(me, a.word, a.value, bits, limit) }
+        }
+        libc::FUTEX_WAKE | libc::FUTEX_WAKE_BITSET => {
+            let bits = if command == libc::FUTEX_WAKE { u32::MAX } else { a.more };
+            let woken = wake(me, a.word, a.value as usize, bits);
+            wait::interleave(me);
+            Ok(woken)
+        }
+        libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE => {
+            // SAFETY: guaranteed by the caller.
+            if command == libc::FUTEX_CMP_REQUEUE && unsafe { load(a.word) } != a.more {
+                return Err(Errno(libc::EAGAIN));
+            }
+            let woken = wake(me, a.word, a.value as usize, u32::MAX);
+            let moved = me.life.futexes.borrow_mut().requeue(a.word, a.other, a.timeout);
+            Ok(woken + if command == libc::FUTEX_CMP_REQUEUE { moved as c_long } else { 0 })
+        }
+        _ => super::refuse(me, &format!("`syscall(SYS_futex)` with operation {command}")),
+    }
+}
+
+/// # Safety
+/// `address` is that of a futex word.
+unsafe fn load(address: usize) -> u32 {
+    // SAFETY: guaranteed by the caller; the alignment was checked.
+    unsafe { &*(address as *const AtomicU32) }.load(Ordering::SeqCst)
+}
+
+/// Returns the end of a wait. The time is relative for `FUTEX_WAIT`; otherwise it is a time of one of the
+/// process's clocks.
+fn limit(me: &Thread, time: &timespec, operation: c_int) -> Result<Limit, Errno> {
+    // SAFETY: a reference is readable.
+    let ns = unsafe { ns_of(time) }.map_err(Errno)?;
+    Ok(match operation & !libc::FUTEX_PRIVATE_FLAG {
+        libc::FUTEX_WAIT => Limit::after(me, Duration::from_nanos(ns.cast_unsigned())),
+        o if o & libc::FUTEX_CLOCK_REALTIME != 0 => Limit::Wall(ns),
+        _ => Limit::Monotonic(ns),
+    })
+}
+
+/// # Safety
+/// `word` is the address of a futex word.
+unsafe fn wait_at(me: &Thread, word: usize, expected: u32, bits: u32, limit: Option<Limit>) -> Result<c_long, Errno> {
+    // SAFETY: guaranteed by the caller.
+    if unsafe { load(word) } != expected {
+        return Err(Errno(libc::EAGAIN));
+    }
+    if is_static(word) && !isolated() {
+        // SAFETY: guaranteed by the caller.
+        unsafe { wait_for_others(word, expected) };
+        // SAFETY: guaranteed by the caller.
+        if unsafe { load(word) } != expected {
+            return Err(Errno(libc::EAGAIN));
+        }
+    }
+    if wait::wakes_early(me) {
+        if expected == PARKED {
+            // std's `park` waits again unless it was notified. Any other wait returns early in any case, and the next
+            // `park` of this thread too, which is also permitted.
+            std::thread::current().unpark();
+        }
+        return Ok(0);
+    }
+    let number = me.life.futexes.borrow_mut().add(word, bits, me.waiter());
+    if wait_for(me, number, word, WAITS, limit) { Ok(0) } else { Err(Errno(libc::ETIMEDOUT)) }
+}
+
+/// Waits until the waiter `number` at `address` is taken out to be woken. Returns false if `limit` passes first; the
+/// waiter is then removed.
+pub(super) fn wait_for(me: &Thread, number: u64, address: usize, what: &'static str, limit: Option<Limit>) -> bool {
+    me.waits_at.set(address);
+    let woken = |me: &Thread| (!me.life.futexes.borrow().is_waiting(number)).then_some(());
+    let woken = wait::until_time(me, what, limit, woken).is_some();
+    me.waits_at.set(0);
+    if !woken {
+        me.life.futexes.borrow_mut().give_up(number);
+    }
+    woken
+}
+
+/// Wakes at most `most` of the waiters at `address`. Returns their number.
+pub(super) fn wake_at(me: &Thread, address: usize, most: usize, bits: u32) -> usize {
+    let woken = me.life.futexes.borrow_mut().take(address, most, bits);
+    let count = woken.len();
+    if count > 0 && me.heard.get() && !is_static(address) {
+        check_own(me, &woken);
+    }
+    if count > 0 {
+        wait::wake_all(woken);
+    }
+    count
+}
+
+/// Fails the run if a thread that has just been notified of a signal wakes a thread of another process. tokio does that
+/// if two processes listen for the same signal.
+fn check_own(me: &Thread, woken: &[Waiter]) {
+    let other = runtime::with(|w| {
+        let mut processes = woken.iter().filter_map(|waiter| match waiter {
+            Waiter::Task(task) => Some(w.core.tasks.process_of(*task)),
+            Waiter::Foreign(_) => None,
+        });
+        let other = processes.find(|p| *p != me.life.process)?;
+        Some(w.processes.get(other).name.to_string())
+    });
+    if let Some(other) = other {
+        crossed(me, &format!("woke a thread of process `{other}` after it had received a signal"));
+    }
+}
+
+/// Returns whether a word is in the static data of the executable.
+fn is_static(word: usize) -> bool {
+    unsafe extern "C" {
+        // Symbols that the linker defines for the executable's data.
+        static __data_start: u8;
+        static _end: u8;
+    }
+    (&raw const __data_start as usize..&raw const _end as usize).contains(&word)
+}
+
+/// Waits in real time while a thread outside the simulation may hold the lock at `word`.
+///
+/// std has locks in statics that every thread takes briefly when it starts. A thread outside the simulation releases
+/// such a lock soon, but does not wake simulated threads, so this function waits for it. If a simulated thread holds
+/// the lock, this wait times out, and the caller then waits in the simulation. It takes no virtual time either way. An
+/// isolated run has no threads outside the simulation and does not need this wait.
+///
+/// # Safety
+/// `word` is the address of a futex word.
+unsafe fn wait_for_others(word: usize, expected: u32) {
+    /// Maximum number of waits, of 100 µs each.
+    const PATIENCE: u32 = 200;
+    let pause = timespec { tv_sec: 0, tv_nsec: 100_000 };
+    for _ in 0..PATIENCE {
+        // SAFETY: guaranteed by the caller; the time is readable.
+        let changed = unsafe {
+            let operation = libc::FUTEX_WAIT | libc::FUTEX_PRIVATE_FLAG;
+            real::syscall(
+                libc::SYS_futex,
+                [word, operation as usize, expected as usize, &raw const pause as usize, 0, 0],
+            );
+            load(word) != expected
+        };
+        if changed {
+            return;
+        }
+    }
+}
+
+fn wake(me: &Thread, word: usize, most: usize, bits: u32) -> c_long {
+    if is_static(word) {
+        // A thread outside the simulation may wait there in real time.
+        // SAFETY: only the address is used.
+        unsafe { real::wake(word, most) };
+    }
+    wake_at(me, word, most, bits) as c_long
+}

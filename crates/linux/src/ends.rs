@@ -1,0 +1,46 @@
+//! The end of a hosted process by `exit`, `abort` or a signal. Only that process ends, not the test program.
+
+use std::ffi::c_int;
+
+use super::guard;
+use super::thread::Thread;
+use tumult_kernel::process::Exit;
+use tumult_runtime::runtime::{self, Cause};
+
+/// Ends the calling thread's process with an exit status. A client process that exits with 0 has finished; with another
+/// status, it fails the run.
+pub(super) fn exit(me: &Thread, call: &str, status: c_int) -> ! {
+    if me.life.statics().is_none() {
+        guard::take_back();
+    }
+    // Only the lower eight bits count, as for a parent process.
+    match status & 0xff {
+        0 => end(me, Exit::Finished, String::new()),
+        seen => end(me, Exit::Exited(seen), format!("{call}({status})")),
+    }
+}
+
+/// Ends the process by a signal, which always fails the run for a client process.
+pub(super) fn abort(me: &Thread, call: &str) -> ! {
+    end(me, Exit::Aborted, call.to_owned())
+}
+
+/// Ends the process by a signal from the simulation, like a fault that kills it.
+pub(super) fn killed(me: &Thread) -> ! {
+    me.life.flush_streams();
+    runtime::with(|w| w.end(me.life.process, Exit::Killed));
+    me.stop()
+}
+
+fn end(me: &Thread, exit: Exit, how: String) -> ! {
+    let process = me.life.process;
+    me.life.flush_streams();
+    let primary = runtime::with(|w| {
+        w.end(process, exit);
+        w.processes.get(process).primary
+    });
+    if primary && exit != Exit::Finished {
+        runtime::current().fail(Cause::Ended { how }, Some(process));
+    }
+    me.stop()
+}

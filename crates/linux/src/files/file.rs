@@ -1,0 +1,378 @@
+//! An open file or directory of the process's simulated disk.
+
+use std::cell::{Cell, RefCell};
+use std::ffi::c_int;
+use std::rc::Rc;
+
+use super::lock::{Locks, Owner, Range};
+use super::maps::Maps;
+use super::position::Position;
+use super::watches::Watches;
+use super::{Flags, disk_of};
+use crate::descriptors::Open;
+use crate::errno::Errno;
+use crate::object::{How, Object};
+use crate::objects::pipe::End;
+use crate::thread::Thread;
+use crate::wait::{self, block_on};
+use tumult_base::{ProcessId, Time};
+use tumult_kernel::disk::{Action, At, Disk, DiskError, Fd, Metadata, Of, OpenOptions};
+use tumult_runtime::disk::gate::{perform_dated as perform, read_at};
+use tumult_runtime::runtime;
+
+/// Sector size of the simulated disk in bytes, to which direct I/O must be aligned.
+const SECTOR: u64 = 512;
+
+/// An open file or directory.
+#[derive(Debug)]
+pub(crate) struct OpenFile {
+    locks: Rc<RefCell<Locks>>,
+    maps: Rc<RefCell<Maps>>,
+    watches: Rc<Watches>,
+    process: ProcessId,
+    fd: Fd,
+    /// Unique among all files that this incarnation has opened. It identifies the owner of locks.
+    pub(crate) number: u64,
+    pub(crate) ino: u64,
+    is_dir: bool,
+    pub(crate) is_fifo: bool,
+    flags: Flags,
+    /// Status flags that `fcntl` can change. `O_APPEND` and `O_DIRECT` take effect here.
+    status: Cell<c_int>,
+    position: Position,
+}
+
+/// Reads or changes the disk without taking virtual time.
+pub(crate) fn disk<R>(me: &Thread, f: impl FnOnce(&mut Disk) -> R) -> R {
+    disk_of(me.life.process, f)
+}
+
+/// Performs an operation by path, which takes virtual time.
+///
+/// # Errors
+/// The error of the disk.
+pub(crate) fn look<R>(
+    me: &Thread,
+    path: &str,
+    action: Action,
+    f: impl FnOnce(&mut Disk, Time) -> Result<R, DiskError>,
+) -> Result<R, Errno> {
+    let operation = perform(me.life.process, At::Entry(path), action, path.as_bytes(), f);
+    Ok(block_on("the disk", operation)?)
+}
+
+impl OpenFile {
+    /// Opens the file or directory at a path of the disk.
+    ///
+    /// # Errors
+    /// The errors of `open`.
+    pub(crate) fn open(me: &Thread, path: &str, flags: Flags, mode: u32) -> Result<Self, Errno> {
+        let creates = flags.has(libc::O_CREAT);
+        let options = OpenOptions {
+            // Access is checked by `readable` and `writable`, because Linux allows combinations that the disk does not.
+            read: true,
+            write: flags.writes() || creates || flags.has(libc::O_TRUNC),
+            append: false,
+            truncate: flags.has(libc::O_TRUNC),
+            create: creates,
+            create_new: creates && flags.has(libc::O_EXCL),
+        };
+        let (fd, metadata) = look(me, path, Action::Open, |d, now| {
+            let found = d.metadata_as(path, flags.last()).ok();
+            let is_new = creates && found.is_none();
+            // A file without data is not changed, and neither is one for which the call fails below.
+            let stays =
+                found.is_some_and(|found| found.special() != 0 || flags.has(libc::O_DIRECTORY) && !found.is_dir);
+            let unchanged = OpenOptions { read: true, ..OpenOptions::default() };
+            let fd =
+                d.open_as(path, flags.last(), if stays && !options.create_new { unchanged } else { options }, now)?;
+            if is_new {
+                d.set_new_mode(Of::File(fd), mode as u16 & 0o7777);
+            }
+            Ok((fd, d.metadata_of(fd)?))
+        })?;
+        let file = Self {
+            locks: Rc::clone(&me.life.files.locks),
+            maps: Rc::clone(&me.life.files.maps),
+            watches: Rc::clone(&me.life.files.watches),
+            process: me.life.process,
+            fd,
+            number: me.life.files.next(),
+            ino: metadata.ino,
+            is_dir: metadata.is_dir,
+            is_fifo: metadata.is_fifo(),
+            flags,
+            status: Cell::new(flags.0),
+            position: Position::default(),
+        };
+        if flags.has(libc::O_TRUNC) {
+            file.renew();
+        }
+        let refusal = match () {
+            () if flags.has(libc::O_DIRECTORY) && !file.is_dir => libc::ENOTDIR,
+            () if flags.has(libc::O_PATH) || metadata.special() == 0 || file.is_fifo => return Ok(file),
+            () if metadata.is_symlink() => libc::ELOOP,
+            () => libc::ENXIO,
+        };
+        file.release();
+        Err(Errno(refusal))
+    }
+
+    /// Returns the file of the disk to which a descriptor refers, also if that is a named pipe.
+    pub(crate) fn behind(open: &Open) -> Option<&Self> {
+        open.is::<Self>(0).ok().or_else(|| open.is::<End>(0).ok()?.file())
+    }
+
+    /// Reports an event to the `inotify` instances that watch the file or its directory.
+    pub(crate) fn report(&self, event: u32) {
+        if self.watches.are_used()
+            && let Some(path) = self.name()
+        {
+            self.watches.changed(&path, event);
+        }
+    }
+
+    /// Closes the file without an event, because the program has not opened it.
+    pub(crate) fn release(&self) {
+        let woken = self.locks.borrow_mut().release_all_of(self.number);
+        wait::wake_all(woken);
+        // Ignore the error: if the process has ended, the file was closed with it.
+        let _ = runtime::with(|w| w.disks.get_mut(self.process).close(self.fd));
+    }
+
+    pub(crate) const fn fd(&self) -> Fd {
+        self.fd
+    }
+
+    /// Returns the file if it is a directory.
+    ///
+    /// # Errors
+    /// ENOTDIR for a file.
+    pub(crate) const fn as_directory(&self) -> Result<&Self, Errno> {
+        if self.is_dir { Ok(self) } else { Err(Errno(libc::ENOTDIR)) }
+    }
+
+    /// Returns the file if it can be read.
+    ///
+    /// # Errors
+    /// EBADF unless it was opened for reading; EISDIR for a directory.
+    pub(crate) const fn readable(&self) -> Result<&Self, Errno> {
+        match () {
+            () if !self.flags.reads() => Err(Errno(libc::EBADF)),
+            () if self.is_dir => Err(Errno(libc::EISDIR)),
+            () => Ok(self),
+        }
+    }
+
+    /// Returns the file if it can be written.
+    ///
+    /// # Errors
+    /// The error number `otherwise` for a directory, and unless it was opened for writing.
+    pub(crate) const fn writable(&self, otherwise: c_int) -> Result<&Self, Errno> {
+        if self.flags.writes() && !self.is_dir { Ok(self) } else { Err(Errno(otherwise)) }
+    }
+
+    /// Returns a current path of the file, or `None` if it was removed.
+    pub(crate) fn name(&self) -> Option<String> {
+        runtime::with(|w| w.disks.get_mut(self.process).name_of(self.fd))
+    }
+
+    pub(crate) fn len(&self) -> u64 {
+        runtime::with(|w| w.disks.get_mut(self.process).len(self.fd)).unwrap_or(0)
+    }
+
+    /// Performs an operation on the file, which takes virtual time. `what` is recorded in the trace.
+    ///
+    /// # Errors
+    /// The error of the disk.
+    pub(crate) fn perform<R>(
+        &self,
+        action: Action,
+        what: &[u8],
+        f: impl FnOnce(&mut Disk, Fd, Time) -> Result<R, DiskError>,
+    ) -> Result<R, Errno> {
+        let fd = self.fd;
+        Ok(block_on("the disk", perform(self.process, At::File(fd), action, what, |d, now| f(d, fd, now)))?)
+    }
+
+    /// Reads at an offset.
+    ///
+    /// # Errors
+    /// The errors of `pread`.
+    pub(crate) fn read_at(&self, into: &mut [u8], offset: u64) -> Result<usize, Errno> {
+        self.readable()?;
+        within_limit(offset, into.len())?;
+        self.aligned(into.as_ptr() as u64 | into.len() as u64 | offset)?;
+        self.read_unaligned(into, offset)
+    }
+
+    /// Reads at an offset, without checking access and alignment.
+    ///
+    /// # Errors
+    /// The error of the disk.
+    pub(crate) fn read_unaligned(&self, into: &mut [u8], offset: u64) -> Result<usize, Errno> {
+        self.maps.borrow().take(self.ino);
+        let read = block_on("a read from the disk", read_at(self.process, self.fd, offset, into))?;
+        if read > 0 {
+            self.report(libc::IN_ACCESS);
+        }
+        Ok(read)
+    }
+
+    /// Writes at `offset`, or at the end if the file is in append mode. Returns the number of bytes and the offset
+    /// after them.
+    ///
+    /// # Errors
+    /// The errors of `pwrite`.
+    pub(crate) fn write_at(&self, from: &[u8], offset: u64) -> Result<(usize, u64), Errno> {
+        self.writable(libc::EBADF)?;
+        within_limit(offset, from.len())?;
+        self.aligned(from.as_ptr() as u64 | from.len() as u64 | offset)?;
+        self.maps.borrow().take(self.ino);
+        let appends = self.status.get() & libc::O_APPEND != 0;
+        let written = self.perform(Action::Write, from, |d, fd, now| {
+            let at = if appends { d.len(fd)? } else { offset };
+            let n = d.write_at(fd, at, from, now)?;
+            Ok((n, at + n as u64))
+        })?;
+        self.maps.borrow().renew(self.ino, written.1 - written.0 as u64, written.1);
+        self.report(libc::IN_MODIFY);
+        if self.flags.has(libc::O_DSYNC) {
+            self.sync()?;
+        }
+        Ok(written)
+    }
+
+    /// Makes the contents of the file durable.
+    ///
+    /// # Errors
+    /// The error of the disk.
+    pub(crate) fn sync(&self) -> Result<(), Errno> {
+        self.maps.borrow().take(self.ino);
+        self.perform(Action::Sync, &[], |d, fd, _| d.sync_all(fd))
+    }
+
+    /// Truncates or extends the file.
+    ///
+    /// # Errors
+    /// EINVAL for a negative length, and unless the file was opened for writing; otherwise the error of the disk.
+    pub(crate) fn set_len(&self, len: i64) -> Result<(), Errno> {
+        let len = u64::try_from(len).map_err(|_| Errno(libc::EINVAL))?;
+        self.writable(libc::EINVAL)?;
+        self.maps.borrow().take(self.ino);
+        self.perform(Action::SetLen, &len.to_le_bytes(), |d, fd, now| d.set_len(fd, len, now))?;
+        self.renew();
+        self.report(libc::IN_MODIFY);
+        Ok(())
+    }
+
+    /// Updates the mappings of the file after a change of the whole file.
+    pub(crate) fn renew(&self) {
+        self.maps.borrow().renew(self.ino, 0, u64::MAX);
+    }
+
+    /// Returns the metadata of the file.
+    ///
+    /// # Errors
+    /// The error of the disk.
+    pub(crate) fn metadata(&self) -> Result<Metadata, Errno> {
+        self.perform(Action::Metadata, &[], |d, fd, _| d.metadata_of(fd))
+    }
+
+    /// Calls `f` with the file position, and moves the position to the offset that `f` returns.
+    ///
+    /// # Errors
+    /// The error of `f`.
+    pub(crate) fn advance<T>(&self, me: &Thread, f: impl FnOnce(u64) -> Result<(T, u64), Errno>) -> Result<T, Errno> {
+        self.position.advance(me, f)
+    }
+
+    /// Moves the file position.
+    ///
+    /// # Errors
+    /// The errors of `lseek`.
+    pub(crate) fn seek(&self, me: &Thread, by: i64, whence: c_int) -> Result<i64, Errno> {
+        self.position.advance(me, |at| {
+            let to = sought(at, self.len(), by, whence)?;
+            Ok((to, to.cast_unsigned()))
+        })
+    }
+
+    /// Checks that direct I/O is aligned to sectors. `all` combines the bits of the values to check.
+    fn aligned(&self, all: u64) -> Result<(), Errno> {
+        if self.is_direct() && !all.is_multiple_of(SECTOR) { Err(Errno(libc::EINVAL)) } else { Ok(()) }
+    }
+
+    /// Returns whether reads and writes bypass the page cache, so that each buffer must be aligned.
+    pub(crate) fn is_direct(&self) -> bool {
+        self.status.get() & libc::O_DIRECT != 0
+    }
+}
+
+/// Fails with EINVAL if a range ends beyond the largest offset.
+fn within_limit(offset: u64, len: usize) -> Result<(), Errno> {
+    offset.checked_add(len as u64).and_then(|end| i64::try_from(end).ok()).map(drop).ok_or(Errno(libc::EINVAL))
+}
+
+/// Returns the target of a seek. Files have no holes: all of a file is data.
+///
+/// # Errors
+/// EINVAL for a target before the start of the file; ENXIO for `SEEK_DATA` and `SEEK_HOLE` past the end.
+pub(crate) fn sought(at: u64, len: u64, by: i64, whence: c_int) -> Result<i64, Errno> {
+    let base = match whence {
+        libc::SEEK_SET => 0,
+        libc::SEEK_CUR => at,
+        libc::SEEK_END => len,
+        libc::SEEK_DATA | libc::SEEK_HOLE => {
+            let within = u64::try_from(by).is_ok_and(|by| by < len);
+            return match whence {
+                _ if !within => Err(Errno(libc::ENXIO)),
+                libc::SEEK_DATA => Ok(by),
+                _ => Ok(len.cast_signed()),
+            };
+        }
+        _ => return Err(Errno(libc::EINVAL)),
+    };
+    let to = base.checked_add_signed(by).and_then(|to| i64::try_from(to).ok());
+    to.ok_or(Errno(libc::EINVAL))
+}
+
+impl Object for OpenFile {
+    fn what(&self) -> &'static str {
+        if self.is_dir { "a directory" } else { "a file" }
+    }
+
+    fn read(&self, me: &Thread, into: &mut [u8], _how: How) -> Result<usize, Errno> {
+        self.position.advance(me, |at| self.read_at(into, at).map(|n| (n, at + n as u64)))
+    }
+
+    fn write(&self, me: &Thread, from: &[u8], _how: How) -> Result<usize, Errno> {
+        self.position.advance(me, |at| self.write_at(from, at))
+    }
+
+    /// All buffers of a `readv` are read at once. With direct I/O they are read one by one, because each must be
+    /// aligned.
+    fn is_of_messages(&self) -> bool {
+        !self.is_direct()
+    }
+
+    fn can_be_polled(&self) -> bool {
+        false
+    }
+
+    fn set_status(&self, flags: c_int) {
+        self.status.set(flags);
+    }
+
+    /// Releases the process's locks on the file. As in POSIX, they end when any of its descriptors for the file is
+    /// closed.
+    fn close_one(&self) {
+        let woken = self.locks.borrow_mut().set(self.ino, Owner::Process, None, Range::WHOLE);
+        wait::wake_all(woken);
+    }
+
+    fn close(&self) {
+        self.report(if self.flags.writes() { libc::IN_CLOSE_WRITE } else { libc::IN_CLOSE_NOWRITE });
+        self.release();
+    }
+}

@@ -1,0 +1,38 @@
+//! The flags of `open`.
+
+use std::ffi::c_int;
+
+use tumult_kernel::disk::Last;
+
+/// The flags of `open`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Flags(pub(crate) c_int);
+
+impl Flags {
+    pub(crate) const fn has(self, flags: c_int) -> bool {
+        self.0 & flags == flags
+    }
+
+    pub(super) const fn reads(self) -> bool {
+        self.0 & libc::O_ACCMODE != libc::O_WRONLY && !self.has(libc::O_PATH)
+    }
+
+    pub(crate) const fn writes(self) -> bool {
+        self.0 & libc::O_ACCMODE != libc::O_RDONLY && !self.has(libc::O_PATH)
+    }
+
+    /// Returns the flags without those that `O_PATH` disables.
+    pub(crate) const fn effective(self) -> Self {
+        const WITH_PATH: c_int = libc::O_PATH | libc::O_CLOEXEC | libc::O_DIRECTORY | libc::O_NOFOLLOW;
+        if self.has(libc::O_PATH) { Self(self.0 & WITH_PATH) } else { self }
+    }
+
+    /// Returns the treatment of a symbolic link at the end of the path.
+    pub(crate) const fn last(self) -> Last {
+        match self.effective() {
+            flags if flags.has(libc::O_CREAT | libc::O_EXCL) => Last::Entry,
+            flags if flags.has(libc::O_NOFOLLOW) => Last::Kept,
+            _ => Last::Followed,
+        }
+    }
+}

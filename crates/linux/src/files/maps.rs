@@ -1,0 +1,258 @@
+//! Shared memory mappings of files. All mappings of the same part of a file use the same real pages.
+//!
+//! The pages belong to a real anonymous file in memory, which is filled from the simulated file. On Linux, stored data
+//! is in the page cache at once. Here it is copied to the simulated file later, which no program can observe: before a
+//! call reads the file, at `msync` and the other syncs, at `munmap`, and when the process ends in any way other than a
+//! power loss. So a kill keeps all stored data. A power loss keeps what was synced. Of the rest, it loses everything
+//! that was not yet copied to the file, and tears the copied data like other writes. Data written by calls is in the
+//! pages at once.
+//!
+//! May: lose at a power loss any data stored since the last sync.
+//!
+//! Must never: change the length of the file, or copy data to the file from a mapping that is not writable.
+//!
+//! Costs depend on the pages that contain data, not on the size of a mapping: databases map terabytes.
+//!
+//! Not modelled: SIGBUS past the end of the file. Pages there read as zeros, and data stored in them is lost.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::c_void;
+use std::fs::File;
+use std::ops::Range;
+use std::os::fd::{AsRawFd, FromRawFd, RawFd};
+use std::os::unix::fs::FileExt;
+
+use super::page_set::PageSet;
+use crate::errno::Errno;
+use tumult_base::ProcessId;
+use tumult_kernel::disk::{Action, At, Fd};
+use tumult_kernel::world::World;
+use tumult_runtime::runtime;
+
+pub(crate) const PAGE: u64 = 4096;
+
+/// A range of memory to which a part of a file is mapped.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Region {
+    pub(crate) address: usize,
+    pub(crate) len: usize,
+    pub(crate) ino: u64,
+    pub(crate) offset: u64,
+}
+
+impl Region {
+    fn overlaps(&self, address: usize, len: usize) -> bool {
+        self.address < address.saturating_add(len) && address < self.address + self.len
+    }
+}
+
+/// The real pages of a mapped file.
+#[derive(Debug)]
+struct Pages {
+    /// Keeps the simulated file open, even after it was removed.
+    kept: Fd,
+    real: File,
+    /// Numbers of the pages that were mapped, and then filled with the data of the file.
+    filled: PageSet,
+    writable: bool,
+}
+
+/// The shared mappings of one incarnation.
+#[derive(Debug)]
+pub(crate) struct Maps {
+    process: ProcessId,
+    regions: Vec<Region>,
+    pages: BTreeMap<u64, Pages>,
+}
+
+impl Maps {
+    pub(super) fn new(process: ProcessId) -> Self {
+        Self { process, regions: vec![], pages: BTreeMap::new() }
+    }
+
+    /// Returns whether a file is mapped. Other files cost only this lookup.
+    fn has(&self, ino: u64) -> bool {
+        !self.pages.is_empty() && self.pages.contains_key(&ino)
+    }
+
+    /// Fills the pages for a part of a simulated file. Returns the real file to map.
+    ///
+    /// # Errors
+    /// When the operating system cannot provide the memory.
+    pub(crate) fn prepare(
+        &mut self,
+        (ino, fd): (u64, Fd),
+        offset: u64,
+        len: u64,
+        writable: bool,
+    ) -> Result<RawFd, Errno> {
+        if !self.has(ino) {
+            let real = memory()?;
+            let kept = runtime::with(|w| w.disks.get_mut(self.process).keep(fd)).map_err(std::io::Error::from)?;
+            self.pages.insert(ino, Pages { kept, real, filled: PageSet::default(), writable: false });
+        }
+        let pages = self.pages.get_mut(&ino).expect("the entry was inserted if it was missing");
+        pages.writable |= writable;
+        let end = offset.checked_add(len).ok_or(Errno(libc::EOVERFLOW))?;
+        let before = pages.real.metadata()?.len();
+        pages.real.set_len(before.max(end.next_multiple_of(PAGE)))?;
+        let mut page = [0; PAGE as usize];
+        for missing in pages.filled.add(offset / PAGE..end.div_ceil(PAGE)) {
+            for number in runtime::with(|w| w.disks.get_mut(self.process).data_pages(ino, missing)) {
+                runtime::with(|w| w.disks.get_mut(self.process).load(ino, number * PAGE, &mut page));
+                pages.real.write_all_at(&page, number * PAGE)?;
+            }
+        }
+        Ok(pages.real.as_raw_fd())
+    }
+
+    /// Adds a mapping. It replaces other mappings in the same range of memory.
+    pub(crate) fn add(&mut self, region: Region) {
+        self.remove(region.address, region.len);
+        self.regions.push(region);
+    }
+
+    /// Returns the mappings that overlap a range of memory.
+    pub(crate) fn within(&self, address: usize, len: usize) -> Vec<Region> {
+        self.regions.iter().filter(|region| region.overlaps(address, len)).copied().collect()
+    }
+
+    /// Removes the mappings in a range of memory, and copies their data to the files.
+    pub(crate) fn remove(&mut self, address: usize, len: usize) {
+        let gone: Vec<_> = self.regions.extract_if(.., |region| region.overlaps(address, len)).collect();
+        for region in gone {
+            self.take(region.ino);
+            let end = address.saturating_add(len);
+            if region.address < address {
+                self.regions.push(Region { len: address - region.address, ..region });
+            }
+            if end < region.address + region.len {
+                let cut = end - region.address;
+                let (offset, len) = (region.offset + cut as u64, region.len - cut);
+                self.regions.push(Region { address: end, len, offset, ..region });
+            }
+            if !self.regions.iter().any(|other| other.ino == region.ino)
+                && let Some(pages) = self.pages.remove(&region.ino)
+            {
+                // Ignore the error: if the process has ended, the file was closed with it.
+                let _ = runtime::with(|w| w.disks.get_mut(self.process).close(pages.kept));
+            }
+        }
+    }
+
+    /// Replaces the mappings in a range of memory with `region`. Their file stays mapped meanwhile.
+    pub(crate) fn replace(&mut self, address: usize, len: usize, region: Region) {
+        self.regions.retain(|other| !other.overlaps(address, len));
+        self.add(region);
+    }
+
+    /// Copies the data stored in a file's pages to the simulated file.
+    pub(crate) fn take(&self, ino: u64) {
+        if !self.has(ino) {
+            return;
+        }
+        let pages = &self.pages[&ino];
+        if !pages.writable {
+            return;
+        }
+        let (mut now, mut before) = ([0; PAGE as usize], [0; PAGE as usize]);
+        for number in data_pages(&pages.real, 0..u64::MAX / PAGE) {
+            let at = number * PAGE;
+            pages.real.read_exact_at(&mut now, at).expect("the real file is long enough");
+            runtime::with(|w| {
+                let n = w.disks.get_mut(self.process).load(ino, at, &mut before);
+                let differs = |(a, b): (&u8, &u8)| a != b;
+                let Some(first) = now[..n].iter().zip(&before).position(differs) else { return };
+                let last = now[..n].iter().zip(&before).rposition(differs).expect("a first difference exists");
+                let stored = &now[first..=last];
+                let date = w.date_of(self.process);
+                let World { core, disks, .. } = w;
+                let store =
+                    disks.perform(core, (self.process, At::File(pages.kept)), (Action::Write, stored), |d, _| {
+                        d.store(ino, at + first as u64, stored, date);
+                        Ok(())
+                    });
+                store.expect("a store does not fail");
+            });
+        }
+    }
+
+    /// Copies the data stored in the pages of all files.
+    pub(crate) fn take_all(&self) {
+        self.pages.keys().for_each(|ino| self.take(*ino));
+    }
+
+    /// Updates the pages after a call has changed a part of the file.
+    pub(crate) fn renew(&self, ino: u64, from: u64, to: u64) {
+        if !self.has(ino) {
+            return;
+        }
+        let pages = &self.pages[&ino];
+        let mut page = [0; PAGE as usize];
+        let changed = from / PAGE..to / PAGE + 1;
+        let mut numbers: BTreeSet<u64> = data_pages(&pages.real, changed.clone()).into_iter().collect();
+        numbers.extend(runtime::with(|w| w.disks.get_mut(self.process).data_pages(ino, changed)));
+        for number in numbers.into_iter().filter(|number| pages.filled.contains(*number)) {
+            let start = number * PAGE;
+            let (a, b) = (from.max(start), to.min(start + PAGE));
+            if a < b {
+                let part = &mut page[..(b - a) as usize];
+                runtime::with(|w| w.disks.get_mut(self.process).load(ino, a, part));
+                pages.real.write_all_at(part, a).expect("the real file is long enough");
+            }
+        }
+    }
+
+    /// Returns the descriptor that keeps a mapped file open.
+    pub(crate) fn kept(&self, ino: u64) -> Option<Fd> {
+        self.pages.get(&ino).map(|pages| pages.kept)
+    }
+}
+
+/// Returns the numbers of the pages in `range` that the real file stores. The others are holes.
+fn data_pages(real: &File, range: Range<u64>) -> Vec<u64> {
+    let seek = |page: u64, what| {
+        // SAFETY: the call accesses no memory.
+        let found = unsafe { libc::lseek64(real.as_raw_fd(), (page * PAGE).cast_signed(), what) };
+        u64::try_from(found).ok().map(|at| at / PAGE)
+    };
+    let (mut found, mut next) = (vec![], range.start);
+    while next < range.end
+        && let Some(begin) = seek(next, libc::SEEK_DATA)
+    {
+        next = seek(begin, libc::SEEK_HOLE).unwrap_or(range.end).min(range.end);
+        found.extend(begin..next);
+    }
+    found
+}
+
+/// Creates a real anonymous file in memory.
+pub(crate) fn memory() -> Result<File, Errno> {
+    // SAFETY: the name ends with a zero.
+    let fd = unsafe { libc::memfd_create(c"tumult".as_ptr(), libc::MFD_CLOEXEC) };
+    if fd < 0 {
+        return Err(std::io::Error::last_os_error().into());
+    }
+    // SAFETY: the descriptor was just opened, and nothing else owns it.
+    Ok(unsafe { File::from_raw_fd(fd) })
+}
+
+/// Maps real pages into the memory of an unmodified program.
+///
+/// # Errors
+/// The error of the operating system.
+///
+/// # Safety
+/// The contract of `mmap` applies.
+pub(crate) unsafe fn map_real(
+    address: *mut c_void,
+    len: usize,
+    protection: i32,
+    flags: i32,
+    fd: RawFd,
+    offset: u64,
+) -> Result<*mut c_void, Errno> {
+    // SAFETY: guaranteed by the caller.
+    let found = unsafe { libc::mmap(address, len, protection, flags, fd, offset.cast_signed()) };
+    if found == libc::MAP_FAILED { Err(std::io::Error::last_os_error().into()) } else { Ok(found) }
+}

@@ -1,0 +1,128 @@
+//! Files and directories as unmodified programs see them: the simulated disk of their process below `/`, a few devices,
+//! `/proc` and `/sys`, and a list of paths of the real file system, which are read-only.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `place.rs` | resolution of paths |
+//! | `real.rs` | the list of real paths, and reading them |
+//! | `system/` | `/proc` and `/sys` |
+//! | `fifo.rs` | named pipes |
+//! | `device.rs` | `/dev/null`, `/dev/zero`, `/dev/urandom` and other devices |
+//! | `file.rs`, `flags.rs`, `position.rs` | an open file or directory of the disk |
+//! | `stat.rs` | the results of `stat` and `statx` |
+//! | `maps.rs` | files that are mapped into memory |
+//! | `lock.rs` | `flock` and the locks of `fcntl` |
+//! | `watches.rs` | `inotify` |
+//!
+//! May: do whatever the disk's faults do. Every operation takes the disk's time.
+//!
+//! Must never: write to the real file system, or read a path of it that is not on the list.
+
+mod device;
+mod fifo;
+mod file;
+mod flags;
+mod lock;
+mod maps;
+mod page_set;
+mod place;
+mod position;
+mod real;
+mod stat;
+mod system;
+mod watches;
+
+use std::cell::{Cell, RefCell};
+use std::ffi::c_int;
+use std::rc::Rc;
+use std::time::Duration;
+
+use tumult_base::{ProcessId, Time};
+use tumult_kernel::disk::{Disk, DiskError, Fd};
+use tumult_runtime::runtime;
+
+pub(super) use device::Device;
+pub(super) use fifo::{Fifos, Named};
+pub(crate) use file::{OpenFile, disk, look, sought};
+pub(super) use flags::Flags;
+pub(super) use lock::{Locks, Owner, Range};
+pub(super) use maps::{Maps, PAGE, Region, map_real, memory};
+pub(super) use place::{Place, canonical, last, place, text};
+pub(super) use real::executable;
+pub(super) use real::{RealDirectory, RealFile};
+pub(super) use stat::Seen;
+pub(super) use system::{Node, OpenLink};
+pub(super) use watches::{Inotify, Watches};
+
+/// Directories of a new disk: for temporary files, for shared memory and for sockets, and the home of the user.
+const DIRECTORIES: [&str; 5] = ["/tmp", "/var/tmp", "/dev/shm", "/root", "/run"];
+
+/// Reads or changes the disk of a process without taking virtual time.
+fn disk_of<R>(process: ProcessId, f: impl FnOnce(&mut Disk) -> R) -> R {
+    runtime::with(|w| f(w.disks.get_mut(process)))
+}
+
+/// Returns the time of a process's monotonic clock in nanoseconds, without counting a read by the program.
+fn clock_ns(process: ProcessId) -> u64 {
+    runtime::with(|w| w.processes.get(process).clock.deadline_ns(w.now(), Duration::ZERO))
+}
+
+fn furnish(disk: &mut Disk, now: Time) -> Result<(), DiskError> {
+    for path in DIRECTORIES {
+        disk.create_dir_all(path, now)?;
+    }
+    disk.sync_disk()
+}
+
+/// File state that the threads of one incarnation share.
+#[derive(Debug)]
+pub(super) struct Files {
+    /// The open current directory; `None` is the root.
+    pub(super) current: Cell<Option<Fd>>,
+    pub(super) umask: Cell<u32>,
+    /// Number of files opened so far, which numbers the next one.
+    opened: Cell<u64>,
+    pub(super) locks: Rc<RefCell<Locks>>,
+    pub(super) maps: Rc<RefCell<Maps>>,
+    pub(super) watches: Rc<Watches>,
+    pub(super) fifos: Fifos,
+    /// The time of the process's monotonic clock at the start of the incarnation.
+    begun_ns: u64,
+    /// C's streams: the address and the descriptor of each.
+    pub(super) streams: RefCell<Vec<(usize, c_int)>>,
+}
+
+impl Files {
+    /// Creates the state of a new incarnation. An empty disk gets the durable directories that programs expect on every
+    /// system.
+    pub(super) fn begin(process: ProcessId) -> Self {
+        runtime::with(|w| {
+            let now = w.date_of(process);
+            let disk = w.disks.get_mut(process);
+            if disk.read_dir("/").is_ok_and(|entries| entries.is_empty()) {
+                // This fails if a fault has made the disk read-only from the start. It then stays empty.
+                let _ = furnish(disk, now);
+            }
+        });
+        Self {
+            current: Cell::new(None),
+            umask: Cell::new(0o022),
+            opened: Cell::new(0),
+            locks: Rc::default(),
+            maps: Rc::new(RefCell::new(Maps::new(process))),
+            watches: Rc::new(Watches::new(process)),
+            fifos: Fifos::default(),
+            begun_ns: clock_ns(process),
+            streams: RefCell::default(),
+        }
+    }
+
+    /// Copies the data of mapped files to the disk when the incarnation has ended, as an operating system does.
+    pub(super) fn leave(&self) {
+        self.maps.borrow().take_all();
+    }
+
+    fn next(&self) -> u64 {
+        self.opened.replace(self.opened.get() + 1)
+    }
+}

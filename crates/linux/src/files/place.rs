@@ -1,0 +1,238 @@
+//! Resolution of paths: to the disk of the process, to a device, to `/proc` or `/sys`, or to a listed real file.
+
+use std::ffi::{CStr, c_char, c_int};
+
+use super::device::Device;
+use super::real::{self, RealDirectory};
+use super::system::{self, Link, Node};
+use super::{OpenFile, disk};
+use crate::errno::Errno;
+use crate::thread::Thread;
+use tumult_kernel::disk::{LINKS_MAX, Last};
+
+/// Linux's maximum lengths in bytes: of a path with its terminating zero, and of a name.
+const PATH_MAX: usize = 4096;
+const NAME_MAX: usize = 255;
+
+/// The file to which an absolute path leads.
+#[derive(Clone, Debug)]
+pub(crate) enum Place {
+    /// A path of the disk, with the targets in place of the links that were followed.
+    Disk(String),
+    Device(Device),
+    /// A path of the real file system, which is read-only.
+    Real(String),
+    /// A symbolic link in `/proc` or `/dev` that was not followed, with its target.
+    Link(String),
+    /// An open descriptor: `/proc/self/fd/3`.
+    Descriptor(c_int),
+    /// A directory or a generated file in `/proc` or `/sys`, with its path.
+    System(String, Node),
+    /// A file with a fixed text, which exists until the program writes its own: the path and the text.
+    Text(&'static str, &'static str),
+    /// A path that exists only on a real system. Here there is no file.
+    Nothing,
+}
+
+/// Converts a path that C code passed.
+///
+/// # Errors
+/// EFAULT for null, ENAMETOOLONG, and EILSEQ for a path that is not UTF-8, because names on simulated disks are UTF-8.
+///
+/// # Safety
+/// `path` is null, or a C string that outlives the result.
+pub(crate) unsafe fn text<'a>(path: *const c_char) -> Result<&'a str, Errno> {
+    if path.is_null() {
+        return Err(Errno(libc::EFAULT));
+    }
+    // SAFETY: guaranteed by the caller.
+    let path = unsafe { CStr::from_ptr(path) }.to_str();
+    let path = path.map_err(|_| Errno::refused(libc::EILSEQ, "a path that is not UTF-8"))?;
+    if path.len() >= PATH_MAX {
+        return Err(Errno(libc::ENAMETOOLONG));
+    }
+    Ok(path)
+}
+
+/// Returns the absolute path, with its original spelling. A relative path starts at `dir`, or at the current directory.
+///
+/// # Errors
+/// ENOENT for an empty path and for a directory that was removed; ENOTDIR; EBADF.
+fn absolute(me: &Thread, dir: c_int, path: &str) -> Result<String, Errno> {
+    if path.is_empty() {
+        return Err(Errno(libc::ENOENT));
+    }
+    if path.starts_with('/') {
+        return Ok(path.into());
+    }
+    let base = if dir == libc::AT_FDCWD {
+        match me.life.files.current.get() {
+            None => Some("/".into()),
+            Some(fd) => disk(me, |d| d.name_of(fd)),
+        }
+    } else {
+        let open = me.life.open_at(dir)?;
+        match open.is::<RealDirectory>(libc::ENOTDIR) {
+            Ok(real) => Some(real.path().into()),
+            Err(_) => open.is::<OpenFile>(libc::ENOTDIR)?.as_directory()?.name(),
+        }
+    };
+    let base = base.ok_or(Errno(libc::ENOENT))?;
+    Ok(format!("{}/{path}", base.trim_end_matches('/')))
+}
+
+/// Returns how a call with these `AT_*` flags treats a symbolic link at the end of its path.
+pub(crate) const fn last(flags: c_int) -> Last {
+    if flags & libc::AT_SYMLINK_NOFOLLOW == 0 { Last::Followed } else { Last::Kept }
+}
+
+/// The result of one step of a resolution.
+enum Step {
+    Found(Place),
+    /// A link outside the disk leads to this path.
+    Link(String),
+}
+
+/// Resolves a path.
+///
+/// # Errors
+/// ELOOP, ENAMETOOLONG, and the errors of [`absolute`].
+pub(crate) fn place(me: &Thread, dir: c_int, path: &str, last: Last) -> Result<Place, Errno> {
+    let mut path = absolute(me, dir, path)?;
+    for _ in 0..=LINKS_MAX {
+        let resolved = disk(me, |d| d.resolve(&path, last)).map_err(|error| Errno(error.errno()))?;
+        if resolved.split('/').any(|name| name.len() > NAME_MAX) {
+            return Err(Errno(libc::ENAMETOOLONG));
+        }
+        match step(me, resolved.into_owned(), last)? {
+            Step::Found(place) => return Ok(place),
+            Step::Link(next) => path = next,
+        }
+    }
+    Err(Errno(libc::ELOOP))
+}
+
+/// Finds the place of an absolute path that contains no link of the disk to follow.
+fn step(me: &Thread, path: String, last: Last) -> Result<Step, Errno> {
+    const DEVICES: [(&str, &str); 4] = [
+        ("/dev/fd", "/proc/self/fd"),
+        ("/dev/stdin", "/proc/self/fd/0"),
+        ("/dev/stdout", "/proc/self/fd/1"),
+        ("/dev/stderr", "/proc/self/fd/2"),
+    ];
+    if path.starts_with("/proc/") || path.starts_with("/sys/") {
+        return in_system(me, &path, last);
+    }
+    let plain = canonical(&path);
+    Ok(Step::Found(match plain.split('/').nth(1) {
+        Some("dev") => {
+            let rest_after = |link| plain.strip_prefix(link).filter(|rest| rest.is_empty() || rest.starts_with('/'));
+            match DEVICES.into_iter().find_map(|(link, target)| Some((target, rest_after(link)?))) {
+                Some((target, rest)) if last.follows(rest) => return Ok(Step::Link(format!("{target}{rest}"))),
+                Some((target, _)) => Place::Link(target.into()),
+                None => Device::at(&plain).map_or(Place::Disk(path), Place::Device),
+            }
+        }
+        Some("proc" | "sys") => return in_system(me, &plain, last),
+        _ if real::is_listed(&plain) => Place::Real(plain),
+        Some("etc") => fixed(me, &plain).map_or(Place::Disk(path), |(path, text)| Place::Text(path, text)),
+        _ => Place::Disk(path),
+    }))
+}
+
+/// Follows a path that begins in `/proc` or `/sys`, up to its end or to the first link.
+fn in_system(me: &Thread, path: &str, last: Last) -> Result<Step, Errno> {
+    let (mut at, mut node, mut end) = (String::new(), Node::Directory, 0);
+    for name in path.split('/').skip(1) {
+        end += 1 + name.len();
+        let rest = &path[end..];
+        match name {
+            _ if !matches!(node, Node::Directory) => return Err(Errno(libc::ENOTDIR)),
+            "" | "." => continue,
+            ".." => return Ok(Step::Link(format!("{}{rest}", parent_and_name(&at).0))),
+            _ => {}
+        }
+        let Some((_, found)) = system::entries(me, &at).into_iter().find(|(other, _)| other == name) else {
+            return Ok(Step::Found(Place::Nothing));
+        };
+        match found {
+            Node::Link(link) if !last.follows(rest) => return Ok(Step::Found(Place::Link(link.target(me)))),
+            Node::Link(Link::Descriptor(fd)) if rest.is_empty() => return Ok(Step::Found(Place::Descriptor(fd))),
+            Node::Link(link) => {
+                let target = link.target(me);
+                let base = if target.starts_with('/') { String::new() } else { format!("{at}/") };
+                return Ok(Step::Link(format!("{base}{target}{rest}")));
+            }
+            _ => (at, node) = (format!("{at}/{name}"), found),
+        }
+    }
+    Ok(Step::Found(if matches!(node, Node::Maps) { Place::Real(real::MAPS.into()) } else { Place::System(at, node) }))
+}
+
+/// A block of a time zone file (RFC 9636): its header with the number of zones and the length of their names, then the
+/// zone UTC. Version 2 has two blocks and a rule.
+macro_rules! utc_block {
+    () => {
+        "TZif2\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\x01\0\0\0\x04\0\0\0\0\0\0UTC\0"
+    };
+}
+
+/// Returns the path and the text of a file of the machine that programs read themselves, unless the disk has it.
+fn fixed(me: &Thread, path: &str) -> Option<(&'static str, &'static str)> {
+    const TEXTS: [(&str, &str); 4] = [
+        ("/etc/hosts", "127.0.0.1 localhost\n"),
+        ("/etc/resolv.conf", "nameserver 127.0.0.1\n"),
+        ("/etc/timezone", "Etc/UTC\n"),
+        ("/etc/localtime", concat!(utc_block!(), utc_block!(), "\nUTC0\n")),
+    ];
+    TEXTS.into_iter().find(|(name, _)| *name == path && disk(me, |d| d.metadata_as(name, Last::Kept)).is_err())
+}
+
+/// Removes `.`, `..` and duplicate `/` from a path whose symbolic links are resolved.
+pub(crate) fn canonical(path: &str) -> String {
+    let mut names: Vec<&str> = vec![];
+    for name in path.split('/') {
+        match name {
+            "" | "." => {}
+            ".." => drop(names.pop()),
+            name => names.push(name),
+        }
+    }
+    format!("/{}", names.join("/"))
+}
+
+/// Splits a path into the directory and the name in it.
+pub(super) fn parent_and_name(path: &str) -> (String, String) {
+    let path = canonical(path);
+    let (directory, name) = path.rsplit_once('/').unwrap_or(("", &path));
+    (if directory.is_empty() { "/" } else { directory }.to_owned(), name.to_owned())
+}
+
+impl Place {
+    /// Returns the path on the disk, for an operation that changes it.
+    ///
+    /// # Errors
+    /// EROFS for a real file, EPERM for a file of the kernel, ENOENT where no file can exist.
+    pub(crate) fn writable(self) -> Result<String, Errno> {
+        match self {
+            Self::Disk(path) => Ok(path),
+            Self::Text(path, _) => Ok(path.into()),
+            Self::Real(_) => Err(Errno(libc::EROFS)),
+            Self::Device(_) | Self::Link(_) | Self::Descriptor(_) | Self::System(..) => Err(Errno(libc::EPERM)),
+            Self::Nothing => Err(Errno(libc::ENOENT)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::canonical;
+
+    #[test]
+    fn dots_and_double_slashes_are_removed_from_paths() {
+        let cases = [("/", "/"), ("//a/./b/", "/a/b"), ("/a/../../b", "/b"), ("/dev/../etc/ssl", "/etc/ssl")];
+        for (path, expected) in cases {
+            assert_eq!(canonical(path), expected);
+        }
+    }
+}

@@ -1,0 +1,215 @@
+//! The results of `stat` and `statx`.
+
+use std::ffi::c_uint;
+use std::os::fd::AsRawFd as _;
+
+use super::device::Device;
+use super::real::{self, RealDirectory, RealFile, Source};
+use super::{Node, OpenFile, OpenLink, Place, look};
+use crate::descriptors::Open;
+use crate::errno::Errno;
+use crate::identity::USER;
+use crate::objects::pipe::End;
+use crate::streams::is_standard;
+use crate::thread::{Thread, me};
+use tumult_kernel::disk::{Action, Last, Metadata};
+use tumult_runtime::runtime;
+
+/// The block size in bytes that programs are advised to use for reads and writes.
+const BLOCK: i64 = 4096;
+
+/// Returns the device number of the current process's disk, which is unique to the incarnation. Programs use it with
+/// the number of a file to find out whether two files are the same. C libraries keep such numbers in statics, which all
+/// processes and incarnations share here: without unique numbers, `SQLite` would find the locks of an incarnation that
+/// was killed. No real disk has one of these numbers.
+fn disk_number() -> libc::dev_t {
+    let life = me().map_or((0, 0), |me| (me.life.process.0, me.life.incarnation.0));
+    libc::makedev(0x1000 + life.0, 1 + life.1)
+}
+
+/// The metadata of a file, by its kind.
+#[derive(Clone, Copy)]
+pub(crate) enum Seen {
+    Disk(Metadata),
+    Device(Device),
+    /// A symbolic link in `/proc`, with the length of its target.
+    Link(usize),
+    Real(libc::stat64),
+    /// A file with a fixed text of this length.
+    Text(usize),
+    Pipe,
+    Socket,
+    /// A directory or a generated file in `/proc` or `/sys`.
+    System(Node),
+    /// Any other open object, such as an epoll instance. Linux gives it no type.
+    Other,
+}
+
+impl Seen {
+    /// Returns the metadata of the file at `place`.
+    ///
+    /// # Errors
+    /// ENOENT, ENOTDIR, or the error of the disk.
+    pub(crate) fn at(me: &Thread, place: Place, last: Last) -> Result<Self, Errno> {
+        Ok(match place {
+            Place::Disk(path) => Self::Disk(look(me, &path, Action::Metadata, |d, _| d.metadata_as(&path, last))?),
+            Place::Device(device) => Self::Device(device),
+            Place::Real(path) => Self::Real(real::stat(&path, last == Last::Followed)?),
+            Place::Link(to) => Self::Link(to.len()),
+            Place::Descriptor(fd) => Self::of(&*me.life.open_at(fd).map_err(|_| Errno(libc::ENOENT))?)?,
+            Place::System(_, node) => Self::System(node),
+            Place::Text(_, text) => Self::Text(text.len()),
+            Place::Nothing => return Err(Errno(libc::ENOENT)),
+        })
+    }
+
+    /// Returns the metadata of an open object.
+    ///
+    /// # Errors
+    /// The error of the disk.
+    pub(crate) fn of(open: &Open) -> Result<Self, Errno> {
+        if let Some(file) = OpenFile::behind(open) {
+            return Ok(Self::Disk(file.metadata()?));
+        }
+        if let Ok(OpenLink(target)) = open.is(0) {
+            return Ok(Self::Link(target.len()));
+        }
+        if let Ok(device) = open.is::<Device>(0) {
+            return Ok(Self::Device(*device));
+        }
+        if let Ok(file) = open.is::<RealFile>(0) {
+            return Ok(match &file.source {
+                Source::Real(file) => Self::Real(real::stat_of(file.as_raw_fd())?),
+                Source::Text(_, len) => Self::Text(*len),
+                Source::System(node, _) => Self::System(*node),
+            });
+        }
+        match open.is::<RealDirectory>(0) {
+            Ok(directory) if directory.is_of_system() => Ok(Self::System(Node::Directory)),
+            Ok(directory) => Ok(Self::Real(real::stat(directory.path(), true)?)),
+            Err(_) if open.object.as_socket().is_some() => Ok(Self::Socket),
+            // Programs may expect their standard streams to be pipes, never files.
+            Err(_) if open.is::<End>(0).is_ok() || is_standard(open) => Ok(Self::Pipe),
+            Err(_) => Ok(Self::Other),
+        }
+    }
+
+    /// Converts the metadata to the format of `stat`.
+    pub(crate) fn stat(self) -> libc::stat64 {
+        // SAFETY: all zeros are a valid value of the type.
+        let mut stat: libc::stat64 = unsafe { std::mem::zeroed() };
+        stat.st_blksize = BLOCK as _;
+        stat.st_nlink = 1;
+        if !matches!(self, Self::Device(_) | Self::Link(_)) {
+            (stat.st_uid, stat.st_gid) = (USER, USER);
+        }
+        match self {
+            Self::Real(stat) => return stat,
+            Self::Disk(metadata) => {
+                let times = Times::of(&metadata);
+                stat.st_dev = disk_number();
+                stat.st_ino = metadata.ino;
+                stat.st_nlink = metadata.nlink.into();
+                stat.st_mode = mode(&metadata);
+                stat.st_size = size(&metadata);
+                let stored = if metadata.is_dir { BLOCK } else { metadata.charged.cast_signed() };
+                stat.st_blocks = stored.cast_unsigned().div_ceil(512).cast_signed();
+                (stat.st_atime, stat.st_atime_nsec) = split(times.accessed);
+                (stat.st_mtime, stat.st_mtime_nsec) = split(times.modified);
+                (stat.st_ctime, stat.st_ctime_nsec) = split(times.changed);
+            }
+            Self::Device(device) => {
+                stat.st_dev = disk_number();
+                stat.st_rdev = device.number();
+                stat.st_mode = libc::S_IFCHR | 0o666;
+            }
+            Self::Link(length) => {
+                stat.st_mode = libc::S_IFLNK | 0o777;
+                stat.st_size = length as i64;
+            }
+            Self::Text(length) => {
+                stat.st_mode = libc::S_IFREG | 0o644;
+                stat.st_size = length as i64;
+            }
+            Self::Pipe => stat.st_mode = libc::S_IFIFO | 0o600,
+            Self::System(Node::Directory) => stat.st_mode = libc::S_IFDIR | 0o555,
+            Self::System(_) => stat.st_mode = libc::S_IFREG | 0o444,
+            Self::Socket => stat.st_mode = libc::S_IFSOCK | 0o777,
+            Self::Other => stat.st_mode = 0o600,
+        }
+        stat
+    }
+
+    /// Converts the metadata to the format of `statx`. Returns all available fields, whatever the caller requested.
+    pub(crate) fn statx(self) -> libc::statx {
+        // SAFETY: all zeros are a valid value of the type.
+        let mut statx: libc::statx = unsafe { std::mem::zeroed() };
+        let stat = self.stat();
+        statx.stx_mask = libc::STATX_BASIC_STATS;
+        statx.stx_blksize = stat.st_blksize as u32;
+        statx.stx_nlink = stat.st_nlink as u32;
+        (statx.stx_uid, statx.stx_gid) = (stat.st_uid, stat.st_gid);
+        statx.stx_mode = stat.st_mode as u16;
+        statx.stx_ino = stat.st_ino;
+        statx.stx_size = stat.st_size.cast_unsigned();
+        statx.stx_blocks = stat.st_blocks.cast_unsigned();
+        (statx.stx_dev_major, statx.stx_dev_minor) =
+            (libc::major(stat.st_dev) as c_uint, libc::minor(stat.st_dev) as c_uint);
+        (statx.stx_rdev_major, statx.stx_rdev_minor) =
+            (libc::major(stat.st_rdev) as c_uint, libc::minor(stat.st_rdev) as c_uint);
+        for (into, seconds, ns) in [
+            (&mut statx.stx_atime, stat.st_atime, stat.st_atime_nsec),
+            (&mut statx.stx_mtime, stat.st_mtime, stat.st_mtime_nsec),
+            (&mut statx.stx_ctime, stat.st_ctime, stat.st_ctime_nsec),
+        ] {
+            (into.tv_sec, into.tv_nsec) = (seconds, ns as u32);
+        }
+        if let Self::Disk(metadata) = self {
+            let (seconds, ns) = split(Times::of(&metadata).created);
+            (statx.stx_btime.tv_sec, statx.stx_btime.tv_nsec) = (seconds, ns as u32);
+            statx.stx_mask |= libc::STATX_BTIME;
+        }
+        statx
+    }
+
+    /// Returns whether `access` allows `mode`. Permissions are not enforced, except that a file must be executable for
+    /// some user.
+    pub(crate) fn may(self, mode: i32) -> bool {
+        let stat = self.stat();
+        mode & libc::X_OK == 0 || stat.st_mode & libc::S_IFMT == libc::S_IFDIR || stat.st_mode & 0o111 != 0
+    }
+}
+
+/// The timestamps of a file, in nanoseconds since 1970.
+struct Times {
+    accessed: i64,
+    modified: i64,
+    changed: i64,
+    created: i64,
+}
+
+impl Times {
+    fn of(metadata: &Metadata) -> Self {
+        let epoch = runtime::with(|w| w.config().epoch_ns);
+        // Times before the start of the run wrap around: see `World::date_of`.
+        let at = |time: tumult_base::Time| epoch.wrapping_add(time.as_nanos().cast_signed());
+        let changed = at(metadata.modified);
+        let (accessed, modified) = metadata.set_times.unwrap_or((changed, changed));
+        Self { accessed, modified, changed, created: at(metadata.created) }
+    }
+}
+
+fn split(ns: i64) -> (i64, i64) {
+    (ns.div_euclid(1_000_000_000), ns.rem_euclid(1_000_000_000))
+}
+
+fn mode(metadata: &Metadata) -> u32 {
+    match u32::from(metadata.mode) {
+        mode if mode & libc::S_IFMT != 0 => mode,
+        mode => mode | if metadata.is_dir { libc::S_IFDIR } else { libc::S_IFREG },
+    }
+}
+
+fn size(metadata: &Metadata) -> i64 {
+    if metadata.is_dir { BLOCK } else { metadata.len.cast_signed() }
+}

@@ -1,0 +1,126 @@
+//! The texts of the files that describe a process or a thread. They agree with `getrusage`, `getrlimit` and the IDs.
+
+use super::TICK_NS;
+use crate::calls::limits;
+use crate::files::{PAGE, clock_ns};
+use crate::identity::{MEMORY_KIB, USER, cpu_ns};
+use crate::signals::{self, LAST, bit};
+use crate::thread::{Thread, me};
+
+const PAGES: u64 = MEMORY_KIB * 1024 / PAGE;
+
+/// The names and the units of the resource limits, in the order of their numbers.
+const LIMITS: [(&str, &str); 16] = [
+    ("cpu time", "seconds"),
+    ("file size", "bytes"),
+    ("data size", "bytes"),
+    ("stack size", "bytes"),
+    ("core file size", "bytes"),
+    ("resident set", "bytes"),
+    ("processes", "processes"),
+    ("open files", "files"),
+    ("locked memory", "bytes"),
+    ("address space", "bytes"),
+    ("file locks", "locks"),
+    ("pending signals", "signals"),
+    ("msgqueue size", "bytes"),
+    ("nice priority", ""),
+    ("realtime priority", ""),
+    ("realtime timeout", "us"),
+];
+
+/// Returns the number of threads that have not ended.
+pub(super) fn threads(me: &Thread) -> usize {
+    me.life.threads.borrow().iter().filter(|t| !t.is_gone()).count()
+}
+
+/// Returns the letter and the word for the state of a thread. Only the calling one runs.
+fn state(task: &Thread) -> (char, &'static str) {
+    if me().is_some_and(|me| me.number == task.number) { ('R', "running") } else { ('S', "sleeping") }
+}
+
+/// Returns `stat`, with the CPU time of `turns` turns. `proc_pid_stat(5)` lists the 52 fields. The start time of a thread
+/// is that of its process.
+pub(super) fn stat(task: &Thread, turns: u64) -> String {
+    let life = &task.life;
+    let (tid, name, state, pid) = (life.tid(task.number), task.shown_name(), state(task).0, life.pid());
+    let (used, niceness, threads) = (cpu_ns(turns) / TICK_NS, life.identity.borrow().niceness, threads(task));
+    let age_ns = clock_ns(life.process).saturating_sub(life.files.begun_ns);
+    let started = life.uptime_ns().saturating_sub_unsigned(age_ns) / TICK_NS;
+    let (priority, bytes, limit) = (20 + niceness, PAGES * PAGE, limits::current(task, libc::RLIMIT_RSS).0);
+    format!(
+        "{tid} ({name}) {state} 1 {pid} {pid} 0 -1 0 0 0 0 0 {used} 0 0 0 {priority} {niceness} {threads} 0 {started} \
+         {bytes} {PAGES} {limit}{}\n",
+        " 0".repeat(27)
+    )
+}
+
+/// Returns `statm`.
+pub(super) fn pages() -> String {
+    format!("{PAGES} {PAGES} 0 0 0 {PAGES} 0\n")
+}
+
+/// Returns `status`.
+pub(super) fn status(task: &Thread) -> String {
+    let life = &task.life;
+    let signals_with = |is_meant: fn(usize) -> bool| {
+        (1..=LAST).filter(|signal| is_meant(life.signals.action(*signal).handler)).map(bit).sum::<u64>()
+    };
+    let set = |bits: u64| format!("{bits:016x}");
+    let (ids, memory) = (format!("{USER}\t{USER}\t{USER}\t{USER}"), format!("{MEMORY_KIB:>8} kB"));
+    let (letter, word) = state(task);
+    let fields = [
+        ("Name", task.shown_name()),
+        ("Umask", format!("{:04o}", life.files.umask.get())),
+        ("State", format!("{letter} ({word})")),
+        ("Tgid", life.pid().to_string()),
+        ("Pid", life.tid(task.number).to_string()),
+        ("PPid", "1".into()),
+        ("TracerPid", "0".into()),
+        ("Uid", ids.clone()),
+        ("Gid", ids),
+        ("FDSize", life.descriptors.borrow().numbers().len().next_power_of_two().max(64).to_string()),
+        ("Groups", String::new()),
+        ("VmPeak", memory.clone()),
+        ("VmSize", memory.clone()),
+        ("VmHWM", memory.clone()),
+        ("VmRSS", memory),
+        ("Threads", threads(task).to_string()),
+        (
+            "SigQ",
+            format!("{}/{}", signals::pending(task).count_ones(), limits::current(task, libc::RLIMIT_SIGPENDING).0),
+        ),
+        ("SigPnd", set(signals::pending(task))),
+        ("ShdPnd", set(0)),
+        ("SigBlk", set(task.signals.mask())),
+        ("SigIgn", set(signals_with(|handler| handler == libc::SIG_IGN))),
+        ("SigCgt", set(signals_with(|handler| handler > libc::SIG_IGN))),
+        ("CapInh", set(0)),
+        ("CapPrm", set(0)),
+        ("CapEff", set(0)),
+        ("voluntary_ctxt_switches", task.turns.get().to_string()),
+        ("nonvoluntary_ctxt_switches", "0".into()),
+    ];
+    fields.map(|(name, value)| format!("{name}:\t{value}\n")).concat()
+}
+
+/// Returns `limits`.
+pub(super) fn limits(me: &Thread) -> String {
+    let row = |name: &str, soft: &str, hard: &str, unit: &str| format!("{name:<25} {soft:<20} {hard:<20} {unit:<10}\n");
+    let shown = |limit: u64| if limit == libc::RLIM_INFINITY { "unlimited".into() } else { limit.to_string() };
+    let rows = (0..).zip(LIMITS).map(|(resource, (name, unit))| {
+        let (soft, hard) = limits::current(me, resource);
+        row(&format!("Max {name}"), &shown(soft), &shown(hard), unit)
+    });
+    [row("Limit", "Soft Limit", "Hard Limit", "Units")].into_iter().chain(rows).collect()
+}
+
+/// Returns `auxv`, from which rustix takes the page size and the length of a tick. It lacks the address of the vDSO,
+/// whose clocks are real.
+pub(super) fn auxiliary_vector() -> Vec<u8> {
+    // SAFETY: the function has no preconditions.
+    let page = unsafe { libc::getauxval(libc::AT_PAGESZ) };
+    let ids = [libc::AT_UID, libc::AT_EUID, libc::AT_GID, libc::AT_EGID].map(|kind| [kind, USER.into()]);
+    let others = [[libc::AT_PAGESZ, page], [libc::AT_CLKTCK, 100], [libc::AT_SECURE, 0], [libc::AT_NULL, 0]];
+    ids.into_iter().chain(others).flatten().flat_map(u64::to_ne_bytes).collect()
+}

@@ -1,0 +1,77 @@
+//! Unmodified programs: code that calls libc, with simulated threads, sockets, files and clocks.
+//!
+//! In this crate, a *hosted* process runs an unmodified program, and its threads are hosted threads. A hosted thread
+//! is a pthread whose own kernel thread stays parked ([`thread`]); it is also a task of the run. Polling the task
+//! switches to the thread's stack and thread pointer. Where the thread would block, it registers a waiter for its task
+//! and switches back ([`wait`]). So scheduling, kills, pauses and the trace treat it like any other task. It can use
+//! all resources of the kernel directly, and it can wait for any native future.
+//!
+//! - [`life`]: one incarnation of a hosted process: its threads, descriptors, arguments and output
+//! - [`descriptors`]: descriptor numbers; [`object`]: the trait of the objects that they refer to
+//! - [`pairs`]: socket pairs that libraries keep in statics
+//! - [`objects`]: pipes, event counters, timers and epoll instances, one kind per file
+//! - [`address`], [`control`], [`sockets`]: addresses and control messages in their C layout; the kinds of sockets, and
+//!   their options
+//! - [`files`]: files and directories of the process's disk, and other targets of a path
+//! - [`streams`]: the standard streams, whose lines go into the trace
+//! - [`ends`]: `exit` and `abort`
+//! - [`statics`]: statics of their own for processes
+//! - [`loader`]: shared libraries that a process loads from its disk
+//! - [`identity`]: the environment, user, limits and other properties that a process can query
+//! - [`signals`]: signal actions, masks and delivery
+//! - [`wakers`]: wakers of a process that the simulation stores, such as those of a tokio runtime
+//! - [`awaits`]: what the tasks of an async runtime wait for
+//! - [`footprint`]: changes to the operating system process while programs run
+//! - [`undo`]: preparations for runs that can be undone
+//! - [`guests`]: state that all hosted processes of a run share, and the reports about their threads
+//! - [`busy`]: the time that passes for threads that never wait
+//! - [`watchdog`]: detects a thread that never yields
+//! - [`allocator`]: preemption at allocations
+//! - [`calls`]: the definitions of libc's functions, one group per file
+//!
+//! `docs/reference/linux.md` lists the functions.
+//!
+//! This crate is a part of [tumult-sim](https://docs.rs/tumult-sim), and has no stable interface of its own.
+
+#![cfg(answers_libc)]
+#![allow(clippy::many_single_char_names, reason = "parameters of system calls keep their conventional names")]
+
+mod address;
+mod allocator;
+mod awaits;
+mod busy;
+mod calls;
+mod control;
+mod descriptors;
+mod ends;
+mod errno;
+mod files;
+mod footprint;
+mod guard;
+mod guests;
+mod identity;
+mod life;
+mod loader;
+mod object;
+mod objects;
+mod pairs;
+mod signals;
+mod sockets;
+mod statics;
+mod streams;
+mod strict;
+mod thread;
+pub mod undo;
+mod wait;
+mod wakers;
+mod watchdog;
+
+pub use allocator::Preempting;
+pub use allocator::is_in_use;
+pub use calls::check;
+pub use statics::{Main, prepare, prepare_image};
+pub use thread::start_main;
+pub use watchdog::look;
+
+/// Whether this build can run unmodified programs.
+pub const IS_AVAILABLE: bool = true;

@@ -1,0 +1,119 @@
+//! The ends of a pipe.
+
+use crate::errno::Errno;
+use crate::files::{Named, OpenFile};
+use crate::object::{Events, How, Object};
+use crate::thread::Thread;
+use crate::wait;
+use tumult_kernel::core::Core;
+use tumult_kernel::net::{PipeEnd, PipeId, Pipes};
+use tumult_kernel::task::Waiter;
+use tumult_runtime::runtime;
+
+/// One end of a pipe. That of a named pipe can both read and write.
+#[derive(Debug)]
+pub(crate) struct End {
+    id: PipeId,
+    reads: bool,
+    writes: bool,
+    named: Option<Box<Named>>,
+}
+
+fn call<R>(f: impl FnOnce(&mut Pipes, &mut Core) -> R) -> R {
+    runtime::with(|w| f(&mut w.net.pipes, &mut w.core))
+}
+
+impl End {
+    /// Creates a pipe of the calling process. Returns its reading and its writing end.
+    pub(crate) fn pair(me: &Thread) -> (Self, Self) {
+        let id = runtime::with(|w| w.net.pipes.open(me.life.process, true));
+        let end = |reads: bool| Self { id, reads, writes: !reads, named: None };
+        (end(true), end(false))
+    }
+
+    /// Creates an end of a named pipe.
+    pub(crate) fn named(id: PipeId, reads: bool, writes: bool, named: Named) -> Self {
+        Self { id, reads, writes, named: Some(Box::new(named)) }
+    }
+
+    /// Returns the file of a named pipe.
+    pub(crate) fn file(&self) -> Option<&OpenFile> {
+        self.named.as_ref().map(|named| &named.file)
+    }
+
+    fn sides(&self) -> impl Iterator<Item = PipeEnd> {
+        self.reads.then_some(PipeEnd::Reader).into_iter().chain(self.writes.then_some(PipeEnd::Writer))
+    }
+
+    /// Returns the free space of the pipe in bytes.
+    pub(crate) fn room(&self) -> usize {
+        call(|pipes, _| pipes.standing(self.id)).room
+    }
+}
+
+impl Object for End {
+    fn what(&self) -> &'static str {
+        match self.named {
+            Some(_) => "a named pipe",
+            None if self.reads => "the end of a pipe that reads",
+            None => "the end of a pipe that writes",
+        }
+    }
+
+    fn read(&self, me: &Thread, into: &mut [u8], how: How) -> Result<usize, Errno> {
+        if !self.reads {
+            return Err(Errno(libc::EBADF));
+        }
+        let attempt = |me: &Thread| call(|pipes, core| pipes.read(core, self.id, into, || me.waiter())).transpose();
+        Ok(wait::as_asked(me, "bytes from a pipe", how, attempt)??)
+    }
+
+    fn write(&self, me: &Thread, from: &[u8], how: How) -> Result<usize, Errno> {
+        if !self.writes {
+            return Err(Errno(libc::EBADF));
+        }
+        let mut done = 0;
+        loop {
+            let rest = &from[done..];
+            let attempt =
+                |me: &Thread| call(|pipes, core| pipes.write(core, self.id, rest, || me.waiter())).transpose();
+            match wait::as_asked(me, "room in a pipe", how, attempt) {
+                Ok(Ok(n)) => done += n,
+                Ok(Err(error)) if done == 0 => return Err(error.into()),
+                Err(errno) if done == 0 => return Err(errno),
+                _ => return Ok(done),
+            }
+            if done == from.len() {
+                return Ok(done);
+            }
+        }
+    }
+
+    fn ready(&self) -> Events {
+        let now = call(|pipes, _| pipes.standing(self.id));
+        let has_hung_up = !now.writer && self.named.as_ref().is_none_or(|named| named.has_seen_writer());
+        Events::default()
+            .with(Events::IN, self.reads && (now.unread > 0 || now.failed))
+            .with(Events::HUP, self.reads && has_hung_up)
+            .with(Events::OUT, self.writes && now.writable)
+            .with(Events::ERR, self.writes && !now.reader)
+    }
+
+    fn watch(&self, waiter: &mut dyn FnMut() -> Waiter) {
+        for side in self.sides() {
+            let waiter = waiter();
+            call(|pipes, core| pipes.watch(core, self.id, side, waiter));
+        }
+    }
+
+    fn unread(&self) -> Result<usize, Errno> {
+        Ok(call(|pipes, _| pipes.standing(self.id)).unread)
+    }
+
+    fn close(&self) {
+        match &self.named {
+            Some(named) => named.close(self.reads, self.writes),
+            None => self.sides().for_each(|side| call(|pipes, core| pipes.close(core, self.id, side))),
+        }
+    }
+}

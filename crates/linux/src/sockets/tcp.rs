@@ -1,0 +1,399 @@
+//! TCP sockets: new, listening or connected.
+
+mod options;
+mod transfer;
+
+use std::cell::{Cell, RefCell};
+use std::ffi::c_int;
+use std::net::{Shutdown, SocketAddr};
+use std::rc::Rc;
+
+use libc::IPPROTO_TCP;
+
+use super::options::Settings;
+use super::{Arrived, Outgoing, Receiving, Socket, try_stream, wait_for, with_stream, with_tcp};
+use crate::address::{Address, Family};
+use crate::errno::Errno;
+use crate::object::{Events, How, Object};
+use crate::thread::Thread;
+use crate::wait::wake_all;
+pub(super) use options::scope_of;
+use tumult_base::ProcessId;
+use tumult_kernel::net::Local;
+use tumult_kernel::net::tcp::{ListenerId, Reservation, Standing, StreamId};
+use tumult_kernel::task::{Waiter, Waiters};
+use tumult_runtime::net::{bindable, is_own, process_for};
+use tumult_runtime::runtime::with;
+
+/// Maximum number of connections that wait at a listener, whatever the program requests (`net.core.somaxconn`).
+const LONGEST_QUEUE: usize = 4096;
+
+#[derive(Clone, Copy, Debug)]
+enum State {
+    Fresh,
+    Listening(ListenerId),
+    /// `known`: the program has been informed that the connection was established.
+    Stream {
+        id: StreamId,
+        known: bool,
+    },
+}
+
+/// A TCP socket.
+pub(crate) struct TcpSocket {
+    process: ProcessId,
+    family: Family,
+    state: Cell<State>,
+    bound: Cell<Option<SocketAddr>>,
+    /// The port that the socket holds while it is bound and neither listens nor is connected.
+    port: Cell<Option<Reservation>>,
+    settings: Settings,
+    /// Waiters that watch a new socket, which neither listens nor is connected.
+    watchers: RefCell<Waiters>,
+}
+
+impl TcpSocket {
+    pub(crate) fn new(process: ProcessId, family: Family) -> Self {
+        Self {
+            process,
+            family,
+            state: Cell::new(State::Fresh),
+            bound: Cell::new(None),
+            port: Cell::new(None),
+            settings: Settings::default(),
+            watchers: RefCell::default(),
+        }
+    }
+
+    #[expect(
+        clippy::redundant_closure_for_method_calls,
+        reason = "a method of `Side` is not generic over its lifetime"
+    )]
+    fn standing(&self) -> Option<Standing> {
+        with_stream(self.stream()?, |s| s.standing())
+    }
+
+    /// Changes the state, and wakes the tasks that watch the socket.
+    fn become_a(&self, state: State) {
+        self.state.set(state);
+        self.release_port();
+        wake_all(self.watchers.borrow_mut().take());
+    }
+
+    fn release_port(&self) {
+        if let Some(port) = self.port.take() {
+            with(|w| w.net.tcp.common.ports.unreserve(self.process, port));
+        }
+    }
+
+    /// Returns the address to which the program has bound the socket.
+    fn bound(&self) -> SocketAddr {
+        self.bound.get().unwrap_or_else(|| self.family.unbound())
+    }
+
+    fn shown(&self, address: SocketAddr) -> Address {
+        self.family.shown(address)
+    }
+
+    /// Starts to connect.
+    fn begin(&self, to: SocketAddr) -> Result<(), Errno> {
+        let process = process_for(self.process, to.ip()).ok_or(Errno(libc::ENETUNREACH))?;
+        let bound = self.bound();
+        if !is_own(to.ip()) && bound.ip().is_loopback() {
+            // A socket that is bound to the loopback can only connect there.
+            return Err(Errno(libc::EINVAL));
+        }
+        let at = Local::of(to.ip());
+        let (from, to) = ((self.process, at.source(bound.ip()), bound.port()), (process, at, to.port()));
+        let exists = with(|w| process.index() < w.processes.len());
+        let id = with_tcp(|tcp, core| tcp.connect(core, from, to, exists))?;
+        with_stream(id, |s| {
+            s.set_options(self.options());
+            self.apply_flags(s);
+        });
+        self.become_a(State::Stream { id, known: false });
+        Ok(())
+    }
+
+    /// Waits until the connection is established.
+    fn finish(&self, me: &Thread, id: StreamId, how: How) -> Result<(), Errno> {
+        let limit = || self.settings.patience(libc::SO_SNDTIMEO);
+        let made = wait_for(me, "a connection to be made", how, limit, |waiter| {
+            try_stream(id, |s| match (s.standing().connecting, waiter) {
+                (true, None) => Ok(None),
+                _ => s.connected(|| waiter.expect("it is connecting")()),
+            })
+        });
+        match made {
+            Ok(()) => self.state.set(State::Stream { id, known: true }),
+            // The connection was not established within the time that the program allows.
+            Err(Errno(libc::EAGAIN)) => return Err(Errno(libc::EINPROGRESS)),
+            Err(_) => self.forget(id),
+        }
+        made
+    }
+
+    /// Resets the socket after a failed attempt, so that the program can try again.
+    fn forget(&self, id: StreamId) {
+        with_stream(id, |s| {
+            // Waiting tasks continue with the new state of the socket.
+            s.wake();
+            s.close();
+        });
+        self.become_a(State::Fresh);
+    }
+}
+
+impl Object for TcpSocket {
+    fn what(&self) -> &'static str {
+        match self.state.get() {
+            State::Fresh => "a TCP socket",
+            State::Listening(_) => "a TCP listener",
+            State::Stream { .. } => "a TCP stream",
+        }
+    }
+
+    fn as_socket(&self) -> Option<&dyn Socket> {
+        Some(self)
+    }
+
+    fn read(&self, me: &Thread, into: &mut [u8], how: How) -> Result<usize, Errno> {
+        self.receive_stream(me, into, false, how)
+    }
+
+    fn ready(&self) -> Events {
+        match self.state.get() {
+            State::Fresh => Events::OUT.and(Events::HUP),
+            State::Listening(id) => Events::default().with(Events::IN, with(|w| w.net.tcp.has_waiting(id))),
+            State::Stream { .. } => self.standing().map_or(Events::HUP, |s| events(&s)),
+        }
+    }
+
+    #[inline]
+    fn stream(&self) -> Option<StreamId> {
+        match self.state.get() {
+            State::Stream { id, .. } => Some(id),
+            _ => None,
+        }
+    }
+
+    fn watch(&self, waiter: &mut dyn FnMut() -> Waiter) {
+        self.watch_for(Events::IN.and(Events::OUT), waiter);
+    }
+
+    fn watch_for(&self, wanted: Events, waiter: &mut dyn FnMut() -> Waiter) {
+        match self.state.get() {
+            State::Fresh => {}
+            State::Listening(id) => with_tcp(|tcp, core| tcp.watch_listener(core, id, &mut *waiter)),
+            State::Stream { id, .. } => _ = ready_and_watched(id, waiter(), wanted),
+        }
+        let mut watchers = self.watchers.borrow_mut();
+        if matches!(self.state.get(), State::Fresh) {
+            watchers.add(waiter());
+        }
+    }
+
+    fn unread(&self) -> Result<usize, Errno> {
+        if let State::Listening(_) = self.state.get() {
+            return Err(Errno(libc::EINVAL));
+        }
+        Ok(self.standing().map_or(0, |s| s.unread as usize))
+    }
+
+    #[expect(
+        clippy::redundant_closure_for_method_calls,
+        reason = "a method of `Side` is not generic over its lifetime"
+    )]
+    fn close(&self) {
+        match self.state.get() {
+            State::Fresh => self.release_port(),
+            State::Listening(id) => with_tcp(|tcp, core| tcp.close_listener(core, id)),
+            State::Stream { id, .. } => _ = with_stream(id, |s| s.close()),
+        }
+    }
+}
+
+/// Returns the events of a stream, and registers `waiter` for the `wanted` ones. Returns `None` if the
+/// stream no longer exists.
+#[inline]
+pub(crate) fn ready_and_watched(id: StreamId, waiter: Waiter, wanted: Events) -> Option<Events> {
+    with_stream(
+        id,
+        #[inline(always)]
+        |s| {
+            s.watch(waiter, wanted.sides().1);
+            events(&s.standing())
+        },
+    )
+}
+
+/// Returns the events of a stream, like Linux's `tcp_poll`.
+fn events(s: &Standing) -> Events {
+    let no_more = s.no_more || s.closed;
+    let mut events = Events::default().with(Events::HUP, s.closed || s.no_more && s.ending);
+    events = events.with(Events::IN.and(Events::RDHUP), no_more);
+    if !s.connecting {
+        events = events.with(Events::IN, s.unread > 0).with(Events::OUT, s.roomy || s.ending || s.closed);
+    }
+    events.with(Events::ERR, s.failed)
+}
+
+impl Socket for TcpSocket {
+    fn kind(&self) -> (c_int, c_int, c_int) {
+        (self.family.number(), libc::SOCK_STREAM, IPPROTO_TCP)
+    }
+
+    fn settings(&self) -> &Settings {
+        &self.settings
+    }
+
+    fn apply(&self) -> Result<(), Errno> {
+        self.apply_options()
+    }
+
+    fn act_on(&self, option: (c_int, c_int)) {
+        if let (Some(id), (IPPROTO_TCP, libc::TCP_QUICKACK)) = (self.stream(), option) {
+            with_stream(id, |s| s.set_quickack(self.settings.is_on(option.0, option.1)));
+        }
+    }
+
+    fn bind(&self, _: &Thread, to: &Address) -> Result<(), Errno> {
+        let address = to.inet(self.family)?;
+        if self.bound.get().is_some() || !matches!(self.state.get(), State::Fresh) {
+            return Err(Errno(libc::EINVAL));
+        }
+        bindable(self.process, address)?;
+        let at = (address.port(), scope_of(address, &self.settings));
+        let reuse = self.reuses();
+        let (reserved, port) = with_tcp(|tcp, core| tcp.common.ports.reserve(self.process, at, reuse, core.now))?;
+        self.port.set(Some(reserved));
+        self.bound.set(Some(SocketAddr::new(address.ip(), port)));
+        Ok(())
+    }
+
+    fn listen(&self, _: &Thread, backlog: c_int) -> Result<(), Errno> {
+        match self.state.get() {
+            State::Fresh => {}
+            // The length of the queue stays the same.
+            State::Listening(_) => return Ok(()),
+            State::Stream { .. } => return Err(Errno(libc::EINVAL)),
+        }
+        let bound = self.bound();
+        let at = (bound.port(), scope_of(bound, &self.settings));
+        let reuse = self.reuses();
+        // Linux treats a negative backlog as a very large one.
+        let backlog = usize::try_from(backlog).unwrap_or(LONGEST_QUEUE).min(LONGEST_QUEUE);
+        let (id, port) =
+            with_tcp(|tcp, core| tcp.listen(self.process, at, backlog, (reuse, self.port.get()), core.now))?;
+        self.bound.set(Some(SocketAddr::new(bound.ip(), port)));
+        self.become_a(State::Listening(id));
+        Ok(())
+    }
+
+    fn is_listening(&self) -> bool {
+        matches!(self.state.get(), State::Listening(_))
+    }
+
+    fn accept(&self, me: &Thread, how: How) -> Result<(Rc<dyn Socket>, Address), Errno> {
+        let limit = || self.settings.patience(libc::SO_RCVTIMEO);
+        let id = wait_for(me, "a connection to accept", how, limit, |waiter| {
+            // Read at each attempt, because another thread may shut the listener down meanwhile.
+            let State::Listening(id) = self.state.get() else { return Err(Errno(libc::EINVAL)) };
+            with(|w| {
+                if !w.net.tcp.has_waiting(id) && waiter.is_none() {
+                    return Ok(None);
+                }
+                // As on Linux, this is checked first, so that the connection stays in the queue if there is no free
+                // descriptor.
+                if w.net.tcp.has_waiting(id) && !w.processes.get_mut(self.process).descriptors.has_room() {
+                    return Err(Errno(libc::EMFILE));
+                }
+                Ok(w.net.tcp.accept(&mut w.core, id, || waiter.expect("a connection waits")())?)
+            })
+        })?;
+        let ends = try_stream(id, |s| Ok(s.addresses()))?;
+        let [local, peer] = ends.map(|(process, at, port)| SocketAddr::new(at.ip(process), port));
+        let new = Self::new(self.process, self.family);
+        new.state.set(State::Stream { id, known: true });
+        new.bound.set(Some(local));
+        let new = Self { settings: self.settings.clone(), ..new };
+        new.apply()?;
+        let peer = new.shown(peer);
+        Ok((Rc::new(new), peer))
+    }
+
+    fn connect(&self, me: &Thread, to: &Address, how: How) -> Result<(), Errno> {
+        if *to == Address::Unspecified {
+            if let Some(id) = self.stream() {
+                self.forget(id);
+            }
+            return Ok(());
+        }
+        let address = to.inet(self.family)?;
+        match self.state.get() {
+            State::Listening(_) | State::Stream { known: true, .. } => Err(Errno(libc::EISCONN)),
+            State::Stream { id, known: false } => match self.standing() {
+                Some(s) if s.connecting && how.nonblocking => Err(Errno(libc::EALREADY)),
+                // The connection has failed, and the program has already received the error.
+                Some(s) if s.closed && !s.failed => {
+                    self.forget(id);
+                    Err(Errno(libc::ECONNABORTED))
+                }
+                _ => self.finish(me, id, how),
+            },
+            State::Fresh => {
+                self.begin(address)?;
+                let id = self.stream().expect("it has begun");
+                self.finish(me, id, how)
+            }
+        }
+    }
+
+    fn local(&self) -> Address {
+        let address = match self.stream().and_then(|id| with_stream(id, |s| s.addresses())) {
+            Some([(process, at, port), _]) => SocketAddr::new(at.ip(process), port),
+            _ => self.bound(),
+        };
+        self.shown(address)
+    }
+
+    fn peer(&self) -> Result<Address, Errno> {
+        let id = self.stream().ok_or(Errno(libc::ENOTCONN))?;
+        match self.standing() {
+            Some(s) if !s.connecting && !s.closed => {}
+            _ => return Err(Errno(libc::ENOTCONN)),
+        }
+        let [_, (process, at, port)] = try_stream(id, |s| Ok(s.addresses()))?;
+        Ok(self.shown(SocketAddr::new(at.ip(process), port)))
+    }
+
+    fn shutdown(&self, what: Shutdown) -> Result<(), Errno> {
+        match self.state.get() {
+            State::Fresh => Err(Errno(libc::ENOTCONN)),
+            State::Listening(_) if what == Shutdown::Write => Ok(()),
+            State::Listening(id) => {
+                // As on Linux, this wakes the threads that wait in `accept`, and the socket is then as before `listen`.
+                self.become_a(State::Fresh);
+                with_tcp(|tcp, core| {
+                    tcp.wake_listener(core, id);
+                    tcp.close_listener(core, id);
+                });
+                Ok(())
+            }
+            State::Stream { id, .. } => try_stream(id, |s| s.shutdown(what)),
+        }
+    }
+
+    fn send(&self, me: &Thread, what: &Outgoing<'_>, how: How) -> Result<usize, Errno> {
+        self.send_bytes(me, what, how)
+    }
+
+    fn receive(&self, me: &Thread, into: &mut [u8], what: Receiving, how: How) -> Result<Arrived, Errno> {
+        self.receive_bytes(me, into, what, how)
+    }
+
+    fn take_error(&self) -> c_int {
+        let error = self.stream().and_then(|id| with_stream(id, |s| s.take_error().err())?);
+        error.map_or(0, |kind| Errno::from(kind).0)
+    }
+}

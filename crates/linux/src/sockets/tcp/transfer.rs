@@ -1,0 +1,102 @@
+//! Sending and receiving on a connected TCP socket.
+
+use super::TcpSocket;
+use crate::errno::Errno;
+use crate::object::{How, Object};
+use crate::sockets::{Arrived, Outgoing, Receiving, try_stream, wait_for, with_stream};
+use crate::thread::Thread;
+use tumult_kernel::net::tcp::StreamId;
+
+impl TcpSocket {
+    pub(super) fn send_bytes(&self, me: &Thread, what: &Outgoing<'_>, how: How) -> Result<usize, Errno> {
+        // The destination is ignored, because a stream has a peer.
+        let id = self.stream().ok_or(Errno(libc::EPIPE))?;
+        let mut done = self.send_some(me, id, what.bytes, how)?;
+        // A blocking call writes everything, unless an error occurs.
+        while done < what.bytes.len() && !how.nonblocking {
+            match self.send_some(me, id, &what.bytes[done..], how) {
+                Ok(n) => done += n,
+                Err(error) => {
+                    // The call returns what it has written. As on Linux, the next call reports the error.
+                    let error = std::io::Error::from_raw_os_error(error.0).kind();
+                    with_stream(id, |s| s.keep_error(error));
+                    break;
+                }
+            }
+        }
+        if what.more {
+            #[expect(
+                clippy::redundant_closure_for_method_calls,
+                reason = "a method of `Side` is not generic over its lifetime"
+            )]
+            with_stream(id, |s| s.join_next_write());
+        }
+        Ok(done)
+    }
+
+    pub(super) fn receive_bytes(
+        &self,
+        me: &Thread,
+        into: &mut [u8],
+        what: Receiving,
+        how: How,
+    ) -> Result<Arrived, Errno> {
+        if what.refused {
+            return Err(Errno(libc::EAGAIN));
+        }
+        if into.is_empty() {
+            // As on Linux, this waits for data.
+            self.receive_stream(me, &mut [0], true, how)?;
+            return Ok(Arrived::stream(0));
+        }
+        if what.peek && what.all && !how.nonblocking {
+            self.wait_for_bytes(me, into.len())?;
+        }
+        let mut done = self.receive_stream(me, into, what.peek, how)?;
+        while what.all && !what.peek && !how.nonblocking && done > 0 && done < into.len() {
+            match self.receive_stream(me, &mut into[done..], false, how) {
+                Ok(n @ 1..) => done += n,
+                Ok(0) | Err(_) => break,
+            }
+        }
+        Ok(Arrived::stream(done))
+    }
+
+    #[inline]
+    pub(super) fn receive_stream(&self, me: &Thread, into: &mut [u8], peek: bool, how: How) -> Result<usize, Errno> {
+        let id = self.stream().ok_or(Errno(libc::ENOTCONN))?;
+        let limit = || self.settings.patience(libc::SO_RCVTIMEO);
+        wait_for(me, "bytes of a TCP stream", how, limit, |waiter| {
+            let waiter = || waiter.map(|make| make());
+            try_stream(id, |s| if peek { s.peek(into, waiter) } else { s.read(into, waiter) })
+        })
+    }
+
+    /// Waits until `count` bytes can be read, or until no more arrive.
+    fn wait_for_bytes(&self, me: &Thread, count: usize) -> Result<(), Errno> {
+        let id = self.stream().ok_or(Errno(libc::ENOTCONN))?;
+        let limit = || self.settings.patience(libc::SO_RCVTIMEO);
+        let arrived = wait_for(me, "bytes of a TCP stream", How { nonblocking: false }, limit, |waiter| {
+            let waits = with_stream(id, |s| {
+                let now = s.standing();
+                let waits = now.unread < count as u64 && !(now.no_more || now.closed || now.failed);
+                if let Some(waiter) = waiter.filter(|_| waits) {
+                    s.watch(waiter(), true);
+                }
+                waits
+            });
+            Ok((waits != Some(true)).then_some(()))
+        });
+        // At the timeout, the bytes that have arrived are returned.
+        if arrived == Err(Errno(libc::EAGAIN)) { Ok(()) } else { arrived }
+    }
+
+    /// Writes once, as much as there is room for.
+    #[inline]
+    fn send_some(&self, me: &Thread, id: StreamId, from: &[u8], how: How) -> Result<usize, Errno> {
+        let limit = || self.settings.patience(libc::SO_SNDTIMEO);
+        wait_for(me, "room in the buffer of a TCP stream", how, limit, |waiter| {
+            try_stream(id, |s| s.write(from, || waiter.map(|make| make())))
+        })
+    }
+}

@@ -1,0 +1,139 @@
+//! Unix sockets, which connect only within a process. Streams use simulated pipes; datagrams use queues.
+//!
+//! A name belongs to one process. A path gets a file on the disk of the process, which exists until the program removes
+//! it. Descriptors cannot be passed.
+
+pub(crate) mod datagram;
+pub(crate) mod stream;
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::ffi::c_int;
+use std::rc::{Rc, Weak};
+
+use crate::address::Address;
+use crate::errno::Errno;
+use crate::files::{disk, look, place};
+use crate::thread::Thread;
+use datagram::Inbox;
+use stream::Queue;
+use tumult_kernel::disk::{Action, Last, Of, OpenOptions};
+
+/// The socket that a name refers to.
+#[derive(Clone, Debug)]
+pub(crate) enum Named {
+    Stream(Weak<Queue>),
+    Datagram(Weak<Inbox>),
+}
+
+/// The socket names of one incarnation.
+#[derive(Debug, Default)]
+pub(crate) struct Names {
+    /// Abstract names, which are not in the file system.
+    hidden: BTreeMap<Vec<u8>, Named>,
+    /// Sockets by the inode number of their file.
+    by_file: BTreeMap<u64, Named>,
+    /// Number of generated names. As on Linux, a generated name is a zero and five digits.
+    made_up: u32,
+}
+
+/// Returns the path in a name, or `None` for an abstract name.
+fn path_of(me: &Thread, name: &[u8], last: Last) -> Result<Option<String>, Errno> {
+    if name.first().is_none_or(|first| *first == 0) {
+        return Ok(None);
+    }
+    let path =
+        std::str::from_utf8(name).map_err(|_| Errno::refused(libc::EILSEQ, "a socket path that is not UTF-8"))?;
+    place(me, libc::AT_FDCWD, path, last)?.writable().map(Some)
+}
+
+/// Binds a socket to `name`, or to a generated name if `name` is empty. Returns the name. A path gets a file, which
+/// stays when the socket is closed.
+///
+/// # Errors
+/// EADDRINUSE if the path exists, or an existing socket has the name.
+fn bind(me: &Thread, names: &RefCell<Names>, name: &[u8], what: Named) -> Result<Vec<u8>, Errno> {
+    let Some(path) = path_of(me, name, Last::Entry)? else { return names.borrow_mut().bind(name, what) };
+    let mode = libc::S_IFSOCK | 0o777 & !me.life.files.umask.get();
+    let file = look(me, &path, Action::Open, |d, now| {
+        if d.metadata_as(&path, Last::Entry).is_ok() {
+            return Ok(None);
+        }
+        let options = OpenOptions { write: true, create_new: true, ..OpenOptions::default() };
+        let fd = d.open(&path, options, now)?;
+        d.set_new_mode(Of::File(fd), mode as u16);
+        let file = d.metadata_of(fd)?.ino;
+        d.close(fd)?;
+        Ok(Some(file))
+    })?;
+    let file = file.ok_or(Errno(libc::EADDRINUSE))?;
+    me.life.files.watches.changed(&path, libc::IN_CREATE);
+    names.borrow_mut().by_file.insert(file, what);
+    Ok(name.to_vec())
+}
+
+/// Returns the socket that has a name.
+///
+/// # Errors
+/// ENOENT if a path does not exist; ECONNREFUSED if no socket has the name.
+fn find(me: &Thread, names: &RefCell<Names>, name: &[u8]) -> Result<Named, Errno> {
+    let named = match path_of(me, name, Last::Followed)? {
+        None => names.borrow().hidden.get(name).cloned(),
+        Some(path) => {
+            let file = disk(me, |d| d.metadata(&path)).map_err(std::io::Error::from)?;
+            names.borrow().by_file.get(&file.ino).cloned()
+        }
+    };
+    named.filter(Named::is_open).ok_or(Errno(libc::ECONNREFUSED))
+}
+
+impl Named {
+    fn is_open(&self) -> bool {
+        match self {
+            Self::Stream(queue) => queue.strong_count() > 0,
+            Self::Datagram(inbox) => inbox.strong_count() > 0,
+        }
+    }
+}
+
+impl Names {
+    fn bind(&mut self, name: &[u8], what: Named) -> Result<Vec<u8>, Errno> {
+        let mut name = name.to_vec();
+        if name.is_empty() {
+            self.made_up += 1;
+            name = format!("\0{:05x}", self.made_up).into_bytes();
+        }
+        if self.hidden.get(&name).is_some_and(Named::is_open) {
+            return Err(Errno(libc::EADDRINUSE));
+        }
+        self.hidden.insert(name.clone(), what);
+        Ok(name)
+    }
+
+    fn forget(&mut self, name: &[u8]) {
+        self.hidden.remove(name);
+        self.by_file.retain(|_, named| named.is_open());
+    }
+}
+
+/// Returns the name in a Unix address.
+fn name_in(address: &Address) -> Result<&[u8], Errno> {
+    match address {
+        Address::Unix(name) => Ok(name),
+        _ => Err(Errno(libc::EINVAL)),
+    }
+}
+
+const fn kind(sort: c_int) -> (c_int, c_int, c_int) {
+    (libc::AF_UNIX, sort, 0)
+}
+
+/// Returns the Unix address for a name.
+fn named(name: &[u8]) -> Address {
+    Address::Unix(name.to_vec())
+}
+
+/// Returns the object, or ECONNREFUSED if it no longer exists.
+fn alive<T>(weak: &Weak<T>) -> Result<Rc<T>, Errno> {
+    weak.upgrade().ok_or(Errno(libc::ECONNREFUSED))
+}

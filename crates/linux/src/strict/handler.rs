@@ -1,0 +1,97 @@
+//! A signal handler that is installed only while unmodified programs run.
+
+use std::cell::UnsafeCell;
+use std::ffi::{c_int, c_void};
+use std::mem::MaybeUninit;
+use std::ptr;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use tumult_interpose::{self as interpose, real};
+
+/// The type of a handler with `SA_SIGINFO`.
+pub(super) type OnSignal = unsafe extern "C" fn(c_int, *mut libc::siginfo_t, *mut c_void);
+
+/// The handler of one signal.
+pub(super) struct Handler {
+    signal: c_int,
+    flags: c_int,
+    /// Signals that are blocked while the handler runs.
+    blocked: &'static [c_int],
+    function: OnSignal,
+    is_installed: AtomicBool,
+    /// The previous action, while this one is installed. It is not on the heap, whose addresses would then depend on
+    /// the time at which the handler is removed.
+    before: UnsafeCell<MaybeUninit<libc::sigaction>>,
+}
+
+// SAFETY: runs with unmodified programs take turns, and `before` is written only while the handler is not installed.
+unsafe impl Sync for Handler {}
+
+impl Handler {
+    /// `SA_NODEFER` is always set, because a hosted thread may wait within the handler while other threads continue.
+    pub(super) const fn new(signal: c_int, flags: c_int, function: OnSignal) -> Self {
+        let flags = flags | libc::SA_SIGINFO | libc::SA_NODEFER;
+        let before = UnsafeCell::new(MaybeUninit::zeroed());
+        Self { signal, flags, blocked: &[], function, is_installed: AtomicBool::new(false), before }
+    }
+
+    /// Blocks signals while the handler runs.
+    pub(super) const fn blocking(mut self, signals: &'static [c_int]) -> Self {
+        self.blocked = signals;
+        self
+    }
+
+    /// Installs the handler, unless it is installed.
+    pub(super) fn install(&self) {
+        if self.is_installed.swap(true, Ordering::AcqRel) {
+            return;
+        }
+        let mut action = MaybeUninit::<libc::sigaction>::zeroed();
+        // SAFETY: zeroed values are valid, and the handler has the type that SA_SIGINFO requires.
+        unsafe {
+            (*action.as_mut_ptr()).sa_sigaction = self.function as usize;
+            (*action.as_mut_ptr()).sa_flags = self.flags;
+            for signal in self.blocked {
+                libc::sigaddset(&raw mut (*action.as_mut_ptr()).sa_mask, *signal);
+            }
+            real::sigaction(self.signal, ptr::null(), self.before.get().cast());
+            real::sigaction(self.signal, action.as_ptr(), ptr::null_mut());
+        }
+    }
+
+    /// Restores the previous action, unless the program has installed another one meanwhile.
+    pub(super) fn remove(&self) {
+        if !self.is_installed.swap(false, Ordering::AcqRel) {
+            return;
+        }
+        let mut now = MaybeUninit::<libc::sigaction>::zeroed();
+        // SAFETY: zeroed values are valid.
+        unsafe {
+            real::sigaction(self.signal, ptr::null(), now.as_mut_ptr());
+            if now.assume_init().sa_sigaction == self.function as usize {
+                real::sigaction(self.signal, self.before.get().cast(), ptr::null_mut());
+            }
+        }
+    }
+
+    /// Handles a signal that has another cause than those of this handler, as without it.
+    ///
+    /// # Safety
+    /// The arguments are those that the kernel has passed to this handler.
+    pub(super) unsafe fn pass_on(&self, signal: c_int, info: *mut libc::siginfo_t, context: *mut c_void) {
+        // SAFETY: zeros are a valid action, and it changes only when no program runs.
+        let before = unsafe { (*self.before.get()).assume_init_ref() };
+        // SAFETY: a previous handler has the type that its flags state. std's takes three arguments; otherwise there was
+        // none.
+        unsafe {
+            if before.sa_sigaction > 1 {
+                let before: OnSignal = std::mem::transmute(before.sa_sigaction);
+                return before(signal, info, context);
+            }
+            // A breakpoint, unlike a fault, would not occur again.
+            let default = MaybeUninit::<libc::sigaction>::zeroed();
+            real::sigaction(signal, default.as_ptr(), ptr::null_mut());
+            interpose::outside(|| libc::raise(signal));
+        }
+    }
+}

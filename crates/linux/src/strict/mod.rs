@@ -1,0 +1,163 @@
+//! Traps for operations that bypass libc on x86-64: direct system calls, reads of the processor's time stamp counter,
+//! loops that wait for another thread without a call, and atomic operations.
+//!
+//! The kernel traps the first two for the kernel thread that executes the hosted threads, and they are handled like calls
+//! through libc: simulated, or rejected with an error that names them. So simulated code cannot reach the OS.
+//! `TUMULT_STRICT=off` disables the traps, which valgrind requires: its own system calls come from the same places as
+//! those of the program and would be mistaken for them.
+//!
+//! Other code on that thread (the simulator) gets the real result, at a cost of some microseconds. The traps are off
+//! whenever the test itself runs.
+
+#[cfg(target_arch = "x86_64")]
+mod atomics;
+#[cfg(target_arch = "x86_64")]
+mod audit;
+#[cfg(target_arch = "x86_64")]
+mod calls;
+#[cfg(target_arch = "x86_64")]
+mod handler;
+#[cfg(target_arch = "x86_64")]
+mod spins;
+#[cfg(target_arch = "x86_64")]
+mod steps;
+#[cfg(target_arch = "x86_64")]
+mod tsc;
+
+#[cfg(target_arch = "x86_64")]
+pub(super) use atomics::{calls_before, has_called, starts};
+#[cfg(target_arch = "x86_64")]
+pub(crate) use audit::prepare_audit;
+#[cfg(target_arch = "x86_64")]
+pub use audit::{audit, can_be_undone};
+
+/// Enables the traps for the calling kernel thread, until [`end`]. On older kernels the operations stay real;
+/// docs/reference/linux.md lists the required versions.
+#[cfg(target_arch = "x86_64")]
+pub(super) fn begin() {
+    if !is_off() {
+        spins::prepare();
+        tumult_interpose::audit::harmless(|| {
+            calls::HANDLER.install();
+            tsc::HANDLER.install();
+            steps::REQUESTED.install();
+            steps::STEPPED.install();
+            trap();
+        });
+    }
+}
+
+/// Enables the traps for another kernel thread of the run, which ends with the run.
+#[cfg(target_arch = "x86_64")]
+pub(super) fn join() {
+    if !is_off() {
+        trap();
+    }
+}
+
+#[cfg(target_arch = "x86_64")]
+fn trap() {
+    tumult_interpose::outside(|| {
+        calls::trap();
+        tsc::trap();
+    });
+}
+
+/// Lets the end of a thread read the time-stamp counter, on its own kernel thread. That one has inherited the trap, and it
+/// blocks all signals.
+#[cfg(target_arch = "x86_64")]
+pub(super) fn leave() {
+    tsc::release();
+}
+
+/// Disables the traps for the calling kernel thread. New child processes would inherit them, and each reading of the
+/// real clock would take some microseconds.
+#[cfg(target_arch = "x86_64")]
+pub(super) fn end() {
+    if !is_off() {
+        tumult_interpose::audit::harmless(|| {
+            tsc::release();
+            calls::release();
+            steps::STEPPED.remove();
+            steps::REQUESTED.remove();
+            tsc::HANDLER.remove();
+        });
+        if !tumult_interpose::audit::is_on() {
+            calls::HANDLER.remove();
+        }
+    }
+}
+
+/// Lets the hosted thread of a kernel thread yield if it is spinning. Its turn has lasted for `intervals` of the watchdog,
+/// and `is_long` if that was a second of CPU time. Without traps, the signal has no effect.
+#[cfg(target_arch = "x86_64")]
+pub(super) fn look_for_spin(kernel_thread: i32, intervals: u64, is_long: bool) {
+    spins::announce(intervals, is_long);
+    #[expect(clippy::disallowed_methods, reason = "the real ID, for a real signal")]
+    let process = std::process::id();
+    // SAFETY: the signal is ignored unless its handler is installed.
+    unsafe { libc::syscall(libc::SYS_tgkill, process, kernel_thread, steps::REQUEST) };
+}
+
+#[cfg(target_arch = "x86_64")]
+fn is_off() -> bool {
+    use std::sync::OnceLock;
+    static OFF: OnceLock<bool> = OnceLock::new();
+    *OFF.get_or_init(|| {
+        #[expect(clippy::disallowed_methods, reason = "the variable makes no difference for calls through libc")]
+        let asked = tumult_interpose::outside(|| std::env::var("TUMULT_STRICT"));
+        match asked.as_deref() {
+            Ok("off") => true,
+            Ok("on") | Err(_) => false,
+            Ok(other) => panic!("invalid value `{other}` of TUMULT_STRICT: expected `on` or `off`"),
+        }
+    })
+}
+
+/// Returns a number that has no meaning.
+#[cfg(not(target_arch = "x86_64"))]
+pub(super) const fn calls_before(_: &super::life::Life, _: u32, _: tumult_base::Counter) -> u32 {
+    0
+}
+
+/// Does nothing.
+#[cfg(not(target_arch = "x86_64"))]
+pub(super) const fn starts(_: &super::thread::Thread) {}
+
+/// Does nothing.
+#[cfg(not(target_arch = "x86_64"))]
+pub(super) const fn has_called(_: &super::thread::Thread) {}
+
+/// Does nothing.
+#[cfg(not(target_arch = "x86_64"))]
+pub(super) const fn look_for_spin(_: i32, _: u64, _: bool) {}
+
+/// Does nothing: other architectures have no traps.
+#[cfg(not(target_arch = "x86_64"))]
+pub(super) const fn begin() {}
+
+/// Does nothing.
+#[cfg(not(target_arch = "x86_64"))]
+pub(super) const fn join() {}
+
+/// Does nothing.
+#[cfg(not(target_arch = "x86_64"))]
+pub(super) const fn leave() {}
+
+/// Does nothing.
+#[cfg(not(target_arch = "x86_64"))]
+pub(super) const fn end() {}
+
+/// Does nothing.
+#[cfg(not(target_arch = "x86_64"))]
+pub const fn prepare_audit() {}
+
+/// Does nothing.
+#[cfg(not(target_arch = "x86_64"))]
+pub const fn audit() {}
+
+/// Returns false, as no run is audited.
+#[cfg(not(target_arch = "x86_64"))]
+pub const fn can_be_undone() -> bool {
+    false
+}

@@ -1,0 +1,87 @@
+//! Single steps. [`atomics`] uses them at drawn points of a run, and [`spins`] at the request of the watchdog, which
+//! arrives in real time and at any instruction. These rules keep the second from changing a run:
+//!
+//! 1. A thread has at most one user of steps. A request to a thread that has one is ignored.
+//! 2. A user claims the thread outside of simulated code, where requests are ignored and their steps have ended.
+//! 3. Steps end before the return from a signal handler, which would replace the trap flag by that of the interrupted code.
+//! 4. A step that no user expects only clears the trap flag.
+
+use std::ffi::{c_int, c_void};
+use std::mem::MaybeUninit;
+
+use libc::ucontext_t;
+
+use super::handler::Handler;
+use super::{atomics, spins};
+use tumult_interpose::{self as interpose, errno};
+
+/// Requests the search for a spin. By default, this signal is ignored.
+pub(super) const REQUEST: c_int = libc::SIGURG;
+/// Both handlers block the request, which would lead to steps within them.
+pub(super) static REQUESTED: Handler = Handler::new(REQUEST, libc::SA_RESTART, on_request).blocking(&[REQUEST]);
+pub(super) static STEPPED: Handler = Handler::new(libc::SIGTRAP, 0, on_step).blocking(&[REQUEST]);
+
+/// The flag that makes the processor execute a single step.
+const TRAP_FLAG: i64 = 0x100;
+/// The `si_code` of a SIGTRAP after a single step.
+const TRAP_TRACE: c_int = 2;
+
+/// Calls `switches`, which lets other threads run, from the handler of a step. They need the requests meanwhile.
+pub(super) fn while_suspended<R>(switches: impl FnOnce() -> R) -> R {
+    let with_requests = || {
+        mask_requests(libc::SIG_UNBLOCK);
+        interpose::hide_time();
+        let result = switches();
+        mask_requests(libc::SIG_BLOCK);
+        result
+    };
+    let result = errno::kept(|| interpose::outside(with_requests));
+    // The calls of the simulation on this thread are not those of the program, which end its steps.
+    interpose::has_called();
+    result
+}
+
+/// Returns the value of a register of the interrupted code, such as `libc::REG_RIP`.
+pub(super) fn register(context: &ucontext_t, which: c_int) -> usize {
+    context.uc_mcontext.gregs[which as usize] as usize
+}
+
+fn set_trap_flag(context: &mut ucontext_t, is_set: bool) {
+    let flags = &mut context.uc_mcontext.gregs[libc::REG_EFL as usize];
+    *flags = if is_set { *flags | TRAP_FLAG } else { *flags & !TRAP_FLAG };
+}
+
+/// # Safety
+/// Called by the kernel only.
+unsafe extern "C" fn on_request(_: c_int, _: *mut libc::siginfo_t, context: *mut c_void) {
+    if interpose::is_hosting() && !atomics::is_stepping() && !spins::is_stepping() {
+        // SAFETY: the kernel passes the context of the interrupted code, which only this handler uses.
+        let context = unsafe { &mut *context.cast() };
+        let steps = spins::begin(context);
+        set_trap_flag(context, steps);
+    }
+}
+
+/// # Safety
+/// Called by the kernel only.
+unsafe extern "C" fn on_step(signal: c_int, info: *mut libc::siginfo_t, context: *mut c_void) {
+    // SAFETY: the kernel passes a valid description of the signal.
+    if unsafe { (*info).si_code } != TRAP_TRACE {
+        // SAFETY: the arguments are those of the kernel.
+        return unsafe { STEPPED.pass_on(signal, info, context) };
+    }
+    // SAFETY: the kernel passes the context of the interrupted code, which only this handler uses.
+    let context = unsafe { &mut *context.cast() };
+    let continues = if atomics::is_stepping() { atomics::on_step(context) } else { spins::on_step(context) };
+    set_trap_flag(context, continues);
+}
+
+/// Blocks or unblocks the request until the handler returns. `how` is that of `pthread_sigmask`.
+fn mask_requests(how: c_int) {
+    let mut set = MaybeUninit::<libc::sigset_t>::zeroed();
+    // SAFETY: a zeroed set is empty, and outside of the simulation this is libc's own function.
+    unsafe {
+        libc::sigaddset(set.as_mut_ptr(), REQUEST);
+        interpose::audit::harmless(|| libc::pthread_sigmask(how, set.as_ptr(), std::ptr::null_mut()));
+    }
+}

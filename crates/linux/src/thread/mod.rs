@@ -1,0 +1,359 @@
+//! Hosted threads: pthreads that the run's kernel thread executes.
+//!
+//! A hosted thread starts like every pthread, but immediately leaves its stack and stays parked ([`handover::park`]).
+//! From then on the run's own kernel thread resumes it, and the hosted thread switches back when it waits
+//! ([`handover::give`]). Thread-locals, panics and `errno` belong to the hosted thread. To end, its own kernel thread
+//! takes the stack back and exits like any pthread, after all destructors of thread-locals have run ([`pthread`]). Most
+//! threads of an isolated run have no kernel thread at all ([`spares`]).
+//!
+//! When a process is killed, the stacks and thread-locals of its threads stay as they are and no destructor runs, as
+//! with a real kill; only the kernel threads end. This memory is never freed, because statics that all processes of the
+//! program share may point into it. That is one reason to run each simulation in an OS process of its own. [`stacks`]
+//! keeps the memory small.
+
+mod handover;
+mod pthread;
+pub(super) mod spares;
+mod stacks;
+mod switch;
+mod turn;
+
+use std::any::Any;
+use std::backtrace::Backtrace;
+use std::cell::{Cell, OnceCell, RefCell};
+use std::ffi::{CStr, c_void};
+use std::rc::Rc;
+
+use self::pthread::Origin;
+use self::switch::Context;
+use super::busy::Polling;
+use super::life::Life;
+use super::signals::{self, OfThread};
+use super::strict;
+use super::watchdog::{self, Turns};
+use tumult_base::{Counter, Site, Time};
+use tumult_interpose::{self as interpose, hosting};
+use tumult_kernel::task::{TaskId, Waiter};
+use tumult_runtime::runtime::{self, Caught, Run};
+use tumult_runtime::task::spawn_in;
+
+pub(crate) use stacks::GUARD;
+pub use turn::start_main;
+
+/// The function that a thread runs.
+pub(crate) type Entry = Box<dyn FnOnce() -> *mut c_void>;
+
+/// The state of a hosted thread.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum State {
+    /// The thread has not run yet.
+    New,
+    Running,
+    Waiting,
+    /// The process function has returned; the thread is not resumed again.
+    Returned,
+    /// The thread has finished, and its own kernel thread must end it.
+    Leaving,
+    Gone,
+}
+
+/// A hosted thread.
+pub(crate) struct Thread {
+    context: Context,
+    /// The context of the kernel thread that resumed it, to switch back to.
+    carrier: Cell<*const Context>,
+    pub(crate) life: Rc<Life>,
+    /// Number within the process; the main thread is 0.
+    pub(crate) number: u32,
+    task: Cell<Option<TaskId>>,
+    real: Cell<libc::pthread_t>,
+    origin: Cell<Origin>,
+    state: Cell<State>,
+    /// The ID of its own kernel thread, which glibc stores in locks.
+    pub(crate) real_tid: Cell<i32>,
+    /// The address at which the thread waits; 0 when it does not wait at an address.
+    pub(crate) waits_at: Cell<usize>,
+    /// The name that `pthread_setname_np` has set.
+    pub(crate) name: RefCell<String>,
+    /// The reason of the current wait, for reports.
+    waits_for: Cell<&'static str>,
+    entry: Cell<Option<Entry>>,
+    /// The panic of the process function.
+    panic: RefCell<Option<(Box<dyn Any + Send>, Caught)>>,
+    /// The return value, once the thread has ended.
+    result: Cell<*mut c_void>,
+    /// Waiters for the end of the thread.
+    joiners: RefCell<Vec<Waiter>>,
+    pub(crate) detached: Cell<bool>,
+    /// The watchdog's record of the kernel thread that runs it.
+    watched: OnceCell<&'static Turns>,
+    /// Whether a backtrace is requested, and the backtrace.
+    asked: Cell<bool>,
+    backtrace: RefCell<Option<Backtrace>>,
+    /// The source of random numbers for its choices, and how many it has made.
+    pub(crate) choices: Counter,
+    chosen: Cell<u64>,
+    allocations: Cell<u64>,
+    pub(crate) signals: OfThread,
+    pub(crate) alternate_stack: Cell<Option<libc::stack_t>>,
+    /// The instant of the last yield, and the number of yields at that instant.
+    yields: Cell<(Time, u32)>,
+    /// Number of times that it has yielded.
+    pub(crate) turns: Cell<u64>,
+    pub(crate) polling: Cell<Polling>,
+    /// Whether it has read from a socket pair since its last wait. It may then be about to forward a signal
+    /// notification.
+    pub(crate) heard: Cell<bool>,
+    /// Number of libc calls before it is suspended at an atomic operation.
+    pub(crate) calls_left: Cell<u32>,
+}
+
+thread_local! {
+    // Constant and without a destructor, as it is read at any point in the lifetime of a thread.
+    static ME: Cell<*const Thread> = const { Cell::new(std::ptr::null()) };
+}
+
+/// Returns the current hosted thread while it runs code of the user, not of the simulator.
+#[inline]
+pub(crate) fn simulated() -> Option<&'static Thread> {
+    if hosting::is_current() { me() } else { None }
+}
+
+/// Returns the current hosted thread.
+#[inline]
+pub(crate) fn me() -> Option<&'static Thread> {
+    // SAFETY: `trampoline` stores the pointer on this very thread. The thread's incarnation owns the `Thread` and
+    // exists until the thread has run for the last time, and no caller keeps the reference longer than one call.
+    unsafe { ME.get().as_ref() }
+}
+
+impl Thread {
+    /// Starts a thread of `life` that runs `entry`, as a task of its process. `attributes` are those of
+    /// `pthread_create`.
+    ///
+    /// # Errors
+    /// The error number of `pthread_create`.
+    pub(crate) fn spawn(
+        life: &Rc<Life>,
+        entry: Entry,
+        attributes: *const libc::pthread_attr_t,
+        site: Site,
+    ) -> Result<Rc<Self>, i32> {
+        let thread = Self::new(life, entry);
+        thread.begin(attributes)?;
+        life.add(&thread);
+        spawn_in(runtime::current(), life.process, "thread", site, Box::pin(turn::Turn::new(Rc::clone(&thread))));
+        Ok(thread)
+    }
+
+    /// Starts a thread that serves the simulation. The program does not know it: it cannot be joined, and it does not
+    /// count as a thread of the process.
+    ///
+    /// # Errors
+    /// The error number of `pthread_create`.
+    pub(crate) fn spawn_hidden(life: &Rc<Life>, entry: Entry, name: &'static str) -> Result<Rc<Self>, i32> {
+        let thread = Self::new(life, entry);
+        thread.begin(std::ptr::null())?;
+        let turns = Box::pin(turn::Turn::new(Rc::clone(&thread)));
+        spawn_in(runtime::current(), life.process, name, Site::caller(), turns);
+        Ok(thread)
+    }
+
+    fn new(life: &Rc<Life>, entry: Entry) -> Rc<Self> {
+        let number = life.next_thread();
+        let choices = life.choices.below(u64::from(number));
+        Rc::new(Self {
+            context: Context::default(),
+            carrier: Cell::new(std::ptr::null()),
+            life: Rc::clone(life),
+            number,
+            task: Cell::new(None),
+            real: Cell::new(0),
+            origin: Cell::new(Origin::Libc),
+            state: Cell::new(State::New),
+            real_tid: Cell::new(0),
+            waits_at: Cell::new(0),
+            name: RefCell::default(),
+            waits_for: Cell::new(""),
+            entry: Cell::new(Some(entry)),
+            panic: RefCell::new(None),
+            result: Cell::new(std::ptr::null_mut()),
+            joiners: RefCell::default(),
+            detached: Cell::new(false),
+            watched: OnceCell::new(),
+            asked: Cell::new(false),
+            backtrace: RefCell::default(),
+            choices,
+            chosen: Cell::new(0),
+            allocations: Cell::new(0),
+            signals: OfThread::inherit(me().map_or(0, |parent| parent.signals.mask())),
+            alternate_stack: Cell::new(None),
+            yields: Cell::new((Time::ZERO, 0)),
+            turns: Cell::new(0),
+            polling: Cell::default(),
+            heard: Cell::new(false),
+            calls_left: Cell::new(strict::calls_before(life, number, choices)),
+        })
+    }
+
+    /// Returns the thread's `pthread_self` value.
+    pub(crate) fn handle(&self) -> libc::pthread_t {
+        self.real.get()
+    }
+
+    pub(crate) fn task(&self) -> TaskId {
+        self.task.get().expect("a thread that has run has a task")
+    }
+
+    /// Returns a waiter that resumes this thread.
+    pub(crate) fn waiter(&self) -> Waiter {
+        Waiter::Task(self.task())
+    }
+
+    /// Suspends the thread until its task is woken. `why` describes the wait in reports.
+    pub(crate) fn give_turn(&self, why: &'static str) {
+        self.waits_for.set(why);
+        self.state.set(State::Waiting);
+        self.count_turn();
+        self.leave();
+        while self.asked.take() {
+            *self.backtrace.borrow_mut() = Some(Backtrace::force_capture());
+            self.state.set(State::Waiting);
+            self.leave();
+        }
+        self.waits_for.set("");
+        signals::turn(self);
+    }
+
+    /// Resumes the thread, whatever it waits for. A thread that has not run yet needs no wake.
+    pub(crate) fn wake(&self) {
+        if let Some(task) = self.task.get() {
+            runtime::with(|w| w.core.tasks.wake(task));
+        }
+    }
+
+    /// Counts one more turn, which is charged as CPU time.
+    pub(crate) fn count_turn(&self) {
+        self.turns.set(self.turns.get() + 1);
+        self.life.turns.set(self.life.turns.get() + 1);
+    }
+
+    /// Switches back to the kernel thread's context, and returns when the thread is resumed.
+    #[expect(clippy::inline_always, reason = "same as for `handover::give`")]
+    #[inline(always)]
+    fn leave(&self) {
+        interpose::hide_time();
+        // SAFETY: the resuming context is suspended in `resume`, and both contexts exist meanwhile.
+        unsafe { handover::give(&raw const self.context, self.carrier.get()) };
+        self.state.set(State::Running);
+    }
+
+    /// Suspends the thread forever, because its process has ended.
+    pub(crate) fn stop(&self) -> ! {
+        self.waits_for.set("nothing: its process has ended");
+        loop {
+            self.state.set(State::Waiting);
+            self.leave();
+        }
+    }
+
+    /// Returns the random number for the thread's next choice. It does not depend on other threads.
+    pub(crate) fn draw(&self) -> u64 {
+        self.choices.draw(self.chosen.replace(self.chosen.get() + 1), 0)
+    }
+
+    /// Returns the random number for the thread's next allocation. It does not influence other choices.
+    pub(crate) fn draw_of_allocation(&self) -> u64 {
+        self.choices.draw(self.allocations.replace(self.allocations.get() + 1), 1)
+    }
+
+    /// Returns the return value if the thread has ended; otherwise registers `waiter` for its end.
+    pub(crate) fn joined(&self, waiter: Waiter) -> Option<*mut c_void> {
+        if self.state.get() == State::Gone {
+            return Some(self.result.get());
+        }
+        self.joiners.borrow_mut().push(waiter);
+        None
+    }
+
+    /// Counts a yield at the instant `now` and returns the number of yields at this instant.
+    pub(crate) fn yields_at(&self, now: Time) -> u32 {
+        let (at, n) = self.yields.get();
+        let n = if at == now { n + 1 } else { 1 };
+        self.yields.set((now, n));
+        n
+    }
+
+    /// Returns the thread's name. Without one it is the beginning of the process's name, as in a real kernel.
+    pub(crate) fn shown_name(&self) -> String {
+        let name = self.name.borrow();
+        if name.is_empty() { self.life.name().chars().take(15).collect() } else { name.clone() }
+    }
+
+    pub(crate) fn is_gone(&self) -> bool {
+        self.state.get() == State::Gone
+    }
+
+    /// Returns the reason of the current wait, for reports.
+    pub(crate) fn waits_for(&self) -> &'static str {
+        self.waits_for.get()
+    }
+
+    pub(crate) fn is_task(&self, task: TaskId) -> bool {
+        self.task.get() == Some(task)
+    }
+
+    /// Records a libc call for the watchdog.
+    #[inline]
+    pub(crate) fn calls(&self, name: &'static CStr) {
+        if let Some(turns) = self.watched.get() {
+            turns.call(name);
+        }
+    }
+
+    // ---- called by the kernel thread that runs the hosted thread
+
+    /// Returns the backtrace of a waiting thread, which is resumed only to capture it.
+    pub(crate) fn backtrace(&self) -> Option<String> {
+        if self.state.get() != State::Waiting {
+            return None;
+        }
+        self.asked.set(true);
+        self.resume();
+        self.backtrace.take().map(|trace| trace.to_string())
+    }
+
+    /// Resumes the thread until it switches back, and returns its new state.
+    #[expect(clippy::inline_always, reason = "same as for `handover::give`")]
+    #[inline(always)]
+    fn resume(&self) -> State {
+        if self.state.get() == State::New {
+            // Its kernel thread is still about to leave the stack.
+            handover::wait_until_parked(&self.context);
+        }
+        let carrier = Context::default();
+        self.carrier.set(&raw const carrier);
+        let turns = self.watched.get_or_init(|| watchdog::watched(self));
+        turns.begin(self);
+        let shown = self.life.identity.borrow().environment.show();
+        // SAFETY: the thread is suspended in `park` or in `leave`, and only this function resumes it.
+        unsafe { handover::give(&raw const carrier, &raw const self.context) };
+        if let Some(shown) = shown {
+            shown.hide();
+        }
+        turns.end();
+        self.state.get()
+    }
+}
+
+impl std::fmt::Debug for Thread {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Thread").field("number", &self.number).finish_non_exhaustive()
+    }
+}
+
+/// Makes `run` the current run of the calling thread.
+pub(crate) fn adopt(run: *const Run) {
+    // SAFETY: the run exists until every thread in it has run for the last time.
+    unsafe { runtime::adopt(run) };
+}

@@ -1,0 +1,105 @@
+//! The future of a hosted thread: polling it runs the thread until it waits.
+
+use std::future::Future;
+use std::panic::resume_unwind;
+use std::pin::Pin;
+use std::rc::Rc;
+use std::task::{Context, Poll};
+
+use super::pthread::run_main;
+use super::{State, Thread};
+use crate::busy;
+use crate::life::Life;
+use tumult_base::{Error, Kind};
+use tumult_kernel::task::Waiter;
+use tumult_runtime::runtime::{self, waiter};
+
+/// The future of a hosted thread. If it is dropped before the thread has ended, the thread never runs again.
+pub(super) struct Turn {
+    thread: Rc<Thread>,
+}
+
+impl Turn {
+    pub(super) fn new(thread: Rc<Thread>) -> Self {
+        Self { thread }
+    }
+}
+
+impl Drop for Turn {
+    /// Ends the incarnation together with its main thread. When the run itself is over, processes are left as they are.
+    fn drop(&mut self) {
+        if self.thread.number == 0 && runtime::try_current().is_some() {
+            self.thread.life.ended();
+        }
+        if let Some(task) = self.thread.task.get() {
+            self.thread.life.futexes.borrow_mut().forget(task);
+        }
+        self.thread.abandon();
+    }
+}
+
+impl Future for Turn {
+    type Output = ();
+
+    fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
+        let thread = &self.thread;
+        if thread.task.get().is_none() {
+            let Waiter::Task(task) = waiter(cx.waker()) else { unreachable!("the executor polls with its own wakers") };
+            thread.task.set(Some(task));
+        }
+        if thread.life.holds(thread.number, || waiter(cx.waker())) {
+            return Poll::Pending;
+        }
+        busy::begin_turn(thread);
+        match thread.resume() {
+            State::Leaving => {
+                thread.go_home();
+                Poll::Ready(())
+            }
+            State::Returned => {
+                thread.life.files.leave();
+                let panic = thread.panic.borrow_mut().take();
+                if let Some((payload, caught)) = panic {
+                    // The panic is raised again where the executor sees it, with the message that was kept.
+                    runtime::repeat_panic(caught);
+                    resume_unwind(payload);
+                }
+                Poll::Ready(())
+            }
+            _ => Poll::Pending,
+        }
+    }
+}
+
+impl Thread {
+    /// Calls `run`, which runs other threads while this one is suspended in its own code.
+    #[cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "threads are suspended there on x86-64 only"))]
+    pub(crate) fn lend(&self, run: impl FnOnce()) {
+        let turns = self.watched.get();
+        turns.inspect(|turns| turns.end());
+        run();
+        turns.inspect(|turns| turns.begin(self));
+    }
+}
+
+/// Starts the main thread of a new incarnation of the current process, and returns it as the future of the main task.
+///
+/// # Errors
+/// The system allows no more threads, or the process cannot have its own statics.
+pub fn start_main(
+    body: Box<dyn FnOnce()>,
+    environment: &[(String, String)],
+    shares_statics: bool,
+) -> Result<impl Future<Output = ()> + use<>, Error> {
+    let actor = runtime::with(|w| w.actor()).expect("a process function is started for its process");
+    crate::footprint::occupy();
+    let life = Life::begin(actor.process, environment, shares_statics)?;
+    let thread = Thread::new(&life, Box::new(move || run_main(body)));
+    thread.begin(std::ptr::null()).map_err(|number| {
+        let error = std::io::Error::from_raw_os_error(number);
+        let message = format!("start the main thread of an unmodified program: {error}; lower TUMULT_JOBS");
+        Error::new(Kind::Io, message)
+    })?;
+    life.add(&thread);
+    Ok(Turn::new(thread))
+}

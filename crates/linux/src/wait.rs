@@ -1,0 +1,253 @@
+//! Waiting of hosted threads: for a future, or for a condition.
+
+use std::future::Future;
+use std::pin::pin;
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use super::busy;
+use super::errno::Errno;
+use super::object::How;
+use super::thread::{Thread, me};
+use tumult_base::EARLY_WAKE;
+use tumult_kernel::task::{Schedule, Stirred, Waiter};
+use tumult_runtime::runtime::current;
+use tumult_runtime::time::sleep;
+
+/// Blocks the calling thread until `future` is ready. `why` describes the wait in reports.
+///
+/// # Panics
+/// Panics when the calling thread is not hosted.
+pub(super) fn block_on<F: Future>(why: &'static str, future: F) -> F::Output {
+    let me = me().expect("only hosted threads wait here");
+    let waker = current().waker(me.task());
+    let mut future = pin!(future);
+    loop {
+        if let Poll::Ready(output) = future.as_mut().poll(&mut Context::from_waker(&waker)) {
+            return output;
+        }
+        me.polling.take();
+        me.give_turn(why);
+    }
+}
+
+/// The events that can interrupt a wait.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Interrupts {
+    Nothing,
+    /// A signal handler that was installed without `SA_RESTART`.
+    ByDecisive,
+    /// Any signal handler.
+    ByAny,
+}
+
+/// Blocks the calling thread until `ready` returns a value, or until `limit` has passed on the process's clock; then it
+/// returns `None`. `ready` is called again after each wake. When it returns `None`, it must have registered a waiter.
+pub(super) fn until<T>(
+    me: &Thread,
+    why: &'static str,
+    limit: Option<Duration>,
+    ready: impl FnMut(&Thread) -> Option<T>,
+) -> Option<T> {
+    // No signal interrupts this wait, so there is no error.
+    interruptible(me, why, limit, Interrupts::Nothing, ready).ok().flatten()
+}
+
+/// Waits like [`until`], but a signal handler that runs on the thread can interrupt the wait.
+///
+/// # Errors
+/// EINTR when the wait was interrupted.
+pub(super) fn interruptible<T>(
+    me: &Thread,
+    why: &'static str,
+    limit: Option<Duration>,
+    interrupts: Interrupts,
+    mut ready: impl FnMut(&Thread) -> Option<T>,
+) -> Result<Option<T>, Errno> {
+    if let Some(value) = ready(me) {
+        return Ok(Some(value));
+    }
+    let handled = || me.signals.interruptions(interrupts == Interrupts::ByAny);
+    let before = handled();
+    let waker = limit.map(|_| current().waker(me.task()));
+    let mut late = pin!(limit.map(sleep));
+    loop {
+        if let (Some(late), Some(waker)) = (late.as_mut().as_pin_mut(), &waker)
+            && late.poll(&mut Context::from_waker(waker)).is_ready()
+        {
+            return Ok(None);
+        }
+        me.heard.set(false);
+        me.polling.take();
+        me.give_turn(why);
+        match ready(me) {
+            None if interrupts != Interrupts::Nothing && handled() != before => return Err(Errno(libc::EINTR)),
+            None => {}
+            found => return Ok(found),
+        }
+    }
+}
+
+/// The end of a wait, as a time of one of the process's clocks, in nanoseconds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Limit {
+    Monotonic(i64),
+    /// A calendar time. The wait becomes longer or shorter when the wall clock is stepped.
+    Wall(i64),
+}
+
+impl Limit {
+    /// Returns the limit that ends `span` from now.
+    pub(super) fn after(me: &Thread, span: Duration) -> Self {
+        Self::Monotonic(me.life.uptime_ns().saturating_add(i64::try_from(span.as_nanos()).unwrap_or(i64::MAX)))
+    }
+
+    fn left(self, me: &Thread) -> Duration {
+        let ns = match self {
+            Self::Monotonic(until) => until.saturating_sub(me.life.uptime_ns()),
+            Self::Wall(until) => until.saturating_sub(me.life.wall_ns()),
+        };
+        Duration::from_nanos(u64::try_from(ns).unwrap_or(0))
+    }
+}
+
+/// Blocks the calling thread like [`until`], with a limit on one of its clocks.
+pub(super) fn until_time<T>(
+    me: &Thread,
+    why: &'static str,
+    limit: Option<Limit>,
+    mut ready: impl FnMut(&Thread) -> Option<T>,
+) -> Option<T> {
+    let Some(limit) = limit else { return until(me, why, None, ready) };
+    loop {
+        let clock = me.life.clock_change();
+        if let Limit::Wall(_) = limit {
+            me.life.watch_clock(me.waiter());
+        }
+        // The inner value is missing if the clock was changed, so that the remaining time must be computed again.
+        let changed = |me: &Thread| (me.life.clock_change() != clock).then_some(None);
+        match until(me, why, Some(limit.left(me)), |me| ready(me).map(Some).or_else(|| changed(me))) {
+            Some(Some(value)) => return Some(value),
+            _ if limit.left(me).is_zero() => return None,
+            _ => {}
+        }
+    }
+}
+
+/// Blocks the calling thread until `attempt` returns a value. A nonblocking call tries only once.
+///
+/// # Errors
+/// EAGAIN when a nonblocking call finds nothing; EINTR when the wait was interrupted.
+pub(super) fn as_asked<T>(
+    me: &Thread,
+    why: &'static str,
+    how: How,
+    mut attempt: impl FnMut(&Thread) -> Option<T>,
+) -> Result<T, Errno> {
+    let got =
+        if how.nonblocking { attempt(me) } else { interruptible(me, why, None, Interrupts::ByDecisive, attempt)? };
+    got.ok_or(Errno(libc::EAGAIN))
+}
+
+/// Blocks the calling thread for `ns` nanoseconds.
+pub(super) fn sleep_ns(ns: u64, call: &'static str) {
+    block_on(call, sleep(Duration::from_nanos(ns)));
+}
+
+/// Under a random schedule, one of this many calls lets other threads of the process run first.
+const PREEMPTED: u64 = 4;
+
+/// Preemption point at a call that does not wait; the schedule decides whether other threads of the process run first.
+/// The thread does not yield when no other one is ready, since only it can make another one ready at this instant.
+#[inline]
+pub(super) fn interleave(me: &Thread) {
+    busy::pay_for_calls(me);
+    if me.life.is_threaded() {
+        may_interleave(me);
+    }
+}
+
+#[inline(never)]
+fn may_interleave(me: &Thread) {
+    let schedule = current().world.borrow().config().schedule;
+    if yields(me, schedule) && others_are_ready(me) {
+        yield_now(me);
+    }
+}
+
+/// Returns whether another thread of the process can run at this instant.
+pub(super) fn others_are_ready(me: &Thread) -> bool {
+    let world = current().world.borrow();
+    world.core.tasks.any_queued(world.processes.get(me.life.process).tasks)
+}
+
+/// Returns whether the schedule lets other threads of the process run first.
+fn yields(me: &Thread, schedule: Schedule) -> bool {
+    match schedule {
+        Schedule::Fifo => false,
+        Schedule::Random => me.draw().is_multiple_of(PREEMPTED),
+        // By priority: the thread with the highest priority continues.
+        Schedule::Pct(_) => true,
+    }
+}
+
+/// One of this many calls that send a packet within the process suspends the sender, so that the receiver can react
+/// before the sender's next step.
+const SUSPENDED: u64 = 8;
+/// Duration of that suspension: longer than a packet takes on the loopback.
+const REACTION: Duration = Duration::from_micros(50);
+
+/// Preemption point at the end of a call: if the call has made another thread ready, the schedule decides whether that
+/// thread runs before the caller's next step.
+#[inline]
+pub(super) fn let_woken_run(me: &Thread) {
+    if me.life.is_threaded() {
+        may_let_woken_run(me);
+    }
+}
+
+#[inline(never)]
+fn may_let_woken_run(me: &Thread) {
+    let mut world = current().world.borrow_mut();
+    let schedule = world.config().schedule;
+    match world.core.tasks.take_stirred() {
+        Stirred::Nothing => {}
+        Stirred::Now => {
+            drop(world);
+            if others_are_ready(me) && yields(me, schedule) {
+                yield_now(me);
+            }
+        }
+        Stirred::Soon => {
+            drop(world);
+            if schedule != Schedule::Fifo && me.draw().is_multiple_of(SUSPENDED) {
+                block_on("its next turn", sleep(REACTION));
+            }
+        }
+    }
+}
+
+/// Returns whether a wait on a condition or a futex must return early, although nothing has woken the thread: a
+/// spurious wake-up. Other threads have run meanwhile.
+pub(super) fn wakes_early(me: &Thread) -> bool {
+    let early = tumult_runtime::runtime::with(|w| {
+        let by = (me.life.process, &*w.processes.get(me.life.process).name);
+        w.config().schedule != Schedule::Fifo && w.sites.wakes_early(by)
+    });
+    if early {
+        tumult_runtime::runtime::with(|w| w.point(EARLY_WAKE));
+        yield_now(me);
+    }
+    early
+}
+
+/// Yields; the thread is ready again immediately, in an order that the schedule decides.
+pub(super) fn yield_now(me: &Thread) {
+    tumult_runtime::runtime::with(|w| w.core.wake(me.waiter()));
+    me.give_turn("its next turn");
+}
+
+/// Wakes all `waiters`.
+pub(super) fn wake_all(waiters: Vec<Waiter>) {
+    tumult_runtime::runtime::with(|w| waiters.into_iter().for_each(|waiter| w.core.wake(waiter)));
+}

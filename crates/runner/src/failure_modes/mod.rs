@@ -1,0 +1,57 @@
+//! Failure modes: one scenario that becomes three tests.
+//!
+//! `repro` runs without the guard. It requires that each named invariant is violated by some seed, that no other
+//! invariant is violated, and that every seed runs to its end. `prevent` runs with the guard. It requires that no seed
+//! in which the trigger took effect violates an invariant, and that some of the same seeds do without the guard.
+//! `recover` requires that the declared action restores correctness after its own trigger, and that without the action
+//! some seed has new violations. A seed in which the trigger had no effect *must never* count as prevented.
+
+mod drive;
+mod once;
+mod registry;
+mod rules;
+mod unwritten;
+
+use crate::search::TestDecl;
+use tumult_scenario::experiments::Experiment;
+use tumult_scenario::invariant::InvariantInfo;
+
+#[doc(hidden)]
+pub use registry::{FAILURE_MODES, INVARIANTS};
+pub use registry::{failure_modes, invariants};
+
+pub use once::{Once, Part, journal, once};
+pub use unwritten::{INV_000, UNWRITTEN};
+
+#[doc(hidden)]
+pub use drive::{prevent, recover, repro, run_experiment, run_test};
+
+/// A failure mode of a catalogue. The attribute `#[failure_mode]` creates it.
+#[derive(Debug)]
+pub struct FailureMode {
+    /// The ID, such as `FM_001`.
+    pub id: &'static str,
+    /// The first line of the scenario's documentation.
+    pub title: &'static str,
+    /// The name of the scenario function.
+    pub name: &'static str,
+    /// The invariants that the scenario violates without its guard.
+    pub violates: &'static [&'static InvariantInfo],
+    /// The number of seeds that each test runs.
+    pub seeds: u64,
+    /// Whether the failure mode has a recover test.
+    pub recover: bool,
+    /// The contents of its spec.md.
+    pub spec: &'static str,
+    /// The source location of the declaration.
+    pub decl: TestDecl,
+    /// The scenario function.
+    pub scenario: fn(&mut Experiment<'_>),
+}
+
+impl FailureMode {
+    /// Returns the name of the module that contains its tests, such as `fm_001`.
+    pub fn module(&self) -> String {
+        self.id.to_lowercase()
+    }
+}

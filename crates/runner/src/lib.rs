@@ -1,0 +1,7 @@
+//! Runs a test with many seeds, and shrinks, explains and reports its failures.
+//!
+//! This crate is a part of [tumult-sim](https://docs.rs/tumult-sim), and has no stable interface of its own.
+
+pub mod failure_modes;
+mod report;
+pub mod search;

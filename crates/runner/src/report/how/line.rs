@@ -1,0 +1,151 @@
+//! The lines that explain how a failure came about.
+
+use super::super::Scene;
+use super::super::packet::Packet;
+use super::super::words::payload;
+use super::{POWER_LOST, SYNC, WRITE};
+use tumult_base::Time;
+use tumult_kernel::trace::Kind;
+use tumult_runtime::net::Drop;
+
+/// Longer texts do not widen their column.
+const COLUMN_MAX: usize = 60;
+
+/// One line: the event, its outcome, and the source location.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Line {
+    pub(super) at: Time,
+    pub(super) event: usize,
+    pub(super) what: String,
+    pub(super) outcome: String,
+    pub(super) site: String,
+    /// Number of omitted similar lines.
+    pub(super) more: usize,
+}
+
+impl Line {
+    /// Returns whether both lines differ only in their time, in binary data, or in the data of messages that were lost in
+    /// the same way.
+    pub(super) fn is_like(&self, other: &Self) -> bool {
+        (self.subject(), &self.outcome, &self.site) == (other.subject(), &other.outcome, &other.site)
+    }
+
+    /// Returns the description without the data that do not distinguish this line from similar ones.
+    fn subject(&self) -> &str {
+        // Two spaces separate a message from the names of its sender and receiver.
+        match self.what.split_once("  ") {
+            Some((ends, _)) if ends.contains(" -> ") && !self.outcome.starts_with("arrives") => ends,
+            _ if self.what.contains('"') => &self.what,
+            _ => self.what.split(" bytes ").next().unwrap_or_default(),
+        }
+    }
+}
+
+/// Shortens the message of a failure, which the report has already shown in full.
+fn cut(text: &str) -> String {
+    let mut left = text.chars();
+    let text: String = left.by_ref().take(COLUMN_MAX).collect();
+    if left.next().is_some() { text + "…" } else { text }
+}
+
+/// Formats the lines as text in columns.
+pub(super) fn render(lines: &[Line]) -> Vec<String> {
+    let width = |column: fn(&Line) -> &str| {
+        let lengths = lines.iter().map(|line| column(line).chars().count());
+        lengths.filter(|len| *len <= COLUMN_MAX).max().unwrap_or(0)
+    };
+    let (what, outcome) = (width(|line| &line.what), width(|line| &line.outcome));
+    let text = |line: &Line| {
+        let more = if line.more > 0 { format!("   … {} more", line.more) } else { String::new() };
+        let time = line.at.to_string();
+        let text = format!("{time:>12}  {:<what$}  {:<outcome$}  {}", line.what, line.outcome, line.site);
+        format!("{}{more}", text.trim_end())
+    };
+    lines.iter().map(text).collect()
+}
+
+impl Scene<'_> {
+    /// Describes an event.
+    pub(super) fn event_line(&self, event: usize) -> Line {
+        let r = self.recording.get(event).expect("the index is within the recording");
+        let by = self.fault_of(event).map(|fault| self.fault_name(fault));
+        let by_fault = by.as_ref().map_or_else(String::new, |fault| format!("by {fault}"));
+        let site = self.recording.site(event).map_or_else(String::new, ToString::to_string);
+        let line = Line { at: r.at, event, what: String::new(), outcome: by_fault, site, more: 0 };
+        match r.kind {
+            Kind::Deliver | Kind::Drop => self.message(&line, by),
+            Kind::Violation | Kind::Panic => {
+                let text = String::from_utf8_lossy(r.bytes);
+                let what = cut(text.lines().next().unwrap_or_default());
+                let failed = if r.kind == Kind::Violation { "** violation **" } else { "** panic **" };
+                let what = if r.kind == Kind::Panic { format!("{} {what}", self.name(r.a_high())) } else { what };
+                Line { what, outcome: failed.into(), ..line }
+            }
+            Kind::Fault => {
+                let text = String::from_utf8_lossy(r.bytes);
+                let (id, what) = text.split_once(' ').unwrap_or((&text, ""));
+                Line { what: what.to_owned(), outcome: format!("by {id}"), ..line }
+            }
+            Kind::Disk if r.b >> 63 == 0 => {
+                let (who, what) = self.words(event, &r);
+                let outcome =
+                    if self.was_lost(event) { "not synced before the power loss".into() } else { line.outcome };
+                Line { what: format!("{who} {what}"), outcome, ..line }
+            }
+            _ => {
+                let (who, what) = self.words(event, &r);
+                let outcome = match self.recording.explanation(event) {
+                    Some(more) if line.outcome.is_empty() => more.to_owned(),
+                    Some(more) => format!("{}: {more}", line.outcome),
+                    None => line.outcome,
+                };
+                Line { what: format!("{who} {what}").trim_start().to_owned(), outcome, ..line }
+            }
+        }
+    }
+
+    /// Describes a message, from its send to its arrival or loss.
+    fn message(&self, line: &Line, by: Option<String>) -> Line {
+        let r = self.recording.get(line.event).expect("the index is within the recording");
+        let sent = self.recording.cause(line.event).and_then(|n| Some((n, self.recording.get(n)?)));
+        let sent = sent.filter(|(_, sent)| sent.kind == Kind::Send);
+        let at = sent.as_ref().map_or(r.at, |(_, sent)| sent.at);
+        let contents = Packet::of(self.recording, line.event).map_or_else(|| payload(r.bytes), Packet::words);
+        let from = match sent.and_then(|(n, _)| self.sender(n)) {
+            Some(task) => format!("{} `{task}`", self.name(r.a_high())),
+            None => self.name(r.a_high()).to_owned(),
+        };
+        let what = format!("{from} -> {}  {contents}", self.name(r.a_low()));
+        let late = sent.and_then(|(n, _)| self.fault_of(n)).map(|fault| self.fault_name(fault));
+        let outcome = match (r.kind, by, late) {
+            (Kind::Drop, Some(fault), _) => format!("dropped by {fault}"),
+            (Kind::Drop, ..) => Drop::from_word(r.packet().0).map_or("dropped", Drop::reason).to_owned(),
+            (_, Some(fault), _) => format!("arrives {}, delayed by {fault}", r.at),
+            (_, _, Some(fault)) => format!("arrives {}, affected by {fault}", r.at),
+            _ => format!("arrives {}", r.at),
+        };
+        let site = sent.and_then(|(n, _)| self.recording.site(n)).map_or_else(String::new, ToString::to_string);
+        Line { at, what, outcome, site, event: line.event, more: 0 }
+    }
+
+    /// Returns the name of the task that sent a message, unless it is a generic name such as `main`.
+    fn sender(&self, sent: usize) -> Option<&str> {
+        let poll = self.recording.cause(sent).and_then(|n| self.recording.get(n)).filter(|r| r.kind == Kind::Poll)?;
+        let (name, _) = self.recording.task(sent, poll.a_low())?;
+        (!["main", "task", "tokio", "thread"].contains(&name)).then_some(name)
+    }
+
+    /// Returns whether the data of a disk write was lost: the next relevant event of this disk was a power loss and not
+    /// a sync.
+    fn was_lost(&self, event: usize) -> bool {
+        let Some(write) = self.recording.get(event).filter(|r| r.a_low() == WRITE) else { return false };
+        let after = (event + 1..self.recording.len()).filter_map(|n| self.recording.get(n));
+        let mut same = after.filter(|r| r.a_high() == write.a_high());
+        same.find_map(|r| match r.kind {
+            Kind::Disk if r.a_low() == SYNC && r.b >> 63 == 0 => Some(false),
+            Kind::Process if r.b as u32 == POWER_LOST => Some(true),
+            _ => None,
+        })
+        .unwrap_or(false)
+    }
+}

@@ -1,0 +1,238 @@
+//! Finds the events that led to a failure, the closest first.
+//!
+//! The search goes from the failure back through its causes. Its distance measures relevance to a reader: a message
+//! costs one step, and causes without new information, such as the poll in which a message was sent, cost nothing. Two
+//! relations are not recorded as causes, but are followed too: other output and writes of the same poll, and the
+//! earlier updates of the observed state that violated an invariant.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
+
+use super::super::packet::Packet;
+use super::{POWER_LOST, SYNC, WRITE};
+use tumult_kernel::trace::{Effects, Kind, Record, Recording};
+use tumult_runtime::net::Drop;
+
+/// Extra distance of the previous update of an observed state. It equals two messages, so that the causes of an update
+/// come before the previous update.
+const FORMER_UPDATE: u32 = 2;
+/// Distance of earlier messages that a process may have remembered.
+const MEMORY: u32 = 4;
+/// If no more events than this are found, earlier messages to the process are considered too.
+const FEW: usize = 4;
+/// Number of earlier messages that are considered for each process, and number of these processes.
+const REMEMBERED: usize = 3;
+/// Maximum number of unsynced writes that are reported for a power loss.
+const UNSYNCED_MAX: usize = 3;
+/// Maximum number of visited events. A slice is read by people, so more would not help.
+const VISITED_MAX: usize = 20_000;
+
+/// The events that led to a failure.
+#[derive(Debug)]
+pub(super) struct Slice<'a> {
+    recording: &'a Recording,
+    effects: Effects,
+    /// Index of the failure. Later events are ignored.
+    end: usize,
+    /// The meaningful events that were found, with their distance.
+    pub(super) meaningful: Vec<(u32, usize)>,
+    seen: BTreeSet<usize>,
+    queue: BinaryHeap<Reverse<(u32, Reverse<usize>)>>,
+    /// The updates of each observed state, in order.
+    updates: BTreeMap<u32, Vec<usize>>,
+}
+
+impl<'a> Slice<'a> {
+    /// Searches back from the events `roots`, until `wanted` meaningful events are found.
+    pub(super) fn of(recording: &'a Recording, roots: &[usize], wanted: usize) -> Self {
+        let mut updates: BTreeMap<u32, Vec<usize>> = BTreeMap::new();
+        for (n, r) in recording.iter().enumerate().filter(|(_, r)| r.kind == Kind::Observe) {
+            updates.entry(r.a_high()).or_default().push(n);
+        }
+        let end = roots.iter().copied().max().unwrap_or(0);
+        let (meaningful, seen, queue) = (vec![], BTreeSet::new(), BinaryHeap::new());
+        let mut slice = Self { recording, effects: recording.effects(), end, meaningful, seen, queue, updates };
+        for root in roots {
+            slice.reach(0, *root);
+        }
+        slice.walk(wanted);
+        slice
+    }
+
+    /// Returns whether an event belongs to the slice.
+    pub(super) fn has(&self, event: usize) -> bool {
+        self.seen.contains(&event)
+    }
+
+    /// Returns the direct effects of an event, up to the failure.
+    pub(super) fn effects(&self, event: usize) -> impl Iterator<Item = usize> {
+        self.effects.of(event).filter(|e| *e <= self.end)
+    }
+
+    fn get(&self, event: usize) -> Record<'a> {
+        self.recording.get(event).expect("the index is within the recording")
+    }
+
+    fn reach(&mut self, distance: u32, event: usize) {
+        if event <= self.end && !self.seen.contains(&event) {
+            self.queue.push(Reverse((distance, Reverse(event))));
+        }
+    }
+
+    fn walk(&mut self, wanted: usize) {
+        let mut remembering = BTreeSet::new();
+        loop {
+            while let Some(Reverse((distance, Reverse(event)))) = self.queue.pop() {
+                if !self.seen.insert(event) {
+                    continue;
+                }
+                if is_meaningful(self.recording, event) {
+                    self.meaningful.push((distance, event));
+                }
+                if self.meaningful.len() >= wanted || self.seen.len() >= VISITED_MAX {
+                    return;
+                }
+                self.visit(distance, event);
+            }
+            if self.meaningful.len() > FEW || !self.remember(&mut remembering) {
+                return;
+            }
+        }
+    }
+
+    fn visit(&mut self, distance: u32, event: usize) {
+        let r = self.get(event);
+        for (n, cause) in self.recording.causes(event).enumerate() {
+            // A delivery costs one step. Causes after the first are less likely to matter, so they cost one more.
+            let step = u32::from(r.kind == Kind::Deliver) + u32::from(n > 0);
+            self.reach(distance + step, cause);
+        }
+        match r.kind {
+            Kind::Poll => {
+                let besides: Vec<usize> = self.effects(event).filter_map(|e| self.besides(e)).collect();
+                for e in besides {
+                    self.reach(distance + 1, e);
+                }
+            }
+            Kind::Observe => {
+                let updates = &self.updates[&r.a_high()];
+                let before = updates[..updates.partition_point(|u| *u < event)].last().copied();
+                if let Some(u) = before {
+                    self.reach(distance + FORMER_UPDATE, u);
+                }
+            }
+            Kind::Process => {
+                if r.b as u32 == POWER_LOST {
+                    let lost = self.not_synced(event);
+                    for write in lost {
+                        self.reach(distance + 1, write);
+                    }
+                }
+                // A process starts again because its previous incarnation ended.
+                self.reach_former_change(distance + 1, event, r.a_high());
+            }
+            // The receiver may have ended.
+            Kind::Drop if r.packet().0 == Drop::NoListener as u64 => {
+                self.reach_former_change(distance + 1, event, r.a_low());
+            }
+            _ => {}
+        }
+    }
+
+    /// Reaches the last change of a process before an event.
+    fn reach_former_change(&mut self, distance: u32, event: usize, process: u32) {
+        let is_change = |n: &usize| {
+            let before = self.get(*n);
+            before.kind == Kind::Process && before.a_high() == process
+        };
+        if let Some(change) = (0..event).rev().find(is_change) {
+            self.reach(distance, change);
+        }
+    }
+
+    /// Returns the last writes of a process that were not synced at its power loss.
+    fn not_synced(&self, power_lost: usize) -> Vec<usize> {
+        let process = self.get(power_lost).a_high();
+        let disk = (0..power_lost).rev().map(|n| (n, self.get(n))).filter(|(_, r)| {
+            let ends_its_life = r.kind == Kind::Process && r.b as u32 == POWER_LOST;
+            r.a_high() == process && (r.kind == Kind::Disk || ends_its_life)
+        });
+        let done = |r: &Record<'_>, what: u32| r.kind == Kind::Disk && r.a_low() == what && r.b >> 63 == 0;
+        let since = disk.take_while(|(_, r)| r.kind == Kind::Disk && !done(r, SYNC));
+        since.filter(|(_, r)| done(r, WRITE)).map(|(n, _)| n).take(UNSYNCED_MAX).collect()
+    }
+
+    /// Returns an effect of a poll if it belongs to the explanation: output, writes, state updates, messages that were
+    /// lost, and closed connections.
+    fn besides(&self, event: usize) -> Option<usize> {
+        match self.get(event).kind {
+            Kind::Note | Kind::Output | Kind::Point | Kind::Site | Kind::Observe | Kind::Panic => Some(event),
+            Kind::Disk => is_meaningful(self.recording, event).then_some(event),
+            Kind::Send if Packet::of(self.recording, event).is_some_and(Packet::closes) => {
+                self.effects(event).find(|e| matches!(self.get(*e).kind, Kind::Deliver | Kind::Drop))
+            }
+            Kind::Send => self.effects(event).find(|e| self.get(*e).kind == Kind::Drop),
+            _ => None,
+        }
+    }
+
+    /// Adds earlier messages to the closest process, which it may have remembered. Returns false if there is no further
+    /// process.
+    fn remember(&mut self, done: &mut BTreeSet<u32>) -> bool {
+        let poll = |r: &Record<'_>| r.kind == Kind::Poll && !done.contains(&r.a_high());
+        let Some(last) = self.seen.iter().rev().copied().find(|n| poll(&self.get(*n))) else { return false };
+        let process = self.get(last).a_high();
+        if done.len() >= REMEMBERED {
+            return false;
+        }
+        done.insert(process);
+        let meaningful = |n: &usize| {
+            let r = self.get(*n);
+            r.kind == Kind::Poll
+                && r.a_high() == process
+                && !self.seen.contains(n)
+                && self.recording.causes(*n).any(|c| {
+                    let cause = self.get(c);
+                    cause.kind == Kind::Deliver && cause.a_high() != cause.a_low()
+                })
+        };
+        let before: Vec<usize> = (0..last).rev().filter(meaningful).take(REMEMBERED).collect();
+        for n in before {
+            self.reach(MEMORY, n);
+        }
+        true
+    }
+}
+
+/// Returns whether an event is meaningful to a reader. A message counts at its arrival or loss, not at its send.
+pub(super) fn is_meaningful(recording: &Recording, event: usize) -> bool {
+    /// Disk operations that change files or names, or make them durable: 3 sets the length of a file, 8 syncs a folder,
+    /// 9 renames, 10 removes, and 13 adds a name.
+    const CHANGES: [u32; 7] = [WRITE, 3, SYNC, 8, 9, 10, 13];
+    /// Making a folder that exists already, which programs do at each start.
+    const KNOWN_FOLDER: (u32, u32) = (6, 17);
+    let Some(r) = recording.get(event) else { return false };
+    match r.kind {
+        Kind::Deliver => {
+            r.a_high() != r.a_low() && Packet::of(recording, event).is_some_and(|p| p.has_data() || p.closes())
+        }
+        Kind::Drop => r.a_high() != r.a_low(),
+        Kind::Process => r.b as u32 != 0 || r.a_low() > 0,
+        Kind::Disk if r.b >> 63 == 1 => (r.a_low(), r.b as u32) != KNOWN_FOLDER,
+        Kind::Disk => CHANGES.contains(&r.a_low()),
+        Kind::Memory => r.a_low() >= 3,
+        Kind::Cpu => r.a_low() == 3,
+        Kind::Clock
+        | Kind::Point
+        | Kind::Observe
+        | Kind::Violation
+        | Kind::Panic
+        | Kind::Note
+        | Kind::Site
+        | Kind::Corrupt
+        | Kind::Limit
+        | Kind::Name
+        | Kind::Output => true,
+        _ => false,
+    }
+}

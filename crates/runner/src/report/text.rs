@@ -1,0 +1,196 @@
+//! The report of a failing seed as plain text, which a test prints.
+
+use std::fmt::Write as _;
+use std::time::Duration;
+
+use super::words::span;
+use tumult_base::{Seed, Time};
+use tumult_runtime::runtime::{Cause, Failure};
+
+/// The contents of a report. Empty parts are omitted.
+#[derive(Clone, Debug)]
+pub(crate) struct FailureText<'a> {
+    pub(crate) seed: Seed,
+    /// The number of the case, counted from 0, and the number of cases; `None` if the user asked for this seed.
+    pub(crate) case: Option<(u64, u64)>,
+    /// File and line of the token, if it is a pinned one.
+    pub(crate) pinned_at: Option<&'a str>,
+    /// The shard that found the failure, and the number of shards.
+    pub(crate) shard: Option<(u64, u64)>,
+    pub(crate) wall: Duration,
+    /// The sum over all runs of the search.
+    pub(crate) virtual_time: Duration,
+    pub(crate) failure: &'a Failure,
+    pub(crate) details: &'a Details,
+    /// Whether the faults stayed within the declared budget.
+    pub(crate) budget: &'a str,
+    /// The command that replays the run.
+    pub(crate) replay: &'a str,
+    /// The command that pins the run as a regression test.
+    pub(crate) pin: &'a str,
+    /// Warnings about a replay.
+    pub(crate) warnings: &'a [String],
+    /// Path of the report page.
+    pub(crate) open: &'a str,
+}
+
+/// The results of examining a failure. Lists have one line for each entry.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Details {
+    /// The actions of the simulation that a user may not expect.
+    pub(crate) hints: Vec<String>,
+    /// The faults and processes that the failure needs.
+    pub(crate) why: Vec<String>,
+    /// The faults of the plan, if it is unknown which of them are needed.
+    pub(crate) plan: Vec<String>,
+    /// The events that led to the failure.
+    pub(crate) how: Vec<String>,
+    /// The last events, if it is unknown how the failure came about.
+    pub(crate) last: Vec<String>,
+    /// The event after which the failure is inevitable.
+    pub(crate) turn: String,
+    /// The nearest run that passes, and its first difference.
+    pub(crate) near: Vec<String>,
+    /// Other failures of the search.
+    pub(crate) scope: String,
+    /// The sites that no run reached.
+    pub(crate) gaps: Vec<String>,
+    /// The result of replaying the failure.
+    pub(crate) sound: String,
+    /// The reason why `tracing` events are missing.
+    pub(crate) note: Option<String>,
+    /// The failure of the run whose lines are known. It also names the lines at which tasks wait.
+    pub(crate) located: Option<Failure>,
+}
+
+impl FailureText<'_> {
+    /// Returns the report, which ends with a line break.
+    pub(crate) fn render(&self) -> String {
+        let mut out = String::new();
+        let mut put = |label: &str, text: &str, indent: &str| {
+            for (i, line) in text.lines().enumerate() {
+                let (label, indent) = if i == 0 { (label, "") } else { ("", indent) };
+                let line = format!(" {label:<7} {indent}{line}");
+                writeln!(out, "{}", line.trim_end()).expect("writing to a String cannot fail");
+            }
+        };
+        put("FOUND", &self.found(), "");
+        put("WHAT", &self.what(), "  ");
+        put("HINT", &self.details.hints.join("\n"), "");
+        put("WHY", &self.details.why.join("\n"), "");
+        put("PLAN", &self.details.plan.join("\n"), "");
+        put("BUDGET", self.budget, "  ");
+        put("HOW", &self.details.how.join("\n"), "");
+        put("LAST", &self.details.last.join("\n"), "");
+        put("TURN", &self.details.turn, "  ");
+        put("NEAR", &self.details.near.join("\n"), "");
+        put("SCOPE", &self.details.scope, "  ");
+        put("GAPS", &self.details.gaps.join("\n"), "");
+        put("SOUND", &self.details.sound, "  ");
+        put("NOTE", &self.warnings.join("\n"), "");
+        put("REPLAY", self.replay, "");
+        put("PIN", self.pin, "");
+        put("OPEN", self.open, "");
+        out
+    }
+
+    fn found(&self) -> String {
+        let case = self.case.map_or_else(String::new, |(case, total)| format!(", case {} of {total}", case + 1));
+        let shard = self.shard.map_or_else(String::new, |(index, count)| format!(" (shard {index}/{count})"));
+        let pinned = self.pinned_at.map_or_else(String::new, |place| format!(", pinned in {place}"));
+        let (wall, virtual_time) = (span(self.wall), span(self.virtual_time));
+        format!("seed {}{pinned}{case}{shard}, after {wall} = {virtual_time} of virtual time", self.seed)
+    }
+
+    fn what(&self) -> String {
+        let waits = matches!(self.failure.cause, Cause::Deadlock { .. } | Cause::TimeLimit { .. });
+        match &self.failure.process {
+            Some(process) if !waits => format!("{}\nat {}, by {process}", self.failure, self.failure.at),
+            _ if self.failure.at == Time::ZERO => self.failure.to_string(),
+            _ => format!("{}\nat {}", self.failure, self.failure.at),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tumult_runtime::runtime::TaskRow;
+
+    static SOUND: std::sync::LazyLock<Details> = std::sync::LazyLock::new(|| Details {
+        sound: "replayed 3 times, trace 9f3c41d29f3c41d2 each time".into(),
+        ..Details::default()
+    });
+
+    fn violation() -> Failure {
+        Failure {
+            cause: Cause::Violation {
+                id: "INV_001",
+                title: "a job's effect is applied at most once",
+                what: "job-7 was applied 2 times".into(),
+                site: "src/queue.rs:88".into(),
+            },
+            at: Time::from_nanos(2_013_500_000),
+            process: Some("ledger".into()),
+        }
+    }
+
+    fn text(failure: &Failure) -> FailureText<'_> {
+        FailureText {
+            seed: Seed(0x5eed_1f3a),
+            case: Some((1411, 5000)),
+            pinned_at: None,
+            shard: None,
+            wall: Duration::from_millis(3_100),
+            virtual_time: Duration::from_secs(2460),
+            failure,
+            budget: "",
+            details: &SOUND,
+            replay: "TUMULT_REPLAY=tm1:AAEC cargo test -p kv -- --exact tests::at_most_once",
+            pin: "cargo tumult pin tm1:AAEC          (writes it to tumult-regressions/)",
+            warnings: &[],
+            open: "",
+        }
+    }
+
+    #[test]
+    fn full_report_is_rendered() {
+        let failure = violation();
+        let plan = ["f1 1.000s pause A 2 s   injected, met".to_owned()];
+        let last = ["      2.013s  A       -> ledger #4, 5 bytes \"job-7\"".to_owned(), "      2.0135s".to_owned()];
+        let warnings = ["the token was made by tumult 0.0.9, but this is 0.1.0: the run may differ".to_owned()];
+        let how = ["    2.000s  A -> ledger  5 bytes \"job-7\"  dropped by f1  src/lease.rs:51".to_owned()];
+        let text = FailureText {
+            shard: Some((2, 4)),
+            details: &Details { plan: plan.into(), how: how.into(), last: last.into(), ..SOUND.clone() },
+            warnings: &warnings,
+            open: "target/tumult/kv/tests-at_most_once/5eed1f3a/report.html",
+            ..text(&failure)
+        };
+        insta::assert_snapshot!(text.render());
+    }
+
+    #[test]
+    fn empty_parts_are_omitted() {
+        let failure = violation();
+        insta::assert_snapshot!(FailureText { case: None, pin: "", ..text(&failure) }.render());
+    }
+
+    #[test]
+    fn a_table_of_tasks_is_indented() {
+        let row = |process: &str, ready| TaskRow {
+            process: process.into(),
+            name: "main",
+            site: "src/lib.rs:10".into(),
+            wakes: 3,
+            ready,
+            thread: None,
+        };
+        let failure = Failure {
+            cause: Cause::Deadlock { tasks: vec![row("client", false), row("server", true)] },
+            at: Time::ZERO,
+            process: Some("client".into()),
+        };
+        insta::assert_snapshot!(text(&failure).render());
+    }
+}

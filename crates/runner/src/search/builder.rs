@@ -1,0 +1,299 @@
+//! [`Search`]: the public builder that configures and runs a search.
+
+use std::num::NonZeroUsize;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use super::artifacts;
+use super::environment::{Check, Environment};
+use super::exhaust::Bounds;
+use super::found::Found;
+use super::isolation::{Isolation, PATIENCE};
+use super::logs::Logs;
+use super::portfolio::Strategy;
+use super::regressions::Regressions;
+use super::seeds::{Cases, Shard};
+use super::subject::{Subject, TestDecl};
+use super::token::Token;
+use super::worker;
+use tumult_base::{Error, Seed};
+use tumult_kernel::task::Schedule;
+use tumult_kernel::trace::{LogFilter, TraceHash};
+use tumult_scenario::sim::{Sim, SimConfig};
+
+/// Number of seeds that a test tries by default.
+const SEEDS: u64 = 100;
+
+/// Default time limit for shrinking and explaining the first failing case of a test.
+const EXPLAIN: Duration = Duration::from_secs(20);
+
+/// The longest limit of real time: 100 years. A longer one would overflow when it is added to the current time.
+const LONGEST: Duration = Duration::from_secs(100 * 365 * 86_400);
+
+/// A search over many seeds, as `#[tumult_sim::test]` runs it. Use it in tools, and in tests that expect a failure.
+///
+/// The search ignores the `TUMULT_…` environment variables; only the settings made here apply.
+///
+/// ```
+/// use tumult_sim::{Sim, process, search::Search};
+///
+/// let found = Search::new("one in eight is zero").seeds(200).run(|sim: &mut Sim| {
+///     let process = sim.client("dice", || async { process::random_below(8) });
+///     assert_ne!(sim.run().output::<u64>(process), Some(&0));
+/// });
+/// let seed = found.seed().expect("no zero in 200 dice");
+/// assert!(found.report().unwrap().contains(&seed.to_string()));
+/// ```
+#[derive(Clone, Debug)]
+pub struct Search {
+    pub(super) subject: Subject,
+    pub(super) cases: Cases,
+    pub(super) jobs: usize,
+    pub(super) check: Check,
+    pub(super) time_budget: Option<Duration>,
+    pub(super) config: SimConfig,
+    /// Whether the standard test harness knows the test, so that a new process can run it.
+    pub(super) in_harness: bool,
+    /// Warnings about the token that is replayed.
+    pub(super) warnings: Vec<String>,
+    pub(super) replays: bool,
+    /// Trace hash of the run from which the token was made.
+    pub(super) expected: Option<TraceHash>,
+    pub(super) isolation: Isolation,
+    pub(super) patience: Duration,
+    /// Time limit for shrinking and explaining a failing case; `None` disables both.
+    pub(super) explains: Option<Duration>,
+    /// The same limit for the replay of a token, whose run was shrunk before.
+    pub(super) explains_replays: Option<Duration>,
+    pub(super) strategy: Strategy,
+    /// The bounds of an exhaustive search.
+    pub(super) bounds: Bounds,
+    /// Pinned runs, replayed before any seed; each with its file and line.
+    pub(super) pinned: Vec<(String, Token)>,
+    /// File and line of the token that is replayed, if it is a pinned one.
+    pub(super) pinned_at: Option<String>,
+    /// Folder for the report page of a failing case.
+    pub(super) folder: Option<PathBuf>,
+    pub(super) logs: Logs,
+}
+
+impl Search {
+    /// Creates a search with 100 seeds, derived from `name`, that uses all cores.
+    pub fn new(name: &str) -> Self {
+        Self::of(Subject::free(name))
+    }
+
+    fn of(subject: Subject) -> Self {
+        Self {
+            cases: Cases::Numbered { test: subject.id.clone(), total: SEEDS, shard: Shard::WHOLE },
+            subject,
+            jobs: std::thread::available_parallelism().map_or(1, NonZeroUsize::get),
+            check: Check::Light,
+            time_budget: None,
+            config: SimConfig::default(),
+            in_harness: false,
+            warnings: vec![],
+            replays: false,
+            expected: None,
+            isolation: Isolation::Auto,
+            patience: PATIENCE,
+            explains: None,
+            strategy: Strategy::Seeds,
+            bounds: Bounds::default(),
+            pinned: vec![],
+            pinned_at: None,
+            explains_replays: None,
+            folder: None,
+            logs: Logs::default(),
+        }
+    }
+
+    /// Creates the search for a test of the harness, configured by its declaration and the environment.
+    pub(crate) fn for_test(subject: Subject, decl: &TestDecl, env: &Environment) -> Result<Self, Error> {
+        let mut search = Self::of(subject);
+        search.in_harness = true;
+        search.folder = Some(artifacts::folder(&search.subject, env.out.as_deref()));
+        search.jobs = env.jobs.map_or(search.jobs, NonZeroUsize::get);
+        search.check = env.check.unwrap_or(if decl.checked { Check::All } else { env.usual_check });
+        search.time_budget = env.time_budget;
+        search.isolation = env.isolation.unwrap_or(if decl.isolated { Isolation::Process } else { Isolation::Auto });
+        search.patience = env.patience.unwrap_or(PATIENCE);
+        search = search.explain(env.explain.unwrap_or(EXPLAIN));
+        search.strategy = match env.strategy.or(decl.search.and_then(Strategy::named)) {
+            Some(Strategy::Portfolio) if env.seed.is_some() => Strategy::Seeds,
+            chosen => chosen.unwrap_or(Strategy::Seeds),
+        };
+        search.logs.traces.clone_from(&env.trace);
+        if let Some(filter) = &env.log {
+            search = search.log(filter.clone());
+        }
+        search.explains_replays = env.explain.filter(|budget| !budget.is_zero());
+        if env.seed.is_none() {
+            search.bounds = Bounds::of(decl)?;
+        }
+        if let Some(schedule) = decl.schedule {
+            search.config.schedule = schedule.parse()?;
+        }
+        let total = env.seeds.or(decl.seeds).unwrap_or(SEEDS);
+        search.cases = Cases::Numbered { test: search.subject.id.clone(), total, shard: env.shard };
+        if let Some(seed) = env.seed {
+            search = search.seed(seed);
+        }
+        match &env.replay {
+            Some(token) => search.replayed(token.clone()),
+            None if env.seed.is_some() || worker::is_worker() => Ok(search),
+            None => {
+                let subject = &search.subject;
+                let folder = Regressions::folder(&subject.manifest_dir, &subject.package, env.regressions.as_deref());
+                let pinned = Regressions::read(&folder, &subject.id)?;
+                Ok(search.guarded_by(pinned))
+            }
+        }
+    }
+
+    /// Sets the number of seeds to try.
+    ///
+    /// # Panics
+    /// Panics if `seeds` is 0.
+    #[track_caller]
+    pub fn seeds(mut self, seeds: u64) -> Self {
+        assert!(seeds > 0, "the number of seeds must not be 0");
+        self.cases = Cases::Numbered { test: self.subject.id.clone(), total: seeds, shard: Shard::WHOLE };
+        self
+    }
+
+    /// Runs only this seed.
+    pub fn seed(mut self, seed: impl Into<Seed>) -> Self {
+        self.cases = Cases::Given(vec![seed.into()]);
+        self
+    }
+
+    /// Sets the number of runs that execute in parallel.
+    ///
+    /// # Panics
+    /// Panics if `jobs` is 0.
+    #[track_caller]
+    pub fn jobs(mut self, jobs: usize) -> Self {
+        assert!(jobs > 0, "the number of jobs must not be 0");
+        self.jobs = jobs;
+        self
+    }
+
+    /// Sets the order in which ready tasks run.
+    pub fn schedule(mut self, schedule: Schedule) -> Self {
+        self.config.schedule = schedule;
+        self
+    }
+
+    /// Sets how many runs are repeated to check determinism. Only tests of the harness are repeated in a new process.
+    pub fn check(mut self, check: Check) -> Self {
+        self.check = check;
+        self
+    }
+
+    /// Sets whether each run has its own process. By default, only runs with unmodified programs do.
+    ///
+    /// Each of these processes starts the program again and executes it up to this search. So call `run` in the function
+    /// of a test or in `main`, on its thread, and make sure that the code before it does the same each time.
+    pub fn isolation(mut self, isolation: Isolation) -> Self {
+        self.isolation = isolation;
+        self
+    }
+
+    /// Sets the real time that a run in its own process may take before it counts as hung. Default: two minutes.
+    ///
+    /// # Panics
+    /// Panics if `patience` is 0.
+    #[track_caller]
+    pub fn patience(mut self, patience: Duration) -> Self {
+        assert!(!patience.is_zero(), "the patience of a search must not be 0");
+        self.patience = patience.clamp(Duration::from_millis(1), LONGEST);
+        self
+    }
+
+    /// Sets whether the search varies how each case is run (a portfolio) instead of running each seed as it is.
+    ///
+    /// In a portfolio, most cases inject faults more often than their profile says, some draw latencies from the ends
+    /// of their range, some schedule tasks by PCT, and some modify an earlier case that reached new behaviour. All
+    /// drawn values stay within the profiles. A failing case of a portfolio replays by its token; its seed alone makes
+    /// a different run.
+    pub fn portfolio(mut self, on: bool) -> Self {
+        self.strategy = if on { Strategy::Portfolio } else { Strategy::Seeds };
+        self
+    }
+
+    /// Lets each seed select how frequent drawn faults are: up to 16 times as frequent as their profile says, within
+    /// its budget. This part of the [portfolio](Self::portfolio) is the default of `#[tumult_sim::test]`.
+    pub fn varied_rates(mut self) -> Self {
+        self.strategy = Strategy::Rates;
+        self
+    }
+
+    /// Shrinks and explains the first failing case, for at most `budget` of real time.
+    ///
+    /// The report then states which faults, processes and operations the failure needs, at which event it became
+    /// inevitable, and what else fails. Tests of the harness do this for 20 s unless `TUMULT_EXPLAIN` says otherwise; a
+    /// search in code does it only if this method is called.
+    pub fn explain(mut self, budget: Duration) -> Self {
+        self.explains = (!budget.is_zero()).then_some(budget.min(LONGEST));
+        self
+    }
+
+    /// Writes the report of a failing case below `folder` as a page for a browser; see [`Found::page`]. Tests of the
+    /// harness always write it.
+    pub fn out(mut self, folder: impl AsRef<Path>) -> Self {
+        self.folder = Some(artifacts::folder(&self.subject, Some(folder.as_ref())));
+        self
+    }
+
+    /// Prints the `tracing` events of the code under test that match `filter` to standard error, after the run has
+    /// ended.
+    ///
+    /// A search of one seed or token prints that run; a search of many seeds prints the failing run that it reports.
+    /// Each line has the virtual time, the seed and the process. Reports always contain these events: those that match
+    /// this filter or, without one, those from level `info` up.
+    pub fn log(mut self, filter: LogFilter) -> Self {
+        self.logs = Logs { filter, prints: true, ..self.logs };
+        self
+    }
+
+    /// Disables the determinism check and the pinned runs, for seeds that another search has already checked.
+    pub(crate) fn unchecked(self) -> Self {
+        Self { pinned: vec![], ..self }.check(Check::Off)
+    }
+
+    /// Starts no further seed after `budget` of real time.
+    pub fn time_budget(mut self, budget: Duration) -> Self {
+        self.time_budget = Some(budget.min(LONGEST));
+        self
+    }
+
+    /// Runs only the run that `token` identifies.
+    ///
+    /// # Errors
+    /// Returns an error if the token is damaged, has another format, or belongs to a test other than this search's
+    /// name.
+    pub fn replay(self, token: &str) -> Result<Self, Error> {
+        self.replayed(token.parse()?)
+    }
+
+    pub(super) fn replayed(mut self, token: Token) -> Result<Self, Error> {
+        let token = token.for_test(&self.subject.id)?;
+        self.warnings = token.warnings();
+        self.config = token.settings(&self.config)?;
+        self.expected = token.trace;
+        self.bounds = Bounds::default();
+        self.strategy = Strategy::Seeds;
+        self.replays = true;
+        Ok(self.seed(token.seed))
+    }
+
+    /// Runs the search with `test` as the function under test.
+    ///
+    /// # Panics
+    /// Panics if no thread can be started for a run.
+    #[track_caller]
+    pub fn run(&self, test: impl Fn(&mut Sim) + Sync) -> Found {
+        self.hunt(&test)
+    }
+}

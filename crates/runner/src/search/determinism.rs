@@ -1,0 +1,141 @@
+//! Checks that a seed makes the same run again: in the same process, with other addresses, and in a new process.
+
+use std::time::Duration;
+
+use super::culprit::{Circumstance, Parting, unseen};
+use super::padding::Padding;
+use super::runner::Runner;
+use super::subject::Subject;
+use super::worker::{Order, Worker, is_killed_from_outside};
+use crate::report::Scene;
+use tumult_base::{Error, Kind};
+use tumult_interpose::fork::SLOWDOWN_MAX;
+use tumult_kernel::trace::TraceHash;
+use tumult_runtime::runtime::{Cause, Failure};
+use tumult_scenario::sim::{RunOutcome, SimConfig};
+
+/// Number of attempts to reproduce a difference with both runs recorded.
+const TRIES: u64 = 4;
+/// Minimum time limit for a new process, even if the runs are short: a large binary starts slowly under load.
+const PATIENCE: Duration = Duration::from_secs(60);
+
+/// Repeats runs and compares them.
+#[derive(Debug)]
+pub(super) struct Judge<'a> {
+    pub(super) runner: &'a Runner<'a>,
+    pub(super) subject: &'a Subject,
+    /// Whether the test can run in a new process, which requires that the standard harness knows it.
+    pub(super) new_process: bool,
+    /// Time that the seeds took in this process.
+    pub(super) took: Duration,
+}
+
+impl Judge<'_> {
+    /// Repeats the runs, in this process and in a new one. Returns the index of the first run that differs and the
+    /// cause.
+    ///
+    /// # Errors
+    /// Returns an error if the new process failed.
+    pub(super) fn differs(&self, runs: &[(SimConfig, TraceHash)]) -> Result<Option<(usize, Cause)>, Error> {
+        for (n, (config, before)) in runs.iter().enumerate() {
+            let again = self.runner.run_as(config, false, Padding::number(n as u64 + 1));
+            if let Some(Cause::Setup { message }) = again.failure.as_ref().map(|f| &f.cause) {
+                return Err(Error::new(Kind::Io, message.clone()));
+            }
+            if again.trace != *before {
+                let cause = again.failure.as_ref().and_then(interruption);
+                return Ok(Some((n, cause.unwrap_or_else(|| self.parted_here(config, *before, again.trace)))));
+            }
+        }
+        if self.new_process { self.differs_in_new_process(runs) } else { Ok(None) }
+    }
+
+    /// Repeats the runs in a new process.
+    ///
+    /// # Errors
+    /// Returns an error if the new process failed.
+    pub(super) fn differs_in_new_process(
+        &self,
+        runs: &[(SimConfig, TraceHash)],
+    ) -> Result<Option<(usize, Cause)>, Error> {
+        let there = self.elsewhere(runs.iter().map(|run| &run.0), false)?;
+        for (n, ((config, before), there)) in runs.iter().zip(there).enumerate() {
+            if there.trace != *before {
+                let cause = there.failure.as_ref().and_then(interruption);
+                return Ok(Some((n, cause.map_or_else(|| self.parted_there(config, *before, there.trace), Ok)?)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Makes runs in a new process. Recorded runs also get another heap layout.
+    fn elsewhere<'a>(
+        &self,
+        configs: impl Iterator<Item = &'a SimConfig>,
+        record: bool,
+    ) -> Result<Vec<RunOutcome>, Error> {
+        let failed = |why: String| {
+            let path = &self.subject.path;
+            let message = format!("run {path} again in a new process: {why}; TUMULT_CHECK=off disables this check");
+            Error::new(Kind::Io, message)
+        };
+        let isolator = &self.runner.isolator;
+        let isolated = isolator.is_on().then_some(isolator.patience);
+        // The new process runs one job beside other work, so it gets many times the time that all runs took here.
+        let patience =
+            (PATIENCE + self.took * 50).saturating_add(isolated.unwrap_or_default().saturating_mul(SLOWDOWN_MAX));
+        let padding = if record { Padding::number(1) } else { Padding::NONE };
+        let mut worker = Worker::start(&isolator.place, isolated.is_some()).map_err(failed)?;
+        let run = |config| {
+            let order = Order::new(config, record, padding, isolated);
+            worker.ask(&order, patience).map_err(failed)
+        };
+        configs.map(run).collect()
+    }
+
+    /// Explains why two runs in this process differ.
+    pub(super) fn parted_here(&self, config: &SimConfig, one: TraceHash, other: TraceHash) -> Cause {
+        let found = (1..=TRIES).find_map(|n| {
+            let a = self.runner.run_as(config, true, Padding::NONE);
+            let b = self.runner.run_as(config, true, Padding::number(n));
+            Parting::of(scene(&a)?, scene(&b)?)
+        });
+        let why = found.map_or_else(|| unseen(Circumstance::Again), |p| p.text(Circumstance::Again));
+        let seed = config.seed;
+        let what = format!("seed {seed} ran twice with different results: trace {one} and trace {other}\n{why}");
+        Cause::Nondeterminism { what }
+    }
+
+    /// Explains why a run in this process differs from one in a new process.
+    fn parted_there(&self, config: &SimConfig, here: TraceHash, there: TraceHash) -> Result<Cause, Error> {
+        let ours = self.runner.run_as(config, true, Padding::NONE);
+        let theirs = self.elsewhere(std::iter::once(config), true)?.pop();
+        let found = theirs.and_then(|theirs| Parting::of(scene(&ours)?, scene(&theirs)?));
+        let why = found.map_or_else(|| unseen(Circumstance::NewProcess), |p| p.text(Circumstance::NewProcess));
+        let seed = config.seed;
+        let what = format!(
+            "seed {seed} ran here and in a new process with different results: trace {here} and trace {there}\n{why}"
+        );
+        Ok(Cause::Nondeterminism { what })
+    }
+}
+
+/// Returns the cause to report for a failure that another run of the same seed did not have, unless the program is to
+/// blame for the difference.
+pub(super) fn interruption(failure: &Failure) -> Option<Cause> {
+    match &failure.cause {
+        Cause::Hung { .. } => Some(failure.cause.clone()),
+        Cause::Crashed { how, .. } if is_killed_from_outside(how) => Some(Cause::Simulator {
+            what: format!(
+                "the run's process {how}, but not in another run of the same seed; unless the machine has run out of \
+                 memory or another program has sent the signal, please report this"
+            ),
+        }),
+        _ => None,
+    }
+}
+
+fn scene(outcome: &RunOutcome) -> Option<Scene<'_>> {
+    let recording = outcome.recording.as_ref()?;
+    Some(Scene { recording, names: &outcome.process_names })
+}

@@ -1,0 +1,367 @@
+//! Turns a failing seed into a report: records the run, shrinks it, explains it and replays it.
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use super::artifacts;
+use super::determinism::{Judge, interruption};
+use super::explain::{Near, Other, Scope, explain, scope};
+use super::found::Failed;
+use super::logs::Logs;
+use super::padding::Padding;
+use super::portfolio::Portfolio;
+use super::seeds::Cases;
+use super::shrink::{as_it_is, shrink};
+use super::subject::Subject;
+use super::token::Token;
+use crate::report::{Details, FailureText, Scene};
+use tumult_base::Seed;
+use tumult_kernel::trace::TraceHash;
+use tumult_runtime::runtime::{Cause, Failure};
+use tumult_scenario::fault::{Outcome, Style};
+use tumult_scenario::invariant::{Catalogue, Coverage, Gap};
+use tumult_scenario::sim::{Manner, RunOutcome, SimConfig, Sites};
+
+/// Number of events before the failure that a report shows.
+const LAST: usize = 12;
+
+/// Maximum number of unreached sites that a report lists.
+const GAPS: usize = 5;
+
+/// Up to this many faults that never became due are listed one by one.
+const NEVER_DUE: usize = 3;
+
+/// Describes the faults of a plan and their outcomes. Workloads may declare many faults that wait for a point in the
+/// code. To keep the few injected faults visible, the others are only counted when there are many.
+fn describe_faults(faults: &[Outcome]) -> Vec<String> {
+    let due = |f: &&Outcome| f.injected_at.is_some() || f.skipped.is_some();
+    let never = faults.iter().filter(|f| !due(f)).count();
+    if never <= NEVER_DUE {
+        return faults.iter().map(ToString::to_string).collect();
+    }
+    let counted = format!("and {never} that were never due");
+    faults.iter().filter(due).map(ToString::to_string).chain([counted]).collect()
+}
+
+/// One case as the search ran it.
+#[derive(Clone, Debug)]
+pub(super) struct Case {
+    pub(super) number: u64,
+    /// The position of the case among those that were run.
+    pub(super) place: u64,
+    /// The seed that the search found; the shrunk run may have another one.
+    pub(super) found: Seed,
+    /// The settings of its run.
+    pub(super) config: SimConfig,
+    pub(super) trace: TraceHash,
+}
+
+/// The state of a search when it reports a case.
+#[derive(Debug)]
+pub(super) struct Diagnosis<'a> {
+    pub(super) judge: &'a Judge<'a>,
+    pub(super) cases: &'a Cases,
+    /// The results so far, if the cases of the search are a portfolio.
+    pub(super) portfolio: Option<&'a Portfolio>,
+    pub(super) warnings: &'a [String],
+    pub(super) wall: Duration,
+    pub(super) virtual_time: Duration,
+    /// Time limit for shrinking and explaining the case.
+    pub(super) explains: Option<Duration>,
+    /// Selects the `tracing` events that are reported and printed.
+    pub(super) logs: &'a Logs,
+    /// Whether the case is shrunk before it is explained.
+    pub(super) shrinks: bool,
+    /// File and line of the token from which the case was made, if it is pinned.
+    pub(super) pinned_at: Option<&'a str>,
+    /// Folder for the report page.
+    pub(super) folder: Option<&'a Path>,
+}
+
+impl Diagnosis<'_> {
+    /// Reports a case that failed.
+    pub(super) fn of_failing(&self, case: &Case, failure: &Failure, coverage: &Coverage) -> Box<Failed> {
+        let runner = self.judge.runner;
+        let is_hung = matches!(failure.cause, Cause::Hung { .. });
+        let mut recorded =
+            if is_hung { runner.briefly(&case.config) } else { runner.run_as(&case.config, true, Padding::NONE) };
+        if let Err(cause) = self.same(case, failure, &recorded, Padding::number(1)) {
+            let failure = Failure { cause, ..failure.clone() };
+            let details = Details { plan: describe_faults(&recorded.faults), ..led_to(&recorded, &recorded, &failure) };
+            let details = Details { sound: "no: the run does not replay, see WHAT".into(), ..details };
+            let case = Case { config: as_data(&case.config, &recorded), ..case.clone() };
+            return self.report(&case, failure, &details, &[("as found", &recorded)]);
+        }
+        let begun = Instant::now();
+        // If the portfolio mutated the plan of another run, the plan becomes part of the settings.
+        let config = as_data(&case.config, &recorded);
+        if config.plan != case.config.plan && !is_hung {
+            recorded = runner.run_as(&config, true, Padding::NONE);
+        }
+        let case = &Case { config, trace: recorded.trace, ..case.clone() };
+        let shrunk = self.explains.filter(|_| failure.is_reproducible()).and_then(|budget| {
+            if self.shrinks {
+                shrink(runner, &case.config, &recorded, failure, budget)
+            } else {
+                as_it_is(runner, &case.config, &recorded, failure)
+            }
+        });
+        let Some((mut shrunk, budget)) = shrunk.zip(self.explains) else {
+            let note = if is_hung { None } else { self.logs.listen(runner, &case.config, &mut recorded) };
+            self.logs.print(&recorded);
+            let plan = describe_faults(&recorded.faults);
+            let details = Details { plan, ..self.led_to(&case.config, &recorded, failure) };
+            return self.proven(case, failure, Details { note, ..details }, &[("as found", &recorded)]);
+        };
+        let signature = failure.signature();
+        let failure = shrunk.outcome.failure.clone().expect("shrinking keeps only failing runs");
+        let explained = explain(runner, &shrunk, &signature, begun + budget);
+        let note = self.logs.listen(runner, &shrunk.config, &mut shrunk.outcome);
+        // If the user asked for one run, print that run instead of its shrunk version.
+        if self.logs.is_asked_for() && matches!(self.cases, Cases::Given(_)) {
+            self.logs.listen(runner, &case.config, &mut recorded);
+            self.logs.print(&recorded);
+        } else {
+            self.logs.print(&shrunk.outcome);
+        }
+        let details = Details {
+            why: explained.why,
+            turn: explained.turn,
+            near: explained.near.map(|near| self.near(near)).unwrap_or_default(),
+            scope: self.scope(&scope(runner, self.cases, self.portfolio, case.place, &signature)),
+            gaps: gaps(coverage, self.judge.subject),
+            note,
+            ..self.led_to(&shrunk.config, &shrunk.outcome, &failure)
+        };
+        let case = Case { config: shrunk.config, trace: shrunk.outcome.trace, ..case.clone() };
+        let mut runs = vec![("shrunk", &shrunk.outcome)];
+        // If shrinking removed nothing, both are the same run.
+        runs.extend((shrunk.outcome.trace != recorded.trace).then_some(("as found", &recorded)));
+        self.proven(&case, &failure, details, &runs)
+    }
+
+    /// Describes how a failure came about, with source locations. These are collected in a separate run, which is used
+    /// only if its trace is the same: collecting them allocates memory, which can change a run that depends on
+    /// addresses.
+    fn led_to(&self, config: &SimConfig, recorded: &RunOutcome, failure: &Failure) -> Details {
+        let sites = if failure.is_hang() { Sites::OfEventsAndWaits } else { Sites::OfEvents };
+        let manner = Manner { sites, ..config.manner.clone() };
+        let locating = SimConfig { manner, ..config.clone() };
+        let again = || self.judge.runner.run_as(&locating, true, Padding::NONE);
+        let again = failure.is_reproducible().then(again);
+        let is_same = |again: &RunOutcome| again.trace == recorded.trace;
+        // Another run that hangs in the same way still shows where tasks wait.
+        let hangs =
+            again.as_ref().filter(|again| failure.is_hang() || is_same(again)).and_then(|run| run.failure.clone());
+        let mut located = again.filter(is_same);
+        if let (Some(located), Some(heard)) = (located.as_mut().and_then(|l| l.recording.as_mut()), &recorded.recording)
+        {
+            located.copy_logs_from(heard);
+        }
+        let same = |found: &Failure| found.signature() == failure.signature();
+        Details { located: hangs.filter(same), ..led_to(recorded, located.as_ref().unwrap_or(recorded), failure) }
+    }
+
+    /// Returns the lines of NEAR: the description of the run and the command that replays it.
+    fn near(&self, near: Near) -> Vec<String> {
+        let subject = self.judge.subject;
+        let token = Token { trace: Some(near.trace), ..Token::of(&subject.id, &near.config) };
+        near.lines.into_iter().chain([subject.command(&token)]).collect()
+    }
+
+    /// Returns the lines of SCOPE: the number of failures, and for each other kind its text and the command that replays
+    /// it.
+    fn scope(&self, scope: &Scope) -> String {
+        let subject = self.judge.subject;
+        let lines = scope.others.iter().flat_map(|Other { count, first: (failure, config, trace) }| {
+            let token = Token { trace: Some(*trace), ..Token::of(&subject.id, config) };
+            let text = failure.to_string();
+            let text = text.lines().next().unwrap_or_default();
+            [format!("{count} with: {text}"), subject.command(&token)]
+        });
+        std::iter::once(scope.line.clone()).chain(lines).collect::<Vec<_>>().join("\n")
+    }
+
+    /// Reports a case that passed, but is nondeterministic or could not be repeated.
+    pub(super) fn of_nondeterministic(&self, case: &Case, failure: Failure) -> Box<Failed> {
+        self.report(case, failure, &Details::default(), &[])
+    }
+
+    /// Replays a failing case and reports it with the result of the replays.
+    fn proven(&self, case: &Case, failure: &Failure, details: Details, runs: &[(&str, &RunOutcome)]) -> Box<Failed> {
+        let (failure, sound) = match self.replays(case, failure, runs[0].1) {
+            Ok(sound) => (details.located.as_ref().unwrap_or(failure).clone(), sound),
+            Err(cause) => (Failure { cause, ..failure.clone() }, "no: the run does not replay, see WHAT".to_owned()),
+        };
+        self.report(case, failure, &Details { sound, ..details }, runs)
+    }
+
+    /// Checks that the recorded run, and another run with other heap addresses, both reproduce the case.
+    fn same(&self, case: &Case, failure: &Failure, recorded: &RunOutcome, padding: Padding) -> Result<(), Cause> {
+        if matches!(failure.cause, Cause::Tainted { .. } | Cause::Hung { .. }) {
+            return Ok(());
+        }
+        let padded = self.judge.runner.run_as(&case.config, false, padding);
+        for replay in [recorded, &padded] {
+            if let Some(cause @ Cause::Setup { .. }) = replay.failure.as_ref().map(|f| &f.cause) {
+                return Err(cause.clone());
+            }
+            if replay.trace != case.trace {
+                if let Some(cause) = replay.failure.iter().chain([failure]).find_map(interruption) {
+                    return Err(cause);
+                }
+                let cause = self.judge.parted_here(&case.config, case.trace, replay.trace);
+                return Err(with_first_failure(cause, failure));
+            }
+            if replay.failure.as_ref().map(Failure::signature) != Some(failure.signature()) {
+                return Err(different_results(failure, replay.failure.as_ref()));
+            }
+        }
+        Ok(())
+    }
+
+    /// Describes how the failure was replayed, or returns why it does not replay.
+    fn replays(&self, case: &Case, failure: &Failure, recorded: &RunOutcome) -> Result<String, Cause> {
+        if matches!(failure.cause, Cause::Tainted { .. }) {
+            return Ok("no: input from outside the simulation arrives at a different time in each run".into());
+        }
+        if matches!(failure.cause, Cause::Hung { .. }) {
+            return Ok("not replayed: a run that hangs stops at a different event each time".into());
+        }
+        self.same(case, failure, recorded, Padding::number(2))?;
+        let times = if self.judge.new_process {
+            match self.judge.differs_in_new_process(&[(case.config.clone(), case.trace)]) {
+                Ok(None) => "3 times, one of them in a new process".to_owned(),
+                Ok(Some((_, cause))) => return Err(with_first_failure(cause, failure)),
+                // A failure to start a new process must not hide the failure of the run, so it is only noted.
+                Err(error) => format!("2 times ({error})"),
+            }
+        } else {
+            self.same(case, failure, recorded, Padding::number(3))?;
+            "3 times".to_owned()
+        };
+        Ok(format!("replayed {times}, trace {} each time", case.trace))
+    }
+
+    fn report(&self, case: &Case, failure: Failure, details: &Details, runs: &[(&str, &RunOutcome)]) -> Box<Failed> {
+        let subject = self.judge.subject;
+        let trace = failure.is_reproducible().then_some(case.trace);
+        let token = Token { trace, ..Token::of(&subject.id, &case.config) };
+        let (numbered, shard) = match self.cases {
+            Cases::Numbered { total, shard, .. } => {
+                (Some((case.number, *total)), (shard.count > 1).then_some((shard.index, shard.count)))
+            }
+            Cases::Given(_) => (None, None),
+        };
+        let mut noted: Vec<String> = self.warnings.iter().chain(&details.note).cloned().collect();
+        if let Style::Dense(times) = case.config.manner.style
+            && runs.first().is_some_and(|(_, run)| run.has_drawn_faults())
+        {
+            // A token contains its rate, whatever the test declares.
+            let advice = if numbered.is_some() { "; `search = \"seeds\"` turns that off" } else { "" };
+            noted.push(format!("this seed draws up to {times} times as many faults as declared{advice}"));
+        }
+        let mut warnings = noted.clone();
+        let pin = trace.filter(|_| self.pinned_at.is_none()).and_then(|_| subject.pin(&token)).unwrap_or_default();
+        let text = FailureText {
+            seed: case.found,
+            pinned_at: self.pinned_at,
+            case: numbered,
+            shard,
+            wall: self.wall,
+            virtual_time: self.virtual_time,
+            failure: &failure,
+            details,
+            budget: runs.first().and_then(|(_, run)| run.budget.as_deref()).unwrap_or_default(),
+            replay: &subject.command(&token),
+            pin: &pin,
+            warnings: &noted,
+            open: "",
+        };
+        let left = self.folder.map(|folder| artifacts::leave(folder, subject, &case.config, &text.render(), runs));
+        let page = left.transpose().unwrap_or_else(|error| {
+            warnings.push(error.to_string());
+            None
+        });
+        let page = page.flatten();
+        let open = page.as_deref().map(artifacts::shown).unwrap_or_default();
+        let report = FailureText { warnings: &warnings, open: &open, ..text }.render();
+        let (token, seed) = (token.to_string(), case.found);
+        Box::new(Failed { case: case.number, seed, config: None, failure, token, report, page })
+    }
+}
+
+/// Returns the settings of a run with its fault plan included, unless the plan follows from the seed and the profiles.
+pub(super) fn as_data(config: &SimConfig, recorded: &RunOutcome) -> SimConfig {
+    let (plan, style) = match &config.manner.style {
+        Style::Like(..) => (Some(recorded.plan.clone()), Style::AsIs),
+        style => (config.plan.clone(), style.clone()),
+    };
+    SimConfig { plan, manner: Manner { style, ..Manner::default() }, ..config.clone() }
+}
+
+/// Describes how a failure came about, from the recording of `located`. If the causes are unknown, returns the last
+/// events before it instead.
+fn led_to(recorded: &RunOutcome, located: &RunOutcome, failure: &Failure) -> Details {
+    let Some(recording) = located.recording.as_ref().or(recorded.recording.as_ref()) else { return Details::default() };
+    let scene = Scene { recording, names: &recorded.process_names };
+    // A hung run has no meaningful failure time.
+    let hung = matches!(failure.cause, Cause::Hung { .. });
+    let how = if hung { vec![] } else { scene.how() };
+    let until = if hung { recorded.ended_at } else { failure.at };
+    let last = if how.is_empty() { scene.last(LAST, until) } else { vec![] };
+    let hints = if located.recording.is_some() { located.hints() } else { recorded.hints() };
+    Details { hints, how, last, ..Details::default() }
+}
+
+/// Lists the sites of the test's package that no run reached.
+pub(super) fn gaps(coverage: &Coverage, subject: &Subject) -> Vec<String> {
+    let Ok(linked) = Catalogue::linked() else { return vec![] };
+    let all: Vec<Gap> = subject.crates().iter().flat_map(|krate| coverage.gaps(&linked.of(krate))).collect();
+    let more = all.len().saturating_sub(GAPS);
+    let mut lines: Vec<String> = all.iter().take(GAPS).map(ToString::to_string).collect();
+    if more > 0 {
+        lines.push(format!("and {more} more"));
+    }
+    lines
+}
+
+fn with_first_failure(cause: Cause, first: &Failure) -> Cause {
+    match cause {
+        Cause::Nondeterminism { what } => {
+            Cause::Nondeterminism { what: format!("{what}\nfound while replaying this failure: {first}") }
+        }
+        other => other,
+    }
+}
+
+/// Describes two runs with the same trace and different results: the test function itself reads other state.
+fn different_results(first: &Failure, then: Option<&Failure>) -> Cause {
+    let then = then.map_or_else(|| "passed".to_owned(), |f| format!("failed: {f}"));
+    let what = format!(
+        "two runs with the same events had different results: the first failed: {first}\nthe second {then}\nlikely \
+         culprit: the test function or an invariant reads a value that outlives a run, such as a static"
+    );
+    Cause::Nondeterminism { what }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tumult_base::Time;
+    use tumult_scenario::fault::Plan;
+
+    #[test]
+    fn many_faults_that_were_never_due_are_only_counted() {
+        let text = "f1 at 1s kill a\nf2 at 2s kill b\nf3 at 3s kill c\nf4 at 4s kill d\nf5 at 5s kill e\n";
+        let plan: Plan = text.parse().unwrap();
+        let mut faults: Vec<Outcome> = plan.iter().cloned().map(Outcome::planned).collect();
+        faults[2].injected_at = Some(Time::from_nanos(7));
+        assert_eq!(describe_faults(&faults).len(), 2);
+        assert!(describe_faults(&faults)[0].starts_with("f3 "));
+        assert_eq!(describe_faults(&faults)[1], "and 4 that were never due");
+        faults[0].skipped = Some("it was down".into());
+        let all: Vec<String> = faults.iter().map(ToString::to_string).collect();
+        assert_eq!(describe_faults(&faults), all);
+    }
+}

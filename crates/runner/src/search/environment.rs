@@ -1,0 +1,320 @@
+//! Parses the `TUMULT_…` environment variables.
+//!
+//! All variables are read through a `lookup` function, so that tests do not change the environment of the process. An
+//! invalid value is an error that names the variable, the value and the fix: a search with settings other than the
+//! requested ones would pass for the wrong reason.
+
+use std::ffi::OsString;
+use std::num::{IntErrorKind, NonZeroUsize};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use super::isolation::Isolation;
+use super::logs::Printed;
+use super::portfolio::Strategy;
+use super::seeds::Shard;
+use super::shard::shard;
+use super::token::Token;
+use tumult_base::{Error, Kind, Seed};
+use tumult_kernel::trace::LogFilter;
+
+/// The runs that are repeated to check that they are deterministic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Check {
+    /// No run is repeated.
+    Off,
+    /// Repeats one seed in the same process, and only if that costs at most an eighth of the search. This is the
+    /// default outside CI, where people wait for tests.
+    Light,
+    /// Repeats a few seeds, in the same process and in a new one. This is the default in CI.
+    Sample,
+    /// Repeats every seed, in the same process and in a new one.
+    All,
+}
+
+/// The settings that the environment variables request.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Environment {
+    pub(crate) seed: Option<Seed>,
+    pub(crate) seeds: Option<u64>,
+    pub(crate) replay: Option<Token>,
+    pub(crate) jobs: Option<NonZeroUsize>,
+    pub(crate) shard: Shard,
+    /// Whether the user asked for a share of the seeds, which may be all of them.
+    pub(crate) is_shared: bool,
+    pub(crate) check: Option<Check>,
+    /// The check that applies if neither the variable nor the test sets one.
+    pub(crate) usual_check: Check,
+    pub(crate) time_budget: Option<Duration>,
+    pub(crate) out: Option<PathBuf>,
+    /// Number of runs of an experiment that stay in its history.
+    pub(crate) keep: usize,
+    /// The package whose test runs, and its folder on this machine, which may not be the one that built the test.
+    pub(crate) package: Option<(String, PathBuf)>,
+    /// Folder of the pinned runs, if it is not beside the tests.
+    pub(crate) regressions: Option<OsString>,
+    pub(crate) isolation: Option<Isolation>,
+    /// Real time that an isolated run may take.
+    pub(crate) patience: Option<Duration>,
+    /// The strategy of the search; `None` leaves it to the test's declaration.
+    pub(crate) strategy: Option<Strategy>,
+    /// Time limit for explaining a failing case; zero disables it.
+    pub(crate) explain: Option<Duration>,
+    /// Selects the `tracing` events that are printed.
+    pub(crate) log: Option<LogFilter>,
+    /// Whether and where every event of the run is printed.
+    pub(crate) trace: Option<Printed>,
+}
+
+pub(super) type Lookup<'a> = &'a dyn Fn(&str) -> Option<OsString>;
+
+impl Environment {
+    /// Reads the environment of this process.
+    pub(crate) fn of_process() -> Result<Self, Error> {
+        Self::from_lookup(&|name| std::env::var_os(name))
+    }
+
+    pub(crate) fn from_lookup(lookup: Lookup<'_>) -> Result<Self, Error> {
+        let env = Self {
+            seed: parse(lookup, "TUMULT_SEED", |v| {
+                v.parse().map_err(|_| "expected a 64-bit number, for example `0x5eed1f3a`".into())
+            })?,
+            seeds: parse(lookup, "TUMULT_SEEDS", |v| at_least_one(v, "seed, for example `500`"))?,
+            replay: match text(lookup, "TUMULT_REPLAY")? {
+                Some(token) => Some(token.parse()?),
+                None => None,
+            },
+            jobs: parse(lookup, "TUMULT_JOBS", |v| {
+                let n = at_least_one(v, "thread, for example `4`")?;
+                NonZeroUsize::new(n as usize).ok_or_else(|| "expected a smaller number".into())
+            })?,
+            shard: shard(lookup)?.unwrap_or(Shard::WHOLE),
+            is_shared: text(lookup, "TUMULT_SHARD")?.is_some(),
+            check: parse(lookup, "TUMULT_CHECK", check)?,
+            usual_check: if in_ci(lookup) { Check::Sample } else { Check::Light },
+            time_budget: parse(lookup, "TUMULT_TIME_BUDGET", duration)?,
+            out: lookup("TUMULT_OUT").filter(|v| !v.is_empty()).map(PathBuf::from),
+            keep: parse(lookup, "TUMULT_KEEP", |v| at_least_one(v, "run to keep, for example `100`"))?
+                .map_or(KEPT, |n| usize::try_from(n).unwrap_or(usize::MAX)),
+            // Cargo and nextest set these for the tests that they run.
+            package: text(lookup, "CARGO_PKG_NAME")?.zip(lookup("CARGO_MANIFEST_DIR").map(PathBuf::from)),
+            regressions: lookup("TUMULT_REGRESSIONS").filter(|v| !v.is_empty()),
+            isolation: parse(lookup, "TUMULT_ISOLATION", isolation)?,
+            patience: parse(lookup, "TUMULT_PATIENCE", duration)?,
+            strategy: parse(lookup, "TUMULT_SEARCH", |value| {
+                Strategy::named(value).ok_or_else(|| "expected `rates`, `portfolio` or `seeds`".into())
+            })?,
+            explain: parse(lookup, "TUMULT_EXPLAIN", explain)?,
+            log: parse(lookup, "TUMULT_LOG", LogFilter::read)?,
+            trace: parse(lookup, "TUMULT_TRACE", trace)?.flatten(),
+        };
+        if env.seed.is_some() && env.replay.is_some() {
+            let message = "read the environment: TUMULT_SEED and TUMULT_REPLAY both select a run; set only one";
+            return Err(Error::new(Kind::Environment, message));
+        }
+        Ok(env)
+    }
+}
+
+/// Default number of runs of an experiment that are kept. A journal has about ten thousand bytes.
+const KEPT: usize = 100;
+
+/// Set for worker processes, which run seeds for this process; the value names their parent.
+pub(super) const CHILD: &str = "TUMULT_CHILD";
+
+fn in_ci(lookup: Lookup<'_>) -> bool {
+    lookup("CI").is_some_and(|v| !v.is_empty() && v != "false" && v != "0")
+}
+
+/// Returns the trimmed value if the variable is set and not empty.
+pub(super) fn text(lookup: Lookup<'_>, name: &str) -> Result<Option<String>, Error> {
+    match lookup(name).map(OsString::into_string) {
+        Some(Ok(value)) if !value.trim().is_empty() => Ok(Some(value.trim().to_owned())),
+        Some(Err(value)) => Err(wrong(name, &value.to_string_lossy(), "expected UTF-8 text")),
+        _ => Ok(None),
+    }
+}
+
+pub(super) fn parse<T>(
+    lookup: Lookup<'_>,
+    name: &str,
+    parse: impl Fn(&str) -> Result<T, String>,
+) -> Result<Option<T>, Error> {
+    let Some(value) = text(lookup, name)? else { return Ok(None) };
+    parse(&value).map(Some).map_err(|fix| wrong(name, &value, &fix))
+}
+
+pub(super) fn wrong(name: &str, value: &str, fix: &str) -> Error {
+    Error::new(Kind::Environment, format!("read the variable {name}=`{value}`: {fix}"))
+}
+
+pub(super) fn at_least_one(value: &str, fix: &str) -> Result<u64, String> {
+    match value.replace('_', "").parse::<u64>() {
+        Ok(n) if n > 0 => Ok(n),
+        Err(e) if *e.kind() == IntErrorKind::PosOverflow => Err(format!("expected at most {}", u64::MAX)),
+        _ => Err(format!("expected at least 1 {fix}")),
+    }
+}
+
+fn check(value: &str) -> Result<Check, String> {
+    match value {
+        "off" => Ok(Check::Off),
+        "sample" => Ok(Check::Sample),
+        "all" => Ok(Check::All),
+        _ => Err("expected `all`, `sample` or `off`".into()),
+    }
+}
+
+fn isolation(value: &str) -> Result<Isolation, String> {
+    match value {
+        "process" => Ok(Isolation::Process),
+        "none" => Ok(Isolation::None),
+        _ => Err("expected `process` or `none`".into()),
+    }
+}
+
+/// Parses the destination of a trace; `0` is none.
+fn trace(value: &str) -> Result<Option<Printed>, String> {
+    match value {
+        "1" => Ok(Some(Printed::ToStandardError)),
+        "0" => Ok(None),
+        _ if value.contains(std::path::is_separator) => Ok(Some(Printed::ToFile(value.into()))),
+        _ => Err("expected `1`, `0` or the path of a file, such as `./trace.txt`".into()),
+    }
+}
+
+/// Parses the time limit of explanations; `off` is zero.
+fn explain(value: &str) -> Result<Duration, String> {
+    match value {
+        "off" => Ok(Duration::ZERO),
+        _ => duration(value).map_err(|_| "expected a duration with a unit, for example `60s`, or `off`".into()),
+    }
+}
+
+pub(super) fn duration(value: &str) -> Result<Duration, String> {
+    let fix = || "expected a duration with a unit: `500ms`, `60s`, `5m` or `1h`".to_owned();
+    let digits = value.find(|c: char| !c.is_ascii_digit()).ok_or_else(fix)?;
+    let n: u64 = value[..digits].parse().ok().filter(|n| *n > 0).ok_or_else(fix)?;
+    let unit_ms: u64 = match &value[digits..] {
+        "ms" => 1,
+        "s" => 1_000,
+        "m" => 60_000,
+        "h" => 3_600_000,
+        _ => return Err(fix()),
+    };
+    n.checked_mul(unit_ms).map(Duration::from_millis).ok_or_else(fix)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tumult_kernel::task::Schedule;
+
+    fn read(vars: &[(&str, &str)]) -> Result<Environment, Error> {
+        Environment::from_lookup(&|name| vars.iter().find(|v| v.0 == name).map(|v| v.1.into()))
+    }
+
+    fn message(vars: &[(&str, &str)]) -> String {
+        read(vars).unwrap_err().to_string()
+    }
+
+    #[test]
+    fn unset_variables_have_defaults() {
+        let env = read(&[]).unwrap();
+        assert_eq!((env.seed, env.seeds, env.shard, env.check), (None, None, Shard::WHOLE, None));
+        assert_eq!(read(&[("TUMULT_SEEDS", ""), ("TUMULT_SHARD", " ")]).unwrap(), env);
+        assert_eq!(read(&[("CI", "true")]).unwrap().usual_check, Check::Sample);
+        assert_eq!(read(&[("CI", "false")]).unwrap().usual_check, Check::Light);
+    }
+
+    #[test]
+    fn every_variable_is_parsed() {
+        let token = Token::new("a::b", Seed(1), Schedule::Fifo);
+        let env = read(&[
+            ("TUMULT_SEEDS", "10_000"),
+            ("TUMULT_REPLAY", &token.to_string()),
+            ("TUMULT_JOBS", "3"),
+            ("TUMULT_SHARD", "2/4"),
+            ("TUMULT_CHECK", "all"),
+            ("TUMULT_TIME_BUDGET", "5m"),
+            ("TUMULT_OUT", "/tmp/out"),
+            ("TUMULT_KEEP", "7"),
+            ("TUMULT_REGRESSIONS", "/tmp/pinned"),
+            ("TUMULT_ISOLATION", "process"),
+            ("TUMULT_PATIENCE", "9s"),
+            ("TUMULT_EXPLAIN", "off"),
+            ("TUMULT_SEARCH", "portfolio"),
+            ("TUMULT_LOG", "info,raft=debug"),
+            ("TUMULT_TRACE", "1"),
+            ("CI", "1"),
+        ])
+        .unwrap();
+        assert_eq!((env.seeds, env.jobs.map(NonZeroUsize::get)), (Some(10_000), Some(3)));
+        assert_eq!((env.shard, env.check), (Shard { index: 2, count: 4 }, Some(Check::All)));
+        assert_eq!((env.time_budget, env.out), (Some(Duration::from_secs(300)), Some("/tmp/out".into())));
+        assert_eq!((env.keep, read(&[]).unwrap().keep), (7, 100));
+        assert_eq!(
+            (env.replay, env.explain, env.strategy),
+            (Some(token), Some(Duration::ZERO), Some(Strategy::Portfolio))
+        );
+        assert_eq!(read(&[("TUMULT_EXPLAIN", "2m")]).unwrap().explain, Some(Duration::from_secs(120)));
+        assert_eq!(env.log, Some("info,raft=debug".parse().unwrap()));
+        assert_eq!(env.trace, Some(Printed::ToStandardError));
+        let to_file = read(&[("TUMULT_TRACE", "./trace.txt")]).unwrap();
+        assert_eq!(to_file.trace, Some(Printed::ToFile("./trace.txt".into())));
+        assert_eq!(env.regressions, Some("/tmp/pinned".into()));
+        assert_eq!((env.isolation, env.patience), (Some(Isolation::Process), Some(Duration::from_secs(9))));
+        assert_eq!(read(&[("TUMULT_SEED", "0x5eed")]).unwrap().seed, Some(Seed(0x5eed)));
+        for (text, ms) in [("500ms", 500), ("60s", 60_000), ("1h", 3_600_000)] {
+            let env = read(&[("TUMULT_TIME_BUDGET", text)]).unwrap();
+            assert_eq!(env.time_budget, Some(Duration::from_millis(ms)));
+        }
+    }
+
+    #[test]
+    fn invalid_value_error_names_the_variable_and_the_fix() {
+        for (name, value, fix) in [
+            ("TUMULT_SEED", "five", "expected a 64-bit number, for example `0x5eed1f3a`"),
+            ("TUMULT_SEEDS", "many", "expected at least 1 seed, for example `500`"),
+            ("TUMULT_SEEDS", "0", "at least 1"),
+            ("TUMULT_SEEDS", "-3", "at least 1"),
+            ("TUMULT_SEEDS", "99999999999999999999", "expected at most 18446744073709551615"),
+            ("TUMULT_JOBS", "all", "expected at least 1 thread, for example `4`"),
+            ("TUMULT_JOBS", "0", "at least 1"),
+            ("TUMULT_CHECK", "some", "expected `all`, `sample` or `off`"),
+            ("TUMULT_ISOLATION", "some", "expected `process` or `none`"),
+            ("TUMULT_PATIENCE", "9", "expected a duration with a unit"),
+            ("TUMULT_SEARCH", "random", "expected `rates`, `portfolio` or `seeds`"),
+            (
+                "TUMULT_LOG",
+                "info,a=loud",
+                "invalid directive `a=loud`: expected the level off, error, warn, info, debug or",
+            ),
+            ("TUMULT_TRACE", "all", "expected `1`, `0` or the path of a file"),
+            ("TUMULT_EXPLAIN", "on", "expected a duration with a unit, for example `60s`, or `off`"),
+            ("TUMULT_TIME_BUDGET", "60", "expected a duration with a unit: `500ms`, `60s`, `5m` or `1h`"),
+            ("TUMULT_TIME_BUDGET", "0s", "with a unit: `500ms`"),
+            ("TUMULT_TIME_BUDGET", "1d", "with a unit: `500ms`"),
+            ("TUMULT_TIME_BUDGET", "s", "with a unit: `500ms`"),
+            ("TUMULT_TIME_BUDGET", "99999999999999999999h", "with a unit: `500ms`"),
+        ] {
+            let error = read(&[(name, value)]).unwrap_err();
+            assert!(error.is_environment());
+            let message = error.to_string();
+            assert!(message.starts_with(&format!("failed to read the variable {name}=`{value}`: ")), "{message}");
+            assert!(message.contains(fix), "{message}");
+        }
+        assert!(message(&[("TUMULT_REPLAY", "tm2:AA")]).contains("format 2"));
+        let token = Token::new("a::b", Seed(1), Schedule::Fifo).to_string();
+        assert!(message(&[("TUMULT_REPLAY", &token), ("TUMULT_SEED", "1")]).contains("set only one"));
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn non_utf8_value_is_rejected() {
+        use std::os::unix::ffi::OsStringExt as _;
+        let lookup = |name: &str| (name == "TUMULT_SEEDS").then(|| OsString::from_vec(vec![b'1', 0xff]));
+        let message = Environment::from_lookup(&lookup).unwrap_err().to_string();
+        assert!(message.contains("TUMULT_SEEDS") && message.contains("UTF-8"), "{message}");
+    }
+}

@@ -1,0 +1,206 @@
+//! An exhaustive search: runs every plan with up to a number of faults, fewer faults first.
+//!
+//! All runs have the same seed, and no other random decision: messages have the median latency of their link, and tasks
+//! run in the order in which they were woken. So a run depends on its plan alone.
+//!
+//! The plans with one fault more follow from each run itself ([`step`]): a fault can lose a message that arrived in the
+//! run, or crash a process at a time at which it did something. Only faults after the last one of the plan are added, so
+//! that no plan is tried twice, and none is missed: a fault has no effect on earlier messages. Plans that differ only in
+//! symmetric processes are tried once ([`symmetry`]).
+//!
+//! *Must never* report that no counterexample exists if a plan was left out, except for those that an interrupted search
+//! of the same test program has run ([`progress`]).
+
+mod bounds;
+mod progress;
+mod step;
+mod symmetry;
+
+use std::time::{Duration, Instant};
+
+use super::builder::Search;
+use super::environment::Check;
+use super::found::Found;
+use super::hunt::Brief;
+use super::padding::Padding;
+use super::runner::Runner;
+use super::seeds::{Cases, Shard, seed_of};
+pub(super) use bounds::{Bounds, Checked};
+use progress::Progress;
+use step::{Step, extensions, plan, steps};
+use symmetry::{difference, is_least};
+use tumult_base::{Choices, Drawn, Seed};
+use tumult_scenario::fault::Plan;
+use tumult_scenario::sim::{RunOutcome, SimConfig};
+
+/// Number of runs between two updates of the progress.
+const BATCH: usize = 1_024;
+/// Number of runs whose settings are kept, to repeat some of them. Their plans need much memory.
+const KEPT: usize = 1_000;
+
+/// The plans with the same number of faults, and the results of their runs.
+struct Level {
+    plans: Vec<Vec<Step>>,
+    /// The plans with one fault more.
+    next: Vec<Vec<Step>>,
+}
+
+/// The end of a level.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum End {
+    Passed,
+    Failed,
+    /// The time budget ended the search.
+    Interrupted,
+}
+
+/// Everything that the levels of a search have in common.
+struct Walk<'a> {
+    search: &'a Search,
+    runner: &'a Runner<'a>,
+    bounds: Checked,
+    /// The settings of a run without further faults.
+    config: SimConfig,
+    /// The faults that the test declares itself.
+    declared: Plan,
+    /// The outcome of the first run.
+    first: RunOutcome,
+    briefs: Vec<(u64, Brief)>,
+    progress: Progress,
+}
+
+impl Search {
+    /// Runs every plan within `bounds` until one fails.
+    #[track_caller]
+    pub(super) fn exhaust(&self, bounds: Checked, runner: &Runner<'_>, begun: Instant) -> Found {
+        let (seed, shard) = match &self.cases {
+            Cases::Numbered { test, shard, .. } => (seed_of(test, 0), *shard),
+            Cases::Given(seeds) => (seeds[0], Shard::WHOLE),
+        };
+        let config = SimConfig { choices: plain(), ..runner.config_of(seed) };
+        let first = runner.run_as(&config, true, Padding::NONE);
+        // Faults that a profile draws would make the verdict depend on the seed.
+        let mut declared = first.plan.clone();
+        declared.retain(|fault| !fault.id.starts_with('g'));
+        if let Some(difference) = difference(&first) {
+            panic!("failed to search exhaustively: {difference}");
+        }
+        let identity = format!("{} {seed} {} {bounds:?} {shard:?}", self.subject.id, config.schedule);
+        let progress = Progress::new(self.folder.as_deref(), &identity, begun);
+        let mut walk = Walk { search: self, runner, bounds, config, declared, first, briefs: vec![], progress };
+        let mut level = Level { plans: vec![vec![]], next: vec![] };
+        let (mut faults, mut tolerated) = (0, None);
+        let end = loop {
+            let end = walk.level(faults, &mut level);
+            if end != End::Passed {
+                break end;
+            }
+            tolerated = Some(faults);
+            if faults == bounds.faults {
+                break end;
+            }
+            level = Level { plans: std::mem::take(&mut level.next), next: vec![] };
+            if faults == 0 && shard != Shard::WHOLE {
+                let mut number = 0;
+                level.plans.retain(|_| {
+                    number += 1;
+                    number % shard.count == shard.index % shard.count
+                });
+            }
+            faults += 1;
+        };
+        walk.conclude(seed, tolerated, end, begun)
+    }
+}
+
+impl Walk<'_> {
+    /// Runs the plans of a level, up to the first one that fails.
+    fn level(&mut self, faults: u32, level: &mut Level) -> End {
+        let is_last = faults == self.bounds.faults;
+        let total = level.plans.len();
+        // Levels before the last one run again: their runs show which faults can follow. They are a small part.
+        let mut done = if is_last { self.progress.resume(faults, total) } else { 0 };
+        while done < total {
+            let until = total.min(done + BATCH);
+            let before = self.briefs.len() as u64;
+            let case = |n: u64| {
+                let plan = plan(&self.declared, &level.plans[n as usize], &self.first.process_names);
+                let config = SimConfig { plan: Some(plan), record: !is_last, ..self.config.clone() };
+                (before + n - done as u64, config)
+            };
+            let keeps_all = self.search.check == Check::All;
+            let keep = |config: &SimConfig, mut outcome: RunOutcome| {
+                let steps = outcome.recording.take().map(|recording| steps(&recording, &outcome.roles, &self.bounds));
+                let mut brief = Brief::of(outcome);
+                let kept = keeps_all || before < KEPT as u64 || brief.failure.is_some();
+                brief.config = kept.then(|| Box::new(SimConfig { record: false, ..config.clone() }));
+                (brief, steps)
+            };
+            let made = self.runner.run_each(done as u64..until as u64, &case, &keep);
+            let complete = made.len() == until - done;
+            for (plan, (number, (brief, steps))) in level.plans[done..].iter().zip(made) {
+                let failed = brief.failure.is_some();
+                self.briefs.push((number, brief));
+                if failed {
+                    self.progress.clear();
+                    return End::Failed;
+                }
+                done += 1;
+                let longer = extensions(plan, steps.unwrap_or_default(), &self.bounds);
+                level.next.extend(longer.filter(|plan| is_least(plan, &self.first.roles.symmetric)));
+            }
+            self.progress.update(faults, done, total, is_last, !complete);
+            if !complete {
+                return End::Interrupted;
+            }
+        }
+        if is_last {
+            self.progress.clear();
+        }
+        End::Passed
+    }
+
+    fn conclude(self, seed: Seed, tolerated: Option<u32>, end: End, begun: Instant) -> Found {
+        let Self { search, runner, bounds, briefs, .. } = self;
+        let runs = briefs.len();
+        let mut one = Search { cases: Cases::Given(vec![seed]), ..search.clone() };
+        let note = match (end, tolerated) {
+            (End::Failed, None) => "the run fails without any fault of the search".to_owned(),
+            (End::Failed, Some(held)) => {
+                format!("this counterexample is minimal: every plan with at most {held} faults passes")
+            }
+            (End::Passed, _) => {
+                let took = Duration::from_millis(begun.elapsed().as_millis() as u64);
+                format!("no counterexample with at most {} faults ({runs} plans, {took:?})", bounds.faults)
+            }
+            (End::Interrupted, held) => {
+                let held = held.unwrap_or_default();
+                // Only the last level continues where it was interrupted.
+                let fix = if held + 1 == bounds.faults { "run the test again to continue" } else { "allow more time" };
+                format!(
+                    "the time budget ended the search after {runs} plans, all with at most {held} faults passed; {fix}"
+                )
+            }
+        };
+        if end == End::Failed {
+            one.warnings.push(note);
+        } else if search.in_harness {
+            eprintln!("note: {note}");
+        }
+        let found = one.conclude(runner, &briefs, None, begun.elapsed());
+        // A run that passed may turn out to be nondeterministic. Then nothing is known.
+        let sound = end == End::Failed || found.failure().is_none();
+        Found { tolerated: tolerated.filter(|_| sound), ..found }
+    }
+}
+
+/// Returns choices with which a run depends on its plan alone.
+fn plain() -> Choices {
+    Choices {
+        messages: Some(vec![]),
+        latency: Drawn::Never,
+        schedule: Drawn::Never,
+        buggify: Some(vec![]),
+        ..Choices::default()
+    }
+}

@@ -1,0 +1,104 @@
+//! The progress of an exhaustive search: shown on a terminal, and saved so that an interrupted search can continue.
+//!
+//! The file contains the number of plans that have passed, and the identity of the search: its test, its bounds, and the
+//! test program's path, size and time of modification. If the identity differs, the search starts from the beginning. A
+//! finished search removes the file.
+
+use std::fs;
+use std::io::{IsTerminal as _, Write as _};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant, SystemTime};
+
+use serde::{Deserialize, Serialize};
+
+use tumult_journal::store;
+
+/// Name of the file in the folder of the test's artifacts.
+const FILE: &str = "exhaustive.progress";
+/// Interval between two updates of the file and of the terminal.
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// The contents of the file.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Saved {
+    identity: String,
+    /// The plans with this many faults are being run.
+    faults: u32,
+    /// Number of those that have passed, in their order.
+    passed: usize,
+}
+
+/// The progress of one search.
+#[derive(Debug)]
+pub(super) struct Progress {
+    path: Option<PathBuf>,
+    identity: String,
+    begun: Instant,
+    updated: Instant,
+    shown: bool,
+}
+
+impl Progress {
+    /// Creates the progress of a search. Without a folder, nothing is saved.
+    pub(super) fn new(folder: Option<&Path>, identity: &str, begun: Instant) -> Self {
+        let identity = format!("{identity} {}", program());
+        Self { path: folder.map(|folder| folder.join(FILE)), identity, begun, updated: begun, shown: false }
+    }
+
+    /// Returns how many of `total` plans with this many faults an interrupted search has run.
+    pub(super) fn resume(&self, faults: u32, total: usize) -> usize {
+        let Some(text) = self.path.as_ref().and_then(|path| fs::read_to_string(path).ok()) else { return 0 };
+        let saved = serde_json::from_str::<Saved>(&text).ok();
+        let saved = saved.filter(|s| s.identity == self.identity && s.faults == faults && s.passed <= total);
+        if let Some(Saved { passed, .. }) = saved {
+            eprintln!("note: continuing an interrupted search: {passed} of {total} plans have passed already");
+            return passed;
+        }
+        eprintln!(
+            "note: an interrupted search starts from the beginning, because the test program or the bounds have changed \
+             since"
+        );
+        0
+    }
+
+    /// Shows the progress and saves it, at most once in each interval, or at once if the search is about to `end`.
+    pub(super) fn update(&mut self, faults: u32, passed: usize, total: usize, saves: bool, ends: bool) {
+        if !ends && self.updated.elapsed() < INTERVAL {
+            return;
+        }
+        self.updated = Instant::now();
+        let mut err = std::io::stderr();
+        if err.is_terminal() {
+            let seconds = self.begun.elapsed().as_secs();
+            // Progress output is best effort: write errors are ignored.
+            drop(write!(err, "\r exhaustive: {passed} of {total} plans with {faults} faults passed, {seconds} s \r"));
+            self.shown = true;
+        }
+        if let Some(path) = self.path.as_ref().filter(|_| saves) {
+            let saved = Saved { identity: self.identity.clone(), faults, passed };
+            let written = store::replace(path, &serde_json::to_vec(&saved).expect("the value is serializable"));
+            if let Err(error) = written {
+                eprintln!("note: {error}; an interrupted search will start from the beginning");
+                self.path = None;
+            }
+        }
+    }
+
+    /// Clears the line on the terminal, and removes the file.
+    pub(super) fn clear(&mut self) {
+        if std::mem::take(&mut self.shown) {
+            drop(write!(std::io::stderr(), "\r{:70}\r", ""));
+        }
+        // Usually there is no such file.
+        drop(self.path.as_ref().map(fs::remove_file));
+    }
+}
+
+/// Identifies the build of the test program.
+fn program() -> String {
+    let exe = std::env::current_exe().unwrap_or_default();
+    let about = fs::metadata(&exe).ok();
+    let modified = about.as_ref().and_then(|about| about.modified().ok());
+    let modified = modified.and_then(|at| at.duration_since(SystemTime::UNIX_EPOCH).ok()).unwrap_or_default();
+    format!("{} {} {}", exe.display(), about.map_or(0, |about| about.len()), modified.as_nanos())
+}

@@ -1,0 +1,95 @@
+//! Counts the failing cases of a search by their signatures.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use crate::search::diagnose::as_data;
+use crate::search::padding::Padding;
+use crate::search::portfolio::Portfolio;
+use crate::search::runner::Runner;
+use crate::search::seeds::Cases;
+use tumult_kernel::trace::TraceHash;
+use tumult_runtime::runtime::Failure;
+use tumult_scenario::sim::{RunOutcome, SimConfig};
+
+/// Minimum number of further cases to run, if there are that many.
+const FURTHER: u64 = 64;
+/// Maximum number of further cases to run.
+const FURTHER_MAX: u64 = 1_000;
+/// Time limit for the further cases.
+const TIME: Duration = Duration::from_secs(3);
+
+/// Maximum number of other failures that are named.
+const NAMED: usize = 3;
+
+/// The failures of a search.
+#[derive(Debug, Default)]
+pub(in crate::search) struct Scope {
+    /// The number of failing cases and signatures; empty if there are no further cases.
+    pub(in crate::search) line: String,
+    /// The most frequent failures with other signatures.
+    pub(in crate::search) others: Vec<Other>,
+}
+
+/// The cases that fail with the same signature.
+#[derive(Debug)]
+pub(in crate::search) struct Other {
+    pub(in crate::search) count: u64,
+    /// The first of them: its failure, its settings and its trace.
+    pub(in crate::search) first: (Failure, SimConfig, TraceHash),
+}
+
+/// Counts the failures of the cases up to the first failing one, all others of which passed, and of some cases after it.
+/// `position` is the index of the first failing case. Cases of a portfolio are made with what the portfolio had learnt
+/// by then.
+pub(in crate::search) fn scope(
+    runner: &Runner<'_>,
+    cases: &Cases,
+    portfolio: Option<&Portfolio>,
+    position: u64,
+    signature: &str,
+) -> Scope {
+    let further = (position + 1).clamp(FURTHER, FURTHER_MAX).min(cases.len().saturating_sub(position + 1));
+    if further == 0 {
+        return Scope::default();
+    }
+    let runner = runner.without_stopping(Instant::now() + TIME);
+    let case = |n| {
+        let (case, seed) = cases.get(n);
+        let config = runner.config_of(seed);
+        (case, portfolio.map_or_else(|| config.clone(), |portfolio| portfolio.settings(n, config.clone())))
+    };
+    // `None` if the case passes, and no details if it fails in the same way.
+    let keep = |config: &SimConfig, mut outcome: RunOutcome| {
+        let failure = outcome.failure.take()?;
+        let is_other = failure.signature() != signature;
+        Some(is_other.then(|| (failure, as_data(config, &outcome), outcome.trace)))
+    };
+    let ends = runner.run_each(position + 1..position + 1 + further, &case, &keep);
+    let looked_at = position + 1 + ends.len() as u64;
+    let mut by_signature: BTreeMap<String, Other> = BTreeMap::new();
+    let mut alike = 1;
+    for first in ends.into_iter().filter_map(|(_, end)| end) {
+        let Some(first) = first else {
+            alike += 1;
+            continue;
+        };
+        by_signature.entry(first.0.signature()).or_insert(Other { count: 0, first }).count += 1;
+    }
+    let failing = alike + by_signature.values().map(|other| other.count).sum::<u64>();
+    let kinds = 1 + by_signature.len();
+    let these =
+        if kinds == 1 { "1 signature".to_owned() } else { format!("{kinds} signatures; {alike} with this one") };
+    let line = format!("{failing} of {looked_at} seeds {} with {these}", if failing == 1 { "fails" } else { "fail" });
+    let mut others: Vec<_> = by_signature.into_values().collect();
+    others.sort_by_key(|other| Reverse(other.count));
+    others.truncate(NAMED);
+    for Other { first: (_, config, trace), .. } in &mut others {
+        // The plan that the portfolio drew is part of the settings now, which changes the trace.
+        if config.plan != runner.config.plan {
+            *trace = runner.run_as(config, false, Padding::NONE).trace;
+        }
+    }
+    Scope { line, others }
+}

@@ -1,0 +1,163 @@
+//! Explains what a failing run needs: each fault, how often the run fails without it, and the least amount of it.
+
+use super::{Ask, branches};
+use crate::search::shrink::{Shrunk, with};
+use tumult_base::{Choices, Drawn, Fired, MessageName};
+use tumult_kernel::trace::{Kind, Recording};
+use tumult_scenario::fault::PlannedFault;
+use tumult_scenario::sim::SimConfig;
+
+/// Number of runs that measure how often the test fails without a fault.
+const RUNS: usize = 100;
+/// Number of bisection steps that find the least amount of a fault.
+const HALVINGS: u32 = 8;
+
+/// Returns the lines of WHY: the size of the shrunk run, then what the failure needs.
+pub(super) fn why(ask: &Ask<'_>, shrunk: &Shrunk) -> Vec<String> {
+    let config = &shrunk.config;
+    let faults: Vec<PlannedFault> = config.plan.iter().flatten().cloned().collect();
+    let one = shrunk.one();
+
+    let mut rows: Vec<(String, String)> = vec![];
+    for fault in &faults {
+        let others: Vec<PlannedFault> = faults.iter().filter(|f| f.id != fault.id).cloned().collect();
+        let n = ask.sample(RUNS, one, 2 * faults.len() as u32);
+        // This run itself, and others in which all random decisions differ.
+        let without = with(config, &others);
+        let mut runs = branches(&without, 0, n - 1);
+        runs.push(without);
+        let least =
+            least(ask, config, &faults, fault).map_or_else(String::new, |least| format!("; needs at least {least}"));
+        let said = format!("without it {} of {n} runs fail{least}", ask.failing(&runs));
+        rows.push((fault.to_string(), said));
+    }
+    rows.extend(messages(shrunk));
+    let width = rows.iter().map(|row| row.0.chars().count()).max().unwrap_or(0);
+    let row = |(what, said): &(String, String)| format!("  {what:<width$}   {said}").trim_end().to_owned();
+    let mut lines = vec![head(shrunk)];
+    lines.extend(rows.iter().map(row));
+    if !faults.is_empty() && !ask.is_late() {
+        let n = ask.sample(RUNS, one, 2);
+        let all = ask.failing(&branches(config, 0, n));
+        let those = if faults.len() == 1 { "with it" } else { "with all of them" };
+        lines.push(format!("  {those} {all} of {n} runs fail with other random decisions"));
+    }
+    lines.extend(drawn(&config.choices).into_iter().map(|line| format!("  {line}")));
+    lines
+}
+
+/// `3 faults of 61, 2 operations of 46, 3 processes of 5      (212 replays, 1.9 s)`
+fn head(shrunk: &Shrunk) -> String {
+    let of = |n: usize, all: usize, one: &str, many: &str| format!("{n} {} of {all}", if n == 1 { one } else { many });
+    let faults = shrunk.config.plan.as_ref().map_or(0, tumult_scenario::fault::Plan::len);
+    let mut parts =
+        vec![if faults == 0 { "no fault needed".into() } else { of(faults, shrunk.faults, "fault", "faults") }];
+    if shrunk.operations > 0 {
+        let left = shrunk.outcome.workloads.iter().map(|w| w.operations).sum();
+        parts.push(of(left, shrunk.operations, "operation", "operations"));
+    }
+    let all = shrunk.outcome.process_names.len();
+    parts.push(of(all - shrunk.config.choices.absent.len(), all, "process", "processes"));
+    if shrunk.config.seed != shrunk.found {
+        parts.push(format!("at seed {}", shrunk.config.seed));
+    }
+    let wall = shrunk.wall.as_secs_f64();
+    let cut = if shrunk.cut_short { "; stopped at the time limit" } else { "" };
+    format!("{}      ({} replays, {wall:.1} s{cut})", parts.join(", "), shrunk.replays)
+}
+
+/// Returns the least amount of a fault with which the run still fails, if that is less than the full amount.
+fn least(ask: &Ask<'_>, config: &SimConfig, faults: &[PlannedFault], fault: &PlannedFault) -> Option<String> {
+    let weakened = |share: f64| {
+        let what = fault.what.weakened(share)?;
+        Some(PlannedFault { what, ..fault.clone() })
+    };
+    weakened(0.5)?;
+    let fails = |share: f64| {
+        let Some(weak) = weakened(share) else { return false };
+        let faults: Vec<_> = faults.iter().map(|f| if f.id == weak.id { weak.clone() } else { f.clone() }).collect();
+        !ask.is_late() && ask.fails(&with(config, &faults))
+    };
+    let (mut low, mut high) = (0.0, 1.0);
+    for _ in 0..HALVINGS {
+        let middle = f64::midpoint(low, high);
+        if fails(middle) { high = middle } else { low = middle }
+    }
+    // If nearly the full amount is needed, the least amount is not worth mentioning.
+    (high < 0.95).then(|| weakened(high)?.what.amount()).flatten()
+}
+
+/// Returns the messages whose random fate the failure needs, with that fate.
+fn messages(shrunk: &Shrunk) -> Vec<(String, String)> {
+    let row = |m: &MessageName| {
+        let (message, random_effect) = random_effect(shrunk, m);
+        (format!("{message} {}", random_effect.as_str()), "at random; otherwise the run passes".into())
+    };
+    shrunk.config.choices.messages.iter().flatten().map(row).collect()
+}
+
+/// A random event in the transmission of a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum RandomEffect {
+    Lost,
+    Damaged,
+    Doubled,
+    Late,
+}
+
+impl RandomEffect {
+    fn as_str(self) -> &'static str {
+        match self {
+            Self::Lost => "is lost",
+            Self::Damaged => "is damaged",
+            Self::Doubled => "arrives twice",
+            Self::Late => "arrives out of order",
+        }
+    }
+
+    /// Describes the message without that effect.
+    pub(super) fn negated(self) -> &'static str {
+        match self {
+            Self::Lost => "not lost",
+            Self::Damaged => "not damaged",
+            Self::Doubled => "arriving once",
+            Self::Late => "in order",
+        }
+    }
+}
+
+/// Returns the description of a message of the shrunk run, with its time, and what randomly happened to it.
+pub(super) fn random_effect(shrunk: &Shrunk, m: &MessageName) -> (String, RandomEffect) {
+    let index = |name: &str| shrunk.outcome.process_names.iter().position(|n| n == name).unwrap_or(0) as u64;
+    let pair = index(&m.from) << 32 | index(&m.to);
+    let all = || shrunk.outcome.recording.iter().flat_map(Recording::iter);
+    let of = |kind| all().filter(move |r| r.kind == kind && r.a == pair && r.packet().1 == m.number);
+    let at = of(Kind::Send).next().map_or_else(String::new, |r| format!("at {} ", r.at));
+    let random_effect = if of(Kind::Drop).next().is_some() {
+        RandomEffect::Lost
+    } else if of(Kind::Corrupt).next().is_some() {
+        RandomEffect::Damaged
+    } else if of(Kind::Deliver).count() > 1 {
+        RandomEffect::Doubled
+    } else {
+        RandomEffect::Late
+    };
+    (format!("message {at}{} -> {} #{}", m.from, m.to, m.number), random_effect)
+}
+
+/// Describes which decisions must stay random, although the decisive draw is unknown.
+fn drawn(choices: &Choices) -> Vec<String> {
+    let mut lines = vec![];
+    let mut say = |what: &str, drawn: Drawn, plain: &str| match drawn {
+        Drawn::Never => {}
+        Drawn::Always => lines.push(format!("{what} random")),
+        Drawn::Within(from, until) => lines.push(format!("{what} random from {from} to {until}, otherwise {plain}")),
+    };
+    say("latencies", choices.latency, "the median");
+    say("order of tasks", choices.schedule, "the order in which they were woken");
+    if choices.messages.is_none() {
+        lines.push("loss, duplication, damage and reordering of messages random".into());
+    }
+    lines.extend(choices.buggify.iter().flatten().map(Fired::words));
+    lines
+}

@@ -1,0 +1,172 @@
+//! [`Found`]: the result of a search.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use super::token::Token;
+use super::worker::Place;
+use tumult_base::Seed;
+use tumult_runtime::runtime::Failure;
+use tumult_scenario::fault::{Outcome, Plan};
+use tumult_scenario::invariant::Coverage;
+use tumult_scenario::sim::{RunOutcome, SimConfig};
+
+/// The result of a search.
+#[derive(Debug)]
+pub struct Found {
+    /// Results of the passing runs, in the order of the cases.
+    pub(super) seen: Vec<Seen>,
+    pub(super) coverage: Coverage,
+    pub(super) runs: u64,
+    pub(super) virtual_time: Duration,
+    pub(super) wall: Duration,
+    pub(super) failed: Option<Box<Failed>>,
+    /// The number of faults for which an exhaustive search has run every plan without a failure.
+    pub(super) tolerated: Option<u32>,
+    /// If the runs are isolated: the place of the search in its program, for further runs of it.
+    pub(super) isolated: Option<Place>,
+}
+
+/// The part of a passing run's outcome that is kept, to judge many runs together.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Seen {
+    pub(crate) seed: Seed,
+    /// Whether every fault of the trigger took effect; true if there is no trigger.
+    pub(crate) met: bool,
+    /// IDs of the violated invariants, in runs that collect violations.
+    pub(crate) violated: Vec<&'static str>,
+    /// Whether an invariant tagged `recovery` was violated after a recovery action had begun.
+    pub(crate) newly_violated: bool,
+    /// The resilience score of the run's journal.
+    pub(crate) score: Option<f64>,
+    /// The settings of the run, if they differ from the search's settings with this seed. Unknown for runs of another
+    /// process.
+    pub(super) config: Option<Box<SimConfig>>,
+}
+
+impl Seen {
+    pub(super) fn of(outcome: &RunOutcome) -> Self {
+        Self {
+            seed: outcome.seed,
+            met: outcome.faults.iter().all(Outcome::is_met),
+            violated: outcome.violations.iter().map(|v| v.invariant.id).collect(),
+            newly_violated: outcome.violations.iter().any(|v| v.is_new(outcome.recovery_from)),
+            score: outcome.journal.as_ref().and_then(|j| j.analysis.as_ref()?.resilience_score),
+            config: None,
+        }
+    }
+}
+
+/// The first failing case, in the order of the cases.
+#[derive(Debug)]
+pub(super) struct Failed {
+    pub(super) case: u64,
+    pub(super) seed: Seed,
+    /// The settings of the run as it was found; the token may identify a shrunk run. Unknown for failures that another
+    /// process found.
+    pub(super) config: Option<Box<SimConfig>>,
+    pub(super) failure: Failure,
+    pub(super) token: String,
+    pub(super) report: String,
+    /// Path of the report page, if one was requested and written.
+    pub(super) page: Option<PathBuf>,
+}
+
+impl Found {
+    /// Returns the result of a search without runs.
+    pub(super) fn nothing() -> Self {
+        Self {
+            seen: vec![],
+            coverage: Coverage::default(),
+            runs: 0,
+            virtual_time: Duration::ZERO,
+            wall: Duration::ZERO,
+            failed: None,
+            tolerated: None,
+            isolated: None,
+        }
+    }
+
+    /// Returns the results of the passing runs, in the order of the cases.
+    pub(crate) fn seen(&self) -> &[Seen] {
+        &self.seen
+    }
+
+    /// Returns which sites of the linked program ([`sometimes!`](tumult_scenario::sometimes) and similar macros) the runs
+    /// reached, and which sites no run reached.
+    pub fn coverage(&self) -> &Coverage {
+        &self.coverage
+    }
+
+    /// Returns the number of seeds that ran to their end.
+    pub fn runs(&self) -> u64 {
+        self.runs
+    }
+
+    /// Returns the sum of the virtual time of all runs.
+    pub fn virtual_time(&self) -> Duration {
+        self.virtual_time
+    }
+
+    /// Returns the real time that the search took.
+    pub fn wall_time(&self) -> Duration {
+        self.wall
+    }
+
+    /// Returns the failure of the first failing case, or `None` if all cases passed.
+    pub fn failure(&self) -> Option<&Failure> {
+        self.failed.as_ref().map(|f| &f.failure)
+    }
+
+    /// Returns the number of the first failing case, counted from 0.
+    pub fn case(&self) -> Option<u64> {
+        self.failed.as_ref().map(|f| f.case)
+    }
+
+    /// Returns the seed of the first failing case.
+    pub fn seed(&self) -> Option<Seed> {
+        self.failed.as_ref().map(|f| f.seed)
+    }
+
+    /// Returns the token that replays the first failing case; see [`Search::replay`](super::Search::replay).
+    pub fn token(&self) -> Option<&str> {
+        self.failed.as_ref().map(|f| &*f.token)
+    }
+
+    /// Returns the fault plan of the first failing case, or `None` if it follows from the seed.
+    ///
+    /// After an exhaustive search ([`Search::max_faults`](super::Search::max_faults)) this is the minimal
+    /// counterexample.
+    pub fn plan(&self) -> Option<Plan> {
+        self.token()?.parse::<Token>().ok()?.plan().ok()?
+    }
+
+    /// Returns the number of faults that the test tolerates: an exhaustive search has run every plan with up to this
+    /// many faults, and all passed. `None` if the test fails without a fault, or if the search was not exhaustive.
+    pub fn faults_tolerated(&self) -> Option<u32> {
+        self.tolerated
+    }
+
+    /// Returns the report of the first failing case.
+    pub fn report(&self) -> Option<&str> {
+        self.failed.as_ref().map(|f| &*f.report)
+    }
+
+    /// Returns the path of the report page of the first failing case, if the search has a folder for it.
+    pub fn page(&self) -> Option<&Path> {
+        self.failed.as_ref()?.page.as_deref()
+    }
+
+    /// Fails the calling test if a case failed.
+    ///
+    /// # Panics
+    /// Panics with the report of the first failing case, after printing it.
+    pub fn assert_held(&self) {
+        if let Some(failed) = &self.failed {
+            // Unwinds without the panic hook: it would print the report a second time, with a backtrace that shows only
+            // this library.
+            eprint!("{}", failed.report);
+            std::panic::resume_unwind(Box::new(failed.report.clone()));
+        }
+    }
+}

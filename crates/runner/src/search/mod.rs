@@ -1,0 +1,60 @@
+//! Searches many seeds for a failing run, shrinks and explains the failure, and checks that runs are deterministic.
+//!
+//! A search runs the test function once for each seed, each time on a fresh thread. The first failing case, in the
+//! order of the cases, is recorded, replayed three times, and reported with a token that replays it on any machine.
+//! When no case fails, the search repeats a sample of the runs and compares their traces ([`Check`]).
+//!
+//! *Must never* pass for the wrong reason. An unreadable variable, a token of another test, a crashed child process and
+//! a nondeterministic run all fail the test.
+
+#![expect(
+    clippy::disallowed_methods,
+    reason = "a search runs outside the simulation: it starts threads and processes, and reads the real clock"
+)]
+
+mod artifacts;
+mod base64url;
+mod builder;
+mod culprit;
+mod determinism;
+mod diagnose;
+#[cfg(answers_libc)]
+mod endless;
+mod environment;
+mod exhaust;
+mod explain;
+mod found;
+mod hunt;
+mod isolation;
+mod logs;
+mod padding;
+mod pinned;
+mod portfolio;
+mod regressions;
+mod replay;
+mod result_files;
+mod runner;
+mod seeds;
+mod session;
+mod shard;
+mod shrink;
+mod subject;
+mod summary;
+mod threads;
+mod token;
+#[cfg(test)]
+mod trials;
+mod worker;
+
+pub use builder::Search;
+pub use environment::Check;
+pub use found::Found;
+pub(crate) use found::Seen;
+pub use isolation::Isolation;
+pub use regressions::Regressions;
+pub use replay::Replay;
+pub(crate) use session::Session;
+pub(crate) use subject::Subject;
+pub use subject::TestDecl;
+pub use summary::{Status, Summary, TestKind};
+pub use tumult_base::Choices;

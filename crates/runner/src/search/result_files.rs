@@ -1,0 +1,89 @@
+//! The files in which a test records its start and its result, for `cargo tumult`.
+//!
+//! Each file has the layout of a [`Summary`]. Tests with the same name in several crates of a package share a folder, so
+//! the files that report a problem have the crate in their name: a passing test cannot hide them.
+//!
+//! | file | exists |
+//! |---|---|
+//! | `started-CRATE.json` | from the start of the test until its result is written, so it stays if the test is killed |
+//! | `summary.json` | after the first result |
+//! | `failed-CRATE.json` | if the last result is a failure |
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use serde::Serialize;
+
+use super::artifacts;
+use super::seeds::Shard;
+use super::subject::Subject;
+use super::summary::{Status, Summary};
+use tumult_base::Error;
+use tumult_journal::store;
+
+/// The result files of one test.
+#[derive(Debug)]
+pub(super) struct ResultFiles {
+    folder: PathBuf,
+    own_crate: String,
+    share: Option<Shard>,
+    features: &'static str,
+}
+
+/// The content of a file.
+#[derive(Debug, Serialize)]
+struct Written<'a> {
+    #[serde(flatten)]
+    summary: &'a Summary,
+    /// Such as `2/5`. `cargo tumult merge` reads it, to notice that the results of a machine are missing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    share: Option<String>,
+    /// The options of cargo that select the features of the test, for the command that replays it.
+    #[serde(skip_serializing_if = "str::is_empty")]
+    features: &'a str,
+    /// The number of seeds that did not run because the time budget ended the search.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    seeds_left: Option<u64>,
+}
+
+impl ResultFiles {
+    /// `share` is the share of this machine, if the user divides the tests among several.
+    pub(super) fn new(subject: &Subject, out: Option<&Path>, share: Option<Shard>) -> Self {
+        let folder = artifacts::folder(subject, out);
+        Self { folder, own_crate: subject.own_crate().to_owned(), share, features: subject.features }
+    }
+
+    pub(super) fn folder(&self) -> &Path {
+        &self.folder
+    }
+
+    /// Records the start. `unfinished` is the result that applies until [`finish`](Self::finish) is called.
+    pub(super) fn start(&self, unfinished: &Summary) -> Result<(), Error> {
+        store::replace(&self.of_crate("started"), &self.json(unfinished, None))?;
+        let _ = fs::remove_file(self.of_crate("failed"));
+        Ok(())
+    }
+
+    /// Records the result.
+    pub(super) fn finish(&self, summary: &Summary, seeds_left: Option<u64>) -> Result<(), Error> {
+        let json = self.json(summary, seeds_left);
+        store::replace(&self.folder.join("summary.json"), &json)?;
+        if summary.status == Status::Failed {
+            store::replace(&self.of_crate("failed"), &json)?;
+        } else {
+            let _ = fs::remove_file(self.of_crate("failed"));
+        }
+        let _ = fs::remove_file(self.of_crate("started"));
+        Ok(())
+    }
+
+    fn of_crate(&self, state: &str) -> PathBuf {
+        self.folder.join(format!("{state}-{}.json", self.own_crate))
+    }
+
+    fn json(&self, summary: &Summary, seeds_left: Option<u64>) -> Vec<u8> {
+        let share = self.share.map(|Shard { index, count }| format!("{index}/{count}"));
+        let written = Written { summary, share, features: self.features, seeds_left };
+        serde_json::to_vec_pretty(&written).expect("a summary is serializable")
+    }
+}

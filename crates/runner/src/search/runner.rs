@@ -1,0 +1,267 @@
+//! Runs seeds in parallel, each on a fresh thread or in its own process.
+//!
+//! A fresh thread has fresh thread-locals, so no run sees what another one left there. The workers share two atomic
+//! integers and no lock: the number of the next case and the lowest case that has failed. Workers claim cases in order,
+//! so every case below a failing one was claimed before it and runs to its end. The first failure therefore does not
+//! depend on the number or the speed of the workers.
+
+use std::ops::Range;
+use std::panic::resume_unwind;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::thread;
+use std::time::Instant;
+
+use super::isolation::{Isolation, Isolator, PATIENCE};
+use super::padding::Padding;
+use super::portfolio::Strategy;
+use super::seeds::Cases;
+use super::threads::in_series;
+use super::worker::Place;
+use tumult_base::Seed;
+use tumult_interpose::Lane;
+use tumult_scenario::sim::{RunOutcome, Sim, SimConfig, Surroundings, run_once};
+
+/// Maximum number of threads that make runs, whatever the user asks for.
+const JOBS_MAX: usize = 1024;
+
+/// The function under test, called once for each run.
+pub(crate) type Test<'a> = &'a (dyn Fn(&mut Sim) + Sync);
+
+/// Settings for making runs.
+pub(crate) struct Runner<'a> {
+    pub(crate) test: Test<'a>,
+    /// The settings of every run, except for the seed.
+    pub(crate) config: SimConfig,
+    pub(super) strategy: Strategy,
+    pub(crate) jobs: usize,
+    /// After this instant no further case starts, except for the first.
+    pub(crate) deadline: Option<Instant>,
+    /// Whether cases after a failed one are skipped.
+    pub(crate) stops_at_failure: bool,
+    /// Makes the runs that need their own process.
+    pub(super) isolator: Arc<Isolator>,
+}
+
+/// A run that a worker has claimed.
+struct Claimed {
+    number: u64,
+    case: u64,
+    config: SimConfig,
+}
+
+impl<'a> Runner<'a> {
+    /// Creates a runner that runs every seed to its end.
+    pub(crate) fn new(test: Test<'a>, config: SimConfig, jobs: usize) -> Self {
+        let isolator = Arc::new(Isolator::new(Isolation::None, Place::unknown(), PATIENCE));
+        Self { test, config, strategy: Strategy::Seeds, jobs, deadline: None, stops_at_failure: false, isolator }
+    }
+
+    /// Returns a copy that does not stop at a failure, but at `deadline`.
+    pub(super) fn without_stopping(&self, deadline: Instant) -> Self {
+        Self {
+            test: self.test,
+            config: self.config.clone(),
+            strategy: self.strategy,
+            jobs: self.jobs,
+            deadline: Some(deadline),
+            stops_at_failure: false,
+            isolator: Arc::clone(&self.isolator),
+        }
+    }
+
+    /// Returns the settings of the run with this seed.
+    pub(crate) fn config_of(&self, seed: Seed) -> SimConfig {
+        self.strategy.settings(seed, &self.config)
+    }
+
+    /// Makes one run with these settings, in its own process if it needs one.
+    pub(crate) fn run_as(&self, config: &SimConfig, record: bool, padding: Padding) -> RunOutcome {
+        let mut outcome = None;
+        if !self.isolator.is_on() {
+            in_series(None, config.seed, &mut || {
+                outcome = self.try_here(SimConfig { record, ..config.clone() }, padding);
+                None
+            });
+        }
+        outcome.unwrap_or_else(|| self.apart(config, record))
+    }
+
+    /// Makes one run on the calling thread, which is new. Returns `None` if this and all further runs need their own
+    /// process.
+    fn try_here(&self, config: SimConfig, padding: Padding) -> Option<RunOutcome> {
+        let offers_isolation = self.isolator.isolation != Isolation::None;
+        let outcome = self.here(config, padding, Surroundings { offers_isolation, ..Surroundings::default() });
+        if outcome.is_none() {
+            self.isolator.turn_on();
+        }
+        outcome
+    }
+
+    /// Makes one run on the calling thread, which is new. Returns `None` if the run needs its own process.
+    pub(super) fn here(&self, config: SimConfig, padding: Padding, surroundings: Surroundings) -> Option<RunOutcome> {
+        let _padded = padding.apply();
+        run_once(config, surroundings, self.test)
+    }
+
+    /// Runs all cases, as far as the deadline and failures allow. Returns the case number and the result of `keep` for
+    /// each, in the order of the cases. `keep` runs on the thread of the run, so that large outcomes are freed there.
+    pub(crate) fn run<T: Send>(&self, cases: &Cases, keep: &(dyn Fn(RunOutcome) -> T + Sync)) -> Vec<(u64, T)> {
+        let case = |n| {
+            let (case, seed) = cases.get(n);
+            (case, self.config_of(seed))
+        };
+        self.run_each(0..cases.len(), &case, &|_, outcome| keep(outcome))
+    }
+
+    /// Makes the runs with these numbers, as [`run`](Self::run) does. `case` returns the case number and the settings
+    /// of a run.
+    pub(super) fn run_each<T: Send>(
+        &self,
+        numbers: Range<u64>,
+        case: &(dyn Fn(u64) -> (u64, SimConfig) + Sync),
+        keep: &(dyn Fn(&SimConfig, RunOutcome) -> T + Sync),
+    ) -> Vec<(u64, T)> {
+        let (first, end) = (numbers.start, numbers.end);
+        let next = AtomicU64::new(first);
+        let failed = AtomicU64::new(u64::MAX);
+        let claim = || {
+            let n = next.fetch_add(1, Ordering::Relaxed);
+            let late = n > 0 && self.deadline.is_some_and(|at| Instant::now() >= at);
+            (n < end && n <= failed.load(Ordering::Relaxed) && !late).then(|| {
+                let (case, config) = case(n);
+                Claimed { number: n, case, config }
+            })
+        };
+        let seed_here = |run: &Option<Claimed>| Some(run.as_ref()?.config.seed).filter(|_| !self.isolator.is_on());
+        let worker = || {
+            let mut kept = vec![];
+            let mut finish = |run: Claimed, outcome: RunOutcome| {
+                if self.stops_at_failure && outcome.failure.is_some() {
+                    failed.fetch_min(run.number, Ordering::Relaxed);
+                }
+                kept.push((run.number, run.case, keep(&run.config, outcome)));
+            };
+            let mut claimed = claim();
+            if let Some(seed) = seed_here(&claimed) {
+                in_series(Lane::start().as_ref(), seed, &mut || {
+                    let outcome = self.try_here(claimed.as_ref()?.config.clone(), Padding::NONE)?;
+                    finish(claimed.take()?, outcome);
+                    claimed = claim();
+                    seed_here(&claimed)
+                });
+            }
+            // This and all further runs need their own process.
+            while let Some(run) = claimed {
+                let outcome = self.apart(&run.config, run.config.record);
+                finish(run, outcome);
+                claimed = claim();
+            }
+            kept
+        };
+        let jobs = self.jobs.min(usize::try_from(end - first).unwrap_or(usize::MAX)).clamp(1, JOBS_MAX);
+        let mut all = if jobs == 1 {
+            worker()
+        } else {
+            thread::scope(|scope| {
+                let workers: Vec<_> = (0..jobs).map(|_| scope.spawn(worker)).collect();
+                let join =
+                    |w: thread::ScopedJoinHandle<'_, _>| w.join().unwrap_or_else(|payload| resume_unwind(payload));
+                workers.into_iter().flat_map(join).collect()
+            })
+        };
+        all.sort_unstable_by_key(|kept| kept.0);
+        let failed = failed.into_inner();
+        all.into_iter().filter(|kept| kept.0 <= failed).map(|(_, case, kept)| (case, kept)).collect()
+    }
+}
+
+impl std::fmt::Debug for Runner<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Runner").field("jobs", &self.jobs).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::search::seeds::Shard;
+
+    fn cases(total: u64) -> Cases {
+        Cases::Numbered { test: "runner".into(), total, shard: Shard::WHOLE }
+    }
+
+    fn outcomes(runner: &Runner<'_>, seeds: &[Seed]) -> Vec<RunOutcome> {
+        let cases = Cases::Given(seeds.to_vec());
+        runner.run(&cases, &|outcome| outcome).into_iter().map(|(_, outcome)| outcome).collect()
+    }
+
+    fn seed_of(case: u64) -> Seed {
+        cases(1).get(case).1
+    }
+
+    #[test]
+    fn outcomes_have_the_order_of_the_seeds() {
+        let test = |sim: &mut Sim| {
+            sim.run();
+        };
+        let seeds: Vec<Seed> = (0..50).map(seed_of).collect();
+        for jobs in [1, 2, 7] {
+            let outcomes = outcomes(&Runner::new(&test, SimConfig::default(), jobs), &seeds);
+            assert_eq!(outcomes.iter().map(|o| o.seed).collect::<Vec<_>>(), seeds);
+        }
+    }
+
+    #[test]
+    fn lowest_failing_case_is_kept_if_a_later_one_fails_first() {
+        // Case 2 fails only after case 3 is about to fail, regardless of thread speed.
+        let (low, high) = (seed_of(2), seed_of(3));
+        let later_fails = AtomicU64::new(0);
+        let test = |sim: &mut Sim| {
+            if sim.seed() == high {
+                later_fails.store(1, Ordering::Release);
+                panic!("the later one");
+            }
+            if sim.seed() == low {
+                while later_fails.load(Ordering::Acquire) == 0 {
+                    thread::yield_now();
+                }
+                panic!("the earlier one");
+            }
+            sim.run();
+        };
+        let mut runner = Runner::new(&test, SimConfig::default(), 2);
+        runner.stops_at_failure = true;
+        let kept = runner.run(&cases(100), &|outcome| outcome.failure.is_some());
+        assert_eq!(kept, [(0, false), (1, false), (2, true)]);
+    }
+
+    #[test]
+    fn without_stopping_every_case_runs() {
+        let test = |_: &mut Sim| panic!("always");
+        let runner = Runner::new(&test, SimConfig::default(), 2);
+        assert_eq!(runner.run(&cases(20), &|outcome| outcome.failure.is_some()).len(), 20);
+    }
+
+    #[test]
+    fn after_the_deadline_only_the_first_case_runs() {
+        let test = |sim: &mut Sim| {
+            sim.run();
+        };
+        let mut runner = Runner::new(&test, SimConfig::default(), 1);
+        runner.deadline = Some(Instant::now());
+        assert_eq!(runner.run(&cases(20), &|_| ()).len(), 1);
+    }
+
+    #[test]
+    fn each_run_has_a_thread_of_its_own() {
+        thread_local!(static RUNS: std::cell::Cell<u32> = const { std::cell::Cell::new(0) });
+        let test = |sim: &mut Sim| {
+            assert_eq!(RUNS.replace(1), 0);
+            assert!(thread::current().name().is_some_and(|n| n == format!("seed {}", sim.seed())));
+            sim.run();
+        };
+        let runner = Runner::new(&test, SimConfig::default(), 2);
+        assert!(outcomes(&runner, &[Seed(1), Seed(2), Seed(3)]).iter().all(|o| o.failure.is_none()));
+    }
+}

@@ -1,0 +1,345 @@
+//! One test of the harness, from its environment variables to the files that it writes.
+
+use std::io::Write as _;
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Once};
+use std::time::{Instant, SystemTime};
+
+use super::artifacts;
+use super::builder::Search;
+use super::diagnose::{as_data, gaps};
+use super::environment::Environment;
+use super::exhaust::Bounds;
+use super::found::{Found, Seen};
+use super::isolation::{Isolation, Isolator, PATIENCE};
+use super::padding::Padding;
+use super::portfolio::Strategy;
+use super::result_files::ResultFiles;
+use super::runner::{Runner, Test};
+use super::seeds::Shard;
+use super::subject::{Subject, TestDecl};
+use super::summary::{Status, Summary, TestKind};
+use super::token::Token;
+use super::worker;
+use tumult_base::{Error, OrPanic as _};
+use tumult_journal::recoveries::recoveries;
+use tumult_journal::{Journal, RunRecord};
+use tumult_runtime::runtime::{Cause, Failure};
+use tumult_scenario::experiments::trend;
+
+/// One test: its declaration and the settings from the environment.
+#[derive(Debug)]
+pub(crate) struct Session {
+    env: Environment,
+    files: ResultFiles,
+    /// Whether another machine runs this test.
+    is_elsewhere: bool,
+    subject: Subject,
+    decl: &'static TestDecl,
+    kind: TestKind,
+    /// ID and title of a failure mode.
+    mode: Option<(&'static str, &'static str)>,
+    /// For a test with `#[should_panic]`: the text that its panic must contain, which may be empty.
+    expected_panic: Option<&'static str>,
+    begun: Instant,
+    /// Start by the wall clock, in nanoseconds since 1970.
+    started_at: i64,
+    /// Whether the summary was written.
+    has_left: AtomicBool,
+}
+
+/// The run that represents a test in its history.
+#[derive(Debug)]
+struct Evidence {
+    /// The token of this run itself, not of a shrunk version.
+    token: String,
+    journal: Option<Box<Journal>>,
+}
+
+impl Session {
+    /// Starts the session of a test, and records the start in its folder.
+    ///
+    /// # Panics
+    /// Panics if a `TUMULT_…` variable has an invalid value.
+    #[track_caller]
+    pub(crate) fn begin(
+        mut subject: Subject,
+        decl: &'static TestDecl,
+        kind: TestKind,
+        mode: Option<(&'static str, &'static str)>,
+        expected_panic: Option<&'static str>,
+    ) -> Self {
+        let mut env = Environment::of_process().or_panic();
+        announce(&env);
+        // The figures of experiments and failure modes refer to the declared rates.
+        if kind == TestKind::Test && decl.search.is_none() {
+            env.strategy.get_or_insert(Strategy::Rates);
+        }
+        if let Some((_, folder)) = env.package.as_ref().filter(|(name, _)| *name == subject.package) {
+            subject.manifest_dir.clone_from(folder);
+        }
+        let files = ResultFiles::new(&subject, env.out.as_deref(), Some(env.shard).filter(|shard| shard.count > 1));
+        let judges_all_seeds = matches!(kind, TestKind::Repro | TestKind::Prevent | TestKind::Recover)
+            && env.seeds.is_none()
+            && env.time_budget.is_none();
+        // The seed that fails as expected may be in any share.
+        let needs_all_seeds = judges_all_seeds || expected_panic.is_some();
+        let is_elsewhere = (needs_all_seeds || Bounds::of(decl).is_ok_and(|bounds| bounds.faults.is_some()))
+            && env.seed.is_none()
+            && env.replay.is_none()
+            && {
+                let shard = std::mem::replace(&mut env.shard, Shard::WHOLE);
+                !shard.owns(&subject.id)
+            };
+        let (begun, started_at, has_left) = (Instant::now(), wall_clock(), AtomicBool::new(false));
+        let session =
+            Self { env, files, is_elsewhere, subject, decl, kind, mode, expected_panic, begun, started_at, has_left };
+        if !worker::is_worker() {
+            // A folder that cannot be written is reported with the result.
+            let _ = session.files.start(&Summary { wall_ms: 0, ..session.without_runs("did not finish") });
+        }
+        session
+    }
+
+    /// Returns whether another machine runs this test, and then writes a summary without seeds.
+    ///
+    /// With `TUMULT_SHARD`, the seeds of most tests are divided among the machines. A test whose verdict depends on all
+    /// its seeds runs as a whole on one of them.
+    ///
+    /// # Panics
+    /// Panics if another machine runs a test with `#[should_panic]`, since the test passes only by its panic.
+    pub(crate) fn is_elsewhere(&self) -> bool {
+        if !self.is_elsewhere {
+            return false;
+        }
+        if let Err(error) = self.leave(&self.summary(&Found::nothing(), None, true), None, None) {
+            eprintln!("note: {error}");
+        }
+        if let Some(expected) = self.expected_panic {
+            std::panic::resume_unwind(Box::new(format!("another machine runs this test, which expects: {expected}")));
+        }
+        true
+    }
+
+    /// Returns whether only some of the declared seeds run, so that nothing can be concluded about all of them
+    /// together: one seed, a token, a share of the seeds, another number of seeds, or a time budget.
+    pub(crate) fn is_partial(&self) -> bool {
+        let env = &self.env;
+        self.is_single() || env.shard.count > 1 || env.seeds.is_some() || env.time_budget.is_some()
+    }
+
+    /// Returns whether the user asked for a single run.
+    pub(crate) fn is_single(&self) -> bool {
+        self.env.seed.is_some() || self.env.replay.is_some()
+    }
+
+    /// Creates the search that the environment asks for.
+    ///
+    /// # Panics
+    /// Panics if the token belongs to another test, or if the declared schedule is invalid.
+    #[track_caller]
+    pub(crate) fn search(&self) -> Search {
+        Search::for_test(self.subject.clone(), self.decl, &self.env).or_panic()
+    }
+
+    /// Writes the summary and the journal, and fails the test unless all seeds passed and `together` is `Ok`. `shows`
+    /// selects the passing run that represents the test.
+    ///
+    /// # Panics
+    /// Panics with the failure.
+    #[track_caller]
+    pub(crate) fn end(
+        &self,
+        found: &Found,
+        test: Test<'_>,
+        shows: impl Fn(&Seen) -> bool,
+        together: Result<(), String>,
+    ) {
+        if worker::is_worker() {
+            return found.assert_held();
+        }
+        let held = found.failure().is_none() && together.is_ok();
+        let shown = found.seen().iter().find(|seen| shows(seen));
+        let evidence = self.evidence(found, shown, test);
+        let summary = self.as_the_harness_judges(self.summary(found, evidence.as_ref(), held));
+        let seeds_left = self.seeds_left(found);
+        if let Some(left) = seeds_left {
+            let (test, ran) = (&self.subject.path, found.runs());
+            let note = format!("note: the time budget ended {test} after {ran} of {} seeds\n", ran + left);
+            // The harness would hide captured output of passing tests.
+            let _ = std::io::stderr().write_all(note.as_bytes());
+        }
+        let left = self.leave(&summary, seeds_left, evidence);
+        // Failures of the runs come first: a file that could not be written must not hide them.
+        found.assert_held();
+        if let Err(what) = together {
+            panic!("{}: {what}", self.subject.path);
+        }
+        match left {
+            Err(error) if self.env.out.is_some() => panic!("{error}; set TUMULT_OUT to a writable folder"),
+            Err(error) => eprintln!("note: {error}"),
+            Ok(()) => {}
+        }
+    }
+
+    /// Returns the number of seeds that the time budget left out. An exhaustive search prints its own note.
+    fn seeds_left(&self, found: &Found) -> Option<u64> {
+        if self.env.time_budget.is_none() || found.failure().is_some() {
+            return None;
+        }
+        let search = self.search();
+        let left = search.cases.len().saturating_sub(found.runs());
+        (left > 0 && search.bounds.faults.is_none()).then_some(left)
+    }
+
+    /// Applies `#[should_panic]` to the summary of a search: the expected failure is a pass, and no failure is one.
+    fn as_the_harness_judges(&self, summary: Summary) -> Summary {
+        let Some(expected) = self.expected_panic else { return summary };
+        // The report is the message of the panic.
+        match &summary.report {
+            Some(report) if report.contains(expected) => {
+                Summary { status: Status::Passed, token: None, signature: None, page: None, report: None, ..summary }
+            }
+            Some(_) => summary,
+            None => {
+                let signature = Some(self.signature("no seed failed, but the test has `#[should_panic]`"));
+                Summary { status: Status::Failed, signature, ..summary }
+            }
+        }
+    }
+
+    /// Returns the summary of a test that failed for a reason outside its runs.
+    fn without_runs(&self, reason: &str) -> Summary {
+        Summary {
+            signature: Some(self.signature(reason)),
+            gaps: vec![],
+            ..self.summary(&Found::nothing(), None, false)
+        }
+    }
+
+    fn signature(&self, reason: &str) -> String {
+        format!("{} {}: {reason}", self.subject.package, self.subject.path)
+    }
+
+    fn summary(&self, found: &Found, evidence: Option<&Evidence>, held: bool) -> Summary {
+        let mut violated = std::collections::BTreeMap::new();
+        for id in found.seen().iter().flat_map(|seen| &seen.violated) {
+            *violated.entry((*id).to_owned()).or_default() += 1;
+        }
+        if let Some(id) = found.failure().and_then(Failure::invariant) {
+            *violated.entry(id.to_owned()).or_default() += 1;
+        }
+        let scores: Vec<f64> = found.seen().iter().filter_map(|seen| seen.score).collect();
+        let has_trigger = self.mode.is_some();
+        Summary {
+            version: Summary::VERSION,
+            kind: self.kind,
+            package: self.subject.package.clone(),
+            test: self.subject.path.clone(),
+            name: self.decl.name.to_owned(),
+            id: self.mode.map(|m| m.0.to_owned()),
+            title: self.mode.map(|m| m.1.to_owned()),
+            status: if held { Status::Passed } else { Status::Failed },
+            seeds: found.runs(),
+            failures: u64::from(found.failure().is_some())
+                + found.seen().iter().filter(|seen| self.kind == TestKind::Repro && !seen.violated.is_empty()).count()
+                    as u64,
+            violated,
+            met: has_trigger.then(|| found.seen().iter().filter(|seen| seen.met).count() as u64),
+            virtual_ns: u64::try_from(found.virtual_time().as_nanos()).unwrap_or(u64::MAX),
+            wall_ms: self.begun.elapsed().as_millis() as u64,
+            score: (!scores.is_empty()).then(|| scores.iter().sum::<f64>() / scores.len() as f64),
+            token: found
+                .token()
+                .map(str::to_owned)
+                .or_else(|| evidence.filter(|_| self.kind == TestKind::Repro).map(|evidence| evidence.token.clone())),
+            signature: found.failure().map(Failure::signature),
+            page: found.page().and_then(artifacts::beside_summary),
+            gaps: gaps(found.coverage(), &self.subject),
+            report: found.report().map(str::to_owned),
+            tumult: env!("CARGO_PKG_VERSION").to_owned(),
+        }
+    }
+
+    /// Makes the run that represents the test once more, to get its journal; so the search keeps no journal for each
+    /// run. This is the failing run as it was found or, if none failed, the run `shown`. Plain tests have none.
+    fn evidence(&self, found: &Found, shown: Option<&Seen>, test: Test<'_>) -> Option<Evidence> {
+        // A run that hung or crashed leaves no journal, so it is not repeated.
+        let is_lost = |failure: &Failure| matches!(failure.cause, Cause::Hung { .. } | Cause::Crashed { .. });
+        if self.kind == TestKind::Test || found.failure().is_some_and(is_lost) {
+            return None;
+        }
+        let failed = found.failed.as_ref().map(|failed| (failed.seed, &failed.config));
+        let (seed, config) = failed.or(shown.map(|seen| (seen.seed, &seen.config)))?;
+        let search = self.search();
+        let config = config.as_deref().cloned().unwrap_or_else(|| search.strategy.settings(seed, &search.config));
+        let mut runner = Runner::new(test, config.clone(), 1);
+        if let Some(place) = &found.isolated {
+            let patience = self.env.patience.unwrap_or(PATIENCE);
+            runner.isolator = Arc::new(Isolator::new(Isolation::Process, place.clone(), patience));
+        }
+        let outcome = runner.run_as(&config, false, Padding::NONE);
+        let mut token = Token::of(&self.subject.id, &as_data(&config, &outcome));
+        if outcome.journal.is_some() && !outcome.has_drawn_faults() {
+            // The declared rate has no effect, so the journal has the same token as in earlier versions.
+            token.rate = token.rate.filter(|rate| *rate > 1);
+        }
+        Some(Evidence { token: token.to_string(), journal: outcome.journal })
+    }
+
+    /// Writes the summary, and the journal of the representative run.
+    fn leave(&self, summary: &Summary, seeds_left: Option<u64>, evidence: Option<Evidence>) -> Result<(), Error> {
+        self.has_left.store(true, Ordering::Relaxed);
+        self.files.finish(summary, seeds_left)?;
+        let Some(Evidence { token, journal: Some(mut journal) }) = evidence else { return Ok(()) };
+        journal.replay_token = Some(token);
+        self.keep(self.files.folder(), &journal)
+    }
+
+    /// Adds a journal to the history of its test. The record beside it has what a journal must not contain: the run's
+    /// number in the history, and the trend of the recovery times over all runs of the same target.
+    fn keep(&self, folder: &Path, journal: &Journal) -> Result<(), Error> {
+        let record = |number| RunRecord::of(journal, number, self.started_at, host());
+        let this = record(0);
+        let out = folder.ancestors().nth(2).unwrap_or(folder);
+        let mut recovered = recoveries(out, this.target.as_deref());
+        recovered.extend(this.recovery_of(this.target.as_deref()));
+        let (trend_direction, trend_run_count) = (trend(&recovered), recovered.len() as u64);
+        let record = |number| RunRecord { trend_direction, trend_run_count, ..record(number) };
+        tumult_journal::keep(folder, journal, record, self.env.keep).map(drop)
+    }
+}
+
+/// A test that panics outside its runs leaves a summary too. Otherwise it would count as killed.
+impl Drop for Session {
+    fn drop(&mut self) {
+        if std::thread::panicking() && !*self.has_left.get_mut() && !worker::is_worker() {
+            // The panic of the test is the more important error.
+            let _ = self.leave(&self.without_runs("panicked outside its runs"), None, None);
+        }
+    }
+}
+
+/// Prints which share of the seeds runs, once for each process, so that the log of a machine shows it.
+fn announce(env: &Environment) {
+    static ANNOUNCED: Once = Once::new();
+    if !env.is_shared || env.seed.is_some() || env.replay.is_some() || worker::is_worker() {
+        return;
+    }
+    let Shard { index, count } = env.shard;
+    // The harness would hide captured output of passing tests.
+    ANNOUNCED
+        .call_once(|| drop(writeln!(std::io::stderr().lock(), "note: this is share {index} of {count} of the seeds")));
+}
+
+fn wall_clock() -> i64 {
+    let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+    i64::try_from(since.as_nanos()).unwrap_or(i64::MAX)
+}
+
+/// Returns the machine's name, if it can be read cheaply.
+fn host() -> String {
+    let name = std::fs::read_to_string("/proc/sys/kernel/hostname").ok().or_else(|| std::env::var("HOSTNAME").ok());
+    name.map_or_else(|| "unknown".to_owned(), |name| name.trim().to_owned())
+}

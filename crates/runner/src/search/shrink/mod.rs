@@ -1,0 +1,249 @@
+//! Shrinks a failing run while it still fails in the same way: with the same signature, see [`Failure::signature`].
+//!
+//! The steps are:
+//!
+//! 1. Drop faults ([`faults`]), also by trying other seeds that need fewer of them.
+//! 2. Drop operations, then replace random decisions by plain ones where the failure does not need them ([`plain`]).
+//! 3. Merge two of the remaining faults into one ([`merge`]).
+//! 4. Leave out processes ([`processes`]). This comes late, so that all processes exist while the need for a fault is
+//!    tested.
+//! 5. Start faults as late and end them as early as possible. Before the run is plain, these limits would depend on the
+//!    drawn latency of a single message.
+//!
+//! *Must never* confuse one failure with another, or exceed its time limit.
+
+mod ddmin;
+mod faults;
+mod merge;
+mod plain;
+mod processes;
+
+pub(in crate::search) use faults::with;
+
+use std::collections::BTreeMap;
+use std::io::{IsTerminal as _, Write as _};
+use std::time::{Duration, Instant};
+
+use super::padding::Padding;
+use super::runner::Runner;
+use tumult_base::Seed;
+use tumult_runtime::runtime::Failure;
+use tumult_scenario::fault::Plan;
+use tumult_scenario::sim::{RunOutcome, SimConfig};
+
+/// Maximum number of runs that a search makes to shrink one failure, however fast they are.
+const REPLAYS: u64 = 5_000;
+
+/// The result of shrinking a failing run.
+#[derive(Debug)]
+pub(super) struct Shrunk {
+    /// The settings of the shrunk run.
+    pub(super) config: SimConfig,
+    /// The outcome of the shrunk run, recorded.
+    pub(super) outcome: RunOutcome,
+    /// The seed of the original run; another seed may need fewer faults.
+    pub(super) found: Seed,
+    /// Number of faults and of operations in the original run.
+    pub(super) faults: usize,
+    pub(super) operations: usize,
+    pub(super) replays: u64,
+    pub(super) wall: Duration,
+    /// Whether the time limit ended the shrinking early.
+    pub(super) cut_short: bool,
+    /// Tried runs that passed, in the order in which they were made.
+    pub(super) held: Vec<SimConfig>,
+}
+
+impl Shrunk {
+    /// Returns the approximate duration of one run.
+    pub(super) fn one(&self) -> Duration {
+        self.wall / u32::try_from(self.replays).unwrap_or(u32::MAX).max(1)
+    }
+}
+
+/// Tries smaller runs and keeps the smallest one that fails in the same way.
+pub(super) struct Shrinker<'a> {
+    runner: &'a Runner<'a>,
+    signature: String,
+    begun: Instant,
+    until: Instant,
+    replays: u64,
+    /// Results of earlier runs.
+    known: BTreeMap<Vec<u8>, bool>,
+    best: SimConfig,
+    /// The names of all processes.
+    names: Vec<String>,
+    /// The duration of the longest original fault.
+    longest: Duration,
+    spent: bool,
+    /// Tried runs that passed.
+    held: Vec<SimConfig>,
+}
+
+/// Shrinks a failing run for at most `budget`. `first` is the recorded outcome of that run. Returns `None` if the run
+/// does not fail again with its plan passed explicitly.
+pub(super) fn shrink(
+    runner: &Runner<'_>,
+    config: &SimConfig,
+    first: &RunOutcome,
+    failure: &Failure,
+    budget: Duration,
+) -> Option<Shrunk> {
+    let begun = Instant::now();
+    let mut shrinker = Shrinker {
+        runner,
+        signature: failure.signature(),
+        begun,
+        until: begun + budget,
+        replays: 0,
+        known: BTreeMap::new(),
+        best: SimConfig { plan: Some(first.plan.clone()), ..config.clone() },
+        names: first.process_names.clone(),
+        longest: first.plan.iter().filter_map(|fault| fault.lasts).max().unwrap_or_default(),
+        spent: false,
+        held: vec![],
+    };
+    // The plan, passed explicitly, must make the same run. Otherwise shrinking has no starting point.
+    let best = shrinker.best.clone();
+    if !shrinker.fails(&best) {
+        return None;
+    }
+    shrinker.drop_faults(first);
+    shrinker.drop_pairs();
+    while shrinker.fewer_by_another_seed() {}
+    shrinker.shrink_workloads(first);
+    shrinker.make_plain();
+    // Faults that the random run needed may be unnecessary in the plain one.
+    shrinker.drop_faults_again();
+    shrinker.drop_pairs();
+    shrinker.merge_faults();
+    shrinker.drop_processes();
+    shrinker.tighten_faults();
+    shrinker.finish(first)
+}
+
+/// Wraps a failing run without shrinking it, because it was shrunk before. `first` is the recorded outcome of that run.
+pub(super) fn as_it_is(
+    runner: &Runner<'_>,
+    config: &SimConfig,
+    first: &RunOutcome,
+    failure: &Failure,
+) -> Option<Shrunk> {
+    let begun = Instant::now();
+    let config = SimConfig { plan: Some(first.plan.clone()), ..config.clone() };
+    let outcome = runner.run_as(&config, true, Padding::NONE);
+    let same = outcome.failure.as_ref().is_some_and(|f| f.signature() == failure.signature());
+    let (faults, operations) = (first.plan.len(), first.workloads.iter().map(|w| w.operations).sum());
+    let wall = begun.elapsed();
+    let found = first.seed;
+    let (replays, cut_short, held) = (1, false, vec![]);
+    same.then_some(Shrunk { config, outcome, found, faults, operations, replays, wall, cut_short, held })
+}
+
+impl Shrinker<'_> {
+    /// Returns whether a run fails in the same way; false if the limits allow no further run.
+    fn fails(&mut self, config: &SimConfig) -> bool {
+        let key = key_of(config);
+        if let Some(known) = self.known.get(&key) {
+            return *known;
+        }
+        let Some(outcome) = self.run(config) else { return false };
+        let fails = self.is_same(&outcome);
+        self.known.insert(key, fails);
+        fails
+    }
+
+    /// Returns whether more runs may be made.
+    fn has_time(&mut self) -> bool {
+        self.spent |= self.replays >= REPLAYS || Instant::now() >= self.until;
+        !self.spent
+    }
+
+    /// Makes a run, unless the limits allow no further one.
+    fn run(&mut self, config: &SimConfig) -> Option<RunOutcome> {
+        if !self.has_time() {
+            return None;
+        }
+        self.replays += 1;
+        self.show();
+        let outcome = self.runner.run_as(config, false, Padding::NONE);
+        if outcome.failure.is_none() {
+            self.held.push(config.clone());
+        }
+        Some(outcome)
+    }
+
+    fn is_same(&self, outcome: &RunOutcome) -> bool {
+        outcome.failure.as_ref().is_some_and(|f| f.signature() == self.signature)
+    }
+
+    /// Keeps a run if it fails in the same way.
+    fn keep(&mut self, config: SimConfig) -> bool {
+        let fails = self.fails(&config);
+        if fails {
+            self.best = config;
+        }
+        fails
+    }
+
+    /// Changes the best run, and keeps the result if it fails in the same way.
+    fn change(&mut self, change: impl FnOnce(&mut SimConfig)) -> bool {
+        let mut config = self.best.clone();
+        change(&mut config);
+        self.keep(config)
+    }
+
+    fn plan(&self) -> Plan {
+        self.best.plan.clone().unwrap_or_default()
+    }
+
+    /// Repeats the best run and records it.
+    fn recorded(&mut self) -> RunOutcome {
+        self.replays += 1;
+        self.runner.run_as(&self.best, true, Padding::NONE)
+    }
+
+    fn finish(mut self, first: &RunOutcome) -> Option<Shrunk> {
+        let outcome = self.recorded();
+        let (faults, operations) = (first.plan.len(), first.workloads.iter().map(|w| w.operations).sum());
+        self.show_nothing();
+        self.is_same(&outcome).then(|| Shrunk {
+            config: self.best,
+            outcome,
+            found: first.seed,
+            faults,
+            operations,
+            replays: self.replays,
+            wall: self.begun.elapsed(),
+            cut_short: self.spent,
+            held: self.held,
+        })
+    }
+
+    /// Shows the progress on a terminal, directly on standard error: the harness captures what tests print until they
+    /// fail.
+    fn show(&self) {
+        let mut err = std::io::stderr();
+        if self.replays.is_multiple_of(16) && err.is_terminal() {
+            let (faults, replays) = (self.plan().len(), self.replays);
+            let seconds = self.begun.elapsed().as_secs_f64();
+            // Progress output is best effort: write errors are ignored.
+            drop(write!(err, "\r shrinking: {faults} faults left after {replays} replays, {seconds:.1} s \r"));
+        }
+    }
+
+    fn show_nothing(&self) {
+        let mut err = std::io::stderr();
+        if self.replays >= 16 && err.is_terminal() {
+            drop(write!(err, "\r{:60}\r", ""));
+        }
+    }
+}
+
+/// Returns a key that identifies a run among all runs of this search.
+fn key_of(config: &SimConfig) -> Vec<u8> {
+    let mut key = config.seed.0.to_le_bytes().to_vec();
+    key.extend(config.plan.as_ref().map_or_else(String::new, ToString::to_string).into_bytes());
+    key.extend(postcard::to_allocvec(&config.choices).expect("the value is serializable"));
+    key
+}

@@ -1,0 +1,129 @@
+//! Removes operations and random decisions that the failure does not need.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Shrinker;
+use super::ddmin::ddmin;
+use tumult_base::{Choices, Drawn, MessageName, Step, Time};
+use tumult_kernel::trace::{Kind, Recording};
+use tumult_runtime::net::Drop;
+use tumult_scenario::sim::RunOutcome;
+
+/// Maximum number of shrinking steps for one workload.
+const STEPS: usize = 400;
+/// The time range in which values are drawn is found to this fraction of the run.
+const PARTS: u64 = 64;
+
+impl Shrinker<'_> {
+    /// Shrinks the generated workloads by the rules of their strategies.
+    pub(super) fn shrink_workloads(&mut self, first: &RunOutcome) {
+        for number in 0..first.workloads.len() {
+            let mut steps = vec![];
+            let mut next = Step::Simplify;
+            while steps.len() < STEPS {
+                steps.push(next);
+                let mut config = self.best.clone();
+                let all = &mut config.choices.workloads;
+                all.resize(all.len().max(number + 1), vec![]);
+                all[number].clone_from(&steps);
+                // Only the run itself shows whether the strategy could take the step.
+                let Some(outcome) = self.run(&config) else { break };
+                if outcome.workloads.get(number).is_none_or(|drawing| !drawing.stepped) {
+                    break;
+                }
+                let fails = self.is_same(&outcome);
+                if fails {
+                    self.best = config;
+                }
+                next = if fails { Step::Simplify } else { Step::Complicate };
+            }
+        }
+    }
+
+    /// Replaces random decisions by plain ones where possible: the fate of messages, latencies, the order of tasks, and
+    /// `buggify!` sites.
+    pub(super) fn make_plain(&mut self) {
+        let outcome = self.recorded();
+        let Some(recording) = &outcome.recording else { return };
+        let end = outcome.failure.as_ref().map_or(outcome.ended_at, |f| f.at);
+
+        if !self.change(|c| c.choices.messages = Some(vec![])) {
+            let affected = affected(recording, &outcome.process_names);
+            if self.change(|c| c.choices.messages = Some(affected.clone())) {
+                self.fewest(affected, |choices, left| choices.messages = Some(left));
+            }
+        }
+        let fired = outcome.fired.clone();
+        if self.change(|c| c.choices.buggify = Some(fired.clone())) {
+            self.fewest(fired, |choices, left| choices.buggify = Some(left));
+        }
+        self.narrow(end, |choices, drawn| choices.latency = drawn);
+        self.narrow(end, |choices, drawn| choices.schedule = drawn);
+        // Messages that had to be lost while latencies were random may be unnecessary now.
+        if let Some(messages) = self.best.choices.messages.clone().filter(|those| !those.is_empty()) {
+            self.fewest(messages, |choices, left| choices.messages = Some(left));
+        }
+    }
+
+    /// Keeps a minimal set of the items.
+    fn fewest<T: Clone>(&mut self, items: Vec<T>, set: impl Fn(&mut Choices, Vec<T>)) {
+        let base = self.best.clone();
+        let with = |part: &[T]| {
+            let mut config = base.clone();
+            set(&mut config.choices, part.to_vec());
+            config
+        };
+        let left = ddmin(items, &mut |part| self.fails(&with(part)));
+        self.best = with(&left);
+    }
+
+    /// Disables random draws if the run still fails; otherwise restricts them to the shortest time range before `end`
+    /// with which it does.
+    fn narrow(&mut self, end: Time, set: impl Fn(&mut Choices, Drawn)) {
+        let mut tries = |drawn: Drawn| self.change(|c| set(&mut c.choices, drawn));
+        let whole = Time::from_nanos(end.as_nanos().saturating_add(1));
+        if tries(Drawn::Never) || !tries(Drawn::Within(Time::ZERO, whole)) {
+            return;
+        }
+        let finest = (end.as_nanos() / PARTS).max(1_000_000);
+        let bisect = |mut fails: u64, mut holds: u64, tries: &mut dyn FnMut(u64) -> bool| {
+            while fails.abs_diff(holds) > finest {
+                let middle = u64::midpoint(fails, holds);
+                if tries(middle) { fails = middle } else { holds = middle }
+            }
+            Time::from_nanos(fails)
+        };
+        let from = bisect(0, end.as_nanos(), &mut |from| tries(Drawn::Within(Time::from_nanos(from), whole)));
+        bisect(whole.as_nanos(), from.as_nanos(), &mut |until| tries(Drawn::Within(from, Time::from_nanos(until))));
+    }
+}
+
+/// Returns the messages that were randomly lost, duplicated, damaged or reordered in a run.
+fn affected(recording: &Recording, names: &[String]) -> Vec<MessageName> {
+    let mut found = BTreeSet::new();
+    let mut last: BTreeMap<u64, u64> = BTreeMap::new();
+    let mut arrived = BTreeSet::new();
+    for r in recording.iter() {
+        let (why, number) = r.packet();
+        let by_chance = match r.kind {
+            Kind::Drop => [Drop::Lost, Drop::Checksum].iter().any(|chance| why == *chance as u64),
+            Kind::Corrupt => true,
+            // The message arrives after one that was sent later, or for the second time.
+            Kind::Deliver => {
+                let last = last.entry(r.a).or_insert(number);
+                let behind = number < *last;
+                *last = number.max(*last);
+                behind || !arrived.insert((r.a, number))
+            }
+            _ => false,
+        };
+        if by_chance {
+            found.insert((r.a, number));
+        }
+    }
+    let name = |index: u64| names.get(index as usize).cloned();
+    let message = |(pair, number): (u64, u64)| {
+        Some(MessageName { from: name(pair >> 32)?, to: name(pair & 0xffff_ffff)?, number })
+    };
+    found.into_iter().filter_map(message).collect()
+}

@@ -1,0 +1,309 @@
+//! The worker process as seen by the process that started it.
+
+use std::fs::File;
+use std::io::{self, BufReader, Write as _};
+use std::os::fd::OwnedFd;
+use std::os::unix::fs::FileExt as _;
+use std::os::unix::net::UnixStream;
+use std::os::unix::process::ExitStatusExt as _;
+use std::process::{Child, Command, ExitStatus};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+
+use super::wire::Order;
+use super::{Place, last, link, wire};
+use crate::search::environment::CHILD;
+use tumult_base::Time;
+use tumult_interpose::fork::{self, Ending};
+use tumult_kernel::trace::TraceHash;
+use tumult_runtime::runtime::{Cause, Failure};
+use tumult_scenario::sim::RunOutcome;
+
+/// Time limit for starting a large binary under load.
+pub(in crate::search) const START: Duration = Duration::from_secs(60);
+/// Time limit for a worker to exit after its socket is closed.
+const END: Duration = Duration::from_secs(2);
+
+/// A process that makes runs on request.
+#[derive(Debug)]
+pub(in crate::search) struct Worker {
+    process: Child,
+    link: UnixStream,
+    answers: BufReader<link::Incoming>,
+    /// The output of the process; an unlinked temporary file.
+    printed: File,
+}
+
+impl Worker {
+    /// Starts a worker for the search at `place`. If it `forks`, it gets the same addresses as all other forking
+    /// workers, where the system allows that.
+    ///
+    /// # Errors
+    /// Returns why the worker could not be started, as the end of a sentence.
+    pub(in crate::search) fn start(place: &Place, forks: bool) -> Result<Self, String> {
+        let arguments = place.arguments()?;
+        let assignment = place.assignment().ok_or("the place of the search in its program is unknown")?;
+        let exe = std::env::current_exe().map_err(|e| format!("the path of the test binary is unknown: {e}"))?;
+        let printed = printed().map_err(|e| format!("{}: {e}", std::env::temp_dir().display()))?;
+        let (link, theirs) = UnixStream::pair().map_err(|e| e.to_string())?;
+        let outputs = printed.try_clone().and_then(|out| Ok((out, printed.try_clone()?))).map_err(|e| e.to_string())?;
+        let mut command = Command::new(&exe);
+        // The test harness reads the terminfo description of the terminal; its size would shift all later heap
+        // addresses.
+        command.args(arguments).env(CHILD, parent(std::process::id())).env("TERM", "dumb");
+        command.stdin(OwnedFd::from(theirs)).stdout(outputs.0).stderr(outputs.1);
+        if forks {
+            fork::fix_addresses(&mut command);
+        }
+        let process = command.spawn().map_err(|e| format!("{}: {e}", exe.display()))?;
+        drop(command);
+        let answers = BufReader::new(link::Incoming(link.try_clone().map_err(|e| e.to_string())?));
+        let mut worker = Self { process, link, answers, printed };
+        let fixed = worker.begin(&assignment).map_err(|e| worker.lost(&e, "before the search"))?;
+        if forks && !fixed {
+            warn_of_addresses();
+        }
+        Ok(worker)
+    }
+
+    fn begin(&mut self, assignment: &super::Assignment) -> io::Result<bool> {
+        self.link.set_read_timeout(Some(START))?;
+        link::send(&mut self.link, assignment)?;
+        link::receive(&mut self.answers)?.ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
+    }
+
+    /// Makes the worker run `order`, within `patience`. A run that crashed is repeated and recorded, so that the time
+    /// of the crash and the last events are known.
+    ///
+    /// # Errors
+    /// Returns how the worker failed, as the end of a sentence. The worker cannot be used afterwards.
+    pub(in crate::search) fn ask(&mut self, order: &Order, patience: Duration) -> Result<RunOutcome, String> {
+        let mut once =
+            |order| self.exchange(order, patience).map_err(|e| self.lost(&e, &format!("at seed {}", order.seed)));
+        let outcome = once(order)?;
+        let Some(failure) = crash(&outcome).filter(|_| !order.record) else { return Ok(outcome) };
+        let again = once(&order.recorded())?;
+        // A run that ends differently the second time is nondeterministic, which the determinism check reports.
+        let same = crash(&again).is_some_and(|f| f.signature() == failure.signature());
+        Ok(if same { RunOutcome { recording: None, ..again } } else { outcome })
+    }
+
+    fn exchange(&mut self, order: &Order, patience: Duration) -> io::Result<RunOutcome> {
+        self.link.set_read_timeout(Some(patience))?;
+        let child = order.isolated.map_or(0, |patience| patience.as_millis() as u64);
+        let mut request = vec![];
+        link::write(&mut request, &child.to_le_bytes())?;
+        link::send(&mut request, order)?;
+        self.link.write_all(&request)?;
+        let (mut answer, mut piece) = (vec![], vec![]);
+        loop {
+            self.receive(&mut piece)?;
+            if piece.is_empty() {
+                break;
+            }
+            answer.extend_from_slice(&piece);
+        }
+        let ending: (u8, i32) = link::receive(&mut self.answers)?.ok_or(io::ErrorKind::UnexpectedEof)?;
+        self.receive(&mut piece)?;
+        let said = String::from_utf8_lossy(&piece).into_owned();
+        self.receive(&mut piece)?;
+        match decode(ending) {
+            Ending::Exited(0) if !answer.is_empty() => {
+                wire::read(&answer)?.ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
+            }
+            Ending::Unmade(error) => Err(io::Error::from_raw_os_error(error)),
+            other => Ok(cut_short(order, other, said, &piece)),
+        }
+    }
+
+    fn receive(&mut self, piece: &mut Vec<u8>) -> io::Result<()> {
+        if link::read(&mut self.answers, piece)? { Ok(()) } else { Err(io::ErrorKind::UnexpectedEof.into()) }
+    }
+
+    /// Describes what happened to a worker that does not answer.
+    fn lost(&mut self, error: &io::Error, when: &str) -> String {
+        let how = match error.kind() {
+            io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut => "did not answer in time".to_owned(),
+            io::ErrorKind::UnexpectedEof | io::ErrorKind::BrokenPipe | io::ErrorKind::ConnectionReset => {
+                self.wait().map_or_else(|| "closed the connection".to_owned(), exit_text)
+            }
+            _ => format!("failed: {error}"),
+        };
+        format!("the worker {how} {when}; its last output: {}", tail(&self.said()))
+    }
+
+    fn said(&self) -> String {
+        let len = self.printed.metadata().map_or(0, |m| m.len());
+        let from = len.saturating_sub(16 << 10);
+        let mut bytes = vec![0; (len - from) as usize];
+        let read = self.printed.read_exact_at(&mut bytes, from);
+        if read.is_ok() { String::from_utf8_lossy(&bytes).into_owned() } else { String::new() }
+    }
+
+    /// Returns the exit status, if the process exits within `END`.
+    fn wait(&mut self) -> Option<ExitStatus> {
+        let begun = Instant::now();
+        while begun.elapsed() < END {
+            match self.process.try_wait() {
+                Ok(Some(status)) => return Some(status),
+                Ok(None) => std::thread::sleep(Duration::from_millis(1)),
+                Err(_) => return None,
+            }
+        }
+        None
+    }
+}
+
+impl Drop for Worker {
+    fn drop(&mut self) {
+        // The worker exits when its socket is closed.
+        let _ = self.link.shutdown(std::net::Shutdown::Both);
+        if self.wait().is_none() {
+            // The process is our own child. It may have exited in the meantime, so errors are ignored.
+            let _ = self.process.kill();
+            let _ = self.process.wait();
+        }
+    }
+}
+
+/// Returns the value of [`CHILD`] that marks a direct child of this process as a worker, but not that child's own
+/// children. The length is constant, because the size of the environment shifts the stack.
+pub(super) fn parent(id: u32) -> String {
+    format!("{id:010}")
+}
+
+/// Creates a temporary file that is deleted when its last descriptor is closed.
+fn printed() -> io::Result<File> {
+    static NEXT: AtomicU64 = AtomicU64::new(0);
+    let name = format!("tumult-worker-{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed));
+    let path = std::env::temp_dir().join(name);
+    // Two descriptors write to the file. Append mode prevents one from overwriting the output of the other.
+    let file = File::options().read(true).append(true).create_new(true).open(&path)?;
+    std::fs::remove_file(&path)?;
+    Ok(file)
+}
+
+fn warn_of_addresses() {
+    static WARNED: AtomicBool = AtomicBool::new(false);
+    if !WARNED.swap(true, Ordering::Relaxed) {
+        eprintln!(
+            "note: this system does not allow fixed addresses for processes (it rejected the personality \
+             ADDR_NO_RANDOMIZE, as some containers do): a program whose behaviour depends on an address is not \
+             reproducible, and the determinism check reports it"
+        );
+    }
+}
+
+/// Returns the outcome of a run whose process ended early.
+fn cut_short(order: &Order, ending: Ending, said: String, memory: &[u8]) -> RunOutcome {
+    let known = last::read(memory);
+    let (cause, at) = match ending {
+        // The real-time limit ended the run, so the event at which it stopped differs each time.
+        Ending::Hung(seconds) => (Cause::Hung { patience: Duration::from_secs(seconds), said }, Time::ZERO),
+        Ending::Killed(signal) => (Cause::Crashed { how: killed(signal), said }, known.at),
+        Ending::Exited(code) => {
+            (Cause::Crashed { how: format!("exited with code {code} before the end of the run"), said }, known.at)
+        }
+        Ending::Unmade(_) | Ending::Unwanted => (Cause::Crashed { how: "was not started".into(), said }, known.at),
+    };
+    let hung = matches!(cause, Cause::Hung { .. });
+    RunOutcome {
+        trace: if hung { TraceHash::default() } else { known.trace },
+        ended_at: known.at,
+        process_names: known.names,
+        recording: order.record.then_some(known.recording),
+        ..RunOutcome::failed(order.seed, cause, at)
+    }
+}
+
+/// Returns the failure if the run crashed.
+fn crash(outcome: &RunOutcome) -> Option<&Failure> {
+    outcome.failure.as_ref().filter(|failure| matches!(failure.cause, Cause::Crashed { .. }))
+}
+
+/// Encodes an ending as two numbers.
+pub(super) fn encode(ending: Ending) -> (u8, i32) {
+    match ending {
+        Ending::Exited(code) => (0, code),
+        Ending::Killed(signal) => (1, signal),
+        Ending::Hung(seconds) => (2, seconds as i32),
+        Ending::Unmade(error) => (3, error),
+        Ending::Unwanted => (4, 0),
+    }
+}
+
+fn decode((how, code): (u8, i32)) -> Ending {
+    match how {
+        0 => Ending::Exited(code),
+        1 => Ending::Killed(code),
+        2 => Ending::Hung(code as u64),
+        3 => Ending::Unmade(code),
+        _ => Ending::Unwanted,
+    }
+}
+
+/// Returns whether the description of a crash names a signal of the simulator's own traps, or one that the system or
+/// another program sends: SIGTRAP, SIGKILL, SIGTERM or SIGSYS.
+pub(in crate::search) fn is_killed_from_outside(how: &str) -> bool {
+    [5, 9, 15, 31].into_iter().any(|signal| how == killed(signal))
+}
+
+fn killed(signal: i32) -> String {
+    format!("was killed by signal {signal}{}", signal_name(signal))
+}
+
+fn signal_name(signal: i32) -> &'static str {
+    match signal {
+        4 => " (illegal instruction)",
+        5 => " (trap)",
+        6 => " (abort)",
+        7 => " (bus error)",
+        8 => " (arithmetic error)",
+        9 => " (killed, possibly out of memory)",
+        11 => " (segmentation fault)",
+        15 => " (terminated)",
+        _ => "",
+    }
+}
+
+fn exit_text(status: ExitStatus) -> String {
+    if let Some(signal) = status.signal() {
+        return format!("crashed with signal {signal}{}", signal_name(signal));
+    }
+    match status.code() {
+        Some(0) => "exited without running the test, as programs without the standard harness do,".into(),
+        code => format!("exited with code {}", code.unwrap_or(-1)),
+    }
+}
+
+/// Returns the last lines of a process's output.
+fn tail(text: &str) -> String {
+    let lines: Vec<&str> = text.lines().filter(|l| !l.trim().is_empty()).collect();
+    let last = &lines[lines.len().saturating_sub(6)..];
+    if last.is_empty() { "nothing".into() } else { format!("\n    {}", last.join("\n    ")) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn endings_round_trip_through_their_encoding() {
+        for ending in [
+            Ending::Exited(3),
+            Ending::Killed(11),
+            Ending::Hung(120),
+            Ending::Unmade(12),
+            Ending::Unwanted,
+            Ending::Exited(0),
+        ] {
+            assert_eq!(decode(encode(ending)), ending);
+        }
+    }
+
+    #[test]
+    fn crash_description_names_the_signal() {
+        assert_eq!(killed(11), "was killed by signal 11 (segmentation fault)");
+        assert_eq!(killed(63), "was killed by signal 63");
+    }
+}

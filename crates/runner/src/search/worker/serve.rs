@@ -1,0 +1,201 @@
+//! The worker process itself.
+//!
+//! It allocates nothing between two forks, so that every run finds the heap in the same state.
+
+use std::cell::Cell;
+use std::io::{self, BufReader, BufWriter, Write as _};
+use std::os::fd::AsFd as _;
+use std::os::unix::net::UnixStream;
+use std::os::unix::process::parent_id;
+use std::sync::OnceLock;
+use std::time::Duration;
+
+use super::ask::{encode, parent};
+use super::last::{self, Last};
+use super::wire::Order;
+use super::{Assignment, link, wire};
+use crate::search::environment::CHILD;
+use crate::search::padding::Padding;
+use crate::search::runner::Runner;
+use crate::search::threads::in_series;
+use tumult_base::Time;
+use tumult_interpose::Lane;
+use tumult_interpose::fork::{self, Code, Ending, Forks, Shared, Tail};
+use tumult_kernel::trace::Recording;
+use tumult_runtime::runtime::{Cause, isolation};
+use tumult_scenario::linux::{self, undo};
+use tumult_scenario::process::program;
+use tumult_scenario::sim::{RunOutcome, Sim, SimConfig, Surroundings};
+
+/// Initial capacity for an order; longer ones are rare.
+const ROOM: usize = 256 << 10;
+
+/// Returns the assignment of this process, if it is a worker.
+pub(in crate::search) fn assignment() -> Option<&'static Assignment> {
+    static ASSIGNMENT: OnceLock<Option<Assignment>> = OnceLock::new();
+    ASSIGNMENT.get_or_init(|| is_worker().then(|| socket().and_then(|mut s| link::receive(&mut s)).ok()?)?).as_ref()
+}
+
+/// Returns whether this process was started as a worker by its direct parent.
+pub(in crate::search) fn is_worker() -> bool {
+    std::env::var_os(CHILD).is_some_and(|value| value == *parent(parent_id()))
+}
+
+fn socket() -> io::Result<UnixStream> {
+    io::stdin().as_fd().try_clone_to_owned().map(UnixStream::from)
+}
+
+/// Makes the requested runs until the parent closes the socket, then exits: if it returned, the harness would report
+/// the result of a test that did not run.
+pub(in crate::search) fn serve(runner: &Runner<'_>) -> ! {
+    let code = match socket().and_then(|link| obey(link, runner)) {
+        Ok(()) => 0,
+        Err(error) => {
+            eprintln!("failed to serve runs: {error}");
+            1
+        }
+    };
+    std::process::exit(code)
+}
+
+fn obey(mut link: UnixStream, runner: &Runner<'_>) -> io::Result<()> {
+    link::send(&mut link, &fork::addresses_are_fixed())?;
+    let memory = Shared::new(last::SIZE)?;
+    let (mut head, mut order) = (Vec::with_capacity(8), Vec::with_capacity(ROOM));
+    let mut copy = vec![0; memory.len()];
+    let mut said = Tail::new();
+    let mut orders = BufReader::with_capacity(ROOM, link::Incoming(link.try_clone()?));
+    let mut answers = BufWriter::with_capacity(ROOM, link.try_clone()?);
+    let mut forking = None;
+    io::stdout().flush()?;
+    while link::read(&mut orders, &mut head)? && link::read(&mut orders, &mut order)? {
+        let patience = u64::from_le_bytes(head.as_slice().try_into().map_err(io::Error::other)?);
+        let mut answered = patience == 0;
+        let ending = if patience == 0 {
+            let mut answer = vec![];
+            wire::write(&mut answer, perform(&order, runner, None, Extras::default()))?;
+            link::write(&mut answers, &answer)?;
+            Ending::Exited(0)
+        } else {
+            let Forking { forks, code, room, received } = forking.get_or_insert_with(Forking::prepare);
+            // Later runs hardly execute code that no earlier one has executed.
+            let lasting = forks.lasting();
+            let reports = code.as_ref().filter(|_| (lasting + 1).is_power_of_two());
+            said.clear();
+            last::clear(memory);
+            let run = |lane: Option<&Lane>, mut from: &mut dyn io::Read, mut to: &mut dyn io::Write| {
+                let mut order = received.take();
+                link::read(&mut from, &mut order).expect("failed to receive the order of the run");
+                let outcome = perform(&order, runner, lane, Extras { memory: Some(memory), room: room.take() });
+                let can_be_undone = undo::can_be_undone() && outcome.recording.is_none();
+                wire::write(&mut to, outcome).expect("failed to send the outcome of the run");
+                // The buffer is kept, because `free` may return a large block to the kernel, which cannot be undone.
+                received.set(order);
+                if let Some(code) = reports.filter(|_| !can_be_undone) {
+                    // Without a report, the next runs take longer.
+                    let _ = code.report();
+                }
+                can_be_undone
+            };
+            // An empty piece would end the answer. A write error here shows again at the next read.
+            let mut answer = |bytes: &[u8]| {
+                answered = true;
+                if !bytes.is_empty() {
+                    drop(link::write(&mut answers, bytes));
+                }
+            };
+            let patience = Duration::from_millis(patience);
+            let send = |mut to: &mut dyn io::Write| link::write(&mut to, &order);
+            let ending = forks.ask(link.as_fd(), &send, patience, &mut said, &mut answer, &run);
+            if let Some(code) = reports.filter(|_| forks.lasting() > lasting) {
+                code.map(linux::prepare_image);
+            }
+            ending
+        };
+        if ending == Ending::Unwanted {
+            return Ok(());
+        }
+        link::write(&mut answers, &[])?;
+        link::send(&mut answers, &encode(ending))?;
+        link::write(&mut answers, said.bytes())?;
+        let whole = answered && ending == Ending::Exited(0);
+        if whole {
+            link::write(&mut answers, &[])?;
+        } else {
+            memory.read(0, &mut copy);
+            link::write(&mut answers, &copy)?;
+        }
+        answers.flush()?;
+    }
+    Ok(())
+}
+
+/// The state of a worker that forks.
+struct Forking {
+    forks: Forks,
+    code: Option<Code>,
+    /// Memory for the children: for a recording, and for the order.
+    room: Cell<Option<Recording>>,
+    received: Cell<Vec<u8>>,
+}
+
+impl Forking {
+    fn prepare() -> Self {
+        isolation::mark_isolated();
+        let undoes = undo::is_possible();
+        // Before the heap is prepared, so that these blocks do not use it up.
+        let mut room = Recording::default();
+        room.reserve();
+        fork::fix_heap(undoes);
+        linux::prepare();
+        warm_up();
+        if undoes {
+            undo::prepare();
+        }
+        let (room, received) = (Cell::new(Some(room)), Cell::new(Vec::with_capacity(ROOM)));
+        Self { forks: Forks::new(undoes), code: Code::new().ok(), room, received }
+    }
+}
+
+/// Runs a minimal program, so that forked processes find libc's functions looked up and the stacks of threads mapped. Its
+/// outcome does not matter: if unmodified programs are not supported, the runs report it.
+fn warm_up() {
+    let test = |sim: &mut Sim| {
+        sim.client("first", program(|| drop(std::thread::spawn(|| ()).join())).shares_statics());
+        sim.run();
+    };
+    if linux::IS_AVAILABLE {
+        let config = SimConfig::default();
+        Runner::new(&test, config.clone(), 1).run_as(&config, false, Padding::NONE);
+    }
+}
+
+/// The memory that only a run in a forked process has.
+#[derive(Default)]
+struct Extras {
+    /// Receives the last events.
+    memory: Option<Shared>,
+    room: Option<Recording>,
+}
+
+/// Makes the run in this process. On a lane, it is audited for changes that cannot be undone.
+fn perform(order: &[u8], runner: &Runner<'_>, lane: Option<&Lane>, mut extras: Extras) -> RunOutcome {
+    let order: Order = link::parse(order).expect("the parent process serialized the order");
+    let refused = |message: String| RunOutcome::failed(order.seed, Cause::Setup { message }, Time::ZERO);
+    let mut config = match order.settings(&runner.config) {
+        Ok(config) => Some(SimConfig { record: order.record, ..config }),
+        Err(error) => return refused(error.to_string()),
+    };
+    let mut outcome = None;
+    in_series(lane, order.seed, &mut || {
+        if lane.is_some() {
+            undo::audit();
+        }
+        // Created for unrecorded runs too, so that both find the same heap. It receives events only if the run is recorded.
+        let echo = extras.memory.map(|memory| Box::new(Last::new(memory)) as Box<_>);
+        let surroundings = Surroundings { offers_isolation: false, echo, room: extras.room.take() };
+        outcome = runner.here(config.take()?, order.padding, surroundings);
+        None
+    });
+    outcome.unwrap_or_else(|| refused("the run requires its own process, which is not available here".into()))
+}

@@ -1,0 +1,95 @@
+//! Simulated memory: reservations, limits, memory pressure, and kills when memory runs out.
+//!
+//! No memory is allocated or measured: a process reserves the amount that the real system would use. As on Linux,
+//! [`reserve`] never returns an error; it kills a process if necessary. A process that exceeds its own limit
+//! (`Sim::memory_limit`) is killed. When the machine runs out of memory
+//! (`Sim::machine`; 4 GiB by default), the process on it with the most memory is killed, even if
+//! another one made the reservation. [`try_reserve`] returns an error instead.
+//!
+//! *May*: kill a process that holds or reserves memory, also at the moment when
+//! `Fault::memory_pressure` begins. *Must never*: kill a process while all
+//! reservations fit, or one that neither holds nor reserves memory; keep the memory of ended processes reserved. *Why
+//! survivable*: a killed process restarts when the pressure ends, or by a fault that waits for [`OUT_OF_MEMORY`].
+//!
+//! ```
+//! use tumult_sim::{Bytes, Sim, mem};
+//!
+//! let mut sim = Sim::new(1);
+//! let cache = sim.client("cache", || async {
+//!     let base = mem::reserve(Bytes::mib(48)).await;
+//!     let refused = mem::try_reserve(Bytes::mib(17)).unwrap_err();
+//!     assert_eq!(refused.available(), Bytes::mib(16));
+//!     drop(base);
+//!     mem::try_reserve(Bytes::mib(17)).is_ok()
+//! });
+//! sim.memory_limit(cache, Bytes::mib(64));
+//! assert_eq!(sim.run().output(cache), Some(&true));
+//! ```
+
+mod reservation;
+
+use crate::runtime::with;
+pub use reservation::{OutOfMemory, Reservation, reserve, try_reserve};
+/// The point that a process reaches when it is killed for lack of memory. A fault can wait for it and act as a
+/// supervisor: `sim.fault(Fault::restart(p).on(Condition::point(mem::OUT_OF_MEMORY).by(p)))`.
+pub use tumult_base::Bytes;
+use tumult_base::ProcessId;
+pub use tumult_kernel::world::OUT_OF_MEMORY;
+
+#[track_caller]
+fn caller() -> ProcessId {
+    match with(|w| w.actor()) {
+        Some(actor) => actor.process,
+        None => panic!("failed to use memory outside any process: use it in a process function"),
+    }
+}
+
+/// Returns the memory that the current process holds.
+///
+/// # Panics
+/// Panics outside a process.
+#[track_caller]
+pub fn used() -> Bytes {
+    let p = caller();
+    with(|w| w.machines.memory(p).used_by(p))
+}
+
+/// Returns the memory that the current process could hold if it were alone on its machine.
+///
+/// # Panics
+/// Panics outside a process.
+#[track_caller]
+pub fn limit() -> Bytes {
+    let p = caller();
+    with(|w| w.machines.memory(p).limit_of(p))
+}
+
+/// Returns the memory that the current process could reserve now.
+///
+/// # Panics
+/// Panics outside a process.
+#[track_caller]
+pub fn available() -> Bytes {
+    let p = caller();
+    with(|w| w.machines.memory(p).available_to(p))
+}
+
+/// Returns the used share of the memory of the current process's machine, from 0 to 1, including memory that a fault
+/// takes.
+///
+/// # Panics
+/// Panics outside a process.
+#[track_caller]
+pub fn utilization() -> f64 {
+    utilization_of(caller())
+}
+
+/// Returns the used share of the memory of the machine of `process`, from 0 to 1, including memory that a fault takes.
+/// For probes.
+///
+/// # Panics
+/// Panics outside a simulation.
+#[track_caller]
+pub fn utilization_of(process: ProcessId) -> f64 {
+    with(|w| w.machines.memory(process).utilization())
+}

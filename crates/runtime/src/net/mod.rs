@@ -1,0 +1,58 @@
+//! The network API of a process: [`TcpStream`], [`UdpSocket`], [`Mailbox`], [`rpc`], names and addresses, packet rules.
+//!
+//! A process is reached by its name (`"server:9000"`) or its address. Unspecified and loopback addresses refer to the
+//! calling process. Each directed link has a [`LinkConfig`]: latency, jitter, bandwidth, queue length, loss, burst
+//! loss, duplication, reordering and corruption. A [`rule`] decides the fate of single packets by their content;
+//! [`packets`] builds one.
+
+mod addr;
+mod bytes;
+mod mailbox;
+pub mod names;
+mod packets;
+mod pipe;
+pub mod rpc;
+mod rule;
+mod stub;
+mod tcp;
+mod topology;
+mod udp;
+mod wire;
+
+#[doc(hidden)]
+pub use addr::Names;
+pub use addr::{Target, address, lookup};
+#[doc(hidden)]
+pub use addr::{bindable, is_own, process_for};
+pub use mailbox::Mailbox;
+pub use names::lookup_host;
+pub use packets::{Packets, packets};
+pub use pipe::{PipeReader, PipeWriter, UnixStream, pipe};
+#[doc(hidden)]
+pub use rule::make as make_rule;
+pub use rule::{RuleGuard, rule};
+pub use stub::{Answer, Stub};
+pub use tcp::{OwnedReadHalf, OwnedWriteHalf, ReadHalf, ReuniteError, TcpListener, TcpSocket, TcpStream, WriteHalf};
+pub use topology::{Region, Topology};
+pub use tumult_base::{
+    Bandwidth, BurstLoss, LinkChange, NameChange, NameFailure, NameId, OverlayId, Probability, RuleId,
+};
+pub use tumult_kernel::net::{Drop, Latency, LinkConfig, PacketAction, PacketView, TcpConfig, TcpFlags, UdpConfig};
+#[doc(hidden)]
+pub use udp::Sender;
+pub use udp::UdpSocket;
+pub use wire::{decode, encode};
+
+/// The former name of [`PacketAction`].
+#[deprecated(note = "use `PacketAction`")]
+pub type Verdict = PacketAction;
+
+/// Returns the current process, or `NotConnected` when it has ended.
+#[track_caller]
+fn current_process() -> std::io::Result<tumult_base::ProcessId> {
+    let (actor, acts) = crate::runtime::with(|w| (w.actor(), w.acts()));
+    let Some(actor) = actor else {
+        panic!("failed to use a socket outside of a process: call this from a process function");
+    };
+    if acts { Ok(actor.process) } else { Err(std::io::ErrorKind::NotConnected.into()) }
+}

@@ -1,0 +1,81 @@
+//! Names what a stack waits for: the type or the module of a library that the program has called.
+
+use super::within_packages;
+
+/// The name and the location of a stack frame. The debug information of the code decides how complete they are.
+pub(super) type Frame<'a> = (&'a str, &'a str);
+
+/// Modules that say nothing about the reason of a wait.
+const PLUMBING: [&str; 5] = ["core::", "alloc::", "tumult_interpose::", "tumult_linux::", "tumult_runtime::runtime::"];
+
+/// Returns what the program waits for, from the frames between the wait and the program, innermost first. `None` if the
+/// program itself has implemented the wait.
+pub(super) fn awaited(frames: &[Frame<'_>]) -> Option<String> {
+    let named = frames.iter().filter_map(|(name, place)| type_in(name).or_else(|| module_of(place)));
+    let called: Vec<String> = named.filter(|name| !PLUMBING.iter().any(|own| name.starts_with(own))).collect();
+    // The type of a socket says more than the functions that read and write it.
+    let name = called.iter().rfind(|name| name.contains("::net::")).or(called.last())?;
+    // Users know the types of this crate by their public paths.
+    Some(name.replacen("tumult_runtime::", "tumult_sim::", 1))
+}
+
+/// Returns the type, or the function if there is none, in a name such as `<tokio::sync::notify::Notified as Future>::poll`
+/// or `tokio::sync::mutex::Mutex<T>::lock`. `None` if the name has no path.
+fn type_in(name: &str) -> Option<String> {
+    let name = name.strip_prefix('<').map_or(name, |implementation| implementation.split(" as ").next().unwrap_or(""));
+    let mut depth = 0_u32;
+    let is_outside = |c: &char| {
+        let is_outside = depth == 0 && *c != '<';
+        depth = (depth + u32::from(*c == '<')).saturating_sub(u32::from(*c == '>'));
+        is_outside
+    };
+    let path: String = name.chars().filter(is_outside).collect();
+    let is_type = |part: &str| part.starts_with(|c: char| c.is_ascii_uppercase());
+    let mut parts: Vec<&str> = path.split("::").take_while(|part| !part.starts_with('{')).collect();
+    parts.truncate(parts.iter().position(|part| is_type(part)).map_or(parts.len(), |at| at + 1));
+    (parts.len() > 1).then(|| parts.join("::"))
+}
+
+/// Returns the module of a location in a downloaded package or in std.
+fn module_of(place: &str) -> Option<String> {
+    let within = within_packages(place).or_else(|| Some(place.split_once("/library/")?.1))?;
+    let (package, file) = within.split_once("/src/")?;
+    let package = package.rsplit_once('-').map_or(package, |(name, _version)| name).replace('-', "_");
+    let module = file.split_once(".rs")?.0.replace('/', "::");
+    Some(format!("{package}::{}", module.strip_suffix("::mod").unwrap_or(&module)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reason_of_a_wait_is_the_type_that_the_program_has_called() {
+        let waker = ("<core::task::wake::Waker as core::clone::Clone>::clone", "");
+        let of = |frames: &[Frame<'_>]| awaited(&[&[("tumult_linux::awaits::note", ""), waker], frames].concat());
+        let notified = ("<tokio::sync::notify::Notified as core::future::future::Future>::poll", "");
+        assert_eq!(of(&[notified]).as_deref(), Some("tokio::sync::notify::Notified"));
+        let boxed = ("<core::pin::Pin<P> as core::future::future::Future>::poll", "/rustc/1/library/core/src/a.rs:1:1");
+        let lock = ("tokio::sync::mutex::Mutex<T>::lock::{{closure}}", "");
+        assert_eq!(
+            of(&[("tokio::sync::batch_semaphore::Acquire::poll", ""), lock, boxed]).as_deref(),
+            Some("tokio::sync::mutex::Mutex")
+        );
+        let read = ("<tokio::net::tcp::stream::TcpStream as tokio::io::async_read::AsyncRead>::poll_read", "");
+        let exact = ("<tokio::io::util::read_exact::ReadExact<A> as core::future::future::Future>::poll", "");
+        assert_eq!(of(&[read, exact]).as_deref(), Some("tokio::net::tcp::stream::TcpStream"));
+        assert_eq!(of(&[]), None);
+    }
+
+    #[test]
+    fn location_names_the_module_of_a_frame_without_a_path() {
+        let of = |name, place| awaited(&[(name, place)]);
+        let lock = of("{async_fn#0}<u64>", "/c/registry/src/index-1/tokio-1.54.1/src/sync/mutex.rs:455:33");
+        assert_eq!(lock.as_deref(), Some("tokio::sync::mutex"));
+        let read = of("poll_next<a::B>", "/c/registry/src/index-1/futures-util-0.3.31/src/stream/mod.rs:7:3");
+        assert_eq!(read.as_deref(), Some("futures_util::stream"));
+        let park = of("park", "/rustc/1/library/std/src/thread/functions.rs:3:5");
+        assert_eq!(park.as_deref(), Some("std::thread::functions"));
+        assert_eq!(of("main", "/w/src/main.rs:1:1"), None);
+    }
+}

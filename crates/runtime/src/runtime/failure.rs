@@ -1,0 +1,474 @@
+//! [`Failure`]: why a run failed.
+
+use std::fmt;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::within_packages;
+use tumult_base::Time;
+
+/// The failure of a run, as data. The report turns it into text.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Failure {
+    /// The cause.
+    pub cause: Cause,
+    /// The virtual time of the failure.
+    pub at: Time,
+    /// The process that caused the failure, if known.
+    pub process: Option<String>,
+}
+
+/// The cause of a failure.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub enum Cause {
+    /// An invariant was violated.
+    Violation {
+        /// The ID of the invariant.
+        id: &'static str,
+        /// The title of the invariant.
+        title: &'static str,
+        /// The violation, as described by the check.
+        what: String,
+        /// The source location of the check.
+        site: String,
+    },
+    /// A check of the run's history could not decide whether the history is correct.
+    Undecided {
+        /// The history, the reason and the fix.
+        what: String,
+    },
+    /// Code that must never be reached was reached: `unreachable!`.
+    Unreachable {
+        /// The name of the site.
+        name: &'static str,
+        /// The source location.
+        site: String,
+    },
+    /// The code under test or the test function panicked.
+    Panic {
+        /// The panic message.
+        message: String,
+        /// The source location.
+        site: String,
+    },
+    /// A process function returned an error.
+    Error {
+        /// The error, if it can be printed.
+        message: String,
+    },
+    /// A client process ended without returning: by `exit` with a status other than 0, or by `abort`.
+    Ended {
+        /// The call that ended it.
+        how: String,
+    },
+    /// Client processes have not finished, and no event is left.
+    Deadlock {
+        /// All live tasks.
+        tasks: Vec<TaskRow>,
+    },
+    /// Too many polls at one instant of virtual time, or an unmodified program that is busy for too long.
+    Stall {
+        /// The number of polls.
+        polls: u64,
+        /// All live tasks.
+        tasks: Vec<TaskRow>,
+    },
+    /// Client processes have not finished at the limit of virtual time.
+    TimeLimit {
+        /// All live tasks.
+        tasks: Vec<TaskRow>,
+    },
+    /// The system did not recover in time after the faults had ended.
+    NotRecovered {
+        /// The behaviour of the system instead.
+        how: Stuck,
+        /// The requirement, and the events since the faults ended.
+        what: String,
+        /// The source location of the requirement.
+        site: String,
+    },
+    /// Code outside the run affected it, so the run cannot be replayed.
+    Tainted {
+        /// The task that was woken, and the thread or run that woke it.
+        what: String,
+    },
+    /// Two runs of the same seed differ.
+    Nondeterminism {
+        /// The first event that differs, and the likely cause.
+        what: String,
+    },
+    /// The separate operating system process of the run ended before the run did.
+    Crashed {
+        /// The signal or call that ended it.
+        how: String,
+        /// The last output of the process; may be empty.
+        said: String,
+    },
+    /// The separate operating system process of the run was terminated, because it exceeded the limit of real time.
+    Hung {
+        /// The limit.
+        patience: Duration,
+        /// The last output of the process; may be empty.
+        said: String,
+    },
+    /// The simulator itself has failed, or the machine that runs it. This says nothing about the code under test.
+    Simulator {
+        /// The failure.
+        what: String,
+    },
+    /// The fault plan or the declaration of the simulation is invalid.
+    Setup {
+        /// The error, and how to fix it.
+        message: String,
+    },
+}
+
+/// The behaviour of a system that does not recover.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Stuck {
+    /// Nothing happens.
+    Deadlock,
+    /// Events continue without progress.
+    Livelock,
+    /// Replicas of the same data differ.
+    Diverged,
+    /// The goodput stays low, or the load stays amplified, although the trigger has ended.
+    Metastable,
+}
+
+impl Stuck {
+    /// Returns the word with which reports begin.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Deadlock => "deadlock",
+            Self::Livelock => "livelock",
+            Self::Diverged => "diverged replicas",
+            Self::Metastable => "metastable failure",
+        }
+    }
+}
+
+/// One task in the report of a stall, a deadlock or a time limit.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TaskRow {
+    /// The name of its process.
+    pub process: String,
+    /// The name of the task.
+    pub name: &'static str,
+    /// The source location at which it was spawned; empty for a task of the program's own async runtime.
+    pub site: String,
+    /// Number of times that it was woken; 0 for such a task.
+    pub wakes: u64,
+    /// Whether it is ready to run.
+    pub ready: bool,
+    /// The wait of the task, if it is known, or of the thread, if the task is a thread of an unmodified program.
+    pub thread: Option<ThreadRow>,
+}
+
+/// The wait of a task, or of a thread of an unmodified program, in such a report.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ThreadRow {
+    /// The name of the task; or the number of the thread within the process, and its name, if it has one.
+    pub name: String,
+    /// The code that awaits; or the object that the thread or the task of an async runtime waits for, with the thread
+    /// that holds it, if known.
+    pub waits_for: String,
+    /// The line of the await, and where the task was spawned; or the stack frames of the program itself, innermost first.
+    pub backtrace: Vec<String>,
+}
+
+impl TaskRow {
+    /// Returns the kind of object that a main thread waits for, without the details that only some runs collect.
+    fn wait_of_main_thread(&self) -> Option<&str> {
+        let thread = self.thread.as_ref().filter(|thread| thread.name.starts_with("main thread"))?;
+        thread.waits_for.split(['(', ',']).next()
+    }
+
+    /// Returns whether both wait at the same place for objects that differ only in their number, as the idle threads of
+    /// a runtime do.
+    fn waits_like(&self, other: &Self) -> bool {
+        let (Some(this), Some(that)) = (&self.thread, &other.thread) else { return false };
+        self.process == other.process
+            && this.backtrace == that.backtrace
+            && normalised(&this.waits_for) == normalised(&that.waits_for)
+            // The holders of locks show who waits for whom.
+            && !this.waits_for.contains("held by")
+    }
+}
+
+impl Failure {
+    /// Returns a text that is equal for failures of the same kind. Numbers and times are ignored.
+    pub fn signature(&self) -> String {
+        // Runs in which different clients wait forever have different causes.
+        let process = self.process.as_deref().unwrap_or_default();
+        let (kind, text): (&str, &str) = match &self.cause {
+            // The ID is sufficient, because the details of a violation differ from run to run.
+            Cause::Violation { id, .. } => (id, ""),
+            Cause::Panic { message, site } => return format!("panic {site} {}", normalised(message)),
+            Cause::Undecided { .. } => ("undecided", ""),
+            Cause::Unreachable { name, .. } => ("unreachable", name),
+            Cause::Error { message } => ("error", message),
+            Cause::Ended { how } => ("ended", how),
+            Cause::Deadlock { tasks } => {
+                let main = tasks.iter().filter(|task| task.process == process).find_map(TaskRow::wait_of_main_thread);
+                ("deadlock", &format!("{process} {}", main.unwrap_or_default()))
+            }
+            Cause::Stall { .. } => ("stall", process),
+            Cause::TimeLimit { .. } => ("time limit", process),
+            Cause::NotRecovered { how, site, .. } => return format!("{} {site}", how.name()),
+            Cause::Tainted { .. } => ("tainted", ""),
+            Cause::Nondeterminism { .. } => ("nondeterminism", ""),
+            Cause::Crashed { how, .. } => ("crashed", how),
+            Cause::Hung { .. } => ("hung", ""),
+            Cause::Simulator { what } => ("simulator", what),
+            Cause::Setup { message } => ("setup", message),
+        };
+        format!("{kind} {}", normalised(text)).trim_end().to_owned()
+    }
+
+    /// Returns the client process that has not finished, with its verb.
+    fn waiting(&self) -> String {
+        self.process.as_ref().map_or_else(|| "client processes have".to_owned(), |name| format!("{name} has"))
+    }
+
+    /// Returns the signature and the text of the failure, without numbers. It distinguishes different violations of the
+    /// same invariant.
+    #[doc(hidden)]
+    pub fn wording(&self) -> String {
+        match &self.cause {
+            Cause::Violation { what, .. } => format!("{} {}", self.signature(), normalised(what)),
+            _ => self.signature(),
+        }
+    }
+
+    /// Returns whether the same run can be expected to fail again in the same way. This is not so if something outside
+    /// the run affected it, or if the simulation did not run.
+    #[doc(hidden)]
+    pub fn is_reproducible(&self) -> bool {
+        !matches!(
+            self.cause,
+            Cause::Tainted { .. } | Cause::Hung { .. } | Cause::Nondeterminism { .. } | Cause::Setup { .. }
+        )
+    }
+
+    /// Returns whether the run failed because its tasks make no progress. The failure then lists them.
+    #[doc(hidden)]
+    pub fn is_hang(&self) -> bool {
+        matches!(self.cause, Cause::Deadlock { .. } | Cause::Stall { .. } | Cause::TimeLimit { .. })
+    }
+
+    /// Returns the ID of the violated invariant, if that is the cause.
+    pub fn invariant(&self) -> Option<&'static str> {
+        match self.cause {
+            Cause::Violation { id, .. } => Some(id),
+            _ => None,
+        }
+    }
+}
+
+/// Replaces every number by `#`: sequences of digits, and words of hexadecimal digits such as addresses and hashes.
+fn normalised(text: &str) -> String {
+    /// Minimum length of a hexadecimal word. Shorter ones may be names, such as `b12`.
+    const HEX: usize = 6;
+    let mut out = String::with_capacity(text.len());
+    for word in text.split_inclusive(|c: char| !c.is_ascii_alphanumeric()) {
+        let digits = word.trim_end_matches(|c: char| !c.is_ascii_alphanumeric());
+        let hex = digits.strip_prefix("0x").unwrap_or(digits);
+        let is_hex = hex.bytes().all(|b| b.is_ascii_hexdigit()) && hex.bytes().any(|b| b.is_ascii_digit());
+        let rest = if is_hex && (hex.len() >= HEX || hex.len() < digits.len()) {
+            out.push('#');
+            &word[digits.len()..]
+        } else {
+            word
+        };
+        for c in rest.chars() {
+            if !c.is_ascii_digit() {
+                out.push(c);
+            } else if !out.ends_with('#') {
+                out.push('#');
+            }
+        }
+    }
+    out
+}
+
+impl fmt::Display for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let table = |f: &mut fmt::Formatter<'_>, tasks: &[TaskRow]| {
+            for alike in tasks[..tasks.len().min(40)].chunk_by(TaskRow::waits_like) {
+                let t = &alike[0];
+                if let Some(thread) = &t.thread {
+                    write!(f, "\n  {:<16} {:<20} waits for {}", t.process, thread.name, thread.waits_for)?;
+                    thread.backtrace.iter().try_for_each(|frame| write!(f, "\n    {frame}"))?;
+                    if alike.len() > 1 {
+                        write!(f, "\n    and {} more", alike.len() - 1)?;
+                    }
+                    continue;
+                }
+                let state = if t.ready { "ready  " } else { "waiting" };
+                write!(
+                    f,
+                    "\n  {:<16} {:<20} {state} woken {:>6} times   spawned at {}",
+                    t.process, t.name, t.wakes, t.site
+                )?;
+            }
+            if tasks.len() > 40 { write!(f, "\n  and {} more", tasks.len() - 40) } else { Ok(()) }
+        };
+        match &self.cause {
+            Cause::Violation { id, title, what, site } => {
+                // The location belongs to the first line; the others are details.
+                let (first, rest) = what.split_at(what.find('\n').unwrap_or(what.len()));
+                write!(f, "{id} {title}: {first}   {site}{rest}")
+            }
+            Cause::Undecided { what } => write!(f, "undecided: {what}"),
+            Cause::Unreachable { name, site } => {
+                write!(
+                    f,
+                    "unreachable!({name:?}) was reached by {}   {site}",
+                    self.process.as_deref().unwrap_or("the test")
+                )
+            }
+            Cause::Panic { message, site } => {
+                let site = within_packages(site).unwrap_or(site);
+                match &self.process {
+                    Some(p) => write!(f, "{p} panicked: {message}   {site}"),
+                    None => write!(f, "panicked: {message}   {site}"),
+                }
+            }
+            Cause::Error { message } => {
+                write!(f, "{} returned an error: {message}", self.process.as_deref().unwrap_or("a process"))
+            }
+            Cause::Ended { how } => {
+                write!(f, "{} ended by {how}", self.process.as_deref().unwrap_or("a process"))
+            }
+            Cause::Deadlock { tasks } => {
+                write!(f, "deadlock: no event is left, but {} not finished", self.waiting())?;
+                table(f, tasks)
+            }
+            Cause::Stall { polls, tasks } => {
+                let is_main_thread = |task: &&TaskRow| task.wait_of_main_thread().is_some();
+                if tasks.iter().filter(is_main_thread).any(|task| Some(&task.process) == self.process.as_ref()) {
+                    write!(f, "stall: {} is busy without ever waiting", self.process.as_deref().unwrap_or_default())?;
+                } else {
+                    write!(f, "stall: {polls} polls without progress of virtual time")?;
+                }
+                table(f, tasks)
+            }
+            Cause::TimeLimit { tasks } => {
+                write!(f, "time limit: {} not finished at {}", self.waiting(), self.at)?;
+                table(f, tasks)
+            }
+            Cause::NotRecovered { how, what, site } => {
+                let (first, states) = what.split_at(what.find('\n').unwrap_or(what.len()));
+                write!(f, "{}: {first}   {site}{states}", how.name())
+            }
+            Cause::Tainted { what } => write!(f, "not replayable: {what}"),
+            Cause::Nondeterminism { what } => write!(f, "not deterministic: {what}"),
+            Cause::Crashed { how, said } => {
+                write!(f, "the run's process {how}")?;
+                last_output(f, said, 12)
+            }
+            Cause::Hung { patience, said } => {
+                write!(f, "the run did not end within {} s of real time and was terminated", patience.as_secs())?;
+                // The output ends with the busy threads and their lines.
+                last_output(f, said, 30)
+            }
+            Cause::Simulator { what } => write!(f, "the simulator has failed, not the tested code: {what}"),
+            Cause::Setup { message } => f.write_str(message),
+        }
+    }
+}
+
+/// Writes the last lines that a process printed, at most `most`.
+fn last_output(f: &mut fmt::Formatter<'_>, said: &str, most: usize) -> fmt::Result {
+    // The backtrace of std is long and shows only the simulator below the run.
+    let lines = said.lines().take_while(|line| *line != "stack backtrace:");
+    let lines: Vec<&str> = lines.filter(|line| !line.trim().is_empty()).collect();
+    if lines.is_empty() {
+        return f.write_str("; it had no output");
+    }
+    f.write_str("; its last output:")?;
+    lines[lines.len().saturating_sub(most)..].iter().try_for_each(|line| write!(f, "\n  {line}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn crash_report_has_the_last_12_lines_without_backtrace() {
+        let said = |said: String| {
+            let cause = Cause::Crashed { how: "was killed by signal 6".into(), said };
+            Failure { cause, at: Time::ZERO, process: None }.to_string()
+        };
+        let all: Vec<String> = (0..40).map(|n| format!("line {n}\n\n")).collect();
+        let all = all.concat();
+        let text = said(format!("{all}stack backtrace:\n   0: main\n"));
+        assert!(text.starts_with("the run's process was killed by signal 6; its last output:\n  line 28\n"), "{text}");
+        assert!(text.ends_with("\n  line 39"), "{text}");
+        assert!(said(String::new()).ends_with("; it had no output"));
+    }
+
+    #[test]
+    fn threads_that_wait_alike_are_counted() {
+        let thread = |number: u32, waits_for: &str| TaskRow {
+            process: "app".into(),
+            name: "thread",
+            site: "a.rs:1".into(),
+            wakes: 1,
+            ready: false,
+            thread: Some(ThreadRow {
+                name: format!("thread {number}"),
+                waits_for: waits_for.into(),
+                backtrace: vec!["pool::idle   pool.rs:7".into()],
+            }),
+        };
+        let tasks = vec![thread(1, "a futex, number 4"), thread(2, "a futex, number 3"), thread(3, "events")];
+        let text = Failure { cause: Cause::TimeLimit { tasks }, at: Time::ZERO, process: None }.to_string();
+        let lines: Vec<&str> = text.lines().skip(1).map(str::trim).collect();
+        assert_eq!(
+            lines,
+            [
+                "app              thread 1             waits for a futex, number 4",
+                "pool::idle   pool.rs:7",
+                "and 1 more",
+                "app              thread 3             waits for events",
+                "pool::idle   pool.rs:7",
+            ]
+        );
+    }
+
+    #[test]
+    fn signature_ignores_numbers() {
+        let panic = |message: &str| Failure {
+            cause: Cause::Panic { message: message.into(), site: "a.rs:1".into() },
+            at: Time::ZERO,
+            process: None,
+        };
+        assert_eq!(panic("lost 12 of 100").signature(), panic("lost 7 of 30").signature());
+        assert_ne!(panic("lost 12").signature(), panic("kept 12").signature());
+        assert_eq!(
+            panic("block 9f3a77c0 at 0x1f is lost").signature(),
+            panic("block 10b2cd4e at 0x7 is lost").signature()
+        );
+        assert_ne!(panic("added b1").signature(), panic("faced b1").signature());
+        let deadlock = |process: &str| Failure {
+            cause: Cause::Deadlock { tasks: vec![] },
+            at: Time::ZERO,
+            process: Some(process.into()),
+        };
+        assert_eq!(deadlock("reader 1").signature(), deadlock("reader 2").signature());
+        assert_ne!(deadlock("reader 1").signature(), deadlock("writer 1").signature());
+        let waits = |waits_for: &str| {
+            let thread = Some(ThreadRow { name: "main thread".into(), waits_for: waits_for.into(), backtrace: vec![] });
+            let main =
+                TaskRow { process: "a".into(), name: "main", site: String::new(), wakes: 1, ready: false, thread };
+            Failure { cause: Cause::Deadlock { tasks: vec![main] }, ..deadlock("a") }.signature()
+        };
+        assert_eq!(waits("a futex (a lock), number 1"), waits("a futex (std::sync::Mutex), number 2, since 1s"));
+        assert_ne!(waits("a futex (a lock), number 1"), waits("bytes of a TCP stream"));
+    }
+}

@@ -1,0 +1,143 @@
+//! Finds out what another thread computes: a run that never waits cannot report itself.
+//!
+//! The thread is interrupted, and captures its own stack. That allocates memory, and so would move the addresses that an
+//! isolated run gets afterwards. Such a run is therefore examined only when it is given up.
+
+use std::backtrace::Backtrace;
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, OnceLock, PoisonError};
+
+use super::isolation::isolated;
+use super::{Locator, Run, try_current};
+use tumult_interpose::fork;
+use tumult_interpose::real::{self, Interrupted};
+
+const DEFAULT: (u64, u64) = (5, 60);
+/// Interval in milliseconds at which the threads of unmodified programs are checked.
+pub const INTERVAL_MS: u64 = 5;
+
+/// Returns the seconds after which a computation is reported and after which the program is aborted; `None` when
+/// disabled.
+pub fn limits() -> Option<(u64, u64)> {
+    static LIMITS: OnceLock<Option<(u64, u64)>> = OnceLock::new();
+    *LIMITS.get_or_init(|| {
+        #[expect(
+            clippy::disallowed_methods,
+            reason = "the variable makes no difference unless a thread computes forever"
+        )]
+        let text = std::env::var("TUMULT_WATCHDOG").unwrap_or_default();
+        if text == "off" {
+            return None;
+        }
+        let set = text.split_once(',').and_then(|(warn, abort)| Some((warn.parse().ok()?, abort.parse().ok()?)));
+        assert!(
+            text.is_empty() || set.is_some(),
+            "invalid value `{text}` of TUMULT_WATCHDOG: expected two numbers of seconds, such as `5,60`, or `off`"
+        );
+        Some(set.unwrap_or(DEFAULT))
+    })
+}
+
+/// Returns the number by which the kernel knows the calling thread.
+pub fn this_thread() -> i32 {
+    real::tid()
+}
+
+/// Returns the CPU time of a thread now, and the time that it has spent of the last `real_ms`: the CPU time since
+/// `before_ms`, because the machine may be busy with other programs, or all of it if the thread waits for something real.
+pub fn spent_ms(kernel_thread: i32, before_ms: u64, real_ms: u64) -> (u64, u64) {
+    let (cpu_ms, waits) = real::state_of(kernel_thread);
+    (cpu_ms, if waits { real_ms } else { cpu_ms.saturating_sub(before_ms).min(real_ms) })
+}
+
+/// Returns the number of polls of the run on this thread; equal numbers mean that the same poll continues. `None` if no
+/// process is being polled there, or if the run has unmodified programs.
+pub fn polls(kernel_thread: i32) -> Option<u64> {
+    const NONE: u64 = u64::MAX;
+    static POLLS: AtomicU64 = AtomicU64::new(NONE);
+    // Allocates nothing, because the run continues.
+    let tell = |_| {
+        let is_native = |run: &&Run| run.guests.try_borrow().is_ok_and(|guests| guests.is_none());
+        let run = try_current().filter(|run| run.is_here() && run.executes.get()).filter(is_native);
+        let world = run.and_then(|run| run.world.try_borrow().ok()).filter(|world| world.actor().is_some());
+        POLLS.store(world.map_or(NONE, |world| world.polls), Ordering::Relaxed);
+        true
+    };
+    let is_told = real::call_on(kernel_thread, tell);
+    Some(POLLS.load(Ordering::Relaxed)).filter(|polls| is_told && *polls != NONE)
+}
+
+/// Warns of a run that makes no progress on the kernel thread, and prints its lines unless that could change it.
+pub fn warn(kernel_thread: i32, warning: fmt::Arguments<'_>) {
+    fork::say(warning);
+    if !isolated() {
+        print_lines(kernel_thread, outside_libc);
+    }
+}
+
+/// Prints the lines that the run on the kernel thread executes, and ends the process.
+pub fn give_up(kernel_thread: i32) -> ! {
+    // A thread that never leaves libc is probably blocked there. If it holds a lock of libc, the parent kills the process.
+    if isolated() && !print_lines(kernel_thread, outside_libc) {
+        print_lines(kernel_thread, |at| here(at).is_some_and(keep));
+    }
+    fork::give_up()
+}
+
+/// A process or one of its threads, and its stack.
+type Sample = (String, Backtrace);
+
+/// The sample that the interrupted thread has taken.
+static TAKEN: Mutex<Option<Sample>> = Mutex::new(None);
+
+/// Prints each process or thread that `take` finds at work, with its lines. Returns whether there is any.
+fn print_lines(kernel_thread: i32, take: fn(Interrupted) -> bool) -> bool {
+    /// Several threads may be busy, and some instructions have no line, so that the innermost function would be missing.
+    const SAMPLES: u32 = 16;
+    /// Maximum number of lines of one stack.
+    const LINES: usize = 6;
+    // The watchdogs of several jobs may look at the same time.
+    static ONE: Mutex<()> = Mutex::new(());
+    let _one = ONE.lock().unwrap_or_else(PoisonError::into_inner);
+    let sample = |_| real::call_on(kernel_thread, take).then(|| TAKEN.lock().ok()?.take())?;
+    let samples: Vec<Sample> = (0..SAMPLES).map_while(sample).collect();
+    let mut busy: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for (name, stack) in samples {
+        let (lines, longest) = (Locator::new().program_frames(&stack.to_string()), busy.entry(name).or_default());
+        if lines.len() > longest.len() {
+            *longest = lines;
+        }
+    }
+    for (name, lines) in &busy {
+        fork::say(format_args!("{name} computes at\n    {}", lines[..lines.len().min(LINES)].join("\n    ")));
+    }
+    !busy.is_empty()
+}
+
+fn outside_libc(at: Interrupted) -> bool {
+    !at.in_libc && here(at).is_some_and(keep)
+}
+
+fn keep(sample: Sample) -> bool {
+    TAKEN.try_lock().map(|mut place| *place = Some(sample)).is_ok()
+}
+
+/// Takes a sample of the calling thread, unless the simulator itself is at work.
+fn here(at: Interrupted) -> Option<Sample> {
+    let run = try_current()?;
+    let world = run.world.try_borrow().ok()?;
+    let actor = world.actor()?;
+    let process = format!("process `{}`", world.processes.get(actor.process).name);
+    let guests = run.guests.try_borrow().ok()?;
+    let name = match guests.as_ref().and_then(|guests| guests.calling_thread()) {
+        Some(thread) => at.in_program.then(|| format!("{thread} of {process}"))?,
+        // The stack cannot be unwound during the switch to a thread.
+        None if guests.as_ref().zip(actor.task).is_some_and(|(guests, task)| guests.may_be_thread(task)) => {
+            return None;
+        }
+        None => run.is_here().then_some(process)?,
+    };
+    Some((name, Backtrace::force_capture()))
+}

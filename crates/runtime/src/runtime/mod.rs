@@ -1,0 +1,43 @@
+//! Access to the current run, through a thread-local.
+//!
+//! User code (polls, destructors of payloads and tasks, rules, invariants, process functions, `Debug` implementations,
+//! subscribers) runs only while the kernel is not borrowed.
+
+mod answers;
+mod awaited;
+mod failure;
+mod futures;
+pub mod hook;
+pub mod isolation;
+mod locate;
+mod log;
+#[cfg(answers_libc)]
+pub mod look;
+mod own_thread;
+mod panics;
+mod rules;
+mod run;
+mod taint;
+mod waker;
+
+pub use answers::{ANSWERS, read_clock};
+pub use failure::{Cause, Failure, Stuck, TaskRow, ThreadRow};
+pub(crate) use futures::catch;
+pub use locate::{Locator, within_packages};
+pub use panics::{Caught, message as panic_message, repeat as repeat_panic, take as take_panic};
+pub(crate) use rules::settle;
+pub use run::{
+    Attendant, BoxFuture, Factory, Guard, Guests, MadeRule, Preempts, Rule, Run, Unpreempted, adopt, current,
+    try_current, with,
+};
+pub use waker::{stored, waiter};
+
+/// Prepares std and `tracing` in another image of the program, where their statics are as at program start: panics and
+/// events are those of the run.
+pub fn begin_image() {
+    hook::install();
+    if let Some(run) = try_current() {
+        run.listen_here();
+        tracing::callsite::rebuild_interest_cache();
+    }
+}

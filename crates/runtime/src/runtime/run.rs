@@ -1,0 +1,402 @@
+//! [`Run`]: the world of one run, the futures of its tasks, and the process functions.
+
+use std::any::Any;
+use std::backtrace::Backtrace;
+use std::cell::{Cell, RefCell};
+use std::future::Future;
+use std::pin::Pin;
+use std::rc::Rc;
+use std::task::Waker;
+
+use tracing::dispatcher::Dispatch;
+
+use super::log::{self, EventText, Listening};
+use super::{Failure, ThreadRow, hook, own_thread, taint, waker};
+use tumult_base::{Probability, ProcessId, RuleId, Time};
+use tumult_interpose as interpose;
+use tumult_kernel::net::{PacketAction, PacketView};
+use tumult_kernel::task::TaskId;
+use tumult_kernel::trace::LogFilter;
+use tumult_kernel::world::{World, WorldConfig};
+
+pub type BoxFuture = Pin<Box<dyn Future<Output = ()>>>;
+/// Calls a process function, once per incarnation.
+pub type Factory = Rc<dyn Fn() -> BoxFuture>;
+
+/// Checks the invariants of an observed value that has changed.
+type OnChange = Box<dyn Fn()>;
+
+/// A rule on packets.
+pub type Rule = Rc<dyn Fn(&PacketView<'_>) -> PacketAction>;
+
+/// A packet rule with its position among all rules.
+pub struct MadeRule {
+    pub(crate) number: u64,
+    /// The ID of a named rule, which is active only while a fault activates it.
+    pub(crate) named: Option<RuleId>,
+    pub(crate) rule: Rule,
+}
+
+/// The upper layer, which the executor notifies.
+pub trait Attendant {
+    /// Handles a cue that has come up.
+    fn cue(&self, cue: u32);
+    /// Returns the time since which no fault is active; `None` while one is.
+    fn quiet_since(&self) -> Option<Time>;
+}
+
+/// The unmodified programs of a run, which are above the executor too.
+pub trait Guests: Any {
+    /// Returns the thread that corresponds to a task, for reports, with the lines that it executes if requested.
+    fn thread(&self, task: TaskId, finds_lines: bool) -> Option<ThreadRow>;
+    /// Returns the name of the calling thread in reports, if it belongs to a program.
+    #[cfg_attr(not(answers_libc), expect(dead_code, reason = "no thread can be interrupted"))]
+    fn calling_thread(&self) -> Option<String>;
+    /// Returns whether a task is a thread of a program, or the list of threads is being changed.
+    #[cfg_attr(not(answers_libc), expect(dead_code, reason = "no thread can be interrupted"))]
+    fn may_be_thread(&self, task: TaskId) -> bool;
+    /// Returns the waiting tasks of the programs' own async runtimes, for reports, if the run finds their lines.
+    fn tasks(&self) -> Vec<(ProcessId, ThreadRow)>;
+    /// Returns a waker that calls `waker`, which was made by the program of the calling thread, in its process.
+    fn waker(&self, waker: &Waker) -> Waker;
+    /// Returns the `tracing` subscriber that the program of the calling thread has installed for all its threads;
+    /// `None` if the program shares it with the test.
+    fn subscriber(&self) -> Option<Dispatch>;
+    /// Returns a function that lets the other tasks of the run continue before the calling thread does. If the thread
+    /// is killed meanwhile, it never drops its variables, so it must not own `self`.
+    fn yields(&self) -> fn();
+    /// Changes the operating system process as the programs need it. Returns false if it is changed already.
+    fn occupy(&self) -> bool;
+    /// Undoes these changes.
+    fn vacate(&self);
+}
+
+/// The places at which a thread of an unmodified program may be preempted without a libc call; by default none.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Preempts {
+    /// The probability that it yields at an allocation.
+    pub at_allocations: Option<Probability>,
+    pub at_atomics: bool,
+}
+
+/// One run. Only one thread at a time uses it; the world in it is `Send`.
+pub struct Run {
+    pub id: u16,
+    pub(super) place: own_thread::Place,
+    mark: taint::Mark,
+    pub(super) wakers: waker::Wakers,
+    pub world: RefCell<World>,
+    /// By task slot.
+    pub(crate) futures: RefCell<Vec<Option<BoxFuture>>>,
+    /// By process.
+    pub factories: RefCell<Vec<Option<Factory>>>,
+    /// Rules on packets, by number, oldest first.
+    pub(crate) rules: RefCell<Vec<MadeRule>>,
+    pub attendant: RefCell<Option<Rc<dyn Attendant>>>,
+    /// By observed value.
+    on_change: RefCell<Vec<Option<OnChange>>>,
+    /// The unmodified programs of the run.
+    pub guests: RefCell<Option<Rc<dyn Guests>>>,
+    /// Whether panics print nothing, because the caller of the run reports them.
+    pub quiet: Cell<bool>,
+    /// Where threads of unmodified programs are preempted, in addition to libc calls.
+    pub preempts: Cell<Preempts>,
+    /// Number of existing values of [`Unpreempted`].
+    pub unpreempted: Cell<u32>,
+    /// Whether reports name the lines at which the tasks of the programs' own async runtimes wait.
+    pub finds_awaits: Cell<bool>,
+    /// Records the `tracing` events of the run's threads.
+    listening: RefCell<Option<Listening>>,
+    /// A buffer for the text of the current event.
+    pub(super) event_text: Cell<EventText>,
+    /// The message of the last panic, and its process.
+    pub(super) said: RefCell<Option<(Option<ProcessId>, String)>>,
+    /// The first failure; the run stops at it.
+    failure: RefCell<Option<Failure>>,
+    pub failed: Cell<bool>,
+    /// Whether std is drawing the hash keys for the run's hash maps.
+    pub(super) seeding: Cell<bool>,
+    /// Whether destructors of an ended process are running. They have no effects.
+    inert: Cell<bool>,
+    /// Whether the executor is running.
+    pub(crate) executes: Cell<bool>,
+    /// The stack of a wait that a report looks for.
+    pub(super) seen: RefCell<Option<Backtrace>>,
+}
+
+thread_local! {
+    static CURRENT: Cell<*const Run> = const { Cell::new(std::ptr::null()) };
+}
+
+/// Returns the run that this thread is in, if any.
+#[inline]
+pub fn try_current() -> Option<&'static Run> {
+    let run = CURRENT.get();
+    // SAFETY: `Guard` keeps the run alive for as long as CURRENT points to it. The reference is used within one call on
+    // this thread and never stored: `'static` means "until the guard is dropped".
+    unsafe { run.as_ref() }
+}
+
+/// Puts the current thread into `run`. For threads of unmodified programs, which run on other threads of the operating
+/// system.
+///
+/// # Safety
+/// The thread must not call the simulation after the run has been dropped.
+pub unsafe fn adopt(run: *const Run) {
+    CURRENT.set(run);
+}
+
+/// Returns the run that this thread is in.
+///
+/// # Panics
+/// Panics at the line of the caller if there is none.
+#[inline]
+#[track_caller]
+pub fn current() -> &'static Run {
+    match try_current() {
+        Some(run) => run,
+        None => panic!("called outside a simulation: call it in a process function or a tumult test"),
+    }
+}
+
+/// Borrows the world for `f`, which must not run user code.
+#[inline(always)]
+#[track_caller]
+pub fn with<R>(f: impl FnOnce(&mut World) -> R) -> R {
+    f(&mut current().world.borrow_mut())
+}
+
+impl Run {
+    pub fn new(config: WorldConfig) -> Rc<Self> {
+        log::separate_threads();
+        let id = taint::new_run();
+        Rc::new(Self {
+            id,
+            place: own_thread::Place::new(),
+            mark: taint::Mark::of(id),
+            wakers: waker::Wakers::of(id),
+            world: RefCell::new(World::new(config)),
+            futures: RefCell::default(),
+            factories: RefCell::default(),
+            rules: RefCell::default(),
+            attendant: RefCell::default(),
+            on_change: RefCell::default(),
+            guests: RefCell::default(),
+            quiet: Cell::new(false),
+            preempts: Cell::new(Preempts { at_allocations: None, at_atomics: true }),
+            unpreempted: Cell::new(0),
+            finds_awaits: Cell::new(false),
+            listening: RefCell::default(),
+            event_text: Cell::default(),
+            said: RefCell::default(),
+            failure: RefCell::default(),
+            failed: Cell::new(false),
+            seeding: Cell::new(false),
+            inert: Cell::new(false),
+            executes: Cell::new(false),
+            seen: RefCell::default(),
+        })
+    }
+
+    /// Puts this thread into the run until the guard is dropped.
+    pub fn enter(self: &Rc<Self>) -> Guard {
+        hook::install();
+        let guard = Guard {
+            before: CURRENT.replace(Rc::as_ptr(self)),
+            run: Rc::clone(self),
+            _answers: interpose::enter(&super::answers::NATIVE),
+        };
+        self.draw_map_keys();
+        guard
+    }
+
+    /// Lets std draw the keys of its hash maps, as it does for the first map of each thread. The separate stream keeps
+    /// this draw out of the processes.
+    pub(super) fn draw_map_keys(&self) {
+        self.seeding.set(true);
+        #[expect(clippy::disallowed_types, reason = "triggers the draw")]
+        drop(std::hash::RandomState::new());
+        self.seeding.set(false);
+    }
+
+    /// Records the `tracing` events of this thread, which must be in the run, from now on, as selected by the filter.
+    pub fn listen(&self, filter: LogFilter) {
+        self.listening.replace(Some(Listening::begin(self.id, filter)));
+    }
+
+    /// Returns whether `tracing` events are recorded.
+    pub(super) fn is_listening(&self) -> bool {
+        self.listening.try_borrow().is_ok_and(|listening| listening.is_some())
+    }
+
+    /// Records the events of this thread, which belongs to an unmodified program, if those of the run are recorded.
+    pub fn listen_here(&self) {
+        if let Some(listening) = &*self.listening.borrow() {
+            listening.join();
+        }
+    }
+
+    #[inline(always)]
+    pub fn waker(&self, id: TaskId) -> Waker {
+        self.wakers.make(id)
+    }
+
+    #[inline]
+    pub fn is_inert(&self) -> bool {
+        self.inert.get()
+    }
+
+    /// Suppresses the effects of destructors until the returned value is dropped.
+    pub(crate) fn inert(&self) -> Inert<'_> {
+        Inert { run: self, before: self.inert.replace(true) }
+    }
+
+    /// Returns where threads of unmodified programs may be preempted now, in addition to libc calls.
+    pub fn preempts_now(&self) -> Preempts {
+        if self.unpreempted.get() == 0 { self.preempts.get() } else { Preempts::default() }
+    }
+
+    /// Lets threads switch only at libc calls until the returned value is dropped, because the simulation or the test is
+    /// in a state that the other threads must not find.
+    #[inline(always)]
+    pub fn unpreempted(&self) -> Unpreempted<'_> {
+        self.unpreempted.set(self.unpreempted.get() + 1);
+        Unpreempted(&self.unpreempted)
+    }
+
+    /// Has `check` called when an observed value has changed, after the functions that were added before.
+    pub fn on_change(&self, observed: u32, check: impl Fn() + 'static) {
+        let mut all = self.on_change.borrow_mut();
+        let len = all.len().max(observed as usize + 1);
+        all.resize_with(len, || None);
+        let place = &mut all[observed as usize];
+        *place = Some(match place.take() {
+            None => Box::new(check),
+            Some(earlier) => Box::new(move || {
+                earlier();
+                check();
+            }),
+        });
+    }
+
+    /// Checks the invariants of an observed value that has changed.
+    #[inline(always)]
+    pub(crate) fn check(&self, observed: u32) {
+        if let Some(Some(check)) = self.on_change.borrow_mut().get(observed as usize) {
+            check();
+        }
+    }
+
+    /// Fails the run. Only the first failure is kept.
+    pub fn fail(&self, cause: super::Cause, process: Option<ProcessId>) {
+        let mut failure = self.failure.borrow_mut();
+        if failure.is_none() {
+            let world = self.world.borrow();
+            let process = process.map(|p| world.processes.get(p).name.to_string());
+            *failure = Some(Failure { cause, at: world.now(), process });
+            self.failed.set(true);
+        }
+    }
+
+    /// Runs `f` outside any process, for declarations and for checks between steps.
+    pub fn outside_any_process<R>(&self, f: impl FnOnce() -> R) -> R {
+        let before = self.world.borrow_mut().act(None);
+        let result = f();
+        self.world.borrow_mut().act(before);
+        result
+    }
+
+    pub fn failure(&self) -> Option<Failure> {
+        self.failure.borrow().clone()
+    }
+
+    /// Returns whether something outside the run has affected it.
+    #[inline]
+    pub(crate) fn is_tainted(&self) -> bool {
+        self.mark.is_set()
+    }
+
+    /// Describes what has affected the run from outside, if anything.
+    pub(crate) fn tainted(&self) -> Option<String> {
+        if self.mark.is_set() { self.taint() } else { None }
+    }
+
+    #[cold]
+    fn taint(&self) -> Option<String> {
+        let detail = taint::detail(self.id)?;
+        Some(match detail.task {
+            Some(task) => format!("{} {}", self.describe(task), detail.what),
+            None => detail.what,
+        })
+    }
+
+    /// Describes a task with its process and the location at which it was spawned, for reports.
+    pub(super) fn describe(&self, task: TaskId) -> String {
+        match self.world.try_borrow() {
+            Ok(world) if world.core.tasks.is_alive(task) => {
+                let row = world.core.tasks.row(task);
+                let process = &world.processes.get(row.process).name;
+                format!("task `{}` of {process}, spawned at {},", row.name, row.site)
+            }
+            _ => format!("task {}", task.index()),
+        }
+    }
+}
+
+/// The futures are dropped while this thread is still in the run, so that their destructors find it. They have no
+/// effects.
+impl Drop for Guard {
+    fn drop(&mut self) {
+        self.run.where_it_ran(|| {
+            let _inert = self.run.inert();
+            let futures = std::mem::take(&mut *self.run.futures.borrow_mut());
+            for future in futures.into_iter().flatten() {
+                // Panics of destructors at the end of a run are ignored.
+                let _ = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| drop(future)));
+            }
+            self.run.factories.take();
+            self.run.rules.take();
+            self.run.on_change.take();
+            self.run.attendant.take();
+        });
+        log::end(self.run.listening.take());
+        CURRENT.set(self.before);
+        hook::remove();
+    }
+}
+
+/// Keeps a thread in a run.
+pub struct Guard {
+    run: Rc<Run>,
+    before: *const Run,
+    /// The last field, so that libc calls of destructors are still answered.
+    _answers: interpose::Guard,
+}
+
+/// Suppresses the effects of destructors while it exists.
+pub(crate) struct Inert<'a> {
+    run: &'a Run,
+    before: bool,
+}
+
+impl Drop for Inert<'_> {
+    fn drop(&mut self) {
+        self.run.inert.set(self.before);
+    }
+}
+
+/// Lets threads switch only at libc calls while it exists.
+pub struct Unpreempted<'a>(&'a Cell<u32>);
+
+impl Drop for Unpreempted<'_> {
+    #[inline(always)]
+    fn drop(&mut self) {
+        self.0.set(self.0.get() - 1);
+    }
+}
+
+impl std::fmt::Debug for Run {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Run").field("id", &self.id).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,16 @@
+//! Tasks: [`spawn`], [`JoinHandle`], [`yield_now`], [`select!`](crate::select), and the executor that runs them.
+
+mod executor;
+mod join;
+mod select;
+mod spawn;
+
+pub use crate::runtime::{TaskRow, ThreadRow};
+#[doc(hidden)]
+pub use executor::{Stop, Until, deadlock, run_others, run_until, table};
+pub use join::{JoinError, JoinHandle};
+#[doc(hidden)]
+pub use select::start as select_start;
+#[doc(hidden)]
+pub use spawn::spawn_in;
+pub use spawn::{Builder, YieldNow, spawn, yield_now};

@@ -1,0 +1,51 @@
+//! The current phase of an experiment, as a handle on which processes can wait.
+
+use std::cell::{Cell, RefCell};
+use std::future::poll_fn;
+use std::rc::Rc;
+use std::task::{Poll, Waker};
+
+use tumult_journal::Phase;
+use tumult_runtime::runtime::stored;
+
+/// The current phase of the experiment. Clones share their state, so that a process function can own one.
+#[derive(Clone, Debug, Default)]
+pub struct Phases {
+    shared: Rc<Shared>,
+}
+
+#[derive(Debug, Default)]
+struct Shared {
+    now: Cell<Option<Phase>>,
+    waiting: RefCell<Vec<Waker>>,
+}
+
+impl Phases {
+    /// Returns the current phase; `None` before BASELINE.
+    pub fn current(&self) -> Option<Phase> {
+        self.shared.now.get()
+    }
+
+    /// Waits until `phase` has begun. Returns immediately if `phase` has begun or is over.
+    pub async fn reached(&self, phase: Phase) {
+        poll_fn(|cx| {
+            if self.shared.now.get() >= Some(phase) {
+                return Poll::Ready(());
+            }
+            let waker = stored(cx.waker());
+            let mut waiting = self.shared.waiting.borrow_mut();
+            if !waiting.iter().any(|w| w.will_wake(&waker)) {
+                waiting.push(waker);
+            }
+            Poll::Pending
+        })
+        .await;
+    }
+
+    /// Starts `phase` and wakes the waiting tasks.
+    pub(super) fn begin(&self, phase: Phase) {
+        self.shared.now.set(Some(phase));
+        let waiting = self.shared.waiting.take();
+        waiting.into_iter().for_each(Waker::wake);
+    }
+}

@@ -1,0 +1,362 @@
+//! [`Experiment`]: the declaration of an experiment.
+
+use std::collections::BTreeMap;
+use std::ops::{Deref, DerefMut};
+use std::time::Duration;
+
+use super::action::{self, Action};
+use super::{
+    ActionOutput, BaselineRules, Estimate, Hypothesis, OnAnomaly, Phases, PostRules, Probe, Reading, RollbackPolicy,
+    Series, Tolerance,
+};
+use crate::fault::Fault;
+use crate::sim::Sim;
+use tumult_journal::{BlastRadius, EstimateRecord, RegulatoryRecord, Severity, Unit};
+
+/// The test of a failure mode as which an experiment runs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Role {
+    /// An independent experiment.
+    #[default]
+    Plain,
+    /// The repro test: runs without the guard.
+    Repro,
+    /// The prevent test: runs with the guard.
+    Prevent,
+    /// The recover test: runs without the guard and with the trigger of the recovery. `act` says whether the recovery
+    /// action runs; a run without it shows that the action is needed.
+    Recover { act: bool },
+}
+
+/// An experiment: a simulation with probes, hypotheses, a prediction, faults, and the durations of its phases.
+///
+/// It dereferences to [`Sim`], so everything that a simulation can declare can be declared here. The times of triggers
+/// count from the start of DURING.
+#[derive(Debug)]
+pub struct Experiment<'a> {
+    sim: &'a mut Sim,
+    pub(super) role: Role,
+    pub(super) declared: Declared,
+    pub(super) phases: Phases,
+    /// The failed action and the reason; set after the run.
+    pub(super) failed_action: Option<String>,
+}
+
+/// Everything that the author declared.
+#[derive(Debug)]
+pub(super) struct Declared {
+    pub(super) title: String,
+    pub(super) target: Option<String>,
+    pub(super) tags: BTreeMap<String, String>,
+    pub(super) regulatory: Vec<RegulatoryRecord>,
+    pub(super) estimate: Option<EstimateRecord>,
+    pub(super) recovery_target_s: Option<f64>,
+    pub(super) probes: Vec<Sampled>,
+    pub(super) hypotheses: Vec<Hypothesis>,
+    pub(super) baseline: Duration,
+    pub(super) during: Duration,
+    pub(super) warmup: u32,
+    pub(super) rules: BaselineRules,
+    pub(super) post: PostRules,
+    pub(super) triggers: Vec<Fault>,
+    pub(super) severity: Option<Severity>,
+    pub(super) blast_radius: Option<BlastRadius>,
+    /// The actions of the method, in the order of their declaration.
+    pub(super) actions: Vec<action::Declared>,
+    pub(super) recovery: Option<Recovery>,
+    pub(super) rollback: RollbackPolicy,
+    pub(super) rollback_actions: Vec<action::Declared>,
+    pub(super) keep_samples: bool,
+}
+
+/// A probe, its source, and its samples.
+pub(super) struct Sampled {
+    pub(super) probe: Probe,
+    pub(super) source: Box<dyn Fn() -> Option<f64>>,
+    pub(super) series: Series,
+}
+
+impl std::fmt::Debug for Sampled {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Sampled").field("probe", &self.probe).finish_non_exhaustive()
+    }
+}
+
+/// The trigger of the recover test and the recovery action.
+pub(super) struct Recovery {
+    pub(super) triggers: Vec<Fault>,
+    pub(super) action: Action,
+}
+
+impl std::fmt::Debug for Recovery {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Recovery").field("triggers", &self.triggers).finish_non_exhaustive()
+    }
+}
+
+/// One fault or several, as the argument of a trigger.
+pub trait IntoFaults {
+    #[doc(hidden)]
+    fn into_faults(self) -> Vec<Fault>;
+}
+
+impl IntoFaults for Fault {
+    fn into_faults(self) -> Vec<Fault> {
+        vec![self]
+    }
+}
+
+impl<I: IntoIterator<Item = Fault>> IntoFaults for I {
+    fn into_faults(self) -> Vec<Fault> {
+        self.into_iter().collect()
+    }
+}
+
+impl<'a> Experiment<'a> {
+    #[doc(hidden)]
+    pub fn new(sim: &'a mut Sim, title: impl Into<String>, role: Role) -> Self {
+        let declared = Declared {
+            title: title.into(),
+            target: None,
+            tags: BTreeMap::new(),
+            regulatory: vec![],
+            estimate: None,
+            recovery_target_s: None,
+            probes: vec![],
+            hypotheses: vec![],
+            baseline: Duration::from_secs(10),
+            during: Duration::from_secs(30),
+            warmup: 0,
+            rules: BaselineRules::default(),
+            post: PostRules::default(),
+            triggers: vec![],
+            severity: None,
+            blast_radius: None,
+            actions: vec![],
+            recovery: None,
+            rollback: RollbackPolicy::default(),
+            rollback_actions: vec![],
+            keep_samples: false,
+        };
+        Self { sim, role, declared, phases: Phases::default(), failed_action: None }
+    }
+
+    /// Whether the guard is active: `false` in the repro test, `true` in the prevent test.
+    pub fn guarded(&self) -> bool {
+        self.role == Role::Prevent
+    }
+
+    /// Returns a handle to the current phase, on which processes can wait.
+    pub fn phases(&self) -> Phases {
+        self.phases.clone()
+    }
+
+    /// Sets the name of the system under test.
+    pub fn target(&mut self, name: impl Into<String>) -> &mut Self {
+        self.declared.target = Some(name.into());
+        self
+    }
+
+    /// Adds a tag to the journal, such as `team`.
+    pub fn tag(&mut self, key: impl Into<String>, value: impl Into<String>) -> &mut Self {
+        self.declared.tags.insert(key.into(), value.into());
+        self
+    }
+
+    /// Marks the run as evidence for a regulatory requirement, such as `("DORA", "Art. 25")`.
+    pub fn regulatory(&mut self, framework: impl Into<String>, requirement: impl Into<String>) -> &mut Self {
+        let record =
+            RegulatoryRecord { framework: framework.into(), requirement: requirement.into(), _non_exhaustive: () };
+        self.declared.regulatory.push(record);
+        self
+    }
+
+    /// Sets the author's prediction, declared before the run.
+    #[expect(clippy::needless_pass_by_value, reason = "reads as a declaration: x.estimate(Estimate::degraded())")]
+    pub fn estimate(&mut self, estimate: Estimate) -> &mut Self {
+        self.declared.estimate = Some(estimate.record().clone());
+        self
+    }
+
+    /// Sets the time within which the system must recover. The default is the estimate's recovery time.
+    pub fn recovery_target(&mut self, within: Duration) -> &mut Self {
+        self.declared.recovery_target_s = Some(within.as_secs_f64());
+        self
+    }
+
+    /// Adds a probe that is sampled every `interval` in all phases. `source` returns the value, or `None` if the
+    /// reading failed.
+    ///
+    /// # Panics
+    /// If `interval` is zero.
+    #[track_caller]
+    pub fn probe<V: Into<Option<f64>>>(
+        &mut self,
+        name: impl Into<String>,
+        unit: Unit,
+        interval: Duration,
+        source: impl Fn() -> V + 'static,
+    ) -> &mut Probe {
+        let probe = Probe::new(name, unit, interval);
+        self.declared.probes.push(Sampled {
+            probe,
+            source: Box::new(move || source().into()),
+            series: Series::default(),
+        });
+        &mut self.declared.probes.last_mut().expect("just pushed").probe
+    }
+
+    /// Adds a claim about the steady state. It is checked at the end of BASELINE, at each sample in DURING, and at the
+    /// end of POST; [`Hypothesis::only`] restricts this.
+    pub fn hypothesis<V: Into<Reading>>(
+        &mut self,
+        title: impl Into<String>,
+        source: impl Fn() -> V + 'static,
+        tolerance: impl Into<Tolerance>,
+    ) -> &mut Hypothesis {
+        let source = Box::new(move || source().into());
+        self.declared.hypotheses.push(Hypothesis::new(title.into(), source, tolerance.into()));
+        self.declared.hypotheses.last_mut().expect("just pushed")
+    }
+
+    /// Sets the duration of BASELINE, and of POST. Default: 10 s.
+    pub fn baseline(&mut self, duration: Duration) -> &mut Self {
+        self.declared.baseline = duration;
+        self
+    }
+
+    /// Adds a warm-up to the start of BASELINE, long enough for `samples` samples of the probe with the longest
+    /// interval. Its samples are discarded. BASELINE lasts longer by this time, so that it has as many samples as POST.
+    /// Default: none.
+    pub fn warmup(&mut self, samples: u32) -> &mut Self {
+        self.declared.warmup = samples;
+        self
+    }
+
+    /// Sets the minimum number of good samples; a baseline with fewer of a probe is anomalous. Default: 10.
+    pub fn min_samples(&mut self, samples: usize) -> &mut Self {
+        self.declared.rules.min_samples = samples;
+        self
+    }
+
+    /// Sets the number of consecutive samples within the thresholds after which a probe has recovered. Default: 10.
+    pub fn recovered_after(&mut self, samples: usize) -> &mut Self {
+        self.declared.post.recovered_samples = samples.max(1);
+        self
+    }
+
+    /// Ends the experiment as `aborted` if the baseline is anomalous. By default, the journal marks the baseline.
+    pub fn abort_on_anomaly(&mut self) -> &mut Self {
+        self.declared.rules.on_anomaly = OnAnomaly::Abort;
+        self
+    }
+
+    /// Sets the duration of DURING. Default: 30 s.
+    pub fn during(&mut self, duration: Duration) -> &mut Self {
+        self.declared.during = duration;
+        self
+    }
+
+    /// Adds faults to DURING. Each occurs at a time, counted from the start of DURING, or on a condition.
+    pub fn trigger(&mut self, faults: impl IntoFaults) -> &mut Self {
+        self.declared.triggers.extend(faults.into_faults());
+        self
+    }
+
+    /// Sets the trigger of the recover test, and the action that restores correctness after it.
+    ///
+    /// POST begins with the action, in a process named `recovery`. The faults are healed when it has finished, or after
+    /// 10 s. Many systems recover by themselves without faults, and the action would then prove nothing. From the start
+    /// of the action, no new violation of an invariant with the tag `recovery` is allowed.
+    pub fn recover<T: ActionOutput>(
+        &mut self,
+        trigger: impl IntoFaults,
+        action: impl AsyncFn() -> T + 'static,
+    ) -> &mut Self {
+        self.declared.recovery = Some(Recovery { triggers: trigger.into_faults(), action: Action::new(action) });
+        self
+    }
+
+    /// Sets the intended severity of the trigger, for the journal.
+    pub fn severity(&mut self, severity: Severity) -> &mut Self {
+        self.declared.severity = Some(severity);
+        self
+    }
+
+    /// Sets the blast radius of the trigger, for the journal. By default, it follows from the processes that each fault
+    /// names.
+    pub fn blast_radius(&mut self, radius: BlastRadius) -> &mut Self {
+        self.declared.blast_radius = Some(radius);
+        self
+    }
+
+    /// Adds an action other than a fault. It starts `at` after the start of DURING, in the process `action NAME`. If it
+    /// fails, or has not finished at the end of DURING, the experiment fails.
+    pub fn action<T: ActionOutput>(
+        &mut self,
+        name: impl Into<String>,
+        at: Duration,
+        action: impl AsyncFn() -> T + 'static,
+    ) -> &mut Self {
+        self.declared.actions.push(action::Declared { name: name.into(), at, action: Action::new(action) });
+        self
+    }
+
+    /// Adds an action to the rollback. The actions run at the start of POST, before the faults are healed, in the order
+    /// of their declaration, each in a process `rollback NAME`; the [policy](Self::rollback) decides whether they run.
+    /// If an action fails or takes more than 10 s, the experiment fails, and the other actions still run.
+    pub fn rollback_action<T: ActionOutput>(
+        &mut self,
+        name: impl Into<String>,
+        action: impl AsyncFn() -> T + 'static,
+    ) -> &mut Self {
+        let at = Duration::ZERO;
+        self.declared.rollback_actions.push(action::Declared { name: name.into(), at, action: Action::new(action) });
+        self
+    }
+
+    /// Sets the policy for the declared rollback actions.
+    pub fn rollback(&mut self, policy: RollbackPolicy) -> &mut Self {
+        self.declared.rollback = policy;
+        self
+    }
+
+    /// Keeps every sample in the journal.
+    pub fn keep_samples(&mut self) -> &mut Self {
+        self.declared.keep_samples = true;
+        self
+    }
+
+    /// Returns the triggers for the role of this experiment.
+    pub(super) fn triggers(&self) -> &[Fault] {
+        match (self.role, &self.declared.recovery) {
+            (Role::Recover { .. }, Some(recovery)) => &recovery.triggers,
+            _ => &self.declared.triggers,
+        }
+    }
+
+    /// Returns the action of the method or the rollback that failed, with the reason.
+    #[doc(hidden)]
+    pub fn failed_action(&self) -> Option<&str> {
+        self.failed_action.as_deref()
+    }
+
+    /// Whether a recovery was declared.
+    #[doc(hidden)]
+    pub fn has_recovery(&self) -> bool {
+        self.declared.recovery.is_some()
+    }
+}
+
+impl Deref for Experiment<'_> {
+    type Target = Sim;
+    fn deref(&self) -> &Sim {
+        self.sim
+    }
+}
+
+impl DerefMut for Experiment<'_> {
+    fn deref_mut(&mut self) -> &mut Sim {
+        self.sim
+    }
+}

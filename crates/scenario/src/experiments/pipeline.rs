@@ -1,0 +1,305 @@
+//! Drives a simulation through the six phases and records the samples.
+//!
+//! ESTIMATE is declared. BASELINE, DURING and POST run one after the other and sample the same probes. VERIFY covers
+//! all three. ANALYSIS is computed at the end.
+
+use std::time::Duration;
+
+use super::action::{ACTION_LIMIT, Begun};
+use super::conclude::{conclude, hypothesis_violated};
+use super::experiment::Declared;
+use super::experiment::{Experiment, Role};
+use super::{Facts, watch};
+use crate::fault::Outcome;
+use tumult_base::Time;
+use tumult_journal::{ActionRecord, Epoch, Journal, Phase, ProbeMode, Status};
+use tumult_kernel::trace::Kind;
+use tumult_runtime::runtime::Cause;
+
+/// The longest experiment: 100 years.
+const LENGTH_MAX: Duration = Duration::from_secs(100 * 365 * 86_400);
+/// Maximum number of samples of one probe. All of them are kept until the end of the run.
+const SAMPLES_MAX: u128 = 100_000_000;
+
+/// The phase boundaries.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Times {
+    pub(super) during: Time,
+    /// The end of DURING, when the rollback begins.
+    pub(super) rollback: Time,
+    pub(super) end: Time,
+}
+
+/// A running experiment and its journal so far.
+struct Pipeline<'x, 'a> {
+    x: &'x mut Experiment<'a>,
+    journal: Journal,
+    facts: Facts,
+    times: Times,
+    epoch: Epoch,
+    /// The first failed action, with the reason.
+    failed: Option<String>,
+}
+
+/// Runs an experiment to its end and hands its journal to the simulation.
+///
+/// # Panics
+/// If the run fails for a reason other than a violated invariant, as [`Sim::run`](crate::sim::Sim::run) does.
+#[track_caller]
+pub fn run(experiment: &mut Experiment<'_>) {
+    if let Some(message) = length_flaw(&experiment.declared) {
+        experiment.fail_at(Time::ZERO, Cause::Setup { message });
+    }
+    experiment.collect_violations();
+    let epoch = Epoch::from_nanos(experiment.config().epoch_ns);
+    let mut journal = Journal::begin(experiment.declared.title.clone(), experiment.seed(), epoch.at(Time::ZERO));
+    let declared = &experiment.declared;
+    (journal.target, journal.tags) = (declared.target.clone(), declared.tags.clone());
+    (journal.estimate, journal.regulatory) = (declared.estimate.clone(), declared.regulatory.clone());
+    journal.hypotheses = declared.hypotheses.iter().map(super::Hypothesis::record).collect();
+    let said = experiment.outside_any_process(|| watch::experiment(experiment));
+    let (facts, times) = (Facts::default(), Times::default());
+    let mut pipeline = Pipeline { x: experiment, journal, facts, times, epoch, failed: None };
+    pipeline.go_through();
+    let Pipeline { journal, facts, times, failed, .. } = pipeline;
+    conclude(experiment, journal, facts, times, epoch);
+    experiment.failed_action = failed;
+    experiment.outside_any_process(|| drop(said));
+    experiment.end();
+}
+
+/// Returns why the experiment cannot run, if it is too long for virtual time or for the memory of its samples.
+fn length_flaw(declared: &Declared) -> Option<String> {
+    let slowest = declared.probes.iter().map(|s| s.probe.interval()).max().unwrap_or_default();
+    let phases = [slowest.saturating_mul(declared.warmup), declared.baseline, declared.during, declared.baseline];
+    let length = phases.into_iter().fold(Duration::ZERO, Duration::saturating_add);
+    if length > LENGTH_MAX {
+        return Some(format!(
+            "failed to run an experiment of {length:?}: it can last at most 100 years; shorten its phases or its warm-up"
+        ));
+    }
+    let probe = declared.probes.iter().map(|s| &s.probe).min_by_key(|probe| probe.interval())?;
+    let (name, interval) = (probe.name(), probe.interval());
+    (length.as_nanos() / interval.as_nanos() > SAMPLES_MAX).then(|| {
+        format!(
+            "failed to sample the probe `{name}` every {interval:?} for {length:?}: a probe can have at most \
+             {SAMPLES_MAX} samples; choose a longer interval or shorter phases"
+        )
+    })
+}
+
+impl Pipeline<'_, '_> {
+    /// Runs BASELINE, DURING and POST.
+    fn go_through(&mut self) {
+        self.in_phase(Phase::Baseline, Self::baseline);
+        if !self.facts.unfit_before && !self.x.has_failed() {
+            self.in_phase(Phase::During, Self::during);
+            if !self.x.has_failed() {
+                self.in_phase(Phase::Post, Self::post);
+            }
+        }
+        if self.journal.rollback_results.is_empty() {
+            self.roll_back();
+            self.times.end = self.times.end.max(self.x.now());
+        }
+        // A failed run makes no further progress.
+        self.facts.stopped_early = self.x.has_failed();
+    }
+
+    fn in_phase(&mut self, phase: Phase, go: impl FnOnce(&mut Self)) {
+        self.x.start();
+        let from = self.x.now();
+        self.x.note(Kind::Phase, phase as u64);
+        self.x.boundary();
+        self.x.phases.begin(phase);
+        let said = self.x.outside_any_process(|| watch::phase(phase));
+        go(self);
+        self.x.outside_any_process(|| drop(said));
+        if self.x.has_failed() {
+            self.times.end = self.x.now();
+            self.times.rollback = self.times.rollback.min(self.times.end);
+        }
+        self.journal.phase(phase, self.epoch.at(from), self.epoch.at(self.times.end));
+    }
+
+    fn baseline(&mut self) {
+        let declared = &self.x.declared;
+        let slowest = declared.probes.iter().map(|s| s.probe.interval()).max().unwrap_or_default();
+        let warm = Time::ZERO + slowest * declared.warmup;
+        let end = warm + declared.baseline;
+        self.sample_until(end);
+        self.look(ProbeMode::Before);
+        let rules = self.x.declared.rules;
+        let of_warm_up = |s: &super::experiment::Sampled| s.series.iter().take_while(|(at, _)| *at <= warm).count();
+        let baseline = rules.all(self.x.declared.probes.iter().map(|s| (&s.probe, &s.series, of_warm_up(s))));
+        let aborts = rules.aborts(&baseline);
+        self.x.outside_any_process(|| watch::anomaly(&baseline, aborts));
+        let untrue = self.journal.hypotheses.iter().any(|h| h.held(ProbeMode::Before) == Some(false));
+        self.facts.unfit_before = aborts || untrue;
+        self.journal.baseline = Some(baseline);
+        self.times = Times { during: end, rollback: end, end };
+    }
+
+    fn during(&mut self) {
+        let triggers = self.x.triggers().to_vec();
+        self.x.arm_triggers(&triggers);
+        let (from, length) = (self.times.during, self.x.declared.during);
+        (self.times.rollback, self.times.end) = (from + length, from + length);
+        let due = |action: &super::action::Declared| from + action.at.min(length);
+        let mut stops: Vec<Time> = self.x.declared.actions.iter().map(due).collect();
+        stops.extend([from + length / 2, self.times.rollback]);
+        stops.sort_unstable();
+        stops.dedup();
+        let mut begun: Vec<Begun> = vec![];
+        for stop in stops {
+            if !self.sample_until(stop) {
+                break;
+            }
+            self.look(ProbeMode::Continuous);
+            for n in 0..self.x.declared.actions.len() {
+                if due(&self.x.declared.actions[n]) == stop {
+                    let action = self.x.declared.actions[n].action.clone();
+                    let name = self.x.declared.actions[n].name.clone();
+                    let begins = Begun::new(self.x, &name, &format!("action {name}"), &action);
+                    self.x.survives_panic(begins.process);
+                    begun.push(begins);
+                }
+            }
+        }
+        for (hypothesis, record) in self.x.declared.hypotheses.iter_mut().zip(&mut self.journal.hypotheses) {
+            hypothesis.end_continuous(record);
+        }
+        for action in begun {
+            let record = action.record(self.x, self.epoch);
+            self.acted("action", &record);
+            self.journal.method_results.push(record);
+        }
+    }
+
+    fn post(&mut self) {
+        self.times.end = self.times.rollback + self.x.declared.baseline;
+        if let Some(record) = self.recover() {
+            self.facts.action_failed |= record.error.is_some();
+            self.x.outside_any_process(|| watch::action_failed("recovery", &record));
+            self.journal.method_results.push(record);
+        }
+        self.roll_back();
+        self.x.heal_faults();
+        self.times.end = self.times.end.max(self.x.now());
+        self.sample_until(self.times.end);
+        self.look(ProbeMode::After);
+    }
+
+    /// Advances the time to `until` and samples each probe at its interval. Returns `false` if the run has failed.
+    fn sample_until(&mut self, until: Time) -> bool {
+        loop {
+            let due = |s: &super::experiment::Sampled| {
+                let last = s.series.last_at().unwrap_or(Time::ZERO);
+                last + s.probe.interval()
+            };
+            let next = self.x.declared.probes.iter().map(due).min().filter(|at| *at <= until);
+            if !self.x.advance_to(next.unwrap_or(until)) {
+                return false;
+            }
+            let Some(now) = next else { return true };
+            for n in 0..self.x.declared.probes.len() {
+                if due(&self.x.declared.probes[n]) == now {
+                    let value = self.x.outside_any_process(|| (self.x.declared.probes[n].source)());
+                    self.x.declared.probes[n].series.push(now, value);
+                    self.log_breach(n, now);
+                }
+            }
+            if now < until {
+                self.look(ProbeMode::Continuous);
+            }
+        }
+    }
+
+    /// Logs the latest sample of probe `n` if it is outside the thresholds, in DURING and once a fault is active.
+    fn log_breach(&self, n: usize, now: Time) {
+        if self.x.phases.current() != Some(Phase::During) {
+            return;
+        }
+        let sampled = &self.x.declared.probes[n];
+        let Some(baseline) = self.journal.baseline.as_ref().and_then(|b| b.probes.get(n)) else { return };
+        let value = sampled.series.last_value();
+        if sampled.probe.within(&baseline.bounds, value) {
+            return;
+        }
+        let outcomes = self.x.fault_outcomes();
+        let active = |o: &Outcome| o.injected_at.is_some_and(|at| at <= now);
+        if outcomes.is_empty() || outcomes.iter().any(active) {
+            self.x.outside_any_process(|| watch::breach(sampled.probe.name(), value, &baseline.bounds, now));
+        }
+    }
+
+    /// Checks the hypotheses of `mode`. Continuous checks take place only in DURING.
+    fn look(&mut self, mode: ProbeMode) {
+        if mode == ProbeMode::Continuous && self.x.phases.current() != Some(Phase::During) {
+            return;
+        }
+        let now = self.x.now();
+        for n in 0..self.x.declared.hypotheses.len() {
+            if self.x.declared.hypotheses[n].is_checked_in(mode) {
+                let reading = self.x.outside_any_process(|| self.x.declared.hypotheses[n].read());
+                let record = &mut self.journal.hypotheses[n];
+                self.x.declared.hypotheses[n].enter(record, mode, reading, now, self.epoch);
+            }
+        }
+    }
+
+    /// Runs the recovery action, if this is the recover test and the action is enabled.
+    fn recover(&mut self) -> Option<ActionRecord> {
+        let Role::Recover { act } = self.x.role else { return None };
+        self.x.note_recovery(self.times.rollback);
+        let action = self.x.declared.recovery.as_ref()?.action.clone();
+        if !act {
+            return None;
+        }
+        let begun = Begun::new(self.x, "recovery", "recovery", &action);
+        Some(self.run_to_end(begun))
+    }
+
+    /// Runs the declared rollback actions one after the other, if the policy applies. Otherwise records them as
+    /// skipped.
+    fn roll_back(&mut self) {
+        let deviated = !self.x.violations().is_empty() || hypothesis_violated(&self.journal);
+        let applies = self.x.declared.rollback.applies(if deviated { Status::Deviated } else { Status::Completed });
+        for n in 0..self.x.declared.rollback_actions.len() {
+            let declared = &self.x.declared.rollback_actions[n];
+            let record = if applies && !self.x.has_failed() {
+                let (name, action) = (declared.name.clone(), declared.action.clone());
+                let begun = Begun::new(self.x, &name, &format!("rollback {name}"), &action);
+                self.x.survives_panic(begun.process);
+                self.run_to_end(begun)
+            } else {
+                declared.skipped(self.x.now(), self.epoch)
+            };
+            self.acted("rollback", &record);
+            self.journal.rollback_results.push(record);
+        }
+    }
+
+    /// Advances the time until an action has ended or has reached its time limit.
+    fn run_to_end(&mut self, begun: Begun) -> ActionRecord {
+        // The steps begin small, so that a short action does not prolong the faults.
+        let mut step = Duration::from_millis(1);
+        let end = self.x.now() + ACTION_LIMIT;
+        while !begun.is_over(self.x) && self.x.now() < end {
+            let until = (self.x.now() + step).min(end);
+            if !self.sample_until(until) {
+                break;
+            }
+            step *= 2;
+        }
+        begun.record(self.x, self.epoch)
+    }
+
+    /// Marks the experiment as failed if an action failed, and logs the failure.
+    fn acted(&mut self, what: &str, record: &ActionRecord) {
+        let Some(error) = &record.error else { return };
+        self.x.outside_any_process(|| watch::action_failed(what, record));
+        self.facts.action_failed = true;
+        self.failed.get_or_insert_with(|| format!("the {what} `{}` failed: {error}", record.name));
+    }
+}

@@ -1,0 +1,486 @@
+//! The injector: arms plans in a world, injects faults when they are due, heals them, and records the outcomes.
+
+use super::compile::{Compiled, Known, compile};
+use super::layers::{self, Layers};
+use super::moment::Moment;
+use super::outcome::Step;
+use super::{Outcome, Plan, What, When};
+use tumult_base::{ClockChange, Effect, Error, Incarnation, LinkChange, ProcessId, ProcessSet, Time};
+use tumult_kernel::process::{Exit, State};
+use tumult_kernel::trace::Kind;
+use tumult_kernel::world::World;
+
+/// Bit that marks the injector's cues. Cues without it belong to other components.
+const OURS: u32 = 1 << 31;
+/// Bit that marks a cue to heal a fault.
+const HEAL: u32 = 1 << 30;
+/// Bit that marks a cue for a later step of a fault.
+const STEP: u32 = 1 << 29;
+
+/// Injects the faults of plans into a world and records the outcome of each.
+#[derive(Debug, Default)]
+pub(crate) struct Injector {
+    faults: Vec<Armed>,
+    /// The injected faults that have not taken effect yet, by index, in ascending order.
+    unmet: Vec<usize>,
+    /// The later steps of injected faults: the index of the fault, and of its entry in [`Compiled::later`].
+    steps: Vec<(usize, usize)>,
+    layers: Layers,
+    next_overlay: u32,
+    outcomes: Vec<Outcome>,
+    /// Number of active faults, and the end of the last one.
+    active: usize,
+    quiet_at: Time,
+    /// Number of begins and ends of faults that are planned for a certain time, and the time of the last one so far.
+    planned: usize,
+    changed_at: Time,
+    /// Whether the faults stay as they are until the end of the run.
+    frozen: bool,
+}
+
+#[derive(Debug)]
+struct Armed {
+    compiled: Compiled,
+    /// The incarnation of each process when it was killed or paused. Healing does not affect a later incarnation.
+    lives: Vec<(ProcessId, Incarnation)>,
+    /// The usage counter of the changed clock or disk, from before the injection.
+    uses: u64,
+    /// The trace event that causes the fault's effects: first its planning, then its injection.
+    event: u32,
+    /// When the fault begins, if it was drawn.
+    moment: Option<Moment>,
+}
+
+impl Injector {
+    /// Whether a cue belongs to the injector.
+    pub(crate) fn owns(cue: u32) -> bool {
+        cue & OURS != 0
+    }
+
+    /// Arms a plan. Several plans can be armed, also during the run. Faults whose time has passed occur immediately.
+    ///
+    /// # Errors
+    /// If the plan contains an unknown process, rule or name. Then no fault of the plan is armed.
+    pub(crate) fn arm(&mut self, world: &mut World, plan: &Plan) -> Result<(), Error> {
+        let mut next_overlay = self.next_overlay;
+        let compiled = {
+            let processes = world.processes.iter().map(|(_, p)| &*p.name).collect();
+            let known = Known {
+                processes,
+                rules: world.net.rules.names().collect(),
+                names: world.net.directory.names().collect(),
+            };
+            let numbered = (self.faults.len()..).zip(plan.iter());
+            numbered.map(|f| compile(f, &known, &mut next_overlay)).collect::<Result<Vec<_>, _>>()?
+        };
+        self.next_overlay = next_overlay;
+        for (fault, compiled) in plan.iter().zip(compiled) {
+            let n = self.faults.len();
+            let cue = OURS | n as u32;
+            match &compiled.when {
+                // Faults that are due immediately occur before any other event.
+                When::At(at) if *at <= world.now() => world.cue_now(cue),
+                When::At(at) => world.cue_at(*at, cue),
+                When::On(c) => world.watch(c.by, &c.point, c.nth, cue),
+            }
+            self.planned += usize::from(matches!(compiled.when, When::At(_)));
+            self.faults.push(Armed { compiled, lives: vec![], uses: 0, event: world.core.trace.next(), moment: None });
+            self.outcomes.push(Outcome::planned(fault.clone()));
+            note(world, n, Step::Planned, &fault.to_string());
+        }
+        Ok(())
+    }
+
+    /// Sets the moments of drawn faults, in the order of arming.
+    pub(crate) fn set_moments(&mut self, moments: impl IntoIterator<Item = Option<Moment>>) {
+        for (fault, moment) in self.faults.iter_mut().zip(moments) {
+            fault.moment = moment;
+        }
+    }
+
+    /// Handles a cue. Returns `false` if it does not belong to the injector.
+    pub(crate) fn cue(&mut self, world: &mut World, cue: u32) -> bool {
+        let n = (cue & !(OURS | HEAL | STEP)) as usize;
+        let known = if cue & STEP == 0 { self.faults.len() } else { self.steps.len() };
+        if !Self::owns(cue) || n >= known {
+            return false;
+        }
+        if self.frozen {
+            return true;
+        }
+        // The effects of this cue may hide those of another fault.
+        self.settle(world);
+        match cue & (HEAL | STEP) {
+            0 => self.inject(world, n),
+            HEAL => self.heal(world, n),
+            _ => self.step(world, n),
+        }
+        true
+    }
+
+    /// Returns the outcome of each fault, in the order of arming. Call [`settle`](Self::settle) first.
+    pub(crate) fn outcomes(&self) -> &[Outcome] {
+        &self.outcomes
+    }
+
+    /// Returns the time since which no fault is active (the start, if there was none yet); `None` while a fault is
+    /// active.
+    pub(crate) fn quiet_since(&self) -> Option<Time> {
+        (self.active == 0).then_some(self.quiet_at)
+    }
+
+    /// Returns the time since which the faults no longer change: the last begin or end of a fault so far, or `None` if
+    /// another one is planned. Faults that wait for a point in the code count only once they occur.
+    pub(crate) fn settled_since(&self) -> Option<Time> {
+        (self.planned == 0).then_some(self.changed_at)
+    }
+
+    /// Records which active faults have taken effect by now.
+    pub(crate) fn settle(&mut self, world: &mut World) {
+        let mut unmet = std::mem::take(&mut self.unmet);
+        unmet.retain(|&n| {
+            let outcome = &self.outcomes[n];
+            // The message that an overlay loses may be sent long after the injection.
+            let loses = |effect: &Effect| matches!(effect, Effect::Overlay { change: LinkChange::LoseMessage(_), .. });
+            if !outcome.is_active() && !self.faults[n].compiled.inject.iter().any(loses) {
+                return false;
+            }
+            let is_met = self.has_taken_effect(world, n);
+            if is_met {
+                self.outcomes[n].met_at = Some(world.now());
+                let event = self.faults[n].event;
+                following(world, event, |world| note(world, n, Step::Met, &self.outcomes[n].fault.id));
+            }
+            !is_met
+        });
+        self.unmet = unmet;
+    }
+
+    /// Heals all active faults and cancels the pending ones.
+    pub(crate) fn heal_all(&mut self, world: &mut World) {
+        self.settle(world);
+        for n in 0..self.faults.len() {
+            if self.outcomes[n].is_active() {
+                self.heal(world, n);
+            } else {
+                self.cancel(world, n);
+            }
+        }
+    }
+
+    /// Repairs the processes of `core` and the links between them, and cancels the pending faults. All other effects of
+    /// faults stay as they are until the end of the run. Faults of names and rules are healed, because they may affect
+    /// any process.
+    pub(crate) fn heal_core(&mut self, world: &mut World, core: &ProcessSet) {
+        self.settle(world);
+        for n in 0..self.faults.len() {
+            if !self.outcomes[n].is_active() {
+                self.cancel(world, n);
+            } else if self.affects_process_of(n, core) {
+                self.heal(world, n);
+            }
+        }
+        world.net.heal_between(&mut world.core, core.clone());
+        let failed = |state| matches!(state, State::Ended(exit) if exit != Exit::Finished);
+        let failed: Vec<ProcessId> = world
+            .processes
+            .iter()
+            .filter(|(p, cell)| core.contains(*p) && failed(cell.state))
+            .map(|(p, _)| p)
+            .collect();
+        for process in failed {
+            world.apply(&Effect::Restart(process));
+        }
+        self.frozen = true;
+    }
+
+    /// Cancels a fault that has not occurred yet.
+    fn cancel(&mut self, world: &mut World, n: usize) {
+        if self.outcomes[n].injected_at.is_none() && self.outcomes[n].skipped.is_none() {
+            self.skip(world, n, "the faults were lifted before it was due".into());
+        }
+    }
+
+    fn inject(&mut self, world: &mut World, n: usize) {
+        if self.outcomes[n].injected_at.is_some() || self.outcomes[n].skipped.is_some() {
+            return;
+        }
+        if let Some(moment) = self.faults[n].moment.take() {
+            self.spare_open_descriptors(world, n);
+            if let Moment::Act { nth, until } = moment
+                && !self.leaves_locks(world, n)
+            {
+                let cue = OURS | n as u32;
+                world.await_act(self.faults[n].compiled.processes.clone(), nth, cue);
+                self.outcomes[n].fault.when = When::At(until);
+                return world.cue_at(until, cue);
+            }
+        }
+        // A fault that waited for a moment is due earlier than at the latest time.
+        if let When::At(at) = &mut self.outcomes[n].fault.when {
+            *at = (*at).min(world.now());
+        }
+        // For a fault that waits for a point, reaching the point is a second cause.
+        let reached = matches!(self.faults[n].compiled.when, When::On(_)).then_some(world.core.trace.step());
+        following(world, self.faults[n].event, |world| self.inject_now(world, n, reached));
+    }
+
+    /// Returns whether the fault ends a process whose locks would stay locked. While it acts, it probably holds some, and
+    /// then it could never start again.
+    fn leaves_locks(&self, world: &World, n: usize) -> bool {
+        self.faults[n].compiled.inject.iter().any(|effect| match effect {
+            Effect::Kill(p) | Effect::PowerLoss(p) | Effect::Shutdown(p, _) | Effect::Signal(p, _) => {
+                world.processes.get(*p).leaves_locks
+            }
+            _ => false,
+        })
+    }
+
+    /// Adds the number of open descriptors to a drawn limit; for a process that is down, the most that it had. Otherwise
+    /// most programs could not even start again.
+    fn spare_open_descriptors(&mut self, world: &World, n: usize) {
+        if let What::DescriptorLimit(_, planned) = &mut self.outcomes[n].fault.what
+            && let [Effect::Descriptors(p, limit)] = &mut self.faults[n].compiled.inject[..]
+        {
+            let process = world.processes.get(*p);
+            *limit += if process.is_alive() { process.descriptors.count() } else { process.descriptors.most() };
+            *planned = *limit;
+        }
+    }
+
+    fn inject_now(&mut self, world: &mut World, n: usize, reached: Option<u32>) {
+        let effects = self.faults[n].compiled.inject.clone();
+        let why_not = effects.first().and_then(|e| obstacle(world, e));
+        self.note_before(world, n, &effects);
+        let mut done = false;
+        for effect in &effects {
+            let base = former(world, effect);
+            // If another fault already holds a setting, both faults hold it, even if they set the same value.
+            let applied = world.apply(effect) || self.layers.holds(effect);
+            if applied {
+                self.layers.lay(n, effect, || base);
+            }
+            done |= applied;
+        }
+        if !done {
+            return self.skip(world, n, why_not.unwrap_or_else(|| "it could have no effect as things were".into()));
+        }
+        for (k, (after, _)) in self.faults[n].compiled.later.iter().enumerate() {
+            world.cue_at(world.now() + *after, OURS | STEP | self.steps.len() as u32);
+            self.steps.push((n, k));
+        }
+        let outcome = &mut self.outcomes[n];
+        outcome.injected_at = Some(world.now());
+        self.faults[n].event = world.core.trace.next();
+        note(world, n, Step::Injected, &format!("{} {}", outcome.fault.id, outcome.fault.what));
+        if let Some(reached) = reached {
+            world.core.trace.link(self.faults[n].event, reached);
+        }
+        self.changed_at = world.now();
+        self.planned -= usize::from(matches!(outcome.fault.when, When::At(_)));
+        if let Some(lasts) = outcome.fault.lasts {
+            self.planned += 1;
+            world.cue_at(world.now() + lasts, OURS | HEAL | n as u32);
+        } else if self.faults[n].compiled.heal.is_empty() {
+            outcome.healed_at = Some(world.now());
+            self.quiet_at = world.now();
+        }
+        self.active += usize::from(outcome.is_active());
+        if effects.iter().any(is_met_at_once) {
+            self.outcomes[n].met_at = Some(world.now());
+            note(world, n, Step::Met, &self.outcomes[n].fault.id);
+        } else {
+            self.unmet.insert(self.unmet.partition_point(|other| *other < n), n);
+        }
+    }
+
+    /// Applies a later step of a fault, unless the fault was healed before. The last step ends a fault without a
+    /// duration.
+    fn step(&mut self, world: &mut World, step: usize) {
+        let (n, k) = self.steps[step];
+        if !self.outcomes[n].is_active() {
+            return;
+        }
+        let later = &self.faults[n].compiled.later;
+        following(world, self.faults[n].event, |world| world.apply(&later[k].1));
+        if k + 1 == later.len() && self.outcomes[n].fault.lasts.is_none() {
+            self.heal(world, n);
+        }
+    }
+
+    fn skip(&mut self, world: &mut World, n: usize, why: String) {
+        let fault = &self.outcomes[n].fault;
+        let event = self.faults[n].event;
+        following(world, event, |world| note(world, n, Step::Skipped, &format!("{} {}: {why}", fault.id, fault.what)));
+        self.planned -= usize::from(matches!(fault.when, When::At(_)));
+        self.outcomes[n].skipped = Some(why);
+    }
+
+    fn heal(&mut self, world: &mut World, n: usize) {
+        if self.outcomes[n].is_active() {
+            following(world, self.faults[n].event, |world| self.heal_now(world, n));
+        }
+    }
+
+    fn heal_now(&mut self, world: &mut World, n: usize) {
+        let effects = self.faults[n].compiled.heal.clone();
+        for effect in &effects {
+            if layers::setting(effect).is_some() {
+                if let Some(effect) = self.layers.lift(n, effect) {
+                    world.apply(&effect);
+                }
+                continue;
+            }
+            if let Effect::Restart(p) | Effect::Resume(p) = effect
+                && self.faults[n].lives.iter().any(|(q, life)| q == p && *life != world.processes.get(*p).incarnation)
+            {
+                // The process has started again since. Its state now belongs to another fault.
+                continue;
+            }
+            world.apply(effect);
+        }
+        let outcome = &mut self.outcomes[n];
+        outcome.healed_at = Some(world.now());
+        self.active -= 1;
+        self.planned -= usize::from(outcome.fault.lasts.is_some());
+        (self.quiet_at, self.changed_at) = (world.now(), world.now());
+        note(world, n, Step::Healed, &format!("{} {}", outcome.fault.id, outcome.fault.what));
+    }
+
+    fn note_before(&mut self, world: &mut World, n: usize, effects: &[Effect]) {
+        let armed = &mut self.faults[n];
+        for effect in effects {
+            match effect {
+                Effect::Kill(p)
+                | Effect::PowerLoss(p)
+                | Effect::Pause(p)
+                | Effect::Shutdown(p, _)
+                | Effect::Signal(p, _) => {
+                    armed.lives.push((*p, world.processes.get(*p).incarnation));
+                }
+                _ => armed.uses = uses(world, effect).unwrap_or(armed.uses),
+            }
+        }
+    }
+
+    /// Whether an active fault has affected anything.
+    fn has_taken_effect(&self, world: &mut World, n: usize) -> bool {
+        let armed = &self.faults[n];
+        armed.compiled.all().any(|effect| match effect {
+            Effect::Overlay { id, .. } => world.net.overlay_hits(*id).is_some_and(|hits| hits > 0),
+            Effect::Pause(p) => {
+                let process = world.processes.get(*p);
+                process.state == State::Paused && world.core.tasks.any_queued(process.tasks)
+            }
+            _ => uses(world, effect).is_some_and(|uses| uses > armed.uses),
+        })
+    }
+
+    /// Whether a fault affects a process of `core` itself, and not only links.
+    fn affects_process_of(&self, n: usize, core: &ProcessSet) -> bool {
+        self.faults[n].compiled.all().any(|effect| match effect {
+            Effect::Overlay { .. } | Effect::Lift(_) => false,
+            // Rules may decide about any packet, and any process may look up a name.
+            Effect::Rule(..) | Effect::Name(..) => true,
+            Effect::Kill(p)
+            | Effect::PowerLoss(p)
+            | Effect::Restart(p)
+            | Effect::Pause(p)
+            | Effect::Resume(p)
+            | Effect::Shutdown(p, _)
+            | Effect::Signal(p, _)
+            | Effect::Clock(p, _)
+            | Effect::Disk(p, _)
+            | Effect::StealCpu(p, _)
+            | Effect::PressMemory(p, _)
+            | Effect::Revive(p)
+            | Effect::ResetStreams(p)
+            | Effect::Descriptors(p, _) => core.contains(*p),
+        })
+    }
+}
+
+/// Runs `f` with `event` as the cause of everything that it does, then restores the current cause.
+fn following<R>(world: &mut World, event: u32, f: impl FnOnce(&mut World) -> R) -> R {
+    let step = world.core.trace.step();
+    world.core.follow(event);
+    let result = f(world);
+    world.core.follow(step);
+    result
+}
+
+/// Writes a step of fault `n` to the trace.
+fn note(world: &mut World, n: usize, step: Step, text: &str) {
+    let now = world.now();
+    world.core.trace.note(now, Kind::Fault, n as u64, step as u64, text.as_bytes());
+}
+
+/// Whether a fault with this effect takes effect by its injection alone.
+fn is_met_at_once(effect: &Effect) -> bool {
+    matches!(
+        effect,
+        Effect::Kill(_) | Effect::PowerLoss(_) | Effect::Shutdown(..) | Effect::Signal(..) | Effect::ResetStreams(_)
+    )
+}
+
+/// Returns how often the changed clock, disk, rule, name or resource has been used so far; `None` for effects without
+/// such a counter.
+fn uses(world: &mut World, effect: &Effect) -> Option<u64> {
+    Some(match effect {
+        Effect::Clock(p, ClockChange::Drift(_)) => world.processes.get(*p).clock.uses(),
+        Effect::Clock(p, _) => world.processes.get(*p).clock.wall_reads(),
+        Effect::Rule(rule, _) => world.net.rules.hits(*rule),
+        Effect::Name(name, change) => world.net.directory.felt(*name, change),
+        Effect::StealCpu(p, _) => world.machines.cpu(*p).felt(),
+        Effect::PressMemory(p, _) => world.machines.memory(*p).felt(),
+        Effect::Disk(p, change) => world.disks.felt(*p, change),
+        Effect::Descriptors(p, _) => world.processes.get(*p).descriptors.refused(),
+        _ => return None,
+    })
+}
+
+/// Returns the effect that restores the current value of a setting.
+fn former(world: &mut World, effect: &Effect) -> Effect {
+    match effect {
+        Effect::Clock(p, ClockChange::Drift(_)) => {
+            Effect::Clock(*p, ClockChange::Drift(world.processes.get(*p).clock.drift()))
+        }
+        Effect::Disk(p, change) => {
+            // `apply` returns the previous value, so the change is applied and reverted at once. This has no side
+            // effects.
+            let disk = world.disks.get_mut(*p);
+            let before = disk.apply(change.clone());
+            disk.apply(before.clone());
+            Effect::Disk(*p, before)
+        }
+        Effect::StealCpu(p, _) => Effect::StealCpu(*p, world.machines.cpu(*p).stolen_by(*p)),
+        Effect::PressMemory(p, _) => Effect::PressMemory(*p, world.machines.memory(*p).pressed_by(*p)),
+        Effect::Descriptors(p, _) => Effect::Descriptors(*p, world.processes.get(*p).descriptors.limit()),
+        // Only faults change names.
+        Effect::Name(name, change) => Effect::Name(*name, change.sound()),
+        other => other.clone(),
+    }
+}
+
+/// Returns why an effect on a process is impossible.
+fn obstacle(world: &World, effect: &Effect) -> Option<String> {
+    let (Effect::Kill(p) | Effect::PowerLoss(p) | Effect::Pause(p) | Effect::Shutdown(p, _) | Effect::Signal(p, _)) =
+        effect
+    else {
+        return None;
+    };
+    let process = world.processes.get(*p);
+    let is = match process.state {
+        State::Declared => "has not been started yet",
+        State::Ended(Exit::Finished) => "has finished",
+        State::Ended(Exit::Killed) => "has been killed already",
+        State::Ended(Exit::PowerLost) => "has lost power already",
+        State::Ended(Exit::Panicked) => "has panicked",
+        State::Ended(Exit::OutOfMemory) => "has been killed for want of memory already",
+        State::Ended(Exit::Exited(_)) => "has exited",
+        State::Ended(Exit::Aborted) => "has aborted",
+        State::Paused => "is paused already",
+        State::Running => "has been asked to end already",
+    };
+    Some(format!("{} {is}", process.name))
+}

@@ -1,0 +1,66 @@
+//! The outcome of a planned fault.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::PlannedFault;
+use tumult_base::Time;
+
+/// A fault of the plan and its outcome.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Outcome {
+    /// The fault as it was planned.
+    pub fault: PlannedFault,
+    /// The time of the injection.
+    pub injected_at: Option<Time>,
+    /// The time at which the fault was healed.
+    pub healed_at: Option<Time>,
+    /// The reason why the fault was not injected although it was due.
+    pub skipped: Option<String>,
+    /// The time at which the fault was first observed to take effect: it killed a running process, kept a task from
+    /// running, affected a packet or a disk operation, or changed a clock that was then read.
+    pub met_at: Option<Time>,
+}
+
+impl Outcome {
+    #[doc(hidden)]
+    pub fn planned(fault: PlannedFault) -> Self {
+        Self { fault, injected_at: None, healed_at: None, skipped: None, met_at: None }
+    }
+
+    /// Whether the fault took effect.
+    pub fn is_met(&self) -> bool {
+        self.met_at.is_some()
+    }
+
+    /// Whether the fault is active: injected and not healed.
+    pub fn is_active(&self) -> bool {
+        self.injected_at.is_some() && self.healed_at.is_none()
+    }
+}
+
+impl fmt::Display for Outcome {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: ", self.fault)?;
+        match (&self.skipped, self.injected_at) {
+            (Some(why), _) => write!(f, "skipped, {why}"),
+            (None, None) => f.write_str("never due"),
+            (None, Some(at)) => {
+                write!(f, "injected at {at}, {}", if self.is_met() { "took effect" } else { "no effect" })?;
+                self.healed_at.map_or(Ok(()), |at| write!(f, ", healed at {at}"))
+            }
+        }
+    }
+}
+
+/// The steps of a planned fault in the trace.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u64)]
+pub enum Step {
+    Planned = 0,
+    Injected = 1,
+    Healed = 2,
+    Skipped = 3,
+    Met = 4,
+}

@@ -1,0 +1,203 @@
+//! [`Profile`]: the settings for generated plans.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::{Budget, FaultKind};
+use tumult_base::Stream;
+
+/// The settings for generated plans: the frequency, duration and kinds of faults, and the limits that they respect.
+///
+/// ```
+/// use std::time::Duration;
+/// use tumult_sim::fault::{Budget, FaultKind, Profile};
+/// let profile = Profile::swarm()
+///     .every(Duration::from_secs(5))
+///     .weight(FaultKind::PowerLoss, 10)
+///     .budget(Budget::new().max_dead(1).quorum(["n1", "n2", "n3"]));
+/// ```
+#[derive(Clone, Debug, PartialEq)]
+pub struct Profile {
+    pub(super) weights: BTreeMap<FaultKind, u32>,
+    pub(super) every: Duration,
+    pub(super) lasts: (Duration, Duration),
+    pub(super) max_active: usize,
+    pub(super) budget: Budget,
+    /// Whether the budget was set, and is not the default.
+    has_own_budget: bool,
+    pub(super) spared: Vec<String>,
+    pub(super) rules: Vec<String>,
+    pub(super) names: Vec<String>,
+    pub(super) domains: Vec<Vec<String>>,
+    swarm: bool,
+    /// Whether the disks of replicas are corrupted even without an explicit weight.
+    corrupts: bool,
+}
+
+impl Default for Profile {
+    /// Draws every kind of fault except rules, signals and single lost messages, on average one every 10 s, each
+    /// lasting 100 ms to 10 s. At most three faults are active and at most one process is down at once.
+    ///
+    /// Signals need an explicit weight: a signal kills a process that does not handle it, as `kill` does, and
+    /// `shutdown` already sends one to ask a process to exit. Disks are corrupted only if [`Budget::replicas`] declares
+    /// copies, or if [`weight`](Self::weight) requests it.
+    fn default() -> Self {
+        let weights = FaultKind::ALL.into_iter().map(|kind| (kind, kind.default_weight()));
+        Self { weights: weights.filter(|(_, weight)| *weight > 0).collect(), corrupts: true, ..Self::none() }
+    }
+}
+
+impl Profile {
+    /// Creates a profile with the default settings but no kinds of fault. Add kinds with [`weight`](Self::weight).
+    pub fn none() -> Self {
+        Self {
+            weights: BTreeMap::new(),
+            every: Duration::from_secs(10),
+            lasts: (Duration::from_millis(100), Duration::from_secs(10)),
+            max_active: 3,
+            budget: Budget::new().max_dead(1),
+            has_own_budget: false,
+            spared: vec![],
+            rules: vec![],
+            names: vec![],
+            domains: vec![],
+            swarm: false,
+            corrupts: false,
+        }
+    }
+
+    /// Creates a profile with the default settings in which each seed draws a random subset of the kinds, with random
+    /// weights.
+    ///
+    /// Leaving kinds out finds more defects than using all of them in every run: faults hide each other, and a run with
+    /// few kinds explores their combinations more deeply (Groce, Zhang, Eide, Chen, Regehr: Swarm Testing, ISSTA 2012).
+    pub fn swarm() -> Self {
+        Self { swarm: true, ..Self::default() }
+    }
+
+    /// Sets how likely a kind is relative to the others; 0 disables it.
+    pub fn weight(mut self, kind: FaultKind, weight: u32) -> Self {
+        self.weights.insert(kind, weight);
+        self
+    }
+
+    /// Removes all kinds except `kinds`. Kinds that are added to the library later stay disabled.
+    ///
+    /// ```
+    /// use tumult_sim::fault::{FaultKind, Profile};
+    /// let crashes = Profile::swarm().only([FaultKind::Kill, FaultKind::PowerLoss]);
+    /// # let plan = crashes.draw(&tumult_sim::Key::root(tumult_sim::Seed(1)), &["a"], std::time::Duration::from_secs(900));
+    /// # assert!(plan.unwrap().iter().all(|f| matches!(f.what.kind(), FaultKind::Kill | FaultKind::PowerLoss)));
+    /// ```
+    pub fn only(mut self, kinds: impl IntoIterator<Item = FaultKind>) -> Self {
+        let kinds: Vec<FaultKind> = kinds.into_iter().collect();
+        self.weights.retain(|kind, _| kinds.contains(kind));
+        self
+    }
+
+    /// Sets the mean time between the starts of two faults. A test shortens it for most seeds, unless it has
+    /// `search = "seeds"`.
+    ///
+    /// # Panics
+    /// If `mean` is zero.
+    #[track_caller]
+    pub fn every(self, mean: Duration) -> Self {
+        assert!(!mean.is_zero(), "invalid mean time between faults 0 s: expected a duration greater than zero");
+        Self { every: mean, ..self }
+    }
+
+    /// Sets the range of the duration of faults.
+    ///
+    /// # Panics
+    /// If `longest` is shorter than `shortest`.
+    #[track_caller]
+    pub fn lasting(self, shortest: Duration, longest: Duration) -> Self {
+        assert!(
+            shortest <= longest,
+            "invalid range of durations {shortest:?} to {longest:?}: expected the shortest duration first"
+        );
+        Self { lasts: (shortest, longest), ..self }
+    }
+
+    /// Limits the number of faults that are active at once.
+    pub fn max_active(self, faults: usize) -> Self {
+        Self { max_active: faults, ..self }
+    }
+
+    /// Sets the budget, which generated plans never exceed. A budget of the simulation
+    /// ([`Sim::budget`](crate::sim::Sim::budget)) applies in addition.
+    pub fn budget(self, budget: Budget) -> Self {
+        Self { budget, has_own_budget: true, ..self }
+    }
+
+    /// Applies the budget of the simulation: in addition to the profile's own, or instead of the default.
+    pub(crate) fn within_budget(self, of_sim: &Budget) -> Self {
+        let budget = if self.has_own_budget { of_sim.clone().and(&self.budget) } else { of_sim.clone() };
+        of_sim.domains().iter().fold(Self { budget, ..self }, |profile, domain| profile.domain(domain.iter().cloned()))
+    }
+
+    /// Allows faults of a declared name, and tells the budget which processes it stands for.
+    pub(crate) fn declared_name(self, name: &str, stands_for: Vec<String>) -> Self {
+        let budget = self.budget.clone().name(name, stands_for);
+        Self { budget, ..self }.name(name)
+    }
+
+    /// Checks that a plan stays within the budget.
+    pub(crate) fn check_budget(&self, plan: &super::Plan, processes: &[String]) -> Result<(), tumult_base::Error> {
+        self.budget.check(plan, processes)
+    }
+
+    /// Excludes a process from being killed, paused or isolated, and from clock and disk faults. Use it for processes
+    /// outside the system under test, such as a client that counts operations. Faults can still affect its packets.
+    pub fn spare(mut self, process: impl Into<String>) -> Self {
+        self.spared.push(process.into());
+        self
+    }
+
+    /// Allows faults that enable this rule of the simulation. By default no rule is enabled.
+    pub fn rule(mut self, name: impl Into<String>) -> Self {
+        self.rules.push(name.into());
+        self
+    }
+
+    /// Allows faults that affect lookups of `name`. The names that a simulation declares are added automatically.
+    /// Without any names, no such fault is drawn.
+    pub fn name(mut self, name: impl Into<String>) -> Self {
+        let name = name.into();
+        if !self.names.contains(&name) {
+            self.names.push(name);
+        }
+        self
+    }
+
+    /// Declares a failure domain, such as a zone: half of the partitions separate one such group from the other
+    /// processes. The zones of a simulation are added automatically.
+    pub fn domain<S: Into<String>>(mut self, processes: impl IntoIterator<Item = S>) -> Self {
+        self.domains.push(processes.into_iter().map(Into::into).collect());
+        self
+    }
+
+    /// Returns the kinds and weights for one seed. Every kind draws its values, so that disabling one does not change
+    /// the others.
+    pub(super) fn weights_for(&self, stream: &mut Stream) -> Vec<(FaultKind, u32)> {
+        let mut weights = self.weights.clone();
+        if self.corrupts && !self.budget.replicas.is_empty() {
+            for kind in FaultKind::ALL.into_iter().filter(|kind| kind.latent().is_some()) {
+                weights.entry(kind).or_insert(1);
+            }
+        }
+        let mut kinds: Vec<(FaultKind, u32)> = weights.into_iter().filter(|k| k.1 > 0).collect();
+        if !self.swarm || kinds.is_empty() {
+            return kinds;
+        }
+        let one = stream.below(kinds.len() as u64) as usize;
+        let one = kinds[one];
+        for (_, weight) in &mut kinds {
+            let (stays, factor) = (stream.below(2) as u32, 1 + stream.below(8) as u32);
+            *weight = weight.saturating_mul(stays * factor);
+        }
+        kinds.retain(|kind| kind.1 > 0);
+        // A run without any fault would be wasted, so at least one kind is used.
+        if kinds.is_empty() { vec![one] } else { kinds }
+    }
+}

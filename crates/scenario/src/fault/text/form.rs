@@ -1,0 +1,215 @@
+//! [`Form`]: the text of one field of a fault, for both parsing and printing.
+
+use std::fmt;
+use std::str::FromStr;
+use std::time::Duration;
+
+use super::lex::name;
+use super::{Tokens, Wrong, span};
+use crate::fault::{Between, FaultKind};
+use tumult_base::{Bandwidth, Bytes, Latent, NameFailure, Part, Probability, Signal, Zone, nanos};
+
+/// The text of a field of type `T`.
+pub(crate) struct Form<T> {
+    lead: Lead,
+    /// The expected input, for error messages. `parse` receives it.
+    expected: &'static str,
+    parse: Parse<T>,
+    print: fn(&T) -> String,
+}
+
+type Parse<T> = fn(&mut Tokens, &str) -> Result<T, Wrong>;
+
+/// The text before a field.
+enum Lead {
+    /// No text, because the field may be absent.
+    Nothing,
+    Space,
+    /// A keyword, and a description of the field for the error if the keyword is missing.
+    Keyword(&'static str, &'static str),
+    Mark(&'static str),
+    Hash,
+}
+
+impl<T> Form<T> {
+    const fn new(expected: &'static str, parse: Parse<T>, print: fn(&T) -> String) -> Self {
+        Self { lead: Lead::Space, expected, parse, print }
+    }
+
+    /// Puts `keyword` before the field. If it is missing, the error asks for the keyword and `then`.
+    pub(crate) const fn after(self, keyword: &'static str, then: &'static str) -> Self {
+        Self { lead: Lead::Keyword(keyword, then), ..self }
+    }
+
+    /// Puts a mark such as `->` before the field.
+    pub(crate) const fn after_mark(self, mark: &'static str) -> Self {
+        Self { lead: Lead::Mark(mark), ..self }
+    }
+
+    /// Puts `#` directly before the field.
+    pub(crate) const fn after_hash(self) -> Self {
+        Self { lead: Lead::Hash, ..self }
+    }
+
+    pub(crate) fn parse(&self, tokens: &mut Tokens) -> Result<T, Wrong> {
+        match self.lead {
+            Lead::Nothing | Lead::Space => {}
+            Lead::Keyword(keyword, then) => tokens.keyword(keyword, then)?,
+            Lead::Mark(mark) => tokens.mark(mark)?,
+            Lead::Hash => tokens.mark("#")?,
+        }
+        (self.parse)(tokens, self.expected)
+    }
+
+    pub(crate) fn print(&self, value: &T, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let text = (self.print)(value);
+        match self.lead {
+            Lead::Nothing => f.write_str(&text),
+            Lead::Space => write!(f, " {text}"),
+            Lead::Keyword(lead, _) | Lead::Mark(lead) => write!(f, " {lead} {text}"),
+            Lead::Hash => write!(f, " #{text}"),
+        }
+    }
+}
+
+/// The form `n1`.
+pub(crate) const PROCESS: Form<String> = Form::new("", |t, _| t.process(), |p| name(p));
+/// The form `{n1,n2}`.
+pub(crate) const GROUP: Form<Vec<String>> = Form::new("", |t, _| group(t), |g| print_group(g));
+/// The form `{n1} | {n2,n3}`.
+pub(crate) const GROUPS: Form<Vec<Vec<String>>> =
+    Form::new("", |t, _| groups(t), |all| all.iter().map(|g| print_group(g)).collect::<Vec<_>>().join(" | "));
+pub(crate) const LINKS: Form<Between> =
+    Form::new("two processes, as in `a <-> b`, or `everyone`", links, Between::to_string);
+pub(crate) const NAME: Form<String> = Form::new("a name that the simulation declares", Tokens::name, |n| name(n));
+pub(crate) const RULE: Form<String> = Form::new("the name of a rule", Tokens::name, |rule| name(rule));
+pub(crate) const PROBABILITY: Form<Probability> =
+    Form::new("a probability, such as 0.01", |t, e| t.word(e, probability), Probability::to_string);
+pub(crate) const SIZE: Form<Bytes> =
+    Form::new("a size, such as 4096B", |t, e| t.word(e, bytes), |size| format!("{}B", size.0));
+pub(crate) const BANDWIDTH: Form<Bandwidth> =
+    Form::new("a bandwidth, such as 10KiB/s", |t, e| t.word(e, bandwidth), Bandwidth::to_string);
+pub(crate) const OFFSET: Form<i64> =
+    Form::new("an offset, such as -800ms", |t, e| t.word(e, span::parse_signed), |ns| span::print_signed(*ns));
+pub(crate) const RATE: Form<i64> =
+    Form::new("a rate, such as +200ppm", |t, e| t.word(e, ppm), |ppm| format!("{ppm:+}ppm"));
+pub(crate) const SIGNAL: Form<Signal> =
+    Form::new("a signal, such as SIGTERM", |t, e| t.word(e, signal), Signal::to_string);
+pub(crate) const NAME_FAILURE: Form<NameFailure> =
+    Form::new("a failure, such as `timeout`", |t, e| t.word(e, name_failure), NameFailure::to_string);
+/// The form `under /wal part 1+2/5 by 4096B`. Both halves are optional.
+pub(crate) const ZONE: Form<Zone> =
+    Form { lead: Lead::Nothing, expected: "", parse: |t, _| zone(t), print: print_zone };
+/// The form of a field without text, because the verb determines its value.
+pub(crate) const LATENT: Form<Latent> = Form {
+    lead: Lead::Nothing,
+    expected: "",
+    parse: |t, _| Ok(t.kind.and_then(FaultKind::latent).expect("the verb is that of a latent disk fault")),
+    print: |_| String::new(),
+};
+
+/// Returns the form of a duration. Error messages ask for `expected`.
+pub(crate) const fn span(expected: &'static str) -> Form<Duration> {
+    Form::new(expected, Tokens::span, |d| span::print(nanos(*d)))
+}
+
+/// Returns the form of a whole number.
+pub(crate) const fn number<N: FromStr + ToString>() -> Form<N> {
+    Form::new("a number, such as 64", |t, e| t.word(e, whole_number), N::to_string)
+}
+
+fn links(t: &mut Tokens, expected: &str) -> Result<Between, Wrong> {
+    if t.accept_word("everyone") {
+        return Ok(Between::Everyone);
+    }
+    let a = t.name(expected)?;
+    t.mark("<->")?;
+    Ok(Between::Two(a, t.process()?))
+}
+
+fn groups(t: &mut Tokens) -> Result<Vec<Vec<String>>, Wrong> {
+    let mut groups = vec![group(t)?];
+    while t.accept_mark("|") {
+        groups.push(group(t)?);
+    }
+    Ok(groups)
+}
+
+fn group(t: &mut Tokens) -> Result<Vec<String>, Wrong> {
+    t.mark("{")?;
+    let mut group = vec![];
+    while !t.accept_mark("}") {
+        if !group.is_empty() {
+            t.mark(",")?;
+        }
+        group.push(t.process()?);
+    }
+    Ok(group)
+}
+
+fn print_group(processes: &[String]) -> String {
+    let names: Vec<String> = processes.iter().map(|p| name(p)).collect();
+    format!("{{{}}}", names.join(","))
+}
+
+fn zone(t: &mut Tokens) -> Result<Zone, Wrong> {
+    let under = if t.accept_word("under") { Some(t.name("a path, such as /wal")?) } else { None };
+    let part = if t.accept_word("part") { Some(part(t)?) } else { None };
+    Ok(Zone { under, part })
+}
+
+fn print_zone(zone: &Zone) -> String {
+    let under = zone.under.as_ref().map(|under| format!(" under {}", name(under)));
+    under.into_iter().chain(zone.part.map(|part| format!(" part {part}"))).collect()
+}
+
+fn part(t: &mut Tokens) -> Result<Part, Wrong> {
+    let blocks = |word: &str| {
+        let numbers = word.split_once('+').and_then(|(first, rest)| {
+            let (count, of) = rest.split_once('/')?;
+            Some((first.parse().ok()?, count.parse().ok()?, of.parse().ok()?))
+        });
+        numbers.ok_or_else(|| "invalid part: expected FIRST+COUNT/OF, such as 1+2/5".to_owned())
+    };
+    let (first, count, of) = t.word("a part of the blocks, such as 1+2/5", blocks)?;
+    Ok(Part { first, count, of, block: SIZE.after("by", "a size").parse(t)? })
+}
+
+fn whole_number<N: FromStr>(word: &str) -> Result<N, String> {
+    word.parse().map_err(|_| "invalid or too large: expected a number such as 64".into())
+}
+
+fn probability(word: &str) -> Result<Probability, String> {
+    let p = word.parse().map_err(|_| "invalid probability: expected a number within 0..=1, such as 0.01 for 1 %")?;
+    Probability::new(p).map_err(|_| "invalid probability: expected a number within 0..=1 (1 % is 0.01)".into())
+}
+
+fn name_failure(word: &str) -> Result<NameFailure, String> {
+    let words = NameFailure::ALL.map(NameFailure::word).join(", ");
+    let failure = NameFailure::ALL.into_iter().find(|f| f.word() == word);
+    failure.ok_or_else(|| format!("unknown failure: expected one of {words}"))
+}
+
+fn signal(word: &str) -> Result<Signal, String> {
+    let found = Signal::ALL.into_iter().find(|s| s.name() == word);
+    found.ok_or_else(|| format!("unknown signal: expected one of {}", Signal::ALL.map(Signal::name).join(", ")))
+}
+
+fn ppm(word: &str) -> Result<i64, String> {
+    let digits = word.strip_suffix("ppm").and_then(|digits| digits.parse().ok());
+    digits.ok_or_else(|| "invalid rate: expected parts per million, such as +200ppm".into())
+}
+
+fn bandwidth(word: &str) -> Result<Bandwidth, String> {
+    let size = word.strip_suffix("/s").ok_or("invalid bandwidth: expected a size and `/s`, such as 10KiB/s")?;
+    bytes(size).map(|size| Bandwidth::bytes_per_second(size.0))
+}
+
+fn bytes(word: &str) -> Result<Bytes, String> {
+    let (digits, size) = [("KiB", 1 << 10), ("MiB", 1 << 20), ("GiB", 1 << 30), ("B", 1)]
+        .into_iter()
+        .find_map(|(unit, size)| word.strip_suffix(unit).map(|digits| (digits, size)))
+        .ok_or("missing unit: expected a number with B, KiB, MiB or GiB, such as 4096B")?;
+    let number = digits.parse::<u64>().ok().and_then(|n| n.checked_mul(size));
+    number.map(Bytes).ok_or_else(|| "invalid size: expected a whole number and a unit, such as 4096B".into())
+}

@@ -1,0 +1,56 @@
+//! Prints plans.
+
+use std::fmt;
+
+use super::lex::name;
+use super::span::print;
+use crate::fault::{Between, Condition, Plan, PlannedFault, What, When};
+use tumult_base::nanos;
+
+impl fmt::Display for Plan {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.iter().try_for_each(|fault| writeln!(f, "{fault}"))
+    }
+}
+
+impl fmt::Display for PlannedFault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {} {}", name(&self.id), self.when, self.what)?;
+        self.lasts.map_or(Ok(()), |d| write!(f, " for {}", print(nanos(d))))
+    }
+}
+
+impl fmt::Display for When {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::At(t) => write!(f, "at {t}"),
+            Self::On(condition) => write!(f, "on {condition}"),
+        }
+    }
+}
+
+impl fmt::Display for Condition<String> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "point {}", name(&self.point))?;
+        if let Some(process) = &self.by {
+            write!(f, " by {}", name(process))?;
+        }
+        write!(f, " #{}", self.nth)
+    }
+}
+
+impl fmt::Display for What {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.kind())?;
+        self.print_fields(f)
+    }
+}
+
+impl fmt::Display for Between {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Two(a, b) => write!(f, "{} <-> {}", name(a), name(b)),
+            Self::Everyone => f.write_str("everyone"),
+        }
+    }
+}

@@ -1,0 +1,108 @@
+//! The operations on [`What`] that are the same for all kinds. `P` identifies processes: by ID in code, by name in a
+//! plan.
+
+use std::convert::Infallible;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::What;
+use tumult_base::{Bandwidth, Bytes, Latent, NameFailure, Probability, Signal, Zone};
+
+/// The links that a network fault affects.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Between<P = String> {
+    /// The link between two processes, in both directions.
+    Two(P, P),
+    /// All links.
+    Everyone,
+}
+
+impl<P> What<P> {
+    /// Returns the processes in all fields, in order.
+    pub(super) fn processes_of_fields(&self) -> Vec<&P> {
+        let mut named = vec![];
+        let Ok(_) = self.try_map(&mut |process| {
+            named.push(process);
+            Ok::<_, Infallible>(())
+        });
+        named
+    }
+
+    /// Returns why the fault is invalid and how to correct it.
+    pub(crate) fn flaw(&self, lasts: Option<Duration>) -> Option<&'static str>
+    where
+        P: PartialEq,
+    {
+        lasts.and(self.kind().flaw_of_lasting()).or_else(|| self.flaw_of_fields(lasts)).or_else(|| {
+            let named = self.processes();
+            let twice = named.iter().enumerate().any(|(n, p)| named[..n].contains(p));
+            twice.then_some("a process is named twice; each may be on one side only")
+        })
+    }
+}
+
+/// A field of [`What`] whose processes can be converted from `P` to `Q`.
+///
+/// The compiler infers `Shape`. Without it the implementations would overlap, because `P` can be any type.
+pub(super) trait Field<P, Q, Shape> {
+    type Mapped;
+
+    /// Converts the process identifiers with `f`.
+    fn try_map<'a, E>(&'a self, f: &mut dyn FnMut(&'a P) -> Result<Q, E>) -> Result<Self::Mapped, E>;
+}
+
+/// The shape of a field that is a process.
+pub(super) struct Process;
+
+impl<P, Q> Field<P, Q, Process> for P {
+    type Mapped = Q;
+
+    fn try_map<'a, E>(&'a self, f: &mut dyn FnMut(&'a P) -> Result<Q, E>) -> Result<Q, E> {
+        f(self)
+    }
+}
+
+impl<P, Q> Field<P, Q, Between<Process>> for Between<P> {
+    type Mapped = Between<Q>;
+
+    fn try_map<'a, E>(&'a self, f: &mut dyn FnMut(&'a P) -> Result<Q, E>) -> Result<Between<Q>, E> {
+        Ok(match self {
+            Self::Two(a, b) => Between::Two(f(a)?, f(b)?),
+            Self::Everyone => Between::Everyone,
+        })
+    }
+}
+
+impl<P, Q, Shape, T: Field<P, Q, Shape>> Field<P, Q, Vec<Shape>> for Vec<T> {
+    type Mapped = Vec<T::Mapped>;
+
+    fn try_map<'a, E>(&'a self, f: &mut dyn FnMut(&'a P) -> Result<Q, E>) -> Result<Self::Mapped, E> {
+        self.iter().map(|item| item.try_map(f)).collect()
+    }
+}
+
+impl<P, Q, T: Plain> Field<P, Q, ()> for T {
+    type Mapped = T;
+
+    fn try_map<'a, E>(&'a self, _: &mut dyn FnMut(&'a P) -> Result<Q, E>) -> Result<T, E> {
+        Ok(self.clone())
+    }
+}
+
+/// A type of field that contains no process.
+pub(super) trait Plain: Clone {}
+
+impl Plain for Bandwidth {}
+impl Plain for Bytes {}
+impl Plain for Duration {}
+impl Plain for Latent {}
+impl Plain for NameFailure {}
+impl Plain for Probability {}
+impl Plain for Signal {}
+impl Plain for String {}
+impl Plain for Zone {}
+impl Plain for i64 {}
+impl Plain for u32 {}
+impl Plain for u64 {}

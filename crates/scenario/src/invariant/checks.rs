@@ -1,0 +1,178 @@
+//! Runs the checks of invariants over observed state.
+
+use std::cell::{Cell, RefCell};
+use std::rc::Rc;
+use std::time::Duration;
+
+use super::{InvariantInfo, Verdict};
+use tumult_base::Time;
+use tumult_runtime::runtime::Cause;
+
+/// The times at which an invariant must hold.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum When {
+    Always,
+    AtEnd,
+    /// After each failure, it must hold again within this time.
+    Eventually(Duration),
+}
+
+/// A violated invariant, at its first violation.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Violation {
+    /// The violated invariant.
+    pub invariant: &'static InvariantInfo,
+    /// The message of the check.
+    pub what: String,
+    /// The virtual time of the violation.
+    pub at: Time,
+}
+
+impl Violation {
+    /// Whether the invariant has the tag `recovery` and was violated after the recovery action began.
+    #[doc(hidden)]
+    pub fn is_new(&self, recovery_from: Option<Time>) -> bool {
+        self.invariant.has_tag("recovery") && recovery_from.is_some_and(|from| self.at >= from)
+    }
+}
+
+/// The cause of a failed run contains all details of the violation.
+impl From<&Violation> for Cause {
+    fn from(v: &Violation) -> Self {
+        let InvariantInfo { id, title, file, line, .. } = *v.invariant;
+        Self::Violation { id, title, what: v.what.clone(), site: format!("{file}:{line}") }
+    }
+}
+
+/// The time until which a failing check of an observed state must hold again.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Deadline {
+    pub(crate) observed: u32,
+    pub(crate) at: Time,
+}
+
+/// An invariant over one observed state.
+pub(crate) struct Check {
+    observed: u32,
+    when: When,
+    info: &'static InvariantInfo,
+    run: Box<dyn Fn() -> Verdict>,
+    /// Number of its evaluations.
+    made: Cell<u64>,
+    /// The invariant has been violated. It is not checked again.
+    violated: Cell<bool>,
+    /// The time since which the check fails (only for `Eventually`).
+    failing_since: Cell<Option<Time>>,
+}
+
+impl Check {
+    /// Evaluates the invariant by `run`, unless it has been violated before. Returns the message if it does not hold.
+    #[inline(always)]
+    pub(crate) fn failure(&self, run: impl FnOnce() -> Verdict) -> Option<String> {
+        if self.violated.get() {
+            return None;
+        }
+        self.made.set(self.made.get() + 1);
+        match run() {
+            Verdict::Holds => self.failing_since.set(None),
+            Verdict::Violated(what) => return Some(what),
+        }
+        None
+    }
+}
+
+/// All checks of a run and the violations that they found.
+#[derive(Default)]
+pub(crate) struct Checks {
+    all: RefCell<Vec<Rc<Check>>>,
+    found: RefCell<Vec<Violation>>,
+}
+
+impl Checks {
+    /// Adds a check, which runs at boundaries and deadlines.
+    pub(crate) fn add(
+        &self,
+        observed: u32,
+        when: When,
+        info: &'static InvariantInfo,
+        run: Box<dyn Fn() -> Verdict>,
+    ) -> Rc<Check> {
+        let (made, violated, failing_since) = Default::default();
+        let check = Rc::new(Check { observed, when, info, run, made, violated, failing_since });
+        self.all.borrow_mut().push(Rc::clone(&check));
+        check
+    }
+
+    /// Returns the invariants that are checked, ordered by ID, without duplicates.
+    pub(crate) fn checked(&self) -> Vec<&'static InvariantInfo> {
+        let mut infos: Vec<_> = self.all.borrow().iter().map(|c| c.info).collect();
+        infos.sort_by_key(|i| i.id);
+        infos.dedup_by_key(|i| i.id);
+        infos
+    }
+
+    /// Returns how many times invariants were evaluated.
+    pub(crate) fn made(&self) -> u64 {
+        self.all.borrow().iter().map(|check| check.made.get()).sum()
+    }
+
+    /// Returns the number of violations.
+    #[inline]
+    pub(crate) fn count(&self) -> usize {
+        self.found.borrow().len()
+    }
+
+    /// Returns the violations in the order in which they were found.
+    pub(crate) fn found(&self) -> Vec<Violation> {
+        self.found.borrow().clone()
+    }
+
+    /// Runs the checks for which `select` returns `true`. Returns the deadlines that start now.
+    fn run(&self, now: Time, select: impl Fn(&Check) -> bool, end: bool) -> Vec<Deadline> {
+        let all = self.all.borrow();
+        let deadline = |check: &Rc<Check>| self.failed(now, check, check.failure(&check.run)?, end);
+        all.iter().filter(|check| select(check)).filter_map(deadline).collect()
+    }
+
+    /// Handles a check that does not hold. Returns its deadline if that starts now.
+    #[cold]
+    pub(crate) fn failed(&self, now: Time, check: &Check, mut what: String, end: bool) -> Option<Deadline> {
+        let mut deadline = None;
+        match check.when {
+            When::AtEnd if !end => return None,
+            When::AtEnd | When::Always => {}
+            When::Eventually(within) => {
+                let since = check.failing_since.get().unwrap_or(now);
+                if check.failing_since.replace(Some(since)).is_none() {
+                    deadline = Some(Deadline { observed: check.observed, at: now + within });
+                }
+                if now < since + within {
+                    return deadline;
+                }
+                what = format!("{what} (for {within:?}, since {since})");
+            }
+        }
+        check.violated.set(true);
+        let mut found = self.found.borrow_mut();
+        if !found.iter().any(|v| v.invariant.id == check.info.id) {
+            found.push(Violation { invariant: check.info, what, at: now });
+        }
+        deadline
+    }
+
+    /// Handles a deadline of the checks of an observed state.
+    pub(crate) fn deadline(&self, now: Time, observed: u32) {
+        self.run(now, |c| matches!(c.when, When::Eventually(_)) && c.observed == observed, false);
+    }
+
+    /// Runs the checks at a phase boundary, or at the end of the run if `end`.
+    pub(crate) fn boundary(&self, now: Time, end: bool) -> Vec<Deadline> {
+        self.run(now, |c| end || c.when != When::AtEnd, end)
+    }
+}
+
+impl std::fmt::Debug for Checks {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Checks").field("found", &self.found).finish_non_exhaustive()
+    }
+}

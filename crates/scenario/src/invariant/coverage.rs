@@ -1,0 +1,127 @@
+//! Counts which sites the runs of a search reached, and finds those that no run reached.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::catalogue::CATALOGUE;
+use super::{Catalogue, SiteInfo, SiteKind};
+pub use tumult_kernel::sites::SiteCount;
+
+/// The sites that one run reached: a count for each site of the linked program.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SiteCounts {
+    /// The counts in the linker's order; empty if no site was reached.
+    by_index: Vec<SiteCount>,
+}
+
+impl SiteCounts {
+    pub(crate) fn new(by_index: &[SiteCount]) -> Self {
+        Self { by_index: by_index.to_vec() }
+    }
+
+    /// Returns the count of the site `name`; `None` if no such site is linked.
+    pub fn of(&self, name: &str) -> Option<SiteCount> {
+        let index = CATALOGUE.iter().position(|s| s.name() == name)?;
+        Some(self.by_index.get(index).copied().unwrap_or_default())
+    }
+}
+
+/// The sites that all runs of a search reached together.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Coverage {
+    runs: u64,
+    /// In the linker's order: the sum of the counts, and the number of runs with a hit.
+    by_index: Vec<(SiteCount, u64)>,
+}
+
+/// The counts of one site over a search.
+#[derive(Clone, Copy, Debug)]
+pub struct Covered {
+    /// The site.
+    pub site: &'static SiteInfo,
+    /// The counts over all runs.
+    pub count: SiteCount,
+    /// The number of runs in which the site was hit.
+    pub runs: u64,
+}
+
+/// A site that should be hit in at least one run and was hit in none.
+#[derive(Clone, Copy, Debug)]
+pub struct Gap {
+    /// The site.
+    pub site: &'static SiteInfo,
+    /// Number of times that the site was reached with a false condition; 0 if the code never ran.
+    pub reached: u64,
+}
+
+impl Coverage {
+    /// Adds the counts of a run.
+    pub fn add(&mut self, run: &SiteCounts) {
+        self.runs += 1;
+        for (index, count) in run.by_index.iter().enumerate() {
+            self.at(index, *count, u64::from(count.hits > 0));
+        }
+    }
+
+    /// Adds the coverage of another part of the search.
+    pub fn merge(&mut self, other: &Self) {
+        self.runs += other.runs;
+        for (index, (count, runs)) in other.by_index.iter().enumerate() {
+            self.at(index, *count, *runs);
+        }
+    }
+
+    fn at(&mut self, index: usize, count: SiteCount, runs: u64) {
+        if self.by_index.len() <= index {
+            self.by_index.resize(index + 1, Default::default());
+        }
+        let (sum, in_runs) = &mut self.by_index[index];
+        sum.reached += count.reached;
+        sum.hits += count.hits;
+        *in_runs += runs;
+    }
+
+    /// Returns the number of runs.
+    pub fn runs(&self) -> u64 {
+        self.runs
+    }
+
+    /// Returns every linked site, reached or not, ordered by name, file and line.
+    pub fn rows(&self) -> Vec<Covered> {
+        let covered = |(index, site)| {
+            let (count, runs) = self.by_index.get(index).copied().unwrap_or_default();
+            Covered { site, count, runs }
+        };
+        let mut rows: Vec<_> = CATALOGUE.iter().enumerate().map(covered).collect();
+        rows.sort_by_key(|r| (r.site.name(), r.site.file(), r.site.line()));
+        rows
+    }
+
+    /// Returns the sites of `among` that were never hit: a `sometimes!` whose condition never held, and a `reachable!`
+    /// or `buggify!` that was never reached. A `buggify!` that was reached but never fired is no gap, because firing is
+    /// random.
+    pub fn gaps(&self, among: &Catalogue) -> Vec<Gap> {
+        let gap = |row: Covered| {
+            let open = match row.site.kind() {
+                SiteKind::Sometimes | SiteKind::Reachable => row.count.hits == 0,
+                SiteKind::Buggify => row.count.reached == 0,
+                SiteKind::Unreachable => false,
+            };
+            let listed = among.sites().iter().any(|s| std::ptr::eq(*s, row.site));
+            (open && listed).then_some(Gap { site: row.site, reached: row.count.reached })
+        };
+        self.rows().into_iter().filter_map(gap).collect()
+    }
+}
+
+/// `never reached: sometimes!("a snapshot during an election")   src/raft.rs:311`
+impl fmt::Display for Gap {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let site = self.site;
+        match self.reached {
+            0 => write!(f, "never reached: {site}   {}:{}", site.file(), site.line()),
+            n => write!(f, "reached {n} times, never true: {site}   {}:{}", site.file(), site.line()),
+        }
+    }
+}

@@ -1,0 +1,24 @@
+//! The declarations of a test, and one run of them: processes, faults, invariants, histories and experiments.
+//!
+//! This crate is a part of [tumult-sim](https://docs.rs/tumult-sim), and has no stable interface of its own.
+
+pub mod experiments;
+pub mod fault;
+#[cfg(feature = "check")]
+pub mod history;
+pub mod invariant;
+#[cfg(not(all(answers_libc, feature = "hosting")))]
+#[path = "no_linux.rs"]
+pub mod linux;
+pub mod process;
+pub mod sim;
+
+#[cfg(all(answers_libc, feature = "hosting"))]
+pub use tumult_linux as linux;
+
+/// Items that macro expansions refer to.
+#[doc(hidden)]
+pub mod __private {
+    pub use crate::invariant::__site::{CATALOGUE, FIRES, SiteInfo, SiteKind};
+    pub use linkme;
+}

@@ -1,0 +1,102 @@
+//! Stand-ins for platforms on which libc's functions cannot be defined: unmodified programs are rejected with an error.
+
+use std::alloc::{GlobalAlloc, Layout, System};
+use std::future::Ready;
+
+use tumult_base::{Error, Kind};
+
+/// Whether this build can run unmodified programs.
+pub const IS_AVAILABLE: bool = false;
+
+/// Always fails.
+///
+/// # Errors
+/// The message names the platforms that support unmodified programs.
+pub fn check() -> Result<(), Error> {
+    let message = "host a program: unmodified programs need 64-bit Linux with glibc, linked dynamically and without a \
+                   sanitizer, and the feature `hosting` of tumult-sim; use a native process (an async closure) instead";
+    Err(Error::new(Kind::Config, message))
+}
+
+/// Never called, because [`check`] fails first.
+pub fn start_main(_: Box<dyn FnOnce()>, _: &[(String, String)], _: bool) -> Result<Ready<()>, Error> {
+    check().map(|()| std::future::ready(()))
+}
+
+/// The main function of a process. It is never called.
+#[derive(Debug)]
+pub struct Main<F>(F);
+
+impl<F: Fn() -> T, T> Main<F> {
+    pub const fn new(function: F) -> Self {
+        Self(function)
+    }
+
+    pub fn call(&self) -> T {
+        self.0()
+    }
+}
+
+/// Does nothing, as no process has its own statics.
+pub const fn prepare() {}
+
+/// Does nothing, as there are no images.
+pub const fn prepare_image(_: usize) {}
+
+/// Runs cannot be undone, as their system calls are not audited.
+pub mod undo {
+    pub const fn is_possible() -> bool {
+        false
+    }
+    pub const fn prepare() {}
+    pub const fn audit() {}
+    pub const fn can_be_undone() -> bool {
+        false
+    }
+}
+
+/// Does nothing, as no unmodified program runs.
+#[cfg(answers_libc)]
+pub const fn look() {}
+
+/// The system allocator. It has no preemption points on this platform.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Preempting;
+
+/// Returns true, as there are no preemption points that a missing allocator could disable.
+pub const fn is_in_use() -> bool {
+    true
+}
+
+// SAFETY: every block comes from the system allocator and returns to it.
+unsafe impl GlobalAlloc for Preempting {
+    unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
+        // SAFETY: the caller's promise.
+        unsafe { System.alloc(layout) }
+    }
+
+    unsafe fn dealloc(&self, block: *mut u8, layout: Layout) {
+        // SAFETY: the caller's promise.
+        unsafe { System.dealloc(block, layout) };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tumult_scenario::process::program;
+    use tumult_scenario::sim::Sim;
+
+    #[test]
+    fn declaring_a_program_names_the_supported_platforms() {
+        let declare = || {
+            Sim::new(1).client("main", program(|| ()));
+        };
+        let payload = std::panic::catch_unwind(declare).unwrap_err();
+        let message = payload.downcast_ref::<String>().unwrap();
+        for word in
+            ["failed to host a program", "64-bit Linux with glibc", "linked dynamically", "sanitizer", "`hosting`"]
+        {
+            assert!(message.contains(word), "`{word}` is missing in {message}");
+        }
+    }
+}

@@ -1,0 +1,73 @@
+//! [`ProcessFunction`]: the trait of everything that a process can run, and native process functions.
+
+use std::pin::Pin;
+use std::rc::Rc;
+
+use super::program::ErrorOf;
+use tumult_runtime::runtime::{BoxFuture, Factory};
+
+/// Marks process functions that can be called again after a restart: closures and [`Program`](super::Program)s.
+#[derive(Debug)]
+pub enum Restarts {}
+
+/// Marks process functions that run only once: futures.
+#[derive(Debug)]
+pub enum RunsOnce {}
+
+/// A function that a process runs: any async closure, with any output, or an unmodified program.
+///
+/// An output that is an `Err` fails the run, which reports the process and the error.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` is not a process function",
+    label = "expected a closure such as `|| async {{ … }}`",
+    note = "a process function is called again at each restart, so pass a closure and not a future",
+    note = "for code that uses tokio, write `tumult_sim::process::tokio(|| async {{ … }})` (feature `tokio`)",
+    note = "for a plain function that uses threads or blocking calls, write `tumult_sim::process::program(main)`"
+)]
+pub trait ProcessFunction<T, Kind = Restarts>: 'static {
+    /// Returns whether this is an unmodified program. It may keep state in statics or end its operating system process,
+    /// so a search runs it in a separate one.
+    #[doc(hidden)]
+    fn is_hosted(&self) -> bool {
+        false
+    }
+
+    /// Returns the function that prints an output that is an `Err`, if the type of the output is known to allow that.
+    #[doc(hidden)]
+    fn error_of(&self) -> Option<ErrorOf> {
+        None
+    }
+
+    /// Returns the function that starts an incarnation. `finished` receives the output of each incarnation.
+    #[doc(hidden)]
+    fn into_factory(self, finished: impl Fn(T) + 'static) -> Rc<dyn Fn() -> Pin<Box<dyn Future<Output = ()>>>>;
+}
+
+// Without this attribute, the compiler reports that a future is not an `AsyncFn`, and not the message of the trait.
+#[diagnostic::do_not_recommend]
+impl<F, T> ProcessFunction<T> for F
+where
+    F: AsyncFn() -> T + 'static,
+    T: 'static,
+{
+    fn into_factory(self, finished: impl Fn(T) + 'static) -> Factory {
+        let shared = Rc::new((self, finished));
+        Rc::new(move || -> BoxFuture {
+            let shared = Rc::clone(&shared);
+            Box::pin(async move {
+                let output = shared.0().await;
+                shared.1(output);
+            })
+        })
+    }
+}
+
+impl<F> ProcessFunction<F::Output, RunsOnce> for F
+where
+    F: Future + 'static,
+{
+    fn into_factory(self, finished: impl Fn(F::Output) + 'static) -> Factory {
+        let once = super::once(move || async move { finished(self.await) });
+        Rc::new(move || -> BoxFuture { Box::pin(once()) })
+    }
+}

@@ -1,0 +1,169 @@
+//! Process functions that run unmodified programs, on real threads.
+
+use std::any::Any;
+use std::fmt::Debug;
+use std::pin::Pin;
+use std::rc::Rc;
+
+use super::{ProcessFunction, error_of};
+use crate::linux;
+use tumult_base::OrPanic as _;
+use tumult_runtime::runtime::BoxFuture;
+
+/// Runs the plain function `main` as a process. The code is unmodified: it uses the threads, sockets, files and clocks
+/// of std, or a runtime that it creates itself. The process ends when the function returns, and its other threads end
+/// with it.
+///
+/// The process has its own statics, and finds them as at program start after each restart. So several processes can
+/// each install a logger or register metrics. A reference to one of these statics must not leave the process, because
+/// a restart makes it invalid. `docs/reference/linux.md` lists the other limits.
+///
+/// ```
+/// use std::sync::atomic::{AtomicU32, Ordering};
+/// use tumult_sim::{Sim, process::program};
+///
+/// static STARTS: AtomicU32 = AtomicU32::new(0);
+///
+/// let mut sim = Sim::new(1);
+/// for name in ["a", "b", "c"] {
+///     sim.client(name, program(|| assert_eq!(STARTS.fetch_add(1, Ordering::Relaxed), 0)));
+/// }
+/// sim.run();
+/// assert_eq!(STARTS.load(Ordering::Relaxed), 0);
+/// ```
+///
+/// Requires the feature `hosting`, on Linux with glibc. Otherwise the declaration of the process panics with an
+/// explanation.
+pub const fn program<F, T>(main: F) -> Program<F>
+where
+    F: Fn() -> T + 'static,
+    T: Debug + 'static,
+{
+    let error_of: ErrorOf = |output| output.downcast_ref::<T>().and_then(error_of);
+    Program { main, environment: Vec::new(), shares_statics: false, error_of: Some(error_of) }
+}
+
+/// Returns the text of the error if an output is an `Err`.
+pub(crate) type ErrorOf = fn(&dyn Any) -> Option<String>;
+
+/// A process function created by [`program`].
+#[derive(Clone, Debug)]
+pub struct Program<F> {
+    main: F,
+    environment: Vec<(String, String)>,
+    shares_statics: bool,
+    error_of: Option<ErrorOf>,
+}
+
+impl<F> Program<F> {
+    /// Creates a program that shares the statics of the test, and whose output need not implement `Debug`.
+    #[doc(hidden)]
+    pub const fn sharing(main: F) -> Self {
+        Self { main, environment: Vec::new(), shares_statics: true, error_of: None }
+    }
+
+    /// Sets an environment variable of the process. Its environment has a few fixed variables and these, and none of
+    /// the real environment.
+    pub fn env(mut self, name: impl Into<String>, value: impl Into<String>) -> Self {
+        self.environment.push((name.into(), value.into()));
+        self
+    }
+
+    /// Gives the process its own statics. This is the default, except in the deprecated module `body`.
+    pub const fn own_statics(mut self) -> Self {
+        self.shares_statics = false;
+        self
+    }
+
+    /// Lets the process share the statics of the test, and of the other processes that do so. They keep their values
+    /// when the process restarts.
+    pub const fn shares_statics(mut self) -> Self {
+        self.shares_statics = true;
+        self
+    }
+}
+
+impl<F, T> ProcessFunction<T> for Program<F>
+where
+    F: Fn() -> T + 'static,
+    T: 'static,
+{
+    fn is_hosted(&self) -> bool {
+        true
+    }
+
+    fn error_of(&self) -> Option<ErrorOf> {
+        self.error_of
+    }
+
+    fn into_factory(self, finished: impl Fn(T) + 'static) -> Rc<dyn Fn() -> Pin<Box<dyn Future<Output = ()>>>> {
+        linux::check().or_panic();
+        let Self { main, environment, shares_statics, .. } = self;
+        let body = Rc::new((linux::Main::new(main), finished));
+        Rc::new(move || -> BoxFuture {
+            let body = Rc::clone(&body);
+            let main = move || {
+                let output = body.0.call();
+                body.1(output);
+            };
+            Box::pin(linux::start_main(Box::new(main), &environment, shares_statics).or_panic())
+        })
+    }
+}
+
+/// Runs an async closure on a regular tokio runtime, so the async code is unmodified. The runtime is a current-thread
+/// one with all drivers enabled. For a multi-thread runtime, create one inside [`program`].
+///
+/// The code can also await everything that the simulation offers, such as [`time::sleep`](tumult_runtime::time::sleep),
+/// [`Mailbox`](tumult_runtime::net::Mailbox) or [`Phases`](crate::experiments::Phases). A task of
+/// [`task::spawn`](tumult_runtime::task::spawn) runs on the executor of the simulation and cannot use tokio; one of
+/// `tokio::spawn` can use both.
+///
+/// ```
+/// use std::time::Duration;
+/// use tumult_sim::{Sim, net::Mailbox, process, time::timeout};
+///
+/// let mut sim = Sim::new(1);
+/// sim.process("sender", || async {
+///     Mailbox::bind(0).await.unwrap().send("receiver:9", &7_u64).unwrap();
+/// });
+/// let receiver = sim.client("receiver", process::tokio(async || {
+///     let mailbox = Mailbox::<u64>::bind(9).await.unwrap();
+///     timeout(Duration::from_secs(1), mailbox.recv()).await.unwrap().unwrap().0
+/// }));
+/// assert_eq!(sim.run().output::<u64>(receiver), Some(&7));
+/// ```
+///
+/// Has the same requirements as [`program`].
+#[cfg(feature = "tokio")]
+pub fn tokio<F, T>(main: F) -> Program<impl Fn() -> T + 'static>
+where
+    F: AsyncFn() -> T + 'static,
+    T: Debug + 'static,
+{
+    program(move || runtime().block_on(main()))
+}
+
+/// Runs a future on a regular tokio runtime. Unlike the function of [`tokio()`], a future can own a value such as the
+/// receiver of a channel, but it runs only once: if a fault restarts the process, the run fails and says why.
+///
+/// Has the same requirements as [`program`].
+#[cfg(feature = "tokio")]
+pub fn tokio_once<F>(main: F) -> Program<impl Fn() -> F::Output + 'static>
+where
+    F: Future<Output: Debug> + 'static,
+{
+    program(super::once(move || runtime().block_on(main)))
+}
+
+/// Runs an async closure like [`tokio()`], with the statics of the test.
+#[cfg(feature = "tokio")]
+pub fn tokio_sharing<F: AsyncFn() -> T + 'static, T: 'static>(main: F) -> Program<impl Fn() -> T + 'static> {
+    Program::sharing(move || runtime().block_on(main()))
+}
+
+#[cfg(feature = "tokio")]
+fn runtime() -> ::tokio::runtime::Runtime {
+    let runtime = ::tokio::runtime::Builder::new_current_thread().enable_all().build();
+    runtime.expect("failed to create a tokio runtime for the process")
+}

@@ -1,0 +1,90 @@
+//! The settings of a simulation.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::fault::{Plan, Style};
+use tumult_base::{Choices, Seed};
+use tumult_kernel::task::Schedule;
+use tumult_kernel::trace::LogFilter;
+
+/// Settings that apply from the start of a simulation.
+#[derive(Clone, Debug, PartialEq)]
+pub struct SimConfig {
+    /// Determines every random decision of the run.
+    pub seed: Seed,
+    /// The order in which ready tasks run.
+    pub schedule: Schedule,
+    /// Whether all events are recorded, for [`Sim::recording`](crate::sim::Sim::recording).
+    pub record: bool,
+    /// Selects the `tracing` events that a recording keeps: [`Recording::logs`](tumult_kernel::trace::Recording::logs). They
+    /// are not part of the trace and do not change its hash. Default: none.
+    pub log: Option<LogFilter>,
+    /// Wall-clock time at the start, in nanoseconds since the Unix epoch. Default: 2026-01-01 00:00 UTC, within the
+    /// validity of common test certificates.
+    pub epoch_ns: i64,
+    /// The limit for work at one instant of virtual time. Default: 100,000.
+    ///
+    /// The run fails if native tasks are polled more often. An unmodified program can make this many calls for free;
+    /// further ones take a microsecond each, and the run fails after 1,000 times as many. Half of it is the number of
+    /// yields in a row that take a microsecond each. Further ones take longer and longer, so that an endless loop reaches
+    /// the time limit.
+    pub microstep_limit: u64,
+    /// Whether [`buggify!`](crate::buggify) sites may fire. Default: no.
+    pub buggify: bool,
+    /// Virtual time by which all client processes must have finished; otherwise the run fails. Default: one day.
+    pub time_limit: Duration,
+    /// A saved, edited or shrunk fault plan that replaces the declared and the drawn faults.
+    pub plan: Option<Plan>,
+    /// Random decisions that are not made by the seed.
+    pub choices: Choices,
+    #[doc(hidden)]
+    pub manner: Manner,
+}
+
+/// Options that a search sets for a run, in addition to its settings; not part of the public API.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Manner {
+    /// The way in which faults are drawn.
+    #[doc(hidden)]
+    pub style: Style,
+    /// Whether the run collects the kinds of events that occurred.
+    #[doc(hidden)]
+    pub features: bool,
+    /// The code locations that a recording contains.
+    #[doc(hidden)]
+    pub sites: Sites,
+    /// Whether the given plan must keep the fault budgets of the profiles, as drawn faults do. Set for plans that a
+    /// search made by mutation.
+    #[doc(hidden)]
+    pub budgeted: bool,
+}
+
+/// The code locations that are found during a run.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Sites {
+    #[default]
+    None,
+    OfEvents,
+    /// Also those at which the async tasks of unmodified programs wait, for the report of a hang.
+    OfEventsAndWaits,
+}
+
+impl Default for SimConfig {
+    fn default() -> Self {
+        Self {
+            seed: Seed(0),
+            schedule: Schedule::default(),
+            record: false,
+            log: None,
+            epoch_ns: 1_767_225_600_000_000_000,
+            microstep_limit: 100_000,
+            buggify: false,
+            time_limit: Duration::from_secs(86_400),
+            plan: None,
+            choices: Choices::default(),
+            manner: Manner::default(),
+        }
+    }
+}

@@ -1,0 +1,52 @@
+//! Methods of [`Sim`] for disks and descriptor limits.
+
+use super::{Process, Sim};
+use tumult_base::Effect;
+use tumult_runtime::disk::{Damage, DiskConfig, Snapshot};
+
+impl Sim {
+    /// Sets the disk parameters of a process, from now on.
+    pub fn disk(&mut self, process: Process, config: DiskConfig) {
+        self.run.world.borrow_mut().disks.configure(process, config);
+    }
+
+    /// Returns the current contents of a process's disk as a value. Before a run these are the restored contents, after
+    /// a run the contents that the process left.
+    pub fn snapshot_disk(&self, process: Process) -> Snapshot {
+        self.run.world.borrow_mut().disks.get_mut(process).snapshot()
+    }
+
+    /// Replaces the contents of a process's disk with those of `snapshot`, durably. The snapshot may come from another
+    /// process or another run. Files that are open refer to no file afterwards.
+    ///
+    /// ```
+    /// use tumult_sim::{Sim, disk};
+    ///
+    /// let mut sim = Sim::new(1);
+    /// let old = sim.client("old", || async { disk::write("/data", b"kept").await });
+    /// sim.run();
+    /// let backup = sim.snapshot_disk(old);
+    /// assert_eq!(backup.read("/data"), Some(&b"kept"[..]));
+    ///
+    /// let mut sim = Sim::new(2);
+    /// let new = sim.client("new", || async { disk::read("/data").await });
+    /// sim.restore_disk(new, &backup);
+    /// assert_eq!(sim.run().output::<std::io::Result<Vec<u8>>>(new).unwrap().as_ref().unwrap(), b"kept");
+    /// ```
+    pub fn restore_disk(&mut self, process: Process, snapshot: &Snapshot) {
+        let mut world = self.run.world.borrow_mut();
+        let now = world.now();
+        world.disks.get_mut(process).restore(snapshot, now);
+    }
+
+    /// Returns the sectors of a process's disk that silent faults have changed since the process wrote them.
+    pub fn disk_damage(&self, process: Process) -> Vec<Damage> {
+        self.run.world.borrow_mut().disks.get_mut(process).damage()
+    }
+
+    /// Limits the number of files and sockets that a process may have open at once, from now on. Opening more fails
+    /// with EMFILE. Default: 1024.
+    pub fn descriptor_limit(&mut self, process: Process, descriptors: u32) {
+        self.run.world.borrow_mut().apply(&Effect::Descriptors(process, descriptors));
+    }
+}

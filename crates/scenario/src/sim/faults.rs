@@ -1,0 +1,230 @@
+//! Methods of [`Sim`] that declare, draw, arm and heal faults, and report their outcome.
+//!
+//! The first letter of a fault's ID tells its origin: `f1` was declared, `g1` was drawn from a profile, `t1` is a
+//! trigger of an experiment, `e1` was added by an exhaustive search. The times of triggers count from the start of phase
+//! DURING.
+
+use std::time::Duration;
+
+use super::Sim;
+use crate::fault::{Budget, Fault, Moment, Outcome, Plan, PlannedFault, Profile, Style, When, moments};
+use tumult_base::{Error, OrPanic, Time};
+use tumult_runtime::runtime::Cause;
+
+/// First letter of the IDs of faults declared before the run.
+const DECLARED: char = 'f';
+/// First letter of the IDs of drawn faults.
+pub(super) const DRAWN: char = 'g';
+/// First letter of the IDs of faults declared while the run is paused.
+const INJECTED: char = 'i';
+/// First letter of the IDs of triggers of experiments.
+const TRIGGER: char = 't';
+
+/// The faults of a simulation.
+#[derive(Debug, Default)]
+pub(super) struct Faults {
+    declared: Plan,
+    /// Number of faults declared while the run was paused.
+    injected: u32,
+    profiles: Vec<(Profile, Duration)>,
+    /// The faults that the system claims to tolerate.
+    pub(super) budget: Option<Budget>,
+    /// Every fault that was armed, as planned.
+    pub(super) plan: Plan,
+}
+
+impl Sim {
+    /// Plans a fault for the time or the condition that it contains, see [`Fault::at`] and [`Fault::on`].
+    ///
+    /// Without either, the fault occurs at the start of the run, or at once if the run is paused after
+    /// [`run_for`](Self::run_for) or [`run_until`](Self::run_until).
+    ///
+    /// ```
+    /// # use std::time::Duration;
+    /// # use tumult_sim::{Fault, Sim, time::sleep};
+    /// # let mut sim = Sim::new(1);
+    /// # let server = sim.process("server", || async {});
+    /// sim.fault(Fault::kill(server).at(Duration::from_secs(5)).lasting(Duration::from_millis(300)));
+    /// # sim.run();
+    /// ```
+    ///
+    /// # Panics
+    /// Panics if the fault is invalid, if its time has passed, or if the run is over.
+    #[track_caller]
+    #[expect(clippy::needless_pass_by_value, reason = "a declaration reads better without `&`")]
+    pub fn fault(&mut self, fault: Fault) {
+        if self.started {
+            return self.inject(&fault);
+        }
+        let id = format!("{DECLARED}{}", self.faults.declared.len() + 1);
+        let fault = fault.planned(id, |p| self.name(p));
+        self.faults.declared.push(fault).or_panic();
+    }
+
+    /// Arms a fault that is declared while the run is paused.
+    #[track_caller]
+    fn inject(&mut self, fault: &Fault) {
+        assert!(!self.finished, "failed to plan a fault: the run is over; declare the fault before");
+        self.faults.injected += 1;
+        let id = format!("{INJECTED}{}", self.faults.injected);
+        let now = self.now();
+        let mut planned = fault.planned(id.clone(), |p| self.name(p));
+        match &planned.when {
+            _ if !fault.is_timed() => planned.when = When::At(now),
+            When::At(at) => assert!(*at >= now, "failed to plan a fault for {at}: it is {now} already"),
+            When::On(_) => {}
+        }
+        // A replay uses the given plan, from which the fault may have been removed.
+        let chosen = match &self.config.plan {
+            Some(plan) => plan.iter().find(|f| f.id == id).cloned(),
+            None => Some(planned),
+        };
+        self.arm(chosen.into_iter().collect(), Time::ZERO);
+    }
+
+    /// Draws faults from the seed according to `profile`, for the time from the start of the run until `horizon`.
+    ///
+    /// Most of them begin just after an affected process has acted, such as between a write and its sync.
+    ///
+    /// # Panics
+    /// Panics if the simulation has started.
+    #[track_caller]
+    pub fn draw_faults(&mut self, profile: Profile, horizon: Duration) {
+        assert!(!self.started, "failed to draw faults: the simulation has started; call `draw_faults` before the run");
+        self.faults.profiles.push((profile, horizon));
+    }
+
+    /// Returns all faults planned so far, declared and drawn. Most drawn faults wait until an affected process acts; after
+    /// the run, the plan contains the times at which they occurred. The times of `t…` faults count from the start of phase
+    /// DURING.
+    pub fn plan(&self) -> &Plan {
+        &self.faults.plan
+    }
+
+    /// Arms the declared and the drawn faults, or those of [`SimConfig::plan`](super::SimConfig::plan) instead.
+    pub(super) fn arm_faults(&mut self) {
+        if let Some(Err(error)) = self.faults.budget.as_ref().map(|budget| budget.check_names(&self.process_names())) {
+            return self.run.fail(Cause::Setup { message: error.to_string() }, None);
+        }
+        let chosen = match &self.config.plan {
+            Some(plan) => plan.iter().filter(|f| !f.id.starts_with([TRIGGER, INJECTED])).cloned().collect(),
+            None => self.drawn_and_declared(),
+        };
+        if self.config.manner.budgeted
+            && let Err(error) = self.check_budgets(&chosen)
+        {
+            return self.run.fail(Cause::Setup { message: error.to_string() }, None);
+        }
+        let moments = self.moments(&chosen);
+        self.arm(chosen, Time::ZERO);
+        self.hub.injector.borrow_mut().set_moments(moments);
+    }
+
+    /// Draws the moments of drawn faults. The faults of a given plan occur at the times that it contains.
+    fn moments(&self, faults: &[PlannedFault]) -> Vec<Option<Moment>> {
+        let horizon = self.faults.profiles.iter().map(|(_, horizon)| *horizon).min();
+        let (style, is_drawn) = (&self.config.manner.style, |fault: &PlannedFault| fault.id.starts_with(DRAWN));
+        match horizon.filter(|_| self.config.plan.is_none() && !style.is_exact()) {
+            Some(horizon) if style.waits() => {
+                moments(faults, is_drawn, Time::ZERO + horizon, &self.run.world.borrow().key.child("plan"))
+            }
+            Some(_) => faults.iter().map(|fault| is_drawn(fault).then_some(Moment::Now)).collect(),
+            None => vec![],
+        }
+    }
+
+    /// Replaces the drawn faults of the plan by those that occurred.
+    pub(super) fn settle_plan(&mut self) {
+        for outcome in self.hub.injector.borrow().outcomes().iter().filter(|o| o.fault.id.starts_with(DRAWN)) {
+            self.faults.plan.replace(&outcome.fault);
+        }
+    }
+
+    pub(super) fn process_names(&self) -> Vec<String> {
+        self.processes().into_iter().map(|p| self.name(p)).collect()
+    }
+
+    /// Checks that the drawn faults among `chosen` keep the budgets of the profiles.
+    fn check_budgets(&self, chosen: &[PlannedFault]) -> Result<(), Error> {
+        let names = self.process_names();
+        let drawn: Plan = chosen.iter().filter(|f| f.id.starts_with(DRAWN)).cloned().collect::<Vec<_>>().try_into()?;
+        self.faults.profiles.iter().try_for_each(|(profile, _)| self.complete(profile).check_budget(&drawn, &names))
+    }
+
+    /// Adds the budget, the names and the zones of the simulation to a profile.
+    fn complete(&self, profile: &Profile) -> Profile {
+        let profile = self.with_zones(profile);
+        self.with_names(match &self.faults.budget {
+            Some(budget) => profile.within_budget(budget),
+            None => profile,
+        })
+    }
+
+    fn drawn_and_declared(&self) -> Vec<PlannedFault> {
+        let names = self.process_names();
+        let mut all: Vec<PlannedFault> = self.faults.declared.iter().cloned().collect();
+        let budget = self.complete_budget();
+        let mut drawn = 0;
+        for (n, (profile, horizon)) in self.faults.profiles.iter().enumerate() {
+            let key = self.run.world.borrow().key.child("plan").numbered(n as u64);
+            let profile = self.complete(profile);
+            let plan = match &self.config.manner.style {
+                Style::Like(parent, how) if self.faults.profiles.len() == 1 => {
+                    let drawn = parent.iter().filter(|f| f.id.starts_with(DRAWN)).cloned();
+                    let parent = drawn.collect::<Vec<_>>().try_into().or_panic();
+                    profile.draw_like(&parent, &key.numbered(*how), &names, *horizon)
+                }
+                style => profile.draw_as(style, &key, &names, *horizon),
+            };
+            for fault in &plan.or_panic() {
+                drawn += 1;
+                let fault = PlannedFault { id: format!("{DRAWN}{drawn}"), ..fault.clone() };
+                // The profile knows neither the declared faults nor those of other profiles.
+                if budget.as_ref().is_none_or(|budget| budget.allows_beside(&all, &fault)) {
+                    all.push(fault);
+                }
+            }
+        }
+        all
+    }
+
+    /// Arms the triggers of an experiment, or those of the given plan instead. Their times count from now.
+    pub(crate) fn arm_triggers(&mut self, triggers: &[Fault]) {
+        let chosen = match &self.config.plan {
+            Some(plan) => plan.iter().filter(|f| f.id.starts_with(TRIGGER)).cloned().collect(),
+            None => (1..).zip(triggers).map(|(n, f)| f.planned(format!("{TRIGGER}{n}"), |p| self.name(p))).collect(),
+        };
+        self.arm(chosen, self.now());
+    }
+
+    fn arm(&mut self, faults: Vec<PlannedFault>, from: Time) {
+        let mut armed = Plan::new();
+        for fault in faults {
+            let when = match fault.when {
+                When::At(at) => When::At(at + from.since_start()),
+                When::On(_) => fault.when.clone(),
+            };
+            let shifted = PlannedFault { when, ..fault.clone() };
+            if let Err(error) = self.faults.plan.push(fault).and_then(|()| armed.push(shifted)) {
+                return self.run.fail(Cause::Setup { message: error.to_string() }, None);
+            }
+        }
+        let result = self.hub.injector.borrow_mut().arm(&mut self.run.world.borrow_mut(), &armed);
+        if let Err(error) = result {
+            self.run.fail(Cause::Setup { message: error.to_string() }, None);
+        }
+    }
+
+    /// Ends every active fault and cancels the pending ones.
+    pub(crate) fn heal_faults(&mut self) {
+        self.hub.injector.borrow_mut().heal_all(&mut self.run.world.borrow_mut());
+    }
+
+    /// Returns the outcome of each fault.
+    #[doc(hidden)]
+    pub fn fault_outcomes(&self) -> Vec<Outcome> {
+        let mut injector = self.hub.injector.borrow_mut();
+        injector.settle(&mut self.run.world.borrow_mut());
+        injector.outcomes().to_vec()
+    }
+}

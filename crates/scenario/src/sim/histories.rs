@@ -1,0 +1,135 @@
+//! Histories of a run: the operations that its clients recorded, the checks of them, and their files.
+
+use serde::{Deserialize, Serialize};
+
+/// Returns the operations of a history after the run.
+pub(super) type Export = Box<dyn Fn() -> HistoryFile>;
+
+/// The operations of a history, for the files of a failing run and for its page.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HistoryFile {
+    pub name: String,
+    /// The operations as JSON lines.
+    pub lines: String,
+    /// The operations that contradict each other, as SVG.
+    pub contradiction: Option<String>,
+}
+
+#[cfg(feature = "check")]
+mod checks {
+    use std::panic::Location;
+
+    use tumult_check::models::Recordable;
+    use tumult_check::transactions::Isolation;
+    use tumult_check::workloads::Workload;
+
+    use super::HistoryFile;
+    use crate::history::{History, OfWorkload, Operations, Recorded, Transactional};
+    use crate::invariant::{InvariantInfo, Verdict, When, intern};
+    use crate::sim::Sim;
+
+    impl Sim {
+        /// Declares a history, in which clients record their operations. `W` is a
+        /// [model](crate::check::models) or a kind of transactions, such as
+        /// [`ListAppend`](crate::history::ListAppend).
+        ///
+        /// ```
+        /// use tumult_sim::Sim;
+        /// use tumult_sim::check::models::{Counter, CounterInput, CounterOutput};
+        ///
+        /// let mut sim = Sim::new(1);
+        /// let history = sim.history::<Counter>("likes");
+        /// sim.linearizable(&history, Counter::default());
+        /// sim.client("client", async move {
+        ///     let call = history.invoke(CounterInput::Add(1));
+        ///     // Send the request. After a time-out, drop `call`.
+        ///     call.ok(CounterOutput::Added);
+        /// });
+        /// sim.run();
+        /// ```
+        ///
+        /// If a test fails, its histories are written beside the report page, as `history-NAME.jsonl`.
+        ///
+        /// # Panics
+        /// Panics if another history of the same type has the same name.
+        #[track_caller]
+        pub fn history<W: Recorded>(&mut self, name: &'static str) -> History<W> {
+            let history = History::new(self.observe(name, Operations::new(name)));
+            let exported = history.clone();
+            self.histories.push(Box::new(move || {
+                exported.read(|operations| HistoryFile {
+                    name: name.to_owned(),
+                    lines: operations.to_json_lines(),
+                    contradiction: operations.contradiction().map(str::to_owned),
+                })
+            }));
+            history
+        }
+
+        /// Requires that the operations of a history are linearizable: that one order of them explains all answers, in
+        /// which each operation takes effect between its invocation and its completion. Checked at the end of the run.
+        ///
+        /// A violation has the history's name as its ID. To choose another ID, declare an invariant over the history, as
+        /// [`History`] shows.
+        #[track_caller]
+        pub fn linearizable<M>(&mut self, history: &History<M>, model: M)
+        where
+            M: Recordable + 'static,
+            M::Input: Send,
+            M::Output: Send,
+        {
+            self.check_history(history, "must be linearizable", move |operations| operations.linearizable(&model));
+        }
+
+        /// Requires that the transactions of a history satisfy an isolation level. Checked at the end of the run.
+        ///
+        /// A violation has the history's name as its ID.
+        #[track_caller]
+        pub fn isolation<W: Transactional>(&mut self, history: &History<W>, level: impl Into<Isolation>) {
+            let level = level.into();
+            let title = intern::text(&format!("must be {level}"));
+            self.check_history(history, title, move |operations| operations.isolation(level));
+        }
+
+        /// Requires that the operations of a history have the property of a [workload](crate::check::workloads), such as
+        /// the constant total of a bank. Checked at the end of the run.
+        ///
+        /// A violation has the history's name as its ID. A history that shows too little fails the run as undecided.
+        ///
+        /// ```
+        /// use tumult_sim::Sim;
+        /// use tumult_sim::check::workloads::{Bank, BankInput, BankOutput};
+        ///
+        /// let mut sim = Sim::new(1);
+        /// let history = sim.history("bank");
+        /// sim.satisfies(&history, Bank::<u64>::new(100));
+        /// sim.client("auditor", async move {
+        ///     history.invoke(BankInput::Read).ok(BankOutput::balances([(0, 60), (1, 40)]));
+        /// });
+        /// sim.run();
+        /// ```
+        #[track_caller]
+        pub fn satisfies<W>(&mut self, history: &History<OfWorkload<W>>, workload: W)
+        where
+            W: Workload<Input: Send, Output: Send> + 'static,
+        {
+            self.check_history(history, W::REQUIREMENT, move |operations| operations.satisfies(&workload));
+        }
+
+        #[track_caller]
+        fn check_history<W: Recorded>(
+            &mut self,
+            history: &History<W>,
+            title: &'static str,
+            check: impl Fn(&Operations<W>) -> Verdict + 'static,
+        ) {
+            let site = Location::caller();
+            let name = history.read(Operations::name);
+            let (file, line) = (site.file(), site.line());
+            let info = InvariantInfo { id: name, title, tags: &["data"], name, module: "", file, line };
+            let observed = history.clone();
+            let run = move || observed.read(&check);
+            self.hub.checks.add(history.id(), When::AtEnd, intern::invariant(info), Box::new(run));
+        }
+    }
+}

@@ -1,0 +1,138 @@
+//! The [`Hub`]: receives the executor's cues and runs the invariant checks.
+
+use std::cell::{Cell, RefCell};
+use std::rc::{Rc, Weak};
+
+use crate::fault::Injector;
+use crate::invariant::{Check, Checks, Deadline, Invariant, Observed, When};
+use tumult_base::Time;
+use tumult_kernel::trace::NO_EVENT;
+use tumult_runtime::runtime::{Attendant, Cause, Run, current};
+
+/// Calls the handler of each cue, and runs the invariant checks.
+pub struct Hub {
+    pub(crate) checks: Checks,
+    pub(crate) injector: RefCell<Injector>,
+    /// A reference to itself, for the handlers that it registers.
+    me: Weak<Self>,
+    cues: RefCell<Vec<Rc<dyn Fn()>>>,
+    /// Whether violations are collected while the run goes on. By default the first violation fails the run.
+    pub(crate) collects: Cell<bool>,
+    reported: Cell<usize>,
+}
+
+impl Hub {
+    pub(crate) fn new() -> Rc<Self> {
+        Rc::new_cyclic(|me| Self {
+            checks: Checks::default(),
+            injector: RefCell::default(),
+            me: me.clone(),
+            cues: RefCell::default(),
+            collects: Cell::new(false),
+            reported: Cell::new(0),
+        })
+    }
+
+    /// Registers `f` and returns its cue. `f` is called whenever the cue comes up.
+    pub fn on_cue(&self, f: impl Fn() + 'static) -> u32 {
+        let mut cues = self.cues.borrow_mut();
+        cues.push(Rc::new(f));
+        cues.len() as u32 - 1
+    }
+
+    /// Adds the check of an invariant.
+    pub(crate) fn check<T: Send + 'static>(
+        self: &Rc<Self>,
+        run: &Run,
+        invariant: Invariant<T>,
+        of: &Observed<T>,
+        when: When,
+    ) {
+        let hub = Rc::clone(self);
+        let check = self.checks.add(of.id(), when, invariant.info, {
+            let observed = of.clone();
+            Box::new(move || observed.read(invariant.check))
+        });
+        if when != When::AtEnd {
+            of.on_change(run, invariant.check, move |verdict| {
+                if let Some(what) = check.failure(verdict) {
+                    hub.failed(&check, what);
+                }
+            });
+        }
+    }
+
+    #[cold]
+    fn failed(&self, check: &Check, what: String) {
+        self.conclude(Vec::from_iter(self.checks.failed(now(), check, what, false)));
+    }
+
+    pub(crate) fn boundary(&self, end: bool) {
+        self.conclude(self.checks.boundary(now(), end));
+    }
+
+    /// Registers cues for the deadlines of `eventually` checks, and reports new violations.
+    fn conclude(&self, deadlines: Vec<Deadline>) {
+        for Deadline { observed, at } in deadlines {
+            let hub = Weak::clone(&self.me);
+            let cue = self.on_cue(move || {
+                if let Some(hub) = hub.upgrade() {
+                    hub.checks.deadline(now(), observed);
+                    hub.report();
+                }
+            });
+            current().world.borrow_mut().cue_at(at, cue);
+        }
+        self.report();
+    }
+
+    /// Records new violations in the trace. Each fails the run unless violations are collected.
+    fn report(&self) {
+        if self.checks.count() == self.reported.get() {
+            return;
+        }
+        let found = self.checks.found();
+        for v in &found[self.reported.replace(found.len())..] {
+            let run = current();
+            let process = {
+                let mut world = run.world.borrow_mut();
+                let now = world.now();
+                let text = format!("{} {}", v.invariant.id, v.what);
+                world.core.trace.note(now, tumult_kernel::trace::Kind::Violation, 0, 0, text.as_bytes());
+                world.actor().map(|a| a.process)
+            };
+            if !self.collects.get() {
+                run.fail(Cause::from(v), process);
+            }
+        }
+    }
+}
+
+impl Attendant for Hub {
+    fn quiet_since(&self) -> Option<Time> {
+        self.injector.borrow().quiet_since()
+    }
+
+    fn cue(&self, cue: u32) {
+        {
+            // A cue at a set time has no causing event. A cue at a point of execution is caused by the event that
+            // reached it.
+            let mut world = current().world.borrow_mut();
+            if world.actor().is_none() {
+                world.core.follow(NO_EVENT);
+            }
+        }
+        if Injector::owns(cue) {
+            self.injector.borrow_mut().cue(&mut current().world.borrow_mut(), cue);
+            return;
+        }
+        let f = self.cues.borrow().get(cue as usize).cloned();
+        if let Some(f) = f {
+            f();
+        }
+    }
+}
+
+fn now() -> Time {
+    current().world.borrow().now()
+}

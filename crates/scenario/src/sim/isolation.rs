@@ -1,0 +1,69 @@
+//! Runs that need an operating system process of their own: the request, and the fallback where none is offered.
+
+use super::Sim;
+use tumult_runtime::runtime::isolation::{self, Alone};
+
+/// Controls the sharing of an operating system process between simulations.
+#[derive(Default)]
+pub(super) struct Isolating {
+    /// Whether the runner can repeat the run in a separate process.
+    pub(super) offered: bool,
+    /// Whether the simulation has requested a separate process, in which it runs again.
+    pub(super) wanted: bool,
+    /// Held while the simulation shares its process with others, which wait for it.
+    alone: Option<Alone>,
+}
+
+/// The panic payload of a run that must be repeated in a separate process.
+struct NeedsIsolation;
+
+impl Sim {
+    /// Requests a separate operating system process for this run. In a search, the run unwinds and is repeated in one.
+    /// Otherwise it continues here, after it has waited until no other such run is active.
+    #[doc(hidden)]
+    pub fn isolate(&mut self) {
+        if isolation::isolated() {
+            return;
+        }
+        if self.isolating.offered {
+            self.isolating.wanted = true;
+            // Does not call the panic hook, because nothing went wrong.
+            std::panic::resume_unwind(Box::new(NeedsIsolation));
+        }
+        self.isolating.alone.get_or_insert_with(isolation::alone);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::{Surroundings, run_once};
+    use super::*;
+    use crate::sim::SimConfig;
+
+    #[test]
+    fn isolated_run_unwinds_only_if_a_separate_process_is_offered() {
+        let hosts = |sim: &mut Sim| {
+            sim.isolate();
+            sim.isolate();
+            sim.run();
+        };
+        let offered = Surroundings { offers_isolation: true, ..Surroundings::default() };
+        assert!(run_once(SimConfig::default(), offered, &hosts).is_none());
+        let here = run_once(SimConfig::default(), Surroundings::default(), &hosts);
+        assert!(here.is_some_and(|outcome| outcome.failure.is_none()));
+    }
+
+    #[test]
+    fn isolated_runs_of_one_process_wait_for_each_other() {
+        let mut one = Sim::new(1);
+        one.isolate();
+        #[expect(clippy::disallowed_methods, reason = "stands for another test of the same program")]
+        let other = std::thread::spawn(|| {
+            let mut other = Sim::new(2);
+            other.isolate();
+        });
+        assert!(!other.is_finished(), "the other simulation must wait for the lock");
+        drop(one);
+        other.join().unwrap();
+    }
+}

@@ -1,0 +1,170 @@
+//! Methods of [`Sim`] for liveness: requirements on the system once the faults have ended.
+
+use std::panic::Location;
+use std::time::Duration;
+
+use super::Sim;
+use super::states::States;
+use crate::invariant::{History, Load, Logs, Replicas, Requirement};
+use tumult_base::{Time, nanos};
+
+/// The requirements of a simulation, and how its faults end.
+#[derive(Debug, Default)]
+pub(super) struct Liveness {
+    pub(super) requirements: Vec<Requirement>,
+    /// The time at which a core is healed, instead of waiting for the end of the faults.
+    pub(super) heals_core_at: Option<Time>,
+    /// The names of all replicas that are compared.
+    pub(super) replicas: Vec<String>,
+    /// The reason that the system did not have to recover.
+    pub(super) excused: Option<String>,
+    /// The states that the report of a failure prints.
+    pub(super) states: States,
+}
+
+impl Sim {
+    /// Requires that `condition` becomes true at most `within` after the faults have ended. [`run`](Self::run) then lasts
+    /// at least until that is decided. The condition can read observed state.
+    ///
+    /// The faults have ended when no more fault is due to begin or to end. A fault without a duration stays active, and
+    /// the system must recover despite it, unless it breaks a quorum of the declared [`budget`](Self::budget).
+    ///
+    /// The report of a failure distinguishes a deadlock, in which nothing happens, from a livelock, in which events
+    /// continue. It prints the observed states; see [`show`](Self::show).
+    ///
+    /// ```
+    /// use std::time::Duration;
+    /// use tumult_sim::{Fault, Sim, time::sleep};
+    ///
+    /// let mut sim = Sim::new(1);
+    /// let ready = sim.observe("ready", false);
+    /// let seen = ready.clone();
+    /// let server = sim.process("server", move || {
+    ///     let ready = seen.clone();
+    ///     async move {
+    ///         sleep(Duration::from_secs(3)).await; // reads its log
+    ///         ready.update(|ready| *ready = true);
+    ///     }
+    /// });
+    /// sim.fault(Fault::kill(server).at(Duration::from_secs(1)).lasting(Duration::from_secs(1)));
+    /// sim.recovers(Duration::from_secs(5), move || ready.get());
+    /// sim.run();
+    /// ```
+    #[track_caller]
+    pub fn recovers(&mut self, within: Duration, condition: impl FnMut() -> bool + 'static) {
+        self.require(Requirement::condition(within, here(), condition));
+    }
+
+    /// Requires that `count` still grows after the faults have ended: in the second half of `within`. In the first half
+    /// the system may recover, and finish what it began before. See [`recovers`](Self::recovers) for the end of the
+    /// faults.
+    ///
+    /// `count` returns the progress of the system, such as the number of committed entries. A system that elects one
+    /// leader after another makes none.
+    #[track_caller]
+    pub fn progresses(&mut self, within: Duration, count: impl FnMut() -> u64 + 'static) {
+        self.require(Requirement::progress(within, here(), count));
+    }
+
+    /// Requires that the replicas are in the same state after the faults have ended: in the second half of `within`. Each
+    /// replica reports its operations to the result, and a failure names the first operation on which they differ. See
+    /// [`recovers`](Self::recovers) for the end of the faults.
+    ///
+    /// ```
+    /// use std::{collections::BTreeMap, time::Duration};
+    /// use tumult_sim::Sim;
+    ///
+    /// let mut sim = Sim::new(1);
+    /// let replicas = sim.replicas_converge(Duration::from_secs(5), ["n1", "n2"]);
+    /// for name in ["n1", "n2"] {
+    ///     let replicas = replicas.clone();
+    ///     sim.process(name, move || {
+    ///         let replicas = replicas.clone();
+    ///         async move {
+    ///             let mut state = BTreeMap::new();
+    ///             for (index, key) in (1..).zip(["a", "b"]) {
+    ///                 state.insert(key, index);
+    ///                 replicas.applied(index, format!("put {key}"), &state);
+    ///             }
+    ///         }
+    ///     });
+    /// }
+    /// sim.run();
+    /// ```
+    ///
+    /// # Panics
+    /// Panics with less than two replicas.
+    #[track_caller]
+    pub fn replicas_converge(
+        &mut self,
+        within: Duration,
+        replicas: impl IntoIterator<Item = impl Into<String>>,
+    ) -> Replicas {
+        let named: Vec<String> = replicas.into_iter().map(Into::into).collect();
+        assert!(
+            named.len() > 1,
+            "failed to compare {} replicas: name all processes that store the same data, at least two",
+            named.len()
+        );
+        self.liveness.replicas.extend(named.iter().cloned());
+        let replicas = Replicas::new(self.observe_unnamed(Logs::new(named)));
+        let (compared, explained) = (replicas.clone(), replicas.clone());
+        self.require(Requirement {
+            within,
+            site: here(),
+            holds: Box::new(move |window, now| now >= window.half() && compared.have_converged(window)),
+            why: Box::new(move |window| explained.difference(window)),
+        });
+        replicas
+    }
+
+    /// Requires that the goodput recovers after the faults have ended: in the second half of `within`, clients must get at
+    /// least 80 % as many answers a second as before the first fault, with less than twice the attempts for each request.
+    /// A system that stays degraded has a metastable failure. See [`recovers`](Self::recovers) for the end of the faults.
+    ///
+    /// The clients report their requests to the result, and must make requests during the whole time.
+    #[track_caller]
+    pub fn goodput_recovers(&mut self, within: Duration) -> Load {
+        let load = Load::new(self.observe_unnamed(History::default()));
+        let (measured, explained) = (load.clone(), load.clone());
+        self.require(Requirement {
+            within,
+            site: here(),
+            holds: Box::new(move |window, now| measured.has_recovered(window, now)),
+            why: Box::new(move |window| explained.degradation(window)),
+        });
+        load
+    }
+
+    /// Heals only a core of the system, `after` the start of the run: a quorum of the declared [`budget`](Self::budget),
+    /// which the seed chooses, and all processes that belong to no quorum. The simulator repairs these processes and the
+    /// links between them. Everything else stays as faulty as it is, and no further fault begins or ends.
+    ///
+    /// From then on the core has to fulfil the requirements, such as [`progresses`](Self::progresses), and the run ends
+    /// when that is decided. A run in which the quorum is lost for good is excused: too many members have finished, or
+    /// have lost data of their disks. [`Report::excused`](super::Report::excused) says so.
+    ///
+    /// # Panics
+    /// Panics if the simulation has started.
+    #[track_caller]
+    pub fn heal_core(&mut self, after: Duration) {
+        assert!(!self.started, "failed to heal a core: the simulation has started; call `heal_core` before the run");
+        self.liveness.heals_core_at = Some(Time::from_nanos(nanos(after)));
+    }
+
+    #[track_caller]
+    fn require(&mut self, requirement: Requirement) {
+        assert!(
+            !self.finished && !requirement.within.is_zero(),
+            "failed to require a recovery: declare it before the end of the run, with a time of more than 0 s"
+        );
+        self.liveness.requirements.push(requirement);
+    }
+}
+
+/// Returns the source location of the caller.
+#[track_caller]
+fn here() -> String {
+    let caller = Location::caller();
+    format!("{}:{}", caller.file(), caller.line())
+}

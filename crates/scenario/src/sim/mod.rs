@@ -1,0 +1,448 @@
+//! [`Sim`]: declares processes, links, faults and invariants, runs them, and returns a [`Report`].
+
+mod budget;
+#[cfg(test)]
+mod choices_tests;
+mod config;
+mod control;
+mod disks;
+mod faults;
+mod guesses;
+mod hints;
+mod histories;
+mod hub;
+mod isolation;
+mod judge;
+mod links;
+mod liveness;
+#[cfg(test)]
+mod liveness_tests;
+#[cfg(test)]
+mod log_tests;
+mod machines;
+#[cfg(test)]
+mod moments_tests;
+mod names;
+mod network;
+mod preempt;
+mod report;
+mod roles;
+mod run_once;
+mod states;
+mod stepwise;
+mod stub;
+mod workload;
+mod zones;
+
+use std::any::Any;
+use std::cell::RefCell;
+use std::fmt::Debug;
+use std::rc::Rc;
+use std::time::Duration;
+
+use crate::invariant::{Invariant, InvariantInfo, Observed, When};
+use crate::process::{ProcessFunction, error_of, error_of_any};
+use tumult_base::{Bytes, OrPanic, ProcessId, Seed, Site, Time};
+use tumult_kernel::trace::Recording;
+use tumult_kernel::world::WorldConfig;
+use tumult_runtime::runtime::{Cause, Factory, Failure, Guard, Locator, Run};
+
+pub use config::SimConfig;
+pub use config::{Manner, Sites};
+pub use histories::HistoryFile;
+pub(crate) use hub::Hub;
+pub use links::LinkSetter;
+pub use machines::MachineSetter;
+pub use names::AliasSetter;
+pub use report::Report;
+pub use roles::Roles;
+pub use run_once::{RunOutcome, Surroundings, run_once};
+pub use workload::Drawing;
+
+/// The outputs of the process functions, by process, each with the name of its type.
+type Outputs = Vec<(&'static str, Option<Box<dyn Any>>)>;
+
+/// Identifies a process of the simulation.
+pub type Process = ProcessId;
+
+/// A simulation: everything that is declared for one run, and the run itself.
+///
+/// ```
+/// use std::time::Duration;
+/// use tumult_sim::{Sim, net::UdpSocket, time::sleep};
+///
+/// let mut sim = Sim::new(0x5eed);
+/// sim.process("echo", || async {
+///     let socket = UdpSocket::bind("0.0.0.0:7").await.unwrap();
+///     loop {
+///         let (bytes, from) = socket.recv_datagram().await.unwrap();
+///         socket.send_to(&bytes, from).await.unwrap();
+///     }
+/// });
+/// let client = sim.client("client", || async {
+///     sleep(Duration::from_millis(1)).await;
+///     let socket = UdpSocket::bind("0.0.0.0:0").await.unwrap();
+///     socket.send_to(b"hello", "echo:7").await.unwrap();
+///     socket.recv_datagram().await.unwrap().0
+/// });
+/// let report = sim.run();
+/// assert_eq!(report.output::<Vec<u8>>(client).unwrap(), b"hello");
+/// ```
+pub struct Sim {
+    run: Rc<Run>,
+    hub: Rc<Hub>,
+    config: SimConfig,
+    outputs: Rc<RefCell<Outputs>>,
+    observed: Vec<(&'static str, &'static str)>,
+    faults: faults::Faults,
+    liveness: liveness::Liveness,
+    zones: zones::Zones,
+    evidence: stepwise::Left,
+    started: bool,
+    finished: bool,
+    isolating: isolation::Isolating,
+    /// The workloads drawn so far.
+    workloads: Vec<workload::Drawing>,
+    /// The histories declared so far.
+    histories: Vec<histories::Export>,
+    symmetric: Vec<Vec<u32>>,
+    /// Number of processes that were declared before the run.
+    declared_first: usize,
+    /// The last field, so that the destructors of the others still find the run.
+    _guard: Guard,
+}
+
+impl Sim {
+    /// Creates a simulation with this seed and the defaults of [`SimConfig`].
+    ///
+    /// The first simulation of a thread runs its native processes on this thread. Each later one runs them on a new
+    /// thread, so that they do not find the thread-locals of earlier runs.
+    pub fn new(seed: impl Into<Seed>) -> Self {
+        Self::with_config(SimConfig { seed: seed.into(), ..SimConfig::default() })
+    }
+
+    /// Creates a simulation with these settings.
+    ///
+    /// # Panics
+    /// Panics if two sites of the linked program have the same name (see [`Catalogue`](crate::invariant::Catalogue)),
+    /// or if the depth of [`Schedule::Pct`](tumult_kernel::task::Schedule::Pct) is above 100,000.
+    #[track_caller]
+    pub fn with_config(config: SimConfig) -> Self {
+        crate::invariant::Catalogue::linked().or_panic();
+        let run = Run::new(WorldConfig {
+            seed: config.seed,
+            schedule: config.schedule,
+            record: config.record,
+            epoch_ns: config.epoch_ns,
+            microstep_limit: config.microstep_limit,
+        });
+        run.world.borrow_mut().sites.buggify = config.buggify;
+        if config.manner.features {
+            run.world.borrow_mut().collect_features();
+        }
+        if config.record && config.manner.sites != Sites::None {
+            run.world.borrow_mut().core.trace.locate_by(Box::new(Locator::new()));
+        }
+        run.finds_awaits.set(config.manner.sites == Sites::OfEventsAndWaits);
+        let guard = run.enter();
+        if let Some(filter) = config.log.clone().filter(|_| config.record) {
+            run.listen(filter);
+        }
+        let hub = Hub::new();
+        let attendant: Rc<dyn tumult_runtime::runtime::Attendant> = Rc::<Hub>::clone(&hub);
+        run.attendant.replace(Some(attendant));
+        Self {
+            run,
+            hub,
+            config,
+            outputs: Rc::default(),
+            observed: vec![],
+            faults: faults::Faults::default(),
+            liveness: liveness::Liveness::default(),
+            zones: zones::Zones::default(),
+            evidence: stepwise::Left::default(),
+            started: false,
+            finished: false,
+            isolating: isolation::Isolating::default(),
+            workloads: vec![],
+            histories: vec![],
+            symmetric: vec![],
+            declared_first: 0,
+            _guard: guard,
+        }
+    }
+
+    /// Returns the seed of this run.
+    pub fn seed(&self) -> Seed {
+        self.config.seed
+    }
+
+    // ---- processes
+
+    /// Declares a process that the run does not wait for, typically a server. It runs `function` from the start of the
+    /// run, and again after each restart.
+    ///
+    /// # Panics
+    /// Panics if another process has the same name.
+    #[track_caller]
+    pub fn process<T: 'static>(&mut self, name: &str, function: impl ProcessFunction<T>) -> Process {
+        self.declare(name, false, function, error_of_any)
+    }
+
+    /// Declares a client process. The run ends when all client processes have finished.
+    ///
+    /// `function` is a closure, or a future if no fault restarts the process. Its output is available from
+    /// [`Report::output`]; an output that is an `Err` fails the run, and the report shows the error.
+    ///
+    /// # Panics
+    /// Panics if another process has the same name.
+    #[track_caller]
+    pub fn client<T: Debug + 'static, Kind>(&mut self, name: &str, function: impl ProcessFunction<T, Kind>) -> Process {
+        self.declare(name, true, function, error_of)
+    }
+
+    /// Declares a process. `error_of` returns the text of the error if the output is an `Err`.
+    #[track_caller]
+    fn declare<T: 'static, Kind>(
+        &mut self,
+        name: &str,
+        primary: bool,
+        function: impl ProcessFunction<T, Kind>,
+        error_of: fn(&T) -> Option<String>,
+    ) -> Process {
+        if function.is_hosted() {
+            self.isolate();
+        }
+        let id = self.reserve(name, primary, std::any::type_name::<T>());
+        let outputs = Rc::clone(&self.outputs);
+        let own_error_of = function.error_of();
+        let finished = move |output| {
+            let error = own_error_of.map_or_else(|| error_of(&output), |error_of| error_of(&output));
+            let output: Box<dyn Any> = Box::new(output);
+            finish(&outputs, id, output, error);
+        };
+        self.add(id, function.into_factory(finished));
+        id
+    }
+
+    /// Gives a new process its name, and its output a type. These functions are not generic, so that each process
+    /// function adds little to the build time of a test.
+    #[track_caller]
+    fn reserve(&self, name: &str, primary: bool, output: &'static str) -> Process {
+        let declared = self.run.world.borrow_mut().declare(name, primary, Site::caller());
+        let Ok(id) = declared else {
+            panic!("failed to declare the process `{name}`: the name is already taken; choose another");
+        };
+        self.outputs.borrow_mut().push((output, None));
+        id
+    }
+
+    /// Adds the function of a new process, and starts it if the run has begun.
+    fn add(&mut self, id: Process, factory: Factory) {
+        self.place_in_turn(id);
+        self.run.factories.borrow_mut().push(Some(factory));
+        if self.started {
+            self.run.world.borrow_mut().start(id);
+        }
+    }
+
+    /// Returns the process with this name.
+    ///
+    /// # Panics
+    /// Panics if no process has this name.
+    #[track_caller]
+    pub fn process_named(&self, name: &str) -> Process {
+        let found = self.run.world.borrow().processes.named(name);
+        found.unwrap_or_else(|| {
+            let names: Vec<String> = self.processes().into_iter().map(|p| self.name(p)).collect();
+            panic!("there is no process `{name}`: expected one of {}", names.join(", "))
+        })
+    }
+
+    /// Returns the name of a process.
+    pub fn name(&self, process: Process) -> String {
+        self.run.world.borrow().processes.get(process).name.to_string()
+    }
+
+    /// Returns all processes declared so far.
+    pub fn processes(&self) -> Vec<Process> {
+        (0..self.run.world.borrow().processes.len() as u32).map(ProcessId).collect()
+    }
+
+    /// Lets the run continue after a panic of `process`: only its current incarnation ends. By default a panic fails
+    /// the run.
+    pub fn survives_panic(&mut self, process: Process) {
+        self.run.world.borrow_mut().processes.get_mut(process).survives_panic = true;
+    }
+
+    /// Sets the virtual time by which all client processes must have finished; otherwise the run fails. Default: one
+    /// day.
+    pub fn time_limit(&mut self, limit: Duration) {
+        self.config.time_limit = limit;
+    }
+
+    /// Sets whether [`buggify!`](crate::buggify) sites may fire from now on.
+    pub fn buggify(&mut self, on: bool) {
+        self.run.world.borrow_mut().sites.buggify = on;
+    }
+
+    // ---- machines
+
+    /// Puts `processes` on one machine and returns a setter for it. They share its cores and its memory, and nothing
+    /// else. By default each process has its own machine with 4 cores and 4 GiB.
+    ///
+    /// # Panics
+    /// Panics if the simulation has started, if `processes` is empty, or if one of the processes already has a machine.
+    #[track_caller]
+    pub fn machine(&mut self, processes: impl IntoIterator<Item = Process>) -> MachineSetter<'_> {
+        assert!(!self.started, "failed to declare a machine: the simulation has started; declare it before");
+        let on: Vec<Process> = processes.into_iter().collect();
+        assert!(!on.is_empty(), "failed to declare a machine: the list of its processes is empty; name at least one");
+        let declared = self.run.world.borrow_mut().machines.declare(&on);
+        if let Err(p) = declared {
+            let name = self.name(p);
+            panic!(
+                "failed to put `{name}` on a machine: it is on one already; declare its machine once, and before you \
+                 set its memory"
+            );
+        }
+        MachineSetter::new(&self.run, on)
+    }
+
+    /// Limits the memory of a process, whatever its machine has. A process that exceeds the limit is killed. Default:
+    /// the memory of the machine.
+    pub fn memory_limit(&mut self, process: Process, limit: Bytes) {
+        self.run.world.borrow_mut().machines.memory(process).limit_own(process, Some(limit));
+    }
+
+    /// Sets how the clock of a process runs, from the start of the run.
+    ///
+    /// ```
+    /// use std::time::Duration;
+    /// use tumult_sim::{Sim, time::{ClockConfig, Instant, SystemTime}};
+    ///
+    /// let mut sim = Sim::new(1);
+    /// let p = sim.client("p", || async {
+    ///     tumult_sim::time::sleep(Duration::from_secs(60)).await;
+    ///     (Instant::now(), SystemTime::now());
+    /// });
+    /// // This clock starts 30 seconds behind the others, and loses another 0.2 ms per second.
+    /// sim.clock(p, ClockConfig::default().behind(Duration::from_secs(30)).drift_ppm(-200));
+    /// assert!(sim.run().ended_at().as_secs_f64() > 60.01);
+    /// ```
+    ///
+    /// # Panics
+    /// Panics if the simulation has started.
+    #[track_caller]
+    pub fn clock(&mut self, process: Process, config: tumult_runtime::time::ClockConfig) {
+        assert!(!self.started, "failed to set a clock: the simulation has started; set it before, or use a fault");
+        let mut world = self.run.world.borrow_mut();
+        let (now, epoch_ns) = (world.now(), self.config.epoch_ns);
+        world.processes.get_mut(process).clock.configure(now, epoch_ns, config);
+    }
+
+    // ---- invariants
+
+    /// Declares a value that processes update and invariants read. It outlives the processes.
+    ///
+    /// # Panics
+    /// Panics if another observed value of the same type has the same name.
+    #[track_caller]
+    pub fn observe<T: Send + 'static>(&mut self, name: &'static str, value: T) -> Observed<T> {
+        let key = (std::any::type_name::<T>(), name);
+        assert!(
+            !self.observed.contains(&key),
+            "failed to observe `{name}`: another observed value of the type {} already has this name",
+            key.0
+        );
+        self.observed_as(key, value)
+    }
+
+    /// Declares an observed value without a name.
+    fn observe_unnamed<T: Send + 'static>(&mut self, value: T) -> Observed<T> {
+        self.observed_as((std::any::type_name::<T>(), ""), value)
+    }
+
+    fn observed_as<T: Send + 'static>(&mut self, key: (&'static str, &'static str), value: T) -> Observed<T> {
+        self.observed.push(key);
+        self.run.world.borrow_mut().core.trace.observed(key.1);
+        let state = Observed::new(self.observed.len() as u32 - 1, value);
+        self.liveness.states.declare(key.1, &state);
+        state
+    }
+
+    /// Requires that the invariant holds at all times. It is checked whenever the observed value has changed.
+    pub fn always<T: Send + 'static>(&mut self, invariant: Invariant<T>, of: &Observed<T>) {
+        self.hub.check(&self.run, invariant, of, When::Always);
+    }
+
+    /// Requires that the invariant holds when the run ends.
+    pub fn at_end<T: Send + 'static>(&mut self, invariant: Invariant<T>, of: &Observed<T>) {
+        self.hub.check(&self.run, invariant, of, When::AtEnd);
+    }
+
+    /// Requires that the invariant, once violated, holds again after at most `within`.
+    pub fn eventually<T: Send + 'static>(&mut self, invariant: Invariant<T>, of: &Observed<T>, within: Duration) {
+        self.hub.check(&self.run, invariant, of, When::Eventually(within));
+    }
+
+    // ---- for the upper layers and their tests
+
+    #[doc(hidden)]
+    pub fn inner(&self) -> &Rc<Run> {
+        &self.run
+    }
+
+    #[doc(hidden)]
+    pub fn hub(&self) -> &Rc<Hub> {
+        &self.hub
+    }
+
+    /// Returns the current virtual time.
+    pub fn now(&self) -> Time {
+        self.run.world.borrow().now()
+    }
+
+    pub(crate) fn has_run(&self) -> bool {
+        self.finished
+    }
+
+    /// Returns the recorded events if [`SimConfig::record`] was set. A second call returns `None`.
+    pub fn recording(&mut self) -> Option<Recording> {
+        self.run.world.borrow_mut().core.trace.take_recording()
+    }
+
+    /// Returns the invariants that this simulation checks, sorted by ID.
+    pub fn invariants(&self) -> Vec<&'static InvariantInfo> {
+        self.hub.checks.checked()
+    }
+}
+
+/// Keeps the output of a process function, or fails the run with its error.
+fn finish(outputs: &RefCell<Outputs>, process: Process, output: Box<dyn Any>, error: Option<String>) {
+    if let Some(message) = error {
+        drop(output);
+        tumult_runtime::runtime::current().fail(Cause::Error { message }, Some(process));
+    } else {
+        outputs.borrow_mut()[process.index()].1 = Some(output);
+    }
+}
+
+impl std::fmt::Debug for Sim {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Sim").field("seed", &self.config.seed).finish_non_exhaustive()
+    }
+}
+
+/// The panic payload with which [`Sim::run`] unwinds in a search.
+pub(crate) struct RunFailed(pub(crate) Failure);
+
+impl RunFailed {
+    /// Returns the failure behind a caught panic: the run's own failure, or a panic of the test function.
+    pub(crate) fn of(payload: &(dyn Any + Send), at: Time, message: String, site: String) -> Failure {
+        match payload.downcast_ref::<Self>() {
+            Some(Self(failure)) => failure.clone(),
+            None => Failure { cause: Cause::Panic { message, site }, at, process: None },
+        }
+    }
+}

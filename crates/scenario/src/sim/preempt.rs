@@ -1,0 +1,55 @@
+//! Settings for the threads of unmodified programs: preemption at allocations, and spurious wake-ups.
+
+use super::Sim;
+use crate::linux;
+use tumult_base::{Error, Kind, OrPanic as _, Probability};
+use tumult_runtime::runtime::Preempts;
+
+impl Sim {
+    /// Lets other threads of an unmodified program run first at each allocation, with this probability. This finds
+    /// races between steps that make no libc call. Default: never.
+    ///
+    /// The test binary must use the allocator [`Preempting`](crate::process::Preempting):
+    ///
+    /// ```
+    /// #[global_allocator]
+    /// static ALLOCATOR: tumult_sim::process::Preempting = tumult_sim::process::Preempting;
+    ///
+    /// let mut sim = tumult_sim::Sim::new(1);
+    /// sim.preempt_at_allocations(0.05);
+    /// ```
+    ///
+    /// # Panics
+    /// Panics if the probability is not within 0..=1, or if the program uses another allocator.
+    #[track_caller]
+    pub fn preempt_at_allocations(&mut self, probability: impl TryInto<Probability, Error: std::fmt::Display>) {
+        let probability = probability.try_into().or_panic();
+        let in_use = if linux::is_in_use() {
+            Ok(())
+        } else {
+            let fix = "preempt at allocations: `Preempting` is not the program's allocator; write \
+                       `#[global_allocator] static ALLOCATOR: tumult_sim::process::Preempting = \
+                       tumult_sim::process::Preempting;` in the test's file";
+            Err(Error::new(Kind::Config, fix))
+        };
+        in_use.or_panic();
+        let at_allocations = probability.possible().then_some(probability);
+        self.run.preempts.set(Preempts { at_allocations, ..self.run.preempts.get() });
+    }
+
+    /// Sets the probability that a thread of an unmodified program returns from a wait on a condition variable or a
+    /// futex although nothing has woken it. Every real system permits such spurious wake-ups, so a program must check
+    /// its condition in a loop. Default: 1/16.
+    ///
+    /// ```
+    /// let mut sim = tumult_sim::Sim::new(1);
+    /// sim.spurious_wakeups(0.0); // waits end only when another thread ends them
+    /// ```
+    ///
+    /// # Panics
+    /// Panics if the probability is not within 0..=1.
+    #[track_caller]
+    pub fn spurious_wakeups(&mut self, probability: impl TryInto<Probability, Error: std::fmt::Display>) {
+        self.run.world.borrow_mut().sites.wakes_early = probability.try_into().or_panic();
+    }
+}

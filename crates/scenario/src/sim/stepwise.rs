@@ -1,0 +1,117 @@
+//! Methods of [`Sim`] for callers that run it phase by phase.
+
+use super::{RunFailed, Sim, SimConfig};
+use crate::fault::Outcome;
+use crate::invariant::Violation;
+use tumult_base::{ProcessId, Time};
+use tumult_journal::Journal;
+use tumult_kernel::process::{LifeSpan, State};
+use tumult_kernel::trace::Kind;
+use tumult_runtime::runtime::{Cause, Failure};
+
+impl Sim {
+    /// Returns the settings with which the simulation was created.
+    pub(crate) fn config(&self) -> &SimConfig {
+        &self.config
+    }
+
+    /// Collects violations from now on, instead of failing the run at the first one.
+    pub(crate) fn collect_violations(&self) {
+        self.hub.collects.set(true);
+    }
+
+    pub(crate) fn has_failed(&self) -> bool {
+        self.run.failed.get()
+    }
+
+    #[doc(hidden)]
+    pub fn violations(&self) -> Vec<Violation> {
+        self.hub.checks.found()
+    }
+
+    /// Returns how often invariants were evaluated.
+    pub(crate) fn checks_made(&self) -> u64 {
+        self.hub.checks.made()
+    }
+
+    pub(crate) fn state(&self, process: ProcessId) -> State {
+        self.run.world.borrow().processes.get(process).state
+    }
+
+    /// Returns the incarnations of all processes so far, with their start and end.
+    pub(crate) fn lives(&self) -> Vec<LifeSpan> {
+        self.run.world.borrow().processes.lives()
+    }
+
+    /// Records an event of an upper layer in the trace.
+    pub(crate) fn note(&self, kind: Kind, what: u64) {
+        let mut world = self.run.world.borrow_mut();
+        let now = world.now();
+        world.core.trace.note(now, kind, what, 0, &[]);
+    }
+
+    /// Runs `f` outside any process.
+    pub(crate) fn outside_any_process<R>(&self, f: impl FnOnce() -> R) -> R {
+        self.run.outside_any_process(f)
+    }
+
+    /// Checks the invariants that are due at the end of the run.
+    pub(crate) fn check_end(&self) {
+        self.run.outside_any_process(|| self.hub.boundary(true));
+    }
+
+    /// Unwinds with `failure`: as a value in a search, otherwise as a panic with a message.
+    #[track_caller]
+    pub(super) fn unwind(&self, failure: Failure) -> ! {
+        assert!(self.run.quiet.get(), "seed {}, at {}: {failure}{}", self.config.seed, failure.at, self.hint_lines());
+        std::panic::resume_unwind(Box::new(RunFailed(failure)));
+    }
+
+    /// Fails the run as of `at`, and unwinds to the caller of the run.
+    #[track_caller]
+    #[doc(hidden)]
+    pub fn fail_at(&self, at: Time, cause: Cause) -> ! {
+        self.unwind(Failure { cause, at, process: None })
+    }
+
+    /// Returns whether every fault took effect; true if there are no faults.
+    #[doc(hidden)]
+    pub fn all_triggers_met(&self) -> bool {
+        self.fault_outcomes().iter().all(Outcome::is_met)
+    }
+
+    /// Returns whether the violation is new, see [`Violation::is_new`].
+    #[doc(hidden)]
+    pub fn is_new(&self, violation: &Violation) -> bool {
+        violation.is_new(self.evidence.recovery_from)
+    }
+
+    /// Marks the start of a recovery: later violations count as new.
+    pub(crate) fn note_recovery(&mut self, from: Time) {
+        self.evidence.recovery_from = Some(from);
+    }
+
+    pub(crate) fn set_journal(&mut self, journal: Journal) {
+        self.evidence.journal = Some(Box::new(journal));
+    }
+
+    #[doc(hidden)]
+    pub fn take_journal(&mut self) -> Option<Journal> {
+        self.evidence.journal.take().map(|journal| *journal)
+    }
+
+    /// Ends the run. A failure unwinds to the caller of the run; collected violations do not.
+    #[track_caller]
+    pub(crate) fn end(&mut self) {
+        if let Err(failure) = self.finish() {
+            self.unwind(failure);
+        }
+    }
+}
+
+/// Results of an experiment that are not in the [`Report`](super::Report).
+#[derive(Debug, Default)]
+pub(crate) struct Left {
+    pub(crate) journal: Option<Box<Journal>>,
+    pub(crate) recovery_from: Option<Time>,
+}

@@ -1,8 +1,0 @@
-//! Processes: their state, their incarnations, their random streams and their open descriptors.
-
-mod cell;
-mod descriptors;
-
-pub use cell::Exit;
-pub(crate) use cell::{LifeSpan, Process, Processes, State};
-pub(crate) use descriptors::Descriptors;

@@ -1,4 +1,0 @@
-//! Tests of the network API as a whole.
-
-mod descriptors;
-mod loopback;
