@@ -2,14 +2,14 @@
 
 const LINE: usize = 64;
 /// Maximum number of bytes that are loaded. Futures can be large, and mostly use their first bytes.
-const MOST: usize = 20 * LINE;
+const BYTES_MAX: usize = 20 * LINE;
 
 /// Starts to load a value into the cache, without waiting for it. Does nothing on other processors than x86-64.
 #[inline(always)]
 pub fn prefetch<T: ?Sized>(value: &T) {
     let first = std::ptr::from_ref(value).cast::<i8>();
     let before = first.addr() % LINE;
-    for offset in (0..before + size_of_val(value).min(MOST)).step_by(LINE) {
+    for offset in (0..before + size_of_val(value).min(BYTES_MAX)).step_by(LINE) {
         load(first.wrapping_add(offset));
     }
 }

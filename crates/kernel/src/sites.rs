@@ -103,7 +103,7 @@ impl Sites {
     /// Returns whether a `buggify!` site fires this time for the process `by` (`None`: code outside any process). The
     /// decision depends only on the name of the site, the name of the process, and the number of the hit. Other sites,
     /// processes and draws do not affect it.
-    pub fn fires(&mut self, index: usize, name: &str, p: Probability, by: Option<(ProcessId, &str)>) -> bool {
+    pub fn draw_buggify(&mut self, index: usize, name: &str, p: Probability, by: Option<(ProcessId, &str)>) -> bool {
         if !self.buggify {
             return false;
         }
@@ -115,23 +115,23 @@ impl Sites {
             let active = Probability::new(ACTIVE).is_ok_and(|p| p.hit(site.draw(0, IS_ACTIVE)));
             Box::new(Chance { site, active, hits: vec![] })
         });
-        chance.active && chance.fires(name, p, by, self.chosen.as_deref(), &mut self.fired)
+        chance.active && chance.draw(name, p, by, self.chosen.as_deref(), &mut self.fired)
     }
 
     /// Returns whether the next wait of process `by` on a condition or a futex returns early: a spurious wake-up. The
     /// decision depends only on the name of the process and the number of its earlier waits.
-    pub fn wakes_early(&mut self, by: (ProcessId, &str)) -> bool {
+    pub fn draw_early_wake(&mut self, by: (ProcessId, &str)) -> bool {
         if !self.wakes_early.possible() {
             return false;
         }
         let chance = self.early.get_or_insert_with(|| Box::new(Chance::new(&self.key, EARLY_WAKE)));
-        chance.fires(EARLY_WAKE, self.wakes_early, Some(by), self.chosen.as_deref(), &mut self.fired)
+        chance.draw(EARLY_WAKE, self.wakes_early, Some(by), self.chosen.as_deref(), &mut self.fired)
     }
 
     /// Returns whether a thread of process `by` that is due to be suspended at an atomic operation may be.
-    pub fn suspends(&mut self, by: (ProcessId, &str)) -> bool {
+    pub fn draw_suspension(&mut self, by: (ProcessId, &str)) -> bool {
         let chance = self.suspensions.get_or_insert_with(|| Box::new(Chance::new(&self.key, SUSPENSION)));
-        chance.fires(SUSPENSION, Probability::ALWAYS, Some(by), self.chosen.as_deref(), &mut self.fired)
+        chance.draw(SUSPENSION, Probability::ALWAYS, Some(by), self.chosen.as_deref(), &mut self.fired)
     }
 }
 
@@ -143,7 +143,7 @@ impl Chance {
 
     /// Decides about the next hit of `by`, and records it in `fired` if it fires. Only the `chosen` hits may fire, if
     /// they are given.
-    fn fires(
+    fn draw(
         &mut self,
         name: &str,
         p: Probability,
@@ -184,7 +184,7 @@ mod tests {
     }
 
     fn decisions(sites: &mut Sites, index: usize, name: &str, by: Option<(ProcessId, &str)>) -> Vec<bool> {
-        (0..64).map(|_| sites.fires(index, name, HALF(), by)).collect()
+        (0..64).map(|_| sites.draw_buggify(index, name, HALF(), by)).collect()
     }
 
     #[test]
@@ -208,11 +208,11 @@ mod tests {
         let mut crowded = sites(seed);
         let mut among = vec![];
         for _ in 0..64 {
-            crowded.fires(0, "other", HALF(), Some(p));
-            crowded.fires(1, "third", HALF(), None);
-            crowded.fires(2, "mine", HALF(), Some(q));
+            crowded.draw_buggify(0, "other", HALF(), Some(p));
+            crowded.draw_buggify(1, "third", HALF(), None);
+            crowded.draw_buggify(2, "mine", HALF(), Some(q));
             // The index in the catalogue and the process id differ: only the names matter.
-            among.push(crowded.fires(2, "mine", HALF(), Some((ProcessId(7), "p"))));
+            among.push(crowded.draw_buggify(2, "mine", HALF(), Some((ProcessId(7), "p"))));
         }
         assert_eq!(alone, among);
         assert_ne!(alone, decisions(&mut sites(seed), 0, "mine", Some(q)));
@@ -221,7 +221,7 @@ mod tests {
     #[test]
     fn early_wake_ups_are_rare_shrinkable_and_can_be_disabled() {
         let by = (ProcessId(0), "p");
-        let decisions = |sites: &mut Sites| (0..1600).map(|_| sites.wakes_early(by)).collect::<Vec<_>>();
+        let decisions = |sites: &mut Sites| (0..1600).map(|_| sites.draw_early_wake(by)).collect::<Vec<_>>();
         let mut all = Sites::new(&Key::root(Seed(1)));
         let drawn = decisions(&mut all);
         let early = drawn.iter().filter(|early| **early).count();
@@ -236,14 +236,17 @@ mod tests {
     fn suspensions_can_be_removed_from_a_run() {
         let by = (ProcessId(0), "p");
         let mut all = Sites::new(&Key::root(Seed(1)));
-        assert!(all.suspends(by) && all.suspends(by));
+        assert!(all.draw_suspension(by) && all.draw_suspension(by));
         let mut second = Sites { chosen: Some(vec![all.fired[1].clone()]), ..Sites::new(&Key::root(Seed(1))) };
-        assert_eq!([second.suspends(by), second.suspends(by), second.suspends(by)], [false, true, false]);
+        assert_eq!(
+            [second.draw_suspension(by), second.draw_suspension(by), second.draw_suspension(by)],
+            [false, true, false]
+        );
     }
 
     #[test]
     fn disabled_buggify_never_fires() {
         let mut off = Sites::new(&Key::root(Seed(1)));
-        assert!((0..100).all(|n| !off.fires(n, &n.to_string(), Probability::ALWAYS, None)));
+        assert!((0..100).all(|n| !off.draw_buggify(n, &n.to_string(), Probability::ALWAYS, None)));
     }
 }

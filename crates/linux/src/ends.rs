@@ -37,7 +37,7 @@ fn end(me: &Thread, exit: Exit, how: String) -> ! {
     me.life.flush_streams();
     let primary = runtime::with(|w| {
         w.end(process, exit);
-        w.processes.get(process).primary
+        w.processes.get(process).is_client
     });
     if primary && exit != Exit::Finished {
         runtime::current().fail(Cause::Ended { how }, Some(process));

@@ -10,7 +10,7 @@ use super::errno::Errno;
 use super::object::How;
 use super::thread::{Thread, me};
 use tumult_base::EARLY_WAKE;
-use tumult_kernel::task::{Schedule, Stirred, Waiter};
+use tumult_kernel::task::{Schedule, Waiter, WakeEffect};
 use tumult_runtime::runtime::current;
 use tumult_runtime::time::sleep;
 
@@ -210,15 +210,15 @@ pub(super) fn let_woken_run(me: &Thread) {
 fn may_let_woken_run(me: &Thread) {
     let mut world = current().world.borrow_mut();
     let schedule = world.config().schedule;
-    match world.core.tasks.take_stirred() {
-        Stirred::Nothing => {}
-        Stirred::Now => {
+    match world.core.tasks.take_wake_effect() {
+        WakeEffect::Nothing => {}
+        WakeEffect::Now => {
             drop(world);
             if others_are_ready(me) && yields(me, schedule) {
                 yield_now(me);
             }
         }
-        Stirred::Soon => {
+        WakeEffect::Soon => {
             drop(world);
             if schedule != Schedule::Fifo && me.draw().is_multiple_of(SUSPENDED) {
                 block_on("its next turn", sleep(REACTION));
@@ -232,7 +232,7 @@ fn may_let_woken_run(me: &Thread) {
 pub(super) fn wakes_early(me: &Thread) -> bool {
     let early = tumult_runtime::runtime::with(|w| {
         let by = (me.life.process, &*w.processes.get(me.life.process).name);
-        w.config().schedule != Schedule::Fifo && w.sites.wakes_early(by)
+        w.config().schedule != Schedule::Fifo && w.sites.draw_early_wake(by)
     });
     if early {
         tumult_runtime::runtime::with(|w| w.point(EARLY_WAKE));

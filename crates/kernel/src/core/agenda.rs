@@ -33,7 +33,7 @@ impl Agenda {
     }
 
     /// Notes that the deferred work is being done.
-    pub const fn attend(&mut self) {
+    pub const fn clear_deferred(&mut self) {
         self.word &= !DEFERRED;
     }
 
@@ -114,7 +114,7 @@ mod tests {
                     }
                     7 => {
                         deferred = state == 0;
-                        if deferred { agenda.defer() } else { agenda.attend() }
+                        if deferred { agenda.defer() } else { agenda.clear_deferred() }
                     }
                     _ => {
                         branch = state == 0;

@@ -13,7 +13,7 @@ use tumult_base::{Incarnation, Key, ProcessId, Time};
 
 /// Work that the kernel defers until user code may run.
 #[derive(Debug, Default)]
-pub struct Out {
+pub struct Deferred {
     /// Wakers that were made outside the kernel, for example by a combinator.
     pub wakes: Vec<Waker>,
     /// Tasks that have ended and whose futures must be dropped, with the incarnation of their process.
@@ -23,14 +23,14 @@ pub struct Out {
     /// Processes whose process function must be called.
     pub starts: Vec<ProcessId>,
     /// Packets that wait for the verdict of the network rules.
-    pub judge: Vec<u32>,
+    pub packets_for_rules: Vec<u32>,
     /// Cues that are due.
     pub cues: Vec<u32>,
     /// Whether any of these lists may contain work, and what else precedes the next poll.
     pub agenda: Agenda,
 }
 
-impl Out {
+impl Deferred {
     /// Wakes a task of the run immediately. A foreign waker is stored and called later.
     #[inline(always)]
     pub(crate) fn wake(&mut self, tasks: &mut Tasks, waiter: Waiter) {
@@ -52,7 +52,7 @@ pub struct Core {
     pub timers: Timers,
     pub tasks: Tasks,
     pub trace: Trace,
-    pub out: Out,
+    pub deferred: Deferred,
 }
 
 impl Core {
@@ -67,43 +67,43 @@ impl Core {
             timers: Timers::default(),
             tasks,
             trace: Trace::new(record),
-            out: Out::default(),
+            deferred: Deferred::default(),
         };
-        core.follow(NO_EVENT);
+        core.set_cause(NO_EVENT);
         core
     }
 
     /// Makes `event` the cause of everything that happens from now on; `NO_EVENT` stands for no cause.
     #[inline]
-    pub fn follow(&mut self, event: u32) {
-        self.trace.follow(event);
-        self.tasks.follow(event);
+    pub fn set_cause(&mut self, event: u32) {
+        self.trace.set_cause(event);
+        self.tasks.set_cause(event);
     }
 
     /// Makes the event that is recorded next the cause of everything that happens from now on.
     #[inline]
-    pub(crate) fn follow_next(&mut self) {
-        self.follow(self.trace.next());
+    pub(crate) fn set_cause_to_next_event(&mut self) {
+        self.set_cause(self.trace.next_event());
     }
 
     /// Adds an event to the trace that `cause` has caused, and that is the cause of everything that happens from now on.
     /// Then `cause` is this event. Only a recording needs causes, so other runs skip that.
     #[inline(always)]
-    pub(crate) fn lead(&mut self, cause: &mut u32, (kind, a, b): (Kind, u64, u64), bytes: &[u8]) {
+    pub(crate) fn record_caused_by(&mut self, cause: &mut u32, (kind, a, b): (Kind, u64, u64), bytes: &[u8]) {
         if self.trace.keeps() {
-            self.follow_next();
-            self.trace.note_after(std::mem::replace(cause, self.trace.next()), self.now, (kind, a, b), bytes);
+            self.set_cause_to_next_event();
+            self.trace.note_after(std::mem::replace(cause, self.trace.next_event()), self.now, (kind, a, b), bytes);
         } else {
             self.trace.count(kind, (a, b), bytes);
         }
     }
 
     /// Runs `f` with `event` as the cause of its effects, then restores the current cause.
-    pub(crate) fn following<R>(&mut self, event: u32, f: impl FnOnce(&mut Self) -> R) -> R {
-        let step = self.trace.step();
-        self.follow(event);
+    pub(crate) fn with_cause<R>(&mut self, event: u32, f: impl FnOnce(&mut Self) -> R) -> R {
+        let step = self.trace.current_cause();
+        self.set_cause(event);
         let result = f(self);
-        self.follow(step);
+        self.set_cause(step);
         result
     }
 
@@ -117,7 +117,7 @@ impl Core {
     /// Sets a timer that wakes `waiter` at `at`. Without a waiter, the world looks up its number when it fires.
     #[inline(always)]
     pub fn set_timer(&mut self, at: Time, waiter: Option<Waiter>) -> TimerKey {
-        self.timers.set(&mut self.queue, at, waiter, self.trace.step())
+        self.timers.set(&mut self.queue, at, waiter, self.trace.current_cause())
     }
 
     /// Takes the next event, if it is due at `limit` or before.
@@ -127,7 +127,7 @@ impl Core {
     }
 
     pub fn wake(&mut self, waiter: Waiter) {
-        self.out.wake(&mut self.tasks, waiter);
+        self.deferred.wake(&mut self.tasks, waiter);
     }
 
     /// Adds a waiter to `waiters`. If an equal one is there already, it is dropped where user code may run.
@@ -142,14 +142,14 @@ impl Core {
     pub(crate) fn wake_all(&mut self, waiters: &mut Waiters) {
         waiters.wake(
             #[inline(always)]
-            |waiter| self.out.wake(&mut self.tasks, waiter),
+            |waiter| self.deferred.wake(&mut self.tasks, waiter),
         );
     }
 
     pub(crate) fn discard(&mut self, waiters: Vec<Waiter>) {
         if !waiters.is_empty() {
-            self.out.garbage.extend(waiters);
-            self.out.agenda.defer();
+            self.deferred.garbage.extend(waiters);
+            self.deferred.agenda.defer();
         }
     }
 }

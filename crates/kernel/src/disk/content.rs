@@ -203,7 +203,7 @@ impl Content {
 
     /// Changes stored bytes in the page cache and in the durable state, without a write. Bytes beyond the end are
     /// ignored.
-    pub(super) fn scribble(&mut self, offset: u64, bytes: &[u8]) {
+    pub(super) fn corrupt(&mut self, offset: u64, bytes: &[u8]) {
         let fits = self.len.saturating_sub(offset).min(bytes.len() as u64) as usize;
         let bytes = &bytes[..fits];
         self.pages.write(offset, bytes);

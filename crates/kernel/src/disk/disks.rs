@@ -47,8 +47,8 @@ impl Disks {
     }
 
     /// Returns how many operations of a process were affected by changes of this kind.
-    pub fn felt(&self, id: ProcessId, change: &DiskChange) -> u64 {
-        self.0[id.index()].disk.felt(change)
+    pub fn hit_count(&self, id: ProcessId, change: &DiskChange) -> u64 {
+        self.0[id.index()].disk.hit_count(change)
     }
 
     /// Returns the duration of the next operation of this kind.
@@ -63,7 +63,7 @@ impl Disks {
             return Some(waiter);
         }
         waiters.push(waiter);
-        disk.feel_stall();
+        disk.count_stalled();
         None
     }
 
@@ -112,7 +112,7 @@ impl Disks {
             && core.trace.locates()
         {
             let path = self.get_mut(id).name_of(fd);
-            core.trace.explain(core.trace.next() - 1, path.unwrap_or_default());
+            core.trace.explain(core.trace.next_event() - 1, path.unwrap_or_default());
         }
     }
 
@@ -120,8 +120,8 @@ impl Disks {
     #[inline]
     fn blame(&self, core: &mut Core, id: ProcessId, failed: bool) {
         if failed {
-            let failed = core.trace.next() - 1;
-            core.trace.link(failed, self.0[id.index()].changed);
+            let failed = core.trace.next_event() - 1;
+            core.trace.add_cause_of(failed, self.0[id.index()].changed);
         }
     }
 
@@ -139,7 +139,7 @@ impl Disks {
     /// Applies or ends a fault. The end of a stall wakes the waiters. Returns `false` if nothing changed.
     pub(crate) fn apply(&mut self, core: &mut Core, id: ProcessId, change: &DiskChange) -> bool {
         let Slot { disk, waiters, changed } = &mut self.0[id.index()];
-        *changed = core.trace.next();
+        *changed = core.trace.next_event();
         let before = disk.apply(change.clone());
         if !disk.stalled() {
             for waiter in std::mem::take(waiters) {

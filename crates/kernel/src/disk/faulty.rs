@@ -45,7 +45,7 @@ pub(crate) struct Faulty {
     read_only: bool,
     throughput: Throughput,
     /// Number of operations that each kind of change has affected.
-    felt: [u64; DiskChange::SETTINGS],
+    hit_count: [u64; DiskChange::SETTINGS],
 }
 
 impl Faulty {
@@ -66,7 +66,7 @@ impl Faulty {
             stalled: false,
             read_only: false,
             throughput: Throughput::new(config.iops, config.bandwidth),
-            felt: [0; DiskChange::SETTINGS],
+            hit_count: [0; DiskChange::SETTINGS],
         }
     }
 
@@ -101,22 +101,22 @@ impl Faulty {
 
     /// Returns how many operations were affected by changes of this kind: they failed, were incomplete, were delayed,
     /// or returned wrong data.
-    pub(crate) const fn felt(&self, change: &DiskChange) -> u64 {
+    pub(crate) const fn hit_count(&self, change: &DiskChange) -> u64 {
         match change {
             DiskChange::Iops(_) => self.throughput.iops_felt,
             DiskChange::Bandwidth(_) => self.throughput.bandwidth_felt,
-            DiskChange::Latent(latent, ..) => self.below.felt(*latent),
-            other => self.felt[other.setting()],
+            DiskChange::Latent(latent, ..) => self.below.hit_count(*latent),
+            other => self.hit_count[other.setting()],
         }
     }
 
-    const fn feel(&mut self, change: &DiskChange) {
-        self.felt[change.setting()] += 1;
+    const fn count_hit(&mut self, change: &DiskChange) {
+        self.hit_count[change.setting()] += 1;
     }
 
     /// Counts an operation that waits for the end of the stall.
-    pub(crate) const fn feel_stall(&mut self) {
-        self.feel(&DiskChange::Stall(true));
+    pub(crate) const fn count_stalled(&mut self) {
+        self.count_hit(&DiskChange::Stall(true));
     }
 
     /// Returns the duration of the next operation on `bytes` bytes, if it starts at `now`.
@@ -124,10 +124,10 @@ impl Faulty {
         let latency = latency(&self.config, class);
         // An invalid path gets the minimum latency. The draws use the numbers of `Look`, which has no errors of its
         // own.
-        let draw = self.below.ticket(at, Class::Look).map_or(0, |(key, number)| key.draw(number, Self::LATENCY));
+        let draw = self.below.next_draws(at, Class::Look).map_or(0, |(key, number)| key.draw(number, Self::LATENCY));
         self.below.skip(at, Class::Look);
         if !self.slow.is_zero() {
-            self.feel(&DiskChange::Slow(self.slow));
+            self.count_hit(&DiskChange::Slow(self.slow));
         }
         let queued = if class == Class::Look { Duration::ZERO } else { self.throughput.take(now, bytes) };
         latency.at(draw).saturating_add(self.slow).saturating_add(queued)
@@ -160,10 +160,10 @@ impl Faulty {
             Class::Look => return Ok(()),
         };
         if errors.possible() {
-            let (key, number) = self.below.ticket(at, class)?;
+            let (key, number) = self.below.next_draws(at, class)?;
             if errors.hit(key.draw(number, class as u64)) {
                 self.below.skip(at, class);
-                self.feel(&change);
+                self.count_hit(&change);
                 return Err(Cause::Io);
             }
         }
@@ -172,7 +172,7 @@ impl Faulty {
 
     fn refuse_read_only(&mut self) -> Result<(), Cause> {
         if self.read_only {
-            self.feel(&DiskChange::ReadOnly(true));
+            self.count_hit(&DiskChange::ReadOnly(true));
             return Err(Cause::ReadOnly);
         }
         Ok(())
@@ -187,9 +187,9 @@ impl Faulty {
             if !p.possible() {
                 continue;
             }
-            let (key, number) = self.below.ticket(At::File(fd), Class::Sync)?;
+            let (key, number) = self.below.next_draws(At::File(fd), Class::Sync)?;
             if p.hit(key.below(u64::MAX).below(number).draw(KINDS, slot)) && self.below.fail_sync(fd, slot == 1)? {
-                self.feel(&change);
+                self.count_hit(&change);
                 return Err(Cause::Io);
             }
         }
@@ -203,7 +203,7 @@ impl Faulty {
         let len = usize::try_from(end - offset).unwrap_or(usize::MAX);
         let fits = self.below.content(self.below.node_of(fd)?)?.fits(offset, len, free) as u64;
         if fits < end - offset {
-            self.feel(&DiskChange::Capacity(None));
+            self.count_hit(&DiskChange::Capacity(None));
         }
         if fits == 0 && end > offset { Err(Cause::NoSpace) } else { Ok(fits) }
     }
@@ -245,7 +245,7 @@ impl Faulty {
         let id = self.below.node_of(fd)?;
         let more = end.saturating_sub(self.below.content(id)?.charged());
         if self.config.capacity.is_some_and(|capacity| self.below.used().0.saturating_add(more) > capacity.0) {
-            self.feel(&DiskChange::Capacity(None));
+            self.count_hit(&DiskChange::Capacity(None));
             return Err(Cause::NoSpace);
         }
         self.below.change_content(id, |content| content.reserve(end))

@@ -34,11 +34,11 @@ const FORMER_MAX: usize = 4096;
 pub(crate) struct LatentLayer {
     below: Memory,
     settings: [(Probability, Zone); Latent::ALL.len()],
-    felt: [u64; Latent::ALL.len()],
+    hit_count: [u64; Latent::ALL.len()],
     /// Sectors with wrong content, as inode number and sector number.
     damaged: BTreeSet<(u64, u64)>,
     /// Damaged sectors that were written again, but not synced: a power loss may undo the repair.
-    mending: BTreeSet<(u64, u64)>,
+    repaired_unsynced: BTreeSet<(u64, u64)>,
     /// The content of sectors before the last write, kept while stale reads are possible.
     former: BTreeMap<(u64, u64), Vec<u8>>,
 }
@@ -76,9 +76,9 @@ impl LatentLayer {
         Self {
             below,
             settings,
-            felt: [0; 6],
+            hit_count: [0; 6],
             damaged: BTreeSet::new(),
-            mending: BTreeSet::new(),
+            repaired_unsynced: BTreeSet::new(),
             former: BTreeMap::new(),
         }
     }
@@ -90,8 +90,8 @@ impl LatentLayer {
     }
 
     /// Returns how many operations returned or stored wrong data because of faults of this kind.
-    pub(crate) const fn felt(&self, latent: Latent) -> u64 {
-        self.felt[latent as usize]
+    pub(crate) const fn hit_count(&self, latent: Latent) -> u64 {
+        self.hit_count[latent as usize]
     }
 
     /// Returns the damaged sectors, sorted by path.
@@ -117,27 +117,27 @@ impl LatentLayer {
         if let Some((piece, draw)) = self.piece(BitRot, draws, fd, offset, n) {
             let (at, bit) = bit_of(&piece, draw);
             buf[at] ^= bit;
-            self.below.scribble(id, offset + at as u64, &[buf[at]]);
+            self.below.corrupt(id, offset + at as u64, &[buf[at]]);
             self.damaged.insert((self.at(id).ino, piece.0));
-            self.feel(BitRot);
+            self.count_hit(BitRot);
         }
         if let Some(((_, _, range), draw)) = self.piece(MisdirectedRead, draws, fd, offset, n)
-            && let Some((other, at)) = self.elsewhere((id, offset + range.start as u64), &Zone::WHOLE, draw)
+            && let Some((other, at)) = self.other_sector((id, offset + range.start as u64), &Zone::WHOLE, draw)
         {
             let mut bytes = vec![0; range.len()];
             self.content(other)?.read_at(at, &mut bytes);
-            self.give(MisdirectedRead, &mut buf[range], &bytes);
+            self.replace_result(MisdirectedRead, &mut buf[range], &bytes);
         }
         if let Some(((sector, start, range), _)) = self.piece(StaleRead, draws, fd, offset, n)
             && let Some(former) = self.former.get(&(self.at(id).ino, sector))
         {
             let bytes = former[start..start + range.len()].to_vec();
-            self.give(StaleRead, &mut buf[range], &bytes);
+            self.replace_result(StaleRead, &mut buf[range], &bytes);
         }
         if let Some((piece, draw)) = self.piece(BitFlip, draws, fd, offset, n) {
             let (at, bit) = bit_of(&piece, draw);
             buf[at] ^= bit;
-            self.feel(BitFlip);
+            self.count_hit(BitFlip);
         }
         Ok(n)
     }
@@ -153,10 +153,10 @@ impl LatentLayer {
         let (draws, id) = (self.draws(fd, Class::Write)?, self.node_of(fd)?);
         let offset = if self.appends(fd) { self.len(fd)? } else { offset };
         let ino = self.at(id).ino;
-        self.remember(id, offset, data.len());
+        self.keep_former_sectors(id, offset, data.len());
         let mut written = data.to_vec();
         let mut lost = BTreeSet::new();
-        let all_lost = self.hits(LostWrite, draws).is_some();
+        let all_lost = self.draw_hit(LostWrite, draws).is_some();
         if all_lost {
             lost.extend(self.pieces_in(LostWrite, fd, offset, data.len()).into_iter().map(|piece| piece.0));
         }
@@ -165,11 +165,11 @@ impl LatentLayer {
             .filter(|((sector, ..), _)| !lost.contains(sector));
         if let Some(((sector, start, range), draw)) = goes {
             let zone = self.settings[MisdirectedWrite as usize].1.clone();
-            if let Some((other, at)) = self.elsewhere((id, offset + range.start as u64), &zone, draw) {
-                self.below.scribble(other, at / SECTOR * SECTOR + start as u64, &data[range]);
+            if let Some((other, at)) = self.other_sector((id, offset + range.start as u64), &zone, draw) {
+                self.below.corrupt(other, at / SECTOR * SECTOR + start as u64, &data[range]);
                 self.damaged.insert((self.at(other).ino, at / SECTOR));
                 lost.insert(sector);
-                self.feel(MisdirectedWrite);
+                self.count_hit(MisdirectedWrite);
             }
         }
         // Lost sectors keep their old content. Beyond the old end of the file that is zeros, because the length belongs
@@ -186,11 +186,11 @@ impl LatentLayer {
                 differs = true;
                 self.damaged.insert((ino, sector));
             } else if range.len() as u64 == SECTOR && self.damaged.remove(&(ino, sector)) {
-                self.mending.insert((ino, sector));
+                self.repaired_unsynced.insert((ino, sector));
             }
         }
         if all_lost && differs {
-            self.feel(LostWrite);
+            self.count_hit(LostWrite);
         }
         self.below.write_at(fd, offset, &written, now)
     }
@@ -198,40 +198,40 @@ impl LatentLayer {
     pub(crate) fn sync(&mut self, fd: Fd) -> Result<(), Cause> {
         self.below.sync(fd)?;
         let ino = self.at(self.node_of(fd)?).ino;
-        self.mending.retain(|sector| sector.0 != ino);
+        self.repaired_unsynced.retain(|sector| sector.0 != ino);
         Ok(())
     }
 
     pub(crate) fn fail_sync(&mut self, fd: Fd, reverts: bool) -> Result<bool, Cause> {
         let lost = self.below.fail_sync(fd, reverts)?;
         let ino = self.at(self.node_of(fd)?).ino;
-        let undone = self.mending.range((ino, 0)..=(ino, u64::MAX)).copied();
+        let undone = self.repaired_unsynced.range((ino, 0)..=(ino, u64::MAX)).copied();
         self.damaged.extend(undone);
         Ok(lost)
     }
 
     pub(crate) fn power_loss(&mut self) {
         self.below.power_loss();
-        self.damaged.append(&mut self.mending);
+        self.damaged.append(&mut self.repaired_unsynced);
     }
 
     fn possible(&self, latent: Latent) -> bool {
         self.settings[latent as usize].0.possible()
     }
 
-    fn feel(&mut self, latent: Latent) {
-        self.felt[latent as usize] += 1;
+    fn count_hit(&mut self, latent: Latent) {
+        self.hit_count[latent as usize] += 1;
     }
 
     /// Returns the source of random draws for the next operation of this class. It is separate from the file's other
     /// draws.
     fn draws(&self, fd: Fd, class: Class) -> Result<(Counter, u64), Cause> {
-        let (key, number) = self.ticket(At::File(fd), class)?;
+        let (key, number) = self.next_draws(At::File(fd), class)?;
         Ok((key.below(u64::MAX), number))
     }
 
     /// Returns a draw for the details of the fault if the operation is affected.
-    fn hits(&self, latent: Latent, (draws, number): (Counter, u64)) -> Option<u64> {
+    fn draw_hit(&self, latent: Latent, (draws, number): (Counter, u64)) -> Option<u64> {
         let slot = latent as u64;
         let hit = self.settings[latent as usize].0.hit(draws.draw(number, slot));
         hit.then(|| draws.below(number).draw(0, slot))
@@ -239,7 +239,7 @@ impl LatentLayer {
 
     /// Returns the affected sector of an operation, if there is one, and a draw for the details of the fault.
     fn piece(&self, latent: Latent, draws: (Counter, u64), fd: Fd, offset: u64, len: usize) -> Option<(Piece, u64)> {
-        let draw = self.hits(latent, draws)?;
+        let draw = self.draw_hit(latent, draws)?;
         let mut pieces = self.pieces_in(latent, fd, offset, len);
         let n = scale_draw(draw, pieces.len() as u64) as usize;
         (n < pieces.len()).then(|| (pieces.swap_remove(n), draw.rotate_left(32)))
@@ -264,7 +264,7 @@ impl LatentLayer {
     }
 
     /// Returns the file and the offset of another sector within the zone.
-    fn elsewhere(&self, here: (NodeId, u64), zone: &Zone, draw: u64) -> Option<(NodeId, u64)> {
+    fn other_sector(&self, here: (NodeId, u64), zone: &Zone, draw: u64) -> Option<(NodeId, u64)> {
         let mut files: Vec<(String, NodeId)> = self.entries();
         files.retain(|(path, id)| matches!(self.at(*id).kind, Kind::File(_)) && zone.has_path(path));
         let mut seen = BTreeSet::new();
@@ -280,15 +280,15 @@ impl LatentLayer {
     }
 
     /// Replaces the result of a read, and counts the fault if that makes a difference.
-    fn give(&mut self, latent: Latent, buf: &mut [u8], bytes: &[u8]) {
+    fn replace_result(&mut self, latent: Latent, buf: &mut [u8], bytes: &[u8]) {
         if *buf != *bytes {
             buf.copy_from_slice(bytes);
-            self.feel(latent);
+            self.count_hit(latent);
         }
     }
 
     /// Stores the sectors that a write is about to replace, for stale reads.
-    fn remember(&mut self, id: NodeId, offset: u64, len: usize) {
+    fn keep_former_sectors(&mut self, id: NodeId, offset: u64, len: usize) {
         if !self.possible(Latent::StaleRead) {
             self.former.clear();
             return;

@@ -7,9 +7,9 @@ use super::memory::Memory;
 use super::nodes::Kind;
 
 /// Number of files that a report names.
-const NAMED: usize = 3;
+const NAMED_FILES_MAX: usize = 3;
 /// Number of bytes of each file that are compared. Files can reserve more space than the machine has.
-const COMPARED: u64 = 1 << 20;
+const COMPARED_BYTES_MAX: u64 = 1 << 20;
 
 /// The files of a disk, by path.
 #[derive(Debug)]
@@ -29,7 +29,7 @@ impl Memory {
         let file = |(path, id)| match &self.at(id).kind {
             Kind::Dir(_) => None,
             Kind::File(content) => {
-                let mut bytes = vec![0; content.len().min(COMPARED) as usize];
+                let mut bytes = vec![0; content.len().min(COMPARED_BYTES_MAX) as usize];
                 content.read_at(0, &mut bytes);
                 Some((path, File { ino: self.at(id).ino, len: content.len(), bytes }))
             }
@@ -60,8 +60,8 @@ impl Files {
         }
         back.retain(|(path, _)| !self.0.contains_key(*path));
         all.extend(others.into_iter().chain(back.iter().map(|(path, _)| format!("{path} is back"))));
-        let more = all.len().saturating_sub(NAMED);
-        all.truncate(NAMED);
+        let more = all.len().saturating_sub(NAMED_FILES_MAX);
+        all.truncate(NAMED_FILES_MAX);
         let mut text = all.join(", ");
         if more > 0 {
             // Writing to a `String` cannot fail.

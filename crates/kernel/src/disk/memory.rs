@@ -240,10 +240,10 @@ impl Memory {
     }
 
     /// Changes stored bytes without a write.
-    pub(super) fn scribble(&mut self, id: NodeId, offset: u64, bytes: &[u8]) {
+    pub(super) fn corrupt(&mut self, id: NodeId, offset: u64, bytes: &[u8]) {
         self.change(id, |node| {
             if let Kind::File(content) = &mut node.kind {
-                content.scribble(offset, bytes);
+                content.corrupt(offset, bytes);
             }
         });
     }
@@ -281,7 +281,7 @@ impl Memory {
     }
 
     /// Returns the key and the number for the random draws of the next operation of `class`.
-    pub(crate) fn ticket(&self, at: At<'_>, class: Class) -> Result<(Counter, u64), Cause> {
+    pub(crate) fn next_draws(&self, at: At<'_>, class: Class) -> Result<(Counter, u64), Cause> {
         let node = self.at(self.place(at)?);
         Ok((node.key, node.numbers[class as usize]))
     }

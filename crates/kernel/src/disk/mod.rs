@@ -241,8 +241,8 @@ impl Disk {
     }
 
     /// Returns how many operations were affected by changes of this kind.
-    pub(crate) fn felt(&self, change: &DiskChange) -> u64 {
-        self.device.as_ref().map_or(0, |device| device.felt(change))
+    pub(crate) fn hit_count(&self, change: &DiskChange) -> u64 {
+        self.device.as_ref().map_or(0, |device| device.hit_count(change))
     }
 
     /// Returns the sectors whose content is wrong because of unreported faults.
@@ -266,8 +266,8 @@ impl Disk {
     }
 
     /// Counts an operation that waits for the end of a stall.
-    pub(crate) fn feel_stall(&mut self) {
-        self.device().feel_stall();
+    pub(crate) fn count_stalled(&mut self) {
+        self.device().count_stalled();
     }
 
     /// Returns whether operations are stalled. The world wakes the waiters when it applies the end of the stall.

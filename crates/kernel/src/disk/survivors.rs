@@ -28,7 +28,7 @@ impl Survivors {
     ) -> Self {
         let mut it = Self { sectors: BTreeMap::new(), len, len_survived: false, synced };
         for (i, change) in changes.iter().enumerate() {
-            let fate = Fate { draws: fates.below(change.number), survival };
+            let fate = Outcome { draws: fates.below(change.number), survival };
             if let Some((offset, data)) = &change.written {
                 for (sector, ..) in pieces(*offset, data.len(), SECTOR) {
                     if it.is_pending(sector, i) && fate.keeps_sector(sector) {
@@ -87,12 +87,12 @@ impl Survivors {
 }
 
 /// The outcome of one change. It depends only on the file's key, the number of the operation and the sector.
-struct Fate {
+struct Outcome {
     draws: Counter,
     survival: Probability,
 }
 
-impl Fate {
+impl Outcome {
     const TORN: u64 = 0;
     const WHOLE: u64 = 1;
     const LENGTH: u64 = 2;

@@ -23,9 +23,9 @@ pub fn process_at(ip: Ipv4Addr) -> Option<ProcessId> {
 
 /// An address of a process: the external one, or one of its loopback addresses, which no other process can reach.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Local(u32);
+pub struct LocalAddress(u32);
 
-impl Local {
+impl LocalAddress {
     pub(crate) const EXTERNAL: Self = Self(0);
     const V6_LOOPBACK: Self = Self(1);
     const V4_LOOPBACK: Self = Self(Ipv4Addr::LOCALHOST.to_bits());
@@ -74,25 +74,25 @@ pub enum Scope {
     /// All IPv4 addresses (`0.0.0.0`).
     #[default]
     AnyV4,
-    One(Local),
+    One(LocalAddress),
 }
 
 impl Scope {
     /// All IPv6 addresses: the network between processes has none.
-    pub const ONLY_V6: Self = Self::One(Local::V6_LOOPBACK);
+    pub const ONLY_V6: Self = Self::One(LocalAddress::V6_LOOPBACK);
 
     /// Returns the scope of a local address.
     pub const fn of(ip: IpAddr) -> Self {
         match ip.to_canonical() {
             IpAddr::V4(ip) if ip.is_unspecified() => Self::AnyV4,
             IpAddr::V6(ip) if ip.is_unspecified() => Self::Any,
-            ip => Self::One(Local::of(ip)),
+            ip => Self::One(LocalAddress::of(ip)),
         }
     }
 
     /// Returns whether a socket with this scope receives what is sent to an address.
     #[inline]
-    pub(crate) fn takes(self, to: Local) -> bool {
+    pub(crate) fn takes(self, to: LocalAddress) -> bool {
         match self {
             Self::Any => true,
             Self::AnyV4 => !to.is_v6(),
@@ -103,7 +103,7 @@ impl Scope {
     /// Returns the loopback address if the scope has no other address.
     pub(crate) fn loopback(self, process: ProcessId) -> Option<IpAddr> {
         match self {
-            Self::One(at) if at != Local::EXTERNAL => Some(at.ip(process)),
+            Self::One(at) if at != LocalAddress::EXTERNAL => Some(at.ip(process)),
             _ => None,
         }
     }
@@ -135,7 +135,8 @@ mod tests {
     fn each_loopback_address_is_an_address_of_its_own() {
         let ip = |text: &str| text.parse::<IpAddr>().unwrap();
         let scope = |text| Scope::of(ip(text));
-        let takes = |text| ["127.0.0.1", "127.0.0.2", "::1", "10.0.0.1"].map(|to| scope(text).takes(Local::of(ip(to))));
+        let takes =
+            |text| ["127.0.0.1", "127.0.0.2", "::1", "10.0.0.1"].map(|to| scope(text).takes(LocalAddress::of(ip(to))));
         assert_eq!(takes("::"), [true; 4]);
         assert_eq!(takes("0.0.0.0"), [true, true, false, true]);
         assert_eq!(takes("127.0.0.2"), [false, true, false, false]);
@@ -143,7 +144,7 @@ mod tests {
         assert_eq!(takes("10.0.0.1"), [false, false, false, true]);
         assert!(scope("::").overlaps(scope("0.0.0.0")) && scope("0.0.0.0").overlaps(scope("127.0.0.2")));
         assert!(!scope("0.0.0.0").overlaps(Scope::ONLY_V6) && !scope("127.0.0.1").overlaps(scope("127.0.0.2")));
-        let source = |to, bound| Local::of(ip(to)).source(ip(bound)).ip(ProcessId(0));
+        let source = |to, bound| LocalAddress::of(ip(to)).source(ip(bound)).ip(ProcessId(0));
         assert_eq!(source("127.0.0.2", "0.0.0.0"), ip("127.0.0.1"));
         assert_eq!(source("127.0.0.1", "127.0.0.9"), ip("127.0.0.9"));
         assert_eq!((source("::1", "::"), source("10.0.0.7", "0.0.0.0")), (ip("::1"), ip("10.0.0.1")));

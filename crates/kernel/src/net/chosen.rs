@@ -7,7 +7,7 @@ use tumult_base::{Counter, Drawn, Probability, ProcessId, Time};
 
 /// The selection for all messages of a run.
 #[derive(Debug)]
-pub(crate) struct Chosen {
+pub(crate) struct DrawSelection {
     /// The messages that may be lost, duplicated, corrupted or reordered at random, as sender, receiver and number.
     /// `None` allows all.
     pub(crate) messages: Option<BTreeSet<(ProcessId, ProcessId, u64)>>,
@@ -18,7 +18,7 @@ pub(crate) struct Chosen {
 
 /// The random decisions that take effect for one message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Luck {
+pub(crate) struct EnabledDraws {
     /// Whether it may be lost, duplicated, corrupted or reordered at random.
     pub(super) odds: bool,
     /// Whether its latency is drawn. Otherwise the middle of the distribution is used.
@@ -27,7 +27,7 @@ pub(crate) struct Luck {
     edges: bool,
 }
 
-impl Luck {
+impl EnabledDraws {
     pub(super) const DRAWN: Self = Self { odds: true, latency: true, edges: false };
 
     /// Returns the random number from which the latency is sampled.
@@ -54,9 +54,9 @@ const fn edge(draw: u64) -> u64 {
     if draw & 1 == 0 { near } else { !near }
 }
 
-impl Chosen {
-    pub(super) fn luck(&self, now: Time, from: ProcessId, to: ProcessId, number: u64) -> Luck {
+impl DrawSelection {
+    pub(super) fn draws(&self, now: Time, from: ProcessId, to: ProcessId, number: u64) -> EnabledDraws {
         let odds = self.messages.as_ref().is_none_or(|those| those.contains(&(from, to, number)));
-        Luck { odds, latency: self.latency.at(now), edges: self.edges }
+        EnabledDraws { odds, latency: self.latency.at(now), edges: self.edges }
     }
 }

@@ -1,14 +1,14 @@
 //! Datagrams: their maximum length, and the replies to those that no socket receives.
 
 use super::passage::LOOPBACK;
-use super::{Drop, Local, Net};
+use super::{DropReason, LocalAddress, Net};
 use crate::core::Core;
 use crate::time::Pending;
 use crate::trace::{Hint, Kind};
 use tumult_base::{Bytes, ProcessId, Time};
 
 /// The longest payload of a datagram: a packet of 65,535 bytes without the IPv4 and UDP headers.
-pub const LONGEST: usize = 65_507;
+pub const DATAGRAM_LEN_MAX: usize = 65_507;
 
 /// The random draws for a "port unreachable" reply: a number below that of the message that it answers, and its slots.
 const REFUSALS: u64 = 1;
@@ -20,14 +20,13 @@ const REFUSAL_LATENCY: u64 = 1;
 /// `Sim::udp` sets it, and has an example.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct UdpConfig {
-    #[doc(hidden)]
-    pub longest: usize,
+    longest: usize,
 }
 
 impl Default for UdpConfig {
     /// Allows every datagram that can be sent.
     fn default() -> Self {
-        Self { longest: LONGEST }
+        Self { longest: DATAGRAM_LEN_MAX }
     }
 }
 
@@ -44,8 +43,8 @@ impl Net {
     #[inline(always)]
     pub fn send(&mut self, core: &mut Core, from: (ProcessId, u16), to: (ProcessId, u16), bytes: &[u8]) {
         let why = match to.0 {
-            there if !self.links.has(there) => Drop::Unreachable,
-            there if bytes.len() > self.udp.longest && from.0 != there => Drop::TooLong,
+            there if !self.links.has(there) => DropReason::Unreachable,
+            there if bytes.len() > self.udp.longest && from.0 != there => DropReason::TooLong,
             _ => {
                 return self.offer(
                     core,
@@ -59,13 +58,19 @@ impl Net {
 
     /// Drops a datagram that no link carries.
     #[cold]
-    fn reject(&mut self, core: &mut Core, pair: u64, why: Drop, bytes: &[u8]) {
+    fn reject(&mut self, core: &mut Core, pair: u64, why: DropReason, bytes: &[u8]) {
         self.sent += 1;
         core.trace.note(core.now, Kind::Drop, pair, (why as u64) << 56, bytes);
     }
 
     /// Sends a datagram between two loopback addresses of a process.
-    pub fn send_within(&mut self, core: &mut Core, process: ProcessId, [from, to]: [(Local, u16); 2], bytes: &[u8]) {
+    pub fn send_within(
+        &mut self,
+        core: &mut Core,
+        process: ProcessId,
+        [from, to]: [(LocalAddress, u16); 2],
+        bytes: &[u8],
+    ) {
         self.offer(core, |packets| {
             let (slot, p) = packets.put((process, from.1), (process, to.1), bytes);
             p.at = [from.0, to.0];
@@ -80,13 +85,13 @@ impl Net {
     pub(super) fn refuse(&mut self, core: &mut Core, slot: u32) {
         let p = self.packets.get_mut(slot);
         let (from, to, number) = (p.from, p.to, p.number);
-        if p.at[1] == Local::EXTERNAL
-            && let Some(bound) = self.stacks.scopes(to, p.to_port).find_map(|scope| scope.loopback(to))
+        if p.at[1] == LocalAddress::EXTERNAL
+            && let Some(bound) = self.udp_sockets.scopes(to, p.to_port).find_map(|scope| scope.loopback(to))
         {
             core.trace.hint(core.now, from, Hint::BoundToLoopback { server: to.0, bound, port: p.to_port });
         }
         p.refuse();
-        if self.stacks.notified(p).is_none() {
+        if self.udp_sockets.notified(p).is_none() {
             return self.packets.remove(slot);
         }
         let mut at = core.now + LOOPBACK;
@@ -100,7 +105,7 @@ impl Net {
             at = Time::from_nanos(core.now.as_nanos().saturating_add(takes));
         }
         // The cause of the reply is that no socket received the packet.
-        self.packets.get_mut(slot).cause = core.trace.step();
+        self.packets.get_mut(slot).cause = core.trace.current_cause();
         core.queue.push(at, Pending::Deliver(slot));
     }
 
@@ -110,6 +115,6 @@ impl Net {
         let p = self.packets.get(slot);
         let arrives = (Kind::Deliver, core.pair(p.from.0, p.to.0), p.number);
         core.trace.note_after(p.cause, core.now, arrives, &[]);
-        self.stacks.refused(slot, &mut self.packets, core);
+        self.udp_sockets.refused(slot, &mut self.packets, core);
     }
 }

@@ -11,8 +11,10 @@ use super::Latency;
 use super::latency::Sampler;
 use tumult_base::{Counter, Key, NameChange, NameFailure, NameId, ProcessId};
 
-/// The timeout of a resolver and its number of attempts: the defaults of `resolv.conf`.
-pub const PATIENCE: (Duration, u32) = (Duration::from_secs(5), 2);
+/// The timeout of one attempt of a resolver: the default of `resolv.conf`.
+pub const DNS_TIMEOUT: Duration = Duration::from_secs(5);
+/// The number of attempts of a resolver: the default of `resolv.conf`.
+pub const DNS_ATTEMPTS: u32 = 2;
 
 #[derive(Debug)]
 struct Entry {
@@ -28,7 +30,7 @@ struct Entry {
     stale: bool,
     instead: Option<Vec<ProcessId>>,
     /// Number of lookups that a fault changed, by kind of fault. A `Cell`, because lookups change nothing else.
-    felt: [Cell<u64>; 3],
+    hit_count: [Cell<u64>; 3],
 }
 
 /// All declared names of a run, in order of declaration.
@@ -58,9 +60,9 @@ impl Directory {
         let id = self.entries.len() as u32;
         self.by_name.insert(name.into(), id);
         let (takes, key) = (Latency::Constant(Duration::ZERO).compile(), self.key.child(name).counter());
-        let (answers, former, lookups, failure, stale, instead, felt) = Default::default();
+        let (answers, former, lookups, failure, stale, instead, hit_count) = Default::default();
         let name = name.into();
-        self.entries.push(Entry { name, answers, former, takes, key, lookups, failure, stale, instead, felt });
+        self.entries.push(Entry { name, answers, former, takes, key, lookups, failure, stale, instead, hit_count });
         NameId(id)
     }
 
@@ -115,7 +117,7 @@ impl Directory {
             (None, None) if entry.stale => (Ok(&entry.former[..]), NameChange::Stale(true)),
             (None, None) => return Ok(&entry.answers),
         };
-        entry.felt[fault.setting()].update(|felt| felt + u64::from(answer != Ok(&entry.answers)));
+        entry.hit_count[fault.setting()].update(|hit_count| hit_count + u64::from(answer != Ok(&entry.answers)));
         answer
     }
 
@@ -134,8 +136,8 @@ impl Directory {
     }
 
     /// Returns how many lookups faults of this kind have changed.
-    pub fn felt(&self, id: NameId, change: &NameChange) -> u64 {
-        self.entries[id.0 as usize].felt[change.setting()].get()
+    pub fn hit_count(&self, id: NameId, change: &NameChange) -> u64 {
+        self.entries[id.0 as usize].hit_count[change.setting()].get()
     }
 }
 
@@ -172,17 +174,17 @@ mod tests {
             NameChange::Stale(true),
             NameChange::Instead(Some(vec![B])),
         ];
-        let felt = |d: &Directory| [0, 1, 2].map(|n| d.felt(id, &changes[n]));
+        let hit_count = |d: &Directory| [0, 1, 2].map(|n| d.hit_count(id, &changes[n]));
         assert!(d.apply(id, &changes[1]) && !d.apply(id, &changes[1]));
-        assert_eq!((d.answer(id), felt(&d)), (Ok(&[A][..]), [0, 0, 0]), "the answer has not changed yet");
+        assert_eq!((d.answer(id), hit_count(&d)), (Ok(&[A][..]), [0, 0, 0]), "the answer has not changed yet");
         d.set(id, vec![B]);
-        assert_eq!((d.answer(id), felt(&d)), (Ok(&[A][..]), [0, 1, 0]));
+        assert_eq!((d.answer(id), hit_count(&d)), (Ok(&[A][..]), [0, 1, 0]));
         d.apply(id, &changes[2]);
-        assert_eq!((d.answer(id), felt(&d)), (Ok(&[B][..]), [0, 1, 0]), "the fault returns the regular answer");
+        assert_eq!((d.answer(id), hit_count(&d)), (Ok(&[B][..]), [0, 1, 0]), "the fault returns the regular answer");
         d.set(id, vec![A]);
-        assert_eq!((d.answer(id), felt(&d)), (Ok(&[B][..]), [0, 1, 1]));
+        assert_eq!((d.answer(id), hit_count(&d)), (Ok(&[B][..]), [0, 1, 1]));
         d.apply(id, &changes[0]);
-        assert_eq!((d.answer(id), felt(&d)), (Err(NameFailure::Temporary), [1, 1, 1]));
+        assert_eq!((d.answer(id), hit_count(&d)), (Err(NameFailure::Temporary), [1, 1, 1]));
         for change in [NameChange::Fail(None), NameChange::Stale(false), NameChange::Instead(None)] {
             assert!(d.apply(id, &change));
         }

@@ -82,10 +82,10 @@ pub struct Links {
 pub(super) struct Settings {
     pub(super) config: LinkConfig,
     pub(super) latency: Sampler,
-    /// The probabilities of the configuration by [`Chance`](super::overlay::Chance), as bounds on 53 uniform bits.
+    /// The probabilities of the configuration by [`RandomEvent`](super::overlay::RandomEvent), as bounds on 53 uniform bits.
     pub(super) chances: [u64; 5],
     /// Whether rare settings are in use, so that the terms of each packet differ.
-    pub(super) is_rough: bool,
+    pub(super) is_impaired: bool,
     /// The chance of a loss and the range of latencies, if the link does nothing else to packets.
     pub(super) plain: Option<[u64; 3]>,
     /// Whether these settings were set explicitly for individual links. Otherwise they are the defaults of all links or
@@ -95,7 +95,7 @@ pub(super) struct Settings {
 
 impl Settings {
     fn new(config: LinkConfig, own: bool) -> Self {
-        let is_rough = !config.jitter.is_zero()
+        let is_impaired = !config.jitter.is_zero()
             || config.burst_loss.is_some()
             || config.bandwidth.is_some()
             || config.corrupt.possible()
@@ -103,10 +103,10 @@ impl Settings {
         let chances = [config.loss, config.duplicate, config.reorder, config.corrupt, config.corrupt_header];
         let (chances, latency) = (chances.map(Probability::bound), config.latency.compile());
         let plain = match (chances, latency) {
-            ([loss, 0, 0, 0, 0], Sampler::Uniform { low, span }) if !is_rough => Some([loss, low, span]),
+            ([loss, 0, 0, 0, 0], Sampler::Uniform { low, span }) if !is_impaired => Some([loss, low, span]),
             _ => None,
         };
-        Self { config, latency, chances, is_rough, plain, own }
+        Self { config, latency, chances, is_impaired, plain, own }
     }
 
     fn change(&mut self, change: impl Fn(&mut LinkConfig)) {
@@ -142,8 +142,8 @@ struct Row {
     len: usize,
 }
 
-const NOBODY: u32 = u32::MAX;
-const EMPTY: Link = Link { to: NOBODY, key: Counter::ZERO, sent: 0, last_arrival: Time::ZERO, config: 0 };
+const NO_RECEIVER: u32 = u32::MAX;
+const EMPTY: Link = Link { to: NO_RECEIVER, key: Counter::ZERO, sent: 0, last_arrival: Time::ZERO, config: 0 };
 
 impl Default for Links {
     fn default() -> Self {
@@ -165,7 +165,7 @@ impl Row {
         // This loop ends, because at least an eighth of the table is empty.
         loop {
             let link = self.table.get(i)?;
-            if link.to == to || link.to == NOBODY {
+            if link.to == to || link.to == NO_RECEIVER {
                 return Some(i);
             }
             i = self.home(i + 1);
@@ -175,7 +175,7 @@ impl Row {
     fn make(&mut self, link: Link) -> usize {
         if (self.len + 1) * 8 > self.table.len() * 7 {
             let bigger = vec![EMPTY; (self.table.len() * 2).max(2)];
-            for link in std::mem::replace(&mut self.table, bigger).into_iter().filter(|l| l.to != NOBODY) {
+            for link in std::mem::replace(&mut self.table, bigger).into_iter().filter(|l| l.to != NO_RECEIVER) {
                 self.put(link);
             }
         }
@@ -285,7 +285,7 @@ impl Links {
     /// Updates the settings of existing links that have no explicit settings.
     fn settle(&mut self) {
         for (from, row) in (0..).map(ProcessId).zip(&mut self.rows) {
-            for link in row.table.iter_mut().filter(|l| l.to != NOBODY && !self.configs[l.config as usize].own) {
+            for link in row.table.iter_mut().filter(|l| l.to != NO_RECEIVER && !self.configs[l.config as usize].own) {
                 link.config = self.zones.settings(from, ProcessId(link.to));
             }
         }

@@ -6,8 +6,8 @@
 //! | `transit.rs` | the path of a packet: it is sent, and then delivered or dropped |
 //! | `passage.rs` | what a link does to a packet |
 //! | `link.rs`, `latency.rs` | the links and their settings |
-//! | `rough.rs`, `overlay.rs`, `chosen.rs` | rare settings of links, link faults, and selected random decisions |
-//! | `stack.rs`, `datagrams.rs` | datagram sockets |
+//! | `impairments.rs`, `overlay.rs`, `chosen.rs` | rare settings of links, link faults, and selected random decisions |
+//! | `udp_sockets.rs`, `datagrams.rs` | datagram sockets |
 //! | `streams.rs`, `tcp/` | streams |
 //! | `slab.rs` | the table for sockets, connections, listeners and pipes |
 
@@ -16,6 +16,7 @@ pub(crate) mod chosen;
 mod datagrams;
 mod directory;
 mod ephemeral;
+mod impairments;
 mod latency;
 mod link;
 pub mod memory;
@@ -23,37 +24,36 @@ mod overlay;
 mod packet;
 mod passage;
 mod pipe;
-mod rough;
 mod rule;
 mod slab;
-mod stack;
 mod streams;
 pub mod tcp;
 #[cfg(test)]
 mod tests;
 mod transit;
+mod udp_sockets;
 
-pub use addr::{Local, Scope, address_of, process_at};
-pub use datagrams::LONGEST;
+pub use addr::{LocalAddress, Scope, address_of, process_at};
+pub use datagrams::DATAGRAM_LEN_MAX;
 pub use datagrams::UdpConfig;
-pub use directory::{Directory, PATIENCE};
+pub use directory::{DNS_ATTEMPTS, DNS_TIMEOUT, Directory};
 pub use latency::Latency;
 pub use link::LinkConfig;
 pub(crate) use link::Links;
-pub use packet::Drop;
+pub use packet::DropReason;
 pub use packet::{Packet, Packets, copy};
-pub use pipe::{PIPE_BUF, PipeEnd, PipeId, PipeStanding, Pipes};
-pub use rule::{Fate, NamedRules};
+pub use pipe::{PIPE_BUF, PipeEnd, PipeId, PipeReadiness, Pipes};
+pub use rule::{NamedRules, RuleOutcome};
 pub use rule::{PacketAction, PacketView};
-pub use stack::{Peer, SocketId, Stacks};
 pub use streams::TcpFlags;
 pub use tcp::TcpConfig;
+pub use udp_sockets::{Peer, SocketId, UdpSockets};
 
 use crate::core::Core;
 use crate::task::{Waiter, Waiters};
 use crate::time::Pending;
 use crate::trace::Kind;
-use rough::Rough;
+use impairments::Impairments;
 use tcp::Tcp;
 use tumult_base::{Key, LinkChange, OverlayId, ProcessId, ProcessSet, Reach, RuleId};
 
@@ -61,21 +61,21 @@ use tumult_base::{Key, LinkChange, OverlayId, ProcessId, ProcessSet, Reach, Rule
 #[derive(Debug)]
 pub struct Net {
     pub links: Links,
-    pub stacks: Stacks,
+    pub udp_sockets: UdpSockets,
     pub packets: Packets,
     pub tcp: Tcp,
     pub pipes: Pipes,
     pub directory: Directory,
-    rough: Rough,
+    impairments: Impairments,
     /// Whether no rule, fault or selected decision affects any packet.
-    is_calm: bool,
+    is_empty: bool,
     key: Key,
     /// The number of sent packets.
     pub sent: u64,
-    /// Its limit is at most [`LONGEST`].
+    /// The configuration of UDP.
     pub udp: UdpConfig,
     /// Whether packets must wait for the verdict of rules: there is an unnamed rule, or a fault enables a named one.
-    pub ruled: bool,
+    pub has_rules: bool,
     unnamed_rules: usize,
     pub rules: NamedRules,
 }
@@ -84,17 +84,17 @@ impl Net {
     pub(crate) fn new(key: &Key) -> Self {
         Self {
             links: Links::default(),
-            stacks: Stacks::default(),
+            udp_sockets: UdpSockets::default(),
             packets: Packets::default(),
             tcp: Tcp::default(),
             pipes: Pipes::default(),
             directory: Directory::new(key),
-            rough: Rough::default(),
-            is_calm: true,
+            impairments: Impairments::default(),
+            is_empty: true,
             key: key.child("net"),
             sent: 0,
             udp: UdpConfig::default(),
-            ruled: false,
+            has_rules: false,
             unnamed_rules: 0,
             rules: NamedRules::default(),
         }
@@ -116,28 +116,28 @@ impl Net {
     // ---- faults
 
     pub(crate) fn overlay(&mut self, core: &mut Core, id: OverlayId, reach: Reach, change: LinkChange) {
-        let begins = core.trace.next();
+        let begins = core.trace.next_event();
         core.trace.note(core.now, Kind::Overlay, u64::from(id.0), 1, &[]);
-        self.rough.overlays.lay((id, begins), reach, change, core.now);
-        self.is_calm = false;
+        self.impairments.overlays.add((id, begins), reach, change, core.now);
+        self.is_empty = false;
     }
 
     /// Selects the random decisions about messages that take effect; `None` if all do.
-    pub(crate) fn choose(&mut self, chosen: Option<chosen::Chosen>) {
-        self.rough.chosen = chosen;
+    pub(crate) fn choose(&mut self, chosen: Option<chosen::DrawSelection>) {
+        self.impairments.chosen = chosen;
         self.settle();
     }
 
     fn settle(&mut self) {
-        self.is_calm = !self.ruled && self.rough.chosen.is_none() && self.rough.overlays.is_calm();
+        self.is_empty = !self.has_rules && self.impairments.chosen.is_none() && self.impairments.overlays.is_empty();
     }
 
     /// Ends an overlay. The packets that it held arrive now, in order. Returns `false` if there is no overlay with this
     /// id.
     pub(crate) fn lift(&mut self, core: &mut Core, id: OverlayId) -> bool {
-        let Some(held) = self.rough.overlays.lift(id) else { return false };
+        let Some(held) = self.impairments.overlays.lift(id) else { return false };
         self.settle();
-        let ends = core.trace.next();
+        let ends = core.trace.next_event();
         core.trace.note(core.now, Kind::Overlay, u64::from(id.0), 0, &[]);
         for packet in held {
             core.trace.release(self.packets.get(packet).cause, ends);
@@ -148,7 +148,7 @@ impl Net {
 
     /// Returns how many packets an active overlay has treated differently than their links would have.
     pub fn overlay_hits(&self, id: OverlayId) -> Option<u64> {
-        self.rough.overlays.hits(id)
+        self.impairments.overlays.hits(id)
     }
 
     /// Ends the effect of all overlays on packets between two processes of `healed`, for the rest of the run. Packets
@@ -156,7 +156,7 @@ impl Net {
     pub fn heal_between(&mut self, core: &mut Core, healed: ProcessSet) {
         let packets = &self.packets;
         let ends = |packet| (packets.get(packet).from, packets.get(packet).to);
-        for packet in self.rough.overlays.heal(healed, ends) {
+        for packet in self.impairments.overlays.heal(healed, ends) {
             core.queue.push(core.now, Pending::Deliver(packet));
         }
     }
@@ -164,7 +164,7 @@ impl Net {
     /// Sets the number of unnamed rules.
     pub fn set_unnamed_rules(&mut self, n: usize) {
         self.unnamed_rules = n;
-        self.ruled = n > 0 || self.rules.any_on();
+        self.has_rules = n > 0 || self.rules.any_on();
         self.settle();
     }
 
@@ -179,7 +179,7 @@ impl Net {
     /// Closes the sockets of a process that has ended. Its machine closes the TCP streams, or forgets them after a
     /// power loss.
     pub(crate) fn end_process(&mut self, core: &mut Core, process: ProcessId, power_loss: bool) {
-        let readers = self.stacks.close_all(process, &mut self.packets);
+        let readers = self.udp_sockets.close_all(process, &mut self.packets);
         core.discard(readers);
         self.pipes.end_process(core, process);
         self.streams(core, |tcp, core| tcp.end_process(core, process, power_loss));
@@ -187,7 +187,7 @@ impl Net {
 
     /// Closes a datagram socket. Returns its waiters, which must be dropped where user code may run.
     pub fn close(&mut self, socket: SocketId) -> Vec<Waiter> {
-        self.stacks.close(socket, &mut self.packets)
+        self.udp_sockets.close(socket, &mut self.packets)
     }
 }
 

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::Drop;
-use super::rough::{Chain, Sent};
+use super::DropReason;
+use super::impairments::{Chain, Sent};
 use crate::trace::Trace;
 use tumult_base::{Bandwidth, LinkChange, OverlayId, Probability, ProcessId, ProcessSet, Reach, Time, nanos};
 
@@ -26,7 +26,7 @@ struct Overlay {
 
 /// The random events that an overlay can make more likely.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Chance {
+pub(super) enum RandomEvent {
     Loss,
     Duplicate,
     Reorder,
@@ -36,14 +36,14 @@ pub(super) enum Chance {
 
 impl Overlay {
     /// Returns the event that it makes more likely, and the probability that it adds for the current packet.
-    const fn chance(&self) -> Option<(Chance, Probability)> {
+    const fn chance(&self) -> Option<(RandomEvent, Probability)> {
         match self.change {
-            LinkChange::Loss(p) => Some((Chance::Loss, p)),
-            LinkChange::BurstLoss(_) => Some((Chance::Loss, self.burst)),
-            LinkChange::Duplicate(p) => Some((Chance::Duplicate, p)),
-            LinkChange::Reorder(p) => Some((Chance::Reorder, p)),
-            LinkChange::Corrupt(p) => Some((Chance::Corrupt, p)),
-            LinkChange::CorruptHeader(p) => Some((Chance::CorruptHeader, p)),
+            LinkChange::Loss(p) => Some((RandomEvent::Loss, p)),
+            LinkChange::BurstLoss(_) => Some((RandomEvent::Loss, self.burst)),
+            LinkChange::Duplicate(p) => Some((RandomEvent::Duplicate, p)),
+            LinkChange::Reorder(p) => Some((RandomEvent::Reorder, p)),
+            LinkChange::Corrupt(p) => Some((RandomEvent::Corrupt, p)),
+            LinkChange::CorruptHeader(p) => Some((RandomEvent::CorruptHeader, p)),
             _ => None,
         }
     }
@@ -70,8 +70,8 @@ impl Overlay {
 
 /// The combined effect of all overlays on one packet.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub(super) struct Conditions {
-    /// The probabilities that they add, by [`Chance`].
+pub(super) struct OverlayEffects {
+    /// The probabilities that they add, by [`RandomEvent`].
     pub(super) chances: [Probability; 5],
     pub(super) delay: Duration,
     /// The lowest of the link's own bandwidth and all limits.
@@ -117,18 +117,18 @@ pub(super) struct Overlays {
 
 impl Overlays {
     #[inline]
-    pub(super) fn is_calm(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         self.all.is_empty()
     }
 
     /// Returns whether any overlay affects packets from `from` to `to`.
     #[cold]
-    pub(super) fn cover(&mut self, from: ProcessId, to: ProcessId) -> bool {
+    pub(super) fn affect_link(&mut self, from: ProcessId, to: ProcessId) -> bool {
         !self.reaches.on(from, to).is_empty()
     }
 
     /// Adds an overlay. `began` is the trace event with which it begins.
-    pub(super) fn lay(&mut self, (id, began): (OverlayId, u32), reach: Reach, change: LinkChange, since: Time) {
+    pub(super) fn add(&mut self, (id, began): (OverlayId, u32), reach: Reach, change: LinkChange, since: Time) {
         let (chains, burst) = (BTreeMap::new(), Probability::NEVER);
         self.all.insert(id, Overlay { change, since, chains, burst, held: vec![], hits: 0, began });
         self.reaches.all.push((id, reach));
@@ -158,9 +158,9 @@ impl Overlays {
 
     /// Records in the trace that the overlays that affected the current packet are causes of `event`.
     #[cold]
-    pub(super) fn tell(&mut self, trace: &mut Trace, event: u32) {
+    pub(super) fn record_causes(&mut self, trace: &mut Trace, event: u32) {
         for began in self.touched.drain(..) {
-            trace.link(event, began);
+            trace.add_cause_of(event, began);
         }
     }
 
@@ -173,7 +173,7 @@ impl Overlays {
     /// itself, as a bound on 53 bits, and `draw` made it happen. The event counts for the first overlay without which
     /// it would not have happened.
     #[cold]
-    pub(super) fn blame(&mut self, from: ProcessId, to: ProcessId, of: Chance, base: u64, draw: u64) {
+    pub(super) fn blame(&mut self, from: ProcessId, to: ProcessId, of: RandomEvent, base: u64, draw: u64) {
         let mut sum = base;
         for id in self.reaches.on(from, to) {
             if draw >> 11 < sum {
@@ -191,8 +191,12 @@ impl Overlays {
     /// Returns the combined effect of the overlays on a packet that is sent now, or the reason that they drop it.
     /// `bandwidth` is that of its link.
     #[cold]
-    pub(super) fn conditions(&mut self, sent: &Sent, bandwidth: Option<Bandwidth>) -> Result<Conditions, Drop> {
-        let (mut w, mut dropped) = (Conditions { bandwidth, ..Conditions::default() }, None);
+    pub(super) fn conditions(
+        &mut self,
+        sent: &Sent,
+        bandwidth: Option<Bandwidth>,
+    ) -> Result<OverlayEffects, DropReason> {
+        let (mut w, mut dropped) = (OverlayEffects { bandwidth, ..OverlayEffects::default() }, None);
         for id in self.reaches.on(sent.from, sent.to) {
             let Some(o) = self.all.get_mut(id) else { continue };
             let cuts = o.cuts(sent.at) || o.change == LinkChange::BlackHole && sent.uses_stream;
@@ -205,13 +209,13 @@ impl Overlays {
                 }
                 _ => slows = false,
             }
-            dropped = if cuts { Some(Drop::Cut) } else { dropped.or(loses.then_some(Drop::Lost)) };
+            dropped = if cuts { Some(DropReason::Cut) } else { dropped.or(loses.then_some(DropReason::Lost)) };
             if cuts || loses || slows {
                 o.hit(&mut self.touched);
             }
             if let LinkChange::BurstLoss(burst) = o.change {
                 o.burst = o.chains.entry((sent.from, sent.to)).or_default().loss(&burst, sent.key, sent.number);
-                if !sent.luck.odds {
+                if !sent.draws.odds {
                     continue;
                 }
             }
@@ -224,7 +228,7 @@ impl Overlays {
 
     /// Decides what happens to a packet that is due to arrive now.
     #[cold]
-    pub(super) fn arrives(&mut self, packet: u32, from: ProcessId, to: ProcessId, now: Time) -> Arrival {
+    pub(super) fn handle_arrival(&mut self, packet: u32, from: ProcessId, to: ProcessId, now: Time) -> Arrival {
         for id in self.reaches.on(from, to) {
             let Some(o) = self.all.get_mut(id) else { continue };
             if o.cuts(now) {
@@ -266,7 +270,7 @@ pub(super) fn either(bound: u64, p: Probability) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::net::chosen::Luck;
+    use crate::net::chosen::EnabledDraws;
     use tumult_base::Counter;
 
     #[test]
@@ -274,20 +278,20 @@ mod tests {
         let (a, b, c) = (ProcessId(0), ProcessId(1), ProcessId(2));
         let reach = |both_ways| Reach { from: [a].into_iter().collect(), to: [b].into_iter().collect(), both_ways };
         let mut all = Overlays::default();
-        all.lay((OverlayId(1), 0), reach(false), LinkChange::Cut, Time::ZERO);
-        all.lay((OverlayId(2), 0), reach(true), LinkChange::Delay(Duration::from_millis(5)), Time::ZERO);
-        all.lay((OverlayId(3), 0), reach(true), LinkChange::Delay(Duration::from_millis(2)), Time::ZERO);
+        all.add((OverlayId(1), 0), reach(false), LinkChange::Cut, Time::ZERO);
+        all.add((OverlayId(2), 0), reach(true), LinkChange::Delay(Duration::from_millis(5)), Time::ZERO);
+        all.add((OverlayId(3), 0), reach(true), LinkChange::Delay(Duration::from_millis(2)), Time::ZERO);
         let mut conditions = |from, to| {
-            let (at, key, luck) = (Time::ZERO, Counter::ZERO, Luck::DRAWN);
-            all.conditions(&Sent { from, to, at, key, number: 0, luck, uses_stream: false }, None)
+            let (at, key, draws) = (Time::ZERO, Counter::ZERO, EnabledDraws::DRAWN);
+            all.conditions(&Sent { from, to, at, key, number: 0, draws, uses_stream: false }, None)
         };
-        assert!(conditions(a, b) == Err(Drop::Cut) && conditions(a, c).is_ok());
+        assert!(conditions(a, b) == Err(DropReason::Cut) && conditions(a, c).is_ok());
         assert_eq!(conditions(b, a).unwrap().delay, Duration::from_millis(7));
-        assert_eq!(all.arrives(9, a, b, Time::ZERO), Arrival::Cut);
+        assert_eq!(all.handle_arrival(9, a, b, Time::ZERO), Arrival::Cut);
         assert_eq!(all.lift(OverlayId(1)), Some(vec![]));
         assert_eq!(all.lift(OverlayId(1)), None);
-        all.lay((OverlayId(4), 0), reach(false), LinkChange::Hold, Time::ZERO);
-        let mut arrives = |packet| all.arrives(packet, a, b, Time::ZERO);
+        all.add((OverlayId(4), 0), reach(false), LinkChange::Hold, Time::ZERO);
+        let mut arrives = |packet| all.handle_arrival(packet, a, b, Time::ZERO);
         assert_eq!((arrives(9), arrives(7)), (Arrival::Held, Arrival::Held));
         assert_eq!(all.hits(OverlayId(4)), Some(2));
         assert_eq!(all.lift(OverlayId(4)), Some(vec![9, 7]));
@@ -300,16 +304,16 @@ mod tests {
         let everyone: ProcessSet = [a, b, c].into_iter().collect();
         let reach = Reach { from: everyone.clone(), to: everyone, both_ways: false };
         let mut all = Overlays::default();
-        all.lay((OverlayId(1), 0), reach.clone(), LinkChange::Hold, Time::ZERO);
+        all.add((OverlayId(1), 0), reach.clone(), LinkChange::Hold, Time::ZERO);
         let ends = |packet: u32| if packet == 1 { (a, b) } else { (b, c) };
         for packet in [1, 2] {
-            assert_eq!(all.arrives(packet, ends(packet).0, ends(packet).1, Time::ZERO), Arrival::Held);
+            assert_eq!(all.handle_arrival(packet, ends(packet).0, ends(packet).1, Time::ZERO), Arrival::Held);
         }
         assert_eq!(all.heal([a, b].into_iter().collect(), ends), [1]);
-        all.lay((OverlayId(2), 0), reach, LinkChange::Cut, Time::ZERO);
-        assert_eq!(all.arrives(3, b, a, Time::ZERO), Arrival::Free);
+        all.add((OverlayId(2), 0), reach, LinkChange::Cut, Time::ZERO);
+        assert_eq!(all.handle_arrival(3, b, a, Time::ZERO), Arrival::Free);
         assert_eq!(all.lift(OverlayId(1)), Some(vec![2]));
-        assert_eq!(all.arrives(4, b, c, Time::ZERO), Arrival::Cut);
+        assert_eq!(all.handle_arrival(4, b, c, Time::ZERO), Arrival::Cut);
     }
 
     #[test]
@@ -318,12 +322,12 @@ mod tests {
         let reach = Reach { from: [a].into_iter().collect(), to: [b].into_iter().collect(), both_ways: false };
         let mut all = Overlays::default();
         let half = Probability::new(0.5).unwrap();
-        all.lay((OverlayId(1), 0), reach.clone(), LinkChange::Loss(half), Time::ZERO);
-        all.lay((OverlayId(2), 0), reach.clone(), LinkChange::Duplicate(Probability::ALWAYS), Time::ZERO);
-        all.lay((OverlayId(3), 0), reach, LinkChange::Loss(Probability::ALWAYS), Time::ZERO);
+        all.add((OverlayId(1), 0), reach.clone(), LinkChange::Loss(half), Time::ZERO);
+        all.add((OverlayId(2), 0), reach.clone(), LinkChange::Duplicate(Probability::ALWAYS), Time::ZERO);
+        all.add((OverlayId(3), 0), reach, LinkChange::Loss(Probability::ALWAYS), Time::ZERO);
         let quarter = Probability::new(0.25).unwrap();
         let mut lose =
-            |fraction: f64| all.blame(a, b, Chance::Loss, quarter.bound(), (fraction * libm::exp2(64.0)) as u64);
+            |fraction: f64| all.blame(a, b, RandomEvent::Loss, quarter.bound(), (fraction * libm::exp2(64.0)) as u64);
         lose(0.2); // lost by the link itself
         lose(0.3); // lost by the first overlay: 0.25 and 0.5 combine to 0.625
         lose(0.6);

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use super::Local;
+use super::LocalAddress;
 use super::tcp::Segment;
 use crate::trace::NO_EVENT;
 use tumult_base::ProcessId;
@@ -22,7 +22,7 @@ pub struct Packet {
     pub(crate) number: u64,
     pub bytes: Vec<u8>,
     /// The addresses of the sender and of the receiver.
-    pub at: [Local; 2],
+    pub at: [LocalAddress; 2],
     /// The memory that its socket is charged for it.
     pub(super) memory: u32,
     /// The next packet in the same list, if it is in one.
@@ -93,7 +93,7 @@ impl Default for PacketList {
 /// The reason that a packet was not delivered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
-pub enum Drop {
+pub enum DropReason {
     /// The link lost the packet, according to its loss probability.
     Lost = 1,
     /// A fault cut the link.
@@ -114,7 +114,7 @@ pub enum Drop {
     TooLong = 9,
 }
 
-impl Drop {
+impl DropReason {
     /// Returns the reason as reports show it.
     pub const fn reason(self) -> &'static str {
         match self {
@@ -132,7 +132,7 @@ impl Drop {
 
     #[doc(hidden)]
     pub fn from_word(word: u64) -> Option<Self> {
-        use self::Drop::{BufferFull, Checksum, Cut, Lost, NoListener, QueueFull, Rule, TooLong, Unreachable};
+        use self::DropReason::{BufferFull, Checksum, Cut, Lost, NoListener, QueueFull, Rule, TooLong, Unreachable};
         let all = [Lost, Cut, BufferFull, NoListener, Unreachable, Rule, QueueFull, Checksum, TooLong];
         all.into_iter().find(|why| *why as u64 == word)
     }
@@ -163,7 +163,7 @@ impl Packets {
         }
         self.free = std::mem::replace(&mut p.next, NONE);
         ((p.from, p.from_port), (p.to, p.to_port)) = (from, to);
-        (p.content, p.at) = (Content::Datagram, [Local::EXTERNAL; 2]);
+        (p.content, p.at) = (Content::Datagram, [LocalAddress::EXTERNAL; 2]);
         (slot, p)
     }
 
@@ -224,7 +224,7 @@ impl Packets {
 /// Adds a free slot.
 #[cold]
 fn grow(slots: &mut Vec<Packet>) -> &mut Packet {
-    let (from, to, content, at) = (ProcessId(0), ProcessId(0), Content::Datagram, [Local::EXTERNAL; 2]);
+    let (from, to, content, at) = (ProcessId(0), ProcessId(0), Content::Datagram, [LocalAddress::EXTERNAL; 2]);
     let (bytes, cause, next) = (vec![], NO_EVENT, slots.len() as u32 + 1);
     slots.push(Packet { from, to, from_port: 0, to_port: 0, number: 0, bytes, cause, content, at, memory: 0, next });
     &mut slots[next as usize - 1]

@@ -5,13 +5,13 @@
 
 use std::time::Duration;
 
-use super::chosen::Luck;
+use super::chosen::EnabledDraws;
+use super::impairments::Impairments;
 use super::latency::Sampler;
 use super::link::{Link, Settings};
-use super::overlay::Chance;
+use super::overlay::RandomEvent;
 use super::packet::Packet;
-use super::rough::Rough;
-use super::{Drop, Fate};
+use super::{DropReason, RuleOutcome};
 use crate::core::Core;
 use tumult_base::{Counter, Time, scale_draw};
 
@@ -34,22 +34,22 @@ pub(super) const LOOPBACK: Duration = Duration::from_micros(20);
 
 /// The conditions under which a link carries a packet.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Terms {
-    /// The probabilities of random events by [`Chance`], on the link alone and with all faults, as bounds on 53 uniform
+pub(super) struct LinkConditions {
+    /// The probabilities of random events by [`RandomEvent`], on the link alone and with all faults, as bounds on 53 uniform
     /// bits.
     pub(super) own: [u64; 5],
     pub(super) all: [u64; 5],
     /// The delay in addition to the latency.
     pub(super) delay_ns: u64,
-    pub(super) luck: Luck,
+    pub(super) draws: EnabledDraws,
     pub(super) latency: Sampler,
 }
 
-impl Terms {
+impl LinkConditions {
     /// Returns the terms of a link without faults, bandwidth limits and other rare settings.
     #[inline(always)]
     pub(super) const fn of(chances: [u64; 5], latency: Sampler) -> Self {
-        Self { own: chances, all: chances, delay_ns: 0, luck: Luck::DRAWN, latency }
+        Self { own: chances, all: chances, delay_ns: 0, draws: EnabledDraws::DRAWN, latency }
     }
 }
 
@@ -61,7 +61,7 @@ pub(super) struct Passage {
     pub(super) copies_at: Time,
 }
 
-impl Rough {
+impl Impairments {
     /// Decides whether and when a packet arrives. Its terms are `known` if neither a rare setting nor a fault applies
     /// to it; the compiler then removes the steps for these.
     #[inline(always)]
@@ -70,28 +70,28 @@ impl Rough {
         core: &mut Core,
         (link, settings): (&mut Link, &Settings),
         packet: &mut Packet,
-        (fate, known, is_loopback): (Fate, Option<Terms>, bool),
-    ) -> Result<Passage, Drop> {
+        (fate, known, is_loopback): (RuleOutcome, Option<LinkConditions>, bool),
+    ) -> Result<Passage, DropReason> {
         if fate.dropped {
-            return Err(Drop::Rule);
+            return Err(DropReason::Rule);
         }
         if is_loopback {
-            core.tasks.stir();
+            core.tasks.expect_wake();
             return Ok(Passage { at: core.now + LOOPBACK, copies: 0, copies_at: Time::MAX });
         }
         let (key, number) = (link.key, packet.number);
         let terms = if let Some(terms) = known { terms } else { self.terms(core.now, key, settings, packet)? };
-        if self.happens(packet, Chance::Loss, &terms, (key, number, slot::LOSS)) {
-            return Err(Drop::Lost);
+        if self.happens(packet, RandomEvent::Loss, &terms, (key, number, slot::LOSS)) {
+            return Err(DropReason::Lost);
         }
         if known.is_none() {
             self.damage(core, key, packet, &terms)?;
         }
         let sent = core.now.as_nanos().saturating_add(fate.delay_ns).saturating_add(terms.delay_ns);
-        let latency = |slot| terms.latency.sample(terms.luck.latency(key.draw(number, slot)));
+        let latency = |slot| terms.latency.sample(terms.draws.latency(key.draw(number, slot)));
         let takes = latency(slot::LATENCY);
         let mut at = Time::from_nanos(sent.saturating_add(takes));
-        if self.happens(packet, Chance::Reorder, &terms, (key, number, slot::REORDER)) {
+        if self.happens(packet, RandomEvent::Reorder, &terms, (key, number, slot::REORDER)) {
             at += Duration::from_nanos(scale_draw(
                 key.draw(number, slot::REORDER_BY),
                 takes.saturating_mul(REORDER_SPAN),
@@ -100,7 +100,7 @@ impl Rough {
             at = at.max(link.last_arrival);
             link.last_arrival = at;
         }
-        let twice = self.happens(packet, Chance::Duplicate, &terms, (key, number, slot::DUPLICATE));
+        let twice = self.happens(packet, RandomEvent::Duplicate, &terms, (key, number, slot::DUPLICATE));
         let copies = fate.copies + u32::from(twice);
         let copies_take = if copies > 0 { latency(slot::COPY_LATENCY) } else { 0 };
         Ok(Passage { at, copies, copies_at: Time::from_nanos(sent.saturating_add(copies_take)) })
@@ -112,8 +112,8 @@ impl Rough {
     pub(super) fn happens(
         &mut self,
         packet: &Packet,
-        of: Chance,
-        terms: &Terms,
+        of: RandomEvent,
+        terms: &LinkConditions,
         (key, number, slot): (Counter, u64, u64),
     ) -> bool {
         let (own, all) = (terms.own[of as usize], terms.all[of as usize]);

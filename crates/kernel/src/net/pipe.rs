@@ -35,7 +35,7 @@ pub enum PipeEnd {
 /// The state of a pipe, as `poll` needs it.
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct PipeStanding {
+pub struct PipeReadiness {
     /// The number of unread bytes, and the free space.
     pub unread: usize,
     pub room: usize,
@@ -121,7 +121,7 @@ impl Pipes {
         }
         let n = pipe.peek(buffer);
         pipe.bytes.drain(..n);
-        core.trace.also(pipe.written);
+        core.trace.add_cause(pipe.written);
         if let Some(writes) = &mut pipe.writes {
             writes.remove(n);
         }
@@ -154,7 +154,7 @@ impl Pipes {
             return wait(core, &mut pipe.writers, waiter());
         }
         pipe.bytes.extend(&data[..n]);
-        pipe.written = core.trace.step();
+        pipe.written = core.trace.current_cause();
         if n > 0 {
             core.wake_all(&mut pipe.readers);
         }
@@ -162,13 +162,13 @@ impl Pipes {
     }
 
     /// Returns the state of a pipe. If its process has ended, both ends are closed.
-    pub fn standing(&mut self, id: PipeId) -> PipeStanding {
-        let Ok(pipe) = self.get(id) else { return PipeStanding::default() };
+    pub fn readiness(&mut self, id: PipeId) -> PipeReadiness {
+        let Ok(pipe) = self.get(id) else { return PipeReadiness::default() };
         let unread = pipe.bytes.len();
         let left = CAPACITY.saturating_sub(unread);
         // A pipe is writable if a write of `PIPE_BUF` bytes would succeed without waiting.
         let (room, writable) = pipe.writes.as_ref().map_or((left, left >= PIPE_BUF), |w| (w.room(), w.is_writable()));
-        PipeStanding { unread, room, writable, reader: pipe.reader, writer: pipe.writer, failed: pipe.error.is_some() }
+        PipeReadiness { unread, room, writable, reader: pipe.reader, writer: pipe.writer, failed: pipe.error.is_some() }
     }
 
     /// Copies bytes without removing them from the pipe, and returns their number.
@@ -259,7 +259,7 @@ mod tests {
         assert_eq!(pipes.write(&mut core, socket, &vec![1; 212_992], waiter).unwrap(), Some(212_992));
         assert_eq!(pipes.write(&mut core, socket, &[2; 9], waiter).unwrap(), None);
         assert_eq!(pipes.read(&mut core, socket, &mut buffer, waiter).unwrap(), Some(2 * CAPACITY));
-        assert!(!pipes.standing(socket).writable, "a socket is writable again when a quarter of its buffer is in use");
+        assert!(!pipes.readiness(socket).writable, "a socket is writable again when a quarter of its buffer is in use");
         assert_eq!(pipes.write(&mut core, socket, &[2; 9], waiter).unwrap(), Some(9));
     }
 
@@ -269,7 +269,7 @@ mod tests {
         let id = pipes.open(P, true);
         assert_eq!(pipes.read(&mut core, id, &mut [0; 9], waiter).unwrap(), None);
         pipes.write(&mut core, id, b"rest", waiter).unwrap();
-        assert_eq!(core.out.wakes.len(), 1, "the write wakes the reader");
+        assert_eq!(core.deferred.wakes.len(), 1, "the write wakes the reader");
         pipes.close(&mut core, id, PipeEnd::Writer);
         assert_eq!(pipes.read(&mut core, id, &mut [0; 9], waiter).unwrap(), Some(4), "written bytes are still read");
         assert_eq!(pipes.read(&mut core, id, &mut [0; 9], waiter).unwrap(), Some(0));
@@ -289,6 +289,6 @@ mod tests {
         assert_eq!(pipes.read(&mut core, old, &mut [0; 9], waiter).unwrap_err().kind(), io::ErrorKind::NotConnected);
         pipes.close(&mut core, old, PipeEnd::Reader);
         assert_eq!(pipes.write(&mut core, new, b"z", waiter).unwrap(), Some(1), "the old id closed the new pipe");
-        assert_eq!(pipes.standing(others).unread, 1);
+        assert_eq!(pipes.readiness(others).unread, 1);
     }
 }

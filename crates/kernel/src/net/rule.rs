@@ -100,13 +100,13 @@ impl NamedRules {
 
 /// The decisions of the packet rules, which apply before the link treats the packet. By default, no rule has decided.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Fate {
+pub struct RuleOutcome {
     pub(crate) dropped: bool,
     pub(crate) delay_ns: u64,
     pub copies: u32,
 }
 
-impl Fate {
+impl RuleOutcome {
     /// Maximum number of copies of one packet. Each of them takes memory until it arrives.
     pub const COPIES_MAX: u32 = 1_000_000;
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::packet::Content;
 use super::passage::slot;
 use super::tcp::{ACK, FIN, PROBE, RST, SYN, Side, StreamId, Tcp};
-use super::{Drop, Net, Packet, PacketView};
+use super::{DropReason, Net, Packet, PacketView};
 use crate::core::Core;
 use crate::time::Pending;
 use crate::trace::Kind;
@@ -28,7 +28,7 @@ impl Net {
     /// Makes a call on one stream. Returns `None` if the program no longer holds the stream.
     #[inline(always)]
     pub fn stream<R>(&mut self, core: &mut Core, id: StreamId, call: impl FnOnce(&mut Side<'_>) -> R) -> Option<R> {
-        let result = self.tcp.held(core, id, call);
+        let result = self.tcp.visit_owned(core, id, call);
         self.flush(core);
         result
     }
@@ -56,7 +56,7 @@ impl Net {
 
     /// Handles a timer of a stream.
     pub(crate) fn stream_timer(&mut self, core: &mut Core, end: u32) {
-        core.follow(core.trace.timer_cause(end));
+        core.set_cause(core.trace.timer_cause(end));
         self.streams(core, |tcp, core| tcp.timer(core, end));
     }
 
@@ -71,7 +71,7 @@ impl Net {
         let p = self.packets.get_mut(slot);
         let Content::Segment(mut s) = p.content else { unreachable!("the caller has found a segment") };
         if s.len > 0 {
-            core.trace.arrived(s.to.end);
+            core.trace.record_stream_arrival(s.to.end);
         }
         let first = usize::from(s.split);
         if first > 0 {
@@ -80,7 +80,7 @@ impl Net {
         }
         let is_known = self.tcp.arrive(core, &s, &p.bytes);
         let (kind, why) =
-            if is_known || first > 0 { (Kind::Deliver, 0) } else { (Kind::Drop, Drop::NoListener as u64) };
+            if is_known || first > 0 { (Kind::Deliver, 0) } else { (Kind::Drop, DropReason::NoListener as u64) };
         core.trace.note_after(p.cause, core.now, (kind, core.pair(p.from.0, p.to.0), why << 56 | p.number), &[]);
         if first > 0 {
             // The second piece keeps its part of a payload that a rule has replaced.

@@ -3,8 +3,8 @@
 use super::latency::Sampler;
 use super::overlay::Arrival;
 use super::packet::Content;
-use super::passage::Terms;
-use super::{Drop, Fate, Net, Packet, Packets};
+use super::passage::LinkConditions;
+use super::{DropReason, Net, Packet, Packets, RuleOutcome};
 use crate::core::Core;
 use crate::task::Waiters;
 use crate::time::Pending;
@@ -15,23 +15,23 @@ impl Net {
     /// Sends the packet that `put` stores immediately, or queues it for the rules.
     #[inline(always)]
     pub(super) fn offer(&mut self, core: &mut Core, put: impl FnOnce(&mut Packets) -> (u32, &mut Packet)) {
-        self.put_on_link::<true>(core, put, Fate::default());
+        self.put_on_link::<true>(core, put, RuleOutcome::default());
     }
 
     /// Sends a packet that the calm path does not apply to.
     #[inline(never)]
     fn detour(&mut self, core: &mut Core, slot: u32) {
-        if self.ruled {
-            core.out.judge.push(slot);
-            core.out.agenda.defer();
+        if self.has_rules {
+            core.deferred.packets_for_rules.push(slot);
+            core.deferred.agenda.defer();
         } else {
-            self.launch(core, slot, Fate::default());
+            self.launch(core, slot, RuleOutcome::default());
         }
     }
 
     /// Sends a packet that rules, faults or rare settings of its link may affect. `fate` is the decision of the rules.
     #[inline(never)]
-    pub fn launch(&mut self, core: &mut Core, slot: u32, fate: Fate) {
+    pub fn launch(&mut self, core: &mut Core, slot: u32, fate: RuleOutcome) {
         self.put_on_link::<false>(core, |packets| (slot, packets.get_mut(slot)), fate);
     }
 
@@ -42,34 +42,34 @@ impl Net {
         &mut self,
         core: &mut Core,
         packet: impl FnOnce(&mut Packets) -> (u32, &mut Packet),
-        fate: Fate,
+        fate: RuleOutcome,
     ) {
         let (slot, p) = packet(&mut self.packets);
         let (from, to, is_segment) = (p.from, p.to, matches!(p.content, Content::Segment(_)));
         let (link, settings) = self.links.between(from, to);
         let known = match settings.plain {
-            Some([loss, low, span]) if CALM && self.is_calm => {
+            Some([loss, low, span]) if CALM && self.is_empty => {
                 Some(([loss, 0, 0, 0, 0], Sampler::Uniform { low, span }))
             }
             _ if CALM => return self.detour(core, slot),
-            _ if settings.is_rough || (from != to && self.rough.affects(p)) => None,
+            _ if settings.is_impaired || (from != to && self.impairments.affects(p)) => None,
             _ => Some((settings.chances, settings.latency)),
         };
-        let known = known.map(|(chances, latency)| Terms::of(chances, latency));
+        let known = known.map(|(chances, latency)| LinkConditions::of(chances, latency));
         let number = link.sent;
         (p.number, link.sent) = (number, number + 1);
         self.sent += 1;
         let payload = if is_segment {
-            let is_drawn = CALM || self.rough.luck(core.now, p).latency;
+            let is_drawn = CALM || self.impairments.draws(core.now, p).latency;
             self.tcp.sent(core, p, link.key, is_drawn);
             self.tcp.payload(p)
         } else {
             &p.bytes
         };
-        let mut event = core.trace.next();
+        let mut event = core.trace.next_event();
         core.trace.note(core.now, Kind::Send, core.pair(from.0, to.0), number, payload);
         p.cause = event;
-        match self.rough.pass(core, (link, settings), p, (fate, known, from == to)) {
+        match self.impairments.pass(core, (link, settings), p, (fate, known, from == to)) {
             Ok(passage) => {
                 core.queue.push(passage.at, Pending::Deliver(slot));
                 if passage.copies > 0 {
@@ -79,7 +79,7 @@ impl Net {
             Err(why) => event = self.drop_packet(core, slot, why),
         }
         if !CALM {
-            self.rough.overlays.tell(&mut core.trace, event);
+            self.impairments.overlays.record_causes(&mut core.trace, event);
         }
     }
 
@@ -87,54 +87,62 @@ impl Net {
     #[inline(always)]
     pub(crate) fn deliver(&mut self, core: &mut Core, slot: u32, up: impl FnOnce(ProcessId) -> bool) {
         let p = self.packets.get_mut(slot);
-        let arrival = if self.rough.overlays.is_calm() || p.from == p.to {
+        let arrival = if self.impairments.overlays.is_empty() || p.from == p.to {
             Arrival::Free
         } else {
-            self.rough.overlays.arrives(slot, p.from, p.to, core.now)
+            self.impairments.overlays.handle_arrival(slot, p.from, p.to, core.now)
         };
-        let mut refused = Drop::NoListener;
+        let mut refused = DropReason::NoListener;
         if let (Arrival::Free, Content::Datagram) = (arrival, &p.content) {
-            match self.stacks.admit(p) {
+            match self.udp_sockets.admit(p) {
                 Ok(socket) => {
-                    core.lead(&mut p.cause, (Kind::Deliver, core.pair(p.from.0, p.to.0), p.number), &p.bytes);
+                    core.record_caused_by(
+                        &mut p.cause,
+                        (Kind::Deliver, core.pair(p.from.0, p.to.0), p.number),
+                        &p.bytes,
+                    );
                     return socket.receive(slot, &mut self.packets, core);
                 }
                 Err(why) => refused = why,
             }
         }
-        core.follow_next();
+        core.set_cause_to_next_event();
         let why = match (arrival, &p.content) {
-            (Arrival::Held, _) => return self.rough.overlays.tell(&mut core.trace, p.cause),
-            (Arrival::Cut, _) => Drop::Cut,
-            (Arrival::Free, _) if !up(p.to) => Drop::Unreachable,
+            (Arrival::Held, _) => return self.impairments.overlays.record_causes(&mut core.trace, p.cause),
+            (Arrival::Cut, _) => DropReason::Cut,
+            (Arrival::Free, _) if !up(p.to) => DropReason::Unreachable,
             (Arrival::Free, Content::Datagram) => refused,
             (Arrival::Free, Content::Segment(_)) => return self.deliver_segment(core, slot),
             (Arrival::Free, Content::Refusal) => return self.deliver_refusal(core, slot),
         };
         let event = self.drop_packet(core, slot, why);
-        self.rough.overlays.tell(&mut core.trace, event);
+        self.impairments.overlays.record_causes(&mut core.trace, event);
     }
 
     /// Starts to load the payload of a packet, the way to its socket, and the link of a reply into the cache.
     pub(crate) fn load_path(&self, p: &Packet) {
         prefetch(&*p.bytes);
         self.links.load(p.to, p.from);
-        if let Content::Segment(s) = &p.content { self.tcp.load(s.to.end) } else { self.stacks.load(p.to) }
+        if let Content::Segment(s) = &p.content { self.tcp.load(s.to.end) } else { self.udp_sockets.load(p.to) }
     }
 
     /// Returns the waiters that the arrival of a packet probably wakes, and starts to load their socket.
     pub(crate) fn readers(&self, p: &Packet) -> Option<&Waiters> {
-        if let Content::Segment(s) = &p.content { Some(self.tcp.readers(s.to.end)) } else { self.stacks.readers(p) }
+        if let Content::Segment(s) = &p.content {
+            Some(self.tcp.readers(s.to.end))
+        } else {
+            self.udp_sockets.readers(p)
+        }
     }
 
     /// Drops a packet, and returns the trace event of that.
     #[cold]
-    fn drop_packet(&mut self, core: &mut Core, slot: u32, why: Drop) -> u32 {
-        let (p, event) = (self.packets.get(slot), core.trace.next());
+    fn drop_packet(&mut self, core: &mut Core, slot: u32, why: DropReason) -> u32 {
+        let (p, event) = (self.packets.get(slot), core.trace.next_event());
         let dropped = (Kind::Drop, core.pair(p.from.0, p.to.0), (why as u64) << 56 | p.number);
         core.trace.note_after(p.cause, core.now, dropped, &[]);
         match why {
-            Drop::NoListener => self.refuse(core, slot),
+            DropReason::NoListener => self.refuse(core, slot),
             _ => self.packets.remove(slot),
         }
         event

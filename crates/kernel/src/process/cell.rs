@@ -41,7 +41,7 @@ pub enum State {
 
 /// The time span of one incarnation of a process, and how it ended. `end` is `None` while the process is alive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct LifeSpan {
+pub struct IncarnationSpan {
     pub process: ProcessId,
     pub incarnation: Incarnation,
     pub from: Time,
@@ -55,7 +55,7 @@ pub struct Process {
     pub name: Box<str>,
     pub site: Site,
     /// Whether this is a client process: the run ends when all client processes have finished.
-    pub primary: bool,
+    pub is_client: bool,
     /// Whether a panic ends only this process, and not the run.
     pub survives_panic: bool,
     pub state: State,
@@ -156,7 +156,7 @@ pub struct Processes {
     by_name: BTreeMap<Box<str>, ProcessId>,
     /// Completed incarnations, in the order in which they ended. Only faults restart processes, so the fault plan
     /// bounds their number.
-    past: Vec<LifeSpan>,
+    past: Vec<IncarnationSpan>,
 }
 
 impl Processes {
@@ -164,7 +164,7 @@ impl Processes {
     pub(crate) fn declare(
         &mut self,
         name: &str,
-        primary: bool,
+        is_client: bool,
         site: Site,
         key: &Key,
         clock: Clock,
@@ -177,7 +177,7 @@ impl Processes {
         self.cells.push(Process {
             name: name.into(),
             site,
-            primary,
+            is_client,
             survives_panic: false,
             state: State::Declared,
             incarnation: Incarnation(0),
@@ -211,16 +211,17 @@ impl Processes {
     /// Stores the time span of an incarnation that has ended.
     pub(crate) fn record_incarnation(&mut self, id: ProcessId, until: Time, exit: Exit) {
         let p = self.get(id);
-        let span = LifeSpan { process: id, incarnation: p.incarnation, from: p.since, end: Some((until, exit)) };
+        let span = IncarnationSpan { process: id, incarnation: p.incarnation, from: p.since, end: Some((until, exit)) };
         self.past.push(span);
     }
 
     /// Returns all incarnations, including the current ones, sorted by process and incarnation.
-    pub fn lives(&self) -> Vec<LifeSpan> {
+    pub fn incarnations(&self) -> Vec<IncarnationSpan> {
         let alive = self.iter().filter(|(_, p)| p.is_alive());
-        let now = alive.map(|(id, p)| LifeSpan { process: id, incarnation: p.incarnation, from: p.since, end: None });
-        let mut all: Vec<LifeSpan> = self.past.iter().copied().chain(now).collect();
-        all.sort_by_key(|life| (life.process, life.incarnation));
+        let now =
+            alive.map(|(id, p)| IncarnationSpan { process: id, incarnation: p.incarnation, from: p.since, end: None });
+        let mut all: Vec<IncarnationSpan> = self.past.iter().copied().chain(now).collect();
+        all.sort_by_key(|span| (span.process, span.incarnation));
         all
     }
 

@@ -4,5 +4,5 @@ mod cell;
 mod descriptors;
 
 pub use cell::Exit;
-pub use cell::{LifeSpan, Process, Processes, State};
+pub use cell::{IncarnationSpan, Process, Processes, State};
 pub(crate) use descriptors::Descriptors;

@@ -57,7 +57,7 @@ pub struct Cpu {
     /// The service that completed and cancelled jobs have used, by process.
     used: BTreeMap<ProcessId, u128>,
     /// Number of times that a theft affected a job.
-    felt: u64,
+    hit_count: u64,
 }
 
 impl Cpu {
@@ -72,7 +72,7 @@ impl Cpu {
             due: BTreeSet::new(),
             next: 0,
             used: BTreeMap::new(),
-            felt: 0,
+            hit_count: 0,
         }
     }
 
@@ -137,12 +137,12 @@ impl Cpu {
         let due = self.service + asked;
         self.jobs.insert(id, Job { process, asked, due, frozen: false, waiter: Some(waiter) });
         self.due.insert((due, id));
-        self.felt += u64::from(self.stolen_ppm() > 0);
+        self.hit_count += u64::from(self.stolen_ppm() > 0);
         id
     }
 
     /// Replaces the waiter of a job and returns the former one. Returns `Err` with `waiter` if the job is done.
-    pub(crate) fn rewait(&mut self, id: JobId, waiter: Waiter) -> Result<Option<Waiter>, Waiter> {
+    pub(crate) fn replace_waiter(&mut self, id: JobId, waiter: Waiter) -> Result<Option<Waiter>, Waiter> {
         match self.jobs.get_mut(&id) {
             Some(job) => Ok(job.waiter.replace(waiter)),
             None => Err(waiter),
@@ -206,7 +206,7 @@ impl Cpu {
             self.thefts.remove(&by);
         } else {
             self.thefts.insert(by, ppm.min(MILLION as u32));
-            self.felt += self.due.len() as u64;
+            self.hit_count += self.due.len() as u64;
         }
     }
 
@@ -215,8 +215,8 @@ impl Cpu {
         self.thefts.get(&process).copied().unwrap_or(0)
     }
 
-    pub fn felt(&self) -> u64 {
-        self.felt
+    pub fn hit_count(&self) -> u64 {
+        self.hit_count
     }
 
     /// Returns the CPU time that a process has used so far.

@@ -20,7 +20,7 @@ const NONE: u32 = u32::MAX;
 /// A change of a job or of memory, as the trace records it. For memory, `Begin` is a reservation and `Done` a release.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
-pub enum Act {
+pub enum ResourceEvent {
     Begin = 0,
     Done = 1,
     GivenUp = 2,
@@ -134,20 +134,20 @@ impl Machines {
     pub fn begin(&mut self, core: &mut Core, p: ProcessId, work: Duration, waiter: Waiter) -> JobKey {
         let machine = self.machine(p);
         let id = self.all[machine as usize].cpu.begin(core.now, p, work, waiter);
-        note(core, p, Act::Begin, tumult_base::nanos(work));
+        note(core, p, ResourceEvent::Begin, tumult_base::nanos(work));
         self.rearm(core, machine);
         JobKey { machine, id }
     }
 
     /// Replaces the waiter of a job. Returns `Err` if the job is done.
-    pub fn rewait(&mut self, job: JobKey, waiter: Waiter) -> Result<Option<Waiter>, Waiter> {
-        self.all[job.machine as usize].cpu.rewait(job.id, waiter)
+    pub fn replace_waiter(&mut self, job: JobKey, waiter: Waiter) -> Result<Option<Waiter>, Waiter> {
+        self.all[job.machine as usize].cpu.replace_waiter(job.id, waiter)
     }
 
     /// Cancels a job and returns its waiter.
     pub fn cancel(&mut self, core: &mut Core, job: JobKey) -> Option<Waiter> {
         let (p, waiter) = self.all[job.machine as usize].cpu.cancel(core.now, job.id)?;
-        note(core, p, Act::GivenUp, 0);
+        note(core, p, ResourceEvent::GivenUp, 0);
         self.rearm(core, job.machine);
         waiter
     }
@@ -159,7 +159,7 @@ impl Machines {
         let machine = &mut self.all[index as usize];
         machine.timer = None;
         for (p, waiter) in machine.cpu.finish(core.now) {
-            note(core, p, Act::Done, 0);
+            note(core, p, ResourceEvent::Done, 0);
             if let Some(waiter) = waiter {
                 core.wake(waiter);
             }
@@ -192,7 +192,7 @@ impl Machines {
         let cpu = &mut self.all[index as usize].cpu;
         let before = cpu.stolen_by(p);
         cpu.steal(core.now, p, ppm);
-        note(core, p, Act::Changed, u64::from(ppm));
+        note(core, p, ResourceEvent::Changed, u64::from(ppm));
         self.rearm(core, index);
         before != ppm
     }
@@ -217,7 +217,7 @@ impl Machines {
     }
 }
 
-fn note(core: &mut Core, p: ProcessId, act: Act, amount: u64) {
+fn note(core: &mut Core, p: ProcessId, act: ResourceEvent, amount: u64) {
     let word = core.pair(p.0, act as u32);
     core.trace.note(core.now, Kind::Cpu, word, amount, &[]);
 }

@@ -38,12 +38,12 @@ pub struct Memory {
     pressure: BTreeMap<ProcessId, u32>,
     accounts: BTreeMap<ProcessId, Account>,
     /// Number of times that the pressure of a fault affected a process.
-    felt: u64,
+    hit_count: u64,
 }
 
 impl Memory {
     pub(crate) fn new(total: Bytes) -> Self {
-        Self { total: total.0, pressure: BTreeMap::new(), accounts: BTreeMap::new(), felt: 0 }
+        Self { total: total.0, pressure: BTreeMap::new(), accounts: BTreeMap::new(), hit_count: 0 }
     }
 
     /// Sets the total memory of the machine.
@@ -91,7 +91,7 @@ impl Memory {
 
     /// Returns the memory that this process could reserve now. Under pressure, this counts as an effect of the fault.
     pub fn available_to(&mut self, p: ProcessId) -> Bytes {
-        self.felt += u64::from(!self.pressure.is_empty());
+        self.hit_count += u64::from(!self.pressure.is_empty());
         let Account { used, limit, .. } = self.account(p);
         let own = limit.unwrap_or(u64::MAX).saturating_sub(used);
         Bytes(own.min(self.total.saturating_sub(self.taken()).saturating_sub(self.used())))
@@ -99,7 +99,7 @@ impl Memory {
 
     /// Returns the used fraction of the memory, from 0 to 1, including what faults take.
     pub fn utilization(&mut self) -> f64 {
-        self.felt += u64::from(!self.pressure.is_empty());
+        self.hit_count += u64::from(!self.pressure.is_empty());
         let full = self.taken().saturating_add(self.used());
         if self.total == 0 { 1.0 } else { (full as f64 / self.total as f64).min(1.0) }
     }
@@ -115,7 +115,7 @@ impl Memory {
         if fits(self.taken()) {
             return Room::Enough;
         }
-        self.felt += u64::from(fits(0));
+        self.hit_count += u64::from(fits(0));
         Room::OverMachine
     }
 
@@ -153,8 +153,8 @@ impl Memory {
         self.pressure.get(&p).copied().unwrap_or(0)
     }
 
-    pub fn felt(&self) -> u64 {
-        self.felt
+    pub fn hit_count(&self) -> u64 {
+        self.hit_count
     }
 
     /// Returns the process to kill if the held memory and the requested `more` exceed what the machine has. This is the
@@ -168,8 +168,8 @@ impl Memory {
         let holds = |p: ProcessId, a: &Account| a.used.saturating_add(more.filter(|m| m.0 == p).map_or(0, |m| m.1));
         let most = self.accounts.iter().map(|(p, a)| (holds(*p, a), *p)).filter(|h| h.0 > 0);
         let victim = most.max_by_key(|(bytes, p)| (*bytes, std::cmp::Reverse(*p))).map(|h| h.1);
-        let felt = victim.is_some() && !excess(0);
-        self.felt += u64::from(felt);
+        let hit_count = victim.is_some() && !excess(0);
+        self.hit_count += u64::from(hit_count);
         victim.or(more.map(|m| m.0))
     }
 }
@@ -199,7 +199,7 @@ mod tests {
         m.release(B, 500);
         m.end(A);
         assert_eq!((m.used_by(A), m.used_by(B)), (Bytes(0), Bytes(0)));
-        assert_eq!(m.felt(), 0, "there is no pressure");
+        assert_eq!(m.hit_count(), 0, "there is no pressure");
     }
 
     #[test]
@@ -220,9 +220,9 @@ mod tests {
     fn memory_pressure_counts_only_where_it_changes_the_result() {
         let mut m = memory();
         m.press(A, 100_000);
-        assert_eq!((m.room(A, 100), m.felt()), (Room::Enough, 0));
-        assert_eq!((m.room(A, 101), m.felt()), (Room::OverMachine, 1));
-        assert_eq!((m.room(A, 900), m.felt()), (Room::OverMachine, 1), "it would not fit without pressure either");
+        assert_eq!((m.room(A, 100), m.hit_count()), (Room::Enough, 0));
+        assert_eq!((m.room(A, 101), m.hit_count()), (Room::OverMachine, 1));
+        assert_eq!((m.room(A, 900), m.hit_count()), (Room::OverMachine, 1), "it would not fit without pressure either");
         assert!((m.utilization() - 0.9).abs() < 1e-9);
         m.press(B, 900_000);
         assert_eq!(m.victim(None), Some(B), "the held memory no longer fits");

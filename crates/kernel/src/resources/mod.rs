@@ -8,5 +8,5 @@ mod machines;
 mod memory;
 
 pub(crate) use cpu::{Cpu, JobId};
-pub use machines::{Act, JobKey, Machines};
+pub use machines::{JobKey, Machines, ResourceEvent};
 pub(crate) use memory::{Memory, Room};

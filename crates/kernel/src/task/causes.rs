@@ -3,9 +3,9 @@
 use crate::trace::NO_EVENT;
 
 /// Maximum number of further wakes that are kept for one task until it runs: a paused task can be woken without limit.
-const KEPT: usize = 16;
+const KEPT_MAX: usize = 16;
 /// Number of entries for which memory is reserved.
-const ROOM: usize = 1 << 14;
+const RESERVED: usize = 1 << 14;
 
 /// The cause of current wakes, and the recorded wakes of tasks that were ready already.
 #[derive(Debug)]
@@ -30,7 +30,7 @@ impl Wakes {
 
     /// Records a wake of a task that is ready already.
     #[inline]
-    pub(super) fn again(&mut self, slot: u32) {
+    pub(super) fn record_further_wake(&mut self, slot: u32) {
         if self.kept {
             self.add(slot);
         }
@@ -39,7 +39,7 @@ impl Wakes {
     #[cold]
     fn add(&mut self, slot: u32) {
         let before = self.further.iter().filter(|(other, _)| *other == slot).count();
-        if !self.further.contains(&(slot, self.by)) && before < KEPT {
+        if !self.further.contains(&(slot, self.by)) && before < KEPT_MAX {
             self.further.push((slot, self.by));
         }
     }
@@ -52,6 +52,6 @@ impl Wakes {
 
     /// Reserves memory, so that recording does not allocate during a run.
     pub(super) fn reserve(&mut self) {
-        self.further.reserve_exact(ROOM);
+        self.further.reserve_exact(RESERVED);
     }
 }

@@ -10,7 +10,7 @@ use tumult_base::{Counter, Key, ProcessId, Site, prefetch};
 /// The reason that a task ended, as the trace records it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
-pub enum Why {
+pub enum EndReason {
     Finished = 0,
     Aborted = 1,
     Panicked = 2,
@@ -101,7 +101,7 @@ pub struct Tasks {
 
 /// The effect of a running task on other tasks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Stirred {
+pub enum WakeEffect {
     Nothing,
     /// The task has made another task ready.
     Now,
@@ -211,7 +211,7 @@ impl Tasks {
 
     /// Returns whether so many tasks have existed at once that their state does not fit into the cache.
     #[inline(always)]
-    pub(crate) const fn are_many(&self) -> bool {
+    pub(crate) const fn exceed_cache(&self) -> bool {
         self.cells.len() >= 4096
     }
 
@@ -227,16 +227,16 @@ impl Tasks {
 
     /// Notes that the running task soon makes another one ready.
     #[inline]
-    pub(crate) fn stir(&mut self) {
+    pub(crate) fn expect_wake(&mut self) {
         self.stirred[1] = true;
     }
 
     /// Returns the effect of the running task on others since the last call.
-    pub fn take_stirred(&mut self) -> Stirred {
+    pub fn take_wake_effect(&mut self) -> WakeEffect {
         match std::mem::take(&mut self.stirred) {
-            [_, true] => Stirred::Soon,
-            [true, _] => Stirred::Now,
-            _ => Stirred::Nothing,
+            [_, true] => WakeEffect::Soon,
+            [true, _] => WakeEffect::Now,
+            _ => WakeEffect::Nothing,
         }
     }
 
@@ -247,7 +247,7 @@ impl Tasks {
         if self.queue(id, FROZEN) {
             return;
         }
-        let Some(set) = self.interests.fire(id) else { return self.causes.again(id.index()) };
+        let Some(set) = self.interests.fire(id) else { return self.causes.record_further_wake(id.index()) };
         // This iterates by index because `wake` borrows all of `self`. It ends even if sets wait for each other,
         // because an interest fires only once.
         for n in 0.. {
@@ -259,7 +259,7 @@ impl Tasks {
 
     /// Makes `event` the cause of all wakes from now on.
     #[inline]
-    pub(crate) fn follow(&mut self, event: u32) {
+    pub(crate) fn set_cause(&mut self, event: u32) {
         self.causes.by = event;
     }
 
@@ -375,7 +375,7 @@ impl Tasks {
             if !frozen && cell.is_queued() {
                 self.ready.push(cell.id());
                 // The resumption of its process is a cause of its next poll.
-                self.causes.again(at);
+                self.causes.record_further_wake(at);
             }
             at = cell.next;
         }

@@ -11,7 +11,7 @@ mod sort;
 mod tests;
 mod waiters;
 
-pub use cells::{NO_TASKS, Row, Stirred, Tasks, Why};
+pub use cells::{EndReason, NO_TASKS, Row, Tasks, WakeEffect};
 pub use id::{TaskId, Waiter};
 pub use interests::{Interests, SetId};
 pub use schedule::Schedule;

@@ -6,9 +6,9 @@ use std::cmp::Reverse;
 pub(super) type Ranked = Reverse<u128>;
 
 /// Fewer tasks are sorted faster by comparisons alone.
-const FEWEST: usize = 24;
+const TASKS_MIN: usize = 24;
 /// Maximum number of tasks in a bucket. Random priorities hardly ever exceed it.
-const FULLEST: u32 = 16;
+const BUCKET_LEN_MAX: u32 = 16;
 
 /// A bucket sort, with the memory that it reuses.
 #[derive(Debug, Default)]
@@ -21,7 +21,7 @@ pub(super) struct Sorter {
 impl Sorter {
     #[inline(always)]
     pub(super) fn sort(&mut self, tasks: &mut Vec<Ranked>) {
-        if tasks.len() < FEWEST || !self.distribute(tasks) {
+        if tasks.len() < TASKS_MIN || !self.distribute(tasks) {
             tasks.sort_unstable();
         }
     }
@@ -36,7 +36,7 @@ impl Sorter {
         for task in &*tasks {
             self.places[bucket(task)] += 1;
         }
-        if self.places.iter().fold(0, |most, count| most.max(*count)) > FULLEST {
+        if self.places.iter().fold(0, |most, count| most.max(*count)) > BUCKET_LEN_MAX {
             return false;
         }
         let mut next = 0;

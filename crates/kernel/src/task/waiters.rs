@@ -5,13 +5,13 @@ use super::{TaskId, Waiter};
 /// Waiters in the order of their registration.
 #[derive(Debug, Default)]
 pub struct Waiters {
-    who: Who,
+    waiting: Waiting,
     listed: Vec<Waiter>,
 }
 
 /// Mostly a single task waits, which needs no list.
 #[derive(Clone, Copy, Debug, Default)]
-enum Who {
+enum Waiting {
     #[default]
     Nobody,
     Only(TaskId),
@@ -28,16 +28,16 @@ impl Waiters {
     /// Adds a task if no task waits, and returns whether it did.
     #[inline(always)]
     pub fn add_first(&mut self, task: TaskId) -> bool {
-        let is_first = matches!(self.who, Who::Nobody);
+        let is_first = matches!(self.waiting, Waiting::Nobody);
         if is_first {
-            self.who = Who::Only(task);
+            self.waiting = Waiting::Only(task);
         }
         is_first
     }
 
     /// Returns the task that waits, if there is no other waiter.
     pub(crate) const fn only(&self) -> Option<TaskId> {
-        if let Who::Only(task) = self.who { Some(task) } else { None }
+        if let Waiting::Only(task) = self.waiting { Some(task) } else { None }
     }
 
     #[inline(never)]
@@ -45,7 +45,7 @@ impl Waiters {
         if self.only().is_some_and(|only| waiter.same(&Waiter::Task(only))) {
             return Some(waiter);
         }
-        if let Who::Only(only) = std::mem::replace(&mut self.who, Who::Listed) {
+        if let Waiting::Only(only) = std::mem::replace(&mut self.waiting, Waiting::Listed) {
             self.listed.push(Waiter::Task(only));
         }
         if self.listed.iter().any(|listed| listed.same(&waiter)) {
@@ -58,17 +58,17 @@ impl Waiters {
     /// Removes all waiters and calls `wake` with each, in order.
     #[inline(always)]
     pub fn wake(&mut self, mut wake: impl FnMut(Waiter)) {
-        if let Who::Only(task) = self.who {
-            self.who = Who::Nobody;
+        if let Waiting::Only(task) = self.waiting {
+            self.waiting = Waiting::Nobody;
             wake(Waiter::Task(task));
-        } else if let Who::Listed = self.who {
+        } else if let Waiting::Listed = self.waiting {
             self.wake_listed(wake);
         }
     }
 
     #[inline(never)]
     fn wake_listed(&mut self, wake: impl FnMut(Waiter)) {
-        self.who = Who::Nobody;
+        self.waiting = Waiting::Nobody;
         self.listed.drain(..).for_each(wake);
     }
 

@@ -4,7 +4,7 @@ use super::{Entry, Pending};
 use tumult_base::Time;
 
 /// Maximum number of arrivals. More would be slow to insert.
-const MOST: usize = 16;
+const CAPACITY: usize = 16;
 
 /// A ring of arrivals, ordered by time and then by sequence number.
 ///
@@ -13,9 +13,9 @@ const MOST: usize = 16;
 #[derive(Debug)]
 pub(super) struct Arrivals {
     /// The time of each arrival. A free place has the end of time.
-    at: [Time; MOST],
-    seq: [u64; MOST],
-    packet: [u32; MOST],
+    at: [Time; CAPACITY],
+    seq: [u64; CAPACITY],
+    packet: [u32; CAPACITY],
     /// The numbers of arrivals that were ever removed and added.
     removed: usize,
     added: usize,
@@ -25,7 +25,14 @@ pub(super) struct Arrivals {
 
 impl Default for Arrivals {
     fn default() -> Self {
-        Self { at: [Time::MAX; MOST], seq: [0; MOST], packet: [0; MOST], removed: 0, added: 0, latest: Time::ZERO }
+        Self {
+            at: [Time::MAX; CAPACITY],
+            seq: [0; CAPACITY],
+            packet: [0; CAPACITY],
+            removed: 0,
+            added: 0,
+            latest: Time::ZERO,
+        }
     }
 }
 
@@ -34,15 +41,15 @@ impl Arrivals {
     #[inline(always)]
     pub(super) fn push(&mut self, at: Time, seq: u64, packet: u32) -> bool {
         let mut place = self.added;
-        if place - self.removed == MOST {
+        if place - self.removed == CAPACITY {
             return false;
         }
         self.added += 1;
         if at >= self.latest {
             self.latest = at;
         } else {
-            while place != self.removed && at < self.at[(place - 1) % MOST] {
-                let before = (place - 1) % MOST;
+            while place != self.removed && at < self.at[(place - 1) % CAPACITY] {
+                let before = (place - 1) % CAPACITY;
                 self.write(place, self.at[before], self.seq[before], self.packet[before]);
                 place -= 1;
             }
@@ -53,13 +60,13 @@ impl Arrivals {
 
     #[inline(always)]
     fn write(&mut self, place: usize, at: Time, seq: u64, packet: u32) {
-        (self.at[place % MOST], self.seq[place % MOST], self.packet[place % MOST]) = (at, seq, packet);
+        (self.at[place % CAPACITY], self.seq[place % CAPACITY], self.packet[place % CAPACITY]) = (at, seq, packet);
     }
 
     /// Returns the earliest arrival.
     #[inline(always)]
     pub(super) fn first(&self) -> Option<Entry> {
-        let place = self.removed % MOST;
+        let place = self.removed % CAPACITY;
         let what = Pending::Deliver(self.packet[place]);
         (self.removed != self.added).then_some(Entry { at: self.at[place], seq: self.seq[place], what })
     }
@@ -67,13 +74,13 @@ impl Arrivals {
     /// Returns the time of the earliest arrival, or the end of time if there is none.
     #[inline(always)]
     pub(super) fn not_before(&self) -> Time {
-        self.at[self.removed % MOST]
+        self.at[self.removed % CAPACITY]
     }
 
     /// Removes the earliest arrival, which must exist, and returns its packet.
     #[inline(always)]
     pub(super) fn remove_first(&mut self) -> u32 {
-        let place = self.removed % MOST;
+        let place = self.removed % CAPACITY;
         self.at[place] = Time::MAX;
         self.removed += 1;
         self.packet[place]

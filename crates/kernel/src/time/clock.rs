@@ -145,11 +145,11 @@ impl Clock {
     /// Converts a duration on this clock to virtual time, rounded up.
     #[inline]
     pub(crate) fn to_virtual(&self, local: Duration) -> Duration {
-        if self.drift_ppb == 0 { local } else { self.bend(local) }
+        if self.drift_ppb == 0 { local } else { self.to_virtual_with_drift(local) }
     }
 
     #[cold]
-    fn bend(&self, local: Duration) -> Duration {
+    fn to_virtual_with_drift(&self, local: Duration) -> Duration {
         self.bent_timers.set(self.bent_timers.get() + 1);
         let (num, den) = (BILLION as u128, (BILLION + i128::from(self.drift_ppb)) as u128);
         let ns = (local.as_nanos().min(u128::from(u64::MAX)) * num).div_ceil(den);
@@ -173,12 +173,12 @@ impl Clock {
 
     #[cold]
     fn after_with_drift(&self, now: Time, local: Duration) -> (Time, u64) {
-        (now + self.bend(local), self.deadline_ns(now, local))
+        (now + self.to_virtual_with_drift(local), self.deadline_ns(now, local))
     }
 
     /// Returns whether the clock does not drift, and the monotonic clock has reached `deadline_ns`.
     #[inline(always)]
-    pub(crate) fn surely_shows(&self, now: Time, deadline_ns: u64) -> bool {
+    pub(crate) fn has_surely_reached(&self, now: Time, deadline_ns: u64) -> bool {
         self.drift_ppb == 0 && self.mono_at(now) >= deadline_ns
     }
 

@@ -4,15 +4,15 @@ use super::{Entry, Pending};
 use tumult_base::Time;
 
 /// Number of bits in a digit. The heap treats a time as a number in base 64.
-const DIGIT: u32 = 6;
+const DIGIT_BITS: u32 = 6;
 /// Number of values of a digit, and so of buckets for each place.
-const VALUES: usize = 1 << DIGIT;
+const VALUES: usize = 1 << DIGIT_BITS;
 /// Number of digits of a time.
-const PLACES: usize = u64::BITS.div_ceil(DIGIT) as usize;
+const PLACES: usize = u64::BITS.div_ceil(DIGIT_BITS) as usize;
 /// Up to this many entries are kept in order. More would be slow to insert.
-const NEAR: usize = 12;
+const NEAR_MAX: usize = 12;
 /// Maximum number of entries for which an empty bucket keeps its memory.
-const KEPT: usize = 1024;
+const KEPT_CAPACITY_MAX: usize = 1024;
 
 /// Entries, ordered by time and then by sequence number.
 ///
@@ -70,7 +70,7 @@ impl Heap {
         let entry = Entry { at, seq, what };
         if at.as_nanos() >> self.reach == self.base >> self.reach {
             self.insert(entry);
-            if self.near.len() - self.next > NEAR && self.reach > 0 {
+            if self.near.len() - self.next > NEAR_MAX && self.reach > 0 {
                 // The beginning of the range, because further entries may be due before all present ones.
                 self.begin_at(Time::from_nanos(self.base >> self.reach << self.reach));
             }
@@ -109,8 +109,8 @@ impl Heap {
     #[inline(always)]
     fn postpone(&mut self, entry: Entry) {
         let at = entry.at.as_nanos();
-        let place = (at ^ self.base).ilog2() / DIGIT;
-        let digit = (at >> (place * DIGIT)) as usize % VALUES;
+        let place = (at ^ self.base).ilog2() / DIGIT_BITS;
+        let digit = (at >> (place * DIGIT_BITS)) as usize % VALUES;
         let bucket = place as usize * VALUES + digit;
         self.filled[place as usize] |= 1 << digit;
         self.places |= 1 << place;
@@ -178,8 +178,8 @@ impl Heap {
                 self.not_before = Time::MAX;
                 return false;
             };
-            let (digit, shift) = (filled.trailing_zeros(), place * DIGIT);
-            let begin = (self.base >> shift >> DIGIT << DIGIT | u64::from(digit)) << shift;
+            let (digit, shift) = (filled.trailing_zeros(), place * DIGIT_BITS);
+            let begin = (self.base >> shift >> DIGIT_BITS << DIGIT_BITS | u64::from(digit)) << shift;
             self.not_before = Time::from_nanos(begin);
             if until < self.not_before {
                 return false;
@@ -187,13 +187,13 @@ impl Heap {
             *filled &= *filled - 1;
             self.places &= !(u32::from(*filled == 0) << place);
             let bucket = place as usize * VALUES + digit as usize;
-            if self.later[bucket].len() <= NEAR {
+            if self.later[bucket].len() <= NEAR_MAX {
                 (self.base, self.reach) = (begin, shift);
                 std::mem::swap(&mut self.near, &mut self.later[bucket]);
             } else {
                 let mut entries = std::mem::take(&mut self.later[bucket]);
                 self.spread(entries.iter().map(|entry| entry.at).fold(until, Time::min), &mut entries);
-                if entries.capacity() <= KEPT {
+                if entries.capacity() <= KEPT_CAPACITY_MAX {
                     self.later[bucket] = entries;
                 }
             }

@@ -170,7 +170,7 @@ impl Timers {
     /// Replaces the waiter of a timer, and returns the waiter that is no longer needed: the former one, or `waiter`
     /// itself if the timer has fired.
     #[inline]
-    pub fn rewait(&mut self, key: TimerKey, waiter: Waiter) -> Option<Waiter> {
+    pub fn replace_waiter(&mut self, key: TimerKey, waiter: Waiter) -> Option<Waiter> {
         let slot = &mut self.slots[key.slot as usize];
         if slot.seq == key.seq { slot.waiter.replace(waiter) } else { Some(waiter) }
     }

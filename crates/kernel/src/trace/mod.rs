@@ -44,7 +44,7 @@ pub struct Trace {
     hash: TraceHash,
     events: u64,
     /// The event that causes the current ones; [`NO_EVENT`] if there is none. Used only for the recording.
-    step: u32,
+    cause: u32,
     /// Whether events are used for more than the hash.
     keeps: bool,
     records: bool,
@@ -62,7 +62,7 @@ impl Trace {
         Self {
             hash: TraceHash::default(),
             events: 0,
-            step: NO_EVENT,
+            cause: NO_EVENT,
             keeps: record,
             records: record,
             recording: Recording::default(),
@@ -82,7 +82,7 @@ impl Trace {
     /// Adds an event. [`Kind`] defines the meaning of `a` and `b`; `bytes` is the payload, which is hashed completely.
     #[inline(always)]
     pub fn note(&mut self, now: Time, kind: Kind, a: u64, b: u64, bytes: &[u8]) {
-        self.note_after(self.step, now, (kind, a, b), bytes);
+        self.note_after(self.cause, now, (kind, a, b), bytes);
     }
 
     /// Adds an event that is caused by `cause` instead of the current event.
@@ -110,7 +110,7 @@ impl Trace {
         if self.records {
             self.recording.push_after(cause, record);
             if let Some(locate) = &mut self.locate {
-                self.recording.locate(self.step, &mut **locate);
+                self.recording.locate(self.cause, &mut **locate);
             }
             if let Some(echo) = &mut self.echo {
                 echo.event(record);
@@ -120,19 +120,19 @@ impl Trace {
 
     /// Returns the event that causes the current ones.
     #[inline]
-    pub const fn step(&self) -> u32 {
-        self.step
+    pub const fn current_cause(&self) -> u32 {
+        self.cause
     }
 
-    /// Sets the event that causes all following ones. The kernel calls this through `Core::follow`.
+    /// Sets the event that causes all following ones. The kernel calls this through `Core::set_cause`.
     #[inline]
-    pub(crate) fn follow(&mut self, event: u32) {
-        self.step = event;
+    pub(crate) fn set_cause(&mut self, event: u32) {
+        self.cause = event;
     }
 
     /// Returns the number of the next event. It wraps around beyond 2³²; no recording is that long.
     #[inline]
-    pub const fn next(&self) -> u32 {
+    pub const fn next_event(&self) -> u32 {
         self.events as u32
     }
 
@@ -149,9 +149,9 @@ impl Trace {
 
     /// Adds `cause` as a further cause of the current event.
     #[inline]
-    pub fn also(&mut self, cause: u32) {
+    pub fn add_cause(&mut self, cause: u32) {
         if self.records {
-            self.recording.also(self.step, cause);
+            self.recording.add_cause(self.cause, cause);
         }
     }
 
@@ -167,9 +167,9 @@ impl Trace {
     }
 
     /// Adds `cause` as a further cause of `event`.
-    pub fn link(&mut self, event: u32, cause: u32) {
+    pub fn add_cause_of(&mut self, event: u32, cause: u32) {
         if self.records {
-            self.recording.also(event, cause);
+            self.recording.add_cause(event, cause);
         }
     }
 
@@ -183,23 +183,23 @@ impl Trace {
 
     /// Makes the current event the cause of the next timer at this end of a stream.
     #[inline]
-    pub(crate) fn due(&mut self, end: u32) {
+    pub(crate) fn record_stream_timer(&mut self, end: u32) {
         if self.records {
-            self.recording.due(end, self.step);
+            self.recording.record_stream_timer(end, self.cause);
         }
     }
 
     /// Records that the current event delivered bytes to this end of a stream.
-    pub(crate) fn arrived(&mut self, end: u32) {
+    pub(crate) fn record_stream_arrival(&mut self, end: u32) {
         if self.records {
-            self.recording.arrived(end, self.step);
+            self.recording.record_stream_arrival(end, self.cause);
         }
     }
 
     /// Records that the current event read the bytes that had arrived at this end of a stream.
-    pub(crate) fn took(&mut self, end: u32) {
+    pub(crate) fn record_stream_read(&mut self, end: u32) {
         if self.records {
-            self.recording.took(self.step, end);
+            self.recording.record_stream_read(self.cause, end);
         }
     }
 
@@ -239,7 +239,7 @@ impl Trace {
     /// Keeps a hint about `process` for the report. Not part of the trace.
     #[cold]
     pub fn hint(&mut self, now: Time, process: ProcessId, hint: Hint) {
-        let task_runs = self.locates() && self.kind_of(self.step) == Some(Kind::Poll);
+        let task_runs = self.locates() && self.kind_of(self.cause) == Some(Kind::Poll);
         let place = self.locate.as_mut().filter(|_| task_runs).and_then(|locate| locate.here());
         self.hints.add(hint, process, now, place);
     }

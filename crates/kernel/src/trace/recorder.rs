@@ -213,7 +213,7 @@ impl Recording {
         if kind == Kind::Deliver
             && let Some(end) = self.awaited.take_released(cause)
         {
-            self.also(self.records.len() as u32, end);
+            self.add_cause(self.records.len() as u32, end);
         }
         let [start @ .., _] = (self.payloads.len() as u64).to_le_bytes();
         self.payloads.extend_from_slice(bytes);
@@ -271,7 +271,7 @@ impl Recording {
     }
 
     /// Adds a further cause to an event.
-    pub(super) fn also(&mut self, event: u32, cause: u32) {
+    pub(super) fn add_cause(&mut self, event: u32, cause: u32) {
         self.causes.add(event, cause);
     }
 
@@ -279,17 +279,17 @@ impl Recording {
         self.awaited.released.push((send, end));
     }
 
-    pub(super) fn due(&mut self, end: u32, cause: u32) {
+    pub(super) fn record_stream_timer(&mut self, end: u32, cause: u32) {
         self.awaited.due.set(end, cause);
     }
 
-    pub(super) fn arrived(&mut self, end: u32, cause: u32) {
+    pub(super) fn record_stream_arrival(&mut self, end: u32, cause: u32) {
         self.awaited.arrived.set(end, cause);
     }
 
-    pub(super) fn took(&mut self, event: u32, end: u32) {
+    pub(super) fn record_stream_read(&mut self, event: u32, end: u32) {
         if let Some(arrived) = self.awaited.arrived.get(end) {
-            self.also(event, arrived);
+            self.add_cause(event, arrived);
         }
     }
 

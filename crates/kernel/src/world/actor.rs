@@ -80,7 +80,7 @@ impl World {
 
     /// Returns whether the current process is alive. Outside any process, this is always `true`.
     #[inline]
-    pub fn acts(&self) -> bool {
+    pub fn current_process_is_alive(&self) -> bool {
         self.acting.living == self.acting.process
     }
 

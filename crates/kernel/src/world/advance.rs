@@ -1,7 +1,7 @@
 //! Advances virtual time, and applies the events that are due.
 
 use super::World;
-use super::lives::is_up;
+use super::lifecycle::is_up;
 use crate::process::Exit;
 use crate::time::Pending;
 use crate::trace::{Kind, NO_EVENT};
@@ -56,13 +56,13 @@ impl World {
         let (mut until, mut moved) = (limit, false);
         while let Some(entry) = self.core.take_due(until) {
             (until, moved) = (entry.at, true);
-            if self.core.tasks.are_many() {
+            if self.core.tasks.exceed_cache() {
                 self.load_events();
             }
             self.move_to(entry.at);
             match entry.what {
                 Pending::Timer(slot) => self.fire(slot, entry.seq),
-                what => self.happen(what, entry.at),
+                what => self.apply_event(what, entry.at),
             }
             if !self.core.queue.may_be_due(until) {
                 break;
@@ -82,17 +82,17 @@ impl World {
     fn fire(&mut self, slot: u32, number: u64) {
         let (waiter, mut cause) = self.core.timers.fire(slot);
         if let Some(waiter) = waiter {
-            self.core.lead(&mut cause, (Kind::Timer, number, 0), &[]);
-            self.core.out.wake(&mut self.core.tasks, waiter);
+            self.core.record_caused_by(&mut cause, (Kind::Timer, number, 0), &[]);
+            self.core.deferred.wake(&mut self.core.tasks, waiter);
         } else {
-            self.core.follow(cause);
+            self.core.set_cause(cause);
             self.machines.fired(&mut self.core, number);
         }
     }
 
     /// Applies an event other than a timer, which was due at `at`.
     #[inline(never)]
-    fn happen(&mut self, what: Pending, at: Time) {
+    fn apply_event(&mut self, what: Pending, at: Time) {
         match what {
             Pending::Timer(_) | Pending::Review(_) => unreachable!("timers are handled before"),
             Pending::Deliver(packet) => self.deliver(packet),
@@ -100,14 +100,14 @@ impl World {
             Pending::DrawnOrder => self.core.tasks.draw_order(true),
             Pending::FixedOrder => self.core.tasks.draw_order(self.branched),
             Pending::Cue(n) => {
-                self.core.follow(NO_EVENT);
-                self.core.out.cues.push(n);
-                self.core.out.agenda.defer();
+                self.core.set_cause(NO_EVENT);
+                self.core.deferred.cues.push(n);
+                self.core.deferred.agenda.defer();
             }
             Pending::Grace(process) => {
                 let id = ProcessId(process);
                 if self.processes.get(id).grace_until == Some(at) {
-                    self.core.follow(self.processes.get(id).changed);
+                    self.core.set_cause(self.processes.get(id).changed);
                     self.end(id, Exit::Killed);
                 }
             }

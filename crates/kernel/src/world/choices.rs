@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::World;
-use crate::net::chosen::Chosen;
+use crate::net::chosen::DrawSelection;
 use crate::time::Pending;
 use tumult_base::{Branch, Choices, Drawn, ProcessId};
 
@@ -26,7 +26,7 @@ impl World {
             choices.messages.as_ref().map(|those| those.iter().map(|m| (id(&m.from), id(&m.to), m.number)).collect());
         if messages.is_some() || choices.edges || choices.latency != Drawn::Always {
             let (latency, edges) = (choices.latency, choices.edges);
-            self.net.choose(Some(Chosen { messages, latency, edges }));
+            self.net.choose(Some(DrawSelection { messages, latency, edges }));
         }
         self.sites.chosen.clone_from(&choices.buggify);
         if choices.schedule != Drawn::Always {
@@ -37,10 +37,10 @@ impl World {
             self.core.queue.push(until.max(self.core.now), Pending::FixedOrder);
         }
         self.branch = choices.branch.unwrap_or(NO_BRANCH);
-        self.core.out.agenda.await_branch(choices.branch.is_some());
+        self.core.deferred.agenda.await_branch(choices.branch.is_some());
         // The run does not wait for absent client processes. The set removes duplicate names.
         let absent: BTreeSet<ProcessId> = choices.absent.iter().map(|name| id(name)).collect();
-        self.primaries_left -= absent.into_iter().filter(|p| self.processes.get(*p).primary).count();
+        self.clients_left -= absent.into_iter().filter(|p| self.processes.get(*p).is_client).count();
         Ok(())
     }
 
@@ -51,7 +51,7 @@ impl World {
     pub(super) fn take_branch(&mut self) {
         let salt = self.branch.salt;
         self.branch = NO_BRANCH;
-        self.core.out.agenda.await_branch(false);
+        self.core.deferred.agenda.await_branch(false);
         self.branched = true;
         self.net.choose(None);
         self.sites.chosen = None;

@@ -74,7 +74,7 @@ impl World {
             }
         };
         let word = self.core.pair(which, p.0);
-        self.processes.get_mut(p).clock.changed = self.core.trace.next();
+        self.processes.get_mut(p).clock.changed = self.core.trace.next_event();
         self.core.trace.note(now, Kind::Clock, word, by, &[]);
         for waiter in std::mem::take(&mut self.processes.get_mut(p).waits_for_step) {
             self.core.wake(waiter);

@@ -2,7 +2,7 @@
 
 use super::World;
 use crate::process::{Exit, State};
-use crate::resources::{Act, Room};
+use crate::resources::{ResourceEvent, Room};
 use crate::trace::Kind;
 use tumult_base::{Bytes, ProcessId};
 
@@ -16,7 +16,7 @@ impl World {
         if enough {
             self.machines.memory(p).hold(p, bytes.0);
         }
-        self.note_memory(p, if enough { Act::Begin } else { Act::Refused }, bytes.0);
+        self.note_memory(p, if enough { ResourceEvent::Begin } else { ResourceEvent::Refused }, bytes.0);
         enough
     }
 
@@ -40,7 +40,7 @@ impl World {
     /// Releases memory that `p` has reserved.
     pub fn release(&mut self, p: ProcessId, bytes: Bytes) {
         self.machines.memory(p).release(p, bytes.0);
-        self.note_memory(p, Act::Done, bytes.0);
+        self.note_memory(p, ResourceEvent::Done, bytes.0);
     }
 
     /// Applies a memory pressure fault that targets `p`: it takes `ppm` parts in a million of the machine's memory.
@@ -49,7 +49,7 @@ impl World {
         let memory = self.machines.memory(p);
         let before = memory.pressed_by(p);
         memory.press(p, ppm);
-        self.note_memory(p, Act::Changed, u64::from(ppm));
+        self.note_memory(p, ResourceEvent::Changed, u64::from(ppm));
         while let Some(victim) = self.machines.memory(p).victim(None) {
             self.kill_for_memory(victim);
         }
@@ -71,7 +71,7 @@ impl World {
         !dead.is_empty()
     }
 
-    fn note_memory(&mut self, p: ProcessId, act: Act, amount: u64) {
+    fn note_memory(&mut self, p: ProcessId, act: ResourceEvent, amount: u64) {
         let word = self.core.pair(p.0, act as u32);
         self.core.trace.note(self.core.now, Kind::Memory, word, amount, &[]);
     }

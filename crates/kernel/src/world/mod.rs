@@ -2,12 +2,12 @@
 
 mod actor;
 mod advance;
-mod ahead;
 mod choices;
 mod effects;
-mod lives;
+mod lifecycle;
 mod memory;
 mod polls;
+mod prefetch;
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ use super::net::Net;
 use super::process::{Process, Processes, State};
 use super::resources::Machines;
 use super::sites::Sites;
-use super::task::{Schedule, TaskId, Why};
+use super::task::{EndReason, Schedule, TaskId};
 use super::time::{Clock, Pending};
 use crate::trace::Kind;
 use tumult_base::{Branch, Key, ProcessId, Seed, Site, Stream, Time, nanos};
@@ -49,11 +49,11 @@ pub struct World {
     pub machines: Machines,
     pub sites: Sites,
     acting: actor::Acting,
-    ahead: ahead::Ahead,
+    ahead: prefetch::Ahead,
     pub key: Key,
     /// Randomness and entropy of code that runs outside any process, such as the test function itself.
     pub(crate) setup: Stream,
-    pub primaries_left: usize,
+    pub clients_left: usize,
     pub polls: u64,
     /// Number of further polls at this instant before the run counts as stalled.
     polls_left: u64,
@@ -63,7 +63,7 @@ pub struct World {
     /// Polls for which a cue is waiting.
     awaited: Vec<polls::Awaited>,
     /// Whether polls are needed for more than the hash of the trace.
-    follows_polls: bool,
+    observes_polls: bool,
     /// The clock of code that runs outside any process, such as the test function.
     setup_clock: Clock,
     /// The event after which other random keys are used, and the salt of these keys.
@@ -91,21 +91,21 @@ impl World {
             machines: Machines::default(),
             sites: Sites::new(&key),
             acting: actor::Acting::NOBODY,
-            ahead: ahead::Ahead::default(),
+            ahead: prefetch::Ahead::default(),
             setup: key.child("setup").stream(),
             key,
-            primaries_left: 0,
+            clients_left: 0,
             polls: 0,
             polls_left: config.microstep_limit,
             config,
             watched: vec![],
             awaited: vec![],
-            follows_polls: false,
+            observes_polls: false,
             setup_clock: Clock::new(Time::ZERO, config.epoch_ns),
             branch: choices::NO_BRANCH,
             branched: false,
         };
-        world.choose_to_follow_polls();
+        world.update_observes_polls();
         world
     }
 
@@ -120,7 +120,7 @@ impl World {
 
     /// Returns the time that the wall clock of `process` shows, relative to the start of the run. It wraps around for
     /// earlier times.
-    pub fn date_of(&self, process: ProcessId) -> Time {
+    pub fn wall_clock_of(&self, process: ProcessId) -> Time {
         let wall = self.processes.get(process).clock.wall_at(self.core.now);
         Time::from_nanos(wall.wrapping_sub(self.config.epoch_ns).cast_unsigned())
     }
@@ -136,25 +136,25 @@ impl World {
             .unwrap_or_else(|| (self.processes.get(process).incarnation_key().child("tasks").counter(), 0));
         let p: &mut Process = self.processes.get_mut(process);
         // The cause of the first poll is the spawn event, which is recorded below.
-        self.core.tasks.follow(self.core.trace.next());
+        self.core.tasks.set_cause(self.core.trace.next_event());
         let id = self.core.tasks.spawn(process, &mut p.tasks, key, name, site);
         if p.state == State::Paused {
             // The simulation itself spawns it, so that the process handles an event when it resumes.
             self.core.tasks.freeze(p.tasks, true);
         }
-        self.core.tasks.follow(self.core.trace.step());
+        self.core.tasks.set_cause(self.core.trace.current_cause());
         let (child, parent) = (
             self.core.pair(process.0, id.index()),
             self.core.pair(parent.map_or(u32::MAX, TaskId::index), number as u32),
         );
         self.core.trace.note(self.core.now, Kind::Spawn, child, parent, &[]);
         self.core.trace.label(id.index(), name, site);
-        self.choose_to_follow_polls();
+        self.update_observes_polls();
         id
     }
 
-    /// Ends a task. Its future is left to be dropped later, except with `Why::Finished`, where it is gone already.
-    pub fn end_task(&mut self, id: TaskId, why: Why) -> bool {
+    /// Ends a task. Its future is left to be dropped later, except with `EndReason::Finished`, where it is gone already.
+    pub fn end_task(&mut self, id: TaskId, why: EndReason) -> bool {
         if !self.core.tasks.is_alive(id) {
             return false;
         }
@@ -164,11 +164,11 @@ impl World {
         self.core.tasks.end(id, &mut p.tasks);
         let pair = self.core.pair(process.0, id.index());
         self.core.trace.note(self.core.now, Kind::End, pair, why as u64, &[]);
-        if why == Why::Finished {
+        if why == EndReason::Finished {
             self.core.tasks.release(id);
         } else {
-            self.core.out.ended.push((id, incarnation));
-            self.core.out.agenda.defer();
+            self.core.deferred.ended.push((id, incarnation));
+            self.core.deferred.agenda.defer();
         }
         true
     }
@@ -188,8 +188,8 @@ impl World {
 
     /// Makes a cue due immediately, before any other event.
     pub fn cue_now(&mut self, cue: u32) {
-        self.core.out.cues.push(cue);
-        self.core.out.agenda.defer();
+        self.core.deferred.cues.push(cue);
+        self.core.deferred.agenda.defer();
     }
 
     /// Returns the clock of the current process, or that of the test function.
@@ -198,7 +198,7 @@ impl World {
         match self.actor() {
             Some(a) => {
                 let clock = &mut self.processes.get_mut(a.process).clock;
-                self.core.trace.also(clock.changed);
+                self.core.trace.add_cause(clock.changed);
                 clock
             }
             None => &mut self.setup_clock,
@@ -222,8 +222,8 @@ impl World {
 
     /// Returns whether the monotonic clock of the current process shows `deadline_ns`, if that is quick to find out.
     #[inline(always)]
-    pub fn surely_shows(&self, deadline_ns: u64) -> bool {
-        self.acting_process().is_some_and(|p| p.clock.surely_shows(self.core.now, deadline_ns))
+    pub fn has_surely_reached(&self, deadline_ns: u64) -> bool {
+        self.acting_process().is_some_and(|p| p.clock.has_surely_reached(self.core.now, deadline_ns))
     }
 
     /// Returns the virtual time until the monotonic clock of the current process shows `deadline_ns`, or `None` if that
@@ -249,7 +249,7 @@ impl World {
         let word = self.core.pair(process.map_or(u32::MAX, |p| p.0), 0);
         self.core.trace.note(self.core.now, Kind::Point, word, 0, name.as_bytes());
         let mut due = false;
-        let cues = &mut self.core.out.cues;
+        let cues = &mut self.core.deferred.cues;
         self.watched.retain_mut(|w| {
             if *w.name != *name || w.process.is_some_and(|p| Some(p) != process) {
                 return true;
@@ -262,7 +262,7 @@ impl World {
             w.left > 0
         });
         if due {
-            self.core.out.agenda.defer();
+            self.core.deferred.agenda.defer();
         }
         due
     }

@@ -11,7 +11,7 @@ use tumult_base::{ProcessId, ProcessSet, Time, scale_draw};
 pub enum Next {
     Poll(TaskId),
     /// The kernel has deferred work that must run where user code may run.
-    Attend,
+    RunDeferred,
     /// This observed state has changed: its invariants must be checked.
     Check(u32),
     /// The futures of [`World::tasks_ahead`] should be loaded into the cache.
@@ -34,8 +34,8 @@ impl World {
     /// Returns the next step at the current instant.
     #[inline(always)]
     pub fn next(&mut self) -> Next {
-        if !self.core.out.agenda.is_empty() {
-            if let Some(observed) = self.core.out.agenda.take_only_change() {
+        if !self.core.deferred.agenda.is_empty() {
+            if let Some(observed) = self.core.deferred.agenda.take_only_change() {
                 return Next::Check(observed);
             }
             if let Some(next) = self.next_on_agenda() {
@@ -67,16 +67,16 @@ impl World {
     /// Returns the step that precedes the next poll, if there is one.
     #[inline(never)]
     fn next_on_agenda(&mut self) -> Option<Next> {
-        if self.core.out.agenda.has_deferred() {
-            return Some(Next::Attend);
+        if self.core.deferred.agenda.has_deferred() {
+            return Some(Next::RunDeferred);
         }
-        if let Some(observed) = self.core.out.agenda.take_change() {
+        if let Some(observed) = self.core.deferred.agenda.take_change() {
             return Some(Next::Check(observed));
         }
         if self.core.trace.events() >= self.branch.event {
             self.take_branch();
         }
-        self.core.out.agenda.take_load().then_some(Next::Load)
+        self.core.deferred.agenda.take_load().then_some(Next::Load)
     }
 
     /// Begins the poll of a task that has been woken `wakes` times before.
@@ -87,8 +87,8 @@ impl World {
         p.polls += 1;
         p.clock.yielded();
         self.acting.poll(process, task);
-        if self.follows_polls {
-            self.follow_poll(task, process, wakes);
+        if self.observes_polls {
+            self.observe_poll(task, process, wakes);
         } else {
             self.core.trace.count(Kind::Poll, (self.core.pair(process.0, task.index()), wakes), &[]);
         }
@@ -96,35 +96,35 @@ impl World {
 
     /// Notes a poll for everything that follows polls: the trace, the schedule, waiting cues and the cache.
     #[inline(never)]
-    fn follow_poll(&mut self, task: TaskId, process: ProcessId, wakes: u64) {
+    fn observe_poll(&mut self, task: TaskId, process: ProcessId, wakes: u64) {
         let (cause, pair) = (self.core.tasks.polled(task), self.core.pair(process.0, task.index()));
-        self.core.lead(&mut { cause }, (Kind::Poll, pair, wakes), &[]);
+        self.core.record_caused_by(&mut { cause }, (Kind::Poll, pair, wakes), &[]);
         if self.core.trace.records() {
             self.note_further_causes(task, process, cause);
         }
         if !self.awaited.is_empty() {
-            self.note_act(process);
+            self.count_awaited_poll(process);
         }
-        if self.core.tasks.are_many() {
+        if self.core.tasks.exceed_cache() {
             self.load_ready_tasks();
         }
     }
 
     /// Finds out whether polls are needed for more than the hash of the trace.
-    pub(super) fn choose_to_follow_polls(&mut self) {
+    pub(super) fn update_observes_polls(&mut self) {
         let counts_polls = matches!(self.config.schedule, Schedule::Pct(_));
-        self.follows_polls =
-            self.core.trace.keeps() || counts_polls || !self.awaited.is_empty() || self.core.tasks.are_many();
+        self.observes_polls =
+            self.core.trace.keeps() || counts_polls || !self.awaited.is_empty() || self.core.tasks.exceed_cache();
     }
 
     /// Starts to collect the features of the run.
     pub fn collect_features(&mut self) {
         self.core.trace.collect_features();
-        self.choose_to_follow_polls();
+        self.update_observes_polls();
     }
 
     /// Begins a poll within another one. It counts towards the limit, which the executor tests afterwards.
-    fn begin_poll_beside(&mut self, next: (TaskId, ProcessId, u64)) {
+    fn begin_nested_poll(&mut self, next: (TaskId, ProcessId, u64)) {
         self.polls_left = self.polls_left.saturating_sub(1);
         self.begin_poll(next);
     }
@@ -135,21 +135,21 @@ impl World {
         let ready: Vec<TaskId> = self.core.tasks.queued(list).filter(|id| Some(*id) != current.task).collect();
         let id = *ready.get(scale_draw(draw, ready.len() as u64) as usize)?;
         let next = self.core.tasks.take_ready(id)?;
-        self.begin_poll_beside(next);
+        self.begin_nested_poll(next);
         Some(id)
     }
 
     /// Continues a suspended task, although its process may have ended.
     pub fn resume(&mut self, suspended: Actor) {
         match suspended.task.and_then(|id| self.core.tasks.take_ready(id)) {
-            Some(next) => self.begin_poll_beside(next),
+            Some(next) => self.begin_nested_poll(next),
             None => _ = self.act(Some(suspended)),
         }
     }
 
     /// Schedules the cues that wait for this poll of `process`, for just after the current instant.
     #[cold]
-    fn note_act(&mut self, process: ProcessId) {
+    fn count_awaited_poll(&mut self, process: ProcessId) {
         let after = Time::from_nanos((self.core.now.as_nanos() / 1_000 * 1_000).saturating_add(1_000));
         let queue = &mut self.core.queue;
         self.awaited.retain_mut(|awaited| {
@@ -159,24 +159,24 @@ impl World {
             }
             awaited.left > 0
         });
-        self.choose_to_follow_polls();
+        self.update_observes_polls();
     }
 
     /// Records the other causes of this poll: further wakes, and a clock fault that changed the time of the task's
     /// timer.
     fn note_further_causes(&mut self, task: TaskId, process: ProcessId, cause: u32) {
         while let Some(further) = self.core.tasks.further_cause(task) {
-            self.core.trace.also(further);
+            self.core.trace.add_cause(further);
         }
         let clock = &self.processes.get(process).clock;
         if clock.drift() != 0 && self.core.trace.kind_of(cause) == Some(Kind::Timer) {
-            self.core.trace.also(clock.changed);
+            self.core.trace.add_cause(clock.changed);
         }
     }
 
     /// Schedules a cue for the end of the instant at which one of `processes` acts for the `nth` time from now.
     pub fn await_act(&mut self, processes: ProcessSet, nth: u64, cue: u32) {
         self.awaited.push(Awaited { processes, left: nth, cue });
-        self.choose_to_follow_polls();
+        self.update_observes_polls();
     }
 }

@@ -165,7 +165,7 @@ impl Maps {
                 let Some(first) = now[..n].iter().zip(&before).position(differs) else { return };
                 let last = now[..n].iter().zip(&before).rposition(differs).expect("a first difference exists");
                 let stored = &now[first..=last];
-                let date = w.date_of(self.process);
+                let date = w.wall_clock_of(self.process);
                 let World { core, disks, .. } = w;
                 let store =
                     disks.perform(core, (self.process, At::File(pages.kept)), (Action::Write, stored), |d, _| {

@@ -97,7 +97,7 @@ impl Files {
     /// system.
     pub(super) fn begin(process: ProcessId) -> Self {
         runtime::with(|w| {
-            let now = w.date_of(process);
+            let now = w.wall_clock_of(process);
             let disk = w.disks.get_mut(process);
             if disk.read_dir("/").is_ok_and(|entries| entries.is_empty()) {
                 // This fails if a fault has made the disk read-only from the start. It then stays empty.

@@ -47,7 +47,7 @@ impl End {
 
     /// Returns the free space of the pipe in bytes.
     pub(crate) fn room(&self) -> usize {
-        call(|pipes, _| pipes.standing(self.id)).room
+        call(|pipes, _| pipes.readiness(self.id)).room
     }
 }
 
@@ -90,7 +90,7 @@ impl Object for End {
     }
 
     fn ready(&self) -> Events {
-        let now = call(|pipes, _| pipes.standing(self.id));
+        let now = call(|pipes, _| pipes.readiness(self.id));
         let has_hung_up = !now.writer && self.named.as_ref().is_none_or(|named| named.has_seen_writer());
         Events::default()
             .with(Events::IN, self.reads && (now.unread > 0 || now.failed))
@@ -107,7 +107,7 @@ impl Object for End {
     }
 
     fn unread(&self) -> Result<usize, Errno> {
-        Ok(call(|pipes, _| pipes.standing(self.id)).unread)
+        Ok(call(|pipes, _| pipes.readiness(self.id)).unread)
     }
 
     fn close(&self) {

@@ -19,8 +19,8 @@ use crate::thread::Thread;
 use crate::wait::wake_all;
 pub(super) use options::scope_of;
 use tumult_base::ProcessId;
-use tumult_kernel::net::Local;
-use tumult_kernel::net::tcp::{ListenerId, Reservation, Standing, StreamId};
+use tumult_kernel::net::LocalAddress;
+use tumult_kernel::net::tcp::{ListenerId, Readiness, Reservation, StreamId};
 use tumult_kernel::task::{Waiter, Waiters};
 use tumult_runtime::net::{bindable, is_own, process_for};
 use tumult_runtime::runtime::with;
@@ -69,8 +69,8 @@ impl TcpSocket {
         clippy::redundant_closure_for_method_calls,
         reason = "a method of `Side` is not generic over its lifetime"
     )]
-    fn standing(&self) -> Option<Standing> {
-        with_stream(self.stream()?, |s| s.standing())
+    fn readiness(&self) -> Option<Readiness> {
+        with_stream(self.stream()?, |s| s.readiness())
     }
 
     /// Changes the state, and wakes the tasks that watch the socket.
@@ -103,7 +103,7 @@ impl TcpSocket {
             // A socket that is bound to the loopback can only connect there.
             return Err(Errno(libc::EINVAL));
         }
-        let at = Local::of(to.ip());
+        let at = LocalAddress::of(to.ip());
         let (from, to) = ((self.process, at.source(bound.ip()), bound.port()), (process, at, to.port()));
         let exists = with(|w| process.index() < w.processes.len());
         let id = with_tcp(|tcp, core| tcp.connect(core, from, to, exists))?;
@@ -119,7 +119,7 @@ impl TcpSocket {
     fn finish(&self, me: &Thread, id: StreamId, how: How) -> Result<(), Errno> {
         let limit = || self.settings.patience(libc::SO_SNDTIMEO);
         let made = wait_for(me, "a connection to be made", how, limit, |waiter| {
-            try_stream(id, |s| match (s.standing().connecting, waiter) {
+            try_stream(id, |s| match (s.readiness().connecting, waiter) {
                 (true, None) => Ok(None),
                 _ => s.connected(|| waiter.expect("it is connecting")()),
             })
@@ -165,7 +165,7 @@ impl Object for TcpSocket {
         match self.state.get() {
             State::Fresh => Events::OUT.and(Events::HUP),
             State::Listening(id) => Events::default().with(Events::IN, with(|w| w.net.tcp.has_waiting(id))),
-            State::Stream { .. } => self.standing().map_or(Events::HUP, |s| events(&s)),
+            State::Stream { .. } => self.readiness().map_or(Events::HUP, |s| events(&s)),
         }
     }
 
@@ -197,7 +197,7 @@ impl Object for TcpSocket {
         if let State::Listening(_) = self.state.get() {
             return Err(Errno(libc::EINVAL));
         }
-        Ok(self.standing().map_or(0, |s| s.unread as usize))
+        Ok(self.readiness().map_or(0, |s| s.unread as usize))
     }
 
     #[expect(
@@ -222,18 +222,18 @@ pub(crate) fn ready_and_watched(id: StreamId, waiter: Waiter, wanted: Events) ->
         #[inline(always)]
         |s| {
             s.watch(waiter, wanted.sides().1);
-            events(&s.standing())
+            events(&s.readiness())
         },
     )
 }
 
 /// Returns the events of a stream, like Linux's `tcp_poll`.
-fn events(s: &Standing) -> Events {
-    let no_more = s.no_more || s.closed;
-    let mut events = Events::default().with(Events::HUP, s.closed || s.no_more && s.ending);
-    events = events.with(Events::IN.and(Events::RDHUP), no_more);
+fn events(s: &Readiness) -> Events {
+    let read_ended = s.read_ended || s.closed;
+    let mut events = Events::default().with(Events::HUP, s.closed || s.read_ended && s.ending);
+    events = events.with(Events::IN.and(Events::RDHUP), read_ended);
     if !s.connecting {
-        events = events.with(Events::IN, s.unread > 0).with(Events::OUT, s.roomy || s.ending || s.closed);
+        events = events.with(Events::IN, s.unread > 0).with(Events::OUT, s.writable || s.ending || s.closed);
     }
     events.with(Events::ERR, s.failed)
 }
@@ -332,7 +332,7 @@ impl Socket for TcpSocket {
         let address = to.inet(self.family)?;
         match self.state.get() {
             State::Listening(_) | State::Stream { known: true, .. } => Err(Errno(libc::EISCONN)),
-            State::Stream { id, known: false } => match self.standing() {
+            State::Stream { id, known: false } => match self.readiness() {
                 Some(s) if s.connecting && how.nonblocking => Err(Errno(libc::EALREADY)),
                 // The connection has failed, and the program has already received the error.
                 Some(s) if s.closed && !s.failed => {
@@ -359,7 +359,7 @@ impl Socket for TcpSocket {
 
     fn peer(&self) -> Result<Address, Errno> {
         let id = self.stream().ok_or(Errno(libc::ENOTCONN))?;
-        match self.standing() {
+        match self.readiness() {
             Some(s) if !s.connecting && !s.closed => {}
             _ => return Err(Errno(libc::ENOTCONN)),
         }

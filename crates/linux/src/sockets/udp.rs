@@ -15,7 +15,7 @@ use crate::object::{Events, How, Object};
 use crate::thread::Thread;
 use crate::wait::wake_all;
 use tumult_base::ProcessId;
-use tumult_kernel::net::{Local, Packet, Peer, Scope, SocketId};
+use tumult_kernel::net::{LocalAddress, Packet, Peer, Scope, SocketId};
 use tumult_kernel::task::{Waiter, Waiters};
 use tumult_kernel::world::World;
 use tumult_runtime::net::{Sender, bindable, is_own, process_for};
@@ -58,7 +58,7 @@ impl UdpSocket {
             bindable(self.process, address)?;
         }
         let scope = if ip.is_multicast() { Scope::Any } else { scope_of(address, &self.settings) };
-        let (id, port) = with(|w| w.net.stacks.bind_at(self.process, address.port(), scope))?;
+        let (id, port) = with(|w| w.net.udp_sockets.bind_at(self.process, address.port(), scope))?;
         self.local.set(SocketAddr::new(ip, port));
         self.id.set(Some(id));
         self.apply()?;
@@ -76,7 +76,7 @@ impl UdpSocket {
 
     fn connected_to(&self) -> Option<Peer> {
         let id = self.id.get()?;
-        with(|w| w.net.stacks.peer(id))
+        with(|w| w.net.udp_sockets.peer(id))
     }
 
     fn shown(&self, address: SocketAddr) -> Address {
@@ -99,10 +99,10 @@ impl UdpSocket {
     /// Copies the first datagram into `into`. Removes it from the queue unless `peek` is set.
     fn first(&self, w: &mut World, id: SocketId, slot: u32, into: &mut [u8], peek: bool) -> Arrived {
         let p = w.net.packets.get(slot);
-        w.core.trace.also(p.cause);
+        w.core.trace.add_cause(p.cause);
         let arrived = self.copy(p, into);
         if !peek {
-            let taken = w.net.stacks.take(id, &mut w.net.packets, |_| unreachable!("it is there"), |_| ());
+            let taken = w.net.udp_sockets.take(id, &mut w.net.packets, |_| unreachable!("it is there"), |_| ());
             debug_assert!(matches!(taken, Ok(Some(()))));
         }
         arrived
@@ -111,13 +111,13 @@ impl UdpSocket {
     /// Takes the first datagram that was refused, with its original destination. Returns `None` if there is none.
     fn take_refused(&self, w: &mut World, into: &mut [u8]) -> Option<Arrived> {
         let id = self.id.get()?;
-        let arrived = w.net.stacks.take_refused(id, &mut w.net.packets, |p| {
-            w.core.trace.also(p.cause);
+        let arrived = w.net.udp_sockets.take_refused(id, &mut w.net.packets, |p| {
+            w.core.trace.add_cause(p.cause);
             Arrived { refused: true, ..self.copy(p, into) }
         })?;
-        if w.net.stacks.has_error(id) {
+        if w.net.udp_sockets.has_error(id) {
             // As on Linux, each refused datagram that remains is an event of its own.
-            w.net.stacks.wake(&mut w.core, id);
+            w.net.udp_sockets.wake(&mut w.core, id);
         }
         Some(arrived)
     }
@@ -139,10 +139,9 @@ impl Object for UdpSocket {
     /// Returns the events of the socket, like Linux's `datagram_poll`.
     fn ready(&self) -> Events {
         let (read_shut, write_shut) = self.shut.get();
-        let (waits, failed) = self
-            .id
-            .get()
-            .map_or((false, false), |id| with(|w| (w.net.stacks.first(id).is_some(), w.net.stacks.has_error(id))));
+        let (waits, failed) = self.id.get().map_or((false, false), |id| {
+            with(|w| (w.net.udp_sockets.first(id).is_some(), w.net.udp_sockets.has_error(id)))
+        });
         Events::OUT
             .with(Events::IN, waits)
             .with(Events::IN.and(Events::RDHUP), read_shut)
@@ -162,15 +161,15 @@ impl Object for UdpSocket {
         };
         let (reads, writes) = wanted.sides();
         if reads {
-            with(|w| w.net.stacks.watch(id, waiter()));
+            with(|w| w.net.udp_sockets.watch(id, waiter()));
         }
         if writes {
-            with(|w| w.net.stacks.watch_sends(id, waiter()));
+            with(|w| w.net.udp_sockets.watch_sends(id, waiter()));
         }
     }
 
     fn unread(&self) -> Result<usize, Errno> {
-        let first = |id| with(|w| w.net.stacks.first(id).map(|slot| w.net.packets.get(slot).bytes.len()));
+        let first = |id| with(|w| w.net.udp_sockets.first(id).map(|slot| w.net.packets.get(slot).bytes.len()));
         Ok(self.id.get().and_then(first).unwrap_or(0))
     }
 
@@ -195,7 +194,7 @@ impl Socket for UdpSocket {
         if let Some(id) = self.id.get() {
             let keeps = [(IPPROTO_IP, libc::IP_RECVERR), (IPPROTO_IPV6, libc::IPV6_RECVERR)];
             let keeps = keeps.map(|(level, name)| self.settings.is_on(level, name));
-            with(|w| w.net.stacks.keep_refused(id, keeps, &mut w.net.packets));
+            with(|w| w.net.udp_sockets.keep_refused(id, keeps, &mut w.net.packets));
         }
         Ok(())
     }
@@ -211,7 +210,7 @@ impl Socket for UdpSocket {
     fn connect(&self, _: &Thread, to: &Address, _: How) -> Result<(), Errno> {
         if *to == Address::Unspecified {
             if let Some(id) = self.id.get() {
-                _ = with(|w| w.net.stacks.connect(id, None));
+                _ = with(|w| w.net.udp_sockets.connect(id, None));
             }
             return Ok(());
         }
@@ -221,8 +220,8 @@ impl Socket for UdpSocket {
             return Err(Errno(libc::EINVAL));
         }
         let id = self.port()?;
-        let peer = Peer { process, port: address.port(), at: Local::of(address.ip()) };
-        with(|w| w.net.stacks.connect(id, Some(peer)))?;
+        let peer = Peer { process, port: address.port(), at: LocalAddress::of(address.ip()) };
+        with(|w| w.net.udp_sockets.connect(id, Some(peer)))?;
         Ok(())
     }
 
@@ -244,7 +243,7 @@ impl Socket for UdpSocket {
         let id = self.id.get().filter(|_| self.connected_to().is_some()).ok_or(Errno(libc::ENOTCONN))?;
         let (read_shut, write_shut) = self.shut.get();
         self.shut.set((read_shut || what != Shutdown::Write, write_shut || what != Shutdown::Read));
-        with(|w| w.net.stacks.wake(&mut w.core, id));
+        with(|w| w.net.udp_sockets.wake(&mut w.core, id));
         Ok(())
     }
 
@@ -268,7 +267,7 @@ impl Socket for UdpSocket {
             with(|w| -> Result<(), Errno> {
                 sender.send(w, datagram, to)?;
                 // Linux frees the memory of each datagram that has left, which is an edge of `EPOLLOUT`.
-                w.net.stacks.has_sent(&mut w.core, id);
+                w.net.udp_sockets.wake_senders(&mut w.core, id);
                 Ok(())
             })
         };
@@ -291,22 +290,22 @@ impl Socket for UdpSocket {
         let limit = || self.settings.patience(libc::SO_RCVTIMEO);
         wait_for(me, "a datagram", how, limit, |waiter| {
             with(|w| {
-                w.net.stacks.error(id)?;
-                if let Some(slot) = w.net.stacks.first(id) {
+                w.net.udp_sockets.error(id)?;
+                if let Some(slot) = w.net.udp_sockets.first(id) {
                     return Ok(Some(self.first(w, id, slot, into, what.peek)));
                 }
                 let Some(waiter) = waiter else { return Ok(None) };
                 if self.shut.get().0 {
                     return Ok(Some(Arrived::default()));
                 }
-                w.net.stacks.watch(id, waiter());
+                w.net.udp_sockets.watch(id, waiter());
                 Ok(None)
             })
         })
     }
 
     fn take_error(&self) -> c_int {
-        let error = self.id.get().and_then(|id| with(|w| w.net.stacks.error(id)).err());
+        let error = self.id.get().and_then(|id| with(|w| w.net.udp_sockets.error(id)).err());
         error.map_or(0, |error| Errno::from(error).0)
     }
 
@@ -316,7 +315,7 @@ impl Socket for UdpSocket {
             return Err(Errno(libc::EINVAL));
         }
         let id = self.port()?;
-        let changed = with(|w| w.net.stacks.join(id, group, join))?;
+        let changed = with(|w| w.net.udp_sockets.join(id, group, join))?;
         let otherwise = if join { libc::EADDRINUSE } else { libc::EADDRNOTAVAIL };
         if changed { Ok(()) } else { Err(Errno(otherwise)) }
     }

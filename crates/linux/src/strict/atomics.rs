@@ -113,7 +113,8 @@ fn begin(me: &Thread) {
         }
         me.calls_left.set(NEVER);
         let name = process.name.to_string();
-        let suspends = world.config().schedule != Schedule::Fifo && world.sites.suspends((me.life.process, &name));
+        let suspends =
+            world.config().schedule != Schedule::Fifo && world.sites.draw_suspension((me.life.process, &name));
         if suspends {
             let draw = |number| me.choices.draw(number, SLOT);
             // Each further operation is half as likely. A suspension before an operation is mostly the same as one after

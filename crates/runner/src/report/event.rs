@@ -8,7 +8,7 @@ use super::words::payload;
 use tumult_base::{Seed, Signal, Time};
 use tumult_journal::Phase;
 use tumult_kernel::trace::{Kind, Log, Mark, Record, Recording};
-use tumult_runtime::net::Drop;
+use tumult_runtime::net::DropReason;
 use tumult_scenario::invariant::site_of_hash;
 
 /// A recording and the names of its processes.
@@ -204,7 +204,7 @@ impl Scene<'_> {
             Kind::Deliver => (self.name(r.a_low()), format!("<- {own} #{}, {}", r.b, self.contents(index, r))),
             Kind::Drop => {
                 let (why, number) = r.packet();
-                let why = Drop::from_word(why).map_or("dropped", Drop::reason);
+                let why = DropReason::from_word(why).map_or("dropped", DropReason::reason);
                 (own, format!("-> {} #{number} {why}", self.name(r.a_low())))
             }
             Kind::Corrupt => {

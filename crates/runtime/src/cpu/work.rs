@@ -42,7 +42,7 @@ impl Future for Work {
             let alive = w.processes.get(self.process).is_alive();
             let World { core, machines, .. } = w;
             match self.job {
-                Some(job) => machines.rewait(job, waiter),
+                Some(job) => machines.replace_waiter(job, waiter),
                 None if self.duration.is_zero() => Err(waiter),
                 None if !alive => Ok(Some(waiter)),
                 None => {

@@ -82,7 +82,7 @@ pub async fn perform_dated<R>(
     let bytes = if action == Action::Write { what.len() } else { 0 };
     wait(process, at, action, bytes).await?;
     with(|w| {
-        let date = w.date_of(process);
+        let date = w.wall_clock_of(process);
         let World { core, disks, .. } = w;
         Ok(disks.perform(core, (process, at), (action, what), |disk, _| f(disk, date))?)
     })

@@ -37,7 +37,12 @@ pub use topology::{Region, Topology};
 pub use tumult_base::{
     Bandwidth, BurstLoss, LinkChange, NameChange, NameFailure, NameId, OverlayId, Probability, RuleId,
 };
-pub use tumult_kernel::net::{Drop, Latency, LinkConfig, PacketAction, PacketView, TcpConfig, TcpFlags, UdpConfig};
+// The former name. A deprecated type alias would break `use Drop::Lost`.
+#[doc(hidden)]
+pub use tumult_kernel::net::DropReason as Drop;
+pub use tumult_kernel::net::{
+    DropReason, Latency, LinkConfig, PacketAction, PacketView, TcpConfig, TcpFlags, UdpConfig,
+};
 #[doc(hidden)]
 pub use udp::Sender;
 pub use udp::UdpSocket;
@@ -50,7 +55,7 @@ pub type Verdict = PacketAction;
 /// Returns the current process, or `NotConnected` when it has ended.
 #[track_caller]
 fn current_process() -> std::io::Result<tumult_base::ProcessId> {
-    let (actor, acts) = crate::runtime::with(|w| (w.actor(), w.acts()));
+    let (actor, acts) = crate::runtime::with(|w| (w.actor(), w.current_process_is_alive()));
     let Some(actor) = actor else {
         panic!("failed to use a socket outside of a process: call this from a process function");
     };

@@ -13,7 +13,7 @@ use super::addr::Names;
 use crate::runtime::{current, with};
 use crate::time::sleep;
 use tumult_base::ProcessId;
-use tumult_kernel::net::PATIENCE;
+use tumult_kernel::net::{DNS_ATTEMPTS, DNS_TIMEOUT};
 
 /// Resolves a target to addresses, like tokio's `lookup_host`. It waits for the latency of the name and returns the
 /// addresses of all processes that the name stands for, in order.
@@ -61,8 +61,8 @@ pub(super) async fn resolve(target: &impl Target) -> io::Result<Vec<SocketAddr>>
         match answer {
             // The name server did not answer: the resolver tries again, and a later attempt may succeed.
             Err(error) if error.kind() == io::ErrorKind::TimedOut => {
-                sleep(PATIENCE.0).await;
-                if attempt == PATIENCE.1 {
+                sleep(DNS_TIMEOUT).await;
+                if attempt == DNS_ATTEMPTS {
                     return Err(error);
                 }
             }
@@ -81,13 +81,13 @@ pub fn set(name: &str, answers: impl IntoIterator<Item = ProcessId>) {
     let answers: Vec<ProcessId> = answers.into_iter().collect();
     let run = current();
     let mut world = run.world.borrow_mut();
-    if !run.is_inert() && world.acts() {
+    if !run.is_inert() && world.current_process_is_alive() {
         world.set_name(name, answers);
     }
 }
 
 /// The shortest time after which a lookup without an answer fails.
-pub const TIMEOUT: Duration = Duration::from_secs(PATIENCE.0.as_secs() * PATIENCE.1 as u64);
+pub const TIMEOUT: Duration = Duration::from_secs(DNS_TIMEOUT.as_secs() * DNS_ATTEMPTS as u64);
 
 /// Returns the addresses that a lookup of `name` would return now.
 ///

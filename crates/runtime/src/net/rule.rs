@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use crate::runtime::{MadeRule, Rule, Run, current, settle, try_current};
+use crate::runtime::{NumberedRule, Rule, Run, apply_rules, current, try_current};
 use tumult_base::RuleId;
 use tumult_kernel::net::{PacketAction, PacketView};
 
@@ -14,7 +14,7 @@ use tumult_kernel::net::{PacketAction, PacketView};
 #[must_use = "the rule ends when its guard is dropped; keep it, or call `.forever()`"]
 pub fn rule(rule: impl Fn(&PacketView<'_>) -> PacketAction + 'static) -> RuleGuard {
     let run = current();
-    settle(run);
+    apply_rules(run);
     RuleGuard { run: run.id, number: make(run, None, Rc::new(rule)) }
 }
 
@@ -22,12 +22,12 @@ pub fn rule(rule: impl Fn(&PacketView<'_>) -> PacketAction + 'static) -> RuleGua
 pub fn make(run: &Run, named: Option<RuleId>, rule: Rule) -> u64 {
     let mut rules = run.rules.borrow_mut();
     let number = rules.last().map_or(0, |r| r.number + 1);
-    rules.push(MadeRule { number, named, rule });
+    rules.push(NumberedRule { number, named, rule });
     count(run, &rules);
     number
 }
 
-fn count(run: &Run, rules: &[MadeRule]) {
+fn count(run: &Run, rules: &[NumberedRule]) {
     let unnamed = rules.iter().filter(|r| r.named.is_none()).count();
     run.world.borrow_mut().net.set_unnamed_rules(unnamed);
 }
@@ -49,7 +49,7 @@ impl RuleGuard {
 impl Drop for RuleGuard {
     fn drop(&mut self) {
         if let Some(run) = try_current().filter(|run| run.id == self.run) {
-            settle(run);
+            apply_rules(run);
             let at = run.rules.borrow().iter().position(|r| r.number == self.number);
             // The rule is removed before it is dropped: the closure's own destructor may use rules.
             let rule = at.map(|at| run.rules.borrow_mut().remove(at));

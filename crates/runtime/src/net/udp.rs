@@ -11,14 +11,14 @@ use super::addr::{Names, Target, bindable, is_own, process_for};
 use super::bytes::now_or_never;
 use super::current_process;
 use crate::current_process::{Descriptor, EMFILE};
-use crate::runtime::{current, settle, try_current, waiter};
+use crate::runtime::{apply_rules, current, try_current, waiter};
 use tumult_base::ProcessId;
-use tumult_kernel::net::{LONGEST, Local, Peer, Scope, SocketId, address_of, copy, process_at};
+use tumult_kernel::net::{DATAGRAM_LEN_MAX, LocalAddress, Peer, Scope, SocketId, address_of, copy, process_at};
 use tumult_kernel::world::World;
 
 /// EDESTADDRREQ and EMSGSIZE, as Linux numbers them. std has no error kind for them, so programs compare the numbers.
-const NO_DESTINATION: i32 = 89;
-const TOO_LONG: i32 = 90;
+const EDESTADDRREQ: i32 = 89;
+const EMSGSIZE: i32 = 90;
 
 /// The properties of a socket that matter for sending.
 #[derive(Clone, Copy, Debug)]
@@ -35,15 +35,15 @@ impl Sender {
     /// Sends a datagram to one process, to the members of a multicast group, or to all processes.
     pub fn send(self, world: &mut World, bytes: &[u8], to: SocketAddr) -> io::Result<()> {
         let (net, core, port) = (&mut world.net, &mut world.core, self.local.port());
-        net.stacks.error(self.id)?;
-        if bytes.len() > LONGEST {
-            return Err(io::Error::from_raw_os_error(TOO_LONG));
+        net.udp_sockets.error(self.id)?;
+        if bytes.len() > DATAGRAM_LEN_MAX {
+            return Err(io::Error::from_raw_os_error(EMSGSIZE));
         }
         if to.port() == 0 {
             return Err(io::ErrorKind::InvalidInput.into());
         }
         if is_own(to.ip()) {
-            let at = Local::of(to.ip());
+            let at = LocalAddress::of(to.ip());
             let ends = [(at.source(self.local.ip()), port), (at, to.port())];
             net.send_within(core, self.process, ends, bytes);
             return Ok(());
@@ -53,7 +53,7 @@ impl Sender {
             return Err(io::ErrorKind::InvalidInput.into());
         }
         let processes = match to.ip() {
-            IpAddr::V4(ip) if ip.is_multicast() => net.stacks.members(ip),
+            IpAddr::V4(ip) if ip.is_multicast() => net.udp_sockets.members(ip),
             IpAddr::V4(ip) if ip.is_broadcast() => {
                 if !self.broadcasts {
                     return Err(io::ErrorKind::PermissionDenied.into());
@@ -113,7 +113,7 @@ impl UdpSocket {
             bindable(process, address)?;
         }
         let scope = if ip.is_multicast() { Scope::Any } else { Scope::of(ip) };
-        let (id, port) = world.net.stacks.bind_at(process, address.port(), scope)?;
+        let (id, port) = world.net.udp_sockets.bind_at(process, address.port(), scope)?;
         let Some(place) = Descriptor::open(&mut world.processes, process) else {
             // A new socket has no waiters.
             let _ = world.net.close(id);
@@ -155,7 +155,10 @@ impl UdpSocket {
         if self.ip.is_loopback() && !is_own(address.ip()) {
             return Err(io::ErrorKind::InvalidInput.into());
         }
-        world.net.stacks.connect(self.id, Some(Peer { process, port: address.port(), at: Local::of(address.ip()) }))?;
+        world
+            .net
+            .udp_sockets
+            .connect(self.id, Some(Peer { process, port: address.port(), at: LocalAddress::of(address.ip()) }))?;
         self.special.store(true, Ordering::Relaxed);
         Ok(())
     }
@@ -164,7 +167,7 @@ impl UdpSocket {
         if !self.special.load(Ordering::Relaxed) {
             return None;
         }
-        current().world.borrow_mut().net.stacks.peer(self.id)
+        current().world.borrow_mut().net.udp_sockets.peer(self.id)
     }
 
     /// Returns the address of the peer.
@@ -210,9 +213,9 @@ impl UdpSocket {
             SocketAddr::V4(to) => self.send_to_process(&mut world, bytes, *to.ip(), to.port()),
             SocketAddr::V6(to) => self.send_elsewhere(&mut world, bytes, (*to.ip()).into(), to.port()),
         }?;
-        if world.net.ruled {
+        if world.net.has_rules {
             drop(world);
-            settle(run);
+            apply_rules(run);
         }
         Ok(bytes.len())
     }
@@ -223,7 +226,7 @@ impl UdpSocket {
         if let Some(process) = process_at(ip)
             && world.is_living_actor(self.process)
             && process != self.process
-            && bytes.len() <= world.net.udp.longest
+            && bytes.len() <= DATAGRAM_LEN_MAX
             && port > 0
             && !self.special.load(Ordering::Relaxed)
         {
@@ -256,7 +259,7 @@ impl UdpSocket {
     /// # Errors
     /// Same as [`send`](Self::send).
     pub fn try_send(&self, bytes: &[u8]) -> io::Result<usize> {
-        let peer = self.peer_addr().map_err(|_| io::Error::from_raw_os_error(NO_DESTINATION))?;
+        let peer = self.peer_addr().map_err(|_| io::Error::from_raw_os_error(EDESTADDRREQ))?;
         self.try_send_to(bytes, peer)
     }
 
@@ -292,7 +295,7 @@ impl UdpSocket {
     /// `InvalidInput` when `group` is not a multicast address, `AddrInUse` when the socket has already joined it,
     /// `NotConnected` when the process has ended.
     pub fn join_multicast_v4(&self, group: Ipv4Addr, _interface: Ipv4Addr) -> io::Result<()> {
-        self.member(group, true, io::ErrorKind::AddrInUse)
+        self.set_membership(group, true, io::ErrorKind::AddrInUse)
     }
 
     /// Leaves a multicast group.
@@ -300,14 +303,14 @@ impl UdpSocket {
     /// # Errors
     /// `AddrNotAvailable` when the socket has not joined it.
     pub fn leave_multicast_v4(&self, group: Ipv4Addr, _interface: Ipv4Addr) -> io::Result<()> {
-        self.member(group, false, io::ErrorKind::AddrNotAvailable)
+        self.set_membership(group, false, io::ErrorKind::AddrNotAvailable)
     }
 
-    fn member(&self, group: Ipv4Addr, join: bool, otherwise: io::ErrorKind) -> io::Result<()> {
+    fn set_membership(&self, group: Ipv4Addr, join: bool, otherwise: io::ErrorKind) -> io::Result<()> {
         if !group.is_multicast() {
             return Err(io::ErrorKind::InvalidInput.into());
         }
-        let changed = current().world.borrow_mut().net.stacks.join(self.id, group, join)?;
+        let changed = current().world.borrow_mut().net.udp_sockets.join(self.id, group, join)?;
         if changed { Ok(()) } else { Err(otherwise.into()) }
     }
 
@@ -373,10 +376,10 @@ impl UdpSocket {
     pub fn readable(&self) -> impl Future<Output = io::Result<()>> {
         poll_fn(|cx| {
             let net = &mut current().world.borrow_mut().net;
-            if net.stacks.has_error(self.id) {
+            if net.udp_sockets.has_error(self.id) {
                 return Poll::Ready(Ok(()));
             }
-            match net.stacks.peek(self.id, || waiter(cx.waker())) {
+            match net.udp_sockets.peek(self.id, || waiter(cx.waker())) {
                 Ok(None) => Poll::Pending,
                 other => Poll::Ready(other.map(drop)),
             }
@@ -404,14 +407,14 @@ impl UdpSocket {
     fn poll_take<R>(&self, cx: &mut Context<'_>, take: impl FnOnce(&[u8], SocketAddr) -> R) -> Poll<io::Result<R>> {
         let run = current();
         let world = &mut *run.world.borrow_mut();
-        let taken = world.net.stacks.take(
+        let taken = world.net.udp_sockets.take(
             self.id,
             &mut world.net.packets,
             #[inline(always)]
             |readers| run.register(readers, cx.waker()),
             #[inline(always)]
             |p| {
-                world.core.trace.also(p.cause);
+                world.core.trace.add_cause(p.cause);
                 take(&p.bytes, p.sender())
             },
         );
@@ -421,12 +424,12 @@ impl UdpSocket {
     fn poll_first<R>(&self, cx: &mut Context<'_>, look: impl FnOnce(&[u8], SocketAddr) -> R) -> Poll<io::Result<R>> {
         let world = &mut *current().world.borrow_mut();
         let net = &mut world.net;
-        match net.stacks.peek(self.id, || waiter(cx.waker())) {
+        match net.udp_sockets.peek(self.id, || waiter(cx.waker())) {
             Err(e) => Poll::Ready(Err(e)),
             Ok(None) => Poll::Pending,
             Ok(Some(slot)) => {
                 let p = net.packets.get(slot);
-                world.core.trace.also(p.cause);
+                world.core.trace.add_cause(p.cause);
                 Poll::Ready(Ok(look(&p.bytes, p.sender())))
             }
         }

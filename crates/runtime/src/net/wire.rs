@@ -102,7 +102,7 @@ impl Shown {
 
     /// Calls `send`, and adds the text to its event.
     pub(super) fn sent_by(self, send: impl FnOnce() -> io::Result<usize>) -> io::Result<()> {
-        let shown = self.0.map(|text| (with(|w| w.core.trace.next()), text));
+        let shown = self.0.map(|text| (with(|w| w.core.trace.next_event()), text));
         send()?;
         if let Some((event, text)) = shown {
             with(|w| {

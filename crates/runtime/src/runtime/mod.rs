@@ -25,9 +25,9 @@ pub use failure::{Cause, Failure, Stuck, TaskRow, ThreadRow};
 pub(crate) use futures::catch;
 pub use locate::{Locator, within_packages};
 pub use panics::{Caught, message as panic_message, repeat as repeat_panic, take as take_panic};
-pub(crate) use rules::settle;
+pub(crate) use rules::apply_rules;
 pub use run::{
-    Attendant, BoxFuture, Factory, Guard, Guests, MadeRule, Preempts, Rule, Run, Unpreempted, adopt, current,
+    BoxFuture, ExecutorHooks, Factory, Guard, Guests, NumberedRule, Preempts, Rule, Run, Unpreempted, adopt, current,
     try_current, with,
 };
 pub use waker::{stored, waiter};

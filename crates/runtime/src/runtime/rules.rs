@@ -3,17 +3,17 @@
 use std::rc::Rc;
 
 use super::Run;
-use tumult_kernel::net::{Fate, PacketAction, PacketView};
+use tumult_kernel::net::{PacketAction, PacketView, RuleOutcome};
 
 /// Applies the rules to every packet that waits for them, and sends the packets on.
-pub(crate) fn settle(run: &Run) {
+pub(crate) fn apply_rules(run: &Run) {
     loop {
-        let waiting = std::mem::take(&mut run.world.borrow_mut().core.out.judge);
+        let waiting = std::mem::take(&mut run.world.borrow_mut().core.deferred.packets_for_rules);
         if waiting.is_empty() {
             return;
         }
         for packet in waiting {
-            let (fate, rewritten) = judge(run, packet);
+            let (fate, rewritten) = ask_rules(run, packet);
             let world = &mut *run.world.borrow_mut();
             if let Some(bytes) = rewritten {
                 world.net.packets.get_mut(packet).bytes = bytes;
@@ -25,7 +25,7 @@ pub(crate) fn settle(run: &Run) {
 
 /// Returns what the rules decide for a packet, and its new payload if a rule has rewritten it.
 #[cold]
-fn judge(run: &Run, packet: u32) -> (Fate, Option<Vec<u8>>) {
+fn ask_rules(run: &Run, packet: u32) -> (RuleOutcome, Option<Vec<u8>>) {
     let rules: Vec<_> = {
         let (world, rules) = (run.world.borrow(), run.rules.borrow());
         let asked = rules.iter().filter(|r| r.named.is_none_or(|name| world.net.rules.is_on(name)));
@@ -37,7 +37,7 @@ fn judge(run: &Run, packet: u32) -> (Fate, Option<Vec<u8>>) {
         let PacketView { from, from_port, to, to_port, bytes, tcp, at } = world.net.view(packet, world.now());
         (PacketView { from, from_port, to, to_port, bytes: &[], tcp, at }, bytes.to_vec())
     };
-    let (mut fate, mut rewritten) = (Fate::default(), None::<Vec<u8>>);
+    let (mut fate, mut rewritten) = (RuleOutcome::default(), None::<Vec<u8>>);
     for (named, rule) in rules {
         let bytes = rewritten.as_deref().unwrap_or(&bytes);
         let verdict = rule(&PacketView { bytes, ..header });
@@ -49,10 +49,10 @@ fn judge(run: &Run, packet: u32) -> (Fate, Option<Vec<u8>>) {
         }
     }
     assert!(
-        fate.copies <= Fate::COPIES_MAX,
+        fate.copies <= RuleOutcome::COPIES_MAX,
         "failed to make {} copies of a packet: rules can make at most {}",
         fate.copies,
-        Fate::COPIES_MAX
+        RuleOutcome::COPIES_MAX
     );
     if header.tcp.is_some()
         && let Some(new) = rewritten.as_ref().filter(|new| new.len() != bytes.len())

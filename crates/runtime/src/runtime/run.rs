@@ -30,7 +30,7 @@ type OnChange = Box<dyn Fn()>;
 pub type Rule = Rc<dyn Fn(&PacketView<'_>) -> PacketAction>;
 
 /// A packet rule with its position among all rules.
-pub struct MadeRule {
+pub struct NumberedRule {
     pub(crate) number: u64,
     /// The ID of a named rule, which is active only while a fault activates it.
     pub(crate) named: Option<RuleId>,
@@ -38,7 +38,7 @@ pub struct MadeRule {
 }
 
 /// The upper layer, which the executor notifies.
-pub trait Attendant {
+pub trait ExecutorHooks {
     /// Handles a cue that has come up.
     fn cue(&self, cue: u32);
     /// Returns the time since which no fault is active; `None` while one is.
@@ -91,8 +91,8 @@ pub struct Run {
     /// By process.
     pub factories: RefCell<Vec<Option<Factory>>>,
     /// Rules on packets, by number, oldest first.
-    pub(crate) rules: RefCell<Vec<MadeRule>>,
-    pub attendant: RefCell<Option<Rc<dyn Attendant>>>,
+    pub(crate) rules: RefCell<Vec<NumberedRule>>,
+    pub hooks: RefCell<Option<Rc<dyn ExecutorHooks>>>,
     /// By observed value.
     on_change: RefCell<Vec<Option<OnChange>>>,
     /// The unmodified programs of the run.
@@ -179,7 +179,7 @@ impl Run {
             futures: RefCell::default(),
             factories: RefCell::default(),
             rules: RefCell::default(),
-            attendant: RefCell::default(),
+            hooks: RefCell::default(),
             on_change: RefCell::default(),
             guests: RefCell::default(),
             quiet: Cell::new(false),
@@ -357,7 +357,7 @@ impl Drop for Guard {
             self.run.factories.take();
             self.run.rules.take();
             self.run.on_change.take();
-            self.run.attendant.take();
+            self.run.hooks.take();
         });
         log::end(self.run.listening.take());
         CURRENT.set(self.before);

@@ -5,10 +5,10 @@ use std::task::Poll;
 use std::time::Duration;
 
 use super::spawn::spawn_in;
-use crate::runtime::{Caught, Cause, Locator, Run, TaskRow, ThreadRow, catch, settle, take_panic};
+use crate::runtime::{Caught, Cause, Locator, Run, TaskRow, ThreadRow, apply_rules, catch, take_panic};
 use tumult_base::{Counter, Incarnation, ProcessId, Time};
 use tumult_kernel::process::{Exit, State};
-use tumult_kernel::task::{TaskId, Waiter, Why};
+use tumult_kernel::task::{EndReason, TaskId, Waiter};
 use tumult_kernel::trace::Kind;
 use tumult_kernel::world::{Advance, Next};
 
@@ -74,7 +74,7 @@ impl Drop for Occupied<'_> {
 
 fn steps(run: &Run, limit: Time, mut until: Until<'_>) -> Stop {
     // While at least this many clients have not finished, only the limit ends the steps.
-    let enough_clients = match until {
+    let clients_left_min = match until {
         Until::Limit => 0,
         Until::Clients => 1,
         Until::Condition(_) => usize::MAX,
@@ -90,9 +90,9 @@ fn steps(run: &Run, limit: Time, mut until: Until<'_>) -> Stop {
                 drop(world);
                 run.check(observed);
             }
-            Next::Attend => {
+            Next::RunDeferred => {
                 drop(world);
-                attend(run);
+                run_deferred(run);
             }
             Next::Load => {
                 run.load_ahead(world.tasks_ahead());
@@ -109,7 +109,7 @@ fn steps(run: &Run, limit: Time, mut until: Until<'_>) -> Stop {
                     run.fail(Cause::Tainted { what: run.tainted().unwrap_or_default() }, None);
                     return Stop::Failed;
                 }
-                if world.primaries_left < enough_clients {
+                if world.clients_left < clients_left_min {
                     let Until::Condition(is_true) = &mut until else { return Stop::Done };
                     drop(world);
                     if run.outside_any_process(is_true) {
@@ -152,7 +152,7 @@ fn ended(run: &Run, id: TaskId, has_panicked: bool) {
 }
 
 /// Maximum number of polls while a task is suspended.
-const BESIDE: u64 = 16;
+const NESTED_POLLS_MAX: u64 = 16;
 
 /// Polls the other ready tasks of the current process until all of them wait. The current task, which is a thread, is
 /// suspended meanwhile, but nothing else runs: the test and native processes may use a lock that the thread holds, and
@@ -162,7 +162,7 @@ pub fn run_others(run: &Run, draws: Counter) {
     if let Some(task) = current.task {
         run.world.borrow_mut().core.wake(Waiter::Task(task));
     }
-    for n in 0..BESIDE {
+    for n in 0..NESTED_POLLS_MAX {
         let next = run.world.borrow_mut().next_beside(current, draws.draw(n, 0));
         let Some(next) = next else { break };
         poll(run, next);
@@ -186,7 +186,7 @@ fn finished(run: &Run, id: TaskId) {
     }
     // The task may have ended itself during its last poll.
     let is_main = world.processes.get(process).main == Some(id);
-    if world.end_task(id, Why::Finished) && is_main {
+    if world.end_task(id, EndReason::Finished) && is_main {
         world.end(process, Exit::Finished);
     }
 }
@@ -200,8 +200,8 @@ fn panicked(run: &Run, process: ProcessId, id: TaskId, caught: Caught) {
         world.core.trace.note(now, Kind::Panic, word, 0, caught.message.as_bytes());
         let p = world.processes.get(process);
         let (survives, is_main, incarnation) = (p.survives_panic, p.main == Some(id), p.incarnation);
-        world.end_task(id, Why::Panicked);
-        world.core.out.ended.retain(|(ended, _)| *ended != id);
+        world.end_task(id, EndReason::Panicked);
+        world.core.deferred.ended.retain(|(ended, _)| *ended != id);
         if is_main || !survives {
             world.end(process, Exit::Panicked);
         }
@@ -215,13 +215,13 @@ fn panicked(run: &Run, process: ProcessId, id: TaskId, caught: Caught) {
 
 /// Performs the actions that the kernel left for a moment at which user code may run.
 #[cold]
-fn attend(run: &Run) {
+fn run_deferred(run: &Run) {
     // This loop is bounded: each round handles the results of the previous one, and an endless chain counts as a stall.
     loop {
         let (garbage, wakes, ended, starts, cues) = {
             let mut world = run.world.borrow_mut();
-            world.core.out.agenda.attend();
-            let out = &mut world.core.out;
+            world.core.deferred.agenda.clear_deferred();
+            let out = &mut world.core.deferred;
             (
                 std::mem::take(&mut out.garbage),
                 std::mem::take(&mut out.wakes),
@@ -231,7 +231,7 @@ fn attend(run: &Run) {
             )
         };
         drop(garbage);
-        if let Err(caught) = catch(|| settle(run)) {
+        if let Err(caught) = catch(|| apply_rules(run)) {
             // A packet rule panicked, outside the poll of any task.
             return run.fail(Cause::Panic { message: caught.message, site: caught.site }, None);
         }
@@ -240,16 +240,16 @@ fn attend(run: &Run) {
             drop_ended(run, id, incarnation);
         }
         check(run);
-        let attendant = run.attendant.borrow().clone();
-        if let Some(attendant) = attendant {
+        let hooks = run.hooks.borrow().clone();
+        if let Some(hooks) = hooks {
             for cue in cues {
-                attendant.cue(cue);
+                hooks.cue(cue);
             }
         }
         for process in starts {
             start(run, process);
         }
-        if run.failed.get() || !run.world.borrow().core.out.agenda.has_deferred() {
+        if run.failed.get() || !run.world.borrow().core.deferred.agenda.has_deferred() {
             return;
         }
     }
@@ -258,7 +258,7 @@ fn attend(run: &Run) {
 /// Checks the invariants of the observed values that have changed.
 fn check(run: &Run) {
     loop {
-        let Some(observed) = run.world.borrow_mut().core.out.agenda.take_change() else { return };
+        let Some(observed) = run.world.borrow_mut().core.deferred.agenda.take_change() else { return };
         run.check(observed);
     }
 }
@@ -291,7 +291,7 @@ fn start(run: &Run, process: ProcessId) {
             return;
         }
         let (site, started) = (p.site, p.changed);
-        world.core.follow(started);
+        world.core.set_cause(started);
         world.act(Some(tumult_kernel::world::Actor { process, task: None }));
         site
     };

@@ -8,7 +8,7 @@ use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
 use crate::runtime::{stored, try_current};
-use tumult_kernel::task::{TaskId, Why};
+use tumult_kernel::task::{EndReason, TaskId};
 
 /// The state that a task shares with its handle.
 pub(super) struct Shared<T> {
@@ -30,7 +30,7 @@ impl<T> JoinHandle<T> {
         if let (Some(id), Some(run)) = (self.id, try_current())
             && !run.is_inert()
         {
-            run.world.borrow_mut().end_task(id, Why::Aborted);
+            run.world.borrow_mut().end_task(id, EndReason::Aborted);
         }
     }
 

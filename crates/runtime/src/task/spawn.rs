@@ -67,7 +67,7 @@ fn parent() -> Option<(&'static Run, ProcessId)> {
     let Some(actor) = world.actor() else {
         panic!("failed to spawn a task outside any process: spawn it in a process function");
     };
-    (!run.is_inert() && world.acts()).then_some((run, actor.process))
+    (!run.is_inert() && world.current_process_is_alive()).then_some((run, actor.process))
 }
 
 /// Runs `future` as a task of `process`.

@@ -65,7 +65,7 @@ impl Sleep {
             && let Some(task) = run.task_of(cx.waker())
             && let core = &mut run.world.borrow_mut().core
             && core.now < self.until
-            && let Some(timer) = core.timers.set_held(&mut core.queue, self.until, task, core.trace.step())
+            && let Some(timer) = core.timers.set_held(&mut core.queue, self.until, task, core.trace.current_cause())
         {
             self.timer = Some(timer);
             return Poll::Pending;
@@ -80,7 +80,7 @@ impl Sleep {
         if world.now() >= self.until {
             // The timer has fired, or was never set.
             self.timer = None;
-            if world.surely_shows(self.deadline_ns) || self.has_ended_by_clock(&world) {
+            if world.has_surely_reached(self.deadline_ns) || self.has_ended_by_clock(&world) {
                 return true;
             }
         }
@@ -110,7 +110,7 @@ impl Sleep {
         let waiter = run.waiter(waker);
         let mut world = run.world.borrow_mut();
         if let Some(timer) = self.timer {
-            let unused = world.core.timers.rewait(timer, waiter);
+            let unused = world.core.timers.replace_waiter(timer, waiter);
             drop(world);
             drop(unused);
         } else {

@@ -84,7 +84,13 @@ impl Injector {
                 When::On(c) => world.watch(c.by, &c.point, c.nth, cue),
             }
             self.planned += usize::from(matches!(compiled.when, When::At(_)));
-            self.faults.push(Armed { compiled, lives: vec![], uses: 0, event: world.core.trace.next(), moment: None });
+            self.faults.push(Armed {
+                compiled,
+                lives: vec![],
+                uses: 0,
+                event: world.core.trace.next_event(),
+                moment: None,
+            });
             self.outcomes.push(Outcome::planned(fault.clone()));
             note(world, n, Step::Planned, &fault.to_string());
         }
@@ -221,7 +227,7 @@ impl Injector {
             *at = (*at).min(world.now());
         }
         // For a fault that waits for a point, reaching the point is a second cause.
-        let reached = matches!(self.faults[n].compiled.when, When::On(_)).then_some(world.core.trace.step());
+        let reached = matches!(self.faults[n].compiled.when, When::On(_)).then_some(world.core.trace.current_cause());
         following(world, self.faults[n].event, |world| self.inject_now(world, n, reached));
     }
 
@@ -271,10 +277,10 @@ impl Injector {
         }
         let outcome = &mut self.outcomes[n];
         outcome.injected_at = Some(world.now());
-        self.faults[n].event = world.core.trace.next();
+        self.faults[n].event = world.core.trace.next_event();
         note(world, n, Step::Injected, &format!("{} {}", outcome.fault.id, outcome.fault.what));
         if let Some(reached) = reached {
-            world.core.trace.link(self.faults[n].event, reached);
+            world.core.trace.add_cause_of(self.faults[n].event, reached);
         }
         self.changed_at = world.now();
         self.planned -= usize::from(matches!(outcome.fault.when, When::At(_)));
@@ -402,10 +408,10 @@ impl Injector {
 
 /// Runs `f` with `event` as the cause of everything that it does, then restores the current cause.
 fn following<R>(world: &mut World, event: u32, f: impl FnOnce(&mut World) -> R) -> R {
-    let step = world.core.trace.step();
-    world.core.follow(event);
+    let step = world.core.trace.current_cause();
+    world.core.set_cause(event);
     let result = f(world);
-    world.core.follow(step);
+    world.core.set_cause(step);
     result
 }
 
@@ -430,10 +436,10 @@ fn uses(world: &mut World, effect: &Effect) -> Option<u64> {
         Effect::Clock(p, ClockChange::Drift(_)) => world.processes.get(*p).clock.uses(),
         Effect::Clock(p, _) => world.processes.get(*p).clock.wall_reads(),
         Effect::Rule(rule, _) => world.net.rules.hits(*rule),
-        Effect::Name(name, change) => world.net.directory.felt(*name, change),
-        Effect::StealCpu(p, _) => world.machines.cpu(*p).felt(),
-        Effect::PressMemory(p, _) => world.machines.memory(*p).felt(),
-        Effect::Disk(p, change) => world.disks.felt(*p, change),
+        Effect::Name(name, change) => world.net.directory.hit_count(*name, change),
+        Effect::StealCpu(p, _) => world.machines.cpu(*p).hit_count(),
+        Effect::PressMemory(p, _) => world.machines.memory(*p).hit_count(),
+        Effect::Disk(p, change) => world.disks.hit_count(*p, change),
         Effect::Descriptors(p, _) => world.processes.get(*p).descriptors.refused(),
         _ => return None,
     })

@@ -128,9 +128,9 @@ impl<W: Recorded> Operations<W> {
         let Some(last) = events.pop() else { return };
         with(|world| {
             for event in events {
-                world.core.trace.link(last, event);
+                world.core.trace.add_cause_of(last, event);
             }
-            world.core.follow(last);
+            world.core.set_cause(last);
         });
     }
 }
@@ -235,7 +235,7 @@ impl<W: Recorded> fmt::Debug for Operations<W> {
 
 /// Returns the event that is recorded next.
 fn next_event() -> u32 {
-    with(|world| world.core.trace.next())
+    with(|world| world.core.trace.next_event())
 }
 
 /// Describes a request: its name, its key and its arguments.

@@ -157,7 +157,7 @@ fn changed(run: &Run, id: u32, note: Option<&str>) {
         Some(note) => (Kind::Note, world.core.pair(process, 0), note),
     };
     world.core.trace.note(world.core.now, kind, word, 0, text.as_bytes());
-    world.core.out.agenda.changed(id);
+    world.core.deferred.agenda.changed(id);
 }
 
 impl<T> Clone for Observed<T> {

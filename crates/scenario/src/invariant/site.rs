@@ -129,7 +129,7 @@ impl SiteInfo {
         let world = &mut *run.world.borrow_mut();
         let index = self.index(&CATALOGUE);
         let by = world.living_actor().map(|id| (id, &*world.processes.get(id).name));
-        let fires = world.sites.fires(index, self.name, p, by);
+        let fires = world.sites.draw_buggify(index, self.name, p, by);
         if let Some(before) = world.sites.reach(index, || CATALOGUE.len(), fires) {
             self.note(world, before);
         }

@@ -63,7 +63,7 @@ impl Sim {
 
     /// Whether a client process is declared.
     pub(super) fn has_clients(&self) -> bool {
-        self.run.world.borrow().processes.iter().any(|(_, p)| p.primary)
+        self.run.world.borrow().processes.iter().any(|(_, p)| p.is_client)
     }
 
     fn until_clients_finish(&mut self) {

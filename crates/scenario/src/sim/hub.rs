@@ -7,7 +7,7 @@ use crate::fault::Injector;
 use crate::invariant::{Check, Checks, Deadline, Invariant, Observed, When};
 use tumult_base::Time;
 use tumult_kernel::trace::NO_EVENT;
-use tumult_runtime::runtime::{Attendant, Cause, Run, current};
+use tumult_runtime::runtime::{Cause, ExecutorHooks, Run, current};
 
 /// Calls the handler of each cue, and runs the invariant checks.
 pub struct Hub {
@@ -108,7 +108,7 @@ impl Hub {
     }
 }
 
-impl Attendant for Hub {
+impl ExecutorHooks for Hub {
     fn quiet_since(&self) -> Option<Time> {
         self.injector.borrow().quiet_since()
     }
@@ -119,7 +119,7 @@ impl Attendant for Hub {
             // reached it.
             let mut world = current().world.borrow_mut();
             if world.actor().is_none() {
-                world.core.follow(NO_EVENT);
+                world.core.set_cause(NO_EVENT);
             }
         }
         if Injector::owns(cue) {

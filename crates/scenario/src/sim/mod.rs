@@ -149,8 +149,8 @@ impl Sim {
             run.listen(filter);
         }
         let hub = Hub::new();
-        let attendant: Rc<dyn tumult_runtime::runtime::Attendant> = Rc::<Hub>::clone(&hub);
-        run.attendant.replace(Some(attendant));
+        let attendant: Rc<dyn tumult_runtime::runtime::ExecutorHooks> = Rc::<Hub>::clone(&hub);
+        run.hooks.replace(Some(attendant));
         Self {
             run,
             hub,

@@ -44,7 +44,7 @@ impl Sim {
     /// sim.udp(UdpConfig::default().longest(Bytes(1472)));
     /// ```
     pub fn udp(&mut self, config: tumult_runtime::net::UdpConfig) {
-        self.run.world.borrow_mut().net.udp.longest = config.longest.min(tumult_kernel::net::LONGEST);
+        self.run.world.borrow_mut().net.udp = config;
     }
 
     /// Declares a packet rule that is inactive until a fault activates it: [`Fault::rule`](crate::fault::Fault::rule),

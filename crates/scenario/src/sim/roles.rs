@@ -45,7 +45,7 @@ impl Sim {
     pub(super) fn roles(&self) -> Roles {
         let world = self.run.world.borrow();
         let ids = |role: &dyn Fn(Process, bool, bool) -> bool| {
-            let all = world.processes.iter().filter(|(id, p)| role(*id, p.primary, p.is_alive()));
+            let all = world.processes.iter().filter(|(id, p)| role(*id, p.is_client, p.is_alive()));
             all.map(|(id, _)| id.0).collect()
         };
         Roles {

@@ -5,7 +5,7 @@ use crate::fault::Outcome;
 use crate::invariant::Violation;
 use tumult_base::{ProcessId, Time};
 use tumult_journal::Journal;
-use tumult_kernel::process::{LifeSpan, State};
+use tumult_kernel::process::{IncarnationSpan, State};
 use tumult_kernel::trace::Kind;
 use tumult_runtime::runtime::{Cause, Failure};
 
@@ -39,8 +39,8 @@ impl Sim {
     }
 
     /// Returns the incarnations of all processes so far, with their start and end.
-    pub(crate) fn lives(&self) -> Vec<LifeSpan> {
-        self.run.world.borrow().processes.lives()
+    pub(crate) fn lives(&self) -> Vec<IncarnationSpan> {
+        self.run.world.borrow().processes.incarnations()
     }
 
     /// Records an event of an upper layer in the trace.

@@ -26,7 +26,7 @@ fn failed(seed: u64, change: DiskChange) -> (Disk, Fd) {
     disk.write_at(fd, 0, &NEW, NOW).unwrap();
     let undo = disk.apply(change);
     assert_eq!(disk.sync_all(fd).unwrap_err().errno(), 5);
-    assert_eq!(disk.felt(&undo), 1);
+    assert_eq!(disk.hit_count(&undo), 1);
     disk.apply(undo);
     (disk, fd)
 }

@@ -159,7 +159,7 @@ fn read_only_disk_rejects_changes_and_allows_reads() {
     ] {
         assert_eq!(result, refused);
     }
-    assert_eq!(disk.felt(&DiskChange::ReadOnly(true)), 11);
+    assert_eq!(disk.hit_count(&DiskChange::ReadOnly(true)), 11);
     let reader = disk.open("f", super::super::tests::READ, NOW).unwrap();
     let mut bytes = [0; 4];
     assert_eq!(disk.read_at(reader, 0, &mut bytes), Ok(4));
@@ -184,7 +184,7 @@ fn iops_limit_delays_data_operations_but_not_lookups() {
     let waits: Vec<_> = (0..3).map(|_| disk.cost(NOW, at, Class::Write, 1).as_millis()).collect();
     assert_eq!(waits, [100, 200, 300]);
     assert!(disk.cost(NOW, at, Class::Look, 0) < Duration::from_millis(1));
-    assert_eq!(disk.felt(&undo), 3);
+    assert_eq!(disk.hit_count(&undo), 3);
     disk.apply(undo);
     assert!(disk.cost(NOW, at, Class::Write, 1) < Duration::from_millis(1), "the queue ends with the limit");
     let mut disk = self::disk();

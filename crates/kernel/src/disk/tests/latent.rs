@@ -64,7 +64,7 @@ fn bit_rot_changes_one_stored_bit_permanently() {
         let rotten = all(&mut disk, a);
         assert_eq!(bits(&rotten, &content(FILES[0], 0)), 1);
         assert_eq!(damage(&disk), [(FILES[0].to_owned(), differ(&rotten, &content(FILES[0], 0))[0])]);
-        assert_eq!(disk.felt(&sound), 1);
+        assert_eq!(disk.hit_count(&sound), 1);
         disk.apply(sound);
         assert_eq!(all(&mut disk, a), rotten, "the fault is permanent");
         disk.power_loss();
@@ -84,7 +84,7 @@ fn bit_flip_affects_a_single_read() {
     let (first, second) = (all(&mut disk, a), all(&mut disk, a));
     assert_eq!((bits(&first, &content(FILES[0], 0)), bits(&second, &content(FILES[0], 0))), (1, 1));
     assert_ne!(first, second);
-    assert_eq!(disk.felt(&sound), 2);
+    assert_eq!(disk.hit_count(&sound), 2);
     disk.apply(sound);
     assert_eq!(all(&mut disk, a), content(FILES[0], 0));
     assert!(damage(&disk).is_empty(), "the stored data is intact");
@@ -114,7 +114,7 @@ fn stale_read_returns_one_sector_from_before_the_last_write() {
     let (mut disk, [a, b]) = disk(1);
     let sound = disk.apply(always(Latent::StaleRead));
     assert_eq!(all(&mut disk, a), content(FILES[0], 0), "there is no earlier version");
-    assert_eq!(disk.felt(&sound), 0);
+    assert_eq!(disk.hit_count(&sound), 0);
     disk.write_at(a, 0, &content(FILES[0], 1), NOW).unwrap();
     disk.write_at(a, 0, &content(FILES[0], 2), NOW).unwrap();
     disk.sync_all(a).unwrap();
@@ -137,7 +137,7 @@ fn lost_write_reports_success_and_keeps_the_old_data() {
     assert_eq!(disk.write_at(a, 512, &content(FILES[0], 1)[512..1536], NOW), Ok(1024));
     assert_eq!(disk.write_at(a, 4096, &[9; 512], NOW), Ok(512));
     disk.sync_all(a).unwrap();
-    assert_eq!(disk.felt(&sound), 2);
+    assert_eq!(disk.hit_count(&sound), 2);
     disk.apply(sound);
     assert_eq!(all(&mut disk, a), content(FILES[0], 0));
     assert_eq!(disk.len(a), Ok(4608), "the length belongs to the file system, so it is not lost");
@@ -174,7 +174,7 @@ fn latent_faults_stay_within_their_zone() {
     let zones = [Zone { under: Some("/a".into()), part: None }, Zone { under: None, part: Some(part) }];
     for (zone, inside) in zones.into_iter().zip([[&[0, 1, 2, 3, 4, 5, 6, 7][..], &[]], [&[1, 5], &[1, 5]]]) {
         for latent in Latent::ALL {
-            let mut felt = 0;
+            let mut hit_count = 0;
             for seed in 0..20 {
                 let (mut disk, fds) = disk(seed);
                 disk.apply(within(latent, zone.clone()));
@@ -188,9 +188,9 @@ fn latent_faults_stay_within_their_zone() {
                     assert!(wrong.iter().all(|n| inside.contains(n)), "{latent} {zone:?} {path}: {wrong:?}");
                 }
                 assert!(disk.damage().iter().all(|d| zone.has_path(&d.path) && zone.has_offset(d.offset)));
-                felt += disk.felt(&always(latent));
+                hit_count += disk.hit_count(&always(latent));
             }
-            assert!(felt > 10, "{latent} affected only {felt} operations");
+            assert!(hit_count > 10, "{latent} affected only {hit_count} operations");
         }
     }
 }
@@ -239,10 +239,10 @@ fn latent_faults_do_not_change_other_random_draws() {
                 let _ = disk.read_at(b, 0, &mut [0; 512]);
                 let _ = disk.write_at(b, 0, &[n; 512], NOW);
             }
-            let before = disk.felt(&always(Latent::BitRot));
+            let before = disk.hit_count(&always(Latent::BitRot));
             let _ = disk.read_at(a, 0, &mut [0; 4096]);
             let _ = others.then(|| disk.damage());
-            found.push(disk.felt(&always(Latent::BitRot)) - before);
+            found.push(disk.hit_count(&always(Latent::BitRot)) - before);
         }
         found
     };

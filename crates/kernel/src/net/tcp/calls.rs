@@ -56,8 +56,8 @@ impl Side<'_> {
             end.read += n as u64;
             self.peer.release(end);
             // The peer learns of the free space when it is half of the buffer.
-            if end.room(config) - end.advertised >= config.receive_buffer / 2 && end.is_live() && !end.finished {
-                self.say(ACK);
+            if end.window_end(config) - end.advertised >= config.receive_buffer / 2 && end.is_live() && !end.finished {
+                self.send_control(ACK);
             }
         }
         Ok(n)
@@ -71,7 +71,7 @@ impl Side<'_> {
         waiter: impl FnOnce() -> W,
     ) -> io::Result<Option<usize>> {
         if self.end.readable() > 0 {
-            self.core.trace.took(self.id.end);
+            self.core.trace.record_stream_read(self.id.end);
             if self.end.in_pieces && self.end.readable() < buffer.len() as u64 {
                 self.core.trace.hint(self.core.now, self.end.process(), Hint::ShortRead);
             }
@@ -101,7 +101,7 @@ impl Side<'_> {
         data: &[u8],
         waiter: impl FnOnce() -> W,
     ) -> io::Result<Option<usize>> {
-        if self.core.tasks.are_many() {
+        if self.core.tasks.exceed_cache() {
             prefetch(&*self.end);
             prefetch(&*self.peer);
             self.core.tasks.load(self.peer.readers.only().as_slice());
@@ -123,7 +123,7 @@ impl Side<'_> {
         end.buffer.write(&data[..n]);
         self.output();
         if self.common.config.nagle {
-            self.has_written();
+            self.record_write();
         }
         Ok(Some(n))
     }

@@ -38,7 +38,7 @@ pub(super) const SYN_ACK_RETRIES: u32 = 5;
 /// The initial congestion window in segments (RFC 6928).
 pub(super) const FIRST_WINDOW_SEGMENTS: u64 = 10;
 /// The time after which a machine gives up the search for an address on its network (Linux: three ARP requests).
-pub(super) const SEARCH: Duration = Duration::from_secs(3);
+pub(super) const ARP_TIMEOUT: Duration = Duration::from_secs(3);
 /// The time for which a closed end waits for its peer to close too (Linux: `tcp_fin_timeout`).
 pub(super) const FIN_WAIT: Duration = Duration::from_secs(60);
 

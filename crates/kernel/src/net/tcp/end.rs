@@ -8,7 +8,7 @@ use super::buffer::Buffer;
 use super::config::{FIRST_WINDOW_SEGMENTS, RTO_FIRST, RTO_UNMEASURED, TcpConfig, after};
 use super::nagle::Nagle;
 use super::ports::Claim;
-use crate::net::Local;
+use crate::net::LocalAddress;
 use crate::task::Waiters;
 use tumult_base::{ProcessId, Time, nanos};
 
@@ -44,7 +44,7 @@ pub struct StreamOptions {
     pub abortive: bool,
     /// The connection fails if sent data stays unacknowledged for this time (`TCP_USER_TIMEOUT`). It replaces the
     /// maximum number of retransmissions.
-    pub patience: Option<Duration>,
+    pub user_timeout: Option<Duration>,
 }
 
 /// One end of a connection. The flags are independent of each other, as in RFC 9293.
@@ -52,7 +52,7 @@ pub struct StreamOptions {
 #[expect(clippy::struct_excessive_bools, reason = "each is independent of the others")]
 pub(super) struct End {
     process: u32,
-    local: Local,
+    local: LocalAddress,
     pub(super) port: u16,
     /// Whether other sockets with `SO_REUSEADDR` may bind its port.
     pub(super) reuse: bool,
@@ -60,7 +60,7 @@ pub(super) struct End {
     /// Whether a program holds it.
     pub(super) owned: bool,
     /// Whether no machine has the address of the peer.
-    pub(super) nobody: bool,
+    pub(super) has_no_peer_machine: bool,
     /// An error that is reported once to the program.
     pub(super) error: Option<io::ErrorKind>,
     /// The listener, if the machine has accepted the connection and the program has not.
@@ -212,7 +212,7 @@ impl End {
     }
 
     /// Returns whether a third of the send buffer is free, which is when Linux reports the socket as writable.
-    pub(super) const fn is_roomy(&self) -> bool {
+    pub(super) const fn is_writable(&self) -> bool {
         self.queued() * 3 <= self.send_buffer * 2
     }
 
@@ -222,12 +222,12 @@ impl End {
     }
 
     /// Returns the position up to which it acknowledges data. A FIN counts as one byte.
-    pub(super) const fn acknowledges(&self) -> u64 {
+    pub(super) const fn ack_number(&self) -> u64 {
         self.received + self.finished as u64
     }
 
     /// Returns the end of its receive window.
-    pub(super) const fn room(&self, config: &TcpConfig) -> u64 {
+    pub(super) const fn window_end(&self, config: &TcpConfig) -> u64 {
         self.read + config.receive_buffer
     }
 
@@ -245,7 +245,7 @@ impl End {
 
     /// Handles an acknowledgement of new data. Returns whether it is partial: the next segment was lost too.
     #[inline(always)]
-    pub(super) fn acknowledged(&mut self, ack: u64, now: Time, config: &TcpConfig) -> bool {
+    pub(super) fn handle_ack(&mut self, ack: u64, now: Time, config: &TcpConfig) -> bool {
         let newly = ack - self.acked;
         (self.acked, self.next) = (ack, self.next.max(ack));
         (self.retries, self.duplicates, self.stalled_at, self.rto_at) = (0, 0, Time::MAX, Time::MAX);
@@ -255,7 +255,7 @@ impl End {
         match self.recover {
             Some(upto) if ack < upto => return true,
             Some(_) => (self.recover, self.window) = (None, self.threshold),
-            None => self.widen(newly, config),
+            None => self.grow_window(newly, config),
         }
         false
     }
@@ -287,19 +287,19 @@ impl End {
                 self.srtt = Some((srtt * 7 + took) / 8);
             }
         }
-        self.relax(config);
+        self.reset_rto(config);
     }
 
     /// Computes the timeout from the round-trip estimate, which ends the backoff after losses.
     #[inline]
-    pub(super) fn relax(&mut self, config: &TcpConfig) {
+    pub(super) fn reset_rto(&mut self, config: &TcpConfig) {
         let rto = self.srtt.map_or_else(|| nanos(RTO_UNMEASURED), |srtt| srtt + self.rttvar * 4);
         self.rto = rto.max(config.rto_min_ns).min(config.rto_max_ns);
     }
 
     /// Widens the congestion window after `newly` bytes were acknowledged outside a recovery (RFC 5681, 3.1).
     #[inline]
-    pub(super) fn widen(&mut self, newly: u64, config: &TcpConfig) {
+    pub(super) fn grow_window(&mut self, newly: u64, config: &TcpConfig) {
         let longest = config.segment;
         // A window beyond both buffers has no use, and the limit prevents overflows.
         let widest = (config.send_buffer + config.receive_buffer).max(longest) * 4;
@@ -313,15 +313,15 @@ impl End {
 
     /// Starts the retransmission timer.
     #[inline]
-    pub(super) const fn await_answer(&mut self, now: Time) {
+    pub(super) const fn start_retransmission_timer(&mut self, now: Time) {
         self.rto_at = after(now, self.rto);
     }
 
     /// Completes the handshake. It serves as the first round-trip measurement if nothing was retransmitted.
-    pub(super) fn opened(&mut self, now: Time, config: &TcpConfig) {
+    pub(super) fn complete_handshake(&mut self, now: Time, config: &TcpConfig) {
         match self.timed.take() {
             Some((_, at)) => self.measure(at, now, config),
-            None => self.relax(config),
+            None => self.reset_rto(config),
         }
         (self.state, self.rto_at, self.retries, self.stalled_at) = (State::Open, Time::MAX, 0, Time::MAX);
         self.keep_alive(now);
@@ -349,7 +349,7 @@ impl End {
     /// Handles a timer event. Returns `false` if the event is obsolete: it belongs to an earlier connection or was
     /// forgotten.
     #[inline]
-    pub(super) fn called(&mut self, at: Time) -> bool {
+    pub(super) fn take_timer_event(&mut self, at: Time) -> bool {
         let [first, second, last] = self.armed;
         if first == at {
             self.armed = [second, last, Time::MAX];
@@ -387,7 +387,7 @@ mod tests {
     use super::*;
 
     fn end() -> End {
-        End::new((ProcessId(0), Local::EXTERNAL, 1), State::Open, 1, &TcpConfig::default())
+        End::new((ProcessId(0), LocalAddress::EXTERNAL, 1), State::Open, 1, &TcpConfig::default())
     }
 
     #[test]

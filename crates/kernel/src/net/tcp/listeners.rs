@@ -100,7 +100,7 @@ impl Tcp {
         for id in std::mem::take(&mut listener.queue).into_iter().chain(half) {
             self.visit(core, id, |side| {
                 if !silently {
-                    side.say(RST);
+                    side.send_control(RST);
                 }
                 side.finish(if silently { State::Absent } else { State::Closed }, None);
                 // Connections that ended while they waited were kept for the program.
@@ -112,13 +112,13 @@ impl Tcp {
 
 impl Side<'_> {
     /// Handles a SYN for a connection that has no accepting end yet. It is refused if no listener has the port.
-    pub(super) fn admit(&mut self, edge: u64) {
+    pub(super) fn handle_syn(&mut self, edge: u64) {
         let at = self.end.address();
         let Some(slot) = self.common.ports.listener(at) else {
-            if let Some(hint) = self.common.ports.misunderstood(at) {
+            if let Some(hint) = self.common.ports.loopback_hint(at) {
                 self.core.trace.hint(self.core.now, self.peer.process(), hint);
             }
-            return self.say(RST);
+            return self.send_control(RST);
         };
         let listener = &self.common.listeners[slot];
         if listener.queue.len() > listener.backlog {
@@ -135,8 +135,8 @@ impl Side<'_> {
 
     /// Completes the handshake: the connection waits to be accepted by the program.
     #[cold]
-    pub(super) fn admitted(&mut self) {
-        self.end.opened(self.core.now, &self.common.config);
+    pub(super) fn queue_for_accept(&mut self) {
+        self.end.complete_handshake(self.core.now, &self.common.config);
         let Some(slot) = self.end.listener else { return };
         let listener = &mut self.common.listeners[slot];
         listener.queue.push_back(self.id);

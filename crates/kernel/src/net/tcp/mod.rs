@@ -3,7 +3,7 @@
 //! | file | content |
 //! |---|---|
 //! | `mod.rs` | the table of connections; how they begin and end; the end of processes and machines |
-//! | `calls.rs`, `standing.rs` | the calls of a program on a stream; readiness for `poll`, and watchers |
+//! | `calls.rs`, `readiness.rs` | the calls of a program on a stream; readiness for `poll`, and watchers |
 //! | `listeners.rs` | listening and accepting |
 //! | `send.rs` | sending: windows, retransmission, congestion control, timers |
 //! | `receive.rs` | the handling of received segments |
@@ -30,10 +30,10 @@ mod end;
 mod listeners;
 mod nagle;
 mod ports;
+mod readiness;
 mod receive;
 mod segment;
 mod send;
-mod standing;
 #[cfg(test)]
 mod tests;
 
@@ -43,21 +43,21 @@ pub use config::TcpConfig;
 pub use end::{Keepalive, StreamOptions};
 pub use listeners::ListenerId;
 pub use ports::Reservation;
+pub use readiness::Readiness;
 pub(super) use segment::{ACK, FIN, Outgoing, PROBE, RST, SYN, Segment};
-pub use standing::Standing;
 
-use super::Local;
+use super::LocalAddress;
 use super::slab::{Id, Slab};
 use crate::core::Core;
 use crate::task::Waiters;
-use config::SEARCH;
+use config::ARP_TIMEOUT;
 use end::{End, State};
 use listeners::Listener;
 use ports::Ports;
 use tumult_base::{ProcessId, prefetch};
 
 /// The address of one end: its process, the address there, and the port.
-pub(crate) type Address = (ProcessId, Local, u16);
+pub(crate) type Address = (ProcessId, LocalAddress, u16);
 
 /// The id of one end of a connection.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -145,7 +145,12 @@ impl Tcp {
 
     /// Calls `act` with an end. Returns `None` if no program holds it.
     #[inline(always)]
-    pub(super) fn held<R>(&mut self, core: &mut Core, id: StreamId, act: impl FnOnce(&mut Side<'_>) -> R) -> Option<R> {
+    pub(super) fn visit_owned<R>(
+        &mut self,
+        core: &mut Core,
+        id: StreamId,
+        act: impl FnOnce(&mut Side<'_>) -> R,
+    ) -> Option<R> {
         self.visit(
             core,
             id,
@@ -191,7 +196,7 @@ impl Tcp {
             if exists {
                 side.send_syn(false);
             } else {
-                (side.end.nobody, side.end.rto_at) = (true, side.core.now + SEARCH);
+                (side.end.has_no_peer_machine, side.end.rto_at) = (true, side.core.now + ARP_TIMEOUT);
             }
             side.arm();
         });
@@ -254,7 +259,7 @@ impl Side<'_> {
 
     /// Resets the connection, and ends this side.
     fn abort(&mut self, error: Option<io::ErrorKind>) {
-        self.say(RST);
+        self.send_control(RST);
         self.finish(State::Closed, error);
     }
 }

@@ -25,13 +25,13 @@ pub(super) struct Nagle {
 
 impl Nagle {
     /// Notes the arrival of data, and returns whether it is acknowledged without a delay.
-    pub(super) const fn acknowledges_at_once(&mut self, now: Time) -> bool {
+    pub(super) const fn record_data_arrival(&mut self, now: Time) -> bool {
         self.received_at = Some(now);
         !self.interactive
     }
 
     /// Notes that an acknowledgement has waited for data in vain.
-    pub(super) const fn waited_in_vain(&mut self) {
+    pub(super) const fn record_ack_timeout(&mut self) {
         self.interactive = false;
     }
 }
@@ -71,7 +71,7 @@ impl Side<'_> {
 
     /// Handles a write of the program, after its data was offered to the network.
     #[inline(never)]
-    pub(super) fn has_written(&mut self) {
+    pub(super) fn record_write(&mut self) {
         let (end, config, now) = (&mut *self.end, &self.common.config, self.core.now);
         end.nagle.interactive |= end.nagle.received_at.is_some_and(|at| now < after(at, config.delayed_ack_ns));
         if end.holds_back(config) {
@@ -103,7 +103,7 @@ impl Side<'_> {
     pub fn set_quickack(&mut self, quick: bool) {
         self.end.nagle.interactive = !quick;
         if quick && self.common.config.nagle && self.end.ack_at != Time::MAX {
-            self.say(ACK);
+            self.send_control(ACK);
         }
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::Address;
 use crate::net::ephemeral::Ephemeral;
-use crate::net::{Local, Scope};
+use crate::net::{LocalAddress, Scope};
 use crate::trace::Hint;
 use tumult_base::{ProcessId, Time};
 
@@ -16,7 +16,7 @@ const LOOPBACK_REUSE: Duration = Duration::from_secs(1);
 const SWEEP_AT: usize = 1024;
 
 /// The lowest address, for searches.
-const LOWEST: Address = (ProcessId(0), Local::EXTERNAL, 0);
+const LOWEST: Address = (ProcessId(0), LocalAddress::EXTERNAL, 0);
 
 /// A port that a socket has bound, until it listens or connects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,14 +34,14 @@ struct Reserved {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Claim {
     pub(super) port: u16,
-    pub(super) local: Local,
+    pub(super) local: LocalAddress,
     /// Whether its socket has `SO_REUSEADDR`.
     pub(super) reuse: bool,
 }
 
 /// A port in `TIME_WAIT`.
 #[derive(Clone, Copy, Debug)]
-struct Held {
+struct TimeWait {
     claim: Claim,
     since: Time,
     until: Time,
@@ -55,8 +55,8 @@ struct Machine {
     /// The number of connection ends that have each claim.
     used: BTreeMap<Claim, u32>,
     /// Ports in `TIME_WAIT`, each with the peer of its connection.
-    held: BTreeMap<(u16, Address), Held>,
-    /// The length of `held` at which it is swept next.
+    time_waits: BTreeMap<(u16, Address), TimeWait>,
+    /// The length of `time_waits` at which it is swept next.
     sweep_at: usize,
     ephemeral: Ephemeral,
 }
@@ -64,20 +64,20 @@ struct Machine {
 impl Machine {
     /// Returns the claims of the connections that use a port.
     fn users(&self, port: u16) -> impl Iterator<Item = &Claim> {
-        let lowest = Claim { port, local: Local::EXTERNAL, reuse: false };
+        let lowest = Claim { port, local: LocalAddress::EXTERNAL, reuse: false };
         self.used.range(lowest..).map(|(claim, _)| claim).take_while(move |claim| claim.port == port)
     }
 
     /// Returns the claims of the connections that hold a port in `TIME_WAIT`.
     fn holders(&self, port: u16, now: Time) -> impl Iterator<Item = &Claim> {
-        let all = self.held.range((port, LOWEST)..).map(|(_, held)| held);
+        let all = self.time_waits.range((port, LOWEST)..).map(|(_, held)| held);
         all.take_while(move |held| held.claim.port == port).filter(move |held| held.until > now).map(|held| &held.claim)
     }
 
     /// Returns whether the last connection between a port and a peer is still in `TIME_WAIT`. `p` is this machine.
     fn waits(&self, p: ProcessId, (port, to): (u16, Address), now: Time) -> bool {
-        let end = |held: &Held| if to.0 == p { held.until.min(held.since + LOOPBACK_REUSE) } else { held.until };
-        self.held.get(&(port, to)).is_some_and(|held| end(held) > now)
+        let end = |held: &TimeWait| if to.0 == p { held.until.min(held.since + LOOPBACK_REUSE) } else { held.until };
+        self.time_waits.get(&(port, to)).is_some_and(|held| end(held) > now)
     }
 }
 
@@ -104,10 +104,10 @@ impl Ports {
 
     /// Explains why no listener accepts connections to an address, if the reason is that each process has its own
     /// loopback.
-    pub(super) fn misunderstood(&self, (p, at, port): Address) -> Option<Hint> {
+    pub(super) fn loopback_hint(&self, (p, at, port): Address) -> Option<Hint> {
         let scopes =
             |p: usize| self.machines.get(p).into_iter().flat_map(|m| &m.listeners).filter(|l| l.0 == port).map(|l| l.1);
-        if at == Local::EXTERNAL {
+        if at == LocalAddress::EXTERNAL {
             let bound = scopes(p.index()).find_map(|scope| scope.loopback(p))?;
             return Some(Hint::BoundToLoopback { server: p.0, bound, port });
         }
@@ -166,7 +166,7 @@ impl Ports {
             m.users(port).next().is_some()
                 || m.listeners.iter().any(|l| l.0 == port)
                 || m.reserved.iter().any(|r| r.port == port)
-                || !m.held.is_empty()
+                || !m.time_waits.is_empty()
                     && to.map_or_else(|| m.holders(port, now).next().is_some(), |to| m.waits(p, (port, to), now))
         });
         m.ephemeral = ephemeral;
@@ -192,11 +192,11 @@ impl Ports {
     /// Holds the port of a connection from `now` until the given time.
     pub(super) fn hold(&mut self, p: ProcessId, (claim, peer): (Claim, Address), now: Time, until: Time) {
         let m = self.machine(p);
-        if m.held.len() >= m.sweep_at.max(SWEEP_AT) {
-            m.held.retain(|_, held| held.until > now);
-            m.sweep_at = 2 * m.held.len();
+        if m.time_waits.len() >= m.sweep_at.max(SWEEP_AT) {
+            m.time_waits.retain(|_, held| held.until > now);
+            m.sweep_at = 2 * m.time_waits.len();
         }
-        m.held.insert((claim.port, peer), Held { claim, since: now, until });
+        m.time_waits.insert((claim.port, peer), TimeWait { claim, since: now, until });
     }
 
     /// Releases the reserved ports of a process that has ended. After a power loss, its machine forgets the held ones.
@@ -204,7 +204,7 @@ impl Ports {
         let m = self.machine(p);
         m.reserved.clear();
         if power_loss {
-            m.held.clear();
+            m.time_waits.clear();
         }
     }
 
@@ -242,11 +242,11 @@ mod tests {
     const ME: ProcessId = ProcessId(0);
 
     const fn peer(process: u32, port: u16) -> Address {
-        (ProcessId(process), Local::EXTERNAL, port)
+        (ProcessId(process), LocalAddress::EXTERNAL, port)
     }
 
     const fn claim(port: u16) -> Claim {
-        Claim { port, local: Local::EXTERNAL, reuse: false }
+        Claim { port, local: LocalAddress::EXTERNAL, reuse: false }
     }
 
     fn at(ms: u64) -> Time {
@@ -276,6 +276,6 @@ mod tests {
             let now = at(u64::from(n) * 100);
             ports.hold(ME, (claim(40_000), peer(n, 80)), now, now + Duration::from_secs(60));
         }
-        assert!(ports.machine(ME).held.len() <= 2 * SWEEP_AT);
+        assert!(ports.machine(ME).time_waits.len() <= 2 * SWEEP_AT);
     }
 }

@@ -25,7 +25,7 @@ impl Side<'_> {
     #[inline(always)]
     fn arrive(&mut self, s: &Segment, changed: &[u8]) {
         if self.end.state == State::Accepting && !s.has(SYN | RST) {
-            self.admitted();
+            self.queue_for_accept();
         }
         if self.end.state == State::Open && !s.has(SYN | RST) {
             self.arrive_open(s, changed);
@@ -40,25 +40,25 @@ impl Side<'_> {
         let peer_waits = self.peer.state == State::Connecting;
         match self.end.state {
             State::Absent | State::Closed if s.has(RST) || s.flags == SYN && !peer_waits => {}
-            State::Absent | State::Closed if s.flags == SYN && self.end.listener.is_none() => self.admit(s.edge),
-            State::Absent | State::Closed => self.say(RST),
-            State::TimeWait if s.has(FIN | PROBE) => self.say(ACK),
+            State::Absent | State::Closed if s.flags == SYN && self.end.listener.is_none() => self.handle_syn(s.edge),
+            State::Absent | State::Closed => self.send_control(RST),
+            State::TimeWait if s.has(FIN | PROBE) => self.send_control(ACK),
             State::TimeWait => {}
             State::Connecting if s.has(RST) => self.finish(State::Closed, Some(io::ErrorKind::ConnectionRefused)),
             // After the peer's FIN, Linux reports `EPIPE` instead of `ECONNRESET`.
             _ if s.has(RST) && self.end.finished => self.finish(State::Closed, Some(io::ErrorKind::BrokenPipe)),
             _ if s.has(RST) => self.finish(State::Closed, Some(io::ErrorKind::ConnectionReset)),
             State::Connecting if s.has(SYN) => {
-                self.end.opened(self.core.now, &self.common.config);
+                self.end.complete_handshake(self.core.now, &self.common.config);
                 self.end.edge = s.edge;
-                self.say(ACK);
+                self.send_control(ACK);
                 self.wake();
                 self.arm();
             }
             State::Connecting => {}
             State::Accepting => self.send_syn(true),
             // The SYN-ACK was retransmitted, because its acknowledgement was lost.
-            State::Open => self.say(ACK),
+            State::Open => self.send_control(ACK),
         }
     }
 
@@ -68,7 +68,7 @@ impl Side<'_> {
             self.end.keep_alive(self.core.now);
             self.end.probes = 0;
         }
-        self.acknowledged(s);
+        self.handle_ack(s);
         if s.len > 0 {
             let nobody = self.end.is_orphan();
             if (nobody || self.end.ending && self.end.read_shut) && s.end() > self.end.received {
@@ -76,17 +76,17 @@ impl Side<'_> {
                 // data is read (RFC 9293, 3.6.1).
                 return self.abort((!nobody).then_some(io::ErrorKind::ConnectionReset));
             }
-            self.take_in(s, changed);
+            self.accept_data(s, changed);
         }
         if s.has(FIN) {
             self.end.fin_at = Some(s.end());
         }
         if self.end.fin_at == Some(self.end.received) && !self.end.finished {
             self.end.finished = true;
-            self.say(ACK);
+            self.send_control(ACK);
             self.wake_readers();
         } else if s.has(FIN | PROBE) {
-            self.say(ACK);
+            self.send_control(ACK);
         }
         if self.end.has_ended() {
             self.await_peer();
@@ -96,29 +96,29 @@ impl Side<'_> {
 
     /// Accepts the bytes of a segment that are new and fit into the receive window.
     #[inline(always)]
-    fn take_in(&mut self, s: &Segment, changed: &[u8]) {
+    fn accept_data(&mut self, s: &Segment, changed: &[u8]) {
         let (end, config) = (&mut *self.end, &self.common.config);
-        let (start, upto) = (s.seq.max(end.received), s.end().min(end.room(config)));
+        let (start, upto) = (s.seq.max(end.received), s.end().min(end.window_end(config)));
         if start >= upto {
             // The bytes are old, or the window is full: the acknowledgement tells the peer the current position.
-            return self.say(ACK);
+            return self.send_control(ACK);
         }
         if !changed.is_empty() {
             self.peer.buffer.overwrite(start, &changed[(start - s.seq) as usize..(upto - s.seq) as usize]);
         }
         if s.seq > end.received {
             end.keep_ahead(start, upto);
-            return self.say(ACK);
+            return self.send_control(ACK);
         }
         end.received = upto;
         end.in_pieces = s.has(PIECE);
         end.unacknowledged += u32::from(!s.has(PIECE));
-        let every = if config.nagle && end.nagle.acknowledges_at_once(self.core.now) { 1 } else { ACKNOWLEDGE_EVERY };
+        let every = if config.nagle && end.nagle.record_data_arrival(self.core.now) { 1 } else { ACKNOWLEDGE_EVERY };
         if end.ahead.is_empty() && end.unacknowledged < every {
             end.ack_at = end.ack_at.min(after(self.core.now, config.delayed_ack_ns));
         } else {
             end.close_gaps();
-            self.say(ACK);
+            self.send_control(ACK);
         }
         self.wake_readers();
     }

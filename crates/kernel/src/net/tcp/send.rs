@@ -22,18 +22,18 @@ impl Tcp {
         let Some(connection) = self.connections.id(end >> 1) else { return };
         self.visit(core, StreamId { end, generation: connection.generation }, |side| {
             let now = side.core.now;
-            if !side.end.called(now) {
+            if !side.end.take_timer_event(now) {
                 return;
             }
             if side.end.ack_at <= now {
-                side.end.nagle.waited_in_vain();
-                side.say(ACK);
+                side.end.nagle.record_ack_timeout();
+                side.send_control(ACK);
             }
             if side.end.alive_at <= now {
-                side.alive();
+                side.handle_keepalive();
             }
             if side.end.rto_at <= now {
-                side.timed_out();
+                side.handle_timeout();
             }
             side.arm();
         });
@@ -43,9 +43,9 @@ impl Tcp {
 impl Side<'_> {
     /// Queues a segment for the network. All segments except a SYN acknowledge received data.
     #[inline(always)]
-    fn emit(&mut self, flags: u8, seq: u64, len: u64) {
+    fn queue_segment(&mut self, flags: u8, seq: u64, len: u64) {
         let end = &mut *self.end;
-        let (ack, edge) = (end.acknowledges(), end.room(&self.common.config));
+        let (ack, edge) = (end.ack_number(), end.window_end(&self.common.config));
         let flags = if flags == SYN { flags } else { flags | ACK };
         (end.advertised, end.unacknowledged, end.ack_at) = (edge, 0, Time::MAX);
         let segment = Segment { to: self.id.peer(), flags, seq, len: len as u16, split: 0, ack, edge };
@@ -58,18 +58,18 @@ impl Side<'_> {
 
     /// Sends a segment without data at the current position.
     #[inline(never)]
-    pub(super) fn say(&mut self, flags: u8) {
-        self.emit(flags, self.end.next, 0);
+    pub(super) fn send_control(&mut self, flags: u8) {
+        self.queue_segment(flags, self.end.next, 0);
     }
 
     /// Sends a SYN or a SYN-ACK. `again` marks a retransmission.
     pub(super) fn send_syn(&mut self, again: bool) {
-        self.say(if self.id.side() == 0 { SYN } else { SYN | ACK });
+        self.send_control(if self.id.side() == 0 { SYN } else { SYN | ACK });
         if again {
             // Retransmitted segments are not timed (Karn's algorithm).
             self.end.timed = None;
         }
-        self.end.await_answer(self.core.now);
+        self.end.start_retransmission_timer(self.core.now);
     }
 
     /// Sends up to `len` bytes from `seq` as one segment, with a FIN if they end the stream.
@@ -77,7 +77,7 @@ impl Side<'_> {
     pub(super) fn transmit(&mut self, seq: u64, len: u64) {
         let len = len.min(self.end.buffer.left_in_block(seq));
         let last = self.end.ending && seq + len == self.end.buffer.end();
-        self.emit(if last { FIN } else { ACK }, seq, len);
+        self.queue_segment(if last { FIN } else { ACK }, seq, len);
         let end = &mut *self.end;
         end.next = end.next.max(seq + len + u64::from(last));
         end.sent = end.sent.max(end.next);
@@ -85,7 +85,7 @@ impl Side<'_> {
 
     /// Retransmits the first unacknowledged segment.
     #[cold]
-    fn repeat(&mut self) {
+    fn retransmit(&mut self) {
         let end = &*self.end;
         self.transmit(end.acked, end.queued().min(self.common.config.segment).min(end.sent - end.acked));
         // Retransmitted segments are not timed (Karn's algorithm).
@@ -107,7 +107,7 @@ impl Side<'_> {
         let end = &mut *self.end;
         // The timer covers data in flight, and data that a closed window holds back: the window is then probed.
         if was_idle && end.in_flight() || end.rto_at == Time::MAX && end.is_sending() {
-            end.await_answer(self.core.now);
+            end.start_retransmission_timer(self.core.now);
         }
         self.arm();
     }
@@ -116,14 +116,14 @@ impl Side<'_> {
     #[inline(always)]
     pub(super) fn arm(&mut self) {
         if let Some(due) = self.end.arm() {
-            self.core.trace.due(self.id.end);
+            self.core.trace.record_stream_timer(self.id.end);
             self.core.queue.push(due, Pending::Stream(self.id.end));
         }
     }
 
     /// Handles the acknowledgement and the window update of a received segment.
     #[inline(always)]
-    pub(super) fn acknowledged(&mut self, s: &Segment) {
+    pub(super) fn handle_ack(&mut self, s: &Segment) {
         let (end, config, now) = (&mut *self.end, &self.common.config, self.core.now);
         if s.ack > end.sent {
             return;
@@ -131,22 +131,22 @@ impl Side<'_> {
         let wider = s.edge > end.edge;
         end.edge = end.edge.max(s.edge);
         if s.ack > end.acked {
-            let is_partial = end.acknowledged(s.ack, now, config);
+            let is_partial = end.handle_ack(s.ack, now, config);
             end.release(self.peer);
             if is_partial {
-                self.repeat();
+                self.retransmit();
             }
-            if self.end.is_roomy() {
+            if self.end.is_writable() {
                 self.wake_writers();
             }
         } else if wider {
             (end.retries, end.stalled_at) = (0, Time::MAX);
             if !end.in_flight() {
                 // The backoff of window probes does not apply to retransmissions.
-                end.relax(config);
+                end.reset_rto(config);
             }
         } else {
-            return self.acknowledged_again(s);
+            return self.handle_duplicate_ack(s);
         }
         // After most acknowledgements, nothing is left to be sent or acknowledged.
         if self.end.is_sending() || self.end.ending { self.output_rest() } else { self.arm() }
@@ -158,14 +158,14 @@ impl Side<'_> {
     }
 
     /// Handles an acknowledgement that advances neither the stream nor the window.
-    fn acknowledged_again(&mut self, s: &Segment) {
+    fn handle_duplicate_ack(&mut self, s: &Segment) {
         let end = &mut *self.end;
         if s.is_bare() && s.ack == end.acked && end.in_flight() {
             end.duplicates += 1;
             if end.duplicates == DUPLICATES && end.recover.is_none() {
                 end.halve_threshold(&self.common.config);
                 (end.window, end.recover) = (end.threshold, Some(end.sent));
-                self.repeat();
+                self.retransmit();
             }
         } else if !end.in_flight() && end.is_sending() {
             // The peer answered a window probe: the window is still closed, but the peer is alive. As on Linux, the user
@@ -175,9 +175,9 @@ impl Side<'_> {
     }
 
     /// Handles an expired retransmission timer: retransmits, or fails the connection after too many attempts.
-    fn timed_out(&mut self) {
+    fn handle_timeout(&mut self) {
         let (end, config, now) = (&mut *self.end, &self.common.config, self.core.now);
-        if end.nobody {
+        if end.has_no_peer_machine {
             return self.finish(State::Closed, Some(io::ErrorKind::HostUnreachable));
         }
         let limit = match end.state {
@@ -191,7 +191,7 @@ impl Side<'_> {
         if end.stalled_at == Time::MAX {
             end.stalled_at = Time::from_nanos(now.as_nanos().saturating_sub(end.rto));
         }
-        let deadline = end.options.patience.map(|patience| end.stalled_at + patience);
+        let deadline = end.options.user_timeout.map(|user_timeout| end.stalled_at + user_timeout);
         // The user timeout replaces the maximum number of retransmissions. While connecting, both limits apply.
         let too_often = end.retries >= limit && (deadline.is_none() || end.state == State::Connecting);
         if too_often || deadline.is_some_and(|deadline| now >= deadline) {
@@ -199,7 +199,7 @@ impl Side<'_> {
         }
         end.retries += 1;
         end.rto = end.rto.saturating_mul(2).min(config.rto_max_ns);
-        end.await_answer(now);
+        end.start_retransmission_timer(now);
         end.rto_at = end.rto_at.min(deadline.unwrap_or(Time::MAX));
         if end.state != State::Open {
             self.send_syn(true);
@@ -207,15 +207,15 @@ impl Side<'_> {
             // All segments in flight are assumed to be lost. The next acknowledgement shows which of them arrived.
             end.halve_threshold(config);
             (end.window, end.recover, end.duplicates, end.next) = (config.segment, None, 0, end.acked);
-            self.repeat();
+            self.retransmit();
         } else {
-            self.say(PROBE);
+            self.send_control(PROBE);
         }
     }
 
     /// Handles the keepalive timer: probes a silent peer or gives up on it. For an orphaned end, stops waiting for the
     /// peer to close.
-    fn alive(&mut self) {
+    fn handle_keepalive(&mut self) {
         let (end, now) = (&mut *self.end, self.core.now);
         end.alive_at = Time::MAX;
         if end.is_orphan() {
@@ -231,11 +231,15 @@ impl Side<'_> {
             return;
         }
         let silent = k.idle.saturating_add(k.interval.saturating_mul(end.probes));
-        if end.options.patience.map_or(end.probes >= k.count, |patience| end.probes > 0 && silent >= patience) {
+        if end
+            .options
+            .user_timeout
+            .map_or(end.probes >= k.count, |user_timeout| end.probes > 0 && silent >= user_timeout)
+        {
             return self.abort(Some(io::ErrorKind::TimedOut));
         }
         end.probes += 1;
         end.alive_at = now + k.interval.max(Duration::from_nanos(1));
-        self.say(PROBE);
+        self.send_control(PROBE);
     }
 }

@@ -2,7 +2,7 @@
 
 #![expect(clippy::redundant_closure_for_method_calls, reason = "a method of `Side` is not generic over its lifetime")]
 
-mod life;
+mod lifecycle;
 mod loss;
 mod property;
 mod watch;

@@ -38,7 +38,7 @@ fn full_queue_drops_only_new_packets() {
     wire.run_to(MS);
     thousands(&mut wire, 2);
     let fates = wire.fates(7);
-    let full: Vec<usize> = (0..7).filter(|n| fates[*n] == Came::Not(Drop::QueueFull)).collect();
+    let full: Vec<usize> = (0..7).filter(|n| fates[*n] == Came::Not(DropReason::QueueFull)).collect();
     assert_eq!(full, [3, 4, 6], "after 1 ms, there is room for one more");
     let mut wire = Wire::new(slow);
     wire.send(A, B, &[0; 10_000]);
@@ -92,12 +92,12 @@ fn burst_loss_depends_only_on_the_packet_number() {
     let mut wire = Wire::new(with);
     for n in 0..300_u64 {
         match n {
-            50..100 => wire.launch(A, B, b"rule", Fate { dropped: true, ..Fate::default() }),
+            50..100 => wire.launch(A, B, b"rule", RuleOutcome { dropped: true, ..RuleOutcome::default() }),
             _ => wire.send(A, B, b"free"),
         }
         wire.send(C, B, b"other");
         if n == 149 {
-            wire.lay(1, &[A], &[B], LinkChange::Cut);
+            wire.add(1, &[A], &[B], LinkChange::Cut);
         }
         if n == 179 {
             wire.net.lift(&mut wire.core, OverlayId(1));
@@ -130,14 +130,18 @@ fn corrupted_payload_differs_in_at_most_three_bits() {
 fn corrupted_header_drops_or_misdirects_the_packet() {
     let fates = Wire::new(|c| c.corrupt_header = Probability::ALWAYS).stream(1_000);
     let count = |why| fates.iter().filter(|f| **f == Came::Not(why)).count();
-    assert_eq!(count(Drop::Checksum) + count(Drop::NoListener), 1_000, "no socket is bound to the other ports");
-    assert!((200..300).contains(&count(Drop::NoListener)));
+    assert_eq!(
+        count(DropReason::Checksum) + count(DropReason::NoListener),
+        1_000,
+        "no socket is bound to the other ports"
+    );
+    assert!((200..300).contains(&count(DropReason::NoListener)));
     let mut wire = Wire::new(|c| c.corrupt_header = Probability::ALWAYS);
     for port in (0..16).map(|bit| 9 ^ (1 << bit)) {
-        wire.net.stacks.bind_at(B, port, Scope::Any).unwrap();
+        wire.net.udp_sockets.bind_at(B, port, Scope::Any).unwrap();
     }
     let fates = wire.stream(1_000);
-    let misled: Vec<(u64, &Came)> = (0..).zip(&fates).filter(|f| *f.1 != Came::Not(Drop::Checksum)).collect();
+    let misled: Vec<(u64, &Came)> = (0..).zip(&fates).filter(|f| *f.1 != Came::Not(DropReason::Checksum)).collect();
     assert!(misled.len() > 200);
     assert!(misled.iter().all(|(n, f)| matches!(f, Came::At(_, bytes) if *bytes == n.to_le_bytes())));
 }
@@ -146,13 +150,13 @@ fn corrupted_header_drops_or_misdirects_the_packet() {
 fn corruption_does_not_change_other_random_draws() {
     let lossy = |c: &mut LinkConfig| (c.loss, c.reorder, c.duplicate) = (p(0.2), p(0.2), p(0.2));
     let plain = Wire::new(lossy).stream(500);
-    let rough = Wire::new(|c| {
+    let impairments = Wire::new(|c| {
         lossy(c);
         (c.corrupt, c.bandwidth) = (p(0.5), Some(Bandwidth::gbit(u64::MAX)));
     });
-    let rough = rough.stream(500);
+    let impairments = impairments.stream(500);
     let mut damaged = 0;
-    for (a, b) in plain.iter().zip(&rough) {
+    for (a, b) in plain.iter().zip(&impairments) {
         match (a, b) {
             (Came::At(a, x), Came::At(b, y)) => {
                 assert_eq!(a, b);

@@ -6,7 +6,7 @@ mod zones;
 
 use std::time::Duration;
 
-use super::{Drop, Fate, LinkConfig, Net, Scope, SocketId};
+use super::{DropReason, LinkConfig, Net, RuleOutcome, Scope, SocketId};
 use crate::core::Core;
 use crate::task::Schedule;
 use crate::time::Pending;
@@ -33,7 +33,7 @@ struct Wire {
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Came {
     At(Duration, Vec<u8>),
-    Not(Drop),
+    Not(DropReason),
 }
 
 impl Wire {
@@ -46,7 +46,7 @@ impl Wire {
         });
         let sockets = [(A, "a"), (B, "b"), (C, "c")].map(|(host, name)| {
             net.add_host(name);
-            net.stacks.bind_at(host, 9, Scope::Any).unwrap().0
+            net.udp_sockets.bind_at(host, 9, Scope::Any).unwrap().0
         });
         Self { net, core, sockets: sockets.to_vec() }
     }
@@ -56,12 +56,12 @@ impl Wire {
     }
 
     /// Sends a packet about which a rule has decided.
-    fn launch(&mut self, from: ProcessId, to: ProcessId, bytes: &[u8], fate: Fate) {
+    fn launch(&mut self, from: ProcessId, to: ProcessId, bytes: &[u8], fate: RuleOutcome) {
         let packet = self.net.packets.put((from, 9), (to, 9), bytes).0;
         self.net.launch(&mut self.core, packet, fate);
     }
 
-    fn lay(&mut self, id: u32, from: &[ProcessId], to: &[ProcessId], change: LinkChange) {
+    fn add(&mut self, id: u32, from: &[ProcessId], to: &[ProcessId], change: LinkChange) {
         let set = |all: &[ProcessId]| all.iter().copied().collect();
         let reach = Reach { from: set(from), to: set(to), both_ways: true };
         self.net.overlay(&mut self.core, OverlayId(id), reach, change);
@@ -87,8 +87,8 @@ impl Wire {
     /// Empties the buffers of all sockets.
     fn read_all(&mut self) {
         for id in &self.sockets {
-            while self.net.stacks.first(*id).is_some() {
-                self.net.stacks.take(*id, &mut self.net.packets, |_| unreachable!(), |_| ()).unwrap().unwrap();
+            while self.net.udp_sockets.first(*id).is_some() {
+                self.net.udp_sockets.take(*id, &mut self.net.packets, |_| unreachable!(), |_| ()).unwrap().unwrap();
             }
         }
     }
@@ -112,7 +112,7 @@ impl Wire {
             let number = (r.b & ((1 << 56) - 1)) as usize;
             let came = match r.kind {
                 Kind::Deliver => Came::At(r.at.since_start(), r.bytes.to_vec()),
-                Kind::Drop => Came::Not(Drop::from_word(r.b >> 56).unwrap()),
+                Kind::Drop => Came::Not(DropReason::from_word(r.b >> 56).unwrap()),
                 _ => continue,
             };
             if let Some(fate) = fates.get_mut(number) {
@@ -124,5 +124,5 @@ impl Wire {
 }
 
 fn is_lost(came: &Came) -> bool {
-    *came == Came::Not(Drop::Lost)
+    *came == Came::Not(DropReason::Lost)
 }

@@ -78,8 +78,8 @@ impl TcpSocket {
         let limit = || self.settings.patience(libc::SO_RCVTIMEO);
         let arrived = wait_for(me, "bytes of a TCP stream", How { nonblocking: false }, limit, |waiter| {
             let waits = with_stream(id, |s| {
-                let now = s.standing();
-                let waits = now.unread < count as u64 && !(now.no_more || now.closed || now.failed);
+                let now = s.readiness();
+                let waits = now.unread < count as u64 && !(now.read_ended || now.closed || now.failed);
                 if let Some(waiter) = waiter.filter(|_| waits) {
                     s.watch(waiter(), true);
                 }

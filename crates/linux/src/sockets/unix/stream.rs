@@ -18,7 +18,7 @@ use crate::thread::Thread;
 use crate::wait::wake_all;
 use tumult_base::ProcessId;
 use tumult_kernel::core::Core;
-use tumult_kernel::net::{PipeEnd, PipeId, PipeStanding, Pipes};
+use tumult_kernel::net::{PipeEnd, PipeId, PipeReadiness, Pipes};
 use tumult_kernel::task::{Waiter, Waiters};
 use tumult_runtime::runtime::with;
 
@@ -38,8 +38,8 @@ impl Ways {
         })
     }
 
-    fn standing(self) -> (PipeStanding, PipeStanding) {
-        with(|w| (w.net.pipes.standing(self.reads), w.net.pipes.standing(self.writes)))
+    fn readiness(self) -> (PipeReadiness, PipeReadiness) {
+        with(|w| (w.net.pipes.readiness(self.reads), w.net.pipes.readiness(self.writes)))
     }
 
     /// Closes an end that was never accepted: the other end gets an error.
@@ -52,7 +52,7 @@ impl Ways {
     /// error if data was left unread here.
     fn close(self) {
         on_pipes(|pipes, core| {
-            if pipes.standing(self.reads).unread > 0 {
+            if pipes.readiness(self.reads).unread > 0 {
                 pipes.fail(self.writes, io::ErrorKind::ConnectionReset);
             }
             pipes.close(core, self.writes, PipeEnd::Writer);
@@ -139,7 +139,7 @@ impl UnixStream {
         let limit = || self.settings.patience(libc::SO_RCVTIMEO);
         wait_for(me, "bytes of a Unix stream", how, limit, |waiter| {
             on_pipes(|pipes, core| {
-                let s = pipes.standing(ways.reads);
+                let s = pipes.readiness(ways.reads);
                 if !s.reader || into.is_empty() {
                     // Reading was shut down, or no bytes were requested.
                     return Ok(Some(0));
@@ -159,7 +159,7 @@ impl UnixStream {
         let limit = || self.settings.patience(libc::SO_SNDTIMEO);
         wait_for(me, "room in a Unix stream", how, limit, |waiter| {
             on_pipes(|pipes, core| {
-                let s = pipes.standing(ways.writes);
+                let s = pipes.readiness(ways.writes);
                 if !s.reader || !s.writer {
                     return Err(Errno(libc::EPIPE));
                 }
@@ -194,12 +194,12 @@ impl Object for UnixStream {
             State::Fresh => Events::OUT.and(Events::HUP),
             State::Listening => Events::default().with(Events::IN, !self.queue.waiting.borrow().is_empty()),
             State::Stream(ways) => {
-                let (r, w) = ways.standing();
-                let (no_more, write_shut) = (!r.writer || !r.reader, !w.reader || !w.writer);
+                let (r, w) = ways.readiness();
+                let (read_ended, write_shut) = (!r.writer || !r.reader, !w.reader || !w.writer);
                 Events::default()
                     .with(Events::IN, r.unread > 0)
-                    .with(Events::IN.and(Events::RDHUP), no_more)
-                    .with(Events::HUP, no_more && write_shut)
+                    .with(Events::IN.and(Events::RDHUP), read_ended)
+                    .with(Events::HUP, read_ended && write_shut)
                     .with(Events::OUT, w.writable || write_shut)
                     .with(Events::ERR, r.failed)
             }
@@ -229,7 +229,7 @@ impl Object for UnixStream {
 
     fn unread(&self) -> Result<usize, Errno> {
         let ways = self.ways(libc::EINVAL)?;
-        Ok(ways.standing().0.unread)
+        Ok(ways.readiness().0.unread)
     }
 
     fn close(&self) {

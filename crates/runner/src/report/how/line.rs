@@ -6,7 +6,7 @@ use super::super::words::payload;
 use super::{POWER_LOST, SYNC, WRITE};
 use tumult_base::Time;
 use tumult_kernel::trace::Kind;
-use tumult_runtime::net::Drop;
+use tumult_runtime::net::DropReason;
 
 /// Longer texts do not widen their column.
 const COLUMN_MAX: usize = 60;
@@ -119,7 +119,7 @@ impl Scene<'_> {
         let late = sent.and_then(|(n, _)| self.fault_of(n)).map(|fault| self.fault_name(fault));
         let outcome = match (r.kind, by, late) {
             (Kind::Drop, Some(fault), _) => format!("dropped by {fault}"),
-            (Kind::Drop, ..) => Drop::from_word(r.packet().0).map_or("dropped", Drop::reason).to_owned(),
+            (Kind::Drop, ..) => DropReason::from_word(r.packet().0).map_or("dropped", DropReason::reason).to_owned(),
             (_, Some(fault), _) => format!("arrives {}, delayed by {fault}", r.at),
             (_, _, Some(fault)) => format!("arrives {}, affected by {fault}", r.at),
             _ => format!("arrives {}", r.at),

@@ -11,7 +11,7 @@ use super::packet::Packet;
 use line::Line;
 use slice::Slice;
 use tumult_kernel::trace::Kind;
-use tumult_runtime::net::Drop;
+use tumult_runtime::net::DropReason;
 use tumult_scenario::fault::Step;
 
 /// Numbers of disk operations and process changes in the trace.
@@ -63,7 +63,7 @@ impl Scene<'_> {
     /// and no chain of causes leads from a failure to a message that never arrived.
     fn lost_by_links(&self) -> Vec<usize> {
         let drops = self.recording.iter().enumerate().filter(|(_, r)| r.kind == Kind::Drop);
-        let lost = drops.filter(|(n, r)| r.packet().0 == Drop::Lost as u64 && self.fault_of(*n).is_none());
+        let lost = drops.filter(|(n, r)| r.packet().0 == DropReason::Lost as u64 && self.fault_of(*n).is_none());
         let lost: Vec<usize> = lost.map(|(n, _)| n).take(LOST_MAX + 1).collect();
         if lost.len() <= LOST_MAX { lost } else { vec![] }
     }

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use super::super::packet::Packet;
 use super::{POWER_LOST, SYNC, WRITE};
 use tumult_kernel::trace::{Effects, Kind, Record, Recording};
-use tumult_runtime::net::Drop;
+use tumult_runtime::net::DropReason;
 
 /// Extra distance of the previous update of an observed state. It equals two messages, so that the causes of an update
 /// come before the previous update.
@@ -132,7 +132,7 @@ impl<'a> Slice<'a> {
                 self.reach_former_change(distance + 1, event, r.a_high());
             }
             // The receiver may have ended.
-            Kind::Drop if r.packet().0 == Drop::NoListener as u64 => {
+            Kind::Drop if r.packet().0 == DropReason::NoListener as u64 => {
                 self.reach_former_change(distance + 1, event, r.a_low());
             }
             _ => {}

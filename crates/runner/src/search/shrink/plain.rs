@@ -6,7 +6,7 @@ use super::Shrinker;
 use super::ddmin::ddmin;
 use tumult_base::{Choices, Drawn, MessageName, Step, Time};
 use tumult_kernel::trace::{Kind, Recording};
-use tumult_runtime::net::Drop;
+use tumult_runtime::net::DropReason;
 use tumult_scenario::sim::RunOutcome;
 
 /// Maximum number of shrinking steps for one workload.
@@ -106,7 +106,7 @@ fn affected(recording: &Recording, names: &[String]) -> Vec<MessageName> {
     for r in recording.iter() {
         let (why, number) = r.packet();
         let by_chance = match r.kind {
-            Kind::Drop => [Drop::Lost, Drop::Checksum].iter().any(|chance| why == *chance as u64),
+            Kind::Drop => [DropReason::Lost, DropReason::Checksum].iter().any(|chance| why == *chance as u64),
             Kind::Corrupt => true,
             // The message arrives after one that was sent later, or for the second time.
             Kind::Deliver => {

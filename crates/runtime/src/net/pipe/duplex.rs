@@ -80,7 +80,7 @@ impl Drop for UnixStream {
             return;
         }
         call(|pipes, core| {
-            if pipes.standing(self.reads).unread > 0 {
+            if pipes.readiness(self.reads).unread > 0 {
                 pipes.fail(self.writes, io::ErrorKind::ConnectionReset);
             }
             pipes.close(core, self.writes, PipeEnd::Writer);

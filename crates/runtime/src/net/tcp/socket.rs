@@ -13,7 +13,7 @@ use crate::net::names::resolve;
 use crate::runtime::with;
 use tumult_base::ProcessId;
 use tumult_kernel::net::tcp::{Keepalive, Reservation, StreamOptions};
-use tumult_kernel::net::{Local, Scope};
+use tumult_kernel::net::{LocalAddress, Scope};
 
 /// A TCP socket with options, which becomes a listener or a connection. It has tokio's API.
 ///
@@ -173,7 +173,7 @@ impl TcpSocket {
             return Err(io::ErrorKind::InvalidInput.into());
         }
         let place = Descriptor::for_socket(me)?;
-        let at = Local::of(address.ip());
+        let at = LocalAddress::of(address.ip());
         let (from, to) = ((me, at.source(bound.ip()), bound.port()), (process, at, address.port()));
         let id = call(|tcp, core| tcp.connect(core, from, to, exists))?;
         with(|w| w.net.stream(&mut w.core, id, |s| s.set_reuse(self.reuse.get())));

@@ -83,7 +83,7 @@ impl TcpStream {
     /// # Errors
     /// `NotConnected` when the stream has failed, or when both directions have ended.
     pub fn peer_addr(&self) -> io::Result<SocketAddr> {
-        self.call(|s| if s.standing().closed { Err(io::ErrorKind::NotConnected.into()) } else { Ok(self.peer) })
+        self.call(|s| if s.readiness().closed { Err(io::ErrorKind::NotConnected.into()) } else { Ok(self.peer) })
     }
 
     // ---- reading

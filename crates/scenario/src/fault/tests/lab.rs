@@ -12,7 +12,7 @@ use tumult_kernel::task::Schedule;
 use tumult_kernel::trace::Kind;
 use tumult_kernel::world::WorldConfig;
 use tumult_runtime::net::UdpSocket;
-use tumult_runtime::runtime::{Attendant, Guard, Run};
+use tumult_runtime::runtime::{ExecutorHooks, Guard, Run};
 use tumult_runtime::task::{Until, run_until};
 use tumult_runtime::time::sleep;
 
@@ -24,7 +24,7 @@ pub(super) type Log = Rc<RefCell<Vec<String>>>;
 /// Forwards cues to the injector.
 pub(super) struct Desk(pub(super) RefCell<Injector>);
 
-impl Attendant for Desk {
+impl ExecutorHooks for Desk {
     fn cue(&self, cue: u32) {
         let mut world = tumult_runtime::runtime::current().world.borrow_mut();
         assert!(self.0.borrow_mut().cue(&mut world, cue), "all cues belong to the injector");
@@ -49,8 +49,8 @@ impl Lab {
         let run = Run::new(config);
         let guard = run.enter();
         let desk = Rc::new(Desk(RefCell::default()));
-        let attendant: Rc<dyn Attendant> = Rc::<Desk>::clone(&desk);
-        run.attendant.replace(Some(attendant));
+        let attendant: Rc<dyn ExecutorHooks> = Rc::<Desk>::clone(&desk);
+        run.hooks.replace(Some(attendant));
         Self { run, desk, log: Rc::default(), _guard: guard }
     }
 

@@ -117,7 +117,7 @@ impl Run {
         (self.programs[n].id, self.programs[n].connected) = (Some(id), n >= CLIENTS);
         if self.chaos {
             let keepalive = Some(Keepalive { idle: MS * 3_000, interval: MS * 500, count: 5 });
-            let options = StreamOptions { keepalive, abortive: self.random.below(4) == 0, patience: None };
+            let options = StreamOptions { keepalive, abortive: self.random.below(4) == 0, user_timeout: None };
             self.wire.on(id, |s| s.set_options(options));
         }
         for task in 0..2 {
@@ -286,7 +286,7 @@ impl Run {
 }
 
 /// Loses, duplicates, delays, splits and cuts segments for 15 s; after that, the network has no faults.
-fn adversary(seed: u64) -> super::wire::Fate {
+fn adversary(seed: u64) -> super::wire::RuleOutcome {
     let mut random = Key::root(Seed(seed)).stream();
     let (loss, double, delay, split) = (random.below(40), random.below(30), random.below(400), random.below(60));
     let cuts: Vec<_> = (0..random.below(3)).map(|_| (random.below(15_000), random.below(6_000))).collect();

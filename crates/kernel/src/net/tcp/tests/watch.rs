@@ -29,8 +29,8 @@ fn watcher_receives_each_arrival_and_one_end_event() {
     assert_eq!(woken(&mut w), [0; 0], "data that arrived before is no change");
     w.on(client, |s| s.shutdown(Shutdown::Write)).unwrap();
     assert_eq!(woken(&mut w), [7]);
-    let s = w.on(server, |s| s.standing());
-    assert_eq!((s.unread, s.no_more, s.closed), (6, true, false));
+    let s = w.on(server, |s| s.readiness());
+    assert_eq!((s.unread, s.read_ended, s.closed), (6, true, false));
 }
 
 #[test]
@@ -45,10 +45,10 @@ fn watcher_is_woken_for_free_space_only_after_the_buffer_was_full() {
         w.run(w.core.now.since_start() + ms(1000));
     }
     watch(&mut w, client);
-    assert!(!w.on(client, |s| s.standing()).roomy);
+    assert!(!w.on(client, |s| s.readiness()).writable);
     while w.read(server, 100_000).unwrap().is_some_and(|read| !read.is_empty()) {}
     assert!(woken(&mut w).contains(&7));
-    assert!(w.on(client, |s| s.standing()).roomy);
+    assert!(w.on(client, |s| s.readiness()).writable);
 }
 
 #[test]
@@ -60,12 +60,12 @@ fn reset_wakes_the_watcher_and_is_reported_once() {
     watch(&mut w, client);
     w.close(server);
     assert_eq!(woken(&mut w), [7]);
-    let s = w.on(client, |s| s.standing());
+    let s = w.on(client, |s| s.readiness());
     assert!(s.closed && s.failed);
     assert_eq!(w.on(client, |s| s.take_error()), Err(ErrorKind::ConnectionReset));
     assert_eq!(w.on(client, |s| s.take_error()), Ok(()));
     w.close(client);
-    assert!(w.act(|tcp, core| tcp.held(core, client, |_| ())).is_none());
+    assert!(w.act(|tcp, core| tcp.visit_owned(core, client, |_| ())).is_none());
 }
 
 #[test]
@@ -82,16 +82,16 @@ fn listener_watcher_is_woken_by_the_next_connection() {
 
 #[test]
 fn user_timeout_replaces_the_retransmission_limit() {
-    let gives_up = |patience: Option<Duration>| {
+    let gives_up = |user_timeout: Option<Duration>| {
         let mut w = Wire::new(TcpConfig::default().retries(3));
         let (client, ..) = w.pair();
-        let options = StreamOptions { patience, ..StreamOptions::default() };
+        let options = StreamOptions { user_timeout, ..StreamOptions::default() };
         w.on(client, |s| s.set_options(options));
         w.lose(|_| true);
         let begun = w.core.now.since_start();
         w.write(client, b"x");
         watch(&mut w, client);
-        while !w.on(client, |s| s.standing()).closed {
+        while !w.on(client, |s| s.readiness()).closed {
             w.run(w.core.now.since_start() + ms(1));
         }
         assert_eq!(w.on(client, |s| s.take_error()), Err(ErrorKind::TimedOut));

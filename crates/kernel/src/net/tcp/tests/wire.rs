@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::super::{End, ListenerId, Outgoing, Segment, Side, StreamId, Tcp, TcpConfig};
 use crate::core::Core;
-use crate::net::{Local, Scope};
+use crate::net::{LocalAddress, Scope};
 use crate::task::{Schedule, SetId, TaskId, Waiter};
 use crate::time::Pending;
 use tumult_base::{Key, ProcessId, Seed, Time};
@@ -32,7 +32,7 @@ enum Event {
 }
 
 /// Decides the fate of a segment: the latency of each copy. An empty list drops the segment. It can also split it.
-pub(crate) type Fate = Box<dyn FnMut(Time, &mut Segment) -> Vec<Duration>>;
+pub(crate) type RuleOutcome = Box<dyn FnMut(Time, &mut Segment) -> Vec<Duration>>;
 
 /// The result of processing one event.
 pub(super) enum Step {
@@ -50,7 +50,7 @@ pub(super) struct Wire {
     tasks: SetId,
     queue: BTreeMap<(Time, u64), Event>,
     events: u64,
-    pub(super) fate: Fate,
+    pub(super) fate: RuleOutcome,
     /// All sent segments, with the time.
     pub(super) log: Vec<(Time, Segment)>,
     pub(super) down: BTreeSet<ProcessId>,
@@ -114,7 +114,7 @@ impl Wire {
 
     /// Makes a call on a stream that a program holds.
     pub(super) fn on<R>(&mut self, id: StreamId, call: impl FnOnce(&mut Side<'_>) -> R) -> R {
-        self.act(|tcp, core| tcp.held(core, id, call)).expect("a program holds the stream")
+        self.act(|tcp, core| tcp.visit_owned(core, id, call)).expect("a program holds the stream")
     }
 
     /// Processes the next event.
@@ -153,7 +153,7 @@ impl Wire {
     }
 
     pub(super) fn connect(&mut self) -> StreamId {
-        let (from, to) = ((CLIENT, Local::EXTERNAL, 0), (SERVER, Local::EXTERNAL, PORT));
+        let (from, to) = ((CLIENT, LocalAddress::EXTERNAL, 0), (SERVER, LocalAddress::EXTERNAL, PORT));
         self.act(|tcp, core| tcp.connect(core, from, to, true)).unwrap()
     }
 

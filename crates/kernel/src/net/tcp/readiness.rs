@@ -7,15 +7,15 @@ use crate::task::Waiter;
 /// The state of one end of a connection, as `poll` needs it. The flags are independent of each other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "each is independent of the others")]
-pub struct Standing {
+pub struct Readiness {
     /// The handshake is not complete.
     pub connecting: bool,
     /// The number of bytes that can be read.
     pub unread: u64,
     /// Whether the send buffer counts as writable.
-    pub roomy: bool,
+    pub writable: bool,
     /// Whether no more data can arrive: the peer has ended its stream, or the program has shut down reading.
-    pub no_more: bool,
+    pub read_ended: bool,
     /// Whether the program has ended its own stream.
     pub ending: bool,
     /// Whether the connection has ended.
@@ -26,15 +26,15 @@ pub struct Standing {
 
 impl Side<'_> {
     #[inline(always)]
-    pub fn standing(&mut self) -> Standing {
-        let (roomy, end) = (self.end.is_roomy(), &mut *self.end);
+    pub fn readiness(&mut self) -> Readiness {
+        let (writable, end) = (self.end.is_writable(), &mut *self.end);
         // A caller that finds little space must be woken when there is more.
-        end.starved |= !roomy;
-        Standing {
+        end.starved |= !writable;
+        Readiness {
             connecting: end.state == State::Connecting,
             unread: end.readable(),
-            roomy,
-            no_more: end.finished || end.read_shut,
+            writable,
+            read_ended: end.finished || end.read_shut,
             ending: end.ending,
             closed: !end.is_live(),
             failed: end.error.is_some(),

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::World;
 use crate::process::{Exit, Process, State};
-use crate::task::{TaskId, Why};
+use crate::task::{EndReason, TaskId};
 use crate::time::{Clock, Pending};
 use crate::trace::Kind;
 use tumult_base::{ProcessId, Signal, Site};
@@ -12,7 +12,7 @@ use tumult_base::{ProcessId, Signal, Site};
 /// A change of a process's state, as the trace records it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
-pub(crate) enum Life {
+pub(crate) enum ProcessEvent {
     Started = 0,
     Finished = 1,
     Killed = 2,
@@ -30,13 +30,13 @@ pub(crate) enum Life {
 impl World {
     /// Declares a process, which starts when the run begins. Returns `Err` with the existing process if the name is
     /// taken.
-    pub fn declare(&mut self, name: &str, primary: bool, site: Site) -> Result<ProcessId, ProcessId> {
+    pub fn declare(&mut self, name: &str, is_client: bool, site: Site) -> Result<ProcessId, ProcessId> {
         let clock = Clock::new(self.core.now, self.config.epoch_ns);
-        let id = self.processes.declare(name, primary, site, &self.key, clock)?;
+        let id = self.processes.declare(name, is_client, site, &self.key, clock)?;
         self.core.trace.named(name);
         self.net.add_host(name);
         self.disks.add(name, &self.key);
-        self.primaries_left += usize::from(primary);
+        self.clients_left += usize::from(is_client);
         Ok(id)
     }
 
@@ -46,19 +46,19 @@ impl World {
         p.state = State::Running;
         p.since = self.core.now;
         self.acting.changed(id, true);
-        self.note_change(id, Life::Started);
-        self.core.out.starts.push(id);
-        self.core.out.agenda.defer();
+        self.note_change(id, ProcessEvent::Started);
+        self.core.deferred.starts.push(id);
+        self.core.deferred.agenda.defer();
     }
 
-    pub(super) fn note_change(&mut self, id: ProcessId, life: Life) {
+    pub(super) fn note_change(&mut self, id: ProcessId, event: ProcessEvent) {
         let status = match self.processes.get(id).state {
-            State::Ended(Exit::Exited(status)) if life == Life::Exited => status,
+            State::Ended(Exit::Exited(status)) if event == ProcessEvent::Exited => status,
             _ => 0,
         };
         let pair = self.core.pair(id.0, self.processes.get(id).incarnation.0);
-        let what = self.core.pair(status.cast_unsigned(), life as u32);
-        self.processes.get_mut(id).changed = self.core.trace.next();
+        let what = self.core.pair(status.cast_unsigned(), event as u32);
+        self.processes.get_mut(id).changed = self.core.trace.next_event();
         self.core.trace.note(self.core.now, Kind::Process, pair, what, &[]);
     }
 
@@ -71,30 +71,30 @@ impl World {
         }
         p.state = State::Ended(exit);
         self.acting.changed(id, false);
-        let (list, primary, waits) = (p.tasks, p.primary, std::mem::take(&mut p.waits_for_end));
+        let (list, is_client, waits) = (p.tasks, p.is_client, std::mem::take(&mut p.waits_for_end));
         self.processes.record_incarnation(id, self.core.now, exit);
         self.core.discard(waits);
         let waits = std::mem::take(&mut self.processes.get_mut(id).waits_for_step);
         self.core.discard(waits);
         let tasks: Vec<TaskId> = self.core.tasks.of(list).collect();
         for task in tasks {
-            self.end_task(task, Why::ProcessEnded);
+            self.end_task(task, EndReason::ProcessEnded);
         }
         self.note_change(
             id,
             match exit {
-                Exit::Finished => Life::Finished,
-                Exit::Killed => Life::Killed,
-                Exit::PowerLost => Life::PowerLost,
-                Exit::Panicked => Life::Panicked,
-                Exit::OutOfMemory => Life::OutOfMemory,
-                Exit::Exited(_) => Life::Exited,
-                Exit::Aborted => Life::Aborted,
+                Exit::Finished => ProcessEvent::Finished,
+                Exit::Killed => ProcessEvent::Killed,
+                Exit::PowerLost => ProcessEvent::PowerLost,
+                Exit::Panicked => ProcessEvent::Panicked,
+                Exit::OutOfMemory => ProcessEvent::OutOfMemory,
+                Exit::Exited(_) => ProcessEvent::Exited,
+                Exit::Aborted => ProcessEvent::Aborted,
             },
         );
         let ended = self.processes.get(id).changed;
         let power_loss = exit == Exit::PowerLost;
-        self.core.following(ended, |core| self.net.end_process(core, id, power_loss));
+        self.core.with_cause(ended, |core| self.net.end_process(core, id, power_loss));
         let files = if power_loss && self.core.trace.locates() { self.disks.get_mut(id).files() } else { None };
         let stalled = self.disks.end(id, power_loss);
         if let Some((before, after)) = files.zip(self.disks.get_mut(id).files()) {
@@ -106,13 +106,13 @@ impl World {
         if exit == Exit::PowerLost {
             self.processes.get_mut(id).clock.reboot(self.core.now);
         }
-        self.primaries_left -= usize::from(primary && exit == Exit::Finished);
+        self.clients_left -= usize::from(is_client && exit == Exit::Finished);
         true
     }
 
     /// Returns the first client process that has not finished.
     pub fn unfinished_client(&self) -> Option<ProcessId> {
-        let waits = |p: &Process| p.primary && p.state != State::Ended(Exit::Finished);
+        let waits = |p: &Process| p.is_client && p.state != State::Ended(Exit::Finished);
         self.processes.iter().find(|(_, p)| waits(p)).map(|(id, _)| id)
     }
 
@@ -123,9 +123,9 @@ impl World {
             return false;
         }
         p.state = State::Ended(Exit::PowerLost);
-        self.note_change(id, Life::PowerLost);
+        self.note_change(id, ProcessEvent::PowerLost);
         let ended = self.processes.get(id).changed;
-        self.core.following(ended, |core| self.net.end_process(core, id, true));
+        self.core.with_cause(ended, |core| self.net.end_process(core, id, true));
         let waiters = self.disks.end(id, true);
         self.core.discard(waiters);
         true
@@ -138,7 +138,7 @@ impl World {
             // The machine boots now, not at the time of the power loss.
             p.clock.reboot(self.core.now);
         }
-        self.primaries_left += usize::from(p.primary && exit == Exit::Finished);
+        self.clients_left += usize::from(p.is_client && exit == Exit::Finished);
         p.next_incarnation();
         self.start(id);
         true
@@ -153,12 +153,12 @@ impl World {
         p.state = to;
         if p.main.is_none() {
             // The process was paused before its process function was called.
-            self.core.out.starts.push(id);
-            self.core.out.agenda.defer();
+            self.core.deferred.starts.push(id);
+            self.core.deferred.agenda.defer();
         }
         self.core.tasks.freeze(p.tasks, paused);
         self.machines.freeze(&mut self.core, id, paused);
-        self.note_change(id, if paused { Life::Paused } else { Life::Resumed });
+        self.note_change(id, if paused { ProcessEvent::Paused } else { ProcessEvent::Resumed });
         if !paused {
             self.end_by_signal(id);
         }
@@ -178,7 +178,7 @@ impl World {
             self.core.wake(waiter);
         }
         self.core.queue.push(until, Pending::Grace(id.0));
-        self.note_change(id, Life::AskedToEnd);
+        self.note_change(id, ProcessEvent::AskedToEnd);
         true
     }
 
@@ -192,7 +192,7 @@ impl World {
             p.asked_to_end = true;
         }
         let pair = self.core.pair(id.0, p.incarnation.0);
-        let what = self.core.pair(signal.number(), Life::Signalled as u32);
+        let what = self.core.pair(signal.number(), ProcessEvent::Signalled as u32);
         self.core.trace.note(self.core.now, Kind::Process, pair, what, &[]);
         for waiter in std::mem::take(&mut self.processes.get_mut(id).waits_for_end) {
             self.core.wake(waiter);

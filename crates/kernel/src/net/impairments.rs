@@ -7,12 +7,12 @@
 
 use std::collections::BTreeMap;
 
-use super::Drop;
-use super::chosen::{Chosen, Luck};
+use super::DropReason;
+use super::chosen::{DrawSelection, EnabledDraws};
 use super::link::Settings;
-use super::overlay::{Chance, Overlays, either};
+use super::overlay::{Overlays, RandomEvent, either};
 use super::packet::{Content, Packet};
-use super::passage::Terms;
+use super::passage::LinkConditions;
 use crate::core::Core;
 use crate::trace::Kind;
 use tumult_base::{Bandwidth, BurstLoss, Bytes, Counter, Probability, ProcessId, Time, nanos, scale_draw};
@@ -22,16 +22,16 @@ mod slot {
     pub(super) const BURST: u64 = 0;
     pub(super) const JITTER: u64 = 1;
     pub(super) const HEADER: u64 = 2;
-    pub(super) const HOW_MANY_BITS: u64 = 3;
+    pub(super) const BIT_COUNT: u64 = 3;
     pub(super) const FIRST_BIT: u64 = 4;
-    pub(super) const MISLED: u64 = 5;
+    pub(super) const MISDIRECTED: u64 = 5;
     pub(super) const PORT: u64 = 6;
 }
 
 /// The headers of a datagram in bytes: IPv4 and UDP.
 const DATAGRAM_OVERHEAD: u64 = 28;
 /// A corrupted header misdirects one packet in this many to another port. The checksum detects the others.
-const MISLED_OF: u64 = 4;
+const MISDIRECTED_ONE_IN: u64 = 4;
 /// The corrupted parts of a packet, as the trace records them.
 const PAYLOAD: u64 = 1;
 const PORT: u64 = 2;
@@ -51,7 +51,7 @@ pub(super) struct Sent {
     pub(super) key: Counter,
     pub(super) number: u64,
     /// The random decisions about the message that take effect.
-    pub(super) luck: Luck,
+    pub(super) draws: EnabledDraws,
     /// Whether it is a segment that does more than open or reset a connection.
     pub(super) uses_stream: bool,
 }
@@ -91,74 +91,87 @@ struct State {
 /// The effects that make packets differ from those of an ordinary link. The state of links is separate from their
 /// records, so that these stay small.
 #[derive(Debug, Default)]
-pub(super) struct Rough {
+pub(super) struct Impairments {
     pub(super) overlays: Overlays,
     /// The random decisions about messages that take effect; `None` if all do.
-    pub(super) chosen: Option<Chosen>,
+    pub(super) chosen: Option<DrawSelection>,
     links: BTreeMap<(ProcessId, ProcessId), State>,
 }
 
-impl Rough {
+impl Impairments {
     /// Returns whether a fault or a selected decision may change what the link does to a packet.
     #[inline]
     pub(super) fn affects(&mut self, p: &Packet) -> bool {
-        self.chosen.is_some() || (!self.overlays.is_calm() && self.overlays.cover(p.from, p.to))
+        self.chosen.is_some() || (!self.overlays.is_empty() && self.overlays.affect_link(p.from, p.to))
     }
 
     /// Returns the random decisions about a packet that take effect.
     #[inline]
-    pub(super) fn luck(&self, now: Time, p: &Packet) -> Luck {
-        self.chosen.as_ref().map_or(Luck::DRAWN, |chosen| chosen.luck(now, p.from, p.to, p.number))
+    pub(super) fn draws(&self, now: Time, p: &Packet) -> EnabledDraws {
+        self.chosen.as_ref().map_or(EnabledDraws::DRAWN, |chosen| chosen.draws(now, p.from, p.to, p.number))
     }
 
     /// Returns the terms for a packet that is sent now. `key` is that of its link. Returns `Err` with the reason if it is
     /// dropped in any case.
     #[cold]
-    pub(super) fn terms(&mut self, now: Time, key: Counter, settings: &Settings, p: &Packet) -> Result<Terms, Drop> {
-        let luck = self.luck(now, p);
+    pub(super) fn terms(
+        &mut self,
+        now: Time,
+        key: Counter,
+        settings: &Settings,
+        p: &Packet,
+    ) -> Result<LinkConditions, DropReason> {
+        let draws = self.draws(now, p);
         let (size, uses_stream) = match p.content {
             Content::Segment(segment) => segment.weight(),
             _ => (p.bytes.len() as u64 + DATAGRAM_OVERHEAD, false),
         };
-        let sent = Sent { from: p.from, to: p.to, at: now, key, number: p.number, luck, uses_stream };
+        let sent = Sent { from: p.from, to: p.to, at: now, key, number: p.number, draws, uses_stream };
         let state = self.links.entry((p.from, p.to)).or_default();
         let (config, mut own) = (&settings.config, settings.chances);
         if let Some(burst) = &config.burst_loss {
             // The chain must advance in any case, because its state depends on the number of the message.
             let burst = state.chain.loss(burst, key, p.number);
-            let loss = &mut own[Chance::Loss as usize];
-            *loss = if luck.odds { either(*loss, burst) } else { *loss };
+            let loss = &mut own[RandomEvent::Loss as usize];
+            *loss = if draws.odds { either(*loss, burst) } else { *loss };
         }
         let conditions = self.overlays.conditions(&sent, config.bandwidth)?;
         let mut delay_ns = nanos(conditions.delay);
         if let Some(bandwidth) = conditions.bandwidth {
-            delay_ns = delay_ns.saturating_add(state.wait(bandwidth, config.queue, now, size).ok_or(Drop::QueueFull)?);
+            delay_ns =
+                delay_ns.saturating_add(state.wait(bandwidth, config.queue, now, size).ok_or(DropReason::QueueFull)?);
         }
-        if !config.jitter.is_zero() && luck.latency {
+        if !config.jitter.is_zero() && draws.latency {
             let jitter = scale_draw(rare(key, p.number, slot::JITTER), nanos(config.jitter));
             delay_ns = delay_ns.saturating_add(jitter);
         }
         let all = std::array::from_fn(|of| either(own[of], conditions.chances[of]));
-        let all = all.map(|all| if luck.allows(all) { all } else { 0 });
-        Ok(Terms { own, all, delay_ns, luck, latency: settings.latency })
+        let all = all.map(|all| if draws.allows(all) { all } else { 0 });
+        Ok(LinkConditions { own, all, delay_ns, draws, latency: settings.latency })
     }
 
     /// Corrupts a packet if its terms say so. Returns `Err` if its checksum then drops it.
     #[cold]
-    pub(super) fn damage(&mut self, core: &mut Core, key: Counter, p: &mut Packet, terms: &Terms) -> Result<(), Drop> {
+    pub(super) fn damage(
+        &mut self,
+        core: &mut Core,
+        key: Counter,
+        p: &mut Packet,
+        terms: &LinkConditions,
+    ) -> Result<(), DropReason> {
         let (number, is_datagram) = (p.number, p.content == Content::Datagram);
         let draw = |slot| rare(key, number, slot);
-        if self.happens(p, Chance::CorruptHeader, terms, (key.below(number), 0, slot::HEADER)) {
-            if !is_datagram || scale_draw(draw(slot::MISLED), MISLED_OF) > 0 {
-                return Err(Drop::Checksum);
+        if self.happens(p, RandomEvent::CorruptHeader, terms, (key.below(number), 0, slot::HEADER)) {
+            if !is_datagram || scale_draw(draw(slot::MISDIRECTED), MISDIRECTED_ONE_IN) > 0 {
+                return Err(DropReason::Checksum);
             }
             p.to_port ^= 1 << scale_draw(draw(slot::PORT), 16);
             note(core, p, PORT, &p.to_port.to_le_bytes());
         }
         let payload = (key, number, super::passage::slot::CORRUPT);
-        if (!is_datagram || !p.bytes.is_empty()) && self.happens(p, Chance::Corrupt, terms, payload) {
+        if (!is_datagram || !p.bytes.is_empty()) && self.happens(p, RandomEvent::Corrupt, terms, payload) {
             if !is_datagram {
-                return Err(Drop::Checksum);
+                return Err(DropReason::Checksum);
             }
             flip(&mut p.bytes, draw);
             note(core, p, PAYLOAD, &p.bytes);
@@ -191,7 +204,7 @@ fn note(core: &mut Core, p: &Packet, what: u64, now: &[u8]) {
 fn flip(bytes: &mut [u8], draw: impl Fn(u64) -> u64) {
     let bits = bytes.len() as u64 * 8;
     let first = scale_draw(draw(slot::FIRST_BIT), bits);
-    for n in 0..=scale_draw(draw(slot::HOW_MANY_BITS), 3) {
+    for n in 0..=scale_draw(draw(slot::BIT_COUNT), 3) {
         let bit = (first + n) % bits;
         bytes[bit as usize / 8] ^= 1 << (bit % 8);
     }

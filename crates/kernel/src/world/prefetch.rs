@@ -57,7 +57,7 @@ impl World {
         core.tasks.load(tasks);
         // If one instant wakes more, they are loaded shortly before their polls.
         if tasks.len() <= BATCH {
-            core.out.agenda.load();
+            core.deferred.agenda.load();
         }
     }
 
@@ -69,7 +69,7 @@ impl World {
             self.ahead.tasks.clear();
             self.ahead.tasks.extend(ready.take(BATCH));
             self.core.tasks.load(&self.ahead.tasks);
-            self.core.out.agenda.load();
+            self.core.deferred.agenda.load();
         }
     }
 

@@ -6,7 +6,7 @@ use std::net::Ipv4Addr;
 use super::ephemeral::Ephemeral;
 use super::packet::{Packet, PacketList, Packets};
 use super::slab::{Id, Slab};
-use super::{Drop, Local, Scope, memory};
+use super::{DropReason, LocalAddress, Scope, memory};
 use crate::core::Core;
 use crate::task::{Waiter, Waiters};
 use tumult_base::{ProcessId, prefetch};
@@ -42,7 +42,7 @@ pub(super) struct Socket {
 pub struct Peer {
     pub process: ProcessId,
     pub port: u16,
-    pub at: Local,
+    pub at: LocalAddress,
 }
 
 impl Socket {
@@ -60,16 +60,16 @@ impl Socket {
     /// Charges it for the memory of a packet, unless its buffer is full. As on Linux, the last datagram may exceed the
     /// buffer.
     #[inline(always)]
-    fn charge(&mut self, p: &mut Packet) -> Result<(), Drop> {
+    fn charge(&mut self, p: &mut Packet) -> Result<(), DropReason> {
         if self.queued_bytes > memory::BUFFER {
-            return Err(Drop::BufferFull);
+            return Err(DropReason::BufferFull);
         }
         p.memory = memory::of_datagram(p.bytes.len()) as u32;
         self.queued_bytes += p.memory as usize;
         Ok(())
     }
 
-    /// Queues a packet that it has [admitted](Stacks::admit).
+    /// Queues a packet that it has [admitted](UdpSockets::admit).
     #[inline(always)]
     pub(super) fn receive(&mut self, packet: u32, packets: &mut Packets, core: &mut Core) {
         packets.push(&mut self.queue, packet);
@@ -110,14 +110,14 @@ impl Ports {
 
 /// The sockets of all processes.
 #[derive(Debug, Default)]
-pub struct Stacks {
+pub struct UdpSockets {
     sockets: Slab<Socket>,
     ports: Vec<Ports>,
     /// Members of multicast groups: group, process and socket.
     members: Vec<(Ipv4Addr, ProcessId, u32)>,
 }
 
-impl Stacks {
+impl UdpSockets {
     /// Binds a port of a process. Port 0 selects an ephemeral port.
     pub fn bind_at(&mut self, process: ProcessId, port: u16, scope: Scope) -> io::Result<(SocketId, u16)> {
         if self.ports.len() <= process.index() {
@@ -166,10 +166,10 @@ impl Stacks {
 
     /// Returns the socket at the port of a packet, which is charged for it, or the reason that the packet is dropped.
     #[inline(always)]
-    pub(super) fn admit(&mut self, p: &mut Packet) -> Result<&mut Socket, Drop> {
-        let index = self.ports.get(p.to.index()).and_then(|ports| ports.at(p.to_port)).ok_or(Drop::NoListener)?;
+    pub(super) fn admit(&mut self, p: &mut Packet) -> Result<&mut Socket, DropReason> {
+        let index = self.ports.get(p.to.index()).and_then(|ports| ports.at(p.to_port)).ok_or(DropReason::NoListener)?;
         let s = if p.at[1].is_v6() || self.sockets[index].picky {
-            let chosen = self.choose(p).ok_or(Drop::NoListener)?;
+            let chosen = self.choose(p).ok_or(DropReason::NoListener)?;
             &mut self.sockets[chosen]
         } else {
             &mut self.sockets[index]
@@ -238,7 +238,7 @@ impl Stacks {
     }
 
     /// Wakes the waiters for sent datagrams.
-    pub fn has_sent(&mut self, core: &mut Core, id: SocketId) {
+    pub fn wake_senders(&mut self, core: &mut Core, id: SocketId) {
         if let Some(s) = self.socket(id) {
             core.wake_all(&mut s.writers);
         }
@@ -369,7 +369,7 @@ mod tests {
 
     #[test]
     fn port_can_be_bound_once_and_is_free_after_close() {
-        let (mut stacks, mut packets) = (Stacks::default(), Packets::default());
+        let (mut stacks, mut packets) = (UdpSockets::default(), Packets::default());
         let (a, port) = stacks.bind_at(P, 9, Scope::Any).unwrap();
         assert_eq!(port, 9);
         assert_eq!(stacks.bind_at(P, 9, Scope::Any).unwrap_err().kind(), io::ErrorKind::AddrInUse);
@@ -381,7 +381,7 @@ mod tests {
 
     #[test]
     fn ephemeral_ports_are_unique_until_they_run_out() {
-        let mut stacks = Stacks::default();
+        let mut stacks = UdpSockets::default();
         let first = stacks.bind_at(P, 0, Scope::Any).unwrap().1;
         let second = stacks.bind_at(P, 0, Scope::Any).unwrap().1;
         assert_eq!((first, second), (32_768, 32_769));
@@ -393,14 +393,14 @@ mod tests {
 
     #[test]
     fn full_socket_buffer_drops_datagrams() {
-        let (mut stacks, mut packets) = (Stacks::default(), Packets::default());
+        let (mut stacks, mut packets) = (UdpSockets::default(), Packets::default());
         let (id, _) = stacks.bind_at(P, 9, Scope::Any).unwrap();
         let mut arrived = 0;
         loop {
             let (slot, p) = packets.put((P, 1), (P, 9), &[0; 1000]);
             match stacks.admit(p) {
                 Ok(socket) => packets.push(&mut socket.queue, slot),
-                Err(why) => break assert_eq!(why, Drop::BufferFull),
+                Err(why) => break assert_eq!(why, DropReason::BufferFull),
             }
             arrived += 1;
         }
