@@ -34,7 +34,7 @@ pub use linux::image::{
 };
 #[cfg(answers_libc)]
 pub use linux::{
-    Floats, Hosting, Real, Returns, RobustList, Start, ThreadEnd, audit, check_each, errno, hosting, is_of_libc, ns_of,
+    Floats, Hosting, Real, Returns, RobustList, Start, ThreadEnd, audit, check_each, errno, hosting, is_of_libc,
     pthread_create, reals as real,
 };
 

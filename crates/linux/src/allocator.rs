@@ -7,8 +7,7 @@
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::calls::answer;
-use super::errno::Errno;
+use super::calls::counted;
 use super::thread::{Thread, simulated};
 use super::wait;
 use tumult_interpose::in_original;
@@ -86,9 +85,9 @@ fn may_yield(me: &'static Thread) {
         return;
     }
     if probability.hit(me.draw_of_allocation()) {
-        answer(|me| {
+        let _ = counted(me, || {
             wait::yield_now(me);
-            Ok::<_, Errno>(())
+            Ok(())
         });
     }
 }

@@ -14,6 +14,11 @@ use tumult_runtime::runtime;
 pub(super) struct Errno(pub(super) c_int);
 
 impl Errno {
+    /// Converts the result of a function that returns 0 or an error number.
+    pub(super) const fn check(number: c_int) -> Result<(), Self> {
+        if number == 0 { Ok(()) } else { Err(Self(number)) }
+    }
+
     /// Returns the error of a call that Linux may accept and the simulation does not. If the run fails later, its report
     /// says that the process "used `what`". The world must not be borrowed.
     #[cold]

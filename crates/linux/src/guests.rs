@@ -10,10 +10,11 @@ use std::task::Waker;
 use tracing::dispatcher::Dispatch;
 
 use super::awaits::Awaits;
+use super::calls::functions::locks::{mutexes, rwlocks};
 use super::calls::futex::{self, Futexes};
-use super::calls::locks::{mutexes, rwlocks};
 use super::life::Life;
 use super::loader::Loader;
+use super::memory::Ptr;
 use super::statics::Statics;
 use super::thread::{Thread, me};
 use super::{footprint, wait, wakers};
@@ -88,8 +89,8 @@ impl Guests {
         let next = self.numbers.borrow().len() + 1;
         let number = *self.numbers.borrow_mut().entry(at).or_insert(next);
         let holder = match what {
-            mutexes::WAITS => mutexes::holder(at),
-            rwlocks::WAITS => rwlocks::writer(at),
+            mutexes::WAITS => mutexes::holder(thread, Ptr::new(at)),
+            rwlocks::WAITS => rwlocks::writer(thread, Ptr::new(at)),
             _ => 0,
         };
         let holds = |t: &&Rc<Thread>| holder != 0 && t.real_tid.get() == holder;

@@ -27,7 +27,8 @@
 //! - [`busy`]: the time that passes for threads that never wait
 //! - [`watchdog`]: detects a thread that never yields
 //! - [`allocator`]: preemption at allocations
-//! - [`calls`]: the definitions of libc's functions, one group per file
+//! - [`calls`]: the table of system calls, their handlers, and the other functions of libc
+//! - [`memory`]: typed addresses, through which handlers reach the memory of the caller
 //!
 //! `docs/reference/linux.md` lists the functions.
 //!
@@ -52,6 +53,7 @@ mod guests;
 mod identity;
 mod life;
 mod loader;
+mod memory;
 mod object;
 mod objects;
 mod pairs;

@@ -25,7 +25,8 @@ pub(super) unsafe extern "C" fn read(fd: c_int, into: *mut c_void, len: usize) -
     in_original!(read(fd, into, len): Read);
     if let Some(hooks) = hook::current() {
         if let Some(hosting) = hooks.hosting {
-            return (hosting.read)(fd, into, len);
+            // SAFETY: the system call has the parameters and the contract of this function.
+            return unsafe { (hosting.syscall)(libc::SYS_read, [fd as usize, into as usize, len, 0, 0, 0]) } as isize;
         }
         if is_random(fd) {
             // SAFETY: the caller keeps libc's contract.
@@ -47,7 +48,9 @@ static READV: Real<Readv> = unsafe { Real::new(c"readv") };
 pub(super) unsafe extern "C" fn readv(fd: c_int, parts: *const iovec, count: c_int) -> isize {
     in_original!(readv(fd, parts, count): Readv);
     if let Some(hosting) = hook::current().and_then(|hooks| hooks.hosting) {
-        return (hosting.readv)(fd, parts, count);
+        // SAFETY: the system call has the parameters and the contract of this function.
+        return unsafe { (hosting.syscall)(libc::SYS_readv, [fd as usize, parts as usize, count as usize, 0, 0, 0]) }
+            as isize;
     }
     if let Some(hooks) = hook::current()
         && is_random(fd)

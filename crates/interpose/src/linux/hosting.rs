@@ -1,18 +1,17 @@
-//! Hooks for the threads of unmodified programs, for libc functions that `host` defines anyway.
+//! Hooks for the threads of unmodified programs, for libc functions that this crate defines anyway.
 
 use std::cell::Cell;
 use std::ffi::{c_int, c_long, c_void};
 
-use libc::{clockid_t, iovec, pthread_attr_t, pthread_t, timespec};
+use libc::{clockid_t, pthread_attr_t, pthread_t, timespec};
 
 use super::super::hook::{self, Hooks};
 use super::Start;
 
-/// Answers to libc calls of unmodified programs, for functions that `host` also defines for native processes. They run
+/// Answers to libc calls of unmodified programs, for functions that this crate also defines for native processes. They run
 /// inside of simulated code and behave like libc's functions, including `errno`.
 pub struct Hosting {
-    pub read: fn(c_int, *mut c_void, usize) -> isize,
-    pub readv: fn(c_int, *const iovec, c_int) -> isize,
+    /// Handles `pthread_create`, whose contract the caller must keep.
     pub pthread_create: unsafe fn(*mut pthread_t, *const pthread_attr_t, Start, *mut c_void) -> c_int,
     /// Returns the nanoseconds of the process's monotonic clock, and how many more reads before the next switch get the
     /// same answer. It runs inside of simulated code, so it calls no libc function, does not allocate and does not
@@ -22,8 +21,8 @@ pub struct Hosting {
     pub sleep_until: fn(i64),
     /// Returns the time of a CPU time clock, or `None` when the ID is not such a clock.
     pub cpu_ns: fn(clockid_t) -> Option<i64>,
-    /// Handles a system call by number that is not simulated for native processes.
-    pub syscall: fn(c_long, [usize; 6]) -> c_long,
+    /// Handles any system call, whose contract the caller must keep.
+    pub syscall: unsafe fn(c_long, [usize; 6]) -> c_long,
 }
 
 /// Returns whether the calling thread belongs to an unmodified program and runs its code.

@@ -46,7 +46,6 @@ pub(crate) use hosting::hide_time;
 pub use lane::{Floats, Lane, pthread_create};
 pub use pthread::Start;
 pub use real::Real;
-pub use sleep::ns_of;
 pub use thread_end::{RobustList, ThreadEnd};
 
 pub(super) const ANSWERED: bool = true;

@@ -71,12 +71,9 @@ pub fn futex_wake(word: &AtomicU32) {
 }
 
 /// Wakes up to `most` real waiters at an address.
-///
-/// # Safety
-/// There is no requirement: the kernel uses the address only as a key.
-pub unsafe fn wake(word: usize, most: usize) {
+pub fn wake(word: usize, most: usize) {
     let operation = libc::FUTEX_WAKE | libc::FUTEX_PRIVATE_FLAG;
-    // SAFETY: no pointer is followed.
+    // SAFETY: the kernel uses the address only as a key.
     let wake = || unsafe { real_syscall(libc::SYS_futex, [word, operation as usize, most, 0, 0, 0]) };
     super::errno::kept(|| super::audit::harmless(wake));
 }

@@ -27,6 +27,12 @@ impl<F: Copy> Real<F> {
         Self { name, address: AtomicPtr::new(ptr::null_mut()), of: PhantomData }
     }
 
+    /// Returns the name of the function.
+    #[inline]
+    pub const fn name(&self) -> &'static CStr {
+        self.name
+    }
+
     /// Returns the function, or `None` with `errno` set to `ENOSYS` if this libc does not have it.
     #[inline]
     pub fn get(&self) -> Option<F> {

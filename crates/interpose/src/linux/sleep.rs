@@ -115,7 +115,7 @@ pub(super) extern "C" fn sleep(s: c_uint) -> c_uint {
 ///
 /// # Safety
 /// If `time` is not null, it can be read.
-pub unsafe fn ns_of(time: *const timespec) -> Result<i64, c_int> {
+pub(super) unsafe fn ns_of(time: *const timespec) -> Result<i64, c_int> {
     if time.is_null() {
         return Err(libc::EFAULT);
     }

@@ -35,17 +35,15 @@ pub(super) unsafe extern "C" fn syscall(
         syscall(number, first, second, third, fourth, fifth, sixth):
             unsafe extern "C" fn(c_long, usize, usize, usize, usize, usize, usize) -> c_long
     );
-    if let Some(hooks) = hook::current() {
-        // SAFETY: the caller keeps the contract of the system call.
-        if let Some(answer) = unsafe { answer(hooks, number, [first, second, third, fourth]) } {
-            return answer;
-        }
-        if let Some(hosting) = hooks.hosting {
-            return (hosting.syscall)(number, [first, second, third, fourth, fifth, sixth]);
+    let arguments = [first, second, third, fourth, fifth, sixth];
+    // SAFETY: each of the three ways takes the arguments of the system call, whose contract the caller keeps.
+    unsafe {
+        match hook::current() {
+            Some(Hooks { hosting: Some(hosting), .. }) => (hosting.syscall)(number, arguments),
+            Some(hooks) => answer_native(hooks, number, arguments).unwrap_or_else(|| real_syscall(number, arguments)),
+            None => real_syscall(number, arguments),
         }
     }
-    // SAFETY: the caller keeps the contract of the system call.
-    unsafe { real_syscall(number, [first, second, third, fourth, fifth, sixth]) }
 }
 
 /// Handles a system call like libc's `syscall` on this thread.
@@ -74,12 +72,12 @@ pub unsafe fn real_syscall(number: c_long, [a, b, c, d, e, f]: [usize; 6]) -> c_
     unsafe { real(number, a, b, c, d, e, f) }
 }
 
-/// Simulates a system call. Returns `None` for those that the kernel must handle. Narrow arguments are truncated to
-/// their width, since the upper bits of a register are undefined.
+/// Simulates a system call of a native process: clocks, sleeps and randomness. Returns `None` for those that the kernel
+/// must handle. Narrow arguments are truncated to their width, since the upper bits of a register are undefined.
 ///
 /// # Safety
 /// Same as for the system call.
-unsafe fn answer(hooks: &Hooks, number: c_long, [a, b, c, d]: [usize; 4]) -> Option<c_long> {
+unsafe fn answer_native(hooks: &Hooks, number: c_long, [a, b, c, d, ..]: [usize; 6]) -> Option<c_long> {
     // SAFETY: the caller's promise, with the arguments in the order that the kernel documents.
     Some(unsafe {
         match number {
@@ -95,7 +93,7 @@ unsafe fn answer(hooks: &Hooks, number: c_long, [a, b, c, d]: [usize; 4]) -> Opt
                 0 => 0,
                 error => errno::fail(error),
             },
-            libc::SYS_futex if hooks.hosting.is_none() => {
+            libc::SYS_futex => {
                 return futex::wait(hooks, a as _, b as c_int, c as u32, d as *const timespec);
             }
             _ => return None,

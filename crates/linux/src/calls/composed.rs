@@ -1,9 +1,9 @@
 //! Functions that only combine others. On a simulated thread, each calls them as the program itself would, so that the
 //! simulation answers these calls.
 
-use std::ffi::{CStr, c_char, c_int, c_long, c_uint, c_void};
+use std::ffi::{c_char, c_int, c_long, c_void};
 
-use libc::{mode_t, pid_t, size_t, sockaddr, socklen_t, time_t, timespec, timeval, tm, utimbuf};
+use libc::{mode_t, size_t, sockaddr, socklen_t, timespec, timeval, utimbuf};
 
 /// Defines functions that call others on simulated threads, and the real function elsewhere.
 macro_rules! composed {
@@ -36,13 +36,6 @@ macro_rules! composed {
             vec![$(($crate::calls::name(concat!(stringify!($name), "\0")), $name as *const std::ffi::c_void)),*]
         }
     };
-}
-pub(super) use composed;
-
-unsafe extern "C" {
-    // The libc crate does not declare these for Linux.
-    fn asctime_r(fields: *const tm, into: *mut c_char) -> *mut c_char;
-    fn asctime(fields: *const tm) -> *mut c_char;
 }
 
 composed! {
@@ -94,40 +87,6 @@ composed! {
         if libc::fcntl(fd, libc::F_GETFD) >= 0 { limit_of(name) } else { -1 }
     };
 
-    /// Closes all descriptors from `first` on.
-    fn closefrom(first: c_int) -> () = _ = libc::close_range(first.max(0).cast_unsigned(), c_uint::MAX, 0);
-
-    /// Returns the maximum number of descriptors.
-    fn getdtablesize() -> c_int = libc::sysconf(libc::_SC_OPEN_MAX) as c_int;
-
-    /// Makes the process the leader of a process group, which it already is.
-    fn setpgrp() -> c_int = libc::setpgid(0, 0);
-
-    /// Sends a signal to a process group.
-    fn killpg(group: pid_t, signal: c_int) -> c_int = {
-        if group < 0 { tumult_interpose::errno::fail(libc::EINVAL) } else { libc::kill(-group, signal) }
-    };
-
-    /// Selects whether the signal interrupts system calls (`SA_RESTART`).
-    fn siginterrupt(signal: c_int, interrupts: c_int) -> c_int = {
-        let mut action: libc::sigaction = std::mem::zeroed();
-        if libc::sigaction(signal, std::ptr::null(), &raw mut action) != 0 {
-            return -1;
-        }
-        action.sa_flags &= !libc::SA_RESTART;
-        action.sa_flags |= if interrupts == 0 { libc::SA_RESTART } else { 0 };
-        libc::sigaction(signal, &raw const action, std::ptr::null_mut())
-    };
-
-    /// Formats a time of the process's time zone.
-    fn ctime(at: *const time_t) -> *mut c_char = asctime(libc::localtime(at));
-
-    /// Behaves like `ctime`, with a buffer of the caller.
-    fn ctime_r(at: *const time_t, into: *mut c_char) -> *mut c_char = {
-        let mut fields: tm = std::mem::zeroed();
-        asctime_r(libc::localtime_r(at, &raw mut fields), into)
-    };
-
     /// Behaves like `recv`. C code compiled with buffer checks (`_FORTIFY_SOURCE`) calls it by this name.
     fn __recv_chk(fd: c_int, into: *mut c_void, len: size_t, _room: size_t, flags: c_int) -> isize = {
         libc::recv(fd, into, len, flags)
@@ -138,22 +97,6 @@ composed! {
         fd: c_int, into: *mut c_void, len: size_t, _room: size_t, flags: c_int,
         from: *mut sockaddr, from_len: *mut socklen_t
     ) -> isize = libc::recvfrom(fd, into, len, flags, from, from_len);
-
-    /// Reports a failed assertion of C code, and aborts the process.
-    fn __assert_fail(expression: *const c_char, file: *const c_char, line: c_uint, function: *const c_char) -> () = {
-        let text = |text: *const c_char| {
-            if text.is_null() { "?".into() } else { CStr::from_ptr(text).to_string_lossy() }
-        };
-        let (expression, file, function) = (text(expression), text(file), text(function));
-        let said = format!("{file}:{line}: {function}: Assertion `{expression}' failed.\n");
-        libc::write(libc::STDERR_FILENO, said.as_ptr().cast(), said.len());
-        libc::abort()
-    };
-
-    /// Behaves like `__assert_fail`.
-    fn __assert(expression: *const c_char, file: *const c_char, line: c_int) -> () = {
-        __assert_fail(expression, file, line.cast_unsigned(), std::ptr::null());
-    };
 }
 
 /// Sets the times of a file by `utimensat`.

@@ -1,22 +1,23 @@
-//! Futexes, on which the locks of std and of other crates are built. They are called through libc's `syscall`.
+//! Futexes, on which the locks of std and of other crates are built.
 //!
 //! Waiters of one word are woken in the order in which they arrived, as in the Linux kernel. The schedule decides which
 //! of the woken threads runs first.
 
-use std::ffi::{c_int, c_long};
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::ffi::c_int;
 use std::time::Duration;
 
 use libc::timespec;
-
-use crate::descriptors::crossed;
-use crate::errno::Errno;
-use crate::thread::Thread;
-use crate::wait::{self, Limit};
-use tumult_interpose::{ns_of, real};
+use tumult_interpose::real;
 use tumult_kernel::task::{TaskId, Waiter};
 use tumult_runtime::runtime;
 use tumult_runtime::runtime::isolation::isolated;
+
+use super::time::nanoseconds;
+use crate::descriptors::crossed;
+use crate::errno::Errno;
+use crate::memory::Ptr;
+use crate::thread::Thread;
+use crate::wait::{self, Limit};
 
 /// The reason of a wait in reports, if the function that has called the futex is unknown.
 pub(crate) const WAITS: &str = "a futex (a lock, a channel, a parked thread)";
@@ -81,73 +82,59 @@ impl Futexes {
     }
 }
 
-/// The arguments of the system call.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Arguments {
-    pub(super) word: usize,
-    pub(super) operation: c_int,
-    pub(super) value: u32,
-    /// A timeout, or the maximum number of waiters to move.
-    pub(super) timeout: usize,
-    pub(super) other: usize,
-    pub(super) more: u32,
-}
-
-/// Implements the `futex` system call.
-///
-/// # Safety
-/// The contract of the system call applies.
-pub(super) unsafe fn call(me: &Thread, a: Arguments) -> Result<c_long, Errno> {
-    let command = a.operation & !(libc::FUTEX_PRIVATE_FLAG | libc::FUTEX_CLOCK_REALTIME);
-    if a.word == 0 || !a.word.is_multiple_of(4) {
+/// Waits at `word`, or wakes or moves its waiters. `timeout_or_count` is the address of a timeout, or the maximum number
+/// of waiters to move. `extra` is a set of bits, or the expected value of the word for a move.
+pub(super) fn futex(
+    me: &Thread,
+    word: Ptr<u32>,
+    operation: c_int,
+    value: u32,
+    timeout_or_count: usize,
+    other: Ptr<u32>,
+    extra: u32,
+) -> Result<usize, Errno> {
+    let command = operation & !(libc::FUTEX_PRIVATE_FLAG | libc::FUTEX_CLOCK_REALTIME);
+    let address = word.non_null()?.address();
+    if !address.is_multiple_of(4) {
         return Err(Errno(libc::EINVAL));
     }
+    let bits = if [libc::FUTEX_WAIT_BITSET, libc::FUTEX_WAKE_BITSET].contains(&command) { extra } else { u32::MAX };
     match command {
         libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET => {
             wait::interleave(me);
-            // SAFETY: guaranteed by the caller, unless it is null.
-            let limit = match unsafe { (a.timeout as *const timespec).as_ref() } {
-                None => None,
-                Some(time) => Some(limit(me, time, a.operation)?),
-            };
-            let bits = if command == libc::FUTEX_WAIT { u32::MAX } else { a.more };
+            let time = Ptr::<timespec>::new(timeout_or_count).read_optional(me)?;
+            let limit = time.map(|time| end_of_wait(me, time, operation)).transpose()?;
             if bits == 0 {
                 return Err(Errno(libc::EINVAL));
             }
-            // SAFETY: guaranteed by the caller.
-            unsafe { wait_at(me, a.word, a.value, bits, limit) }
+            wait_at(me, word, value, bits, limit).map(|()| 0)
         }
         libc::FUTEX_WAKE | libc::FUTEX_WAKE_BITSET => {
-            let bits = if command == libc::FUTEX_WAKE { u32::MAX } else { a.more };
-            let woken = wake(me, a.word, a.value as usize, bits);
+            let woken = wake(me, address, value as usize, bits);
             wait::interleave(me);
             Ok(woken)
         }
         libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE => {
-            // SAFETY: guaranteed by the caller.
-            if command == libc::FUTEX_CMP_REQUEUE && unsafe { load(a.word) } != a.more {
-                return Err(Errno(libc::EAGAIN));
+            if command == libc::FUTEX_CMP_REQUEUE {
+                compare(me, word, extra)?;
             }
-            let woken = wake(me, a.word, a.value as usize, u32::MAX);
-            let moved = me.life.futexes.borrow_mut().requeue(a.word, a.other, a.timeout);
-            Ok(woken + if command == libc::FUTEX_CMP_REQUEUE { moved as c_long } else { 0 })
+            let woken = wake(me, address, value as usize, bits);
+            let moved = me.life.futexes.borrow_mut().requeue(address, other.address(), timeout_or_count);
+            Ok(woken + if command == libc::FUTEX_CMP_REQUEUE { moved } else { 0 })
         }
         _ => super::refuse(me, &format!("`syscall(SYS_futex)` with operation {command}")),
     }
 }
 
-/// # Safety
-/// `address` is that of a futex word.
-unsafe fn load(address: usize) -> u32 {
-    // SAFETY: guaranteed by the caller; the alignment was checked.
-    unsafe { &*(address as *const AtomicU32) }.load(Ordering::SeqCst)
+/// Fails with EAGAIN unless the word has the expected value.
+fn compare(me: &Thread, word: Ptr<u32>, expected: u32) -> Result<(), Errno> {
+    if word.load(me)? == expected { Ok(()) } else { Err(Errno(libc::EAGAIN)) }
 }
 
 /// Returns the end of a wait. The time is relative for `FUTEX_WAIT`; otherwise it is a time of one of the
 /// process's clocks.
-fn limit(me: &Thread, time: &timespec, operation: c_int) -> Result<Limit, Errno> {
-    // SAFETY: a reference is readable.
-    let ns = unsafe { ns_of(time) }.map_err(Errno)?;
+fn end_of_wait(me: &Thread, time: timespec, operation: c_int) -> Result<Limit, Errno> {
+    let ns = nanoseconds(time)?;
     Ok(match operation & !libc::FUTEX_PRIVATE_FLAG {
         libc::FUTEX_WAIT => Limit::after(me, Duration::from_nanos(ns.cast_unsigned())),
         o if o & libc::FUTEX_CLOCK_REALTIME != 0 => Limit::Wall(ns),
@@ -155,20 +142,10 @@ fn limit(me: &Thread, time: &timespec, operation: c_int) -> Result<Limit, Errno>
     })
 }
 
-/// # Safety
-/// `word` is the address of a futex word.
-unsafe fn wait_at(me: &Thread, word: usize, expected: u32, bits: u32, limit: Option<Limit>) -> Result<c_long, Errno> {
-    // SAFETY: guaranteed by the caller.
-    if unsafe { load(word) } != expected {
-        return Err(Errno(libc::EAGAIN));
-    }
-    if is_static(word) && !isolated() {
-        // SAFETY: guaranteed by the caller.
-        unsafe { wait_for_others(word, expected) };
-        // SAFETY: guaranteed by the caller.
-        if unsafe { load(word) } != expected {
-            return Err(Errno(libc::EAGAIN));
-        }
+fn wait_at(me: &Thread, word: Ptr<u32>, expected: u32, bits: u32, limit: Option<Limit>) -> Result<(), Errno> {
+    compare(me, word, expected)?;
+    if is_static(word.address()) && !isolated() {
+        wait_for_real_threads(me, word, expected)?;
     }
     if wait::wakes_early(me) {
         if expected == PARKED {
@@ -176,10 +153,10 @@ unsafe fn wait_at(me: &Thread, word: usize, expected: u32, bits: u32, limit: Opt
             // `park` of this thread too, which is also permitted.
             std::thread::current().unpark();
         }
-        return Ok(0);
+        return Ok(());
     }
-    let number = me.life.futexes.borrow_mut().add(word, bits, me.waiter());
-    if wait_for(me, number, word, WAITS, limit) { Ok(0) } else { Err(Errno(libc::ETIMEDOUT)) }
+    let number = me.life.futexes.borrow_mut().add(word.address(), bits, me.waiter());
+    if wait_for(me, number, word.address(), WAITS, limit) { Ok(()) } else { Err(Errno(libc::ETIMEDOUT)) }
 }
 
 /// Waits until the waiter `number` at `address` is taken out to be woken. Returns false if `limit` passes first; the
@@ -234,40 +211,31 @@ fn is_static(word: usize) -> bool {
     (&raw const __data_start as usize..&raw const _end as usize).contains(&word)
 }
 
-/// Waits in real time while a thread outside the simulation may hold the lock at `word`.
+/// Waits in real time while a thread outside the simulation may hold the lock at `word`. Fails with EAGAIN as soon
+/// as the word has changed.
 ///
 /// std has locks in statics that every thread takes briefly when it starts. A thread outside the simulation releases
 /// such a lock soon, but does not wake simulated threads, so this function waits for it. If a simulated thread holds
 /// the lock, this wait times out, and the caller then waits in the simulation. It takes no virtual time either way. An
 /// isolated run has no threads outside the simulation and does not need this wait.
-///
-/// # Safety
-/// `word` is the address of a futex word.
-unsafe fn wait_for_others(word: usize, expected: u32) {
+fn wait_for_real_threads(me: &Thread, word: Ptr<u32>, expected: u32) -> Result<(), Errno> {
     /// Maximum number of waits, of 100 µs each.
-    const PATIENCE: u32 = 200;
+    const WAITS_MAX: u32 = 200;
     let pause = timespec { tv_sec: 0, tv_nsec: 100_000 };
-    for _ in 0..PATIENCE {
-        // SAFETY: guaranteed by the caller; the time is readable.
-        let changed = unsafe {
-            let operation = libc::FUTEX_WAIT | libc::FUTEX_PRIVATE_FLAG;
-            real::syscall(
-                libc::SYS_futex,
-                [word, operation as usize, expected as usize, &raw const pause as usize, 0, 0],
-            );
-            load(word) != expected
-        };
-        if changed {
-            return;
-        }
+    let operation = (libc::FUTEX_WAIT | libc::FUTEX_PRIVATE_FLAG) as usize;
+    let arguments = [word.address(), operation, expected as usize, &raw const pause as usize, 0, 0];
+    for _ in 0..WAITS_MAX {
+        // SAFETY: the kernel only reads the word and the timeout, and checks both addresses.
+        unsafe { real::syscall(libc::SYS_futex, arguments) };
+        compare(me, word, expected)?;
     }
+    Ok(())
 }
 
-fn wake(me: &Thread, word: usize, most: usize, bits: u32) -> c_long {
+fn wake(me: &Thread, word: usize, most: usize, bits: u32) -> usize {
     if is_static(word) {
         // A thread outside the simulation may wait there in real time.
-        // SAFETY: only the address is used.
-        unsafe { real::wake(word, most) };
+        real::wake(word, most);
     }
-    wake_at(me, word, most, bits) as c_long
+    wake_at(me, word, most, bits)
 }

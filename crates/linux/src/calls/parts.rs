@@ -7,7 +7,6 @@ use std::time::Duration;
 use libc::{mmsghdr, msghdr, timespec};
 
 use super::descriptors::{bytes, bytes_mut, gather, parts, scatter};
-use super::epoll::span;
 use super::libc_calls;
 use super::messages::{how, receiving, sending};
 use super::sockets::socket_of;
@@ -50,8 +49,7 @@ libc_calls! {
     /// Receives up to `count` messages. With `MSG_WAITFORONE`, waits only for the first. As on Linux, `limit` is
     /// checked after each message, so it does not end the wait for one.
     fn recvmmsg(fd: c_int, messages: *mut mmsghdr, count: c_uint, flags: c_int, limit: *mut timespec) -> c_int = |me| {
-        // SAFETY: libc's contract: null, or it can be read and written.
-        let end = unsafe { span(limit) }?.map(|span| (span, me.life.uptime_ns()));
+        let end = super::time::timeout(me, crate::memory::Ptr::from_raw(limit))?.map(|span| (span, me.life.uptime_ns()));
         // SAFETY: libc's contract.
         let received = unsafe { receive_many(me, fd, messages, count, flags, end) }?;
         if let Some((span, begun)) = end {

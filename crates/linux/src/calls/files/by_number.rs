@@ -4,7 +4,7 @@
 use std::ffi::{c_int, c_long, c_void};
 
 use super::{attributes, copy, current, directories, io, locks, maps, names, open, special, stats, watches};
-use crate::calls::{answer, descriptors};
+use crate::calls::answer;
 use crate::errno::Errno;
 
 /// Answers a file system call; returns `None` for any other system call.
@@ -24,7 +24,6 @@ unsafe fn by_names(number: c_long, a: [usize; 6]) -> Option<c_int> {
         match number {
             libc::SYS_openat => open::openat(a[0] as _, a[1] as _, a[2] as _, a[3] as _),
             libc::SYS_openat2 => answer(|_| Err(Errno::refused(libc::ENOSYS, "openat2"))),
-            libc::SYS_close => descriptors::close(a[0] as _),
             libc::SYS_statx => stats::statx(a[0] as _, a[1] as _, a[2] as _, a[3] as _, a[4] as _),
             libc::SYS_fstat => stats::fstat(a[0] as _, a[1] as _),
             libc::SYS_newfstatat => stats::fstatat(a[0] as _, a[1] as _, a[2] as _, a[3] as _),
@@ -61,7 +60,6 @@ unsafe fn by_names(number: c_long, a: [usize; 6]) -> Option<c_int> {
             libc::SYS_fallocate => copy::fallocate(a[0] as _, a[1] as _, a[2] as _, a[3] as _),
             libc::SYS_fadvise64 => 0,
             libc::SYS_flock => locks::flock(a[0] as _, a[1] as _),
-            libc::SYS_fcntl => descriptors::fcntl(a[0] as _, a[1] as _, a[2] as _),
             libc::SYS_munmap => maps::munmap(a[0] as _, a[1] as _),
             libc::SYS_msync => maps::msync(a[0] as _, a[1] as _, a[2] as _),
             #[cfg(target_arch = "x86_64")]
@@ -111,8 +109,6 @@ unsafe fn by_content(number: c_long, a: [usize; 6]) -> Option<c_long> {
     // SAFETY: guaranteed by the caller; the arguments are in the order that the kernel documents.
     Some(unsafe {
         match number {
-            libc::SYS_write => descriptors::write(a[0] as _, a[1] as _, a[2]) as c_long,
-            libc::SYS_writev => descriptors::writev(a[0] as _, a[1] as _, a[2] as _) as c_long,
             libc::SYS_pread64 => io::pread(a[0] as _, a[1] as _, a[2], a[3] as _) as c_long,
             libc::SYS_pwrite64 => io::pwrite(a[0] as _, a[1] as _, a[2], a[3] as _) as c_long,
             libc::SYS_preadv => io::preadv(a[0] as _, a[1] as _, a[2] as _, a[3] as _) as c_long,

@@ -5,45 +5,45 @@
 //! wait, the thread waits in the simulation, at the address of the primitive. So the fields that glibc maintains there
 //! (owners, counts, kinds) have their usual values.
 
-mod barriers;
-mod conditions;
+pub(super) mod barriers;
+pub(super) mod conditions;
 pub(crate) mod mutexes;
-mod once;
+pub(super) mod once;
 pub(crate) mod rwlocks;
-mod semaphores;
-mod spins;
+pub(super) mod semaphores;
+pub(super) mod spins;
 
-use std::ffi::{CStr, c_int, c_void};
+use std::ffi::c_int;
 
-use libc::timespec;
+use libc::{clockid_t, timespec};
+use tumult_interpose::errno;
 
-use super::futex::{self, wait_for};
+use crate::calls::futex::{self, wait_for};
+use crate::calls::time::nanoseconds;
 use crate::errno::Errno;
+use crate::memory::Ptr;
 use crate::thread::Thread;
 use crate::wait::Limit;
-use tumult_interpose::ns_of;
 
-/// Returns the functions of these groups with their names.
-pub(super) fn defined() -> Vec<(&'static CStr, *const c_void)> {
-    [
-        barriers::defined(),
-        conditions::defined(),
-        mutexes::defined(),
-        once::defined(),
-        rwlocks::defined(),
-        semaphores::defined(),
-        spins::defined(),
-    ]
-    .concat()
+/// Calls the operation of glibc for a primitive that the program has passed. Returns its error: the result, or `errno`
+/// if that is -1, as for semaphores.
+fn in_glibc<T>(operation: unsafe extern "C" fn(*mut T) -> c_int, primitive: Ptr<T>) -> Result<(), Errno> {
+    let primitive = primitive.non_null()?.as_raw();
+    // SAFETY: the program has passed an initialised `T`, and the operations that this module passes need nothing else.
+    match unsafe { operation(primitive) } {
+        -1 => Err(Errno(errno::get())),
+        number => Errno::check(number),
+    }
+}
+
+/// Reads the field of a primitive that is its word number `index`.
+fn field<T>(me: &Thread, primitive: Ptr<T>, index: usize) -> Result<i32, Errno> {
+    primitive.cast().add(index).read(me)
 }
 
 /// Returns the end of a wait, which is `time` of `clock`, one of the process's clocks.
-///
-/// # Safety
-/// `time` is readable.
-unsafe fn limit(clock: c_int, time: *const timespec) -> Result<Limit, Errno> {
-    // SAFETY: guaranteed by the caller.
-    let ns = unsafe { ns_of(time) }.map_err(Errno)?;
+fn end_of_wait(me: &Thread, clock: clockid_t, time: Ptr<timespec>) -> Result<Limit, Errno> {
+    let ns = nanoseconds(time.read(me)?)?;
     match clock {
         libc::CLOCK_REALTIME => Ok(Limit::Wall(ns)),
         libc::CLOCK_MONOTONIC => Ok(Limit::Monotonic(ns)),
@@ -69,18 +69,14 @@ fn acquire(
     address: usize,
     what: &'static str,
     limit: Option<Limit>,
-    mut attempt: impl FnMut() -> c_int,
-) -> c_int {
+    attempt: &dyn Fn() -> Result<(), Errno>,
+) -> Result<(), Errno> {
+    let mut has_time = true;
     loop {
         match attempt() {
-            libc::EBUSY => {}
+            Err(Errno(libc::EBUSY)) if has_time => has_time = wait_at(me, address, what, limit),
+            Err(Errno(libc::EBUSY)) => return Err(Errno(libc::ETIMEDOUT)),
             other => return other,
-        }
-        if !wait_at(me, address, what, limit) {
-            return match attempt() {
-                libc::EBUSY => libc::ETIMEDOUT,
-                other => other,
-            };
         }
     }
 }

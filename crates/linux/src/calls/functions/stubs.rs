@@ -6,7 +6,7 @@
 
 use std::ffi::{CStr, c_int};
 
-use super::answer;
+use crate::calls::counted;
 use crate::errno::Errno;
 use crate::thread::{Thread, simulated};
 use tumult_interpose::{self as interpose, Real, errno, in_original};
@@ -29,16 +29,14 @@ pub(super) enum Answer {
 
 /// A function with a fixed answer.
 pub(super) struct Stub {
-    name: &'static CStr,
     answer: Answer,
     real: Real<unsafe extern "C" fn()>,
 }
 
 impl Stub {
-    pub(super) const fn new(name: &'static str, answer: Answer) -> Self {
-        let name = super::name(name);
+    pub(super) const fn new(name: &'static CStr, answer: Answer) -> Self {
         // SAFETY: the function is never called through this type, only jumped to with the arguments of the caller.
-        Self { name, answer, real: unsafe { Real::new(name) } }
+        Self { answer, real: unsafe { Real::new(name) } }
     }
 
     /// Looks up the real function before its first call.
@@ -61,10 +59,10 @@ pub(super) extern "C" fn target(stub: &'static Stub) -> *const () {
     let Some(me) = simulated() else {
         return stub.real.get().map_or(failed as *const (), |real| real as *const ());
     };
-    me.calls(stub.name);
+    me.calls(stub.real.name());
     match stub.answer {
         Answer::Refuse(instead) => {
-            answer::<()>(|me| refuse(me, &stub.name.to_string_lossy(), instead));
+            let _: Result<(), _> = counted(me, || refuse(me, &stub.real.name().to_string_lossy(), instead));
             failed as *const ()
         }
         Answer::Fail(number) => {
@@ -72,7 +70,7 @@ pub(super) extern "C" fn target(stub: &'static Stub) -> *const () {
             failed as *const ()
         }
         Answer::Deny(number) => {
-            errno::set(interpose::outside(|| Errno::refused(number, stub.name.to_string_lossy())).0);
+            errno::set(interpose::outside(|| Errno::refused(number, stub.real.name().to_string_lossy())).0);
             failed as *const ()
         }
         Answer::Ignore => ignored as *const (),
@@ -108,7 +106,7 @@ macro_rules! jump {
             "pop rax; pop r9; pop r8; pop rcx; pop rdx; pop rsi; pop rdi",
             "jmp r11",
             stub = sym $stub,
-            target = sym $crate::calls::stubs::target,
+            target = sym $crate::calls::functions::stubs::target,
         )
     };
 }
@@ -131,7 +129,7 @@ macro_rules! jump {
             "ldp x29, x30, [sp], #224",
             "br x16",
             stub = sym $stub,
-            target = sym $crate::calls::stubs::target,
+            target = sym $crate::calls::functions::stubs::target,
         )
     };
 }
@@ -144,7 +142,7 @@ macro_rules! stubs {
             #[allow(non_snake_case, reason = "libc's name")]
             mod $name {
                 use super::*;
-                pub(super) static STUB: Stub = Stub::new(concat!(stringify!($name), "\0"), $answer);
+                pub(super) static STUB: Stub = Stub::new($crate::calls::entry::c_name!($name), $answer);
             }
 
             /// Gives simulated threads the fixed answer of its group.
@@ -155,14 +153,14 @@ macro_rules! stubs {
             #[unsafe(no_mangle)]
             #[allow(non_snake_case, reason = "libc's name")]
             unsafe extern "C" fn $name() {
-                $crate::calls::stubs::jump!($name::STUB)
+                $crate::calls::functions::stubs::jump!($name::STUB)
             }
         )+)+
 
         /// Returns the functions of this group with their names.
-        pub(super) fn defined() -> Vec<(&'static std::ffi::CStr, *const std::ffi::c_void)> {
+        pub(super) fn defined() -> Vec<$crate::calls::entry::Definition> {
             vec![$($(
-                ($crate::calls::name(concat!(stringify!($name), "\0")), $name as *const std::ffi::c_void)
+                ($crate::calls::entry::c_name!($name), $name as *const std::ffi::c_void)
             ),+),+]
         }
     };

@@ -2,12 +2,14 @@
 //!
 //! They are stubs, so that on other threads the real `dlopen` sees its caller, whose directories it searches.
 
-use std::ffi::{CStr, c_char, c_int, c_void};
+use std::ffi::{c_char, c_int, c_void};
 
-use super::answer;
 use super::stubs::{Answer, Stub, stubs};
+use crate::calls::counted;
+use crate::calls::handler::Callback;
 use crate::loader::Loader;
-use crate::thread::Thread;
+use crate::memory::Ptr;
+use crate::thread::{Thread, me};
 use tumult_interpose::{in_original, original_static};
 
 stubs! {
@@ -29,12 +31,8 @@ static PREPARE: extern "C" fn() = {
 
 /// Calls `f` in the simulator, with the loader of the process.
 fn with<R: Default>(f: impl FnOnce(&Loader, &Thread) -> R) -> R {
-    let mut result = R::default();
-    answer(|me| {
-        result = f(Loader::of(me), me);
-        Ok(())
-    });
-    result
+    let me = me().expect("the stubs lead only simulated threads here");
+    counted(me, || Ok(f(Loader::of(me), me))).unwrap_or_default()
 }
 
 /// Loads a library, and runs its constructors as code of the program.
@@ -42,7 +40,6 @@ fn with<R: Default>(f: impl FnOnce(&Loader, &Thread) -> R) -> R {
 /// # Safety
 /// The contract of `dlopen` applies.
 unsafe extern "C" fn open(name: *const c_char, flags: c_int) -> *mut c_void {
-    type Constructor = unsafe extern "C" fn(c_int, *const *const c_char, *const *const c_char);
     unsafe extern "C" {
         static environ: *const *const c_char;
     }
@@ -51,14 +48,15 @@ unsafe extern "C" fn open(name: *const c_char, flags: c_int) -> *mut c_void {
     in_original!(open(name, flags): unsafe extern "C" fn(*const c_char, c_int) -> *mut c_void);
     let mut constructors = vec![];
     let handle = with(|loader, me| {
-        // SAFETY: libc's contract: null, or a C string.
-        let name = if name.is_null() { c"" } else { unsafe { CStr::from_ptr(name) } };
+        // Null stands for the program itself, like an empty name.
+        let name = Ptr::from_raw(name).cast::<u8>().string(me).unwrap_or_default();
         loader.lock(me);
-        loader.open(me, &name.to_string_lossy(), flags, &mut constructors)
+        loader.open(me, &String::from_utf8_lossy(&name), flags, &mut constructors)
     });
     for constructor in constructors {
-        // SAFETY: the library lists this function as a constructor, and the real loader passes such arguments.
-        unsafe { std::mem::transmute::<usize, Constructor>(constructor)(0, (&raw const ARGUMENTS).cast(), environ) };
+        // SAFETY: no other thread of the simulation runs, and real ones do not change the environment during a test.
+        let environment = unsafe { environ };
+        Callback(constructor).call([0, &raw const ARGUMENTS as usize, environment as usize]);
     }
     with(|loader, _| loader.unlock());
     handle
@@ -75,8 +73,7 @@ unsafe extern "C" fn close(handle: *mut c_void) -> c_int {
     while let Some(handle) = handles.pop() {
         let Some(destructors) = with(|loader, _| loader.close(handle)) else { continue };
         for (destructor, argument) in destructors {
-            // SAFETY: the library lists or has registered this function. One without a parameter ignores the argument.
-            unsafe { std::mem::transmute::<usize, unsafe extern "C" fn(*mut c_void)>(destructor)(argument) };
+            Callback(destructor).call([argument as usize, 0, 0]);
         }
         handles.extend(with(|loader, _| loader.unload(handle)));
     }

@@ -33,8 +33,8 @@ macro_rules! aliases {
         )+
 
         /// Returns the functions of this group with their names.
-        pub(super) fn defined() -> Vec<(&'static std::ffi::CStr, *const std::ffi::c_void)> {
-            vec![$((super::name(concat!(stringify!($name), "\0")), $name as *const std::ffi::c_void)),+]
+        pub(super) fn defined() -> Vec<crate::calls::entry::Definition> {
+            vec![$((crate::calls::entry::c_name!($name), $name as *const std::ffi::c_void)),+]
         }
     };
 }

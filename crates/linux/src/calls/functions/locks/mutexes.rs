@@ -1,0 +1,96 @@
+//! `pthread_mutex_*`. The functions that only use the mutex's memory stay glibc's: `init`, `destroy` and the
+//! attributes.
+
+use libc::{clockid_t, pthread_mutex_t, timespec};
+use tumult_runtime::runtime;
+
+use super::{acquire, end_of_wait, field, in_glibc, wake_at};
+use crate::errno::Errno;
+use crate::guests::Guests;
+use crate::memory::Ptr;
+use crate::thread::Thread;
+use crate::wait::{self, Limit};
+
+/// The description, in reports, of the object that a thread waits for.
+pub(crate) const WAITS: &str = "a mutex (pthread_mutex_lock)";
+
+/// Words of glibc's mutex: word 2 is the thread ID of the owner, and the lowest bits of word 4 are the kind.
+const OWNER: usize = 2;
+const KIND: usize = 4;
+const KIND_BITS: i32 = 3;
+
+type Mutex = Ptr<pthread_mutex_t>;
+
+pub(in crate::calls) fn pthread_mutex_lock(me: &Thread, mutex: Mutex) -> Result<(), Errno> {
+    interleave(me);
+    lock(me, mutex, None)
+}
+
+pub(in crate::calls) fn pthread_mutex_timedlock(me: &Thread, mutex: Mutex, until: Ptr<timespec>) -> Result<(), Errno> {
+    pthread_mutex_clocklock(me, mutex, libc::CLOCK_REALTIME, until)
+}
+
+pub(in crate::calls) fn pthread_mutex_clocklock(
+    me: &Thread,
+    mutex: Mutex,
+    clock: clockid_t,
+    until: Ptr<timespec>,
+) -> Result<(), Errno> {
+    interleave(me);
+    match end_of_wait(me, clock, until) {
+        Ok(limit) => lock(me, mutex, Some(limit)),
+        // An invalid time is an error only if the thread would have to wait.
+        Err(invalid) => match in_glibc(libc::pthread_mutex_trylock, mutex) {
+            Err(Errno(libc::EBUSY)) => Err(invalid),
+            other => other,
+        },
+    }
+}
+
+pub(in crate::calls) fn pthread_mutex_trylock(me: &Thread, mutex: Mutex) -> Result<(), Errno> {
+    interleave(me);
+    in_glibc(libc::pthread_mutex_trylock, mutex)
+}
+
+pub(in crate::calls) fn pthread_mutex_unlock(me: &Thread, mutex: Mutex) -> Result<(), Errno> {
+    let result = unlock(me, mutex);
+    interleave(me);
+    result
+}
+
+/// Handles each use of a mutex: a preemption point, except in programs whose global allocator may use the mutex. The
+/// simulation allocates too, so it would wait forever for a thread that it has suspended while it allocates.
+fn interleave(me: &Thread) {
+    me.life.locks();
+    if !me.life.locks_in_allocator {
+        wait::interleave(me);
+    }
+}
+
+pub(super) fn lock(me: &Thread, mutex: Mutex, limit: Option<Limit>) -> Result<(), Errno> {
+    acquire(me, mutex.address(), WAITS, limit, &|| match in_glibc(libc::pthread_mutex_trylock, mutex) {
+        Err(Errno(libc::EBUSY)) if reports_deadlock(me, mutex)? => Err(Errno(libc::EDEADLK)),
+        // Another thread of the test program allocates. Its unlocking would not wake a simulated thread.
+        Err(Errno(libc::EBUSY))
+            if me.life.locks_in_allocator && !Guests::of(runtime::current()).contain(holder(me, mutex)) =>
+        {
+            in_glibc(libc::pthread_mutex_lock, mutex)
+        }
+        other => other,
+    })
+}
+
+/// Unlocks the mutex and wakes one waiting thread.
+pub(super) fn unlock(me: &Thread, mutex: Mutex) -> Result<(), Errno> {
+    in_glibc(libc::pthread_mutex_unlock, mutex).map(|()| wake_at(me, mutex.address(), 1))
+}
+
+/// Returns whether the mutex is an error-checking one that the calling thread holds.
+fn reports_deadlock(me: &Thread, mutex: Mutex) -> Result<bool, Errno> {
+    Ok(field(me, mutex, KIND)? & KIND_BITS == libc::PTHREAD_MUTEX_ERRORCHECK && holder(me, mutex) == me.real_tid.get())
+}
+
+/// Returns the kernel's ID of the thread that holds a mutex for which `waiter` waits, or 0 if none does.
+pub(crate) fn holder(waiter: &Thread, mutex: Mutex) -> i32 {
+    field(waiter, mutex, OWNER).unwrap_or(0)
+}
