@@ -5,7 +5,7 @@ use crate::{Experiment, Sim, failure_modes};
 pub use crate::failure_modes::{FAILURE_MODES, FailureMode, INVARIANTS};
 pub use crate::invariant::{Invariant, InvariantInfo};
 pub use crate::search::TestDecl;
-pub use tumult_scenario::__private::*;
+pub use linkme;
 
 /// Runs a function declared with `#[tumult_sim::test]`.
 #[track_caller]

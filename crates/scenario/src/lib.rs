@@ -15,10 +15,4 @@ pub mod sim;
 
 #[cfg(all(answers_libc, feature = "hosting"))]
 pub use tumult_linux as linux;
-
-/// Items that macro expansions refer to.
-#[doc(hidden)]
-pub mod __private {
-    pub use crate::invariant::__site::{CATALOGUE, FIRES, SiteInfo, SiteKind};
-    pub use linkme;
-}
+pub use tumult_marks::{buggify, reachable, sometimes, unreachable};

@@ -7,7 +7,7 @@ use super::table::layer_of;
 pub(crate) const LAYERS: &[&[&str]] = &[
     &["tumult-base", "tumult-macros", "tumult-check"],
     &["tumult-attributes"],
-    &["tumult-kernel", "tumult-interpose", "tumult-journal"],
+    &["tumult-kernel", "tumult-interpose", "tumult-journal", "tumult-marks"],
     &["tumult-runtime"],
     &["tumult-linux"],
     &["tumult-scenario"],

@@ -23,7 +23,6 @@ mod moment;
 mod mutate;
 mod outcome;
 mod plan;
-mod point;
 mod profile;
 mod quiet;
 mod quorum;
@@ -45,12 +44,13 @@ pub use outcome::Outcome;
 #[doc(hidden)]
 pub use outcome::Step;
 pub use plan::{Plan, PlannedFault};
-pub use point::point;
 pub use profile::Profile;
 pub use quiet::quiet_since;
 pub(crate) use quorum::Quorum;
 #[doc(hidden)]
 pub use style::Style;
+#[doc(inline)]
+pub use tumult_marks::point;
 pub use what::Between;
 
 pub use tumult_base::Signal;

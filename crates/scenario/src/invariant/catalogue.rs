@@ -6,12 +6,8 @@ use std::fs;
 use std::path::Path;
 use std::sync::OnceLock;
 
-use super::SiteInfo;
 use tumult_base::{Error, Kind};
-
-/// Every linked site, in the linker's order.
-#[linkme::distributed_slice]
-pub static CATALOGUE: [SiteInfo];
+use tumult_marks::site::{CATALOGUE, SiteInfo};
 
 /// The sites of the linked program: every [`sometimes!`](crate::sometimes), [`reachable!`](crate::reachable),
 /// [`unreachable!`](crate::unreachable) and [`buggify!`](crate::buggify), reached or not.
@@ -143,7 +139,7 @@ impl Catalogue {
 
 /// Returns the site whose name has this hash. Traces contain the hash.
 pub fn site_of_hash(hash: u64) -> Option<&'static SiteInfo> {
-    CATALOGUE.iter().find(|site| site.hash() == hash)
+    CATALOGUE.iter().find(|site| site.name_hash() == hash)
 }
 
 /// Returns the message of an error without the prefix that every error has.

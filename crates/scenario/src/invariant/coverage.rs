@@ -4,7 +4,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::catalogue::CATALOGUE;
+use tumult_marks::site::CATALOGUE;
+
 use super::{Catalogue, SiteInfo, SiteKind};
 pub use tumult_kernel::sites::SiteCount;
 

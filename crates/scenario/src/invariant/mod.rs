@@ -19,10 +19,10 @@ mod coverage;
 mod goodput;
 #[doc(hidden)]
 pub mod intern;
+mod marks;
 mod observed;
 mod recovery;
 mod replicas;
-mod site;
 mod verdict;
 
 pub use catalogue::Catalogue;
@@ -37,12 +37,6 @@ pub use observed::Observed;
 pub(crate) use recovery::{Requirement, Window};
 pub(crate) use replicas::Logs;
 pub use replicas::Replicas;
-pub use site::{SiteInfo, SiteKind};
+pub use tumult_marks::site::{SiteInfo, SiteKind};
 pub use tumult_runtime::runtime::Stuck;
 pub use verdict::{Invariant, InvariantInfo, Verdict};
-
-/// Items used by the macros.
-pub(crate) mod __site {
-    pub use super::catalogue::CATALOGUE;
-    pub use super::site::{FIRES, SiteInfo, SiteKind};
-}

@@ -1,0 +1,49 @@
+//! Marks for production code, which simulations of [tumult-sim](https://docs.rs/tumult-sim) use.
+//!
+//! Make this crate a dependency, and the same version of `tumult-sim` a dev-dependency. In a production build, this crate
+//! has no dependencies and defines no statics: a mark evaluates its arguments and does nothing else.
+//!
+//! | mark | effect in a simulation |
+//! |---|---|
+//! | [`sometimes!`], [`reachable!`] | the search reports a condition that never held, or code that never ran |
+//! | [`unreachable!`] | fails the run |
+//! | [`buggify!`] | sometimes returns true, so that the code misbehaves in a permitted way |
+//! | [`point`] | a fault can occur exactly here |
+//!
+//! `tumult-sim` re-exports all of them, for code that only tests compile.
+
+#![no_std]
+
+mod macros;
+#[doc(hidden)]
+#[cfg_attr(not(feature = "simulated"), path = "production.rs")]
+pub mod site;
+
+use core::task::Poll;
+
+/// Marks that the code has reached the point `name`. A fault that waits for this point occurs here, before the next
+/// line runs: a pause suspends the process at this line, and a kill ends it here.
+///
+/// If no fault waits for the point, the call only writes an entry to the trace. It does not yield, so adding a point
+/// does not change the schedule. Outside a simulation the call does nothing.
+///
+/// ```
+/// # async fn lease() {}
+/// # async fn work() {}
+/// # async fn worker() {
+/// lease().await;
+/// tumult_marks::point("worker.leased").await;
+/// work().await; // not reached while a fault `on point worker.leased` keeps the process paused
+/// # }
+/// ```
+pub async fn point(name: &str) {
+    let mut must_yield = site::reach_point(name);
+    core::future::poll_fn(|cx| {
+        if core::mem::take(&mut must_yield) {
+            cx.waker().wake_by_ref();
+            return Poll::Pending;
+        }
+        Poll::Ready(())
+    })
+    .await;
+}
