@@ -7,7 +7,7 @@
 # Advisories need a database from the network: `cargo deny check advisories`.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-libraries=(tumult-macros tumult-check tumult-sim)
+libraries=(tumult-macros tumult-marks tumult-check tumult-sim crates)
 
 if ! cargo deny --version >/dev/null 2>&1; then
   PATH=$(scripts/conda.sh cargo-deny 0.19.0):$PATH
@@ -21,17 +21,26 @@ if ! cargo semver-checks --version >/dev/null 2>&1; then
   env -u CARGO_TARGET_DIR -u RUSTFLAGS cargo install --quiet --locked --debug --root "$tools" cargo-semver-checks@0.51.0 \
     --config 'profile.dev.package."*".opt-level=0' --config profile.dev.debug=false
 fi
+single=$(realpath --canonicalize-missing "${CARGO_TARGET_DIR:-target}/single-crate")
+scripts/single_crate "$single/current"
 for revision in "${@:-main}"; do
   if ! git rev-parse --quiet --verify "$revision^{commit}" >/dev/null; then
     echo "skipped: this clone lacks the revision $revision, with which the public API is compared"
     continue
   fi
+  released=$single/$(git rev-parse --short "$revision")
+  if [ ! -d "$released" ]; then
+    mkdir "$released" && git archive "$revision" | tar -x -C "$released"
+  fi
+  baseline=$released/tumult-sim
+  if [ -d "$released/crates" ]; then
+    baseline=$released-single && "$released/scripts/single_crate" "$baseline"
+  fi
   # Macros have no signatures to compare.
-  for library in tumult-sim tumult-check; do
-    if git cat-file -e "$revision:$library/Cargo.toml" 2>/dev/null; then
-      cargo semver-checks --baseline-rev "$revision" --package "$library"
-    fi
-  done
+  cargo semver-checks --manifest-path "$single/current/Cargo.toml" --baseline-root "$baseline" --package tumult-sim
+  if [ -d "$released/tumult-check" ]; then
+    cargo semver-checks --baseline-root "$released/tumult-check" --package tumult-check
+  fi
 done
 
 oldest=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)
@@ -49,11 +58,11 @@ rm -rf "$target/libraries"
 mkdir -p "$target/libraries"
 cp --recursive --dereference --preserve=timestamps "${libraries[@]}" "$target/libraries"
 {
-  printf '[workspace]\nresolver = "3"\nmembers = ["tumult-*"]\n\n'
+  printf '[workspace]\nresolver = "3"\nmembers = ["tumult-*", "crates/*"]\n\n'
   sed -n '/^\[workspace.package\]/,/^\[profile/p' Cargo.toml | sed '$d'
 } >"$target/libraries/Cargo.toml"
 cd "$target/libraries"
-sed -i '/^\[dev-dependencies\]/,/^\[/{/^\[dev-dependencies\]/d;/^\[/!d}; /^\[\[bench\]\]/,/^$/d' tumult-*/Cargo.toml
+sed -i '/^\[dev-dependencies\]/,/^\[/{/^\[dev-dependencies\]/d;/^\[/!d}; /^\[\[bench\]\]/,/^$/d' {tumult-*,crates/*}/Cargo.toml
 RUSTC_BOOTSTRAP=1 cargo update --quiet -Z direct-minimal-versions
 features=check,tokio,futures-io,proptest,regex,toon
 RUSTC=$rustc CARGO_TARGET_DIR=$target "$(dirname "$rustc")/cargo" check --quiet --workspace --features "tumult-sim/${features//,/,tumult-sim/}"

@@ -17,7 +17,10 @@ program=$(built hosted -Clto=thin -Copt-level=1)
 
 # An executable with a fixed address cannot be mapped again for each process.
 program=$(built isolation -Crelocation-model=static -Copt-level=0)
-if output=$("$program" programs_whose_coverage 2>&1) || [[ $output != *'can run at one address only'*'.shares_statics()'* ]]; then
+# The failure is intended, so it stays out of the results that `cargo tumult report` shows.
+results=$(mktemp -d)
+trap 'rm -rf "$results"' EXIT
+if output=$(TUMULT_OUT=$results "$program" programs_whose_coverage 2>&1) || [[ $output != *'can run at one address only'*'.shares_statics()'* ]]; then
   printf '%s\nerror: an executable with a fixed address is not refused with the reason and the fix\n' "$output" >&2
   exit 1
 fi

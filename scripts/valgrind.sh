@@ -38,9 +38,11 @@ memcheck() {
     --suppressions="$root/scripts/valgrind.supp" "$@"
 }
 
-# Native code: all modules of the library that contain unsafe code.
-library=$(executable tumult_sim --lib)
-memcheck "$library" --quiet --test-threads=1 --skip getrandom_rejects_the_same_arguments_as_the_kernel host::hook host::linux task:: time:: invariant::observed context::
+# Native code: the modules of the library that contain unsafe code.
+memcheck "$(executable tumult_interpose --lib)" --quiet --test-threads=1 --skip getrandom_rejects_the_same_arguments_as_the_kernel hook:: linux::
+memcheck "$(executable tumult_runtime --lib)" --quiet --test-threads=1 task:: runtime::
+memcheck "$(executable simulated --test simulated)" --quiet --test-threads=1 spawn:: time:: own_thread::
+memcheck "$(executable tumult_scenario --lib)" --quiet --test-threads=1 invariant::observed
 
 # Unmodified programs: threads, locks, output, files, sockets, signals.
 hosted=$(executable hosted --test hosted)

@@ -1,6 +1,6 @@
 //! Invalid declarations fail with an error that names the input and the fix. Other invalid input is tested beside the
 //! code that reads it: tokens and `TUMULT_…` variables in `search/`, plans in `fault/`, probabilities and seeds in
-//! `base/`, duplicate IDs in `lab/`, and attributes in `tests/macros/tests/ui`.
+//! `base/`, duplicate IDs in `lab/`, and attributes in `tests/attributes/tests/ui`.
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};

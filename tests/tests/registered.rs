@@ -23,7 +23,7 @@ mod inv {
     seeds = 32,
     recover,
     crate = ::tumult_sim,
-    spec = "../macros/tests/ui/failure_mode/right.md",
+    spec = "../attributes/tests/ui/failure_mode/right.md",
 )]
 fn retry_duplication(x: &mut Experiment) {
     let _ = x;

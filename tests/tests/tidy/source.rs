@@ -28,7 +28,7 @@ impl Tree {
 
     /// Returns the Rust files, except the fixtures of the compile-fail tests, which imitate user code.
     pub(crate) fn rust(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.ending(&[".rs"]).filter(|(path, _)| !path.starts_with("tests/macros/tests/ui/"))
+        self.ending(&[".rs"]).filter(|(path, _)| !path.starts_with("tests/attributes/tests/ui/"))
     }
 }
 
