@@ -102,7 +102,8 @@ mod tests {
 
     #[test]
     fn files_without_a_summary_are_reported() {
-        let tree = Tree::of(&[("a.rs", "use b;\n"), ("b.rs", "//! A summary.\n"), ("tests/attributes/tests/ui/c.rs", "")]);
+        let tree =
+            Tree::of(&[("a.rs", "use b;\n"), ("b.rs", "//! A summary.\n"), ("tests/attributes/tests/ui/c.rs", "")]);
         assert_eq!(without_header(&tree).len(), 1);
     }
 

@@ -37,7 +37,8 @@ fn packages_inherit_the_workspace_settings() {
 #[test]
 fn architecture_page_lists_the_tested_layers() {
     let page = tree().text("docs/contributing/architecture.md").to_owned();
-    assert_eq!(table::layers(&page, "Layers of the workspace"), table::owned(packages::LAYERS));
+    assert_eq!(table::layers(&page, "Crates of the library"), table::owned(packages::LIBRARY));
+    assert_eq!(table::layers(&page, "Other packages"), table::owned(packages::OTHERS));
 }
 
 #[test]

@@ -3,32 +3,39 @@
 use super::source::Tree;
 use super::table::layer_of;
 
-/// The layers from bottom to top. A package depends only on packages of lower layers.
-pub(crate) const LAYERS: &[&[&str]] = &[
+/// The layers of the library, from bottom to top.
+pub(crate) const LIBRARY: &[&[&str]] = &[
     &["tumult-base", "tumult-macros", "tumult-check"],
-    &["tumult-attributes"],
     &["tumult-kernel", "tumult-interpose", "tumult-journal", "tumult-marks"],
     &["tumult-runtime"],
     &["tumult-linux"],
     &["tumult-scenario"],
     &["tumult-runner"],
     &["tumult-sim"],
+];
+
+/// The layers above the library.
+pub(crate) const OTHERS: &[&[&str]] = &[
     &["tumult-features"],
     &["tumult-invariants"],
     &["tumult-models"],
     &["tumult-failure-modes"],
-    &["tumult-examples"],
-    &["tumult-raft"],
-    &["tumult-defects"],
-    &["tumult-programs"],
-    &["tumult-statics"],
-    &["tumult-browser"],
-    &["tumult-evidence"],
-    &["tumult-checkers"],
-    &["tumult-tests"],
-    &["tumult-query", "tumult-otlp"],
-    &["cargo-tumult"],
+    &["tumult-defects", "tumult-raft", "tumult-examples"],
+    &[
+        "tumult-tests",
+        "tumult-attributes",
+        "tumult-checkers",
+        "tumult-evidence",
+        "tumult-browser",
+        "tumult-statics",
+        "tumult-programs",
+    ],
+    &["cargo-tumult", "tumult-query", "tumult-otlp"],
 ];
+
+fn all_layers() -> Vec<&'static [&'static str]> {
+    [LIBRARY, OTHERS].concat()
+}
 
 /// Returns the name and the manifest of each package.
 fn manifests(tree: &Tree) -> Vec<(String, toml::Table)> {
@@ -62,24 +69,24 @@ fn dependencies(table: &toml::Table) -> Vec<String> {
 
 /// Returns dependencies on a higher or the same layer, and packages without a layer.
 pub(crate) fn layers(tree: &Tree) -> Vec<String> {
-    let manifests = manifests(tree);
+    let (manifests, layers) = (manifests(tree), all_layers());
     let ours = |name: &str| manifests.iter().any(|m| m.0 == name);
     let mut found = vec![];
     for (name, table) in &manifests {
-        let Some(layer) = layer_of(LAYERS, name) else {
+        let Some(layer) = layer_of(&layers, name) else {
             found.push(format!("the package {name} has no layer"));
             continue;
         };
         let mut table = table.clone();
-        if layer_of(LAYERS, "tumult-sim") > Some(layer) {
+        if layer_of(&layers, "tumult-sim") > Some(layer) {
             // The examples in the documentation of the library's parts use the whole library.
             table.remove("dev-dependencies");
         }
-        for on in dependencies(&table).iter().filter(|on| ours(on) && layer_of(LAYERS, on) >= Some(layer)) {
+        for on in dependencies(&table).iter().filter(|on| ours(on) && layer_of(&layers, on) >= Some(layer)) {
             found.push(format!("the package {name} depends on {on}, which is not in a lower layer"));
         }
     }
-    let missing = LAYERS.iter().flat_map(|row| row.iter()).filter(|name| !ours(name));
+    let missing = layers.iter().flat_map(|row| row.iter()).filter(|name| !ours(name));
     found.extend(missing.map(|name| format!("layers: there is no package `{name}`")));
     found
 }
@@ -109,7 +116,7 @@ mod tests {
 
     fn planted(name: &str, rest: &str) -> Tree {
         let mut tree = Tree::default();
-        for n in LAYERS.concat() {
+        for n in all_layers().concat() {
             tree.0.insert(format!("{n}/Cargo.toml"), format!("[package]\nname = \"{n}\"\n"));
         }
         tree.0.insert(format!("{name}/Cargo.toml"), format!("[package]\nname = \"{name}\"\n{rest}"));
