@@ -102,7 +102,7 @@ fn stale_read_of_a_register_violates_the_levels_of_a_session() {
     let run = |level: Isolation, value| -> Option<Failure> {
         let mut sim = Sim::new(1);
         let history = sim.history::<ReadWriteRegister>("registers");
-        sim.isolation(&history, level);
+        sim.provides(&history, level);
         sim.client("client", async move {
             for value in [1, 2] {
                 let write = vec![RegisterOp::Write { key: 0, value }];

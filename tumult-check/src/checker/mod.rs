@@ -192,11 +192,11 @@ impl Checker {
 
     fn isolation(&self, report: &Report) -> Judgement {
         let level = self.level();
-        if report.allows(level) {
+        if report.provides(level) {
             return Verdict::Consistent
                 .with(format!("{level} ({})", count(report.committed(), "committed transaction")));
         }
-        let prohibited = report.anomalies().into_iter().filter(|anomaly| anomaly.rules_out(level));
+        let prohibited = report.anomalies().into_iter().filter(|anomaly| anomaly.violates(level));
         let names: Vec<String> = prohibited.map(|anomaly| anomaly.to_string()).collect();
         Verdict::Violated.with(format!("not {level}: {}\n\n{}", names.join(", "), report.to_string().trim_end()))
     }

@@ -87,9 +87,14 @@ impl Anomaly {
     }
 
     /// Returns whether a history with this anomaly violates `level`.
-    pub fn rules_out(self, level: impl Into<Isolation>) -> bool {
-        let kept_order = match level.into() {
-            Isolation::Level(level) => return self.prohibited_by().iter().any(|&weakest| level.implies(weakest)),
+    pub fn rules_out(self, level: Level) -> bool {
+        self.prohibited_by().iter().any(|&weakest| level.implies(weakest))
+    }
+
+    /// Like [`rules_out`](Self::rules_out), also for the stronger forms of snapshot isolation.
+    pub fn violates(self, isolation: Isolation) -> bool {
+        let kept_order = match isolation {
+            Isolation::Level(level) => return self.rules_out(level),
             Isolation::StrongSessionSnapshot => Scope::Process,
             Isolation::StrongSnapshot => Scope::RealTime,
         };

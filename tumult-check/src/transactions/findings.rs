@@ -29,7 +29,7 @@ impl Findings {
 
     /// Returns the levels that no anomaly rules out.
     pub(super) fn possible_levels(&self) -> Vec<Isolation> {
-        Isolation::all().filter(|&level| !self.examples.keys().any(|anomaly| anomaly.rules_out(level))).collect()
+        Isolation::all().filter(|&level| !self.examples.keys().any(|anomaly| anomaly.violates(level))).collect()
     }
 
     /// Adds the anomalies that were found with the orders of `assumed`, if they rule out a further level.
@@ -37,7 +37,7 @@ impl Findings {
         let possible = self.possible_levels();
         for Finding { anomaly, transactions, explanation } in found.examples.into_values().flatten() {
             let anomaly = anomaly.relying_on(assumed);
-            if possible.iter().any(|&level| anomaly.rules_out(level)) {
+            if possible.iter().any(|&level| anomaly.violates(level)) {
                 let transactions: Vec<_> = transactions.into_iter().map(|id| id as TransactionId).collect();
                 self.add(anomaly, &transactions, || explanation);
             }

@@ -6,8 +6,7 @@ use super::Level;
 
 /// An isolation level: a [`Level`], or snapshot isolation with a guarantee about the age of the snapshots.
 ///
-/// Functions that take an `impl Into<Isolation>` accept a [`Level`] too. The two stronger forms of snapshot isolation are
-/// those of Daudjee and Salem.
+/// The two stronger forms of snapshot isolation are those of Daudjee and Salem.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Isolation {

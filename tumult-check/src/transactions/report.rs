@@ -51,9 +51,13 @@ impl Report {
     }
 
     /// Returns whether no anomaly was found that `level` prohibits.
-    pub fn allows(&self, level: impl Into<Isolation>) -> bool {
-        let level = level.into();
-        !self.findings.iter().any(|finding| finding.anomaly.rules_out(level))
+    pub fn allows(&self, level: Level) -> bool {
+        self.provides(level.into())
+    }
+
+    /// Like [`allows`](Self::allows), also for the stronger forms of snapshot isolation.
+    pub fn provides(&self, isolation: Isolation) -> bool {
+        !self.findings.iter().any(|finding| finding.anomaly.violates(isolation))
     }
 
     /// The levels that the history violates, from weak to strong.

@@ -231,9 +231,9 @@ fn snapshot_verdicts_equal_those_of_a_search_where_the_order_of_appends_is_known
         for (level, violations) in levels.into_iter().zip(&mut violations) {
             let expected = has_snapshots(&lists.operations, level, &mut vec![]);
             *violations += u32::from(!expected);
-            let is_right = of_lists.allows(level) == expected || !expected && has_unordered_appends(&lists);
+            let is_right = of_lists.provides(level) == expected || !expected && has_unordered_appends(&lists);
             assert!(is_right, "history {number}, {level}: {lists:?}\n{of_lists}");
-            let is_right = of_registers.allows(level) || !has_snapshots(&registers.operations, level, &mut vec![]);
+            let is_right = of_registers.provides(level) || !has_snapshots(&registers.operations, level, &mut vec![]);
             assert!(is_right, "history {number}, {level}: {registers:?}\n{of_registers}");
         }
     }

@@ -48,7 +48,7 @@ fn a_snapshot_database_is_accepted_at_its_level_and_rejected_above() {
         let history = run(Isolation::Snapshot, 5, WORKLOAD.rw_register(seed).take(200), seed);
         let registers = check_rw_register(&history, RegisterOptions::default()).unwrap();
         for report in [lists, registers] {
-            assert!(report.allows(transactions::Isolation::StrongSnapshot), "seed {seed}: {report}");
+            assert!(report.provides(transactions::Isolation::StrongSnapshot), "seed {seed}: {report}");
             rejected += u32::from(!report.allows(Level::Serializable));
         }
     }

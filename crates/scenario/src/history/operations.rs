@@ -8,7 +8,7 @@ use tumult_check::history::{self, Call};
 use tumult_check::linearizability::{self, Limits, check_within};
 use tumult_check::models::Recordable;
 use tumult_check::timeline::Timeline;
-use tumult_check::transactions::Isolation;
+use tumult_check::transactions::{Isolation, Level};
 use tumult_check::workloads::{Assessment, Workload};
 use tumult_check::{ClientId, History, Operation, Outcome};
 
@@ -192,13 +192,17 @@ impl<W: Transactional> Operations<W> {
     ///
     /// The text of a violation names the anomalies and explains an example of each. If the history is invalid, for
     /// example because a value was written twice, the run fails with [`Cause::Undecided`].
-    pub fn isolation(&self, level: impl Into<Isolation>) -> Verdict {
-        let level = level.into();
+    pub fn isolation(&self, level: Level) -> Verdict {
+        self.provides(level.into())
+    }
+
+    /// Like [`isolation`](Self::isolation), also for the stronger forms of snapshot isolation.
+    pub fn provides(&self, isolation: Isolation) -> Verdict {
         let report = match W::report(&self.history) {
             Ok(report) => report,
             Err(error) => return self.undecided(&format!("cannot check the isolation of transactions: {error}")),
         };
-        let findings: Vec<_> = report.findings().iter().filter(|found| found.anomaly.rules_out(level)).collect();
+        let findings: Vec<_> = report.findings().iter().filter(|found| found.anomaly.violates(isolation)).collect();
         let Some(first) = findings.first() else { return Verdict::Holds };
         self.blame(&first.transactions);
         let mut names: Vec<String> = findings.iter().map(|found| found.anomaly.to_string()).collect();

@@ -20,7 +20,7 @@ mod checks {
     use std::panic::Location;
 
     use tumult_check::models::Recordable;
-    use tumult_check::transactions::Isolation;
+    use tumult_check::transactions::{Isolation, Level};
     use tumult_check::workloads::Workload;
 
     use super::HistoryFile;
@@ -85,10 +85,15 @@ mod checks {
         ///
         /// A violation has the history's name as its ID.
         #[track_caller]
-        pub fn isolation<W: Transactional>(&mut self, history: &History<W>, level: impl Into<Isolation>) {
-            let level = level.into();
-            let title = intern::text(&format!("must be {level}"));
-            self.check_history(history, title, move |operations| operations.isolation(level));
+        pub fn isolation<W: Transactional>(&mut self, history: &History<W>, level: Level) {
+            self.provides(history, level.into());
+        }
+
+        /// Like [`isolation`](Self::isolation), also for the stronger forms of snapshot isolation.
+        #[track_caller]
+        pub fn provides<W: Transactional>(&mut self, history: &History<W>, isolation: Isolation) {
+            let title = intern::text(&format!("must be {isolation}"));
+            self.check_history(history, title, move |operations| operations.provides(isolation));
         }
 
         /// Requires that the operations of a history have the property of a [workload](crate::check::workloads), such as
