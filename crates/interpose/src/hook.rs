@@ -64,7 +64,7 @@ thread_local! {
     // Constant and without destructors, so that a read is one instruction, at any point in the lifetime of a thread.
     static CURRENT: Cell<Option<&'static Hooks>> = const { Cell::new(None) };
     static HAS_CALLED: Cell<bool> = const { Cell::new(false) };
-    static HELD: Cell<*mut Payload> = const { Cell::new(ptr::null_mut()) };
+    static PENDING_PANIC: Cell<*mut Payload> = const { Cell::new(ptr::null_mut()) };
     static REFUSED_SLEEPS: Cell<u32> = const { Cell::new(0) };
 }
 
@@ -122,14 +122,14 @@ pub fn outside<R>(f: impl FnOnce() -> R) -> R {
 /// such a function would be undefined behaviour in the caller, whatever ABI the definition has.
 #[inline]
 pub fn take_panic() -> Option<Payload> {
-    let held = HELD.get();
-    if held.is_null() {
+    let pending = PENDING_PANIC.get();
+    if pending.is_null() {
         return None;
     }
-    HELD.set(ptr::null_mut());
+    PENDING_PANIC.set(ptr::null_mut());
     REFUSED_SLEEPS.set(0);
-    // SAFETY: `hold` made it by `Box::into_raw`, and taking it left null behind.
-    Some(*unsafe { Box::from_raw(held) })
+    // SAFETY: `keep_panic` made it by `Box::into_raw`, and taking it left null behind.
+    Some(*unsafe { Box::from_raw(pending) })
 }
 
 /// Rejects a blocking sleep, for [`Hooks::blocking_sleep`]. The message names the call and its replacement.
@@ -157,8 +157,8 @@ pub(super) fn set(hooks: Option<&'static Hooks>) {
 }
 
 /// Calls a hook outside of simulated code. Returns `None` if it panicked; the panic is kept.
-pub(super) fn ask<R>(f: impl FnOnce() -> R) -> Option<R> {
-    outside(|| catch_unwind(AssertUnwindSafe(f))).map_err(hold).ok()
+pub(super) fn call_hook<R>(f: impl FnOnce() -> R) -> Option<R> {
+    outside(|| catch_unwind(AssertUnwindSafe(f))).map_err(keep_panic).ok()
 }
 
 /// Reports a blocking sleep to the hook. A sleep that follows a rejected one returns immediately, and too many of them
@@ -167,8 +167,8 @@ pub(super) fn block(hooks: &Hooks, ns: u64, call: &'static str) {
     if ns == 0 {
         return;
     }
-    if HELD.get().is_null() {
-        ask(|| (hooks.blocking_sleep)(ns, call));
+    if PENDING_PANIC.get().is_null() {
+        call_hook(|| (hooks.blocking_sleep)(ns, call));
         return;
     }
     REFUSED_SLEEPS.set(REFUSED_SLEEPS.get() + 1);
@@ -191,9 +191,9 @@ fn give_up(call: &'static str) -> ! {
 }
 
 /// Keeps the first panic; later ones are only its consequences.
-fn hold(payload: Payload) {
-    if HELD.get().is_null() {
-        HELD.set(Box::into_raw(Box::new(payload)));
+fn keep_panic(payload: Payload) {
+    if PENDING_PANIC.get().is_null() {
+        PENDING_PANIC.set(Box::into_raw(Box::new(payload)));
     }
 }
 
@@ -202,7 +202,7 @@ mod tests {
     use std::panic::{AssertUnwindSafe, catch_unwind};
 
     use super::super::testing::{self, HOOKS};
-    use super::{Hooks, ask, current, enter, outside, take_panic};
+    use super::{Hooks, call_hook, current, enter, outside, take_panic};
 
     static OTHER: Hooks = Hooks {
         monotonic_ns: || 7,
@@ -248,10 +248,10 @@ mod tests {
     #[test]
     fn take_panic_returns_the_first_panic_of_a_hook_once() {
         let _guard = enter(&OTHER);
-        assert_eq!(ask(|| 3), Some(3));
+        assert_eq!(call_hook(|| 3), Some(3));
         assert!(take_panic().is_none());
-        assert_eq!(ask(|| -> u8 { panic!("first") }), None);
-        assert_eq!(ask(|| -> u8 { panic!("second") }), None);
+        assert_eq!(call_hook(|| -> u8 { panic!("first") }), None);
+        assert_eq!(call_hook(|| -> u8 { panic!("second") }), None);
         assert_eq!(take_panic().unwrap().downcast_ref(), Some(&"first"));
         assert!(take_panic().is_none());
     }
@@ -260,7 +260,7 @@ mod tests {
     fn dropping_the_guard_raises_a_panic_that_was_not_taken() {
         let panicked = catch_unwind(AssertUnwindSafe(|| {
             let _guard = enter(&OTHER);
-            ask(|| panic!("left"));
+            call_hook(|| panic!("left"));
         }));
         assert_eq!(panicked.unwrap_err().downcast_ref(), Some(&"left"));
         assert_eq!(now(), None);

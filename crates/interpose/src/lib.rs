@@ -18,6 +18,8 @@ mod boundary;
 pub mod fork;
 #[cfg_attr(not(answers_libc), allow(dead_code, reason = "unused where no libc function is defined"))]
 mod hook;
+#[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
+mod mappings;
 
 #[cfg(answers_libc)]
 mod linux;
@@ -37,6 +39,8 @@ pub use linux::{
     Floats, Hosting, Real, Returns, RobustList, Start, ThreadEnd, audit, check_each, errno, hosting, is_of_libc,
     pthread_create, reals as real,
 };
+#[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
+pub use mappings::{Mapping, for_each_mapping};
 
 pub use hook::{Guard, Hooks, enter, outside, refuse_sleep, take_panic};
 pub use hook::{has_called, is_hosting};
@@ -95,10 +99,10 @@ pub fn hide_time() -> u32 {
     linux::hide_time()
 }
 
-/// Writes the return addresses of the calling thread's stack to `into`, innermost first, at most `most`. The list is
+/// Writes the return addresses of the calling thread's stack to `into`, innermost first, at most `limit`. The list is
 /// empty where no libc function is defined. Call it [`outside`] of simulated code.
-pub fn frames(into: &mut Vec<usize>, most: usize) {
-    linux::frames(into, most);
+pub fn frames(into: &mut Vec<usize>, limit: usize) {
+    linux::frames(into, limit);
 }
 
 /// Whether this build answers libc's clocks and entropy from the simulation.

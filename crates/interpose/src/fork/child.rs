@@ -13,21 +13,21 @@ use super::snapshot::{Files, Snapshot, Store};
 /// Exit code of a child that panicked, which only a defect of this library can cause.
 const PANICKED: i32 = 101;
 /// Variable that names the files with the coverage counters of instrumented programs. `cargo llvm-cov` sets it.
-const PROFILES: &str = "LLVM_PROFILE_FILE";
+const COVERAGE_VARIABLE: &str = "LLVM_PROFILE_FILE";
 /// Maximum number of runs of a process. Each run pays for restoring the pages that any earlier one has changed.
-const RUNS: u32 = 1_000;
+const RUNS_MAX: u32 = 1_000;
 
 /// Maximum length of a piece of an answer, whose first byte is one of the marks below. It is one page, because each
 /// page that is written after a fork is copied.
-pub(super) const PIECE: usize = 4 << 10;
+pub(super) const PIECE_LEN_MAX: usize = 4 << 10;
 /// More pieces follow.
-pub(super) const MORE: u8 = 0;
+pub(super) const MORE_FOLLOWS: u8 = 0;
 /// The process exits, because the run cannot be undone or the process has made enough runs.
-pub(super) const LASTING: u8 = 1;
+pub(super) const EXITS_CHANGED: u8 = 1;
 /// The process exits, although the run could have been undone.
-pub(super) const CLEAN: u8 = 2;
+pub(super) const EXITS_CLEAN: u8 = 2;
 /// The process waits for the next order.
-pub(super) const WAITS: u8 = 3;
+pub(super) const AWAITS_ORDER: u8 = 3;
 
 /// Whether this process was forked for isolated runs.
 pub(super) static IS_CHILD: AtomicBool = AtomicBool::new(false);
@@ -46,7 +46,7 @@ extern "C" fn on_overdue(_: libc::c_int) {
 
 /// Prepares the child: its standard input is empty, its output goes to the parent, and it is killed when the parent
 /// ends.
-pub(super) fn begin(parent: u32, nothing: &File, prints: &PipeWriter) {
+pub(super) fn set_up(parent: u32, nothing: &File, prints: &PipeWriter) {
     IS_CHILD.store(true, Ordering::Relaxed);
     let none = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
     // SAFETY: system calls on open descriptors, and on a struct that lives as long as the call.
@@ -67,8 +67,8 @@ pub(super) fn begin(parent: u32, nothing: &File, prints: &PipeWriter) {
 /// Makes one run or, with a `store` for a snapshot, several. Then exits without destructors, exit handlers or the test
 /// harness. Only if coverage is measured, the exit handlers run: one of them writes the counters to a file.
 #[expect(clippy::disallowed_methods, reason = "it only decides how the process ends")]
-pub(super) fn live(orders: &PipeReader, answers: &File, store: Option<Store>, run: Run<'_>) -> ! {
-    let is_measured = std::env::var_os(PROFILES).is_some();
+pub(super) fn serve_runs(orders: &PipeReader, answers: &File, store: Option<Store>, run: Run<'_>) -> ! {
+    let is_measured = std::env::var_os(COVERAGE_VARIABLE).is_some();
     // Without a snapshot too, so that all runs find the same descriptors and addresses.
     let (lane, files) = (Lane::start(), Files::open());
     let serve = |boundary| {
@@ -77,20 +77,20 @@ pub(super) fn live(orders: &PipeReader, answers: &File, store: Option<Store>, ru
             unsafe { Snapshot::take(store, files.as_ref()?, [boundary, lane.as_ref()?.boundary()]) }
         });
         for runs in 1.. {
-            let mut answer = Answer { to: answers, piece: [MORE; PIECE], len: 1 };
+            let mut answer = Answer { to: answers, piece: [MORE_FOLLOWS; PIECE_LEN_MAX], len: 1 };
             let is_clean = run(lane.as_ref(), &mut &*orders, &mut answer);
             flush_output();
-            let snapshot = snapshot.as_mut().filter(|_| is_clean && runs < RUNS);
-            let Some(snapshot) = snapshot.and_then(|snapshot| snapshot.compare().then_some(snapshot)) else {
-                return answer.finish(if is_clean && store.is_none() { CLEAN } else { LASTING });
+            let snapshot = snapshot.as_mut().filter(|_| is_clean && runs < RUNS_MAX);
+            let Some(snapshot) = snapshot.and_then(|snapshot| snapshot.find_changes().then_some(snapshot)) else {
+                return answer.finish(if is_clean && store.is_none() { EXITS_CLEAN } else { EXITS_CHANGED });
             };
-            answer.finish(WAITS);
+            answer.finish(AWAITS_ORDER);
             // SAFETY: a clean run has changed no mapping and left no thread, and the lane is idle. The variables of this
             // function refer to nothing that the run has allocated.
             unsafe { snapshot.restore() };
         }
     };
-    let code = catch_unwind(AssertUnwindSafe(|| boundary::below(&serve))).map_or(PANICKED, |()| 0);
+    let code = catch_unwind(AssertUnwindSafe(|| boundary::call_below(&serve))).map_or(PANICKED, |()| 0);
     flush_output();
     // SAFETY: the calls end the process.
     unsafe {
@@ -111,7 +111,7 @@ fn flush_output() {
 /// Sends the answer to an order in pieces.
 struct Answer<'a> {
     to: &'a File,
-    piece: [u8; PIECE],
+    piece: [u8; PIECE_LEN_MAX],
     len: usize,
 }
 
@@ -124,7 +124,7 @@ impl Answer<'_> {
 
 impl Write for Answer<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        if self.len == PIECE {
+        if self.len == PIECE_LEN_MAX {
             self.flush()?;
         }
         let written = (&mut self.piece[self.len..]).write(bytes)?;

@@ -8,19 +8,21 @@
 use std::ffi::c_void;
 use std::fs::File;
 use std::io;
+use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
 
 use super::Shared;
+use crate::{Mapping, for_each_mapping};
 
 /// Maximum number of reported addresses.
-const MOST: usize = 16 << 10;
+const ADDRESSES_MAX: usize = 16 << 10;
 const WORD: usize = size_of::<usize>();
 /// The kernel maps the pages around a page fault too, within a part of this size.
-const PART: usize = 64 << 10;
+const FAULT_AROUND_BYTES: usize = 64 << 10;
 /// The bit that marks an address as the beginning of a mapping.
-const BEGINNING: usize = 1;
-/// `MADV_POPULATE_READ`, since Linux 5.14. It fails where nothing is mapped.
-pub(super) const MAP: i32 = 22;
+const START_OF_MAPPING: usize = 1;
+/// Loads pages, since Linux 5.14. It fails where nothing is mapped.
+pub(super) const MADV_POPULATE_READ: i32 = 22;
 
 /// The code that forked processes have executed.
 #[derive(Debug)]
@@ -32,45 +34,53 @@ pub struct Code {
 }
 
 impl Code {
+    /// Creates an empty list, which processes that are forked later share.
+    ///
+    /// # Errors
+    /// Fails if `/proc/self/mem` cannot be opened, or the kernel refuses memory.
     pub fn new() -> io::Result<Self> {
         let memory = File::options().write(true).open("/proc/self/mem")?;
-        Ok(Self { reported: Shared::new((1 + MOST) * WORD)?, memory })
+        Ok(Self { reported: Shared::new((1 + ADDRESSES_MAX) * WORD)?, memory })
     }
 
     /// Reports the code that this process has executed, to the process that has forked it.
+    ///
+    /// # Errors
+    /// Fails if the mappings or the page table cannot be read.
     pub fn report(&self) -> io::Result<()> {
-        let maps = std::fs::read_to_string("/proc/self/maps")?;
-        let (entries, page) = (File::open("/proc/self/pagemap")?, page());
+        let mut constants = vec![];
+        for_each_mapping(&mut |mapping| constants.extend(is_constant(mapping).then(|| mapping.addresses.clone())))?;
+        let (entries, page) = (File::open("/proc/self/pagemap")?, page_size());
         let mut count = 0;
         let mut add = |address: usize| {
             count += 1;
             self.reported.write(count * WORD, &address.to_ne_bytes());
         };
-        for (begin, end) in maps.lines().filter_map(constant) {
-            add(begin | BEGINNING);
+        for Range { start: begin, end } in constants {
+            add(begin | START_OF_MAPPING);
             let mut entries_here = vec![0; (end - begin) / page * 8];
             entries.read_exact_at(&mut entries_here, (begin / page * 8) as u64)?;
             let is_mapped = |entry: &[u8]| entry[7] & 0x80 != 0;
             let mut last = 0;
             for (n, _) in entries_here.chunks_exact(8).enumerate().filter(|(_, entry)| is_mapped(entry)) {
                 let at = begin + n * page;
-                if at / PART != last {
-                    last = at / PART;
+                if at / FAULT_AROUND_BYTES != last {
+                    last = at / FAULT_AROUND_BYTES;
                     add(at);
                 }
             }
         }
-        self.reported.write(0, &count.min(MOST).to_ne_bytes());
+        self.reported.write(0, &count.min(ADDRESSES_MAX).to_ne_bytes());
         Ok(())
     }
 
     /// Maps the reported code, after `prepare` was called for each address. Allocates nothing.
     pub fn map(&self, prepare: impl Fn(usize)) {
         for n in 1..=self.word(0) {
-            let (at, is_beginning) = (self.word(n) & !BEGINNING, self.word(n) & BEGINNING != 0);
+            let (at, is_beginning) = (self.word(n) & !START_OF_MAPPING, self.word(n) & START_OF_MAPPING != 0);
             prepare(at);
             // SAFETY: the call changes no contents.
-            let is_mapped = unsafe { libc::madvise(at as *mut c_void, page(), MAP) } == 0;
+            let is_mapped = unsafe { libc::madvise(at as *mut c_void, page_size(), MADV_POPULATE_READ) } == 0;
             if is_mapped && is_beginning {
                 // SAFETY: the byte can be read, as the page is mapped.
                 let byte = unsafe { (at as *const u8).read_volatile() };
@@ -87,18 +97,14 @@ impl Code {
     }
 }
 
-/// Returns the addresses of a mapping of `/proc/self/maps` if it belongs to a file and is never written.
-fn constant(line: &str) -> Option<(usize, usize)> {
-    let (addresses, rest) = line.split_once(' ')?;
-    let (begin, end) = addresses.split_once('-')?;
-    let is_constant = rest.starts_with("r-") && rest[3..].starts_with('p') && rest.contains(" /");
-    let address = |text| usize::from_str_radix(text, 16).ok();
-    Some((address(begin)?, address(end)?)).filter(|_| is_constant)
+/// Returns whether a mapping belongs to a file and is never written.
+fn is_constant(mapping: &Mapping<'_>) -> bool {
+    matches!(mapping.permissions, [b'r', b'-', _, b'p']) && mapping.file.is_some()
 }
 
 /// Returns the size of a page.
-pub(crate) fn page() -> usize {
-    // SAFETY: the call has no precondition.
+pub(crate) fn page_size() -> usize {
+    // SAFETY: `getauxval` only reads the vector that the kernel passed to the program.
     unsafe { libc::getauxval(libc::AT_PAGESZ) as usize }
 }
 
@@ -108,11 +114,14 @@ mod tests {
 
     #[test]
     fn constant_mappings_of_files_are_found() {
-        let line = |access: &str, file: &str| format!("7f00-8f00 {access} 00001000 fe:00 123    {file}");
-        assert_eq!(constant(&line("r-xp", "/lib/libc.so.6")), Some((0x7f00, 0x8f00)));
-        assert_eq!(constant(&line("r--p", "/bin/a b")), Some((0x7f00, 0x8f00)));
-        for (access, file) in [("rw-p", "/bin/a"), ("r--s", "/bin/a"), ("r--p", "[vvar]"), ("---p", "/bin/a")] {
-            assert_eq!(constant(&line(access, file)), None, "{access} {file}");
+        let is_found = |access: &str, file: &str| {
+            is_constant(&Mapping::parse(format!("7f00-8f00 {access} 00001000 fe:00 {file}").as_bytes()).unwrap())
+        };
+        assert!(is_found("r-xp", "12 /lib/libc.so.6") && is_found("r--p", "12 /bin/a b"));
+        for (access, file) in
+            [("rw-p", "12 /bin/a"), ("r--s", "12 /bin/a"), ("r--p", "0 [vvar]"), ("---p", "12 /bin/a")]
+        {
+            assert!(!is_found(access, file), "{access} {file}");
         }
     }
 
@@ -124,7 +133,7 @@ mod tests {
         // SAFETY: code can be read.
         let read = || unsafe { std::slice::from_raw_parts(here, 64) }.to_vec();
         let (before, seen) = (read(), std::cell::Cell::new(false));
-        code.map(|at| seen.set(seen.get() || at / PART == here.addr() / PART));
+        code.map(|at| seen.set(seen.get() || at / FAULT_AROUND_BYTES == here.addr() / FAULT_AROUND_BYTES));
         assert!(seen.get());
         assert_eq!(read(), before);
     }

@@ -7,7 +7,7 @@ use std::io::{self, PipeReader, PipeWriter, Read};
 use std::os::fd::{AsRawFd as _, BorrowedFd, FromRawFd as _, OwnedFd, RawFd};
 use std::time::{Duration, Instant};
 
-use super::child::{self, CLEAN, MORE, PIECE, WAITS};
+use super::child::{self, AWAITS_ORDER, EXITS_CLEAN, MORE_FOLLOWS, PIECE_LEN_MAX};
 use super::patience::Patience;
 use super::snapshot::Store;
 use super::{Ending, Order, Run, Tail};
@@ -15,9 +15,9 @@ use super::{Ending, Order, Run, Tail};
 /// Exit code of a child that gives up a run, because a computation does not end.
 pub(super) const GIVEN_UP: i32 = 102;
 /// The time that a child gets after its limit, to print what it is doing.
-const LAST_WORDS: Duration = Duration::from_secs(10);
+const GRACE_PERIOD: Duration = Duration::from_secs(10);
 /// Polling interval for the end of a child, on kernels without pidfd (before 5.3).
-const LOOK_MS: i32 = 5;
+const POLL_INTERVAL_MS: i32 = 5;
 /// Number of runs in a row that could have been undone, after which a child takes a snapshot. That costs as much as a fork.
 const CLEAN_RUNS: u32 = 2;
 
@@ -57,7 +57,7 @@ impl Forks {
     }
 
     /// Lets a child call `run`, which reads what `order` writes. The bytes that it writes are passed to
-    /// `answer`, piece by piece; the end of its printed output is kept in `said`. The child is killed when the run takes
+    /// `answer`, piece by piece; the end of its printed output is kept in `output`. The child is killed when the run takes
     /// longer than `patience`, or when the peer of `parent` hangs up.
     ///
     /// In the child, the calling thread is the only one, and `run` is the function of the call that has forked it.
@@ -66,7 +66,7 @@ impl Forks {
         parent: BorrowedFd<'_>,
         order: Order<'_>,
         patience: Duration,
-        said: &mut Tail,
+        output: &mut Tail,
         answer: &mut dyn FnMut(&[u8]),
         run: Run<'_>,
     ) -> Ending {
@@ -80,9 +80,9 @@ impl Forks {
         };
         // An error means that the child has ended, which is noticed next.
         let _ = order(&mut child.orders);
-        let mut mark = MORE;
-        let ending = child.supervise(parent, patience, said, answer, &mut mark);
-        if matches!(mark, CLEAN | WAITS) {
+        let mut mark = MORE_FOLLOWS;
+        let ending = child.supervise(parent, patience, output, answer, &mut mark);
+        if matches!(mark, EXITS_CLEAN | AWAITS_ORDER) {
             self.clean = self.clean.saturating_add(1);
         } else {
             (self.clean, self.lasting) = (0, self.lasting + 1);
@@ -105,9 +105,9 @@ impl Child {
         match unsafe { libc::fork() } {
             -1 => Err(io::Error::last_os_error()),
             0 => {
-                child::begin(parent, &nothing, &prints);
+                child::set_up(parent, &nothing, &prints);
                 drop((orders, answers, output, prints, nothing));
-                child::live(&received, &answered, store, run)
+                child::serve_runs(&received, &answered, store, run)
             }
             id => Ok(Self { id: Some(id), ends: pidfd(id), orders, answers, output }),
         }
@@ -118,7 +118,7 @@ impl Child {
         &mut self,
         parent: BorrowedFd<'_>,
         patience: Duration,
-        said: &mut Tail,
+        output: &mut Tail,
         answer: &mut dyn FnMut(&[u8]),
         mark: &mut u8,
     ) -> Ending {
@@ -127,7 +127,7 @@ impl Child {
         let id = self.id.expect("the child has not been reaped");
         let (mut limit, mut is_overdue) = (Patience::new(id, patience), false);
         let mut open = [true, true];
-        let mut buffer = [0; PIECE];
+        let mut buffer = [0; PIECE_LEN_MAX];
         loop {
             let Some(left) = limit.next_wait() else {
                 if std::mem::replace(&mut is_overdue, true) {
@@ -135,7 +135,7 @@ impl Child {
                 }
                 // SAFETY: the child is our own and has not been waited for, so no other process has its ID.
                 unsafe { libc::kill(id, child::overdue_signal()) };
-                limit = Patience::new(id, LAST_WORDS);
+                limit = Patience::new(id, GRACE_PERIOD);
                 continue;
             };
             let watched = [
@@ -144,17 +144,17 @@ impl Child {
                 self.ends.as_ref().map_or(-1, OwnedFd::as_raw_fd),
                 parent.as_raw_fd(),
             ];
-            let (waits, most_ms) = (*mark == WAITS, i32::try_from(left.as_millis() + 1).unwrap_or(i32::MAX));
-            let wait_ms = if self.ends.is_some() { most_ms } else { LOOK_MS };
+            let (waits, limit_ms) = (*mark == AWAITS_ORDER, i32::try_from(left.as_millis() + 1).unwrap_or(i32::MAX));
+            let wait_ms = if self.ends.is_some() { limit_ms } else { POLL_INTERVAL_MS };
             let [answers, prints, ended, gone] = poll(watched, if waits { 0 } else { wait_ms });
             if answers {
-                open[0] = take(&mut self.answers, &mut buffer, |piece| {
+                open[0] = read_once(&mut self.answers, &mut buffer, |piece| {
                     *mark = piece[0];
                     answer(&piece[1..]);
                 });
             }
             if prints {
-                open[1] = take(&mut self.output, &mut buffer, |bytes| said.push(bytes));
+                open[1] = read_once(&mut self.output, &mut buffer, |bytes| output.push(bytes));
             }
             if gone {
                 return Ending::Unwanted;
@@ -205,7 +205,7 @@ impl Drop for Child {
 }
 
 /// Reads once. Returns false at the end of the pipe.
-fn take(from: &mut impl Read, buffer: &mut [u8], mut f: impl FnMut(&[u8])) -> bool {
+fn read_once(from: &mut impl Read, buffer: &mut [u8], mut f: impl FnMut(&[u8])) -> bool {
     match from.read(buffer) {
         Ok(0) => false,
         Ok(n) => {

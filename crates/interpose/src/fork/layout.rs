@@ -9,10 +9,12 @@ use std::path::Path;
 use std::process::Command;
 use std::ptr;
 
+use crate::for_each_mapping;
+
 /// Makes `personality` return the current value without changing it.
-const ASK: libc::c_ulong = 0xffff_ffff;
+const QUERY_PERSONALITY: libc::c_ulong = 0xffff_ffff;
 /// Stack limit: the default of most systems.
-const STACK: libc::rlim_t = 8 << 20;
+const STACK_LIMIT: libc::rlim_t = 8 << 20;
 /// Number of heap arenas that allocating threads share. glibc's own default depends on the number of cores.
 const ARENAS: i32 = 64;
 /// The same if the arenas are created before the fork, which each of them makes slower.
@@ -20,11 +22,11 @@ const PREPARED_ARENAS: i32 = 18;
 /// Number of bytes that each of these can allocate without a system call.
 const PREPARED_BYTES: usize = 8 << 20;
 /// Variable with the settings of glibc.
-const TUNABLES: &str = "GLIBC_TUNABLES";
+const TUNABLES_VARIABLE: &str = "GLIBC_TUNABLES";
 /// Variable with the folders that the loader searches first.
-const LIBRARIES: &str = "LD_LIBRARY_PATH";
+const LIBRARY_PATH_VARIABLE: &str = "LD_LIBRARY_PATH";
 /// The descriptor at which a process for isolated runs finds the standard error of the test.
-pub(super) const TERMINAL: RawFd = 99;
+pub(super) const TEST_STDERR: RawFd = 99;
 
 /// Makes the program that `command` starts, and the processes that it forks, use the same addresses each time, if the
 /// system allows it: see [`addresses_are_fixed`].
@@ -33,27 +35,27 @@ pub fn fix_addresses(command: &mut Command) {
     // The more folders `LD_LIBRARY_PATH` lists, the more memory the loader maps before anything else, and cargo sets
     // another list than a shell. So the variable is removed, unless the program uses a library from one of these
     // folders.
-    if !std::env::var_os(LIBRARIES).is_some_and(|folders| has_library_of(&folders)) {
-        command.env_remove(LIBRARIES);
+    if !std::env::var_os(LIBRARY_PATH_VARIABLE).is_some_and(|folders| has_library_of(&folders)) {
+        command.env_remove(LIBRARY_PATH_VARIABLE);
     }
     // With restartable sequences, the kernel keeps state in the memory of each thread, which a snapshot would overwrite.
-    let mut tunables = std::env::var_os(TUNABLES).unwrap_or_default();
+    let mut tunables = std::env::var_os(TUNABLES_VARIABLE).unwrap_or_default();
     tunables.push(if tunables.is_empty() { "" } else { ":" });
     tunables.push("glibc.pthread.rseq=0");
-    command.env(TUNABLES, tunables);
+    command.env(TUNABLES_VARIABLE, tunables);
     let terminal = io::stderr().as_fd().try_clone_to_owned().ok();
     let fix = move || {
         // SAFETY: the calls change this process and what `exec` will do with it, and access no memory.
         unsafe {
             if let Some(terminal) = &terminal {
-                libc::dup2(terminal.as_raw_fd(), TERMINAL);
+                libc::dup2(terminal.as_raw_fd(), TEST_STDERR);
             }
-            let now = libc::personality(ASK);
+            let now = libc::personality(QUERY_PERSONALITY);
             libc::personality(now as libc::c_ulong | libc::ADDR_NO_RANDOMIZE as libc::c_ulong);
             // The stack limit determines where the system places mappings, and it is the default size of new stacks.
             let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
             if libc::getrlimit(libc::RLIMIT_STACK, &raw mut limit) == 0 {
-                limit.rlim_cur = limit.rlim_max.min(STACK);
+                limit.rlim_cur = limit.rlim_max.min(STACK_LIMIT);
                 libc::setrlimit(libc::RLIMIT_STACK, &raw const limit);
             }
         }
@@ -67,12 +69,13 @@ pub fn fix_addresses(command: &mut Command) {
 
 /// Returns whether a file from one of these folders is mapped, besides the program itself.
 pub(super) fn has_library_of(folders: &OsStr) -> bool {
-    let maps = std::fs::read_to_string("/proc/self/maps").unwrap_or_default();
-    // The path begins at the first slash of the line.
-    let mapped = maps.lines().filter_map(|line| line.find('/').map(|at| Path::new(&line[at..])));
     let folders: Vec<_> = std::env::split_paths(folders).filter_map(|folder| folder.canonicalize().ok()).collect();
     let exe = std::env::current_exe().unwrap_or_default();
-    mapped.filter(|file| *file != exe).any(|file| folders.iter().any(|folder| file.parent() == Some(folder)))
+    let is_library = |file: &Path| file != exe && folders.iter().any(|folder| file.parent() == Some(folder));
+    let mut is_found = false;
+    // Without the list of mappings, no library is known.
+    let _ = for_each_mapping(&mut |mapping| is_found |= mapping.file.is_some_and(is_library));
+    is_found
 }
 
 /// Makes the heap layout of this process and its children independent of the number of cores. If it `prepares` the heap,
@@ -113,7 +116,7 @@ fn grow_arenas(count: i32) {
 /// Returns whether address space randomization is off for this process.
 pub fn addresses_are_fixed() -> bool {
     // SAFETY: the call only queries a value, and accesses no memory.
-    unsafe { libc::personality(ASK) & libc::ADDR_NO_RANDOMIZE != 0 }
+    unsafe { libc::personality(QUERY_PERSONALITY) & libc::ADDR_NO_RANDOMIZE != 0 }
 }
 
 #[cfg(test)]
@@ -122,9 +125,14 @@ mod tests {
 
     #[test]
     fn has_library_of_is_true_only_for_folders_of_mapped_libraries() {
-        let maps = std::fs::read_to_string("/proc/self/maps").unwrap();
-        let libc = maps.lines().find_map(|line| line.find('/').map(|at| &line[at..]).filter(|p| p.contains("/libc")));
-        let folder = Path::new(libc.expect("it is linked with libc")).parent().unwrap();
+        let mut libc = None;
+        for_each_mapping(&mut |mapping| {
+            if mapping.file_name_starts_with("libc") {
+                libc = mapping.file.map(Path::to_owned);
+            }
+        })
+        .unwrap();
+        let folder = libc.as_ref().expect("it is linked with libc").parent().unwrap();
         assert!(has_library_of(folder.as_os_str()));
         assert!(!has_library_of(OsStr::new("/etc:/nowhere")));
         assert!(!has_library_of(OsStr::new("")));

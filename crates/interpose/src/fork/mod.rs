@@ -30,7 +30,7 @@ mod elsewhere;
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
 pub use code::Code;
 #[cfg(answers_libc)]
-pub(crate) use code::page;
+pub(crate) use code::page_size;
 #[cfg(not(all(target_os = "linux", target_env = "gnu", not(miri))))]
 pub use elsewhere::{Code, Forks, Shared, addresses_are_fixed, fix_addresses, fix_heap, is_readable_within};
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
@@ -80,10 +80,13 @@ impl Tail {
     /// Minimum number of bytes that are kept of longer output.
     const KEPT: usize = 32 << 10;
 
+    /// Allocates the buffer, which never grows.
+    #[expect(clippy::new_without_default, reason = "the time of the allocation matters")]
     pub fn new() -> Self {
         Self { bytes: Vec::with_capacity(2 * Self::KEPT) }
     }
 
+    /// Discards the output.
     pub fn clear(&mut self) {
         self.bytes.clear();
     }
@@ -99,6 +102,7 @@ impl Tail {
         self.bytes.extend_from_slice(new);
     }
 
+    /// Returns the output that was kept.
     pub fn bytes(&self) -> &[u8] {
         &self.bytes
     }

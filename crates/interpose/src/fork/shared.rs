@@ -11,6 +11,9 @@ pub struct Shared {
 
 impl Shared {
     /// Maps `len` zeroed bytes. They are never unmapped.
+    ///
+    /// # Errors
+    /// Fails if the kernel refuses the memory.
     pub fn new(len: usize) -> io::Result<Self> {
         let (access, flags) = (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_SHARED | libc::MAP_ANONYMOUS);
         // SAFETY: a new mapping, at an address that the system chooses.
@@ -24,6 +27,8 @@ impl Shared {
         Ok(Self { bytes })
     }
 
+    /// Returns the number of bytes.
+    #[expect(clippy::len_without_is_empty, reason = "the length is fixed when the memory is mapped")]
     pub fn len(self) -> usize {
         self.bytes.len()
     }

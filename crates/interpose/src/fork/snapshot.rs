@@ -8,29 +8,30 @@
 
 use std::ffi::c_void;
 use std::fs::File;
-use std::io::{self, Read as _};
+use std::io;
 use std::mem::MaybeUninit;
 use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
 use std::ptr;
 
-use super::super::boundary::PAGE;
+use crate::boundary::PAGE;
+use crate::{Mapping, for_each_mapping};
 
 /// Maximum number of writable mappings, and of pages with contents.
-const MAPPINGS: usize = 1 << 10;
-const SAVED: usize = 16 << 10;
+const MAPPINGS_MAX: usize = 1 << 10;
+const SAVED_PAGES_MAX: usize = 16 << 10;
 /// Maximum number of pages to restore. All later runs would pay for one that has changed more.
-const CHANGED: usize = 2 << 10;
+const CHANGED_PAGES_MAX: usize = 2 << 10;
 /// Number of entries of the page table that are read at once.
-const ENTRIES: usize = 512;
+const ENTRIES_PER_READ: usize = 512;
 
 /// Number of bytes below a boundary that are not restored, because a stack is in use there.
-const FRAMES: usize = 64 << 10;
+const LIVE_STACK_BYTES: usize = 64 << 10;
 
 /// Bits of an entry of `/proc/self/pagemap`.
 const PRESENT: u64 = 1 << 63;
 const SWAPPED: u64 = 1 << 62;
-const OF_FILE: u64 = 1 << 61;
+const FILE_BACKED: u64 = 1 << 61;
 const EXCLUSIVE: u64 = 1 << 56;
 
 /// A list with a fixed capacity. Zeros are an empty one.
@@ -55,17 +56,15 @@ impl<T, const N: usize> List<T, N> {
 #[repr(C)]
 struct Tables {
     /// The contents of the saved pages.
-    copies: [[u8; PAGE]; SAVED],
+    copies: [[u8; PAGE]; SAVED_PAGES_MAX],
     /// Whether a snapshot has failed. The next one would fail too.
     has_failed: bool,
-    /// The text of `/proc/self/maps`.
-    text: [u8; 256 << 10],
     /// The private and writable memory. No range ends where the next one begins.
-    mappings: List<Range<usize>, MAPPINGS>,
+    mappings: List<Range<usize>, MAPPINGS_MAX>,
     /// The addresses of the pages that had contents, in ascending order. All others consisted of zeros.
-    saved: List<usize, SAVED>,
-    /// The addresses of the changed pages, each with its position among the saved ones, or [`SAVED`].
-    changed: List<[usize; 2], CHANGED>,
+    saved: List<usize, SAVED_PAGES_MAX>,
+    /// The addresses of the changed pages, each with its position among the saved ones, or [`SAVED_PAGES_MAX`].
+    changed: List<[usize; 2], CHANGED_PAGES_MAX>,
 }
 
 /// Memory for the snapshots of forked processes, one at a time. It is shared, and so not restored itself.
@@ -98,7 +97,7 @@ impl Store {
             }
             libc::mmap(ptr::null_mut(), size_of::<Tables>(), access, flags, -1, 0)
         };
-        (at != libc::MAP_FAILED && super::code::page() == PAGE).then_some(Self(at.cast()))
+        (at != libc::MAP_FAILED && super::code::page_size() == PAGE).then_some(Self(at.cast()))
     }
 }
 
@@ -120,7 +119,7 @@ impl<'a> Snapshot<'a> {
     /// # Safety
     /// No other snapshot uses the store, and no thread changes other memory than these frames meanwhile.
     pub(super) unsafe fn take(store: Store, files: &'a Files, boundaries: [usize; 2]) -> Option<Self> {
-        // SAFETY: the caller's promise. The store has zeros, or the tables of an earlier snapshot.
+        // SAFETY: no other snapshot uses the store, which has zeros or the tables of an earlier snapshot.
         let tables = unsafe { &mut *store.0 };
         tables.has_failed = tables.has_failed || save(tables, &files.page_table).is_none();
         let size = size(&files.sizes).filter(|_| !tables.has_failed)?;
@@ -128,23 +127,24 @@ impl<'a> Snapshot<'a> {
     }
 
     /// Finds the pages that have changed. Returns whether they can be restored.
-    pub(super) fn compare(&mut self) -> bool {
+    pub(super) fn find_changes(&mut self) -> bool {
         size(&self.files.sizes) == Some(self.size) && (self.faults == Some(faults()) || self.list_changes().is_some())
     }
 
     fn list_changes(&mut self) -> Option<()> {
-        let Tables { text, mappings, saved, changed, .. } = &mut *self.tables;
+        let Tables { mappings, saved, changed, .. } = &mut *self.tables;
         // No audit sees the system calls of this thread, whose heap may have grown.
         let is_known =
             |new: Range<usize>| mappings.all().iter().any(|old| old.start <= new.start && new.end <= old.end);
-        all_writable(text)?.all(|(pages, _)| is_known(pages)).then_some(())?;
+        each_writable(&mut |mapping| is_known(mapping.addresses.clone()).then_some(()))?;
         changed.len = 0;
         let mut add = |at: usize, entry: u64| {
-            let is_own = entry & SWAPPED != 0 || entry & (EXCLUSIVE | OF_FILE) == EXCLUSIVE;
-            if !is_own || self.boundaries.iter().any(|boundary| (boundary - FRAMES..*boundary).contains(&at)) {
+            let is_own = entry & SWAPPED != 0 || entry & (EXCLUSIVE | FILE_BACKED) == EXCLUSIVE;
+            if !is_own || self.boundaries.iter().any(|boundary| (boundary - LIVE_STACK_BYTES..*boundary).contains(&at))
+            {
                 return Some(());
             }
-            changed.push([at, saved.all().binary_search(&at).unwrap_or(SAVED)])
+            changed.push([at, saved.all().binary_search(&at).unwrap_or(SAVED_PAGES_MAX)])
         };
         mappings.all().iter().try_for_each(|pages| each_page(&self.files.page_table, pages, &mut add))?;
         // Each run changes something. A system that reports nothing cannot tell.
@@ -152,7 +152,7 @@ impl<'a> Snapshot<'a> {
         self.faults.map(drop)
     }
 
-    /// Gives the memory its saved contents. [`compare`](Self::compare) has just returned true.
+    /// Gives the memory its saved contents. [`find_changes`](Self::find_changes) has just returned true.
     ///
     /// # Safety
     /// Since the snapshot, mappings have not changed, and all threads have ended or still have the frames that they
@@ -160,7 +160,7 @@ impl<'a> Snapshot<'a> {
     pub(super) unsafe fn restore(&mut self) {
         for [at, saved] in self.tables.changed.all() {
             let page = *at as *mut u8;
-            // SAFETY: the caller's promise.
+            // SAFETY: the page is still mapped and writable, and no thread uses what the run has stored in it.
             unsafe {
                 match self.tables.copies.get(*saved) {
                     Some(copy) => page.copy_from_nonoverlapping(copy.as_ptr(), PAGE),
@@ -173,10 +173,11 @@ impl<'a> Snapshot<'a> {
 
 /// Lists the mappings, and copies the pages that have contents.
 fn save(tables: &mut Tables, page_table: &File) -> Option<()> {
-    let Tables { copies, text, mappings, saved, .. } = tables;
+    let Tables { copies, mappings, saved, .. } = tables;
     (mappings.len, saved.len) = (0, 0);
-    for (pages, is_file) in all_writable(text)? {
-        if is_file {
+    each_writable(&mut |mapping| {
+        let pages = mapping.addresses.clone();
+        if mapping.file.is_some() {
             // Its unused pages have contents too, unless the file is shorter.
             load(pages.start, pages.len()).ok()?;
             pages.clone().step_by(PAGE).try_for_each(|at| saved.push(at))?;
@@ -187,7 +188,8 @@ fn save(tables: &mut Tables, page_table: &File) -> Option<()> {
             Some(last) if last.end == pages.start => last.end = pages.end,
             _ => mappings.push(pages)?,
         }
-    }
+        Some(())
+    })?;
     for (at, copy) in saved.all().iter().zip(copies) {
         // SAFETY: the page can be read.
         unsafe { copy.as_mut_ptr().copy_from_nonoverlapping(*at as *const u8, PAGE) };
@@ -198,36 +200,24 @@ fn save(tables: &mut Tables, page_table: &File) -> Option<()> {
 /// Loads pages into memory, or fails where reading them would end the process.
 fn load(begin: usize, len: usize) -> io::Result<()> {
     // SAFETY: the call changes no contents.
-    let is_loaded = unsafe { libc::madvise(begin as *mut c_void, len, super::code::MAP) } == 0;
+    let is_loaded = unsafe { libc::madvise(begin as *mut c_void, len, super::code::MADV_POPULATE_READ) } == 0;
     is_loaded.then_some(()).ok_or_else(io::Error::last_os_error)
 }
 
-/// Returns the private and writable mappings, as [`writable`] does.
-fn all_writable(buffer: &mut [u8]) -> Option<impl Iterator<Item = (Range<usize>, bool)>> {
-    Some(read_all("/proc/self/maps", buffer)?.split(|byte| *byte == b'\n').filter_map(writable))
-}
-
-/// Reads a file into `buffer`; `None` if it does not fit.
-fn read_all<'a>(path: &str, buffer: &'a mut [u8]) -> Option<&'a [u8]> {
-    let (mut file, mut len) = (File::open(path).ok()?, 0);
-    loop {
-        match file.read(&mut buffer[len..]) {
-            Ok(0) => return (len < buffer.len()).then_some(&buffer[..len]),
-            Ok(read) => len += read,
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-            Err(_) => return None,
+/// Calls `f` with each private and writable mapping, until it returns `None`.
+fn each_writable(f: &mut dyn FnMut(&Mapping<'_>) -> Option<()>) -> Option<()> {
+    let mut result = Some(());
+    for_each_mapping(&mut |mapping| {
+        if result.is_some() && is_private_and_writable(mapping) {
+            result = f(mapping);
         }
-    }
+    })
+    .ok()?;
+    result
 }
 
-/// Parses a line of `/proc/self/maps`. For a private and writable mapping, returns its addresses and whether it belongs
-/// to a file.
-fn writable(line: &[u8]) -> Option<(Range<usize>, bool)> {
-    let mut fields = line.split(|byte| *byte == b' ').map(str::from_utf8);
-    let (begin, end) = fields.next()?.ok()?.split_once('-')?;
-    let [_, b'w', _, b'p'] = fields.next()?.ok()?.as_bytes() else { return None };
-    let address = |text| usize::from_str_radix(text, 16).ok();
-    Some((address(begin)?..address(end)?, fields.nth(2)?.ok()? != "0"))
+fn is_private_and_writable(mapping: &Mapping<'_>) -> bool {
+    matches!(mapping.permissions, [_, b'w', _, b'p'])
 }
 
 /// Calls `f` with the address and the entry of each page that has contents, until it returns `None`.
@@ -237,9 +227,9 @@ fn each_page(table: &File, pages: &Range<usize>, f: &mut dyn FnMut(usize, u64) -
     let has_contents = |entry: u64| entry & (PRESENT | SWAPPED) != 0;
     // A guard within a mapping (since Linux 6.13) looks like a page that is swapped out.
     let is_guard = |at| load(at, PAGE).is_err_and(|error| error.raw_os_error() == Some(libc::EFAULT));
-    let mut buffer = [0; ENTRIES * WORD];
-    for begin in pages.clone().step_by(ENTRIES * PAGE) {
-        let bytes = &mut buffer[..((pages.end - begin) / PAGE).min(ENTRIES) * WORD];
+    let mut buffer = [0; ENTRIES_PER_READ * WORD];
+    for begin in pages.clone().step_by(ENTRIES_PER_READ * PAGE) {
+        let bytes = &mut buffer[..((pages.end - begin) / PAGE).min(ENTRIES_PER_READ) * WORD];
         table.read_exact_at(bytes, (begin / PAGE * WORD) as u64).ok()?;
         for (part, begin) in bytes.chunks(PART * WORD).zip((begin..).step_by(PART * PAGE)) {
             let entries = part.as_chunks::<WORD>().0.iter().map(|entry| u64::from_ne_bytes(*entry));
@@ -282,13 +272,9 @@ mod tests {
 
     #[test]
     fn private_writable_mappings_are_found() {
-        let parse =
-            |access: &str, rest: &[u8]| writable(&[b"7f00-8f00 ", access.as_bytes(), b" 00 fe:00 ", rest].concat());
-        assert_eq!(parse("rw-p", b"0 "), Some((0x7f00..0x8f00, false)));
-        assert_eq!(parse("rw-p", b"0     [heap]"), Some((0x7f00..0x8f00, false)));
-        assert_eq!(parse("rwxp", b"12    /a b\xff"), Some((0x7f00..0x8f00, true)));
-        for access in ["rw-s", "r--p", "---p"] {
-            assert_eq!(parse(access, b"0 "), None, "{access}");
-        }
+        let is_found = |access: &str| {
+            is_private_and_writable(&Mapping::parse(format!("7f00-8f00 {access} 00 fe:00 0").as_bytes()).unwrap())
+        };
+        assert_eq!(["rw-p", "rwxp", "rw-s", "r--p", "---p"].map(is_found), [true, true, false, false, false]);
     }
 }

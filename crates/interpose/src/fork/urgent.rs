@@ -9,14 +9,14 @@ use std::sync::atomic::Ordering;
 
 use super::child::{IS_CHILD, IS_OVERDUE};
 use super::forks::GIVEN_UP;
-use super::layout::TERMINAL;
+use super::layout::TEST_STDERR;
 
 /// Prints a line that cannot wait for the end of the run.
 pub fn say(text: fmt::Arguments<'_>) {
     eprintln!("{text}");
     if IS_CHILD.load(Ordering::Relaxed) {
         // SAFETY: `fix_addresses` has opened the descriptor, and nothing closes it. Without it, the write fails.
-        let terminal = ManuallyDrop::new(unsafe { File::from_raw_fd(TERMINAL) });
+        let terminal = ManuallyDrop::new(unsafe { File::from_raw_fd(TEST_STDERR) });
         let _ = writeln!(&*terminal, "{text}");
     }
 }

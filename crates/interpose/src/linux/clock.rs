@@ -45,8 +45,8 @@ impl Clock {
     /// Returns the time in nanoseconds, or 0 when the hook panicked.
     pub(super) fn now_ns(self, hooks: &Hooks) -> i64 {
         let now = match self {
-            Self::Monotonic => errno::ask(|| i64::try_from((hooks.monotonic_ns)()).unwrap_or(i64::MAX)),
-            Self::Realtime => errno::ask(hooks.realtime_ns),
+            Self::Monotonic => errno::call_hook(|| i64::try_from((hooks.monotonic_ns)()).unwrap_or(i64::MAX)),
+            Self::Realtime => errno::call_hook(hooks.realtime_ns),
         };
         now.unwrap_or(0)
     }
@@ -70,7 +70,7 @@ fn split(ns: i64) -> timespec {
 }
 
 type ClockGettime = unsafe extern "C" fn(clockid_t, *mut timespec) -> c_int;
-// SAFETY: the function has this type.
+// SAFETY: `ClockGettime` is the C signature of `clock_gettime`.
 static CLOCK_GETTIME: Real<ClockGettime> = unsafe { Real::new(c"clock_gettime") };
 
 /// # Safety
@@ -84,7 +84,7 @@ pub(super) unsafe extern "C" fn clock_gettime(id: clockid_t, into: *mut timespec
         && hook::current().is_some()
         && let Some(now) = hosting::shown()
     {
-        // SAFETY: libc's contract: `into` can be written to.
+        // SAFETY: `into` is not null, and the caller passes room for a `timespec`.
         unsafe { into.write(now) };
         return 0;
     }
@@ -94,7 +94,7 @@ pub(super) unsafe extern "C" fn clock_gettime(id: clockid_t, into: *mut timespec
         if into.is_null() {
             return errno::fail(libc::EFAULT);
         }
-        // SAFETY: libc's contract: if not null, the pointer can be written to.
+        // SAFETY: null was rejected above, and the caller passes room for a `timespec`.
         unsafe { into.write(clock.now(hooks)) };
         return 0;
     }
@@ -104,17 +104,17 @@ pub(super) unsafe extern "C" fn clock_gettime(id: clockid_t, into: *mut timespec
         if into.is_null() {
             return errno::fail(libc::EFAULT);
         }
-        // SAFETY: same as above.
+        // SAFETY: `into` is not null, and the caller of `clock_gettime` passes room for a `timespec`.
         unsafe { into.write(timespec { tv_sec: ns / NS_PER_S, tv_nsec: ns % NS_PER_S }) };
         return 0;
     }
     let Some(real) = CLOCK_GETTIME.get() else { return -1 };
-    // SAFETY: the caller keeps libc's contract.
+    // SAFETY: glibc's `clock_gettime` gets the caller's own arguments, and has the same contract.
     unsafe { real(id, into) }
 }
 
 type Gettimeofday = unsafe extern "C" fn(*mut timeval, *mut c_void) -> c_int;
-// SAFETY: the function has this type.
+// SAFETY: `Gettimeofday` is the C signature of `gettimeofday`.
 static GETTIMEOFDAY: Real<Gettimeofday> = unsafe { Real::new(c"gettimeofday") };
 
 /// # Safety
@@ -126,22 +126,22 @@ pub(super) unsafe extern "C" fn gettimeofday(into: *mut timeval, zone: *mut c_vo
         let now = Clock::Realtime.now(hooks);
         if !into.is_null() {
             let now = timeval { tv_sec: now.tv_sec, tv_usec: (now.tv_nsec / 1_000) as suseconds_t };
-            // SAFETY: libc's contract: if not null, the pointer can be written to.
+            // SAFETY: the pointer is not null, so the caller passes room for a `timeval`.
             unsafe { into.write(now) };
         }
         if !zone.is_null() {
-            // SAFETY: as above; `struct timezone` is two ints, and glibc sets both to 0 as well.
+            // SAFETY: the pointer is not null, and `struct timezone` is two ints. glibc sets both to 0 as well.
             unsafe { zone.cast::<[c_int; 2]>().write([0, 0]) };
         }
         return 0;
     }
     let Some(real) = GETTIMEOFDAY.get() else { return -1 };
-    // SAFETY: the caller keeps libc's contract.
+    // SAFETY: glibc's `gettimeofday` gets the caller's own arguments, and has the same contract.
     unsafe { real(into, zone) }
 }
 
 type Time = unsafe extern "C" fn(*mut time_t) -> time_t;
-// SAFETY: the function has this type.
+// SAFETY: `Time` is the C signature of `time`.
 static TIME: Real<Time> = unsafe { Real::new(c"time") };
 
 /// # Safety
@@ -152,18 +152,18 @@ pub(super) unsafe extern "C" fn time(into: *mut time_t) -> time_t {
     if let Some(hooks) = hook::current() {
         let now = Clock::Realtime.now(hooks).tv_sec;
         if !into.is_null() {
-            // SAFETY: libc's contract: if not null, the pointer can be written to.
+            // SAFETY: the pointer is not null, so the caller passes room for a `time_t`.
             unsafe { into.write(now) };
         }
         return now;
     }
     let Some(real) = TIME.get() else { return -1 };
-    // SAFETY: the caller keeps libc's contract.
+    // SAFETY: glibc's `time` gets the caller's own arguments, and has the same contract.
     unsafe { real(into) }
 }
 
 type TimespecGet = unsafe extern "C" fn(*mut timespec, c_int) -> c_int;
-// SAFETY: the function has this type.
+// SAFETY: `TimespecGet` is the C signature of `timespec_get`.
 static TIMESPEC_GET: Real<TimespecGet> = unsafe { Real::new(c"timespec_get") };
 
 /// Defined because glibc's own version bypasses `clock_gettime`. Returns 0 for an unsupported time base.
@@ -176,12 +176,12 @@ pub(super) unsafe extern "C" fn timespec_get(into: *mut timespec, base: c_int) -
     if let Some(hooks) = hook::current()
         && base == TIME_UTC
     {
-        // SAFETY: libc's contract: `into` can be written to.
+        // SAFETY: C requires room for a `timespec` here, and allows no null pointer.
         unsafe { ptr::write(into, Clock::Realtime.now(hooks)) };
         return base;
     }
     let Some(real) = TIMESPEC_GET.get() else { return 0 };
-    // SAFETY: the caller keeps libc's contract.
+    // SAFETY: glibc's `timespec_get` gets the caller's own arguments, and has the same contract.
     unsafe { real(into, base) }
 }
 

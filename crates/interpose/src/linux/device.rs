@@ -15,7 +15,7 @@ use super::real::Real;
 use crate::in_original;
 
 type Read = unsafe extern "C" fn(c_int, *mut c_void, usize) -> isize;
-// SAFETY: the function has this type.
+// SAFETY: `Read` is the C signature of `read`.
 static READ: Real<Read> = unsafe { Real::new(c"read") };
 
 /// # Safety
@@ -29,17 +29,17 @@ pub(super) unsafe extern "C" fn read(fd: c_int, into: *mut c_void, len: usize) -
             return unsafe { (hosting.syscall)(libc::SYS_read, [fd as usize, into as usize, len, 0, 0, 0]) } as isize;
         }
         if is_random(fd) {
-            // SAFETY: the caller keeps libc's contract.
+            // SAFETY: the caller of `read` passes a buffer of `len` bytes.
             return unsafe { entropy::fill(hooks, into.cast(), len) };
         }
     }
     let Some(real) = READ.get() else { return -1 };
-    // SAFETY: the caller keeps libc's contract.
+    // SAFETY: glibc's `read` gets the caller's own arguments, and has the same contract.
     unsafe { real(fd, into, len) }
 }
 
 type Readv = unsafe extern "C" fn(c_int, *const iovec, c_int) -> isize;
-// SAFETY: the function has this type.
+// SAFETY: `Readv` is the C signature of `readv`.
 static READV: Real<Readv> = unsafe { Real::new(c"readv") };
 
 /// # Safety
@@ -57,7 +57,7 @@ pub(super) unsafe extern "C" fn readv(fd: c_int, parts: *const iovec, count: c_i
     {
         let mut filled = 0;
         for number in 0..usize::try_from(count).unwrap_or(0) {
-            // SAFETY: libc's contract: `count` parts can be read, and the memory of each can be written to.
+            // SAFETY: the caller of `readv` passes `count` parts, each with a writable buffer.
             let got = unsafe {
                 let part = &*parts.add(number);
                 entropy::fill(hooks, part.iov_base.cast(), part.iov_len)
@@ -70,7 +70,7 @@ pub(super) unsafe extern "C" fn readv(fd: c_int, parts: *const iovec, count: c_i
         return filled;
     }
     let Some(real) = READV.get() else { return -1 };
-    // SAFETY: the caller keeps libc's contract.
+    // SAFETY: glibc's `readv` gets the caller's own arguments, and has the same contract.
     unsafe { real(fd, parts, count) }
 }
 

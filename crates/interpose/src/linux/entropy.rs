@@ -15,7 +15,7 @@ const LEN_MAX: usize = 0x7fff_f000;
 const GETENTROPY_LEN_MAX: usize = 256;
 
 type Getrandom = unsafe extern "C" fn(*mut c_void, usize, c_uint) -> isize;
-// SAFETY: the function has this type.
+// SAFETY: `Getrandom` is the C signature of `getrandom`.
 static GETRANDOM: Real<Getrandom> = unsafe { Real::new(c"getrandom") };
 
 /// # Safety
@@ -29,16 +29,16 @@ pub(super) unsafe extern "C" fn getrandom(into: *mut c_void, len: usize, flags: 
         if flags & !known != 0 || flags & contradiction == contradiction {
             return errno::fail(libc::EINVAL);
         }
-        // SAFETY: the caller keeps libc's contract.
+        // SAFETY: the caller of `getrandom` passes a buffer of `len` bytes.
         return unsafe { fill(hooks, into.cast(), len) };
     }
     let Some(real) = GETRANDOM.get() else { return -1 };
-    // SAFETY: the caller keeps libc's contract.
+    // SAFETY: glibc's `getrandom` gets the caller's own arguments, and has the same contract.
     unsafe { real(into, len, flags) }
 }
 
 type Getentropy = unsafe extern "C" fn(*mut c_void, usize) -> c_int;
-// SAFETY: the function has this type.
+// SAFETY: `Getentropy` is the C signature of `getentropy`.
 static GETENTROPY: Real<Getentropy> = unsafe { Real::new(c"getentropy") };
 
 /// # Safety
@@ -50,11 +50,11 @@ pub(super) unsafe extern "C" fn getentropy(into: *mut c_void, len: usize) -> c_i
         if len > GETENTROPY_LEN_MAX {
             return errno::fail(libc::EIO);
         }
-        // SAFETY: the caller keeps libc's contract.
+        // SAFETY: the caller of `getentropy` passes a buffer of `len` bytes.
         return if unsafe { fill(hooks, into.cast(), len) } < 0 { -1 } else { 0 };
     }
     let Some(real) = GETENTROPY.get() else { return -1 };
-    // SAFETY: the caller keeps libc's contract.
+    // SAFETY: glibc's `getentropy` gets the caller's own arguments, and has the same contract.
     unsafe { real(into, len) }
 }
 
@@ -70,12 +70,12 @@ pub(super) unsafe fn fill(hooks: &Hooks, into: *mut u8, len: usize) -> isize {
     if into.is_null() {
         return errno::fail(libc::EFAULT);
     }
-    // SAFETY: the caller's promise. Writing zeros initialises the bytes, as a slice requires.
+    // SAFETY: `into` is not null, so it has room for `len` bytes. Writing zeros initialises them, as a slice requires.
     let bytes = unsafe {
         into.write_bytes(0, len);
         slice::from_raw_parts_mut(into, len)
     };
-    errno::ask(|| (hooks.fill)(bytes));
+    errno::call_hook(|| (hooks.fill)(bytes));
     len as isize
 }
 

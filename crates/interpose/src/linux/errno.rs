@@ -11,27 +11,31 @@ impl Place {
     /// Returns the address for the calling thread. Thread-locals move with a thread when another kernel thread runs it.
     #[inline]
     pub fn here() -> Self {
-        // SAFETY: the function has no precondition.
+        // SAFETY: the function only computes the address of a thread-local.
         Self(unsafe { libc::__errno_location() })
     }
 
+    /// Reads the variable.
     #[inline]
     pub fn get(&self) -> c_int {
         // SAFETY: glibc's pointer refers to the calling thread's own variable, which is valid as long as the thread.
         unsafe { *self.0 }
     }
 
+    /// Writes the variable.
     #[inline]
     pub fn set(&self, value: c_int) {
-        // SAFETY: as in `get`.
+        // SAFETY: the type is not `Send`, so the thread that owns the variable is the one that writes it.
         unsafe { *self.0 = value }
     }
 }
 
+/// Returns the calling thread's `errno`.
 pub fn get() -> c_int {
     Place::here().get()
 }
 
+/// Sets the calling thread's `errno`.
 pub fn set(value: c_int) {
     Place::here().set(value);
 }
@@ -50,7 +54,7 @@ pub fn kept<R>(f: impl FnOnce() -> R) -> R {
     answer
 }
 
-/// Calls a hook like [`hook::ask`] and preserves `errno`.
-pub(crate) fn ask<R>(f: impl FnOnce() -> R) -> Option<R> {
-    kept(|| hook::ask(f))
+/// Calls a hook like [`hook::call_hook`] and preserves `errno`.
+pub(crate) fn call_hook<R>(f: impl FnOnce() -> R) -> Option<R> {
+    kept(|| hook::call_hook(f))
 }

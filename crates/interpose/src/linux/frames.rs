@@ -8,31 +8,31 @@ unsafe extern "C" {
     fn _Unwind_GetCFA(frame: *mut c_void) -> usize;
 }
 
-/// Results of the visitor: `_URC_NO_REASON` continues with the next frame, `_URC_NORMAL_STOP` stops.
-const GO_ON: c_int = 0;
-const STOP: c_int = 4;
+/// Results of the visitor: the first continues with the next frame, the second stops.
+const URC_NO_REASON: c_int = 0;
+const URC_NORMAL_STOP: c_int = 4;
 
 struct Walk<'a> {
     into: &'a mut Vec<usize>,
-    most: usize,
+    limit: usize,
 }
 
 extern "C" fn visit(frame: *mut c_void, argument: *mut c_void) -> c_int {
     // SAFETY: `argument` is the walk that `frames` passed. It outlives the call, and nothing else uses it meanwhile.
     let walk = unsafe { &mut *argument.cast::<Walk<'_>>() };
-    if walk.into.len() == walk.most {
-        return STOP;
+    if walk.into.len() == walk.limit {
+        return URC_NORMAL_STOP;
     }
     // SAFETY: the unwinder passed this frame for the duration of the call.
     walk.into.push(unsafe { _Unwind_GetIP(frame) });
-    GO_ON
+    URC_NO_REASON
 }
 
-/// Writes the return addresses of the calling thread's stack to `into`, innermost first, at most `most`.
-pub(in super::super) fn frames(into: &mut Vec<usize>, most: usize) {
+/// Writes the return addresses of the calling thread's stack to `into`, innermost first, at most `limit`.
+pub(in super::super) fn frames(into: &mut Vec<usize>, limit: usize) {
     into.clear();
-    into.reserve(most);
-    let mut walk = Walk { into, most };
+    into.reserve(limit);
+    let mut walk = Walk { into, limit };
     // SAFETY: `visit` has the signature that the unwinder calls, and its argument lives until this call returns.
     // `visit` does not panic: the vector has capacity for every address.
     unsafe { _Unwind_Backtrace(visit, (&raw mut walk).cast()) };
@@ -53,10 +53,10 @@ impl Returns {
                 let at = _Unwind_GetCFA(frame) - size_of::<usize>();
                 (*argument.cast::<Vec<(usize, usize)>>()).push((at, (at as *const usize).read()));
             }
-            GO_ON
+            URC_NO_REASON
         }
         let mut all: Vec<(usize, usize)> = vec![];
-        // SAFETY: same as in `frames`.
+        // SAFETY: `visit` has the signature that the unwinder calls, and the vector outlives the call.
         unsafe { _Unwind_Backtrace(visit, (&raw mut all).cast()) };
         all.retain(|(at, _)| *at > from);
         Self(all)

@@ -38,12 +38,12 @@ pub(super) unsafe fn wait(
     if word.is_null() || !word.is_aligned() || timeout.is_null() {
         return None;
     }
-    // SAFETY: the caller's promise; null and misaligned pointers were excluded above.
+    // SAFETY: the word of a futex is readable, and null and misaligned pointers were excluded above.
     let found = unsafe { &*word }.load(Ordering::SeqCst);
     if found != expected {
         return Some(errno::fail(libc::EAGAIN));
     }
-    // SAFETY: the caller's promise.
+    // SAFETY: the caller of a futex wait passes a `timespec` or null as the timeout.
     let ns = match unsafe { ns_of(timeout) } {
         Ok(ns) if absolute => {
             let realtime = operation & libc::FUTEX_CLOCK_REALTIME != 0;

@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
 use super::{errno, reals as real};
-use crate::{is_hosting, outside};
+use crate::{for_each_mapping, is_hosting, outside};
 
 /// By default, this signal is ignored.
 pub const INTERRUPT: c_int = libc::SIGWINCH;
@@ -19,13 +19,14 @@ const ATTEMPTS: u32 = 50;
 const ATTEMPT_MS: u32 = 4;
 
 /// The function to call; 0 if there is none.
-static CALL: AtomicUsize = AtomicUsize::new(0);
+static PENDING_CALL: AtomicUsize = AtomicUsize::new(0);
 /// Number of calls that have returned true.
-static DONE: AtomicU32 = AtomicU32::new(0);
+static COMPLETED_CALLS: AtomicU32 = AtomicU32::new(0);
 
 /// The place at which a thread was interrupted.
 #[derive(Clone, Copy, Debug)]
 pub struct Interrupted {
+    /// In the code of libc or of the dynamic linker.
     pub in_libc: bool,
     /// In an unmodified program, not in the simulation of one of its calls.
     pub in_program: bool,
@@ -33,8 +34,8 @@ pub struct Interrupted {
 
 /// Calls `f` on the kernel thread, until it returns true. Returns whether it did.
 pub fn call_on(kernel_thread: i32, f: fn(Interrupted) -> bool) -> bool {
-    static ONE: Mutex<()> = Mutex::new(());
-    let _one = ONE.lock().unwrap_or_else(PoisonError::into_inner);
+    static ONE_CALLER: Mutex<()> = Mutex::new(());
+    let _one = ONE_CALLER.lock().unwrap_or_else(PoisonError::into_inner);
     libc_code();
     let mut before = MaybeUninit::<libc::sigaction>::zeroed();
     let mut action = MaybeUninit::<libc::sigaction>::zeroed();
@@ -53,13 +54,13 @@ pub fn call_on(kernel_thread: i32, f: fn(Interrupted) -> bool) -> bool {
 }
 
 fn attempt(kernel_thread: i32, f: fn(Interrupted) -> bool) -> bool {
-    let before = DONE.load(Ordering::Acquire);
-    CALL.store(f as usize, Ordering::Release);
+    let before = COMPLETED_CALLS.load(Ordering::Acquire);
+    PENDING_CALL.store(f as usize, Ordering::Release);
     #[expect(clippy::disallowed_methods, reason = "the real ID, for a real signal")]
     let process = std::process::id();
     // SAFETY: the signal has a handler.
     unsafe { libc::syscall(libc::SYS_tgkill, process, kernel_thread, INTERRUPT) };
-    let is_done = || DONE.load(Ordering::Acquire) != before;
+    let is_done = || COMPLETED_CALLS.load(Ordering::Acquire) != before;
     for _ in 0..ATTEMPT_MS {
         let pause = libc::timespec { tv_sec: 0, tv_nsec: 1_000_000 };
         // SAFETY: the time can be read; the sleep is real, as this thread is not simulated.
@@ -69,7 +70,7 @@ fn attempt(kernel_thread: i32, f: fn(Interrupted) -> bool) -> bool {
         }
     }
     // A handler that begins later finds no function.
-    CALL.store(0, Ordering::Release);
+    PENDING_CALL.store(0, Ordering::Release);
     is_done()
 }
 
@@ -77,14 +78,14 @@ fn attempt(kernel_thread: i32, f: fn(Interrupted) -> bool) -> bool {
 pub fn libc_code() -> &'static [(usize, usize)] {
     static CODE: OnceLock<Vec<(usize, usize)>> = OnceLock::new();
     CODE.get_or_init(|| {
-        let maps = std::fs::read_to_string("/proc/self/maps").unwrap_or_default();
-        let ranges = maps.lines().filter(|line| line.contains("/libc") || line.contains("/ld-"));
-        let number = |text: &str| usize::from_str_radix(text, 16).ok();
-        let parse = |line: &str| {
-            let (from, to) = line.split(' ').next()?.split_once('-')?;
-            Some((number(from)?, number(to)?))
-        };
-        ranges.filter_map(parse).collect()
+        let mut ranges = vec![];
+        // Without the list of mappings, no code is known to be libc's.
+        let _ = for_each_mapping(&mut |mapping| {
+            if mapping.file_name_starts_with("libc") || mapping.file_name_starts_with("ld-") {
+                ranges.push((mapping.addresses.start, mapping.addresses.end));
+            }
+        });
+        ranges
     })
 }
 
@@ -104,12 +105,12 @@ unsafe extern "C" fn on_signal(_: c_int, _: *mut libc::siginfo_t, context: *mut 
     let at = interrupted_at(context);
     let in_libc = libc_code().iter().any(|(from, to)| (*from..*to).contains(&at));
     let interrupted = Interrupted { in_libc, in_program: is_hosting() };
-    let call = CALL.swap(0, Ordering::AcqRel);
+    let call = PENDING_CALL.swap(0, Ordering::AcqRel);
     if call != 0 {
         // SAFETY: `attempt` has stored a function of this type.
         let f = unsafe { std::mem::transmute::<usize, fn(Interrupted) -> bool>(call) };
         if errno::kept(|| outside(|| f(interrupted))) {
-            DONE.fetch_add(1, Ordering::Release);
+            COMPLETED_CALLS.fetch_add(1, Ordering::Release);
         }
     }
 }

@@ -60,7 +60,7 @@ struct Shared {
 
 thread_local! {
     /// The lane that takes the thread which this one is creating.
-    static TAKER: Cell<*const Shared> = const { Cell::new(ptr::null()) };
+    static CREATING_FOR: Cell<*const Shared> = const { Cell::new(ptr::null()) };
 }
 
 /// A series of threads in progress.
@@ -85,7 +85,7 @@ impl Lane {
         let shared = Arc::new(Shared { state: AtomicU32::new(BUSY), ..Shared::default() });
         let theirs = Arc::clone(&shared);
         #[expect(clippy::disallowed_methods, reason = "simulations run on this thread, and it is no part of one")]
-        let thread = thread::Builder::new().spawn(move || boundary::below(&|at| serve(&theirs, end, at))).ok()?;
+        let thread = thread::Builder::new().spawn(move || boundary::call_below(&|at| serve(&theirs, end, at))).ok()?;
         shared.wait_while(BUSY, None);
         Some(Self { shared, thread: Some(thread) })
     }
@@ -145,16 +145,16 @@ unsafe fn queue(shared: &Shared, name: String, series: *mut Series<'_>) {
     let address = series.expose_provenance();
     let body = move || {
         let series = ptr::with_exposed_provenance_mut::<Series<'_>>(address);
-        // SAFETY: the caller's promise.
+        // SAFETY: the series outlives this thread, and the threads of a series run one after the other.
         unsafe {
             let step = || ((*series).step)().into_iter().for_each(|name| queue(shared, name, series));
             (*series).result = catch_unwind(AssertUnwindSafe(step));
         }
     };
-    TAKER.set(shared);
-    // SAFETY: the caller's promise.
+    CREATING_FOR.set(shared);
+    // SAFETY: the thread borrows only `shared` and the series, which both exist until the lane is idle.
     let created = unsafe { thread::Builder::new().name(name).spawn_unchecked(body) };
-    TAKER.set(ptr::null());
+    CREATING_FOR.set(ptr::null());
     // Dropping the handle would detach the kernel thread.
     created.expect("a lane takes every thread").into_pthread_t();
 }
@@ -162,7 +162,7 @@ unsafe fn queue(shared: &Shared, name: String, series: *mut Series<'_>) {
 /// Executes threads until the lane is closed.
 fn serve(shared: &Shared, end: &ThreadEnd, boundary: usize) {
     let (robust, initial) = (RobustList::here(), Settings::here());
-    // SAFETY: the call has no precondition.
+    // SAFETY: `pthread_self` only reads the thread pointer.
     shared.handle.store(unsafe { libc::pthread_self() } as usize, Ordering::Relaxed);
     shared.boundary.store(boundary, Ordering::Relaxed);
     loop {
@@ -198,12 +198,13 @@ pub unsafe extern "C" fn pthread_create(
         pthread_create(into, attributes, start, argument):
             unsafe extern "C" fn(*mut pthread_t, *const pthread_attr_t, Start, *mut c_void) -> c_int
     );
-    // SAFETY: the caller keeps libc's contract, and `queue` keeps the lane while it is the taker.
+    // SAFETY: `into` has room for a handle, and both other implementations have the contract of this function.
+    // `queue` keeps the lane while `CREATING_FOR` points to it.
     unsafe {
         if let Some(hosting) = hook::current().and_then(|hooks| hooks.hosting) {
             return (hosting.pthread_create)(into, attributes, start, argument);
         }
-        let Some(lane) = TAKER.get().as_ref() else {
+        let Some(lane) = CREATING_FOR.get().as_ref() else {
             return real::pthread_create(into, attributes, start, argument);
         };
         lane.start.store(start as usize, Ordering::Relaxed);

@@ -90,6 +90,10 @@ pub(super) fn check() -> Result<(), Error> {
     Ok(())
 }
 
+/// Checks that the whole program uses these definitions of functions, which are given with their names.
+///
+/// # Errors
+/// Names a function for which the program uses another definition.
 pub fn check_each(answers: &[(&'static CStr, *const c_void)]) -> Result<(), Error> {
     for (name, ours) in answers {
         // SAFETY: the name ends with a zero byte, and looking it up has no precondition.

@@ -15,9 +15,9 @@ pub(super) type Iterate = unsafe extern "C" fn(Visit, *mut c_void) -> c_int;
 /// # Safety
 /// Same as for libc's function.
 pub(super) unsafe fn visit_objects(visit: Visit, argument: *mut c_void) -> c_int {
-    // SAFETY: the function has this type.
+    // SAFETY: `Iterate` is the C signature of `dl_iterate_phdr`.
     static ITERATE: Real<Iterate> = unsafe { Real::new(c"dl_iterate_phdr") };
-    // SAFETY: the caller's promise.
+    // SAFETY: the caller passes a visitor together with the argument that it expects.
     ITERATE.get().map_or(0, |iterate| unsafe { iterate(visit, argument) })
 }
 

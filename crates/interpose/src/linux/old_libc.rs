@@ -19,18 +19,18 @@ pub(super) fn substitute(name: &CStr) -> *mut c_void {
 }
 
 unsafe extern "C" fn stat<const FLAGS: c_int>(path: *const c_char, into: *mut libc::stat) -> c_int {
-    // SAFETY: the caller keeps the contract of libc's function.
+    // SAFETY: the caller of `stat` passes a C string and room for the result.
     unsafe { fstatat(AT_FDCWD, path, into, FLAGS) }
 }
 
 unsafe extern "C" fn fstat(fd: c_int, into: *mut libc::stat) -> c_int {
-    // SAFETY: same as above.
+    // SAFETY: the path is a literal, and the caller of `fstat` passes room for the result.
     unsafe { fstatat(fd, c"".as_ptr(), into, AT_EMPTY_PATH) }
 }
 
 unsafe extern "C" fn fstatat(fd: c_int, path: *const c_char, into: *mut libc::stat, flags: c_int) -> c_int {
     let arguments = [fd as usize, path as usize, into as usize, flags as usize, 0, 0];
-    // SAFETY: same as above. The kernel and libc have the same structure on 64-bit systems.
+    // SAFETY: the kernel checks both addresses, and writes libc's structure on 64-bit systems.
     unsafe { real_syscall(libc::SYS_newfstatat, arguments) as c_int }
 }
 

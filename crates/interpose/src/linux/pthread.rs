@@ -14,7 +14,7 @@ use super::syscall::real_syscall;
 /// The function of a thread.
 pub type Start = extern "C-unwind" fn(*mut c_void) -> *mut c_void;
 type Create = unsafe extern "C" fn(*mut pthread_t, *const pthread_attr_t, Start, *mut c_void) -> c_int;
-// SAFETY: the function has this type.
+// SAFETY: `Create` is the C signature of `pthread_create`.
 static PTHREAD_CREATE: Real<Create> = unsafe { Real::new(c"pthread_create") };
 
 /// # Safety
@@ -26,31 +26,31 @@ pub unsafe fn pthread_create(
     argument: *mut c_void,
 ) -> c_int {
     let Some(real) = PTHREAD_CREATE.get() else { return libc::ENOSYS };
-    // SAFETY: the caller keeps libc's contract.
+    // SAFETY: glibc's `pthread_create` gets the caller's own arguments, and has the same contract.
     unsafe { real(into, attributes, start, argument) }
 }
 
 type Join = unsafe extern "C" fn(pthread_t, *mut *mut c_void) -> c_int;
-// SAFETY: the function has this type.
+// SAFETY: `Join` is the C signature of `pthread_join`.
 static PTHREAD_JOIN: Real<Join> = unsafe { Real::new(c"pthread_join") };
 
 /// # Safety
 /// Same as for libc's function.
 pub unsafe fn pthread_join(thread: pthread_t, into: *mut *mut c_void) -> c_int {
     let Some(real) = PTHREAD_JOIN.get() else { return libc::ENOSYS };
-    // SAFETY: the caller keeps libc's contract.
+    // SAFETY: glibc's `pthread_join` gets the caller's own arguments, and has the same contract.
     unsafe { real(thread, into) }
 }
 
 type Sigaction = unsafe extern "C" fn(c_int, *const libc::sigaction, *mut libc::sigaction) -> c_int;
-// SAFETY: the function has this type.
+// SAFETY: `Sigaction` is the C signature of `sigaction`.
 static SIGACTION: Real<Sigaction> = unsafe { Real::new(c"sigaction") };
 
 /// # Safety
 /// Same as for libc's function.
 pub unsafe fn sigaction(signal: c_int, new: *const libc::sigaction, old: *mut libc::sigaction) -> c_int {
     let Some(real) = SIGACTION.get() else { return -1 };
-    // SAFETY: the caller keeps libc's contract.
+    // SAFETY: glibc's `sigaction` gets the caller's own arguments, and has the same contract.
     unsafe { real(signal, new, old) }
 }
 
@@ -70,17 +70,17 @@ pub fn futex_wake(word: &AtomicU32) {
     unsafe { real_syscall(libc::SYS_futex, [word.as_ptr().addr(), operation, 1, 0, 0, 0]) };
 }
 
-/// Wakes up to `most` real waiters at an address.
-pub fn wake(word: usize, most: usize) {
+/// Wakes up to `limit` real waiters at an address.
+pub fn wake(word: usize, limit: usize) {
     let operation = libc::FUTEX_WAKE | libc::FUTEX_PRIVATE_FLAG;
     // SAFETY: the kernel uses the address only as a key.
-    let wake = || unsafe { real_syscall(libc::SYS_futex, [word, operation as usize, most, 0, 0, 0]) };
+    let wake = || unsafe { real_syscall(libc::SYS_futex, [word, operation as usize, limit, 0, 0, 0]) };
     super::errno::kept(|| super::audit::harmless(wake));
 }
 
 /// Returns the kernel's ID of the calling kernel thread.
 pub fn tid() -> c_int {
-    // SAFETY: the call has no precondition.
+    // SAFETY: `gettid` takes no arguments.
     unsafe { real_syscall(libc::SYS_gettid, [0; 6]) as c_int }
 }
 
@@ -132,6 +132,6 @@ unsafe extern "C" {
 /// # Safety
 /// `destructor` must be safe to call with `object` at that time.
 pub unsafe fn at_thread_exit(destructor: unsafe extern "C" fn(*mut c_void), object: *mut c_void) {
-    // SAFETY: the caller's promise; the handle names this executable.
+    // SAFETY: the caller passes a destructor that accepts `object`, and the handle names this executable.
     unsafe { __cxa_thread_atexit_impl(destructor, object, &raw const __dso_handle) };
 }

@@ -13,7 +13,7 @@ use super::real::Real;
 use crate::in_original;
 
 type Nanosleep = unsafe extern "C" fn(*const timespec, *mut timespec) -> c_int;
-// SAFETY: the function has this type.
+// SAFETY: `Nanosleep` is the C signature of `nanosleep`.
 static NANOSLEEP: Real<Nanosleep> = unsafe { Real::new(c"nanosleep") };
 
 /// # Safety
@@ -22,7 +22,7 @@ static NANOSLEEP: Real<Nanosleep> = unsafe { Real::new(c"nanosleep") };
 pub(super) unsafe extern "C" fn nanosleep(request: *const timespec, rest: *mut timespec) -> c_int {
     in_original!(nanosleep(request, rest): Nanosleep);
     if let Some(hooks) = hook::current() {
-        // SAFETY: the caller keeps libc's contract.
+        // SAFETY: the caller of `nanosleep` passes a `timespec` or null.
         return match unsafe { ns_of(request) } {
             Ok(ns) => {
                 errno::kept(|| hook::block(hooks, ns.cast_unsigned(), "nanosleep"));
@@ -32,12 +32,12 @@ pub(super) unsafe extern "C" fn nanosleep(request: *const timespec, rest: *mut t
         };
     }
     let Some(real) = NANOSLEEP.get() else { return -1 };
-    // SAFETY: the caller keeps libc's contract.
+    // SAFETY: glibc's `nanosleep` gets the caller's own arguments, and has the same contract.
     unsafe { real(request, rest) }
 }
 
 type ClockNanosleep = unsafe extern "C" fn(clockid_t, c_int, *const timespec, *mut timespec) -> c_int;
-// SAFETY: the function has this type.
+// SAFETY: `ClockNanosleep` is the C signature of `clock_nanosleep`.
 static CLOCK_NANOSLEEP: Real<ClockNanosleep> = unsafe { Real::new(c"clock_nanosleep") };
 
 /// Returns the error number and leaves `errno` unchanged, like libc's function. A sleep on a CPU time clock fails with
@@ -55,7 +55,7 @@ pub(super) unsafe extern "C" fn clock_nanosleep(
     in_original!(clock_nanosleep(id, flags, request, rest): ClockNanosleep);
     if let Some(hooks) = hook::current() {
         let Some(clock) = Clock::of(id) else { return libc::ENOTSUP };
-        // SAFETY: the caller keeps libc's contract.
+        // SAFETY: the caller of `clock_nanosleep` passes a `timespec` or null.
         return match unsafe { ns_of(request) } {
             Ok(mut ns) => {
                 if let (Clock::Realtime, Some(hosting)) = (clock, hooks.hosting)
@@ -74,12 +74,12 @@ pub(super) unsafe extern "C" fn clock_nanosleep(
         };
     }
     let Some(real) = CLOCK_NANOSLEEP.get() else { return libc::ENOSYS };
-    // SAFETY: the caller keeps libc's contract.
+    // SAFETY: glibc's `clock_nanosleep` gets the caller's own arguments, and has the same contract.
     unsafe { real(id, flags, request, rest) }
 }
 
 type Usleep = unsafe extern "C" fn(c_uint) -> c_int;
-// SAFETY: the function has this type.
+// SAFETY: `Usleep` is the C signature of `usleep`.
 static USLEEP: Real<Usleep> = unsafe { Real::new(c"usleep") };
 
 #[unsafe(no_mangle)]
@@ -90,12 +90,12 @@ pub(super) extern "C" fn usleep(us: c_uint) -> c_int {
         return 0;
     }
     let Some(real) = USLEEP.get() else { return -1 };
-    // SAFETY: libc's function has no precondition.
+    // SAFETY: `usleep` takes only a number.
     unsafe { real(us) }
 }
 
 type Sleep = unsafe extern "C" fn(c_uint) -> c_uint;
-// SAFETY: the function has this type.
+// SAFETY: `Sleep` is the C signature of `sleep`.
 static SLEEP: Real<Sleep> = unsafe { Real::new(c"sleep") };
 
 #[unsafe(no_mangle)]
@@ -106,12 +106,14 @@ pub(super) extern "C" fn sleep(s: c_uint) -> c_uint {
         return 0;
     }
     let Some(real) = SLEEP.get() else { return s };
-    // SAFETY: libc's function has no precondition.
+    // SAFETY: `sleep` takes only a number.
     unsafe { real(s) }
 }
 
-/// Converts a time to nanoseconds, which are never negative. Returns the error number for a time that libc would
-/// reject.
+/// Converts a time to nanoseconds, which are never negative.
+///
+/// # Errors
+/// The error number, for a time that libc would reject.
 ///
 /// # Safety
 /// If `time` is not null, it can be read.
@@ -119,7 +121,7 @@ pub(super) unsafe fn ns_of(time: *const timespec) -> Result<i64, c_int> {
     if time.is_null() {
         return Err(libc::EFAULT);
     }
-    // SAFETY: the caller's promise.
+    // SAFETY: `time` is not null, so the caller has made it readable.
     let time = unsafe { time.read() };
     if time.tv_sec < 0 || !(0..NS_PER_S).contains(&time.tv_nsec) {
         return Err(libc::EINVAL);

@@ -15,15 +15,15 @@ use super::real::{Real, next};
 use super::syscall::real_syscall;
 use super::{errno, reals as real};
 
-/// Number of keys that glibc has (`PTHREAD_KEYS_MAX`).
-const KEYS: usize = 1024;
-/// Number of times that destructors may set keys again (`PTHREAD_DESTRUCTOR_ITERATIONS`).
-const ROUNDS: u32 = 4;
+/// Number of keys that glibc has.
+const PTHREAD_KEYS_MAX: usize = 1024;
+/// Number of times that destructors may set keys again.
+const PTHREAD_DESTRUCTOR_ITERATIONS: u32 = 4;
 /// Maximum number of robust mutexes that the kernel releases for a thread.
-const ROBUST: usize = 2048;
+const ROBUST_LIST_LIMIT: usize = 2048;
 /// Bits of the word of a robust mutex.
-const WAITERS: u32 = 1 << 31;
-const OWNER_DIED: u32 = 1 << 30;
+const FUTEX_WAITERS: u32 = 1 << 31;
+const FUTEX_OWNER_DIED: u32 = 1 << 30;
 
 type Destructor = unsafe extern "C" fn(*mut c_void);
 
@@ -39,26 +39,26 @@ struct Key {
 pub struct ThreadEnd {
     /// Calls the destructors of `thread_local!` and of C++.
     call_destructors: unsafe extern "C" fn(),
-    keys: &'static [Key; KEYS],
+    keys: &'static [Key; PTHREAD_KEYS_MAX],
 }
 
 impl ThreadEnd {
     /// Returns `None` if this glibc does not have them.
     pub fn get() -> Option<&'static Self> {
         static FOUND: OnceLock<Option<ThreadEnd>> = OnceLock::new();
-        FOUND.get_or_init(|| Self::find().filter(Self::knows_keys)).as_ref()
+        FOUND.get_or_init(|| Self::find().filter(Self::has_known_key_layout)).as_ref()
     }
 
     fn find() -> Option<Self> {
-        // SAFETY: the symbols have had these types since glibc has had them, and `knows_keys` checks the second one.
+        // SAFETY: the symbols have had these types since glibc has had them, and `get` checks the second one.
         unsafe {
             let call_destructors = Real::new(c"__call_tls_dtors").get()?;
-            Some(Self { call_destructors, keys: next(c"__pthread_keys").cast::<[Key; KEYS]>().as_ref()? })
+            Some(Self { call_destructors, keys: next(c"__pthread_keys").cast::<[Key; PTHREAD_KEYS_MAX]>().as_ref()? })
         }
     }
 
     /// Returns whether the records of keys have the expected layout.
-    fn knows_keys(&self) -> bool {
+    fn has_known_key_layout(&self) -> bool {
         unsafe extern "C" fn probe(_: *mut c_void) {}
         let destructor: Destructor = probe;
         let mut numbers: [pthread_key_t; 2] = [0; 2];
@@ -71,12 +71,12 @@ impl ThreadEnd {
                     && key.destructor.load(Ordering::Relaxed) == destructor as usize
             })
         };
-        let knows = created == numbers.len() && numbers.iter().all(is_found);
+        let is_known = created == numbers.len() && numbers.iter().all(is_found);
         for number in &numbers[..created] {
             // SAFETY: the key is ours, and has no values.
             unsafe { libc::pthread_key_delete(*number) };
         }
-        knows
+        is_known
     }
 
     /// Does what the end of the calling thread would do: runs the destructors of its thread-locals and keys, and releases
@@ -85,11 +85,11 @@ impl ThreadEnd {
     /// # Safety
     /// Nothing refers to the thread-locals any more, and `robust` belongs to the calling thread.
     pub unsafe fn destroy(&self, robust: RobustList) {
-        // SAFETY: the caller's promise.
+        // SAFETY: nothing uses the thread-locals and keys after their destructors, and the list is this thread's.
         unsafe {
-            for round in 0..=ROUNDS {
+            for round in 0..=PTHREAD_DESTRUCTOR_ITERATIONS {
                 (self.call_destructors)();
-                if !self.clear_keys(round < ROUNDS) {
+                if !self.clear_keys(round < PTHREAD_DESTRUCTOR_ITERATIONS) {
                     break;
                 }
             }
@@ -125,13 +125,12 @@ impl ThreadEnd {
     /// # Safety
     /// Same as for `destroy`.
     pub unsafe fn renew(&self, robust: RobustList) {
-        /// `LC_GLOBAL_LOCALE`.
-        const GLOBAL: usize = usize::MAX;
-        // SAFETY: the caller's promise; the callback gets the argument that it expects.
+        const LC_GLOBAL_LOCALE: usize = usize::MAX;
+        // SAFETY: nothing refers to the overwritten thread-locals, and `initialise` only compares its argument.
         unsafe {
             self.destroy(robust);
             visit_objects(initialise, libc::__errno_location().cast());
-            libc::uselocale(GLOBAL as libc::locale_t);
+            libc::uselocale(LC_GLOBAL_LOCALE as libc::locale_t);
         }
         errno::set(0);
     }
@@ -179,13 +178,15 @@ impl RobustList {
         // SAFETY: the list belongs to the calling thread, and the mutexes in it exist because they are locked.
         unsafe {
             let mut link = head.read() & !1;
-            for _ in 0..ROBUST {
+            for _ in 0..ROBUST_LIST_LIMIT {
                 if link == self.0 {
                     break;
                 }
                 let word = AtomicU32::from_ptr(link.wrapping_add(head.add(1).read()) as *mut u32);
                 link = (link as *const usize).read() & !1;
-                let _ = word.fetch_update(Ordering::Release, Ordering::Relaxed, |old| Some(old & WAITERS | OWNER_DIED));
+                let _ = word.fetch_update(Ordering::Release, Ordering::Relaxed, |old| {
+                    Some(old & FUTEX_WAITERS | FUTEX_OWNER_DIED)
+                });
                 // glibc never uses private futexes for these.
                 real::syscall(libc::SYS_futex, [word.as_ptr().addr(), libc::FUTEX_WAKE as usize, 1, 0, 0, 0]);
             }

@@ -2,51 +2,37 @@
 
 use std::collections::BTreeSet;
 use std::ffi::CStr;
+use std::path::Path;
+
+use object::NativeEndian as NE;
+use object::elf::{FileHeader64, SHT_DYNSYM, STT_FUNC, STT_GNU_IFUNC};
+use object::read::elf::{FileHeader as _, Sym as _};
 
 /// Functions that reach nothing outside of the calling thread's memory, its registers, or the streams and descriptors
 /// that the simulation provides. A star stands for any characters.
 const PASSED: &str = include_str!("passed.txt");
 
-/// Reads a number of `N` bytes.
-fn number<const N: usize>(bytes: &[u8], at: usize) -> usize {
-    bytes[at..at + N].iter().rev().fold(0, |all, byte| all << 8 | usize::from(*byte))
-}
-
 /// Returns the functions with which new programs can be linked, from the dynamic symbols of the loaded libc.
 fn exported() -> BTreeSet<String> {
-    let maps = std::fs::read_to_string("/proc/self/maps").unwrap();
-    let path = maps.lines().filter_map(|line| line.split_whitespace().nth(5)).find(|path| path.contains("/libc.so"));
-    let file = std::fs::read(path.expect("the test uses libc")).unwrap();
-    let (table, size, count) = (number::<8>(&file, 0x28), number::<2>(&file, 0x3a), number::<2>(&file, 0x3c));
-    let section = |n: usize| table + n * size;
-    let (kind, begin) = (|s: usize| number::<4>(&file, s + 4), |s: usize| number::<8>(&file, s + 0x18));
-    let (len, link) = (|s: usize| number::<8>(&file, s + 0x20), |s: usize| number::<4>(&file, s + 0x28));
-    // The types of the sections with the dynamic symbols, with their versions, and with the names of the versions.
-    let find = |wanted: usize| (0..count).map(section).find(|s| kind(*s) == wanted).expect("libc has it");
-    let (symbols, versions, named) = (find(11), find(0x6fff_ffff), find(0x6fff_fffd));
-    let text = |strings: usize, at: usize| {
-        CStr::from_bytes_until_nul(&file[begin(section(strings)) + at..]).unwrap().to_str().unwrap().to_owned()
-    };
-    let mut internal = BTreeSet::new();
-    let mut at = begin(named);
-    loop {
-        let name = number::<4>(&file, at + number::<4>(&file, at + 12));
-        if text(link(named), name) == "GLIBC_PRIVATE" {
-            internal.insert(number::<2>(&file, at + 4));
+    let mut path = None;
+    tumult_interpose::for_each_mapping(&mut |mapping| {
+        if mapping.file_name_starts_with("libc.so") {
+            path = mapping.file.map(Path::to_owned);
         }
-        match number::<4>(&file, at + 16) {
-            0 => break,
-            next => at += next,
-        }
-    }
+    })
+    .unwrap();
+    let file = &*std::fs::read(path.expect("the test uses libc")).unwrap();
+    let sections = FileHeader64::<NE>::parse(file).unwrap().sections(NE, file).unwrap();
+    let symbols = sections.symbols(NE, file, SHT_DYNSYM).unwrap();
+    let versions = sections.versions(NE, file).unwrap().expect("libc has versions");
     let mut found = BTreeSet::new();
-    for n in 0..len(symbols) / 24 {
-        let symbol = begin(symbols) + n * 24;
-        let version = number::<2>(&file, begin(versions) + n * 2);
-        // A function, or one that libc selects for the processor. The highest bit of the version hides old ones.
-        let is_function = [2, 10].contains(&(file[symbol + 4] & 15)) && number::<2>(&file, symbol + 6) != 0;
-        if is_function && version & 0x8000 == 0 && !internal.contains(&version) {
-            found.insert(text(link(symbols), number::<4>(&file, symbol)));
+    for (index, symbol) in symbols.enumerate() {
+        let version = versions.version_index(NE, index);
+        let is_function = [STT_FUNC, STT_GNU_IFUNC].contains(&symbol.st_type()) && !symbol.is_undefined(NE);
+        let is_internal = versions.version(version).unwrap().is_some_and(|version| version.name() == b"GLIBC_PRIVATE");
+        // Hidden versions exist only for old programs.
+        if is_function && !version.is_hidden() && !is_internal {
+            found.insert(String::from_utf8(symbols.symbol_name(NE, symbol).unwrap().to_vec()).unwrap());
         }
     }
     found

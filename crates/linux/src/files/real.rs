@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::ffi::{CString, c_int};
 use std::fs::File;
-use std::io::{self, BufRead as _, BufReader, Read as _};
+use std::io::{self, Read as _};
 use std::os::fd::{AsRawFd, RawFd};
 use std::os::unix::fs::FileExt;
 use std::sync::LazyLock;
@@ -14,7 +14,7 @@ use super::system::{self, Node};
 use crate::errno::Errno;
 use crate::object::{How, Object};
 use crate::thread::{Thread, me};
-use tumult_interpose::is_in_image;
+use tumult_interpose::{for_each_mapping, is_in_image};
 
 /// Real directories and files: certificates and time zones, which are data that programs need and which are mostly the
 /// same everywhere. Files that describe the machine (names, addresses, users, its own time zone) are not on the list.
@@ -29,9 +29,6 @@ const LISTED: &[&str] = &[
     "/usr/share/zoneinfo",
 ];
 
-/// Maximum length of a line of the list of mappings: a path, and the numbers before it.
-const LINE: usize = 4096 + 128;
-
 /// Returns the path of the program itself, which backtraces need.
 pub(crate) fn executable() -> &'static str {
     static PATH: LazyLock<String> = LazyLock::new(|| {
@@ -45,18 +42,14 @@ pub(crate) fn executable() -> &'static str {
 pub(super) const MAPS: &str = "/proc/self/maps";
 
 /// Returns the real list of mappings that programs can access, for backtraces. It lacks the images of processes with their
-/// own statics, because their number depends on earlier runs. The buffers have the same sizes in each run.
+/// own statics, because their number depends on earlier runs.
 fn maps() -> io::Result<String> {
-    let is_shown = |line: &str| {
-        let address = line.split('-').next().and_then(|address| usize::from_str_radix(address, 16).ok());
-        !line.contains(" ---p ") && !address.is_some_and(is_in_image)
-    };
-    let (mut lines, mut line) = (BufReader::new(File::open(MAPS)?), String::with_capacity(LINE));
     let mut shown = String::new();
-    while lines.read_line(&mut line)? > 0 {
-        shown.push_str(if is_shown(&line) { &line } else { "" });
-        line.clear();
-    }
+    for_each_mapping(&mut |mapping| {
+        if &mapping.permissions != b"---p" && !is_in_image(mapping.addresses.start) {
+            shown.push_str(&String::from_utf8_lossy(mapping.line));
+        }
+    })?;
     Ok(shown)
 }
 

@@ -3,35 +3,8 @@
 use std::ffi::CStr;
 use std::ops::Range;
 
-/// The start of a 64-bit, little-endian ELF file.
-const MAGIC: &[u8] = b"\x7fELF\x02\x01";
-/// Sizes in bytes of the file's header, a program header, a section header, a dynamic entry and a symbol.
-const HEADER: usize = 64;
-const SEGMENT: usize = 56;
-const SECTION: usize = 64;
-const ENTRY: usize = 16;
-const SYMBOL: usize = 24;
-
-/// Tags of the dynamic section.
-mod tag {
-    pub(super) const NEEDED: usize = 1;
-    pub(super) const STRINGS: usize = 5;
-    pub(super) const INIT: usize = 12;
-    pub(super) const FINI: usize = 13;
-    pub(super) const NAME: usize = 14;
-    pub(super) const OLD_PATH: usize = 15;
-    pub(super) const CONSTRUCTORS: usize = 25;
-    pub(super) const DESTRUCTORS: usize = 26;
-    pub(super) const CONSTRUCTORS_SIZE: usize = 27;
-    pub(super) const DESTRUCTORS_SIZE: usize = 28;
-    pub(super) const PATH: usize = 29;
-    /// `DT_CHECKSUM`, which the loader ignores.
-    pub(super) const IGNORED: usize = 0x6fff_fdf8;
-    pub(super) const FLAGS: usize = 0x6fff_fffb;
-}
-
-/// The flag that forbids unloading (`DF_1_NODELETE`).
-const STAYS: usize = 8;
+use object::elf::{self, Dyn64, FileHeader64, ProgramHeader64, SectionHeader64, Sym64};
+use object::{LittleEndian as LE, Pod, pod};
 
 /// The description of a library. Addresses are relative to the one at which it is loaded.
 #[derive(Debug, Default)]
@@ -53,92 +26,99 @@ pub(super) struct Layout {
     pub(super) stays: bool,
 }
 
-/// Reads a number of `N` bytes.
-fn number<const N: usize>(file: &[u8], at: usize) -> Option<usize> {
-    let bytes = file.get(at..)?.first_chunk::<N>()?;
-    Some(bytes.iter().rev().fold(0, |all, byte| all << 8 | usize::from(*byte)))
-}
-
-/// Returns the positions of the entries of a table, if it is within the file.
-fn table(file: &[u8], at: usize, len: usize, each: usize) -> Option<impl Iterator<Item = usize> + use<>> {
-    file.get(at..at.checked_add(len)?)?;
-    Some((0..len / each).map(move |n| at + n * each))
+/// Returns the table of `len` bytes at `offset`, if it is within the file.
+fn table<T: Pod>(file: &mut [u8], offset: u64, len: usize) -> Option<&mut [T]> {
+    let bytes = file.get_mut(offset as usize..)?.get_mut(..len)?;
+    Some(pod::slice_from_bytes_mut(bytes, len / size_of::<T>()).ok()?.0)
 }
 
 /// Hides the constructors, the destructors and the name of a library from the loader, and returns them.
 ///
 /// # Errors
 /// The reason, in the words of glibc. A file that is cut short is an error here; on Linux it may raise `SIGBUS`.
-pub(crate) fn prepare(file: &mut [u8]) -> Result<Layout, &'static str> {
-    if file.len() >= HEADER && !file.starts_with(MAGIC) {
+pub(super) fn prepare(file: &mut [u8]) -> Result<Layout, &'static str> {
+    const TOO_SHORT: &str = "file too short";
+    let header: FileHeader64<LE> = *pod::from_bytes(file).map_err(|()| TOO_SHORT)?.0;
+    let ident = header.e_ident;
+    if (ident.magic, ident.class, ident.data) != (elf::ELFMAG, elf::ELFCLASS64, elf::ELFDATA2LSB) {
         return Err("invalid ELF header");
     }
-    let layout = read_and_hide(file).ok_or("file too short")?;
+    let layout = read_and_hide(file, &header).ok_or(TOO_SHORT)?;
     // The loader needs no sections, so a file may lack them.
-    let _ = separate_unique_symbols(file);
+    let _ = separate_unique_symbols(file, &header);
     Ok(layout)
 }
 
-fn read_and_hide(file: &mut [u8]) -> Option<Layout> {
+fn read_and_hide(file: &mut [u8], header: &FileHeader64<LE>) -> Option<Layout> {
     let (mut layout, mut loaded, mut entries) = (Layout::default(), vec![], vec![]);
-    file.get(..HEADER)?;
-    for header in table(file, number::<8>(file, 0x20)?, number::<2>(file, 0x38)? * SEGMENT, SEGMENT)? {
-        let [at, address, stored, len] = [8, 16, 32, 40].map(|field| number::<8>(file, header + field));
-        let (at, address, stored) = (at?, address?, stored?);
-        match number::<4>(file, header)? as u32 {
-            libc::PT_LOAD => {
-                file.get(at..at.checked_add(stored)?)?;
-                layout.end = layout.end.max(address.checked_add(len?)?);
-                loaded.push((address..address.checked_add(stored)?, at));
+    let len = usize::from(header.e_phnum.get(LE)) * size_of::<ProgramHeader64<LE>>();
+    let segments: Vec<ProgramHeader64<LE>> = table(file, header.e_phoff.get(LE), len)?.to_vec();
+    for segment in segments {
+        let [offset, address, file_size, memory_size] =
+            [segment.p_offset, segment.p_vaddr, segment.p_filesz, segment.p_memsz].map(|field| field.get(LE) as usize);
+        match segment.p_type.get(LE) {
+            elf::PT_LOAD => {
+                file.get(offset..offset.checked_add(file_size)?)?;
+                layout.end = layout.end.max(address.checked_add(memory_size)?);
+                loaded.push((address..address.checked_add(file_size)?, offset));
             }
-            libc::PT_TLS => layout.thread_locals = Some((address..address.checked_add(stored)?, len?)),
-            libc::PT_DYNAMIC => {
-                let entry = |at| Some((at, number::<8>(file, at)?, number::<8>(file, at + 8)?));
-                entries = table(file, at, stored, ENTRY)?.map_while(entry).take_while(|entry| entry.1 != 0).collect();
-            }
+            elf::PT_TLS => layout.thread_locals = Some((address..address.checked_add(file_size)?, memory_size)),
+            elf::PT_DYNAMIC => entries = hide_entries(table(file, offset as u64, file_size)?),
             _ => {}
         }
     }
-    let values = |wanted: usize| entries.iter().filter(move |entry| entry.1 == wanted).map(|entry| entry.2);
-    let value = |wanted: usize| values(wanted).next();
-    let text = |offset: usize| {
-        let address = value(tag::STRINGS)?.checked_add(offset)?;
+    let values = |tag: u32| entries.iter().filter(move |entry| entry.0 == tag).map(|entry| entry.1);
+    let value = |tag: u32| values(tag).next();
+    let string_at = |offset: usize| {
+        let address = value(elf::DT_STRTAB)?.checked_add(offset)?;
         let (range, at) = loaded.iter().find(|(range, _)| range.contains(&address))?;
         Some(CStr::from_bytes_until_nul(&file[at + (address - range.start)..]).ok()?.to_str().ok()?.to_owned())
     };
     let array = |at, size| value(at).zip(value(size)).map_or(0..0, |(at, size)| at..at.saturating_add(size));
-    (layout.init, layout.fini) = (value(tag::INIT), value(tag::FINI));
-    layout.constructors = array(tag::CONSTRUCTORS, tag::CONSTRUCTORS_SIZE);
-    layout.destructors = array(tag::DESTRUCTORS, tag::DESTRUCTORS_SIZE);
-    layout.name = value(tag::NAME).and_then(text);
-    layout.needed = values(tag::NEEDED).filter_map(text).collect();
-    layout.directories = value(tag::PATH).or_else(|| value(tag::OLD_PATH)).and_then(text).unwrap_or_default();
-    for (at, kind, value) in entries {
-        match kind {
-            tag::INIT | tag::FINI | tag::CONSTRUCTORS | tag::DESTRUCTORS | tag::NAME | tag::PATH | tag::OLD_PATH => {
-                file[at..at + 8].copy_from_slice(&tag::IGNORED.to_le_bytes());
-            }
-            tag::FLAGS => {
-                layout.stays = value & STAYS != 0;
-                file[at + 8..at + ENTRY].copy_from_slice(&(value & !STAYS).to_le_bytes());
-            }
-            _ => {}
-        }
-    }
+    (layout.init, layout.fini) = (value(elf::DT_INIT), value(elf::DT_FINI));
+    layout.constructors = array(elf::DT_INIT_ARRAY, elf::DT_INIT_ARRAYSZ);
+    layout.destructors = array(elf::DT_FINI_ARRAY, elf::DT_FINI_ARRAYSZ);
+    layout.name = value(elf::DT_SONAME).and_then(string_at);
+    layout.needed = values(elf::DT_NEEDED).filter_map(string_at).collect();
+    let directories = value(elf::DT_RUNPATH).or_else(|| value(elf::DT_RPATH));
+    layout.directories = directories.and_then(string_at).unwrap_or_default();
+    layout.stays = value(elf::DT_FLAGS_1).is_some_and(|flags| flags & elf::DF_1_NODELETE as usize != 0);
     Some(layout)
 }
 
+/// Disables the entries of the dynamic section that the real loader must not act on. Returns the tags and the values
+/// of all entries as they were.
+fn hide_entries(entries: &mut [Dyn64<LE>]) -> Vec<(u32, usize)> {
+    let mut original = vec![];
+    for entry in entries {
+        let Ok(tag) = u32::try_from(entry.d_tag.get(LE)) else { continue };
+        let value = entry.d_val.get(LE);
+        match tag {
+            elf::DT_NULL => break,
+            // The loader ignores checksums.
+            elf::DT_INIT
+            | elf::DT_FINI
+            | elf::DT_INIT_ARRAY
+            | elf::DT_FINI_ARRAY
+            | elf::DT_SONAME
+            | elf::DT_RUNPATH
+            | elf::DT_RPATH => entry.d_tag.set(LE, elf::DT_CHECKSUM.into()),
+            elf::DT_FLAGS_1 => entry.d_val.set(LE, value & !u64::from(elf::DF_1_NODELETE)),
+            _ => {}
+        }
+        original.push((tag, value as usize));
+    }
+    original
+}
+
 /// Turns the unique symbols of C++ into ordinary global ones. Otherwise all copies would use the variables of the first.
-fn separate_unique_symbols(file: &mut [u8]) -> Option<()> {
-    const DYNAMIC_SYMBOLS: usize = 11;
-    const GLOBAL: u8 = 1;
-    const UNIQUE: u8 = 10;
-    let mut sections = table(file, number::<8>(file, 0x28)?, number::<2>(file, 0x3c)? * SECTION, SECTION)?;
-    let symbols = sections.find(|section| number::<4>(file, section + 4) == Some(DYNAMIC_SYMBOLS))?;
-    for symbol in table(file, number::<8>(file, symbols + 0x18)?, number::<8>(file, symbols + 0x20)?, SYMBOL)? {
-        let info = &mut file[symbol + 4];
-        if *info >> 4 == UNIQUE {
-            *info = GLOBAL << 4 | *info & 15;
+fn separate_unique_symbols(file: &mut [u8], header: &FileHeader64<LE>) -> Option<()> {
+    let len = usize::from(header.e_shnum.get(LE)) * size_of::<SectionHeader64<LE>>();
+    let sections = table::<SectionHeader64<LE>>(file, header.e_shoff.get(LE), len)?;
+    let symbols = *sections.iter().find(|section| section.sh_type.get(LE) == elf::SHT_DYNSYM)?;
+    for symbol in table::<Sym64<LE>>(file, symbols.sh_offset.get(LE), symbols.sh_size.get(LE) as usize)? {
+        if symbol.st_bind() == elf::STB_GNU_UNIQUE {
+            symbol.set_st_info(elf::STB_GLOBAL, symbol.st_type());
         }
     }
     Some(())

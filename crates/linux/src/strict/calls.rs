@@ -76,13 +76,14 @@ fn dispatch([mode, begin, len, selector]: [usize; 4]) -> bool {
 /// too, among them the return from a signal handler. The kernel allows one range, so it then spans both libraries.
 fn libc_code() -> Option<Range<usize>> {
     let within = real::syscall_address()?;
-    let maps = std::fs::read_to_string("/proc/self/maps").ok()?;
-    let ranges = maps.lines().filter_map(|line| {
-        let (from, to) = line.split_ascii_whitespace().next()?.split_once('-')?;
-        let range = usize::from_str_radix(from, 16).ok()?..usize::from_str_radix(to, 16).ok()?;
-        (range.contains(&within) || line.contains("/libpthread-")).then_some(range)
-    });
-    ranges.reduce(|first, last| first.start..last.end)
+    let mut code: Option<Range<usize>> = None;
+    tumult_interpose::for_each_mapping(&mut |mapping| {
+        if mapping.addresses.contains(&within) || mapping.file_name_starts_with("libpthread-") {
+            code.get_or_insert(mapping.addresses.clone()).end = mapping.addresses.end;
+        }
+    })
+    .ok()?;
+    code
 }
 
 /// Handles a trapped call like libc's `syscall`, on the stack of the caller.

@@ -10,8 +10,8 @@ use std::ptr;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::executable::{self, Executable, load};
-use super::{counters, original, unwind};
+use super::executable::{Executable, load, unreadable};
+use super::{counters, file, original, unwind};
 use crate::linux::audit;
 use crate::linux::heap::is_in_library;
 
@@ -21,7 +21,7 @@ const SLOTS: usize = 512;
 /// that of valgrind is small. [`redirect`](super::Image::redirect) relies on it.
 const ALIGNMENTS: [usize; 2] = [1 << 32, 1 << 24];
 /// Maximum size of variables that are reset in place, in bytes.
-const CLEARED: usize = 4 << 20;
+const IN_PLACE_RESET_BYTES_MAX: usize = 4 << 20;
 static ZEROS: [u8; 4 << 10] = [0; _];
 pub(super) const READ_WRITE: c_int = libc::PROT_READ | libc::PROT_WRITE;
 
@@ -75,7 +75,7 @@ impl Area {
         }
         let executable = Executable::read()?;
         let (begin, stride) = reserve(&executable, ALIGNMENTS[0]).or_else(|_| reserve(&executable, ALIGNMENTS[1]))?;
-        // SAFETY: the call has no precondition.
+        // SAFETY: `getauxval` only reads the vector that the kernel passed to the program.
         let path = unsafe { libc::getauxval(libc::AT_EXECFN) } as usize;
         let unset = || [const { AtomicBool::new(false) }; SLOTS];
         let is_old_libc = unwind::is_old_libc();
@@ -121,8 +121,8 @@ impl Area {
     ///
     /// # Safety
     /// No code runs in the image, or will continue to.
-    pub(super) unsafe fn give_back(&self, slot: usize) {
-        // SAFETY: the caller's promise.
+    pub(super) unsafe fn release(&self, slot: usize) {
+        // SAFETY: the slot is taken, so its variables are mapped, and no code counts there any more.
         unsafe { counters::add(&self.executable.counters, self.distance(slot)) };
         self.taken[slot].store(false, Ordering::Release);
     }
@@ -133,7 +133,7 @@ impl Area {
             return Ok(());
         }
         let (distance, constants) = (self.distance(slot), &self.executable.constants);
-        let file = executable::open()?;
+        let file = file::open().map_err(unreadable)?;
         let flags = libc::MAP_PRIVATE | libc::MAP_FIXED;
         for segment in &self.executable.segments {
             let from = Some((file.as_raw_fd(), segment.offset));
@@ -158,7 +158,7 @@ impl Area {
     /// # Safety
     /// No code runs in the image, or will continue to.
     pub(super) unsafe fn reset(&self, slot: usize) -> Result<(), String> {
-        // SAFETY: the caller's promise.
+        // SAFETY: the image is mapped, and no code counts there while it is reset.
         unsafe { counters::add(&self.executable.counters, self.distance(slot)) };
         self.map_variables(slot, true)
     }
@@ -168,7 +168,7 @@ impl Area {
         let Executable { variables, initial, variable_pointers, .. } = &self.executable;
         let distance = self.distance(slot);
         let to = variables.start + distance;
-        if is_mapped && audit::is_on() && variables.len() <= CLEARED {
+        if is_mapped && audit::is_on() && variables.len() <= IN_PLACE_RESET_BYTES_MAX {
             // A new mapping would end the audit.
             // SAFETY: the audit shows that the variables are still mapped and writable.
             let all = unsafe { std::slice::from_raw_parts_mut(to as *mut u8, variables.len()) };
@@ -203,7 +203,7 @@ fn reserve(executable: &Executable, alignment: usize) -> Result<(usize, usize), 
 unsafe fn relocate(words: &[usize], offset: usize, distance: usize) {
     for at in words {
         let at = at.wrapping_add(offset);
-        // SAFETY: the caller's promise.
+        // SAFETY: each word lies in the memory that the caller has just mapped for writing.
         unsafe { (at as *mut usize).write_unaligned(load(at).wrapping_add(distance)) };
     }
 }
@@ -218,10 +218,10 @@ pub(super) fn map(
 ) -> Result<usize, String> {
     let (file, offset) = from.unwrap_or((-1, 0));
     // SAFETY: with MAP_FIXED, the callers pass addresses in a slot that they own; otherwise the memory is new.
-    result(unsafe { libc::mmap(at as *mut c_void, len, access, flags, file, offset) })
+    mapped_address(unsafe { libc::mmap(at as *mut c_void, len, access, flags, file, offset) })
 }
 
-pub(super) fn result(address: *mut c_void) -> Result<usize, String> {
+pub(super) fn mapped_address(address: *mut c_void) -> Result<usize, String> {
     if address == libc::MAP_FAILED {
         return Err(format!("the kernel refused memory ({})", io::Error::last_os_error()));
     }

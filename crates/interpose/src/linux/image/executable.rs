@@ -7,49 +7,28 @@ use std::fs::File;
 use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
 
-use libc::{Elf64_Phdr, Elf64_Sym};
+use libc::Elf64_Phdr;
+use object::elf::{self, Dyn64, FileHeader64, Rela64, Sym64};
+#[cfg(target_arch = "aarch64")]
+use object::elf::{
+    R_AARCH64_ABS64 as R_ABS64, R_AARCH64_COPY as R_COPY, R_AARCH64_GLOB_DAT as R_GLOB_DAT,
+    R_AARCH64_JUMP_SLOT as R_JUMP_SLOT, R_AARCH64_RELATIVE as R_RELATIVE,
+};
+#[cfg(target_arch = "x86_64")]
+use object::elf::{
+    R_X86_64_64 as R_ABS64, R_X86_64_COPY as R_COPY, R_X86_64_GLOB_DAT as R_GLOB_DAT,
+    R_X86_64_JUMP_SLOT as R_JUMP_SLOT, R_X86_64_RELATIVE as R_RELATIVE,
+};
+use object::read::elf::RelrIterator;
+use object::{NativeEndian as NE, Pod, U64};
 
 use super::counters;
-use crate::fork::page;
+use super::file::ProgramFile;
+use crate::fork::page_size;
 
-/// Tags of the dynamic section.
-mod tag {
-    pub(super) const PLT_SIZE: usize = 2;
-    pub(super) const STRINGS: usize = 5;
-    pub(super) const SYMBOLS: usize = 6;
-    pub(super) const RELA: usize = 7;
-    pub(super) const RELA_SIZE: usize = 8;
-    pub(super) const PLT: usize = 23;
-    pub(super) const CONSTRUCTORS: usize = 25;
-    pub(super) const CONSTRUCTORS_SIZE: usize = 27;
-    pub(super) const RELR_SIZE: usize = 35;
-    pub(super) const RELR: usize = 36;
-}
-
-/// Types of relocations.
-#[cfg(target_arch = "x86_64")]
-mod kind {
-    pub(super) const ABSOLUTE: u32 = 1;
-    pub(super) const COPY: u32 = 5;
-    pub(super) const GLOBAL: u32 = 6;
-    pub(super) const FUNCTION: u32 = 7;
-    pub(super) const RELATIVE: u32 = 8;
-}
-#[cfg(target_arch = "aarch64")]
-mod kind {
-    pub(super) const ABSOLUTE: u32 = 257;
-    pub(super) const COPY: u32 = 1024;
-    pub(super) const GLOBAL: u32 = 1025;
-    pub(super) const FUNCTION: u32 = 1026;
-    pub(super) const RELATIVE: u32 = 1027;
-}
-
-/// The type of a symbol whose address a function selects at program start.
-const SELECTED: u8 = 10;
-/// The first section number that stands for something else, such as an absolute value.
-const ABSOLUTE_SECTION: u16 = 0xff00;
-/// Type of an executable file that can run at any address.
-const POSITION_INDEPENDENT: u16 = 3;
+/// The tags of the compact table of relocations, which `object` lacks.
+const DT_RELRSZ: u32 = 35;
+const DT_RELR: u32 = 36;
 
 /// A segment that is never written.
 #[derive(Debug)]
@@ -94,10 +73,8 @@ impl Executable {
     /// # Errors
     /// Says why the executable cannot be mapped a second time.
     pub(super) fn read() -> Result<Self, String> {
-        let file = open()?;
-        let mut kind = [0; 2];
-        file.read_exact_at(&mut kind, 16).map_err(unreadable)?;
-        if u16::from_ne_bytes(kind) != POSITION_INDEPENDENT {
+        let program = ProgramFile::open().map_err(unreadable)?;
+        if program.header.e_type.get(NE) != elf::ET_DYN {
             return Err(
                 "the test program can run at one address only; remove `relocation-model` or `-no-pie` from the \
                         flags of the compiler and the linker"
@@ -116,20 +93,24 @@ impl Executable {
 
         let loaded = || headers.iter().filter(|h| h.p_type == libc::PT_LOAD);
         let is_written = |h: &&Elf64_Phdr| h.p_flags & libc::PF_W != 0;
-        let pages = |h: &Elf64_Phdr| down(range(h).start)..up(range(h).end);
+        let pages = |h: &Elf64_Phdr| page_start(range(h).start)..page_end(range(h).end);
         let end = loaded().map(|h| pages(h).end).max().unwrap_or(0);
         let written = loaded().filter(is_written).map(|h| pages(h).start).min().unwrap_or(end);
-        let constants =
-            header(libc::PT_GNU_RELRO).map_or(written..written, |h| down(range(h).start)..down(range(h).end));
+        let constants = header(libc::PT_GNU_RELRO)
+            .map_or(written..written, |h| page_start(range(h).start)..page_start(range(h).end));
         let segments: Vec<Segment> = loaded()
             .filter(|h| !is_written(h))
-            .map(|h| Segment { pages: pages(h), offset: down(h.p_offset as usize) as i64, access: access(h.p_flags) })
+            .map(|h| Segment {
+                pages: pages(h),
+                offset: page_start(h.p_offset as usize) as i64,
+                access: access(h.p_flags),
+            })
             .collect();
         if constants.start != written || segments.iter().any(|s| s.pages.end > written) {
             return Err("the linker placed constants between variables; use another linker".into());
         }
 
-        let counters = counters::find(&file).map_err(unreadable)?;
+        let counters = counters::find(&program).map_err(unreadable)?;
         let mut this = Self {
             headers,
             base,
@@ -147,17 +128,17 @@ impl Executable {
             frames: header(libc::PT_GNU_EH_FRAME).map_or(0, |h| range(h).start),
         };
         for h in loaded().filter(is_written) {
-            this.read_variables(&file, range(h).start, h.p_filesz as usize, h.p_offset)?;
+            this.read_variables(&program.file, range(h).start, h.p_filesz as usize, h.p_offset)?;
         }
         let dynamic = header(libc::PT_DYNAMIC).ok_or("the test program is linked statically")?;
-        this.relocate(&Dynamic { base, entries: words(range(dynamic)) })?;
+        this.relocate(&Dynamic { base, entries: loaded_table(range(dynamic)) })?;
         if let Some(h) = header(libc::PT_TLS) {
             let (begin, end) = (range(h).start, range(h).start + h.p_filesz as usize);
             let pointers = this.constant_pointers.iter().chain(&this.variable_pointers);
             let within = pointers.filter(|at| (begin..end).contains(at));
             // SAFETY: nothing changes these words, from which each thread gets a copy.
             this.thread_pointers = within.map(|at| (at - begin, unsafe { load(*at) })).collect();
-            // SAFETY: the call has no precondition.
+            // SAFETY: `pthread_self` only reads the thread pointer.
             this.thread_locals = (unsafe { libc::pthread_self() } as usize).wrapping_sub(own_thread_locals());
         }
         Ok(this)
@@ -176,60 +157,55 @@ impl Executable {
 
     /// Relocates the variables, and finds all words that contain an address of the image.
     fn relocate(&mut self, dynamic: &Dynamic) -> Result<(), String> {
-        let (base, symbols) = (dynamic.base, dynamic.address(tag::SYMBOLS) as *const Elf64_Sym);
+        let (base, symbols) = (dynamic.base, dynamic.address(elf::DT_SYMTAB) as *const Sym64<NE>);
         // The compact table lists words that contain an address of the file.
-        let mut next = 0;
-        for &entry in dynamic.table(tag::RELR, tag::RELR_SIZE) {
-            if entry & 1 == 0 {
-                self.point(base + entry, None);
-                next = base + entry + 8;
-            } else {
-                (1..64).filter(|bit| entry >> bit & 1 == 1).for_each(|bit| self.point(next + (bit - 1) * 8, None));
-                next += 63 * 8;
-            }
+        for offset in RelrIterator::<FileHeader64<NE>>::new(NE, dynamic.table(DT_RELR, DT_RELRSZ)) {
+            self.record_pointer(base + offset as usize, None);
         }
-        let tables = [(tag::RELA, tag::RELA_SIZE), (tag::PLT, tag::PLT_SIZE)];
-        for entry in tables.iter().flat_map(|(at, size)| dynamic.table(*at, *size).chunks_exact(3)) {
-            let (at, kind, addend) = (base + entry[0], entry[1] as u32, entry[2]);
-            // SAFETY: relocations refer to symbols of the executable.
-            let symbol = unsafe { &*symbols.add(entry[1] >> 32) };
-            let is_own = (1..ABSOLUTE_SECTION).contains(&symbol.st_shndx) && symbol.st_info & 15 != SELECTED;
+        let of_functions = dynamic.table::<Rela64<NE>>(elf::DT_JMPREL, elf::DT_PLTRELSZ);
+        for entry in dynamic.table::<Rela64<NE>>(elf::DT_RELA, elf::DT_RELASZ).iter().chain(of_functions) {
+            let (at, addend) = (base + entry.r_offset.get(NE) as usize, entry.r_addend.get(NE) as usize);
+            let kind = entry.r_type(NE, false);
+            if kind == R_RELATIVE {
+                self.record_pointer(at, Some(base.wrapping_add(addend)));
+                continue;
+            }
+            // SAFETY: the dynamic linker has used the same index into the table of symbols, which stays mapped.
+            let symbol = unsafe { &*symbols.add(entry.r_sym(NE, false) as usize) };
+            let is_own =
+                (1..elf::SHN_LORESERVE).contains(&symbol.st_shndx.get(NE)) && symbol.st_type() != elf::STT_GNU_IFUNC;
             match kind {
-                kind::RELATIVE => self.point(at, Some(base.wrapping_add(addend))),
-                kind::ABSOLUTE | kind::GLOBAL | kind::FUNCTION if is_own => {
-                    let addend = if kind == kind::ABSOLUTE { addend } else { 0 };
-                    self.point(at, Some((base + symbol.st_value as usize).wrapping_add(addend)));
+                R_ABS64 | R_GLOB_DAT | R_JUMP_SLOT if is_own => {
+                    let addend = if kind == R_ABS64 { addend } else { 0 };
+                    self.record_pointer(at, Some((base + symbol.st_value.get(NE) as usize).wrapping_add(addend)));
                 }
-                kind::ABSOLUTE if self.variables.contains(&at) => {
+                R_ABS64 if self.variables.contains(&at) => {
                     // The program may have changed the variable since its start.
-                    let name = (dynamic.address(tag::STRINGS) + symbol.st_name as usize) as *const c_char;
-                    // SAFETY: the names of symbols end with a zero.
-                    let found = unsafe { libc::dlsym(libc::RTLD_DEFAULT, name) } as usize;
+                    // SAFETY: the name is a `CStr`, and the lookup changes nothing.
+                    let found = unsafe { libc::dlsym(libc::RTLD_DEFAULT, dynamic.name_of(symbol).as_ptr()) } as usize;
                     self.set(at, if found == 0 { 0 } else { found.wrapping_add(addend) });
                 }
-                kind::COPY => {
-                    // SAFETY: same as above.
-                    let name =
-                        unsafe { CStr::from_ptr((dynamic.address(tag::STRINGS) + symbol.st_name as usize) as _) };
-                    let name = name.to_string_lossy();
+                R_COPY => {
+                    let name = dynamic.name_of(symbol).to_string_lossy();
                     return Err(format!(
                         "the test program contains `{name}`, a variable of a shared library; compile its C code with \
                          `-fPIC`"
                     ));
                 }
                 // The dynamic linker found it in a library, or it is the offset of a thread-local.
-                // SAFETY: the word is in the original image.
+                // SAFETY: the dynamic linker has written this word of the original image.
                 _ => self.set(at, unsafe { load(at) }),
             }
         }
-        let constructors = dynamic.table(tag::CONSTRUCTORS, tag::CONSTRUCTORS_SIZE);
-        self.constructors = constructors.iter().copied().filter(|at| self.pages.contains(at)).collect();
+        let constructors = dynamic.table::<U64<NE>>(elf::DT_INIT_ARRAY, elf::DT_INIT_ARRAYSZ);
+        let constructors = constructors.iter().map(|at| at.get(NE) as usize);
+        self.constructors = constructors.filter(|at| self.pages.contains(at)).collect();
         Ok(())
     }
 
     /// Notes that the word at `at` contains an address of the image: `to`, or otherwise one that is in the word as an
     /// address of the file.
-    fn point(&mut self, at: usize, to: Option<usize>) {
+    fn record_pointer(&mut self, at: usize, to: Option<usize>) {
         if self.constants.contains(&at) {
             return self.constant_pointers.push(at);
         }
@@ -271,62 +247,66 @@ impl Executable {
     }
 }
 
-/// Opens the file of the running program.
-pub(super) fn open() -> Result<File, String> {
-    File::open("/proc/self/exe").map_err(unreadable)
-}
-
+/// Returns the reason for a failure to read the executable.
 #[expect(clippy::needless_pass_by_value, reason = "`map_err` passes a value")]
-fn unreadable(error: std::io::Error) -> String {
+pub(super) fn unreadable(error: std::io::Error) -> String {
     format!("the test program cannot be read ({error})")
 }
 
 /// The dynamic section.
 struct Dynamic {
     base: usize,
-    /// Pairs of a tag and a value.
-    entries: &'static [usize],
+    entries: &'static [Dyn64<NE>],
 }
 
 impl Dynamic {
-    fn value(&self, tag: usize) -> usize {
-        self.entries.chunks_exact(2).take_while(|e| e[0] != 0).find(|e| e[0] == tag).map_or(0, |e| e[1])
+    fn value(&self, tag: u32) -> usize {
+        let mut entries = self.entries.iter().take_while(|entry| entry.d_tag.get(NE) != elf::DT_NULL.into());
+        entries.find(|entry| entry.d_tag.get(NE) == tag.into()).map_or(0, |entry| entry.d_val.get(NE) as usize)
     }
 
     /// Returns the value of a tag that is an address. The dynamic linker has relocated some of them.
-    fn address(&self, tag: usize) -> usize {
+    fn address(&self, tag: u32) -> usize {
         let value = self.value(tag);
         if value < self.base { self.base + value } else { value }
     }
 
-    fn table(&self, at: usize, size: usize) -> &'static [usize] {
-        let (at, size) = (self.address(at), self.value(size));
-        words(at..at + size)
+    fn table<T: Pod>(&self, address_tag: u32, size_tag: u32) -> &'static [T] {
+        let start = self.address(address_tag);
+        loaded_table(start..start + self.value(size_tag))
+    }
+
+    fn name_of(&self, symbol: &Sym64<NE>) -> &'static CStr {
+        let name = self.address(elf::DT_STRTAB) + symbol.st_name.get(NE) as usize;
+        // SAFETY: a symbol's name is an offset into the table of strings, which stays mapped and ends with a zero.
+        unsafe { CStr::from_ptr(name as *const c_char) }
     }
 }
 
-/// Returns the words in this part of the original image, which the program never writes.
-fn words(range: Range<usize>) -> &'static [usize] {
+/// Returns the table in this part of the original image, which the program never writes.
+fn loaded_table<T: Pod>(range: Range<usize>) -> &'static [T] {
     if range.is_empty() {
         return &[];
     }
-    // SAFETY: the tables of the executable are aligned and stay mapped.
-    unsafe { std::slice::from_raw_parts(range.start as *const usize, range.len() / 8) }
+    // SAFETY: the tables of the executable are aligned and stay mapped, and any bytes are a valid `Pod`.
+    unsafe { std::slice::from_raw_parts(range.start as *const T, range.len() / size_of::<T>()) }
 }
 
+/// Reads a word at any alignment.
+///
 /// # Safety
 /// The word can be read.
 pub(super) unsafe fn load(at: usize) -> usize {
-    // SAFETY: the caller's promise.
+    // SAFETY: the caller passes a mapped address, and the read needs no alignment.
     unsafe { (at as *const usize).read_unaligned() }
 }
 
-fn down(at: usize) -> usize {
-    at / page() * page()
+fn page_start(at: usize) -> usize {
+    at / page_size() * page_size()
 }
 
-fn up(at: usize) -> usize {
-    at.next_multiple_of(page())
+fn page_end(at: usize) -> usize {
+    at.next_multiple_of(page_size())
 }
 
 fn access(flags: u32) -> c_int {

@@ -17,6 +17,7 @@
 mod area;
 mod counters;
 mod executable;
+mod file;
 mod original;
 mod unwind;
 mod wakers;
@@ -58,10 +59,13 @@ impl Image {
 
     /// Gives all statics the values that they have at program start.
     ///
+    /// # Errors
+    /// Fails if the kernel refuses memory.
+    ///
     /// # Safety
     /// No thread runs in the image, and none that has run there continues.
     pub unsafe fn reset(&self) -> Result<(), Error> {
-        // SAFETY: the caller's promise.
+        // SAFETY: this image owns the slot, and none of its threads will run again.
         unsafe { self.area.reset(self.slot) }.map_err(|reason| Error::new(Kind::Io, format!("reset statics: {reason}")))
     }
 
@@ -85,7 +89,7 @@ impl Image {
     /// Makes the thread-locals of the calling thread, which no code has used yet, refer to this image.
     pub fn adopt_thread(&self) {
         let executable = &self.area.executable;
-        // SAFETY: the call has no precondition.
+        // SAFETY: `pthread_self` only reads the thread pointer.
         let begin = (unsafe { libc::pthread_self() } as usize).wrapping_sub(executable.thread_locals);
         for (offset, initial) in &executable.thread_pointers {
             let word = (begin + offset) as *mut usize;
@@ -147,7 +151,7 @@ impl Image {
 impl Drop for Image {
     fn drop(&mut self) {
         // SAFETY: the image belongs to one run, which has ended.
-        unsafe { self.area.give_back(self.slot) };
+        unsafe { self.area.release(self.slot) };
     }
 }
 

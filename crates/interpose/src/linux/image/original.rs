@@ -13,7 +13,7 @@ static DISTANCE: AtomicUsize = AtomicUsize::new(0);
 /// The variables of the image are mapped.
 pub(super) unsafe fn set_distance(distance: usize) {
     let own = (&raw const DISTANCE).wrapping_byte_add(distance);
-    // SAFETY: the caller's promise.
+    // SAFETY: each image has this static at the same offset, and its variables are mapped.
     unsafe { (*own).store(distance, Ordering::Relaxed) };
 }
 
@@ -78,9 +78,10 @@ macro_rules! in_original {
                 unused_unsafe,
                 unreachable_code,
                 clippy::diverging_sub_expression,
-                reason = "some functions have no precondition, or never return"
+                clippy::macro_metavars_in_unsafe,
+                reason = "some functions have no precondition or never return, and the arguments are their parameters"
             )]
-            // SAFETY: the caller keeps the contract of the function.
+            // SAFETY: the original is the same function as the enclosing one, and gets the same arguments.
             return unsafe { original($($argument),*) };
         }
     };

@@ -19,7 +19,7 @@ use crate::linux::real::{Real, next};
 
 /// glibc's `struct dl_find_object`.
 #[repr(C)]
-pub(super) struct Found {
+pub(super) struct DlFindObject {
     flags: u64,
     begin: usize,
     end: usize,
@@ -28,8 +28,8 @@ pub(super) struct Found {
     reserved: [u64; 7],
 }
 
-type Find = unsafe extern "C" fn(usize, *mut Found) -> c_int;
-// SAFETY: the function has this type.
+type Find = unsafe extern "C" fn(usize, *mut DlFindObject) -> c_int;
+// SAFETY: `Find` is the C signature of `_dl_find_object`.
 static FIND: Real<Find> = unsafe { Real::new(c"_dl_find_object") };
 
 /// Finds the object that contains the code at `pc`. The unwinder of GCC 12 and later asks this function.
@@ -37,17 +37,17 @@ static FIND: Real<Find> = unsafe { Real::new(c"_dl_find_object") };
 /// # Safety
 /// Same as for libc's function.
 #[unsafe(no_mangle)]
-unsafe extern "C" fn _dl_find_object(pc: usize, into: *mut Found) -> c_int {
+unsafe extern "C" fn _dl_find_object(pc: usize, into: *mut DlFindObject) -> c_int {
     in_original!(_dl_find_object(pc, into): Find);
     let distance = distance_of(pc);
     let Some(area) = Area::existing().filter(|_| distance != 0) else {
-        // SAFETY: the caller's promise.
+        // SAFETY: glibc's `_dl_find_object` gets the caller's own arguments, and has the same contract.
         return FIND.get().map_or(-1, |real| unsafe { real(pc, into) });
     };
     let Executable { pages, frames, .. } = &area.executable;
     let (begin, end) = (pages.start + distance, pages.end + distance);
-    let found = Found { flags: 0, begin, end, object: 0, frames: frames + distance, reserved: [0; 7] };
-    // SAFETY: the caller's promise.
+    let found = DlFindObject { flags: 0, begin, end, object: 0, frames: frames + distance, reserved: [0; 7] };
+    // SAFETY: the unwinder passes room for the result.
     unsafe { into.write(found) };
     0
 }
@@ -59,10 +59,10 @@ unsafe extern "C" fn _dl_find_object(pc: usize, into: *mut Found) -> c_int {
 #[unsafe(no_mangle)]
 unsafe extern "C" fn dl_iterate_phdr(visit: Visit, argument: *mut c_void) -> c_int {
     in_original!(dl_iterate_phdr(visit, argument): Iterate);
-    // SAFETY: the caller's promise.
+    // SAFETY: the caller passes a visitor together with the argument that it expects.
     let result = unsafe { visit_objects(visit, argument) };
     match Area::existing() {
-        // SAFETY: same as above.
+        // SAFETY: the images are described to the same visitor as the loader's objects.
         Some(area) if area.is_old_libc && result == 0 => unsafe { visit_images(area, visit, argument) },
         _ => result,
     }
@@ -80,7 +80,7 @@ unsafe fn visit_images(area: &Area, visit: Visit, argument: *mut c_void) -> c_in
         info.dlpi_name = c"".as_ptr();
         info.dlpi_phdr = area.executable.headers.as_ptr();
         info.dlpi_phnum = area.executable.headers.len() as u16;
-        // SAFETY: the caller's promise.
+        // SAFETY: the description outlives the call, and has the size that is passed with it.
         let result = unsafe { visit(&raw mut info, size_of::<dl_phdr_info>(), argument) };
         if result != 0 {
             return result;
@@ -90,7 +90,7 @@ unsafe fn visit_images(area: &Area, visit: Visit, argument: *mut c_void) -> c_in
 }
 
 type GetIp = unsafe extern "C" fn(*mut c_void) -> usize;
-// SAFETY: the function has this type.
+// SAFETY: `GetIp` is the C signature of `_Unwind_GetIP`.
 static GET_IP: Real<GetIp> = unsafe { Real::new(c"_Unwind_GetIP") };
 
 /// Returns the address of a stack frame for a backtrace: that in the original, which has a name and does not depend on
@@ -101,12 +101,12 @@ static GET_IP: Real<GetIp> = unsafe { Real::new(c"_Unwind_GetIP") };
 #[unsafe(no_mangle)]
 unsafe extern "C" fn _Unwind_GetIP(frame: *mut c_void) -> usize {
     in_original!(_Unwind_GetIP(frame): GetIp);
-    // SAFETY: the caller's promise.
+    // SAFETY: the caller passes a frame of an unwinding in progress, as the real function requires.
     GET_IP.get().map_or(0, |real| original::address(unsafe { real(frame) }))
 }
 
 type SetIp = unsafe extern "C" fn(*mut c_void, usize);
-// SAFETY: the function has this type.
+// SAFETY: `SetIp` is the C signature of `_Unwind_SetIP`.
 static SET_IP: Real<SetIp> = unsafe { Real::new(c"_Unwind_SetIP") };
 
 unsafe extern "C" {
@@ -124,7 +124,7 @@ unsafe extern "C" fn _Unwind_SetIP(frame: *mut c_void, to: usize) {
     // SAFETY: the caller has stored the exception in the first register.
     unsafe { hand_over(_Unwind_GetGR(frame, 0), distance_of(to)) };
     if let Some(real) = SET_IP.get() {
-        // SAFETY: the caller's promise.
+        // SAFETY: the real function gets the frame and the landing pad that the personality routine has chosen.
         unsafe { real(frame, to) };
     }
 }
@@ -151,14 +151,14 @@ pub(super) fn is_old_libc() -> bool {
 }
 
 /// The class of exceptions that are panics of Rust.
-const PANIC: [u8; 8] = *b"MOZ\0RUST";
+const RUST_EXCEPTION_CLASS: [u8; 8] = *b"MOZ\0RUST";
 /// The offset of a field in which std stores the address of one of its statics. A `catch_unwind` aborts the program if
 /// the address belongs to another image.
-const MARK: usize = 32;
+const CANARY_OFFSET: usize = 32;
 
 thread_local! {
     /// Whether the panic of [`hand_over`] itself is unwinding.
-    static IS_OVER: Cell<bool> = const { Cell::new(false) };
+    static IS_HANDING_OVER: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Makes a panic belong to the image with the distance `to`.
@@ -166,26 +166,26 @@ thread_local! {
 /// # Safety
 /// `exception` is the address of an exception.
 unsafe fn hand_over(exception: usize, to: usize) {
-    // SAFETY: the caller's promise. The first word of an exception is its class, and those of Rust have the mark.
-    let mark = unsafe {
-        if load(exception).to_ne_bytes() != PANIC {
+    // SAFETY: the first word of every exception is its class.
+    let canary = unsafe {
+        if load(exception).to_ne_bytes() != RUST_EXCEPTION_CLASS {
             return;
         }
-        (exception + MARK) as *mut usize
+        (exception + CANARY_OFFSET) as *mut usize
     };
-    // SAFETY: same as above.
-    let from = unsafe { distance_of(mark.read()) };
+    // SAFETY: the exception is a panic of Rust, so it has the canary.
+    let from = unsafe { distance_of(canary.read()) };
     if from == to {
         return;
     }
-    // SAFETY: same as above.
-    unsafe { mark.write(mark.read() - from + to) };
+    // SAFETY: the exception belongs to the unwinding thread, and each image has std's static at the same offset.
+    unsafe { canary.write(canary.read() - from + to) };
     // std counts the panics of an image that were not caught. A second panic, from the new image to the old one, moves
     // this one from one count to the other.
-    if !IS_OVER.replace(true) {
+    if !IS_HANDING_OVER.replace(true) {
         let raise = || call_at(to, || resume_unwind(Box::new(())));
         let caught = call_at(from, || catch_unwind(raise));
         debug_assert!(caught.is_err());
-        IS_OVER.set(false);
+        IS_HANDING_OVER.set(false);
     }
 }

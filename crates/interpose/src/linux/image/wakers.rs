@@ -6,18 +6,21 @@
 //!
 //! A table is found by the names of its functions, which std and all common runtimes call alike.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ffi::CStr;
 use std::io;
 use std::ops::Range;
-use std::os::unix::fs::FileExt as _;
+
 use std::sync::OnceLock;
 use std::task::RawWaker;
 
+use object::NativeEndian as NE;
+use object::elf::{SHT_SYMTAB, Sym64};
+
 use super::Image;
-use super::area::{READ_WRITE, map, result};
-use super::counters::{number, sections};
-use super::executable::{Executable, load, open};
+use super::area::{READ_WRITE, map, mapped_address};
+use super::executable::{Executable, load};
+use super::file::{ProgramFile, table};
 use super::original::{original_function, original_static};
 
 /// Receives the address of a task and whether its waker is cloned. Otherwise a clone is called or dropped.
@@ -35,7 +38,7 @@ const WORD: usize = size_of::<usize>();
 #[derive(Debug)]
 struct Tables {
     functions: [usize; 4],
-    places: Vec<usize>,
+    addresses: Vec<usize>,
 }
 
 #[derive(Debug)]
@@ -69,39 +72,40 @@ impl Image {
 
 fn find(executable: &Executable) -> io::Result<Vec<Tables>> {
     let named = functions_named(executable)?;
-    let mut found: BTreeMap<[usize; 4], Vec<usize>> = BTreeMap::new();
+    let mut found: Vec<Tables> = vec![];
     for &at in executable.constant_pointers.iter().filter(|at| executable.constants.contains(&(*at + DROP * WORD))) {
-        // SAFETY: these are constants of the original.
+        // SAFETY: the filter keeps the four words within the constants of the original, which stay mapped.
         let functions = [0, 1, 2, 3].map(|n| unsafe { load(at + n * WORD) });
         if functions.iter().zip(&named).all(|(function, named)| named.contains(function)) {
-            found.entry(functions).or_default().push(at);
+            match found.binary_search_by_key(&functions, |tables| tables.functions) {
+                Ok(known) => found[known].addresses.push(at),
+                Err(new) => found.insert(new, Tables { functions, addresses: vec![at] }),
+            }
         }
     }
-    Ok(found.into_iter().map(|(functions, places)| Tables { functions, places }).collect())
+    Ok(found)
 }
 
 /// Returns the addresses of the functions whose names contain each of [`NAMES`].
 fn functions_named(executable: &Executable) -> io::Result<[BTreeSet<usize>; 4]> {
-    const SYMBOLS: usize = 2;
-    let file = open().map_err(io::Error::other)?;
-    let (sections, _) = sections(&file)?;
-    let content = |section: &[u8]| {
-        let mut content = vec![0; number::<8>(section, 32)];
-        file.read_exact_at(&mut content, number::<8>(section, 24) as u64).map(|()| content)
-    };
-    let Some(symbols) = sections.iter().find(|section| number::<4>(*section, 4) == SYMBOLS) else {
+    let file = ProgramFile::open()?;
+    let Some(section) = file.sections.iter().find(|section| section.sh_type.get(NE) == SHT_SYMTAB) else {
         return Ok(<[BTreeSet<usize>; 4]>::default());
     };
-    let (names, symbols) = (content(&sections[number::<4>(symbols, 40)])?, content(symbols)?);
-    let of = |part: &CStr| {
-        let is_named = |symbol: &&[u8]| {
-            let name = names.get(number::<4>(symbol, 0)..).and_then(|names| CStr::from_bytes_until_nul(names).ok());
-            // SAFETY: both are strings of C. The search of std is slow in a debug build.
-            name.is_some_and(|name| unsafe { !libc::strstr(name.as_ptr(), part.as_ptr()).is_null() })
-        };
-        symbols.chunks_exact(24).filter(is_named).map(|symbol| executable.base + number::<8>(symbol, 8)).collect()
-    };
-    Ok(NAMES.map(of))
+    let names = file.contents(&file.sections[section.sh_link.get(NE) as usize])?;
+    let symbols = file.contents(section)?;
+    let mut found = <[BTreeSet<usize>; 4]>::default();
+    for symbol in table::<Sym64<NE>>(&symbols)? {
+        let name = names.get(symbol.st_name.get(NE) as usize..).unwrap_or_default();
+        let Ok(name) = CStr::from_bytes_until_nul(name) else { continue };
+        for (part, found) in NAMES.iter().zip(&mut found) {
+            // SAFETY: both pointers come from a `CStr`. The search of std is slow in a debug build.
+            if unsafe { !libc::strstr(name.as_ptr(), part.as_ptr()).is_null() } {
+                found.insert(executable.base + symbol.st_value.get(NE) as usize);
+            }
+        }
+    }
+    Ok(found)
 }
 
 impl Observed {
@@ -115,14 +119,14 @@ impl Observed {
         // table get the data of a waker.
         unsafe {
             std::ptr::copy_nonoverlapping(begin as *const u8, copy as *mut u8, len);
-            for (tables, ours) in self.tables.iter().zip(ours()) {
-                for (at, (function, ours)) in tables.places.iter().flat_map(|at| ours.map(|ours| (at, ours))) {
+            for (tables, ours) in self.tables.iter().zip(replacements()) {
+                for (at, (function, ours)) in tables.addresses.iter().flat_map(|at| ours.map(|ours| (at, ours))) {
                     ((copy + at - self.constants.start + function * WORD) as *mut usize).write(ours + distance);
                 }
             }
             libc::mprotect(copy as _, len, libc::PROT_READ);
             let flags = libc::MREMAP_MAYMOVE | libc::MREMAP_FIXED;
-            drop(result(libc::mremap(copy as _, len, len, flags, begin as *mut libc::c_void)));
+            drop(mapped_address(libc::mremap(copy as _, len, len, flags, begin as *mut libc::c_void)));
         }
     }
 }
@@ -138,19 +142,19 @@ fn report(table: usize, function: usize, task: *const ()) -> usize {
 
 unsafe fn clone<const TABLE: usize>(task: *const ()) -> RawWaker {
     let original = report(TABLE, CLONE, task);
-    // SAFETY: the function has this type, and the caller keeps its contract.
+    // SAFETY: the table's `clone` has this type, and gets the data of the waker that was used.
     unsafe { std::mem::transmute::<usize, unsafe fn(*const ()) -> RawWaker>(original)(task) }
 }
 
 /// Calls or drops a waker.
 unsafe fn end<const TABLE: usize, const FUNCTION: usize>(task: *const ()) {
     let original = report(TABLE, FUNCTION, task);
-    // SAFETY: same as above.
+    // SAFETY: the table's `wake` and `drop` have this type, and get the data of the waker that was used.
     unsafe { std::mem::transmute::<usize, unsafe fn(*const ())>(original)(task) }
 }
 
 /// Returns the functions that replace those of each table, with their positions. Further tables stay as they are.
-fn ours() -> impl Iterator<Item = [(usize, usize); 3]> {
+fn replacements() -> impl Iterator<Item = [(usize, usize); 3]> {
     macro_rules! of_tables {
         ($($table:literal)*) => {
             [$([
