@@ -3,12 +3,11 @@
 //! There is one network, with IPv4 addresses. A socket of the family `AF_INET6` uses it too, like a dual-stack socket
 //! on Linux: processes have addresses such as `::ffff:10.0.0.1`.
 
-use std::ffi::{c_int, c_void};
-use std::mem::size_of;
+use std::ffi::c_int;
+use std::mem::offset_of;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV6};
-use std::ptr;
 
-use libc::{sa_family_t, sockaddr, sockaddr_in, sockaddr_in6, socklen_t};
+use libc::{sa_family_t, sockaddr_in, sockaddr_in6, sockaddr_un};
 
 use super::errno::Errno;
 
@@ -22,48 +21,24 @@ pub(super) enum Address {
     Unix(Vec<u8>),
 }
 
-/// Offset of the path in a Unix address.
-const PATH: usize = size_of::<sa_family_t>();
-/// Maximum length of the path.
-const LONGEST_PATH: usize = 108;
-
 impl Address {
-    /// Reads an address. An IPv4 address that is mapped into IPv6 is not converted.
+    /// Parses a `sockaddr`. An IPv4 address that is mapped into IPv6 is not converted.
     ///
     /// # Errors
-    /// EFAULT for a null pointer, EINVAL when the address is too short or too long, EAFNOSUPPORT for a family that is not
-    /// simulated.
-    ///
-    /// # Safety
-    /// `len` bytes can be read at `at`.
-    pub(super) unsafe fn read(at: *const sockaddr, len: socklen_t) -> Result<Self, Errno> {
-        let len = len as usize;
-        if at.is_null() {
-            return Err(Errno(libc::EFAULT));
-        }
-        if !(PATH..=size_of::<libc::sockaddr_storage>()).contains(&len) {
-            return Err(Errno(libc::EINVAL));
-        }
-        // SAFETY: the caller's promise; the length suffices for the family.
-        let family = unsafe { ptr::read_unaligned(at.cast::<sa_family_t>()) };
+    /// EINVAL when the address is too short or too long, EAFNOSUPPORT for a family that is not simulated.
+    pub(super) fn parse(bytes: &[u8]) -> Result<Self, Errno> {
+        let family = sa_family_t::from_ne_bytes(field(bytes, 0)?);
+        let port = || field(bytes, offset_of!(sockaddr_in, sin_port)).map(u16::from_be_bytes);
         match c_int::from(family) {
             libc::AF_UNSPEC => Ok(Self::Unspecified),
-            libc::AF_INET if len >= size_of::<sockaddr_in>() => {
-                // SAFETY: same as above.
-                let a = unsafe { ptr::read_unaligned(at.cast::<sockaddr_in>()) };
-                let ip = Ipv4Addr::from(a.sin_addr.s_addr.to_ne_bytes());
-                Ok(Self::Inet((ip, u16::from_be(a.sin_port)).into()))
+            libc::AF_INET if bytes.len() >= size_of::<sockaddr_in>() => {
+                Ok(Self::Inet((field::<4>(bytes, offset_of!(sockaddr_in, sin_addr))?, port()?).into()))
             }
-            libc::AF_INET6 if len >= size_of::<sockaddr_in6>() => {
-                // SAFETY: same as above.
-                let a = unsafe { ptr::read_unaligned(at.cast::<sockaddr_in6>()) };
-                let ip = Ipv6Addr::from(a.sin6_addr.s6_addr);
-                Ok(Self::Inet((ip, u16::from_be(a.sin6_port)).into()))
+            libc::AF_INET6 if bytes.len() >= size_of::<sockaddr_in6>() => {
+                Ok(Self::Inet((field::<16>(bytes, offset_of!(sockaddr_in6, sin6_addr))?, port()?).into()))
             }
-            libc::AF_UNIX if len <= PATH + LONGEST_PATH => {
-                let mut path = vec![0; len - PATH];
-                // SAFETY: same as above.
-                unsafe { ptr::copy_nonoverlapping(at.cast::<u8>().add(PATH), path.as_mut_ptr(), path.len()) };
+            libc::AF_UNIX if bytes.len() <= size_of::<sockaddr_un>() => {
+                let mut path = bytes[offset_of!(sockaddr_un, sun_path)..].to_vec();
                 // A path ends with a zero byte. An abstract name may contain zeros, so only its length ends it.
                 if path.first().is_some_and(|first| *first != 0) {
                     path.truncate(path.iter().position(|b| *b == 0).unwrap_or(path.len()));
@@ -77,62 +52,22 @@ impl Address {
 
     /// Returns the address in its C layout.
     pub(super) fn bytes(&self) -> Vec<u8> {
+        let family = |number: c_int| (number as sa_family_t).to_ne_bytes();
         match self {
-            Self::Unspecified => vec![0; PATH],
+            Self::Unspecified => family(libc::AF_UNSPEC).to_vec(),
+            // The zeros are padding.
             Self::Inet(SocketAddr::V4(a)) => {
-                let raw = sockaddr_in {
-                    sin_family: libc::AF_INET as sa_family_t,
-                    sin_port: a.port().to_be(),
-                    sin_addr: libc::in_addr { s_addr: u32::from_ne_bytes(a.ip().octets()) },
-                    sin_zero: [0; 8],
-                };
-                bytes_of(&raw)
+                [&family(libc::AF_INET)[..], &a.port().to_be_bytes(), &a.ip().octets(), &[0; 8]].concat()
             }
+            // The zeros are the flow label and the scope.
             Self::Inet(SocketAddr::V6(a)) => {
-                let raw = sockaddr_in6 {
-                    sin6_family: libc::AF_INET6 as sa_family_t,
-                    sin6_port: a.port().to_be(),
-                    sin6_flowinfo: 0,
-                    sin6_addr: libc::in6_addr { s6_addr: a.ip().octets() },
-                    sin6_scope_id: 0,
-                };
-                bytes_of(&raw)
+                [&family(libc::AF_INET6)[..], &a.port().to_be_bytes(), &[0; 4], &a.ip().octets(), &[0; 4]].concat()
             }
             Self::Unix(path) => {
-                let mut bytes = (libc::AF_UNIX as sa_family_t).to_ne_bytes().to_vec();
-                bytes.extend_from_slice(path);
-                if path.first().is_some_and(|first| *first != 0) {
-                    bytes.push(0);
-                }
-                bytes
+                let is_path = path.first().is_some_and(|first| *first != 0);
+                [&family(libc::AF_UNIX)[..], path, if is_path { &[0] } else { &[] }].concat()
             }
         }
-    }
-
-    /// Writes the address to `into`, truncated to the available size, and its full length to `len`. Does nothing when
-    /// either pointer is null.
-    ///
-    /// # Safety
-    /// `len` is null or can be written to. Unless `into` is null, `*len` bytes can be written there.
-    pub(super) unsafe fn write(&self, into: *mut c_void, len: *mut socklen_t) {
-        if into.is_null() || len.is_null() {
-            return;
-        }
-        // SAFETY: the caller's promise.
-        let n = unsafe { self.write_within(into, *len) };
-        // SAFETY: same as above.
-        unsafe { *len = n };
-    }
-
-    /// Writes the address like [`write`](Self::write) and returns its full length.
-    ///
-    /// # Safety
-    /// `room` bytes can be written at `into`.
-    pub(super) unsafe fn write_within(&self, into: *mut c_void, room: socklen_t) -> socklen_t {
-        let bytes = self.bytes();
-        // SAFETY: the caller's promise.
-        unsafe { ptr::copy_nonoverlapping(bytes.as_ptr(), into.cast(), bytes.len().min(room as usize)) };
-        bytes.len() as socklen_t
     }
 
     /// Returns the network address, for a socket of this family.
@@ -148,10 +83,9 @@ impl Address {
     }
 }
 
-/// Returns the bytes of a C structure without padding.
-pub(super) fn bytes_of<T: Copy>(raw: &T) -> Vec<u8> {
-    // SAFETY: any value can be read as bytes if it has no padding, and the structures used here have none.
-    unsafe { std::slice::from_raw_parts(ptr::from_ref(raw).cast(), size_of::<T>()) }.to_vec()
+/// Returns the `N` bytes at `offset`. Fails with EINVAL if the address is too short.
+fn field<const N: usize>(bytes: &[u8], offset: usize) -> Result<[u8; N], Errno> {
+    bytes.get(offset..).and_then(<[u8]>::first_chunk).copied().ok_or(Errno(libc::EINVAL))
 }
 
 /// The address family of a network socket.
@@ -179,7 +113,7 @@ impl Family {
     }
 
     /// Returns an address in the form that a socket of this family reports.
-    pub(super) fn shown(self, address: SocketAddr) -> Address {
+    pub(super) fn reported(self, address: SocketAddr) -> Address {
         let ip = match (self, address.ip()) {
             (Self::V6, ip) if ip.is_unspecified() => Ipv6Addr::UNSPECIFIED.into(),
             (Self::V6, IpAddr::V4(ip)) => ip.to_ipv6_mapped().into(),
@@ -196,47 +130,35 @@ impl Family {
 mod tests {
     use super::*;
 
-    fn again(address: &Address) -> Address {
-        let bytes = address.bytes();
-        // SAFETY: the buffer has the given length.
-        unsafe { Address::read(bytes.as_ptr().cast(), bytes.len() as socklen_t) }.unwrap()
-    }
-
     #[test]
     fn written_addresses_are_read_back() {
         let inet = |text: &str| Address::Inet(text.parse().unwrap());
         let unix = |path: &[u8]| Address::Unix(path.to_vec());
         for address in [inet("10.0.0.1:80"), inet("[::1]:80"), unix(b"/run/x"), unix(b"\0name"), unix(b"")] {
-            assert_eq!(again(&address), address);
+            assert_eq!(Address::parse(&address.bytes()), Ok(address));
         }
         assert_eq!(inet("10.0.0.1:80").bytes().len(), 16);
         assert_eq!(inet("[::1]:80").bytes().len(), 28);
     }
 
     #[test]
-    fn short_address_is_rejected_and_small_buffer_truncates() {
+    fn address_of_a_wrong_length_is_rejected() {
         let bytes = Address::Inet("10.0.0.1:80".parse().unwrap()).bytes();
-        // SAFETY: the buffer has at least the given length.
-        let read = |len| unsafe { Address::read(bytes.as_ptr().cast(), len) };
-        assert_eq!(read(15), Err(Errno(libc::EINVAL)));
-        assert_eq!(read(1), Err(Errno(libc::EINVAL)));
-        let mut into = [0_u8; 16];
-        let mut len = 4;
-        let address = Address::Inet("10.0.0.1:80".parse().unwrap());
-        // SAFETY: the buffer has at least the given length.
-        unsafe { address.write(into.as_mut_ptr().cast(), &raw mut len) };
-        assert_eq!((len, &into[..8]), (16, &[2, 0, 0, 80, 0, 0, 0, 0][..]));
+        assert_eq!(bytes[..8], [2, 0, 0, 80, 10, 0, 0, 1]);
+        for wrong in [&bytes[..15], &bytes[..1], &Address::Unix(vec![b'x'; 108]).bytes()] {
+            assert_eq!(Address::parse(wrong), Err(Errno(libc::EINVAL)));
+        }
     }
 
     #[test]
     fn network_addresses_are_converted_for_each_family() {
         let a = |text: &str| text.parse::<SocketAddr>().unwrap();
-        let shown = |family: Family, text| family.shown(a(text));
-        assert_eq!(shown(Family::V6, "10.0.0.1:80"), Address::Inet(a("[::ffff:10.0.0.1]:80")));
-        assert_eq!(shown(Family::V6, "127.0.0.1:80"), Address::Inet(a("[::ffff:127.0.0.1]:80")));
-        assert_eq!(shown(Family::V6, "[::1]:80"), Address::Inet(a("[::1]:80")));
-        assert_eq!(shown(Family::V6, "0.0.0.0:80"), Address::Inet(a("[::]:80")));
-        assert_eq!(shown(Family::V4, "127.0.0.2:80"), Address::Inet(a("127.0.0.2:80")));
+        let reported = |family: Family, text| family.reported(a(text));
+        assert_eq!(reported(Family::V6, "10.0.0.1:80"), Address::Inet(a("[::ffff:10.0.0.1]:80")));
+        assert_eq!(reported(Family::V6, "127.0.0.1:80"), Address::Inet(a("[::ffff:127.0.0.1]:80")));
+        assert_eq!(reported(Family::V6, "[::1]:80"), Address::Inet(a("[::1]:80")));
+        assert_eq!(reported(Family::V6, "0.0.0.0:80"), Address::Inet(a("[::]:80")));
+        assert_eq!(reported(Family::V4, "127.0.0.2:80"), Address::Inet(a("127.0.0.2:80")));
         let mapped = Address::Inet(a("[::ffff:10.0.0.1]:80"));
         assert_eq!(mapped.inet(Family::V6), Ok(a("10.0.0.1:80")));
         assert_eq!(mapped.inet(Family::V4), Err(Errno(libc::EAFNOSUPPORT)));

@@ -13,23 +13,23 @@ use super::sockets::Arrived;
 use super::sockets::options::Settings;
 
 /// Size of a header.
-const HEADER: usize = size_of::<libc::cmsghdr>();
+const HEADER_LEN: usize = size_of::<libc::cmsghdr>();
 /// Interface indices of the loopback and of the network.
 const LOOPBACK: c_int = 1;
 const NETWORK: c_int = 2;
 /// The reported TTL; the simulation does not count hops.
-const HOPS: c_int = 64;
+const TTL: c_int = 64;
 
 /// The control data of an outgoing message, as far as the simulation uses it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Said {
+pub(super) struct ControlData {
     /// Whether descriptors are passed (`SCM_RIGHTS`).
     pub(super) descriptors: bool,
     /// The segment size of `UDP_SEGMENT`.
     pub(super) segment: Option<usize>,
 }
 
-const fn filled(len: usize) -> usize {
+const fn padded(len: usize) -> usize {
     len.next_multiple_of(8)
 }
 
@@ -37,27 +37,27 @@ const fn filled(len: usize) -> usize {
 ///
 /// # Errors
 /// EINVAL for malformed or unsupported messages.
-pub(super) fn read(mut bytes: &[u8]) -> Result<Said, Errno> {
-    let mut said = Said::default();
-    while bytes.len() >= HEADER {
+pub(super) fn read(mut bytes: &[u8]) -> Result<ControlData, Errno> {
+    let mut control = ControlData::default();
+    while bytes.len() >= HEADER_LEN {
         let len = bytes.first_chunk().map_or(0, |b| usize::from_ne_bytes(*b));
-        let data = bytes.get(HEADER..len).ok_or(Errno(libc::EINVAL))?;
+        let data = bytes.get(HEADER_LEN..len).ok_or(Errno(libc::EINVAL))?;
         let word = |at: usize| bytes[at..].first_chunk().map_or(0, |b| c_int::from_ne_bytes(*b));
         match (word(8), word(12)) {
             (SOL_UDP, libc::UDP_SEGMENT) => {
                 let len = data.first_chunk().ok_or(Errno(libc::EINVAL))?;
-                said.segment = Some(usize::from(u16::from_ne_bytes(*len)));
+                control.segment = Some(usize::from(u16::from_ne_bytes(*len)));
             }
-            (libc::SOL_SOCKET, libc::SCM_RIGHTS) => said.descriptors = true,
+            (libc::SOL_SOCKET, libc::SCM_RIGHTS) => control.descriptors = true,
             // Source address, TTL and similar fields: they have no effect in the simulated network.
             (IPPROTO_IP, libc::IP_TOS | libc::IP_TTL | libc::IP_PKTINFO)
             | (IPPROTO_IPV6, libc::IPV6_TCLASS | libc::IPV6_HOPLIMIT | libc::IPV6_PKTINFO)
             | (libc::SOL_SOCKET, libc::SCM_CREDENTIALS) => {}
             _ => return Err(Errno(libc::EINVAL)),
         }
-        bytes = bytes.get(filled(len)..).unwrap_or(&[]);
+        bytes = bytes.get(padded(len)..).unwrap_or(&[]);
     }
-    Ok(said)
+    Ok(control)
 }
 
 /// Returns the control messages for a received message that the socket's options request, in at most `room` bytes. The
@@ -65,16 +65,16 @@ pub(super) fn read(mut bytes: &[u8]) -> Result<Said, Errno> {
 pub(super) fn write(arrived: &Arrived, settings: &Settings, room: usize) -> (Vec<u8>, bool) {
     let mut all: Vec<u8> = vec![];
     let mut whole = true;
-    let mut say = |level: c_int, name: c_int, data: &[u8]| {
-        if all.len() + filled(HEADER + data.len()) > room {
+    let mut append = |level: c_int, name: c_int, data: &[u8]| {
+        if all.len() + padded(HEADER_LEN + data.len()) > room {
             whole = false;
             return;
         }
-        all.extend((HEADER + data.len()).to_ne_bytes());
+        all.extend((HEADER_LEN + data.len()).to_ne_bytes());
         all.extend(level.to_ne_bytes());
         all.extend(name.to_ne_bytes());
         all.extend(data);
-        all.resize(filled(all.len()), 0);
+        all.resize(padded(all.len()), 0);
     };
     let Some(at) = arrived.at else { return (all, true) };
     let on = |level, name| settings.is_on(level, name);
@@ -84,35 +84,35 @@ pub(super) fn write(arrived: &Arrived, settings: &Settings, room: usize) -> (Vec
         IpAddr::V6(_) => [127, 0, 0, 1],
     };
     if on(IPPROTO_IP, libc::IP_PKTINFO) {
-        say(IPPROTO_IP, libc::IP_PKTINFO, &[&interface.to_ne_bytes()[..], &octets, &octets].concat());
+        append(IPPROTO_IP, libc::IP_PKTINFO, &[&interface.to_ne_bytes()[..], &octets, &octets].concat());
     }
     if on(IPPROTO_IP, libc::IP_RECVTTL) {
-        say(IPPROTO_IP, libc::IP_TTL, &HOPS.to_ne_bytes());
+        append(IPPROTO_IP, libc::IP_TTL, &TTL.to_ne_bytes());
     }
     if on(IPPROTO_IP, libc::IP_RECVTOS) {
-        say(IPPROTO_IP, libc::IP_TOS, &[0]);
+        append(IPPROTO_IP, libc::IP_TOS, &[0]);
     }
     if on(IPPROTO_IPV6, libc::IPV6_RECVPKTINFO) {
         let ip = match at {
             IpAddr::V4(ip) => ip.to_ipv6_mapped(),
             IpAddr::V6(ip) => ip,
         };
-        say(IPPROTO_IPV6, libc::IPV6_PKTINFO, &[&ip.octets()[..], &interface.to_ne_bytes()].concat());
+        append(IPPROTO_IPV6, libc::IPV6_PKTINFO, &[&ip.octets()[..], &interface.to_ne_bytes()].concat());
     }
     if on(IPPROTO_IPV6, libc::IPV6_RECVTCLASS) {
-        say(IPPROTO_IPV6, libc::IPV6_TCLASS, &0_i32.to_ne_bytes());
+        append(IPPROTO_IPV6, libc::IPV6_TCLASS, &0_i32.to_ne_bytes());
     }
     if arrived.refused
         && let Some(Address::Inet(by)) = arrived.from
     {
         let option = if by.is_ipv4() { (IPPROTO_IP, libc::IP_RECVERR) } else { (IPPROTO_IPV6, libc::IPV6_RECVERR) };
-        say(option.0, option.1, &refusal(at, by));
+        append(option.0, option.1, &extended_error(at, by));
     }
     (all, whole)
 }
 
 /// Returns the reason that a datagram was refused: a `sock_extended_err`, and the address of the host that refused it.
-fn refusal(at: IpAddr, mut by: SocketAddr) -> Vec<u8> {
+fn extended_error(at: IpAddr, mut by: SocketAddr) -> Vec<u8> {
     // The origin, the type and the code of the ICMP message "port unreachable".
     let icmp = if at.is_ipv4() { [libc::SO_EE_ORIGIN_ICMP, 3, 3] } else { [libc::SO_EE_ORIGIN_ICMP6, 1, 4] };
     by.set_port(0);
@@ -124,11 +124,11 @@ mod tests {
     use super::*;
 
     fn one(level: c_int, name: c_int, data: &[u8]) -> Vec<u8> {
-        let mut all = (HEADER + data.len()).to_ne_bytes().to_vec();
+        let mut all = (HEADER_LEN + data.len()).to_ne_bytes().to_vec();
         all.extend(level.to_ne_bytes());
         all.extend(name.to_ne_bytes());
         all.extend(data);
-        all.resize(filled(all.len()), 0);
+        all.resize(padded(all.len()), 0);
         all
     }
 
@@ -136,8 +136,11 @@ mod tests {
     fn supported_control_messages_are_read_and_unknown_ones_rejected() {
         let tos = one(IPPROTO_IP, libc::IP_TOS, &2_i32.to_ne_bytes());
         let segment = one(SOL_UDP, libc::UDP_SEGMENT, &1200_u16.to_ne_bytes());
-        assert_eq!(read(&[&tos[..], &segment].concat()), Ok(Said { segment: Some(1200), ..Said::default() }));
-        assert_eq!(read(&[]), Ok(Said::default()));
+        assert_eq!(
+            read(&[&tos[..], &segment].concat()),
+            Ok(ControlData { segment: Some(1200), ..ControlData::default() })
+        );
+        assert_eq!(read(&[]), Ok(ControlData::default()));
         assert_eq!(read(&one(77, 1, &[1])), Err(Errno(libc::EINVAL)));
         assert_eq!(read(&segment[..17]), Err(Errno(libc::EINVAL)), "the header states a larger length");
     }

@@ -12,8 +12,6 @@ use crate::objects::pipe;
 use crate::thread::Thread;
 use crate::wait;
 
-pub(super) use super::old::{bytes, bytes_mut, gather, parts, readv_at_fd, scatter, write_each};
-
 /// Reads from the object behind the descriptor.
 pub(super) fn read(me: &Thread, fd: c_int, into: Ptr<u8>, len: usize) -> Result<usize, Errno> {
     wait::interleave(me);
@@ -125,7 +123,7 @@ pub(super) fn fcntl(me: &Thread, fd: c_int, command: c_int, argument: usize) -> 
         }
         libc::F_GETFL => Ok(me.life.open_at(fd)?.status.get()),
         libc::F_SETFL => set_status(me, fd, number).map(|()| 0),
-        _ if locks::is_of_locks(command) => {
+        _ if locks::is_lock_command(command) => {
             let at = Ptr::<libc::flock64>::new(argument);
             let mut lock = at.read(me)?;
             let result = locks::control(me, fd, command, &mut lock)?;

@@ -137,10 +137,6 @@ pub(super) unsafe fn by_number(number: c_long, [a, b, c, d, e, f]: [usize; 6]) -
         me.calls(&name["SYS_".len()..]);
         run(me, handler, &[a, b, c, d, e, f, 0])
     } else {
-        // SAFETY: passed on.
-        if let Some(answer) = unsafe { super::old_system_call(number, [a, b, c, d, e, f]) } {
-            return answer;
-        }
         counted(me, || unknown(me, number))
     };
     result.map_or_else(|error| errno::fail(error.0), |output| output as c_long)

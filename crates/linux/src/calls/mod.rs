@@ -10,7 +10,6 @@
 
 #![allow(clippy::unnecessary_wraps, reason = "each handler returns a `Result`")]
 
-mod composed;
 mod descriptors;
 mod entry;
 mod epoll;
@@ -22,28 +21,19 @@ pub(super) mod functions;
 pub(super) mod futex;
 mod handler;
 mod identity;
-mod interfaces;
+mod ioctl;
 pub(super) mod limits;
-mod messages;
-mod names;
-mod old;
-mod parts;
 mod pipe;
 mod poll;
 mod process;
 pub(super) mod processors;
 mod scheduling;
 mod signals;
-mod socket_options;
 mod sockets;
-mod sockets_by_number;
-pub(super) mod stdio;
 mod table;
 mod time;
 mod timerfd;
 mod usage;
-
-use std::ffi::c_long;
 
 use tumult_interpose::{self as interpose, Hooks, Hosting};
 use tumult_runtime::runtime::{self, Cause};
@@ -52,9 +42,9 @@ use super::busy;
 use super::life::since_boot;
 use super::thread::{Thread, me};
 use super::wait::{self, Limit};
-use old::{Failing, answer, libc_calls, name};
 
 pub(super) use entry::counted;
+pub(super) use functions::stdio;
 
 /// Answers to libc calls on simulated threads, as far as the calls of native processes are answered too.
 pub(super) static ANSWERS: Hooks = Hooks {
@@ -103,20 +93,7 @@ pub(super) fn refuse(me: &Thread, call: &str) -> ! {
 
 /// Returns all functions that are defined in this module, with their names.
 fn defined() -> Vec<entry::Definition> {
-    let groups = [
-        table::defined(),
-        functions::defined(),
-        composed::defined(),
-        files::defined(),
-        interfaces::defined(),
-        messages::defined(),
-        names::defined(),
-        parts::defined(),
-        socket_options::defined(),
-        sockets::defined(),
-        stdio::all(),
-    ];
-    groups.concat()
+    [table::defined(), functions::defined()].concat()
 }
 
 /// Checks that the whole program uses the functions defined here.
@@ -131,13 +108,4 @@ pub fn check() -> Result<(), tumult_base::Error> {
         CHECKED.store(true, Ordering::Relaxed);
     }
     Ok(())
-}
-
-/// Answers the system calls that have no row yet.
-///
-/// # Safety
-/// The contract of the system call applies.
-unsafe fn old_system_call(number: c_long, arguments: [usize; 6]) -> Option<c_long> {
-    // SAFETY: passed on.
-    unsafe { sockets_by_number::answer(number, arguments).or_else(|| files::system_call(number, arguments)) }
 }

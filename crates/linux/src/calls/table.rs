@@ -4,10 +4,14 @@
 //! `tumult_interpose` exports the functions that native processes need too, such as `read` and `clock_gettime`.
 
 use super::entry::table;
-use super::handler::InProgram;
+use super::files::{
+    attributes, copy, current, directories, io, locks, maps, names, open, space, special, stats, watches,
+};
+use super::handler::{ErrorNumber, InProgram};
+use super::sockets::{self, messages, options, transfer};
 use super::{
-    descriptors, epoll, eventfd, futex, identity, limits, pipe, poll, process, processors, scheduling, signals, time,
-    timerfd, usage,
+    descriptors, epoll, eventfd, futex, identity, ioctl, limits, pipe, poll, process, processors, scheduling, signals,
+    time, timerfd, usage,
 };
 
 table! {
@@ -22,12 +26,122 @@ table! {
     [SYS_dup2 on "x86_64"] dup2 => descriptors::dup2;
     [SYS_dup3] dup3 => descriptors::dup3;
     [SYS_fcntl] fcntl fcntl64 => descriptors::fcntl;
+    [SYS_ioctl] ioctl => ioctl::ioctl;
     [SYS_pipe on "x86_64"] pipe => pipe::pipe;
     [SYS_pipe2] pipe2 => pipe::pipe2;
 
     // Files
+    [SYS_open on "x86_64"] open open64 => open::open;
+    [SYS_openat] openat openat64 => open::openat;
+    [SYS_openat2] => open::openat2;
+    [SYS_creat on "x86_64"] creat creat64 => open::creat;
+    [SYS_umask] umask => open::umask;
+    [SYS_pread64] pread pread64 => io::pread;
+    [SYS_pwrite64] pwrite pwrite64 => io::pwrite;
+    [SYS_preadv] preadv preadv64 => io::preadv;
+    [SYS_pwritev] pwritev pwritev64 => io::pwritev;
+    [SYS_preadv2] => io::preadv2;
+    [SYS_pwritev2] => io::pwritev2;
+    [SYS_lseek] lseek lseek64 => io::lseek;
+    [SYS_truncate] truncate truncate64 => io::truncate;
+    [SYS_ftruncate] ftruncate ftruncate64 => io::ftruncate;
+    [SYS_fsync] fsync => io::fsync;
+    [SYS_fdatasync] fdatasync => io::fsync;
+    [SYS_sync_file_range] sync_file_range => io::sync_file_range;
+    [SYS_syncfs] syncfs => io::syncfs;
+    [SYS_sync] sync => io::sync;
+    [SYS_copy_file_range] copy_file_range => copy::copy_file_range;
+    [SYS_splice] splice => copy::splice;
+    [SYS_sendfile] sendfile sendfile64 => copy::sendfile;
+    [SYS_fallocate] fallocate fallocate64 => space::fallocate;
+    [SYS_fadvise64] posix_fadvise posix_fadvise64 => ErrorNumber(space::fadvise);
+    [SYS_readahead] readahead => space::readahead;
+    [SYS_flock] flock => locks::flock;
+    [SYS_mmap] mmap mmap64 => maps::mmap;
+    [SYS_munmap] munmap => maps::munmap;
+    [SYS_mremap] mremap => maps::mremap;
+    [SYS_msync] msync => maps::msync;
+
+    // Files: names and directories
+    [SYS_mkdir on "x86_64"] mkdir => names::mkdir;
+    [SYS_mkdirat] mkdirat => names::mkdirat;
+    [SYS_rmdir on "x86_64"] rmdir => names::rmdir;
+    [SYS_unlink on "x86_64"] unlink => names::unlink;
+    [SYS_unlinkat] unlinkat => names::unlinkat;
+    [SYS_rename on "x86_64"] rename => names::rename;
+    [SYS_renameat] renameat => names::renameat;
+    [SYS_renameat2] renameat2 => names::renameat2;
+    [SYS_link on "x86_64"] link => names::link;
+    [SYS_linkat] linkat => names::linkat;
+    [SYS_symlink on "x86_64"] symlink => special::symlink;
+    [SYS_symlinkat] symlinkat => special::symlinkat;
+    [SYS_readlink on "x86_64"] readlink => special::readlink;
+    [SYS_readlinkat] readlinkat => special::readlinkat;
+    [SYS_mknod on "x86_64"] mknod => special::mknod;
+    [SYS_mknodat] mknodat => special::mknodat;
+    [SYS_getdents64] getdents64 => directories::getdents64;
+    [SYS_getcwd] => current::getcwd;
+    [SYS_chdir] chdir => current::chdir;
+    [SYS_fchdir] fchdir => current::fchdir;
+    [SYS_inotify_init on "x86_64"] inotify_init => watches::inotify_init;
+    [SYS_inotify_init1] inotify_init1 => watches::inotify_init1;
+    [SYS_inotify_add_watch] inotify_add_watch => watches::inotify_add_watch;
+    [SYS_inotify_rm_watch] inotify_rm_watch => watches::inotify_rm_watch;
+
+    // Files: metadata
+    [SYS_stat on "x86_64"] stat stat64 => stats::stat;
+    [SYS_lstat on "x86_64"] lstat lstat64 => stats::lstat;
+    [SYS_fstat] fstat fstat64 => stats::fstat;
+    [SYS_newfstatat] fstatat fstatat64 => stats::fstatat;
+    [SYS_statx] statx => stats::statx;
+    [SYS_statfs] statfs statfs64 => stats::statfs;
+    [SYS_fstatfs] fstatfs fstatfs64 => stats::fstatfs;
+    [SYS_access on "x86_64"] access eaccess => stats::access;
+    [SYS_faccessat] => stats::faccessat;
+    [SYS_faccessat2] faccessat => stats::faccessat2;
+    [SYS_chmod on "x86_64"] chmod => attributes::chmod;
+    [SYS_fchmod] fchmod => attributes::fchmod;
+    [SYS_fchmodat] => attributes::fchmodat;
+    [SYS_chown on "x86_64"] chown => attributes::chown;
+    [SYS_lchown on "x86_64"] lchown => attributes::lchown;
+    [SYS_fchown] fchown => attributes::fchown;
+    [SYS_fchownat] fchownat => attributes::fchownat;
+    [SYS_utime on "x86_64"] utime => attributes::utime;
+    [SYS_utimes on "x86_64"] utimes => attributes::utimes;
+    [SYS_futimesat on "x86_64"] futimesat => attributes::futimesat;
+    [SYS_utimensat] utimensat => attributes::utimensat;
+    [SYS_setxattr] => attributes::xattr;
+    [SYS_lsetxattr] => attributes::xattr;
+    [SYS_fsetxattr] => attributes::xattr;
+    [SYS_getxattr] => attributes::xattr;
+    [SYS_lgetxattr] => attributes::xattr;
+    [SYS_fgetxattr] => attributes::xattr;
+    [SYS_listxattr] => attributes::xattr;
+    [SYS_llistxattr] => attributes::xattr;
+    [SYS_flistxattr] => attributes::xattr;
+    [SYS_removexattr] => attributes::xattr;
+    [SYS_lremovexattr] => attributes::xattr;
+    [SYS_fremovexattr] => attributes::xattr;
 
     // Sockets
+    [SYS_socket] socket => sockets::socket;
+    [SYS_socketpair] socketpair => sockets::socketpair;
+    [SYS_bind] bind => sockets::bind;
+    [SYS_listen] listen => sockets::listen;
+    [SYS_accept] accept => sockets::accept;
+    [SYS_accept4] accept4 => sockets::accept4;
+    [SYS_connect] connect => sockets::connect;
+    [SYS_getsockname] getsockname => sockets::getsockname;
+    [SYS_getpeername] getpeername => sockets::getpeername;
+    [SYS_shutdown] shutdown => sockets::shutdown;
+    [SYS_setsockopt] setsockopt => options::setsockopt;
+    [SYS_getsockopt] getsockopt => options::getsockopt;
+    [SYS_sendto] sendto => transfer::sendto;
+    [SYS_recvfrom] recvfrom => transfer::recvfrom;
+    [SYS_sendmsg] sendmsg => messages::sendmsg;
+    [SYS_recvmsg] recvmsg => messages::recvmsg;
+    [SYS_sendmmsg] sendmmsg => messages::sendmmsg;
+    [SYS_recvmmsg] recvmmsg => messages::recvmmsg;
 
     // Events and timers
     [SYS_epoll_create on "x86_64"] epoll_create => epoll::epoll_create;

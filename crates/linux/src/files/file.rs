@@ -8,7 +8,7 @@ use super::lock::{Locks, Owner, Range};
 use super::maps::Maps;
 use super::position::Position;
 use super::watches::Watches;
-use super::{Flags, disk_of};
+use super::{Flags, with_disk_of};
 use crate::descriptors::Open;
 use crate::errno::Errno;
 use crate::object::{How, Object};
@@ -43,15 +43,15 @@ pub(crate) struct OpenFile {
 }
 
 /// Reads or changes the disk without taking virtual time.
-pub(crate) fn disk<R>(me: &Thread, f: impl FnOnce(&mut Disk) -> R) -> R {
-    disk_of(me.life.process, f)
+pub(crate) fn with_disk<R>(me: &Thread, f: impl FnOnce(&mut Disk) -> R) -> R {
+    with_disk_of(me.life.process, f)
 }
 
 /// Performs an operation by path, which takes virtual time.
 ///
 /// # Errors
 /// The error of the disk.
-pub(crate) fn look<R>(
+pub(crate) fn perform_at_path<R>(
     me: &Thread,
     path: &str,
     action: Action,
@@ -77,7 +77,7 @@ impl OpenFile {
             create: creates,
             create_new: creates && flags.has(libc::O_EXCL),
         };
-        let (fd, metadata) = look(me, path, Action::Open, |d, now| {
+        let (fd, metadata) = perform_at_path(me, path, Action::Open, |d, now| {
             let found = d.metadata_as(path, flags.last()).ok();
             let is_new = creates && found.is_none();
             // A file without data is not changed, and neither is one for which the call fails below.
@@ -106,7 +106,7 @@ impl OpenFile {
             position: Position::default(),
         };
         if flags.has(libc::O_TRUNC) {
-            file.renew();
+            file.refresh();
         }
         let refusal = match () {
             () if flags.has(libc::O_DIRECTORY) && !file.is_dir => libc::ENOTDIR,
@@ -211,7 +211,7 @@ impl OpenFile {
     /// # Errors
     /// The error of the disk.
     pub(crate) fn read_unaligned(&self, into: &mut [u8], offset: u64) -> Result<usize, Errno> {
-        self.maps.borrow().take(self.ino);
+        self.maps.borrow().write_back(self.ino);
         let read = block_on("a read from the disk", read_at(self.process, self.fd, offset, into))?;
         if read > 0 {
             self.report(libc::IN_ACCESS);
@@ -228,14 +228,14 @@ impl OpenFile {
         self.writable(libc::EBADF)?;
         within_limit(offset, from.len())?;
         self.aligned(from.as_ptr() as u64 | from.len() as u64 | offset)?;
-        self.maps.borrow().take(self.ino);
+        self.maps.borrow().write_back(self.ino);
         let appends = self.status.get() & libc::O_APPEND != 0;
         let written = self.perform(Action::Write, from, |d, fd, now| {
             let at = if appends { d.len(fd)? } else { offset };
             let n = d.write_at(fd, at, from, now)?;
             Ok((n, at + n as u64))
         })?;
-        self.maps.borrow().renew(self.ino, written.1 - written.0 as u64, written.1);
+        self.maps.borrow().refresh(self.ino, written.1 - written.0 as u64, written.1);
         self.report(libc::IN_MODIFY);
         if self.flags.has(libc::O_DSYNC) {
             self.sync()?;
@@ -248,7 +248,7 @@ impl OpenFile {
     /// # Errors
     /// The error of the disk.
     pub(crate) fn sync(&self) -> Result<(), Errno> {
-        self.maps.borrow().take(self.ino);
+        self.maps.borrow().write_back(self.ino);
         self.perform(Action::Sync, &[], |d, fd, _| d.sync_all(fd))
     }
 
@@ -259,16 +259,16 @@ impl OpenFile {
     pub(crate) fn set_len(&self, len: i64) -> Result<(), Errno> {
         let len = u64::try_from(len).map_err(|_| Errno(libc::EINVAL))?;
         self.writable(libc::EINVAL)?;
-        self.maps.borrow().take(self.ino);
+        self.maps.borrow().write_back(self.ino);
         self.perform(Action::SetLen, &len.to_le_bytes(), |d, fd, now| d.set_len(fd, len, now))?;
-        self.renew();
+        self.refresh();
         self.report(libc::IN_MODIFY);
         Ok(())
     }
 
     /// Updates the mappings of the file after a change of the whole file.
-    pub(crate) fn renew(&self) {
-        self.maps.borrow().renew(self.ino, 0, u64::MAX);
+    pub(crate) fn refresh(&self) {
+        self.maps.borrow().refresh(self.ino, 0, u64::MAX);
     }
 
     /// Returns the metadata of the file.
@@ -293,7 +293,7 @@ impl OpenFile {
     /// The errors of `lseek`.
     pub(crate) fn seek(&self, me: &Thread, by: i64, whence: c_int) -> Result<i64, Errno> {
         self.position.advance(me, |at| {
-            let to = sought(at, self.len(), by, whence)?;
+            let to = seek_target(at, self.len(), by, whence)?;
             Ok((to, to.cast_unsigned()))
         })
     }
@@ -318,7 +318,7 @@ fn within_limit(offset: u64, len: usize) -> Result<(), Errno> {
 ///
 /// # Errors
 /// EINVAL for a target before the start of the file; ENXIO for `SEEK_DATA` and `SEEK_HOLE` past the end.
-pub(crate) fn sought(at: u64, len: u64, by: i64, whence: c_int) -> Result<i64, Errno> {
+pub(crate) fn seek_target(at: u64, len: u64, by: i64, whence: c_int) -> Result<i64, Errno> {
     let base = match whence {
         libc::SEEK_SET => 0,
         libc::SEEK_CUR => at,

@@ -16,7 +16,7 @@
 //! Not modelled: SIGBUS past the end of the file. Pages there read as zeros, and data stored in them is lost.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ffi::c_void;
+
 use std::fs::File;
 use std::ops::Range;
 use std::os::fd::{AsRawFd, FromRawFd, RawFd};
@@ -50,7 +50,7 @@ impl Region {
 #[derive(Debug)]
 struct Pages {
     /// Keeps the simulated file open, even after it was removed.
-    kept: Fd,
+    disk_fd: Fd,
     real: File,
     /// Numbers of the pages that were mapped, and then filled with the data of the file.
     filled: PageSet,
@@ -71,7 +71,7 @@ impl Maps {
     }
 
     /// Returns whether a file is mapped. Other files cost only this lookup.
-    fn has(&self, ino: u64) -> bool {
+    fn is_mapped(&self, ino: u64) -> bool {
         !self.pages.is_empty() && self.pages.contains_key(&ino)
     }
 
@@ -86,10 +86,10 @@ impl Maps {
         len: u64,
         writable: bool,
     ) -> Result<RawFd, Errno> {
-        if !self.has(ino) {
-            let real = memory()?;
-            let kept = runtime::with(|w| w.disks.get_mut(self.process).keep(fd)).map_err(std::io::Error::from)?;
-            self.pages.insert(ino, Pages { kept, real, filled: PageSet::default(), writable: false });
+        if !self.is_mapped(ino) {
+            let real = memory_file()?;
+            let disk_fd = runtime::with(|w| w.disks.get_mut(self.process).keep(fd)).map_err(std::io::Error::from)?;
+            self.pages.insert(ino, Pages { disk_fd, real, filled: PageSet::default(), writable: false });
         }
         let pages = self.pages.get_mut(&ino).expect("the entry was inserted if it was missing");
         pages.writable |= writable;
@@ -121,7 +121,7 @@ impl Maps {
     pub(crate) fn remove(&mut self, address: usize, len: usize) {
         let gone: Vec<_> = self.regions.extract_if(.., |region| region.overlaps(address, len)).collect();
         for region in gone {
-            self.take(region.ino);
+            self.write_back(region.ino);
             let end = address.saturating_add(len);
             if region.address < address {
                 self.regions.push(Region { len: address - region.address, ..region });
@@ -135,7 +135,7 @@ impl Maps {
                 && let Some(pages) = self.pages.remove(&region.ino)
             {
                 // Ignore the error: if the process has ended, the file was closed with it.
-                let _ = runtime::with(|w| w.disks.get_mut(self.process).close(pages.kept));
+                let _ = runtime::with(|w| w.disks.get_mut(self.process).close(pages.disk_fd));
             }
         }
     }
@@ -147,8 +147,8 @@ impl Maps {
     }
 
     /// Copies the data stored in a file's pages to the simulated file.
-    pub(crate) fn take(&self, ino: u64) {
-        if !self.has(ino) {
+    pub(crate) fn write_back(&self, ino: u64) {
+        if !self.is_mapped(ino) {
             return;
         }
         let pages = &self.pages[&ino];
@@ -168,7 +168,7 @@ impl Maps {
                 let date = w.wall_clock_of(self.process);
                 let World { core, disks, .. } = w;
                 let store =
-                    disks.perform(core, (self.process, At::File(pages.kept)), (Action::Write, stored), |d, _| {
+                    disks.perform(core, (self.process, At::File(pages.disk_fd)), (Action::Write, stored), |d, _| {
                         d.store(ino, at + first as u64, stored, date);
                         Ok(())
                     });
@@ -178,13 +178,13 @@ impl Maps {
     }
 
     /// Copies the data stored in the pages of all files.
-    pub(crate) fn take_all(&self) {
-        self.pages.keys().for_each(|ino| self.take(*ino));
+    pub(crate) fn write_back_all(&self) {
+        self.pages.keys().for_each(|ino| self.write_back(*ino));
     }
 
     /// Updates the pages after a call has changed a part of the file.
-    pub(crate) fn renew(&self, ino: u64, from: u64, to: u64) {
-        if !self.has(ino) {
+    pub(crate) fn refresh(&self, ino: u64, from: u64, to: u64) {
+        if !self.is_mapped(ino) {
             return;
         }
         let pages = &self.pages[&ino];
@@ -204,8 +204,8 @@ impl Maps {
     }
 
     /// Returns the descriptor that keeps a mapped file open.
-    pub(crate) fn kept(&self, ino: u64) -> Option<Fd> {
-        self.pages.get(&ino).map(|pages| pages.kept)
+    pub(crate) fn disk_fd(&self, ino: u64) -> Option<Fd> {
+        self.pages.get(&ino).map(|pages| pages.disk_fd)
     }
 }
 
@@ -227,7 +227,7 @@ fn data_pages(real: &File, range: Range<u64>) -> Vec<u64> {
 }
 
 /// Creates a real anonymous file in memory.
-pub(crate) fn memory() -> Result<File, Errno> {
+pub(crate) fn memory_file() -> Result<File, Errno> {
     // SAFETY: the name ends with a zero.
     let fd = unsafe { libc::memfd_create(c"tumult".as_ptr(), libc::MFD_CLOEXEC) };
     if fd < 0 {
@@ -235,24 +235,4 @@ pub(crate) fn memory() -> Result<File, Errno> {
     }
     // SAFETY: the descriptor was just opened, and nothing else owns it.
     Ok(unsafe { File::from_raw_fd(fd) })
-}
-
-/// Maps real pages into the memory of an unmodified program.
-///
-/// # Errors
-/// The error of the operating system.
-///
-/// # Safety
-/// The contract of `mmap` applies.
-pub(crate) unsafe fn map_real(
-    address: *mut c_void,
-    len: usize,
-    protection: i32,
-    flags: i32,
-    fd: RawFd,
-    offset: u64,
-) -> Result<*mut c_void, Errno> {
-    // SAFETY: guaranteed by the caller.
-    let found = unsafe { libc::mmap(address, len, protection, flags, fd, offset.cast_signed()) };
-    if found == libc::MAP_FAILED { Err(std::io::Error::last_os_error().into()) } else { Ok(found) }
 }

@@ -3,7 +3,7 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `place.rs` | resolution of paths |
+//! | `location.rs` | resolution of paths |
 //! | `real.rs` | the list of real paths, and reading them |
 //! | `system/` | `/proc` and `/sys` |
 //! | `fifo.rs` | named pipes |
@@ -22,10 +22,10 @@ mod device;
 mod fifo;
 mod file;
 mod flags;
+mod location;
 mod lock;
 mod maps;
 mod page_set;
-mod place;
 mod position;
 mod real;
 mod stat;
@@ -43,14 +43,14 @@ use tumult_runtime::runtime;
 
 pub(super) use device::Device;
 pub(super) use fifo::{Fifos, Named};
-pub(crate) use file::{OpenFile, disk, look, sought};
+pub(crate) use file::{OpenFile, perform_at_path, seek_target, with_disk};
 pub(super) use flags::Flags;
+pub(super) use location::{Location, canonical, resolve_path};
 pub(super) use lock::{Locks, Owner, Range};
-pub(super) use maps::{Maps, PAGE, Region, map_real, memory};
-pub(super) use place::{Place, canonical, last, place, text};
+pub(super) use maps::{Maps, PAGE, Region, memory_file};
 pub(super) use real::executable;
 pub(super) use real::{RealDirectory, RealFile};
-pub(super) use stat::Seen;
+pub(super) use stat::FileStatus;
 pub(super) use system::{Node, OpenLink};
 pub(super) use watches::{Inotify, Watches};
 
@@ -58,7 +58,7 @@ pub(super) use watches::{Inotify, Watches};
 const DIRECTORIES: [&str; 5] = ["/tmp", "/var/tmp", "/dev/shm", "/root", "/run"];
 
 /// Reads or changes the disk of a process without taking virtual time.
-fn disk_of<R>(process: ProcessId, f: impl FnOnce(&mut Disk) -> R) -> R {
+fn with_disk_of<R>(process: ProcessId, f: impl FnOnce(&mut Disk) -> R) -> R {
     runtime::with(|w| f(w.disks.get_mut(process)))
 }
 
@@ -67,7 +67,7 @@ fn clock_ns(process: ProcessId) -> u64 {
     runtime::with(|w| w.processes.get(process).clock.deadline_ns(w.now(), Duration::ZERO))
 }
 
-fn furnish(disk: &mut Disk, now: Time) -> Result<(), DiskError> {
+fn create_standard_directories(disk: &mut Disk, now: Time) -> Result<(), DiskError> {
     for path in DIRECTORIES {
         disk.create_dir_all(path, now)?;
     }
@@ -101,7 +101,7 @@ impl Files {
             let disk = w.disks.get_mut(process);
             if disk.read_dir("/").is_ok_and(|entries| entries.is_empty()) {
                 // This fails if a fault has made the disk read-only from the start. It then stays empty.
-                let _ = furnish(disk, now);
+                let _ = create_standard_directories(disk, now);
             }
         });
         Self {
@@ -119,7 +119,7 @@ impl Files {
 
     /// Copies the data of mapped files to the disk when the incarnation has ended, as an operating system does.
     pub(super) fn leave(&self) {
-        self.maps.borrow().take_all();
+        self.maps.borrow().write_back_all();
     }
 
     fn next(&self) -> u64 {

@@ -8,10 +8,11 @@ use std::os::fd::{AsRawFd, RawFd};
 use std::os::unix::fs::FileExt;
 use std::sync::LazyLock;
 
-use super::file::sought;
+use super::file::seek_target;
 use super::position::Position;
 use super::system::{self, Node};
 use crate::errno::Errno;
+use crate::memory::zeroed;
 use crate::object::{How, Object};
 use crate::thread::{Thread, me};
 use tumult_interpose::{for_each_mapping, is_in_image};
@@ -87,9 +88,9 @@ impl RealFile {
     /// The error of the operating system.
     pub(crate) fn open(path: &str) -> Result<Self, Errno> {
         if path == MAPS {
-            return Self::of_text(&maps().map_err(number)?);
+            return Self::of_text(&maps()?);
         }
-        Ok(Self::new(Source::Real(File::open(path).map_err(number)?)))
+        Ok(Self::new(Source::Real(File::open(path)?)))
     }
 
     /// Opens a fixed text like a file.
@@ -97,8 +98,8 @@ impl RealFile {
     /// # Errors
     /// When the operating system cannot provide the memory.
     pub(crate) fn of_text(text: &str) -> Result<Self, Errno> {
-        let file = super::maps::memory()?;
-        file.write_all_at(text.as_bytes(), 0).map_err(number)?;
+        let file = super::maps::memory_file()?;
+        file.write_all_at(text.as_bytes(), 0)?;
         Ok(Self::new(Source::Text(file, text.len())))
     }
 
@@ -122,18 +123,18 @@ impl RealFile {
     /// The errors of `lseek`.
     pub(crate) fn seek(&self, me: &Thread, by: i64, whence: c_int) -> Result<i64, Errno> {
         let len = match &self.source {
-            Source::Real(file) | Source::Text(file, _) => file.metadata().map_err(number)?.len(),
+            Source::Real(file) | Source::Text(file, _) => file.metadata()?.len(),
             Source::System(..) => 0,
         };
         self.position.advance(me, |at| {
-            let to = sought(at, len, by, whence)?;
+            let to = seek_target(at, len, by, whence)?;
             Ok((to, to.cast_unsigned()))
         })
     }
 
     pub(crate) fn read_at(&self, into: &mut [u8], offset: u64) -> Result<usize, Errno> {
         match &self.source {
-            Source::Real(file) | Source::Text(file, _) => file.read_at(into, offset).map_err(number),
+            Source::Real(file) | Source::Text(file, _) => file.read_at(into, offset).map_err(Errno::from),
             Source::System(node, text) => {
                 if offset == 0 || text.borrow().is_empty() {
                     text.replace(me().and_then(|me| node.text(me)).ok_or(Errno(libc::ESRCH))?);
@@ -170,8 +171,8 @@ pub(crate) struct RealDirectory {
 impl RealDirectory {
     pub(crate) fn open(path: &str) -> Result<Self, Errno> {
         let mut entries = vec![];
-        for entry in std::fs::read_dir(path).map_err(number)? {
-            let entry = entry.map_err(number)?;
+        for entry in std::fs::read_dir(path)? {
+            let entry = entry?;
             let kind = entry.file_type().map_or(libc::DT_UNKNOWN, |kind| match kind {
                 kind if kind.is_dir() => libc::DT_DIR,
                 kind if kind.is_symlink() => libc::DT_LNK,
@@ -226,23 +227,22 @@ impl Object for RealDirectory {
     }
 }
 
-fn number(error: io::Error) -> Errno {
-    Errno::from(error)
-}
-
 /// Returns the metadata of a real path.
 ///
 /// # Errors
 /// The error of the operating system.
 pub(super) fn stat(path: &str, follow: bool) -> Result<libc::stat64, Errno> {
     let path = CString::new(path).map_err(|_| Errno(libc::EINVAL))?;
-    // SAFETY: all zeros are a valid value of the type.
-    let mut seen: libc::stat64 = unsafe { std::mem::zeroed() };
-    // SAFETY: the path ends with a zero, and the answer can be written.
+    let mut status = zeroed::<libc::stat64>();
+    // SAFETY: the path ends with a zero, and `status` is a local of the type that the call writes.
     let got = unsafe {
-        if follow { libc::stat64(path.as_ptr(), &raw mut seen) } else { libc::lstat64(path.as_ptr(), &raw mut seen) }
+        if follow {
+            libc::stat64(path.as_ptr(), &raw mut status)
+        } else {
+            libc::lstat64(path.as_ptr(), &raw mut status)
+        }
     };
-    if got == 0 { Ok(seen) } else { Err(io::Error::last_os_error().into()) }
+    if got == 0 { Ok(status) } else { Err(io::Error::last_os_error().into()) }
 }
 
 /// Returns the metadata of a real open file.
@@ -250,9 +250,8 @@ pub(super) fn stat(path: &str, follow: bool) -> Result<libc::stat64, Errno> {
 /// # Errors
 /// The error of the operating system.
 pub(super) fn stat_of(fd: RawFd) -> Result<libc::stat64, Errno> {
-    // SAFETY: all zeros are a valid value of the type.
-    let mut seen: libc::stat64 = unsafe { std::mem::zeroed() };
-    // SAFETY: the answer can be written.
-    let got = unsafe { libc::fstat64(fd, &raw mut seen) };
-    if got == 0 { Ok(seen) } else { Err(io::Error::last_os_error().into()) }
+    let mut status = zeroed::<libc::stat64>();
+    // SAFETY: `status` is a local of the type that the call writes.
+    let got = unsafe { libc::fstat64(fd, &raw mut status) };
+    if got == 0 { Ok(status) } else { Err(io::Error::last_os_error().into()) }
 }

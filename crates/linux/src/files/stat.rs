@@ -5,10 +5,11 @@ use std::os::fd::AsRawFd as _;
 
 use super::device::Device;
 use super::real::{self, RealDirectory, RealFile, Source};
-use super::{Node, OpenFile, OpenLink, Place, look};
+use super::{Location, Node, OpenFile, OpenLink, perform_at_path};
 use crate::descriptors::Open;
 use crate::errno::Errno;
 use crate::identity::USER;
+use crate::memory::zeroed;
 use crate::objects::pipe::End;
 use crate::streams::is_standard;
 use crate::thread::{Thread, me};
@@ -29,7 +30,7 @@ fn disk_number() -> libc::dev_t {
 
 /// The metadata of a file, by its kind.
 #[derive(Clone, Copy)]
-pub(crate) enum Seen {
+pub(crate) enum FileStatus {
     Disk(Metadata),
     Device(Device),
     /// A symbolic link in `/proc`, with the length of its target.
@@ -45,21 +46,23 @@ pub(crate) enum Seen {
     Other,
 }
 
-impl Seen {
-    /// Returns the metadata of the file at `place`.
+impl FileStatus {
+    /// Returns the metadata of the file at `location`.
     ///
     /// # Errors
     /// ENOENT, ENOTDIR, or the error of the disk.
-    pub(crate) fn at(me: &Thread, place: Place, last: Last) -> Result<Self, Errno> {
-        Ok(match place {
-            Place::Disk(path) => Self::Disk(look(me, &path, Action::Metadata, |d, _| d.metadata_as(&path, last))?),
-            Place::Device(device) => Self::Device(device),
-            Place::Real(path) => Self::Real(real::stat(&path, last == Last::Followed)?),
-            Place::Link(to) => Self::Link(to.len()),
-            Place::Descriptor(fd) => Self::of(&*me.life.open_at(fd).map_err(|_| Errno(libc::ENOENT))?)?,
-            Place::System(_, node) => Self::System(node),
-            Place::Text(_, text) => Self::Text(text.len()),
-            Place::Nothing => return Err(Errno(libc::ENOENT)),
+    pub(crate) fn at(me: &Thread, location: Location, last: Last) -> Result<Self, Errno> {
+        Ok(match location {
+            Location::Disk(path) => {
+                Self::Disk(perform_at_path(me, &path, Action::Metadata, |d, _| d.metadata_as(&path, last))?)
+            }
+            Location::Device(device) => Self::Device(device),
+            Location::Real(path) => Self::Real(real::stat(&path, last == Last::Followed)?),
+            Location::Link(to) => Self::Link(to.len()),
+            Location::Descriptor(fd) => Self::of(&*me.life.open_at(fd).map_err(|_| Errno(libc::ENOENT))?)?,
+            Location::System(_, node) => Self::System(node),
+            Location::Text(_, text) => Self::Text(text.len()),
+            Location::Nothing => return Err(Errno(libc::ENOENT)),
         })
     }
 
@@ -96,8 +99,7 @@ impl Seen {
 
     /// Converts the metadata to the format of `stat`.
     pub(crate) fn stat(self) -> libc::stat64 {
-        // SAFETY: all zeros are a valid value of the type.
-        let mut stat: libc::stat64 = unsafe { std::mem::zeroed() };
+        let mut stat = zeroed::<libc::stat64>();
         stat.st_blksize = BLOCK as _;
         stat.st_nlink = 1;
         if !matches!(self, Self::Device(_) | Self::Link(_)) {
@@ -142,8 +144,7 @@ impl Seen {
 
     /// Converts the metadata to the format of `statx`. Returns all available fields, whatever the caller requested.
     pub(crate) fn statx(self) -> libc::statx {
-        // SAFETY: all zeros are a valid value of the type.
-        let mut statx: libc::statx = unsafe { std::mem::zeroed() };
+        let mut statx = zeroed::<libc::statx>();
         let stat = self.stat();
         statx.stx_mask = libc::STATX_BASIC_STATS;
         statx.stx_blksize = stat.st_blksize as u32;
@@ -174,7 +175,7 @@ impl Seen {
 
     /// Returns whether `access` allows `mode`. Permissions are not enforced, except that a file must be executable for
     /// some user.
-    pub(crate) fn may(self, mode: i32) -> bool {
+    pub(crate) fn allows(self, mode: i32) -> bool {
         let stat = self.stat();
         mode & libc::X_OK == 0 || stat.st_mode & libc::S_IFMT == libc::S_IFDIR || stat.st_mode & 0o111 != 0
     }

@@ -7,8 +7,8 @@ use std::rc::{Rc, Weak};
 
 use libc::{IN_ATTRIB, IN_CREATE, IN_DELETE, IN_DELETE_SELF, IN_IGNORED, IN_ISDIR, IN_MOVE_SELF, IN_MOVED_FROM};
 
-use super::disk_of;
-use super::place::parent_and_name;
+use super::location::parent_and_name;
+use super::with_disk_of;
 use crate::errno::Errno;
 use crate::object::{Events, How, Object};
 use crate::thread::Thread;
@@ -18,7 +18,7 @@ use tumult_kernel::disk::Last;
 use tumult_kernel::task::{Waiter, Waiters};
 
 /// Length of an event without its name (`struct inotify_event`), and the unit to which names are padded.
-const HEAD: usize = 16;
+const EVENT_HEADER_LEN: usize = 16;
 /// Maximum number of events that wait to be read (`fs.inotify.max_queued_events`).
 const EVENTS_MAX: usize = 16_384;
 /// Events that a watch of the file itself reports, and not only one of its directory.
@@ -49,7 +49,7 @@ impl Watches {
     }
 
     /// Creates an instance.
-    pub(crate) fn begin(&self) -> Rc<Inotify> {
+    pub(crate) fn new_instance(&self) -> Rc<Inotify> {
         let new = Rc::default();
         self.instances.borrow_mut().push(Rc::downgrade(&new));
         new
@@ -68,7 +68,7 @@ impl Watches {
             return None;
         }
         let (directory, name) = parent_and_name(path);
-        disk_of(self.process, |d| {
+        with_disk_of(self.process, |d| {
             let (file, directory) = (d.metadata_as(path, Last::Kept).ok()?, d.metadata(&directory).ok()?.ino);
             Some(Subject { ino: file.ino, is_dir: file.is_dir, is_last_name: file.nlink <= 1, directory, name })
         })
@@ -119,21 +119,21 @@ impl Watches {
     fn ended(&self, file: &Subject) {
         if file.is_last_name || file.is_dir {
             self.report_to_file(file, IN_DELETE_SELF);
-            self.each(|instance| _ = instance.forget(|watch| watch.ino == file.ino));
+            self.for_each_instance(|instance| _ = instance.forget(|watch| watch.ino == file.ino));
         }
     }
 
     fn report(&self, file: &Subject, event: u32, cookie: u32) {
-        self.each(|instance| instance.add(file.directory, file, event, cookie));
+        self.for_each_instance(|instance| instance.add(file.directory, file, event, cookie));
         self.report_to_file(file, event & OF_FILES);
     }
 
     fn report_to_file(&self, file: &Subject, event: u32) {
         let file = Subject { name: String::new(), ..file.clone() };
-        self.each(|instance| instance.add(file.ino, &file, event, 0));
+        self.for_each_instance(|instance| instance.add(file.ino, &file, event, 0));
     }
 
-    fn each(&self, f: impl Fn(&Inotify)) {
+    fn for_each_instance(&self, f: impl Fn(&Inotify)) {
         self.instances.borrow().iter().filter_map(Weak::upgrade).for_each(|instance| f(&instance));
     }
 }
@@ -156,7 +156,7 @@ struct Event {
 impl Event {
     /// Returns the length of the name with its padding.
     fn padded(&self) -> usize {
-        if self.name.is_empty() { 0 } else { (self.name.len() + 1).next_multiple_of(HEAD) }
+        if self.name.is_empty() { 0 } else { (self.name.len() + 1).next_multiple_of(EVENT_HEADER_LEN) }
     }
 }
 
@@ -238,14 +238,14 @@ impl Inotify {
         let mut filled = 0;
         while let Some(event) = events.front() {
             let len = event.padded();
-            let Some(place) = into.get_mut(filled..filled + HEAD + len) else { break };
+            let Some(place) = into.get_mut(filled..filled + EVENT_HEADER_LEN + len) else { break };
             place.fill(0);
             let words = [event.watch.cast_unsigned(), event.mask, event.cookie, len as u32];
             for (place, word) in place.chunks_exact_mut(4).zip(words) {
                 place.copy_from_slice(&word.to_ne_bytes());
             }
-            place[HEAD..HEAD + event.name.len()].copy_from_slice(event.name.as_bytes());
-            filled += HEAD + len;
+            place[EVENT_HEADER_LEN..EVENT_HEADER_LEN + event.name.len()].copy_from_slice(event.name.as_bytes());
+            filled += EVENT_HEADER_LEN + len;
             events.pop_front();
         }
         Some(if filled == 0 { Err(Errno(libc::EINVAL)) } else { Ok(filled) })
@@ -283,6 +283,6 @@ impl Object for Inotify {
     }
 
     fn unread(&self) -> Result<usize, Errno> {
-        Ok(self.events.borrow().iter().map(|event| HEAD + event.padded()).sum())
+        Ok(self.events.borrow().iter().map(|event| EVENT_HEADER_LEN + event.padded()).sum())
     }
 }

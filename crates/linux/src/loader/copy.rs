@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::os::fd::AsRawFd as _;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use crate::files::memory;
+use crate::files::memory_file;
 use tumult_interpose as interpose;
 
 /// The start of glibc's `struct link_map`, to which the handle of a library points.
@@ -43,7 +43,7 @@ impl Loaded {
     /// The message for `dlerror`.
     pub(super) fn new(file: &[u8], path: &str, flags: c_int, others: &[(CString, &Self)]) -> Result<Self, String> {
         let failed = |error: io::Error| format!("{path}: cannot create a copy in memory: {error}");
-        let mut real = memory().map_err(|error| failed(io::Error::from_raw_os_error(error.0)))?;
+        let mut real = memory_file().map_err(|error| failed(io::Error::from_raw_os_error(error.0)))?;
         real.write_all(file).map_err(failed)?;
         let real_path = unused_path(real.as_raw_fd());
         let [real_name, name] = [&*real_path, path].map(|text| CString::new(text).unwrap_or_default());

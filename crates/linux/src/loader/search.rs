@@ -3,7 +3,7 @@
 use std::io;
 
 use crate::errno::Errno;
-use crate::files::{Flags, OpenFile, Place, disk, place};
+use crate::files::{Flags, Location, OpenFile, resolve_path, with_disk};
 use crate::thread::Thread;
 use tumult_kernel::disk::Last;
 
@@ -47,13 +47,13 @@ pub(super) fn find<'a>(
 }
 
 fn at(me: &Thread, name: String) -> Result<Found, Errno> {
-    let path = match place(me, libc::AT_FDCWD, &name, Last::Followed)? {
-        Place::Disk(path) => Some(path),
-        Place::Descriptor(fd) => OpenFile::behind(&*me.life.open_at(fd)?).and_then(OpenFile::name),
+    let path = match resolve_path(me, libc::AT_FDCWD, &name, Last::Followed)? {
+        Location::Disk(path) => Some(path),
+        Location::Descriptor(fd) => OpenFile::behind(&*me.life.open_at(fd)?).and_then(OpenFile::name),
         _ => None,
     };
     let path = path.ok_or(Errno(libc::ENOENT))?;
-    let ino = disk(me, |d| d.metadata(&path)).map_err(io::Error::from)?.ino;
+    let ino = with_disk(me, |d| d.metadata(&path)).map_err(io::Error::from)?.ino;
     Ok(Found { name, path, ino })
 }
 
@@ -65,7 +65,7 @@ impl Found {
     pub(super) fn read(&self, me: &Thread) -> Result<Vec<u8>, String> {
         let file = OpenFile::open(me, &self.path, Flags(libc::O_RDONLY), 0);
         let file = file.map_err(|error| failed(&self.name, "cannot open shared object file", error))?;
-        me.life.files.maps.borrow().take(file.ino);
+        me.life.files.maps.borrow().write_back(file.ino);
         let read = || {
             let len = Some(file.len()).filter(|len| *len <= SIZE_MAX).ok_or(Errno(libc::EFBIG))?;
             let mut bytes = vec![0; len as usize];

@@ -2,8 +2,10 @@
 //! never dereference a pointer of the caller.
 //!
 //! Each access ends in one of the few operations of [`Memory`], so only that type knows where the program's memory is.
+//! [`Pages`] changes which addresses are mapped.
 
 mod buffers;
+mod pages;
 mod plain;
 mod ptr;
 
@@ -15,6 +17,7 @@ use crate::errno::Errno;
 use crate::thread::Thread;
 
 pub(crate) use buffers::{Buffers, IoVec};
+pub(crate) use pages::Pages;
 pub(crate) use plain::{Plain, zeroed};
 pub(crate) use ptr::Ptr;
 

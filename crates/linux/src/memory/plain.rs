@@ -35,4 +35,4 @@ plain!(libc::rlimit, libc::rusage, libc::sysinfo, libc::utsname, libc::passwd, l
 
 // Files and sockets.
 plain!(libc::flock64, libc::stat64, libc::statx, libc::statfs64, libc::statvfs64, libc::dirent64, libc::utimbuf);
-plain!(libc::msghdr, libc::mmsghdr, libc::addrinfo);
+plain!(libc::msghdr, libc::mmsghdr, libc::addrinfo, libc::ifaddrs);

@@ -154,7 +154,7 @@ fn with_tcp<R>(f: impl FnOnce(&mut Tcp, &mut Core) -> R) -> R {
 }
 
 /// Makes a call on a stream. Returns `None` if the program no longer holds the stream.
-#[inline(always)]
+#[inline]
 pub(super) fn with_stream<R>(id: StreamId, f: impl FnOnce(&mut Side<'_>) -> R) -> Option<R> {
     let world = &mut *runtime::current().world.borrow_mut();
     world.net.stream(&mut world.core, id, f)

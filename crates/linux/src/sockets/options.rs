@@ -15,7 +15,7 @@ use crate::errno::Errno;
 
 /// The C type of an option's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Shape {
+enum ValueType {
     Int,
     /// `timeval`: two words of 64 bits.
     Time,
@@ -26,13 +26,13 @@ enum Shape {
 }
 
 /// A supported option.
-struct Known {
+struct SupportedOption {
     level: c_int,
     name: c_int,
     /// The name, as in the documentation.
     #[cfg_attr(not(test), expect(dead_code, reason = "a test compares it with the documentation"))]
     text: &'static str,
-    shape: Shape,
+    shape: ValueType,
     default: c_int,
     /// Whether the option takes effect in every run. Those marked `nagle` do so only with `TcpConfig::nagle`.
     #[cfg_attr(not(test), expect(dead_code, reason = "a test compares it with the documentation"))]
@@ -41,11 +41,11 @@ struct Known {
 
 macro_rules! known {
     ($($level:ident $name:ident $shape:ident $default:literal $counts:ident;)*) => {
-        &[$(Known {
+        &[$(SupportedOption {
             level: $level,
             name: libc::$name,
             text: stringify!($name),
-            shape: Shape::$shape,
+            shape: ValueType::$shape,
             default: $default,
             counts: known!(@ $counts),
         }),*]
@@ -56,7 +56,7 @@ macro_rules! known {
 }
 
 /// All supported options.
-const KNOWN: &[Known] = known! {
+const SUPPORTED: &[SupportedOption] = known! {
     SOL_SOCKET SO_REUSEADDR Int 0 counts;
     SOL_SOCKET SO_KEEPALIVE Int 0 counts;
     SOL_SOCKET SO_BROADCAST Int 0 counts;
@@ -134,19 +134,19 @@ impl Settings {
     pub(crate) fn set(&self, kind: (c_int, c_int), of: (c_int, c_int), value: &[u8]) -> Result<(), Errno> {
         let known = find(kind, of)?;
         let value = match known.shape {
-            Shape::Text => value.iter().copied().take_while(|b| *b != 0).collect(),
-            Shape::Int => {
+            ValueType::Text => value.iter().copied().take_while(|b| *b != 0).collect(),
+            ValueType::Int => {
                 let n = int(value).ok_or(Errno(libc::EINVAL))?;
                 checked(of, n)?.to_ne_bytes().to_vec()
             }
-            Shape::Time => {
+            ValueType::Time => {
                 let whole = value.get(..16).ok_or(Errno(libc::EINVAL))?;
                 if !(0..1_000_000).contains(&long(whole, 8)) {
                     return Err(Errno(libc::EDOM));
                 }
                 whole.to_vec()
             }
-            Shape::Linger => value.get(..8).ok_or(Errno(libc::EINVAL))?.to_vec(),
+            ValueType::Linger => value.get(..8).ok_or(Errno(libc::EINVAL))?.to_vec(),
         };
         self.0.borrow_mut().insert(of, value);
         Ok(())
@@ -160,18 +160,18 @@ impl Settings {
         let known = find(kind, of)?;
         let set = self.0.borrow().get(&of).cloned();
         Ok(set.unwrap_or_else(|| match known.shape {
-            Shape::Int => known.default.to_ne_bytes().to_vec(),
-            Shape::Time => vec![0; 16],
-            Shape::Linger => vec![0; 8],
-            Shape::Text if of == (IPPROTO_TCP, libc::TCP_CONGESTION) => b"reno\0".to_vec(),
-            Shape::Text => vec![],
+            ValueType::Int => known.default.to_ne_bytes().to_vec(),
+            ValueType::Time => vec![0; 16],
+            ValueType::Linger => vec![0; 8],
+            ValueType::Text if of == (IPPROTO_TCP, libc::TCP_CONGESTION) => b"reno\0".to_vec(),
+            ValueType::Text => vec![],
         }))
     }
 
     /// Returns the value of an option that is a number.
     pub(crate) fn int(&self, level: c_int, name: c_int) -> c_int {
         let set = self.0.borrow().get(&(level, name)).and_then(|v| int(v));
-        set.unwrap_or_else(|| KNOWN.iter().find(|k| (k.level, k.name) == (level, name)).map_or(0, |k| k.default))
+        set.unwrap_or_else(|| SUPPORTED.iter().find(|k| (k.level, k.name) == (level, name)).map_or(0, |k| k.default))
     }
 
     pub(crate) fn is_on(&self, level: c_int, name: c_int) -> bool {
@@ -179,7 +179,7 @@ impl Settings {
     }
 
     /// Returns the timeout of blocking calls, or `None` if they wait without a limit.
-    pub(crate) fn patience(&self, name: c_int) -> Option<Duration> {
+    pub(crate) fn timeout(&self, name: c_int) -> Option<Duration> {
         let all = self.0.borrow();
         let value = all.get(&(SOL_SOCKET, name))?;
         let (seconds, micros) = (long(value, 0), long(value, 8));
@@ -196,12 +196,12 @@ impl Settings {
 }
 
 /// Returns the option if sockets of this family and type support it.
-fn find((family, sort): (c_int, c_int), of: (c_int, c_int)) -> Result<&'static Known, Errno> {
+fn find((family, socket_type): (c_int, c_int), of: (c_int, c_int)) -> Result<&'static SupportedOption, Errno> {
     let unknown = || Errno::refused(libc::ENOPROTOOPT, format!("socket option {} of level {}", of.1, of.0));
-    let known = KNOWN.iter().find(|k| (k.level, k.name) == of).ok_or_else(unknown)?;
+    let known = SUPPORTED.iter().find(|k| (k.level, k.name) == of).ok_or_else(unknown)?;
     let has = match known.level {
-        IPPROTO_TCP => family != libc::AF_UNIX && sort == libc::SOCK_STREAM,
-        SOL_UDP => family != libc::AF_UNIX && sort == libc::SOCK_DGRAM,
+        IPPROTO_TCP => family != libc::AF_UNIX && socket_type == libc::SOCK_STREAM,
+        SOL_UDP => family != libc::AF_UNIX && socket_type == libc::SOCK_DGRAM,
         IPPROTO_IP => family != libc::AF_UNIX,
         IPPROTO_IPV6 => family == libc::AF_INET6,
         _ => true,
@@ -264,12 +264,12 @@ mod tests {
         let settings = Settings::default();
         let time = |s: i64, us: i64| [s.to_ne_bytes(), us.to_ne_bytes()].concat();
         let timeout = (SOL_SOCKET, libc::SO_RCVTIMEO);
-        assert_eq!(settings.patience(libc::SO_RCVTIMEO), None);
+        assert_eq!(settings.timeout(libc::SO_RCVTIMEO), None);
         settings.set(TCP, timeout, &time(2, 500_000)).unwrap();
-        assert_eq!(settings.patience(libc::SO_RCVTIMEO), Some(Duration::from_millis(2500)));
+        assert_eq!(settings.timeout(libc::SO_RCVTIMEO), Some(Duration::from_millis(2500)));
         assert_eq!(settings.set(TCP, timeout, &time(0, 1_000_000)), Err(Errno(libc::EDOM)));
         settings.set(TCP, timeout, &time(0, 0)).unwrap();
-        assert_eq!(settings.patience(libc::SO_RCVTIMEO), None);
+        assert_eq!(settings.timeout(libc::SO_RCVTIMEO), None);
         settings.set(TCP, (SOL_SOCKET, libc::SO_LINGER), &[1, 0, 0, 0, 0, 0, 0, 0]).unwrap();
         assert_eq!(settings.linger(), Some(0));
         settings.set(TCP, (SOL_SOCKET, libc::SO_RCVBUF), &5000_i32.to_ne_bytes()).unwrap();
@@ -288,7 +288,7 @@ mod tests {
         let text =
             std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/linux.md")).unwrap();
         let effective = text.lines().find(|l| l.starts_with("Options with an effect:")).unwrap_or_default();
-        for known in KNOWN {
+        for known in SUPPORTED {
             let name = format!("`{}`", known.text);
             assert_eq!(effective.contains(&name), known.counts, "{name}");
         }

@@ -26,7 +26,7 @@ use tumult_runtime::net::{bindable, is_own, process_for};
 use tumult_runtime::runtime::with;
 
 /// Maximum number of connections that wait at a listener, whatever the program requests (`net.core.somaxconn`).
-const LONGEST_QUEUE: usize = 4096;
+const BACKLOG_MAX: usize = 4096;
 
 #[derive(Clone, Copy, Debug)]
 enum State {
@@ -74,7 +74,7 @@ impl TcpSocket {
     }
 
     /// Changes the state, and wakes the tasks that watch the socket.
-    fn become_a(&self, state: State) {
+    fn set_state(&self, state: State) {
         self.state.set(state);
         self.release_port();
         wake_all(self.watchers.borrow_mut().take());
@@ -91,12 +91,12 @@ impl TcpSocket {
         self.bound.get().unwrap_or_else(|| self.family.unbound())
     }
 
-    fn shown(&self, address: SocketAddr) -> Address {
-        self.family.shown(address)
+    fn reported(&self, address: SocketAddr) -> Address {
+        self.family.reported(address)
     }
 
     /// Starts to connect.
-    fn begin(&self, to: SocketAddr) -> Result<(), Errno> {
+    fn start_connecting(&self, to: SocketAddr) -> Result<(), Errno> {
         let process = process_for(self.process, to.ip()).ok_or(Errno(libc::ENETUNREACH))?;
         let bound = self.bound();
         if !is_own(to.ip()) && bound.ip().is_loopback() {
@@ -111,13 +111,13 @@ impl TcpSocket {
             s.set_options(self.options());
             self.apply_flags(s);
         });
-        self.become_a(State::Stream { id, known: false });
+        self.set_state(State::Stream { id, known: false });
         Ok(())
     }
 
     /// Waits until the connection is established.
-    fn finish(&self, me: &Thread, id: StreamId, how: How) -> Result<(), Errno> {
-        let limit = || self.settings.patience(libc::SO_SNDTIMEO);
+    fn wait_until_connected(&self, me: &Thread, id: StreamId, how: How) -> Result<(), Errno> {
+        let limit = || self.settings.timeout(libc::SO_SNDTIMEO);
         let made = wait_for(me, "a connection to be made", how, limit, |waiter| {
             try_stream(id, |s| match (s.readiness().connecting, waiter) {
                 (true, None) => Ok(None),
@@ -128,19 +128,19 @@ impl TcpSocket {
             Ok(()) => self.state.set(State::Stream { id, known: true }),
             // The connection was not established within the time that the program allows.
             Err(Errno(libc::EAGAIN)) => return Err(Errno(libc::EINPROGRESS)),
-            Err(_) => self.forget(id),
+            Err(_) => self.reset_after_failure(id),
         }
         made
     }
 
     /// Resets the socket after a failed attempt, so that the program can try again.
-    fn forget(&self, id: StreamId) {
+    fn reset_after_failure(&self, id: StreamId) {
         with_stream(id, |s| {
             // Waiting tasks continue with the new state of the socket.
             s.wake();
             s.close();
         });
-        self.become_a(State::Fresh);
+        self.set_state(State::Fresh);
     }
 }
 
@@ -282,11 +282,11 @@ impl Socket for TcpSocket {
         let at = (bound.port(), scope_of(bound, &self.settings));
         let reuse = self.reuses();
         // Linux treats a negative backlog as a very large one.
-        let backlog = usize::try_from(backlog).unwrap_or(LONGEST_QUEUE).min(LONGEST_QUEUE);
+        let backlog = usize::try_from(backlog).unwrap_or(BACKLOG_MAX).min(BACKLOG_MAX);
         let (id, port) =
             with_tcp(|tcp, core| tcp.listen(self.process, at, backlog, (reuse, self.port.get()), core.now))?;
         self.bound.set(Some(SocketAddr::new(bound.ip(), port)));
-        self.become_a(State::Listening(id));
+        self.set_state(State::Listening(id));
         Ok(())
     }
 
@@ -295,7 +295,7 @@ impl Socket for TcpSocket {
     }
 
     fn accept(&self, me: &Thread, how: How) -> Result<(Rc<dyn Socket>, Address), Errno> {
-        let limit = || self.settings.patience(libc::SO_RCVTIMEO);
+        let limit = || self.settings.timeout(libc::SO_RCVTIMEO);
         let id = wait_for(me, "a connection to accept", how, limit, |waiter| {
             // Read at each attempt, because another thread may shut the listener down meanwhile.
             let State::Listening(id) = self.state.get() else { return Err(Errno(libc::EINVAL)) };
@@ -318,14 +318,14 @@ impl Socket for TcpSocket {
         new.bound.set(Some(local));
         let new = Self { settings: self.settings.clone(), ..new };
         new.apply()?;
-        let peer = new.shown(peer);
+        let peer = new.reported(peer);
         Ok((Rc::new(new), peer))
     }
 
     fn connect(&self, me: &Thread, to: &Address, how: How) -> Result<(), Errno> {
         if *to == Address::Unspecified {
             if let Some(id) = self.stream() {
-                self.forget(id);
+                self.reset_after_failure(id);
             }
             return Ok(());
         }
@@ -336,15 +336,15 @@ impl Socket for TcpSocket {
                 Some(s) if s.connecting && how.nonblocking => Err(Errno(libc::EALREADY)),
                 // The connection has failed, and the program has already received the error.
                 Some(s) if s.closed && !s.failed => {
-                    self.forget(id);
+                    self.reset_after_failure(id);
                     Err(Errno(libc::ECONNABORTED))
                 }
-                _ => self.finish(me, id, how),
+                _ => self.wait_until_connected(me, id, how),
             },
             State::Fresh => {
-                self.begin(address)?;
+                self.start_connecting(address)?;
                 let id = self.stream().expect("it has begun");
-                self.finish(me, id, how)
+                self.wait_until_connected(me, id, how)
             }
         }
     }
@@ -354,7 +354,7 @@ impl Socket for TcpSocket {
             Some([(process, at, port), _]) => SocketAddr::new(at.ip(process), port),
             _ => self.bound(),
         };
-        self.shown(address)
+        self.reported(address)
     }
 
     fn peer(&self) -> Result<Address, Errno> {
@@ -364,7 +364,7 @@ impl Socket for TcpSocket {
             _ => return Err(Errno(libc::ENOTCONN)),
         }
         let [_, (process, at, port)] = try_stream(id, |s| Ok(s.addresses()))?;
-        Ok(self.shown(SocketAddr::new(at.ip(process), port)))
+        Ok(self.reported(SocketAddr::new(at.ip(process), port)))
     }
 
     fn shutdown(&self, what: Shutdown) -> Result<(), Errno> {
@@ -373,7 +373,7 @@ impl Socket for TcpSocket {
             State::Listening(_) if what == Shutdown::Write => Ok(()),
             State::Listening(id) => {
                 // As on Linux, this wakes the threads that wait in `accept`, and the socket is then as before `listen`.
-                self.become_a(State::Fresh);
+                self.set_state(State::Fresh);
                 with_tcp(|tcp, core| {
                     tcp.wake_listener(core, id);
                     tcp.close_listener(core, id);

@@ -22,7 +22,7 @@ use tumult_runtime::net::{Sender, bindable, is_own, process_for};
 use tumult_runtime::runtime::with;
 
 /// Maximum number of datagrams in one segmented send (`UDP_MAX_SEGMENTS`).
-const MOST_SEGMENTS: usize = 64;
+const SEGMENTS_MAX: usize = 64;
 
 /// A UDP socket.
 pub(crate) struct UdpSocket {
@@ -52,7 +52,7 @@ impl UdpSocket {
     }
 
     /// Binds the socket to a port.
-    fn take(&self, address: SocketAddr) -> Result<SocketId, Errno> {
+    fn bind_port(&self, address: SocketAddr) -> Result<SocketId, Errno> {
         let ip = address.ip();
         if !ip.is_multicast() {
             bindable(self.process, address)?;
@@ -70,7 +70,7 @@ impl UdpSocket {
     fn port(&self) -> Result<SocketId, Errno> {
         match self.id.get() {
             Some(id) => Ok(id),
-            None => self.take(self.family.unbound()),
+            None => self.bind_port(self.family.unbound()),
         }
     }
 
@@ -79,8 +79,8 @@ impl UdpSocket {
         with(|w| w.net.udp_sockets.peer(id))
     }
 
-    fn shown(&self, address: SocketAddr) -> Address {
-        self.family.shown(address)
+    fn reported(&self, address: SocketAddr) -> Address {
+        self.family.reported(address)
     }
 
     /// Copies a datagram into `into`.
@@ -90,14 +90,14 @@ impl UdpSocket {
         Arrived {
             len,
             whole: p.bytes.len(),
-            from: Some(self.shown(p.sender())),
+            from: Some(self.reported(p.sender())),
             at: Some(p.at[1].ip(self.process)),
             refused: false,
         }
     }
 
     /// Copies the first datagram into `into`. Removes it from the queue unless `peek` is set.
-    fn first(&self, w: &mut World, id: SocketId, slot: u32, into: &mut [u8], peek: bool) -> Arrived {
+    fn receive_first(&self, w: &mut World, id: SocketId, slot: u32, into: &mut [u8], peek: bool) -> Arrived {
         let p = w.net.packets.get(slot);
         w.core.trace.add_cause(p.cause);
         let arrived = self.copy(p, into);
@@ -204,7 +204,7 @@ impl Socket for UdpSocket {
         if self.id.get().is_some() {
             return Err(Errno(libc::EINVAL));
         }
-        self.take(address).map(drop)
+        self.bind_port(address).map(drop)
     }
 
     fn connect(&self, _: &Thread, to: &Address, _: How) -> Result<(), Errno> {
@@ -231,12 +231,12 @@ impl Socket for UdpSocket {
             Some(peer) if local.ip().is_unspecified() => peer.at.source(local.ip()).ip(self.process),
             _ => local.ip(),
         };
-        self.shown(SocketAddr::new(ip, local.port()))
+        self.reported(SocketAddr::new(ip, local.port()))
     }
 
     fn peer(&self) -> Result<Address, Errno> {
         let peer = self.connected_to().ok_or(Errno(libc::ENOTCONN))?;
-        Ok(self.shown((peer.at.ip(peer.process), peer.port).into()))
+        Ok(self.reported((peer.at.ip(peer.process), peer.port).into()))
     }
 
     fn shutdown(&self, what: Shutdown) -> Result<(), Errno> {
@@ -275,7 +275,7 @@ impl Socket for UdpSocket {
             send(what.bytes)?;
             return Ok(what.bytes.len());
         }
-        if what.bytes.len().div_ceil(segment) > MOST_SEGMENTS {
+        if what.bytes.len().div_ceil(segment) > SEGMENTS_MAX {
             return Err(Errno(libc::EINVAL));
         }
         what.bytes.chunks(segment).try_for_each(send)?;
@@ -287,12 +287,12 @@ impl Socket for UdpSocket {
             return with(|w| self.take_refused(w, into)).ok_or(Errno(libc::EAGAIN));
         }
         let id = self.port()?;
-        let limit = || self.settings.patience(libc::SO_RCVTIMEO);
+        let limit = || self.settings.timeout(libc::SO_RCVTIMEO);
         wait_for(me, "a datagram", how, limit, |waiter| {
             with(|w| {
                 w.net.udp_sockets.error(id)?;
                 if let Some(slot) = w.net.udp_sockets.first(id) {
-                    return Ok(Some(self.first(w, id, slot, into, what.peek)));
+                    return Ok(Some(self.receive_first(w, id, slot, into, what.peek)));
                 }
                 let Some(waiter) = waiter else { return Ok(None) };
                 if self.shut.get().0 {

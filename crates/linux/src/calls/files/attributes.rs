@@ -1,18 +1,118 @@
 //! Permissions, owners and timestamps. Permissions and timestamps are stored, so that programs can read them back, but
 //! have no effect. Owners are ignored.
 
-use std::ffi::{c_char, c_int};
+use std::ffi::c_int;
 
-use libc::{gid_t, timespec, timeval, uid_t};
-
-use super::known_flags;
-use crate::calls::libc_calls;
-use crate::errno::Errno;
-use crate::files::{OpenFile, Place, Seen, disk, last, look, place, text};
-use crate::thread::Thread;
+use libc::{AT_FDCWD, AT_SYMLINK_NOFOLLOW, gid_t, mode_t, timespec, timeval, uid_t, utimbuf};
 use tumult_kernel::disk::{Action, Attribute, Last, Of};
 
+use super::{check_flags, last_link, read_path};
+use crate::errno::Errno;
+use crate::files::{FileStatus, Location, OpenFile, perform_at_path, resolve_path, with_disk};
+use crate::memory::Ptr;
+use crate::thread::Thread;
+
 const SECOND_NS: i64 = 1_000_000_000;
+
+/// Sets the permissions, which are stored but not enforced.
+pub(crate) fn chmod(me: &Thread, path: Ptr<u8>, mode: mode_t) -> Result<(), Errno> {
+    fchmodat(me, AT_FDCWD, path, mode)
+}
+
+/// Behaves like `chmod`, but does not follow a symbolic link.
+pub(crate) fn lchmod(me: &Thread, path: Ptr<u8>, mode: mode_t) -> Result<(), Errno> {
+    fchmodat_with_flags(me, AT_FDCWD, path, mode, AT_SYMLINK_NOFOLLOW)
+}
+
+/// Behaves like `chmod`, for an open file.
+pub(crate) fn fchmod(me: &Thread, fd: c_int, mode: mode_t) -> Result<(), Errno> {
+    Target::Open(fd).set_mode(me, mode)
+}
+
+/// Behaves like `chmod`, relative to a directory. Unlike libc's function, the system call has no flags.
+pub(crate) fn fchmodat(me: &Thread, dir: c_int, path: Ptr<u8>, mode: mode_t) -> Result<(), Errno> {
+    fchmodat_with_flags(me, dir, path, mode, 0)
+}
+
+/// Implements libc's `fchmodat`.
+pub(crate) fn fchmodat_with_flags(
+    me: &Thread,
+    dir: c_int,
+    path: Ptr<u8>,
+    mode: mode_t,
+    flags: c_int,
+) -> Result<(), Errno> {
+    Target::at(me, dir, path, flags)?.set_mode(me, mode)
+}
+
+/// Checks that the file exists, and ignores the owner: all files belong to the only user.
+pub(crate) fn chown(me: &Thread, path: Ptr<u8>) -> Result<(), Errno> {
+    Target::at(me, AT_FDCWD, path, 0)?.check_exists(me)
+}
+
+/// Behaves like `chown`, but does not follow a symbolic link.
+pub(crate) fn lchown(me: &Thread, path: Ptr<u8>) -> Result<(), Errno> {
+    Target::at(me, AT_FDCWD, path, AT_SYMLINK_NOFOLLOW)?.check_exists(me)
+}
+
+/// Behaves like `chown`, for an open file.
+pub(crate) fn fchown(me: &Thread, fd: c_int) -> Result<(), Errno> {
+    Target::Open(fd).check_exists(me)
+}
+
+/// Behaves like `chown`, relative to a directory.
+pub(crate) fn fchownat(me: &Thread, dir: c_int, path: Ptr<u8>, _: uid_t, _: gid_t, flags: c_int) -> Result<(), Errno> {
+    Target::at(me, dir, path, flags)?.check_exists(me)
+}
+
+/// Sets the times of the last read and the last write. They are kept until the next write. A null path stands for the
+/// file that is open at `dir`.
+pub(crate) fn utimensat(
+    me: &Thread,
+    dir: c_int,
+    path: Ptr<u8>,
+    times: Ptr<[timespec; 2]>,
+    flags: c_int,
+) -> Result<(), Errno> {
+    Target::at_or_open(me, dir, path, flags)?.set_times(me, times.read_optional(me)?)
+}
+
+/// Behaves like `utimensat`, for an open file.
+pub(crate) fn futimens(me: &Thread, fd: c_int, times: Ptr<[timespec; 2]>) -> Result<(), Errno> {
+    Target::Open(fd).set_times(me, times.read_optional(me)?)
+}
+
+/// Behaves like `utimensat`, in microseconds.
+pub(crate) fn futimesat(me: &Thread, dir: c_int, path: Ptr<u8>, times: Ptr<[timeval; 2]>) -> Result<(), Errno> {
+    Target::at_or_open(me, dir, path, 0)?.set_times_us(me, times)
+}
+
+/// Behaves like `futimesat`, relative to the current directory.
+pub(crate) fn utimes(me: &Thread, path: Ptr<u8>, times: Ptr<[timeval; 2]>) -> Result<(), Errno> {
+    futimesat(me, AT_FDCWD, path, times)
+}
+
+/// Behaves like `utimes`, but does not follow a symbolic link.
+pub(crate) fn lutimes(me: &Thread, path: Ptr<u8>, times: Ptr<[timeval; 2]>) -> Result<(), Errno> {
+    Target::at(me, AT_FDCWD, path, AT_SYMLINK_NOFOLLOW)?.set_times_us(me, times)
+}
+
+/// Behaves like `utimes`, for an open file.
+pub(crate) fn futimes(me: &Thread, fd: c_int, times: Ptr<[timeval; 2]>) -> Result<(), Errno> {
+    Target::Open(fd).set_times_us(me, times)
+}
+
+/// Behaves like `utimes`, in seconds.
+pub(crate) fn utime(me: &Thread, path: Ptr<u8>, times: Ptr<utimbuf>) -> Result<(), Errno> {
+    let precise = |tv_sec| timespec { tv_sec, tv_nsec: 0 };
+    let times = times.read_optional(me)?.map(|times| [precise(times.actime), precise(times.modtime)]);
+    Target::at(me, AT_FDCWD, path, 0)?.set_times(me, times)
+}
+
+/// Fails with ENOTSUP: files have no extended attributes.
+pub(crate) fn xattr(_: &Thread) -> Result<(), Errno> {
+    Err(Errno::refused(libc::ENOTSUP, "extended attributes"))
+}
 
 /// The file whose attributes change.
 enum Target {
@@ -21,157 +121,89 @@ enum Target {
     Open(c_int),
 }
 
-/// # Safety
-/// `path` is null or a C string.
-unsafe fn target(me: &Thread, dir: c_int, path: *const c_char, flags: c_int) -> Result<Target, Errno> {
-    known_flags(flags, 0)?;
-    // SAFETY: guaranteed by the caller.
-    let path = unsafe { text(path) }?;
-    if path.is_empty() && flags & libc::AT_EMPTY_PATH != 0 {
-        return Ok(Target::Open(dir));
-    }
-    match place(me, dir, path, last(flags))? {
-        Place::Descriptor(fd) => Ok(Target::Open(fd)),
-        place => Ok(Target::Path(place.writable()?)),
-    }
-}
-
-fn set(me: &Thread, target: &Target, attribute: Attribute) -> Result<c_int, Errno> {
-    match target {
-        Target::Path(path) => {
-            look(me, path, Action::SetAttributes, |d, _| d.set_attribute(Of::Path(path), attribute))?;
-            me.life.files.watches.changed(path, libc::IN_ATTRIB);
+impl Target {
+    fn at(me: &Thread, dir: c_int, path: Ptr<u8>, flags: c_int) -> Result<Self, Errno> {
+        check_flags(flags, 0)?;
+        let path = read_path(me, path)?;
+        if path.is_empty() && flags & libc::AT_EMPTY_PATH != 0 {
+            return Ok(Self::Open(dir));
         }
-        Target::Open(fd) => {
-            let open = me.life.open_at(*fd)?;
-            let file = OpenFile::behind(&open).ok_or(Errno(libc::EROFS))?;
-            file.perform(Action::SetAttributes, &[], |d, fd, _| d.set_attribute(Of::File(fd), attribute))?;
-            file.report(libc::IN_ATTRIB);
+        match resolve_path(me, dir, &path, last_link(flags))? {
+            Location::Descriptor(fd) => Ok(Self::Open(fd)),
+            location => Ok(Self::Path(location.writable()?)),
         }
     }
-    Ok(0)
-}
 
-fn set_mode(me: &Thread, target: &Target, mode: u32) -> Result<c_int, Errno> {
-    if let Target::Path(path) = target
-        && disk(me, |d| d.metadata_as(path, Last::Kept)).is_ok_and(|found| found.is_symlink())
-    {
-        return Err(Errno(libc::EOPNOTSUPP));
+    /// Behaves like [`at`](Self::at), but a null path stands for the descriptor `dir`.
+    fn at_or_open(me: &Thread, dir: c_int, path: Ptr<u8>, flags: c_int) -> Result<Self, Errno> {
+        if path.is_null() && dir != AT_FDCWD { Ok(Self::Open(dir)) } else { Self::at(me, dir, path, flags) }
     }
-    set(me, target, Attribute::Mode((mode & 0o7777) as u16))
-}
 
-/// Checks that the file exists. Owners are not stored: all files belong to root.
-fn ignore_owner(me: &Thread, target: &Target) -> Result<c_int, Errno> {
-    match target {
-        Target::Path(path) => look(me, path, Action::Metadata, |d, _| d.metadata_as(path, Last::Kept)).map(|_| 0),
-        Target::Open(fd) => me.life.open_at(*fd).map(|_| 0),
+    fn set(&self, me: &Thread, attribute: Attribute) -> Result<(), Errno> {
+        match self {
+            Self::Path(path) => {
+                perform_at_path(me, path, Action::SetAttributes, |d, _| d.set_attribute(Of::Path(path), attribute))?;
+                me.life.files.watches.changed(path, libc::IN_ATTRIB);
+            }
+            Self::Open(fd) => {
+                let open = me.life.open_at(*fd)?;
+                let file = OpenFile::behind(&open).ok_or(Errno(libc::EROFS))?;
+                file.perform(Action::SetAttributes, &[], |d, fd, _| d.set_attribute(Of::File(fd), attribute))?;
+                file.report(libc::IN_ATTRIB);
+            }
+        }
+        Ok(())
     }
-}
 
-/// Sets the timestamps; `None` keeps the current value.
-fn set_times(me: &Thread, target: &Target, [read, written]: [Option<i64>; 2]) -> Result<c_int, Errno> {
-    let seen = match target {
-        Target::Path(path) => Seen::at(me, Place::Disk(path.clone()), Last::Kept)?,
-        Target::Open(fd) => Seen::of(&*me.life.open_at(*fd)?)?,
-    };
-    let stat = seen.stat();
-    let whole = |seconds: i64, ns: i64| seconds.saturating_mul(SECOND_NS).saturating_add(ns);
-    let read = read.unwrap_or_else(|| whole(stat.st_atime, stat.st_atime_nsec));
-    let written = written.unwrap_or_else(|| whole(stat.st_mtime, stat.st_mtime_nsec));
-    set(me, target, Attribute::Times(read, written))
-}
-
-/// Reads the two timestamps of `utimensat`.
-///
-/// # Safety
-/// `times` is null or points to two readable timestamps.
-unsafe fn two_times(me: &Thread, times: *const timespec) -> Result<[Option<i64>; 2], Errno> {
-    if times.is_null() {
-        return Ok([Some(me.life.realtime_ns()); 2]);
+    fn set_mode(&self, me: &Thread, mode: mode_t) -> Result<(), Errno> {
+        if let Self::Path(path) = self
+            && with_disk(me, |d| d.metadata_as(path, Last::Kept)).is_ok_and(|found| found.is_symlink())
+        {
+            return Err(Errno(libc::EOPNOTSUPP));
+        }
+        self.set(me, Attribute::Mode((mode & 0o7777) as u16))
     }
-    // SAFETY: guaranteed by the caller.
-    let times = unsafe { std::slice::from_raw_parts(times, 2) };
-    let mut found = [None; 2];
-    for (found, time) in found.iter_mut().zip(times) {
-        *found = match time.tv_nsec {
-            libc::UTIME_OMIT => None,
-            libc::UTIME_NOW => Some(me.life.realtime_ns()),
-            ns @ 0..SECOND_NS => Some(time.tv_sec.saturating_mul(SECOND_NS).saturating_add(ns)),
-            _ => return Err(Errno(libc::EINVAL)),
+
+    fn check_exists(&self, me: &Thread) -> Result<(), Errno> {
+        match self {
+            Self::Path(path) => FileStatus::at(me, Location::Disk(path.clone()), Last::Kept).map(drop),
+            Self::Open(fd) => me.life.open_at(*fd).map(drop),
+        }
+    }
+
+    /// Sets the times of the last read and the last write; `None` stands for the current time.
+    fn set_times(&self, me: &Thread, times: Option<[timespec; 2]>) -> Result<(), Errno> {
+        let [read, written] = match times {
+            None => [Some(me.life.realtime_ns()); 2],
+            Some([read, written]) => [new_time_ns(me, read)?, new_time_ns(me, written)?],
         };
+        let status = match self {
+            Self::Path(path) => FileStatus::at(me, Location::Disk(path.clone()), Last::Kept)?,
+            Self::Open(fd) => FileStatus::of(&*me.life.open_at(*fd)?)?,
+        };
+        let stat = status.stat();
+        let read = read.unwrap_or(total_ns(stat.st_atime, stat.st_atime_nsec));
+        let written = written.unwrap_or(total_ns(stat.st_mtime, stat.st_mtime_nsec));
+        self.set(me, Attribute::Times(read, written))
     }
-    Ok(found)
+
+    fn set_times_us(&self, me: &Thread, times: Ptr<[timeval; 2]>) -> Result<(), Errno> {
+        // No multiple of 1,000 is `UTIME_NOW` or `UTIME_OMIT`, so invalid microseconds stay invalid.
+        let precise = |time: timeval| timespec { tv_sec: time.tv_sec, tv_nsec: time.tv_usec.saturating_mul(1000) };
+        self.set_times(me, times.read_optional(me)?.map(|[read, written]| [precise(read), precise(written)]))
+    }
 }
 
-/// Reads the two timestamps of `utimes`.
-///
-/// # Safety
-/// `times` is null or points to two readable timestamps.
-unsafe fn two_old_times(me: &Thread, times: *const timeval) -> Result<[Option<i64>; 2], Errno> {
-    if times.is_null() {
-        return Ok([Some(me.life.realtime_ns()); 2]);
+/// Converts a timestamp of `utimensat`; `None` keeps the file's time.
+fn new_time_ns(me: &Thread, time: timespec) -> Result<Option<i64>, Errno> {
+    match time.tv_nsec {
+        libc::UTIME_OMIT => Ok(None),
+        libc::UTIME_NOW => Ok(Some(me.life.realtime_ns())),
+        ns @ 0..SECOND_NS => Ok(Some(total_ns(time.tv_sec, ns))),
+        _ => Err(Errno(libc::EINVAL)),
     }
-    // SAFETY: guaranteed by the caller.
-    let times = unsafe { std::slice::from_raw_parts(times, 2) };
-    if times.iter().any(|time| !(0..SECOND_NS / 1000).contains(&time.tv_usec)) {
-        return Err(Errno(libc::EINVAL));
-    }
-    let ns = |time: &timeval| time.tv_sec.saturating_mul(SECOND_NS).saturating_add(time.tv_usec * 1000);
-    Ok([Some(ns(&times[0])), Some(ns(&times[1]))])
 }
 
-libc_calls! {
-    /// Sets the permissions, which are stored but not enforced.
-    fn chmod(path: *const c_char, mode: u32) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        set_mode(me, &unsafe { target(me, libc::AT_FDCWD, path, 0) }?, mode)
-    };
-    /// Behaves like `chmod`, for an open file.
-    fn fchmod(fd: c_int, mode: u32) -> c_int = |me| set_mode(me, &Target::Open(fd), mode);
-    /// Behaves like `chmod`, relative to a directory.
-    fn fchmodat(dir: c_int, path: *const c_char, mode: u32, flags: c_int) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        set_mode(me, &unsafe { target(me, dir, path, flags) }?, mode)
-    };
-    /// Checks that the file exists, and ignores the owner.
-    fn chown(path: *const c_char, _user: uid_t, _group: gid_t) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        ignore_owner(me, &unsafe { target(me, libc::AT_FDCWD, path, 0) }?)
-    };
-    /// Behaves like `chown`, but does not follow a symbolic link.
-    fn lchown(path: *const c_char, _user: uid_t, _group: gid_t) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        ignore_owner(me, &unsafe { target(me, libc::AT_FDCWD, path, libc::AT_SYMLINK_NOFOLLOW) }?)
-    };
-    /// Checks that the file is open, and ignores the owner.
-    fn fchown(fd: c_int, _user: uid_t, _group: gid_t) -> c_int = |me| ignore_owner(me, &Target::Open(fd));
-    /// Checks that the file exists, and ignores the owner.
-    fn fchownat(dir: c_int, path: *const c_char, _user: uid_t, _group: gid_t, flags: c_int) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        ignore_owner(me, &unsafe { target(me, dir, path, flags) }?)
-    };
-    /// Sets the times of the last read and the last write. They are kept until the next write.
-    fn utimensat(dir: c_int, path: *const c_char, times: *const timespec, flags: c_int) -> c_int = |me| {
-        // SAFETY: libc's contract; a null path stands for the descriptor itself.
-        unsafe {
-            let target = if path.is_null() { Target::Open(dir) } else { target(me, dir, path, flags)? };
-            set_times(me, &target, two_times(me, times)?)
-        }
-    };
-    /// Behaves like `utimensat`, for an open file.
-    fn futimens(fd: c_int, times: *const timespec) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        set_times(me, &Target::Open(fd), unsafe { two_times(me, times) }?)
-    };
-    /// Behaves like `utimensat`, in microseconds.
-    fn utimes(path: *const c_char, times: *const timeval) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { set_times(me, &target(me, libc::AT_FDCWD, path, 0)?, two_old_times(me, times)?) }
-    };
-    /// Behaves like `utimes`, for an open file.
-    fn futimes(fd: c_int, times: *const timeval) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        set_times(me, &Target::Open(fd), unsafe { two_old_times(me, times) }?)
-    };
+const fn total_ns(seconds: i64, ns: i64) -> i64 {
+    seconds.saturating_mul(SECOND_NS).saturating_add(ns)
 }

@@ -4,60 +4,52 @@ use std::ffi::{c_int, c_short};
 
 use libc::flock64;
 
-use crate::calls::libc_calls;
 use crate::errno::Errno;
 use crate::files::{OpenFile, Owner, Range};
 use crate::thread::Thread;
 use crate::wait::{self, Interrupts};
 
 /// The end of the longest possible file.
-const LONGEST: u64 = 1 << 63;
+const FILE_LEN_MAX: u64 = 1 << 63;
 
-libc_calls! {
-    /// Locks or unlocks an open file. The lock ends when the last descriptor of the open file is closed.
-    fn flock(fd: c_int, operation: c_int) -> c_int = |me| {
-        wait::interleave(me);
-        let open = me.life.open_at(fd)?;
-        let file = open.is::<OpenFile>(libc::EINVAL)?;
-        let locks = &me.life.files.locks;
-        let exclusive = match operation & !libc::LOCK_NB {
-            libc::LOCK_SH => false,
-            libc::LOCK_EX => true,
-            libc::LOCK_UN => {
-                let woken = locks.borrow_mut().release_whole(file.number);
-                wait::wake_all(woken);
-                return Ok(0);
-            }
-            _ => return Err(Errno(libc::EINVAL)),
-        };
-        if locks.borrow_mut().take_whole(file.ino, file.number, exclusive) {
-            return Ok(0);
+/// Locks or unlocks an open file. The lock ends when the last descriptor of the open file is closed.
+pub(crate) fn flock(me: &Thread, fd: c_int, operation: c_int) -> Result<(), Errno> {
+    wait::interleave(me);
+    let open = me.life.open_at(fd)?;
+    let file = open.is::<OpenFile>(libc::EINVAL)?;
+    let locks = &me.life.files.locks;
+    let exclusive = match operation & !libc::LOCK_NB {
+        libc::LOCK_SH => false,
+        libc::LOCK_EX => true,
+        libc::LOCK_UN => {
+            let woken = locks.borrow_mut().release_whole(file.number);
+            wait::wake_all(woken);
+            return Ok(());
         }
-        // As on Linux, an open file releases its lock before it waits for one of another kind.
-        let woken = locks.borrow_mut().release_whole(file.number);
-        wait::wake_all(woken);
-        if operation & libc::LOCK_NB != 0 {
-            return Err(Errno(libc::EAGAIN));
-        }
-        wait::interruptible(me, "a lock on a file (flock)", None, Interrupts::ByDecisive, |me| {
-            let mut locks = locks.borrow_mut();
-            let taken = locks.take_whole(file.ino, file.number, exclusive);
-            if !taken {
-                locks.wait(me.waiter());
-            }
-            taken.then_some(())
-        })?;
-        Ok(0)
+        _ => return Err(Errno(libc::EINVAL)),
     };
-
-    /// Locks a range that starts at the file position, like `fcntl`.
-    fn lockf(fd: c_int, command: c_int, len: libc::off64_t) -> c_int = |me| lock_from_position(me, fd, command, len);
-
-    /// Behaves like `lockf`.
-    fn lockf64(fd: c_int, command: c_int, len: libc::off64_t) -> c_int = |me| lock_from_position(me, fd, command, len);
+    if locks.borrow_mut().take_whole(file.ino, file.number, exclusive) {
+        return Ok(());
+    }
+    // As on Linux, an open file releases its lock before it waits for one of another kind.
+    let woken = locks.borrow_mut().release_whole(file.number);
+    wait::wake_all(woken);
+    if operation & libc::LOCK_NB != 0 {
+        return Err(Errno(libc::EAGAIN));
+    }
+    wait::interruptible(me, "a lock on a file (flock)", None, Interrupts::ByDecisive, |me| {
+        let mut locks = locks.borrow_mut();
+        let taken = locks.take_whole(file.ino, file.number, exclusive);
+        if !taken {
+            locks.wait(me.waiter());
+        }
+        taken.then_some(())
+    })?;
+    Ok(())
 }
 
-fn lock_from_position(me: &Thread, fd: c_int, command: c_int, len: i64) -> Result<c_int, Errno> {
+/// Locks a range that starts at the file position, like `fcntl`.
+pub(crate) fn lockf(me: &Thread, fd: c_int, command: c_int, len: i64) -> Result<(), Errno> {
     let (command, kind) = match command {
         libc::F_LOCK => (libc::F_SETLKW, libc::F_WRLCK),
         libc::F_TLOCK => (libc::F_SETLK, libc::F_WRLCK),
@@ -69,11 +61,11 @@ fn lock_from_position(me: &Thread, fd: c_int, command: c_int, len: i64) -> Resul
     let mut lock = flock64 { l_type, l_whence, l_start: 0, l_len: len, l_pid: 0 };
     control(me, fd, command, &mut lock)?;
     let free = command != libc::F_GETLK || lock.l_type == libc::F_UNLCK as c_short;
-    if free { Ok(0) } else { Err(Errno(libc::EACCES)) }
+    if free { Ok(()) } else { Err(Errno(libc::EACCES)) }
 }
 
 /// Returns whether a command of `fcntl` concerns locks.
-pub(in crate::calls) const fn is_of_locks(command: c_int) -> bool {
+pub(in crate::calls) const fn is_lock_command(command: c_int) -> bool {
     matches!(
         command,
         libc::F_GETLK | libc::F_SETLK | libc::F_SETLKW | libc::F_OFD_GETLK | libc::F_OFD_SETLK | libc::F_OFD_SETLKW
@@ -92,7 +84,7 @@ pub(in crate::calls) fn control(me: &Thread, fd: c_int, command: c_int, lock: &m
         return Err(Errno(libc::EINVAL));
     }
     let owner = if by_open { Owner::Open(file.number) } else { Owner::Process };
-    let range = range(me, file, lock)?;
+    let range = range_of(me, file, lock)?;
     let wanted = match c_int::from(lock.l_type) {
         libc::F_RDLCK => Some(false),
         libc::F_WRLCK => Some(true),
@@ -141,7 +133,7 @@ pub(in crate::calls) fn control(me: &Thread, fd: c_int, command: c_int, lock: &m
 }
 
 /// Returns the range of bytes that `lock` describes.
-fn range(me: &Thread, file: &OpenFile, lock: &flock64) -> Result<Range, Errno> {
+fn range_of(me: &Thread, file: &OpenFile, lock: &flock64) -> Result<Range, Errno> {
     let base = match c_int::from(lock.l_whence) {
         libc::SEEK_SET => 0,
         libc::SEEK_CUR => file.seek(me, 0, libc::SEEK_CUR)?,
@@ -155,8 +147,8 @@ fn range(me: &Thread, file: &OpenFile, lock: &flock64) -> Result<Range, Errno> {
         // A negative length stands for the bytes before the start.
         len @ ..0 => Ok(Range { start: start.checked_add_signed(len).ok_or(Errno(libc::EINVAL))?, end: start }),
         len => match start + len.cast_unsigned() {
-            end @ ..LONGEST => Ok(Range { start, end }),
-            LONGEST => Ok(Range { start, end: u64::MAX }),
+            end @ ..FILE_LEN_MAX => Ok(Range { start, end }),
+            FILE_LEN_MAX => Ok(Range { start, end: u64::MAX }),
             _ => Err(Errno(libc::EOVERFLOW)),
         },
     }

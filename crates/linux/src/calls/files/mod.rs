@@ -1,49 +1,52 @@
-//! File calls: open files, names, metadata, directories and locks.
+//! System calls for files: open files, names, metadata, directories, mappings and locks.
 
-mod attributes;
-mod by_number;
-mod copy;
-mod current;
-mod directories;
-mod io;
+pub(super) mod attributes;
+pub(super) mod copy;
+pub(super) mod current;
+pub(super) mod directories;
+pub(super) mod io;
 pub(super) mod locks;
-mod maps;
-mod names;
-mod open;
-mod special;
-mod stats;
-mod watches;
+pub(super) mod maps;
+pub(super) mod names;
+pub(super) mod open;
+pub(super) mod space;
+pub(super) mod special;
+pub(super) mod stats;
+pub(super) mod watches;
 
-use std::ffi::{CStr, c_int, c_void};
+use std::ffi::c_int;
+
+use tumult_kernel::disk::Last;
 
 use crate::errno::Errno;
+use crate::files::{Location, resolve_path};
+use crate::memory::Ptr;
+use crate::thread::Thread;
 
-pub(super) use by_number::system_call;
-pub(super) use open::{open_named, temporary_file};
-
-/// Checks the flags of a call that accepts `AT_SYMLINK_NOFOLLOW`, `AT_EMPTY_PATH` and `others`.
-fn known_flags(flags: c_int, others: c_int) -> Result<(), Errno> {
-    let known = libc::AT_SYMLINK_NOFOLLOW | libc::AT_EMPTY_PATH | others;
-    if flags & !known == 0 { Ok(()) } else { Err(Errno(libc::EINVAL)) }
+/// Reads a path from the memory of the program.
+///
+/// # Errors
+/// EFAULT for null, ENAMETOOLONG, and EILSEQ for a path that is not UTF-8, because names on simulated disks are UTF-8.
+pub(super) fn read_path(me: &Thread, path: Ptr<u8>) -> Result<String, Errno> {
+    let path = String::from_utf8(path.string(me)?.into_owned());
+    let path = path.map_err(|_| Errno::refused(libc::EILSEQ, "a path that is not UTF-8"))?;
+    if path.len() < libc::PATH_MAX as usize { Ok(path) } else { Err(Errno(libc::ENAMETOOLONG)) }
 }
 
-/// Returns the functions of all these groups with their names.
-pub(super) fn defined() -> Vec<(&'static CStr, *const c_void)> {
-    [
-        attributes::defined(),
-        copy::defined(),
-        current::defined(),
-        directories::defined(),
-        io::defined(),
-        maps::defined(),
-        locks::defined(),
-        names::defined(),
-        open::defined(),
-        special::defined(),
-        stats::defined(),
-        watches::defined(),
-    ]
-    .concat()
+/// Reads a path from the memory of the program, and resolves it relative to `dir`.
+pub(super) fn locate(me: &Thread, dir: c_int, path: Ptr<u8>, last: Last) -> Result<Location, Errno> {
+    resolve_path(me, dir, &read_path(me, path)?, last)
+}
+
+/// Returns how a call with these `AT_*` flags treats a symbolic link at the end of its path.
+const fn last_link(flags: c_int) -> Last {
+    if flags & libc::AT_SYMLINK_NOFOLLOW == 0 { Last::Followed } else { Last::Kept }
+}
+
+/// Checks the flags of a call that accepts `AT_SYMLINK_NOFOLLOW`, `AT_EMPTY_PATH` and `others`.
+fn check_flags(flags: c_int, others: c_int) -> Result<(), Errno> {
+    let known = libc::AT_SYMLINK_NOFOLLOW | libc::AT_EMPTY_PATH | others;
+    if flags & !known == 0 { Ok(()) } else { Err(Errno(libc::EINVAL)) }
 }
 
 #[cfg(test)]
@@ -58,9 +61,12 @@ mod tests {
         }
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/tests/tidy/data/linux.toml");
         let data = std::fs::read_to_string(path).unwrap();
-        for (name, _) in super::defined() {
-            let entry = format!("\n{} = [", name.to_string_lossy());
-            assert!(data.contains(&entry), "{path}: missing entry `{}`", entry.trim());
-        }
+        let tables = [include_str!("../table.rs"), include_str!("../functions/table.rs")];
+        let sections = tables.iter().flat_map(|table| table.split("    // "));
+        let rows = sections.filter(|section| section.starts_with("Files")).flat_map(str::lines);
+        let names = rows.filter_map(|row| row.split_once(']')?.1.split("=>").next()).flat_map(str::split_whitespace);
+        let (listed, missing): (Vec<_>, Vec<_>) = names.partition(|name| data.contains(&format!("\n{name} = [")));
+        assert!(missing.is_empty(), "{path}: missing entries for {missing:?}");
+        assert!(listed.contains(&"openat") && listed.contains(&"opendir"), "the sections of the tables were not found");
     }
 }

@@ -1,228 +1,188 @@
 //! Creating, renaming and removing files and directories.
 
-use std::ffi::{c_char, c_int, c_uint};
+use std::ffi::{c_int, c_uint};
 
-use super::open::draw_name;
-use crate::calls::libc_calls;
-use crate::errno::Errno;
-use crate::files::{OpenFile, Place, look, place, text};
-use crate::thread::Thread;
-use crate::wait::block_on;
+use libc::{AT_FDCWD, mode_t};
 use tumult_base::Time;
 use tumult_kernel::disk::{Action, At, Disk, DiskError, Last, Of};
+use tumult_runtime::disk::gate;
+
+use super::{locate, read_path};
+use crate::errno::Errno;
+use crate::files::{Location, OpenFile, perform_at_path, resolve_path};
+use crate::memory::Ptr;
+use crate::thread::Thread;
+use crate::wait::block_on;
+
+/// Creates a directory.
+pub(crate) fn mkdir(me: &Thread, path: Ptr<u8>, mode: mode_t) -> Result<(), Errno> {
+    mkdirat(me, AT_FDCWD, path, mode)
+}
+
+/// Behaves like `mkdir`, relative to a directory.
+pub(crate) fn mkdirat(me: &Thread, dir: c_int, path: Ptr<u8>, mode: mode_t) -> Result<(), Errno> {
+    create_directory(me, &path_to_create(me, dir, path)?, mode)
+}
+
+/// Removes an empty directory.
+pub(crate) fn rmdir(me: &Thread, path: Ptr<u8>) -> Result<(), Errno> {
+    unlinkat(me, AT_FDCWD, path, libc::AT_REMOVEDIR)
+}
+
+/// Removes a name of a file. An open file remains usable until it is closed.
+pub(crate) fn unlink(me: &Thread, path: Ptr<u8>) -> Result<(), Errno> {
+    unlinkat(me, AT_FDCWD, path, 0)
+}
+
+/// Behaves like `unlink`, or with `AT_REMOVEDIR` like `rmdir`.
+pub(crate) fn unlinkat(me: &Thread, dir: c_int, path: Ptr<u8>, flags: c_int) -> Result<(), Errno> {
+    let path = path_to_change(me, dir, path)?;
+    match flags {
+        0 => remove_file(me, &path),
+        libc::AT_REMOVEDIR => remove_directory(me, &path),
+        _ => Err(Errno(libc::EINVAL)),
+    }
+}
+
+/// Behaves like `unlink` for a file, and like `rmdir` for a directory.
+pub(crate) fn remove(me: &Thread, path: Ptr<u8>) -> Result<(), Errno> {
+    let path = path_to_change(me, AT_FDCWD, path)?;
+    match remove_file(me, &path) {
+        Err(Errno(libc::EISDIR)) => remove_directory(me, &path),
+        result => result,
+    }
+}
+
+/// Moves a file or directory, and replaces an existing target.
+pub(crate) fn rename(me: &Thread, from: Ptr<u8>, to: Ptr<u8>) -> Result<(), Errno> {
+    renameat(me, AT_FDCWD, from, AT_FDCWD, to)
+}
+
+/// Behaves like `rename`, relative to directories.
+pub(crate) fn renameat(me: &Thread, from_dir: c_int, from: Ptr<u8>, to_dir: c_int, to: Ptr<u8>) -> Result<(), Errno> {
+    renameat2(me, from_dir, from, to_dir, to, 0)
+}
+
+/// Behaves like `renameat`. The only supported flag is `RENAME_NOREPLACE`.
+pub(crate) fn renameat2(
+    me: &Thread,
+    from_dir: c_int,
+    from: Ptr<u8>,
+    to_dir: c_int,
+    to: Ptr<u8>,
+    flags: c_uint,
+) -> Result<(), Errno> {
+    let (from, to) = (&*path_to_change(me, from_dir, from)?, &*path_to_change(me, to_dir, to)?);
+    if flags & !libc::RENAME_NOREPLACE != 0 {
+        return Err(Errno::refused(libc::EINVAL, format!("renameat2 with flags {flags:#x}")));
+    }
+    let traced = [from, to].join("\0");
+    let moved = gate::perform_dated(me.life.process, At::Entry(to), Action::Rename, traced.as_bytes(), |d, now| {
+        // The check that `to` does not exist and the move are one step.
+        if flags != 0 && d.metadata_as(from, Last::Entry).is_ok() && d.metadata_as(to, Last::Entry).is_ok() {
+            return Ok(Err(Errno(libc::EEXIST)));
+        }
+        d.rename(from, to, now).map(Ok)
+    });
+    let watches = &me.life.files.watches;
+    let (file, replaced) = (watches.find(from), watches.find(to));
+    block_on("the disk", moved)??;
+    watches.moved(file.as_ref(), to, replaced.as_ref());
+    Ok(())
+}
+
+/// Creates a hard link to a file.
+pub(crate) fn link(me: &Thread, file: Ptr<u8>, name: Ptr<u8>) -> Result<(), Errno> {
+    linkat(me, AT_FDCWD, file, AT_FDCWD, name, 0)
+}
+
+/// Behaves like `link`, relative to directories.
+pub(crate) fn linkat(
+    me: &Thread,
+    file_dir: c_int,
+    file: Ptr<u8>,
+    name_dir: c_int,
+    name: Ptr<u8>,
+    flags: c_int,
+) -> Result<(), Errno> {
+    let (file, name) = (&*path_to_link(me, file_dir, file, flags)?, &*path_to_create(me, name_dir, name)?);
+    let traced = [file, name].join("\0");
+    let link = gate::perform_dated(me.life.process, At::Entry(name), Action::HardLink, traced.as_bytes(), |d, now| {
+        d.hard_link(file, name, now)
+    });
+    block_on("the disk", link)?;
+    me.life.files.watches.linked(name);
+    Ok(())
+}
 
 /// Returns the path on the simulated disk, for a call that changes it.
-///
-/// # Safety
-/// `path` is null or a C string.
-unsafe fn on_disk(me: &Thread, dir: c_int, path: *const c_char) -> Result<String, Errno> {
-    // SAFETY: guaranteed by the caller.
-    place(me, dir, unsafe { text(path) }?, Last::Entry)?.writable()
+fn path_to_change(me: &Thread, dir: c_int, path: Ptr<u8>) -> Result<String, Errno> {
+    locate(me, dir, path, Last::Entry)?.writable()
 }
 
 /// Returns the path on the simulated disk, for a call that creates it. Fails with EEXIST for existing files that are
 /// not on the disk, such as devices.
-///
-/// # Safety
-/// `path` is null or a C string.
-pub(super) unsafe fn new_on_disk(me: &Thread, dir: c_int, path: *const c_char) -> Result<String, Errno> {
-    // SAFETY: guaranteed by the caller.
-    match place(me, dir, unsafe { text(path) }?, Last::Entry)? {
-        Place::Disk(path) => Ok(path),
-        Place::Nothing => Err(Errno(libc::ENOENT)),
+pub(super) fn path_to_create(me: &Thread, dir: c_int, path: Ptr<u8>) -> Result<String, Errno> {
+    match locate(me, dir, path, Last::Entry)? {
+        Location::Disk(path) => Ok(path),
+        Location::Nothing => Err(Errno(libc::ENOENT)),
         _ => Err(Errno(libc::EEXIST)),
     }
 }
 
-fn make_directory(me: &Thread, path: &str, mode: u32) -> Result<c_int, Errno> {
+/// Returns the path of the file that `linkat` links. `path` names it directly or through `/proc/self/fd`, or is empty
+/// for the descriptor itself.
+fn path_to_link(me: &Thread, dir: c_int, path: Ptr<u8>, flags: c_int) -> Result<String, Errno> {
+    let path = read_path(me, path)?;
+    if flags & !(libc::AT_EMPTY_PATH | libc::AT_SYMLINK_FOLLOW) != 0 {
+        return Err(Errno(libc::EINVAL));
+    }
+    let last = if flags & libc::AT_SYMLINK_FOLLOW == 0 { Last::Kept } else { Last::Followed };
+    let fd = match &*path {
+        "" if flags & libc::AT_EMPTY_PATH != 0 => dir,
+        path => match resolve_path(me, dir, path, last)? {
+            Location::Descriptor(fd) => fd,
+            Location::Disk(path) => return Ok(path),
+            Location::Nothing => return Err(Errno(libc::ENOENT)),
+            _ => return Err(Errno(libc::EXDEV)),
+        },
+    };
+    OpenFile::behind(&*me.life.open_at(fd)?).ok_or(Errno(libc::EXDEV))?.name().ok_or(Errno(libc::ENOENT))
+}
+
+/// Creates a directory at a path of the disk.
+pub(crate) fn create_directory(me: &Thread, path: &str, mode: mode_t) -> Result<(), Errno> {
     let mode = (mode & !me.life.files.umask.get() & 0o7777) as u16;
-    look(me, path, Action::CreateDir, |d, now| {
+    perform_at_path(me, path, Action::CreateDir, |d, now| {
         d.create_dir(path, now)?;
         d.set_new_mode(Of::Path(path), mode);
         Ok(())
     })?;
     me.life.files.watches.changed(path, libc::IN_CREATE);
-    Ok(0)
+    Ok(())
 }
 
-fn remove_directory(me: &Thread, path: &str) -> Result<c_int, Errno> {
+fn remove_directory(me: &Thread, path: &str) -> Result<(), Errno> {
     // Checked by spelling: Linux rejects these paths whatever directory they lead to.
     match path.trim_end_matches('/').rsplit('/').next() {
         Some(".") => Err(Errno(libc::EINVAL)),
         Some("..") => Err(Errno(libc::ENOTEMPTY)),
-        _ => remove_name(me, path, Action::RemoveDir, |d, now| d.remove_dir(path, now)),
+        _ => remove_name(me, path, Action::RemoveDir, Disk::remove_dir),
     }
 }
 
-fn remove_file(me: &Thread, path: &str) -> Result<c_int, Errno> {
-    remove_name(me, path, Action::RemoveFile, |d, now| d.remove_file(path, now))
+fn remove_file(me: &Thread, path: &str) -> Result<(), Errno> {
+    remove_name(me, path, Action::RemoveFile, Disk::remove_file)
 }
 
 fn remove_name(
     me: &Thread,
     path: &str,
     action: Action,
-    f: impl FnOnce(&mut Disk, Time) -> Result<(), DiskError>,
-) -> Result<c_int, Errno> {
+    remove: fn(&mut Disk, &str, Time) -> Result<(), DiskError>,
+) -> Result<(), Errno> {
     let file = me.life.files.watches.find(path);
-    look(me, path, action, f)?;
+    perform_at_path(me, path, action, |d, now| remove(d, path, now))?;
     me.life.files.watches.removed(file.as_ref());
-    Ok(0)
-}
-
-fn move_name(me: &Thread, from: &str, to: &str, flags: c_uint) -> Result<c_int, Errno> {
-    if flags & !libc::RENAME_NOREPLACE != 0 {
-        return Err(Errno::refused(libc::EINVAL, format!("renameat2 with flags {flags:#x}")));
-    }
-    let what = [from, to].join("\0");
-    let moved = tumult_runtime::disk::gate::perform_dated(
-        me.life.process,
-        At::Entry(to),
-        Action::Rename,
-        what.as_bytes(),
-        |d, now| {
-            // The check that `to` does not exist and the move are one step.
-            if flags != 0 && d.metadata_as(from, Last::Entry).is_ok() && d.metadata_as(to, Last::Entry).is_ok() {
-                return Ok(Err(Errno(libc::EEXIST)));
-            }
-            d.rename(from, to, now).map(Ok)
-        },
-    );
-    let watches = &me.life.files.watches;
-    let (file, replaced) = (watches.find(from), watches.find(to));
-    block_on("the disk", moved)??;
-    watches.moved(file.as_ref(), to, replaced.as_ref());
-    Ok(0)
-}
-
-fn link_name(me: &Thread, file: &str, name: &str) -> Result<c_int, Errno> {
-    let what = [file, name].join("\0");
-    let link = tumult_runtime::disk::gate::perform_dated(
-        me.life.process,
-        At::Entry(name),
-        Action::HardLink,
-        what.as_bytes(),
-        |d, now| d.hard_link(file, name, now),
-    );
-    block_on("the disk", link)?;
-    me.life.files.watches.linked(name);
-    Ok(0)
-}
-
-/// Returns the path of the file that `linkat` links. `path` names it directly or through `/proc/self/fd`, or is empty
-/// for the descriptor itself.
-///
-/// # Safety
-/// `path` is null or a C string.
-unsafe fn linked(me: &Thread, dir: c_int, path: *const c_char, flags: c_int) -> Result<String, Errno> {
-    // SAFETY: guaranteed by the caller.
-    let path = unsafe { text(path) }?;
-    if flags & !(libc::AT_EMPTY_PATH | libc::AT_SYMLINK_FOLLOW) != 0 {
-        return Err(Errno(libc::EINVAL));
-    }
-    let last = if flags & libc::AT_SYMLINK_FOLLOW == 0 { Last::Kept } else { Last::Followed };
-    let number = match path {
-        "" if flags & libc::AT_EMPTY_PATH != 0 => dir,
-        _ => match place(me, dir, path, last)? {
-            Place::Descriptor(fd) => fd,
-            Place::Disk(path) => return Ok(path),
-            Place::Nothing => return Err(Errno(libc::ENOENT)),
-            _ => return Err(Errno(libc::EXDEV)),
-        },
-    };
-    OpenFile::behind(&*me.life.open_at(number)?).ok_or(Errno(libc::EXDEV))?.name().ok_or(Errno(libc::ENOENT))
-}
-
-libc_calls! {
-    /// Creates a directory.
-    fn mkdir(path: *const c_char, mode: u32) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        make_directory(me, &unsafe { new_on_disk(me, libc::AT_FDCWD, path) }?, mode)
-    };
-    /// Behaves like `mkdir`, relative to a directory.
-    fn mkdirat(dir: c_int, path: *const c_char, mode: u32) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        make_directory(me, &unsafe { new_on_disk(me, dir, path) }?, mode)
-    };
-    /// Creates a directory with an unused name.
-    fn mkdtemp(pattern: *mut c_char) -> *mut c_char = |me| {
-        // SAFETY: libc's contract.
-        unsafe {
-            draw_name(pattern, 0, |path| {
-                make_directory(me, &place(me, libc::AT_FDCWD, path, Last::Entry)?.writable()?, 0o700)
-            })
-        }?;
-        Ok(pattern)
-    };
-    /// Removes an empty directory.
-    fn rmdir(path: *const c_char) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        remove_directory(me, &unsafe { on_disk(me, libc::AT_FDCWD, path) }?)
-    };
-    /// Removes a name of a file. An open file remains usable until it is closed.
-    fn unlink(path: *const c_char) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        remove_file(me, &unsafe { on_disk(me, libc::AT_FDCWD, path) }?)
-    };
-    /// Behaves like `unlink`, or with `AT_REMOVEDIR` like `rmdir`.
-    fn unlinkat(dir: c_int, path: *const c_char, flags: c_int) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        let path = unsafe { on_disk(me, dir, path) }?;
-        match flags {
-            0 => remove_file(me, &path),
-            libc::AT_REMOVEDIR => remove_directory(me, &path),
-            _ => Err(Errno(libc::EINVAL)),
-        }
-    };
-    /// Behaves like `unlink` for a file, and like `rmdir` for a directory.
-    fn remove(path: *const c_char) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        let path = unsafe { on_disk(me, libc::AT_FDCWD, path) }?;
-        match remove_file(me, &path) {
-            Err(Errno(libc::EISDIR)) => remove_directory(me, &path),
-            result => result,
-        }
-    };
-    /// Moves a file or directory, and replaces an existing target.
-    fn rename(from: *const c_char, to: *const c_char) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        let paths = unsafe { (on_disk(me, libc::AT_FDCWD, from)?, on_disk(me, libc::AT_FDCWD, to)?) };
-        move_name(me, &paths.0, &paths.1, 0)
-    };
-    /// Behaves like `rename`, relative to directories.
-    fn renameat(from_dir: c_int, from: *const c_char, to_dir: c_int, to: *const c_char) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        let paths = unsafe { (on_disk(me, from_dir, from)?, on_disk(me, to_dir, to)?) };
-        move_name(me, &paths.0, &paths.1, 0)
-    };
-    /// Behaves like `renameat`. The only supported flag is `RENAME_NOREPLACE`.
-    fn renameat2(
-        from_dir: c_int,
-        from: *const c_char,
-        to_dir: c_int,
-        to: *const c_char,
-        flags: c_uint,
-    ) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        let paths = unsafe { (on_disk(me, from_dir, from)?, on_disk(me, to_dir, to)?) };
-        move_name(me, &paths.0, &paths.1, flags)
-    };
-    /// Creates a hard link to a file.
-    fn link(file: *const c_char, name: *const c_char) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        let paths = unsafe { (linked(me, libc::AT_FDCWD, file, 0)?, new_on_disk(me, libc::AT_FDCWD, name)?) };
-        link_name(me, &paths.0, &paths.1)
-    };
-    /// Behaves like `link`, relative to directories.
-    fn linkat(
-        file_dir: c_int,
-        file: *const c_char,
-        name_dir: c_int,
-        name: *const c_char,
-        flags: c_int,
-    ) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        let paths = unsafe { (linked(me, file_dir, file, flags)?, new_on_disk(me, name_dir, name)?) };
-        link_name(me, &paths.0, &paths.1)
-    };
+    Ok(())
 }

@@ -1,251 +1,112 @@
 //! Metadata of files (`stat`, `access` and related calls), and the capacity of the disk.
 
-use std::ffi::{c_char, c_int, c_uint};
+use std::ffi::{c_int, c_uint};
 
-use super::known_flags;
-use crate::calls::libc_calls;
+use libc::{AT_FDCWD, stat64, statfs64};
+use tumult_kernel::disk::{Disk, Last};
+
+use super::{check_flags, last_link, locate, read_path};
 use crate::errno::Errno;
-use crate::files::{Place, Seen, disk, last, place, text};
+use crate::files::{FileStatus, Location, resolve_path, with_disk};
+use crate::memory::{Ptr, zeroed};
 use crate::thread::Thread;
-use tumult_kernel::disk::Last;
 
-/// # Safety
-/// `path` is null or a C string.
-unsafe fn seen(me: &Thread, dir: c_int, path: *const c_char, flags: c_int) -> Result<Seen, Errno> {
-    known_flags(flags, libc::AT_NO_AUTOMOUNT | libc::AT_STATX_SYNC_TYPE)?;
-    // SAFETY: guaranteed by the caller.
-    let path = unsafe { text(path) }?;
-    if path.is_empty() && flags & libc::AT_EMPTY_PATH != 0 {
-        if dir == libc::AT_FDCWD {
-            return Seen::at(me, place(me, dir, ".", Last::Followed)?, Last::Followed);
-        }
-        return Seen::of(&*me.life.open_at(dir)?);
-    }
-    Seen::at(me, place(me, dir, path, last(flags))?, last(flags))
+/// Capacity in bytes that programs see on a disk without a limit.
+pub(super) const UNLIMITED_CAPACITY: u64 = 1 << 40;
+
+/// Returns the metadata of the file at `path`.
+pub(crate) fn stat(me: &Thread, path: Ptr<u8>, into: Ptr<stat64>) -> Result<(), Errno> {
+    fstatat(me, AT_FDCWD, path, into, 0)
 }
 
-/// # Safety
-/// `into` is null or writable.
-unsafe fn put<T>(value: T, into: *mut T) -> Result<c_int, Errno> {
-    if into.is_null() {
-        return Err(Errno(libc::EFAULT));
-    }
-    // SAFETY: guaranteed by the caller.
-    unsafe { into.write(value) };
-    Ok(0)
+/// Behaves like `stat`, but does not follow a symbolic link.
+pub(crate) fn lstat(me: &Thread, path: Ptr<u8>, into: Ptr<stat64>) -> Result<(), Errno> {
+    fstatat(me, AT_FDCWD, path, into, libc::AT_SYMLINK_NOFOLLOW)
 }
 
-/// # Safety
-/// `path` is null or a C string.
-unsafe fn may(me: &Thread, dir: c_int, path: *const c_char, mode: c_int, flags: c_int) -> Result<c_int, Errno> {
-    known_flags(flags, libc::AT_EACCESS)?;
+/// Behaves like `stat`, for an open file.
+pub(crate) fn fstat(me: &Thread, fd: c_int, into: Ptr<stat64>) -> Result<(), Errno> {
+    into.write(me, FileStatus::of(&*me.life.open_at(fd)?)?.stat())
+}
+
+/// Behaves like `stat`, relative to a directory.
+pub(crate) fn fstatat(me: &Thread, dir: c_int, path: Ptr<u8>, into: Ptr<stat64>, flags: c_int) -> Result<(), Errno> {
+    into.write(me, status_at(me, dir, path, flags)?.stat())
+}
+
+/// Behaves like `fstatat`, and also returns the time of creation.
+pub(crate) fn statx(
+    me: &Thread,
+    dir: c_int,
+    path: Ptr<u8>,
+    flags: c_int,
+    _mask: c_uint,
+    into: Ptr<libc::statx>,
+) -> Result<(), Errno> {
+    into.write(me, status_at(me, dir, path, flags)?.statx())
+}
+
+/// Checks whether a file exists, and whether it can be read, written or executed.
+pub(crate) fn access(me: &Thread, path: Ptr<u8>, mode: c_int) -> Result<(), Errno> {
+    faccessat(me, AT_FDCWD, path, mode)
+}
+
+/// Behaves like `access`, relative to a directory. Unlike libc's function, the system call has no flags.
+pub(crate) fn faccessat(me: &Thread, dir: c_int, path: Ptr<u8>, mode: c_int) -> Result<(), Errno> {
+    faccessat2(me, dir, path, mode, 0)
+}
+
+/// Behaves like `faccessat`, with flags.
+pub(crate) fn faccessat2(me: &Thread, dir: c_int, path: Ptr<u8>, mode: c_int, flags: c_int) -> Result<(), Errno> {
+    check_flags(flags, libc::AT_EACCESS)?;
     if mode & !(libc::R_OK | libc::W_OK | libc::X_OK) != 0 {
         return Err(Errno(libc::EINVAL));
     }
-    // SAFETY: guaranteed by the caller.
-    let place = place(me, dir, unsafe { text(path) }?, last(flags))?;
-    let is_real = matches!(place, Place::Real(_));
-    let seen = Seen::at(me, place, last(flags))?;
-    match () {
-        () if is_real && mode & libc::W_OK != 0 => Err(Errno(libc::EROFS)),
-        () if matches!(seen, Seen::System(_)) && mode & libc::W_OK != 0 => Err(Errno(libc::EACCES)),
-        () if seen.may(mode) => Ok(0),
-        () => Err(Errno(libc::EACCES)),
+    let location = locate(me, dir, path, last_link(flags))?;
+    let is_real = matches!(location, Location::Real(_));
+    let writes = mode & libc::W_OK != 0;
+    match FileStatus::at(me, location, last_link(flags))? {
+        _ if is_real && writes => Err(Errno(libc::EROFS)),
+        FileStatus::System(_) if writes => Err(Errno(libc::EACCES)),
+        status if status.allows(mode) => Ok(()),
+        _ => Err(Errno(libc::EACCES)),
     }
 }
 
-/// Capacity in bytes that programs see on a disk without a limit.
-pub(super) const UNLIMITED: u64 = 1 << 40;
-/// Block size in bytes that `statfs` reports.
-const BLOCK: u64 = 4096;
-
-/// Returns the total number of blocks and the number of free ones.
-fn room(me: &Thread) -> (u64, u64) {
-    let (capacity, used) = disk(me, tumult_kernel::disk::Disk::room);
-    let all = capacity.map_or(UNLIMITED, |bytes| bytes.0);
-    (all / BLOCK, all.saturating_sub(used.0) / BLOCK)
+/// Returns the capacity and the free space of the disk.
+pub(crate) fn statfs(me: &Thread, path: Ptr<u8>, into: Ptr<statfs64>) -> Result<(), Errno> {
+    status_at(me, AT_FDCWD, path, 0)?;
+    into.write(me, file_system_status(me))
 }
 
-fn room_as_statfs(me: &Thread) -> libc::statfs64 {
-    /// The magic number of ext4.
-    const MAGIC: i64 = 0xef53;
-    // SAFETY: all zeros are a valid value of the type.
-    let mut seen: libc::statfs64 = unsafe { std::mem::zeroed() };
-    (seen.f_blocks, seen.f_bfree) = room(me);
-    (seen.f_type, seen.f_bavail) = (MAGIC, seen.f_bfree);
-    (seen.f_bsize, seen.f_frsize, seen.f_namelen) = (BLOCK as _, BLOCK as _, 255);
-    (seen.f_files, seen.f_ffree) = (1 << 30, 1 << 30);
-    seen
+/// Behaves like `statfs`, for an open file.
+pub(crate) fn fstatfs(me: &Thread, fd: c_int, into: Ptr<statfs64>) -> Result<(), Errno> {
+    me.life.open_at(fd)?;
+    into.write(me, file_system_status(me))
 }
 
-fn room_as_statvfs(me: &Thread) -> libc::statvfs64 {
-    // SAFETY: all zeros are a valid value of the type.
-    let mut seen: libc::statvfs64 = unsafe { std::mem::zeroed() };
-    (seen.f_blocks, seen.f_bfree) = room(me);
-    seen.f_bavail = seen.f_bfree;
-    (seen.f_bsize, seen.f_frsize, seen.f_namemax) = (BLOCK, BLOCK, 255);
-    (seen.f_files, seen.f_ffree, seen.f_favail) = (1 << 30, 1 << 30, 1 << 30);
-    seen
+/// Returns the metadata of a file, with the arguments of `fstatat`.
+pub(crate) fn status_at(me: &Thread, dir: c_int, path: Ptr<u8>, flags: c_int) -> Result<FileStatus, Errno> {
+    check_flags(flags, libc::AT_NO_AUTOMOUNT | libc::AT_STATX_SYNC_TYPE)?;
+    let path = read_path(me, path)?;
+    if path.is_empty() && flags & libc::AT_EMPTY_PATH != 0 {
+        if dir == AT_FDCWD {
+            return FileStatus::at(me, resolve_path(me, dir, ".", Last::Followed)?, Last::Followed);
+        }
+        return FileStatus::of(&*me.life.open_at(dir)?);
+    }
+    FileStatus::at(me, resolve_path(me, dir, &path, last_link(flags))?, last_link(flags))
 }
 
-/// Fails unless a file exists at `path`.
-///
-/// # Safety
-/// `path` is null or a C string.
-unsafe fn is_there(me: &Thread, path: *const c_char) -> Result<(), Errno> {
-    // SAFETY: guaranteed by the caller.
-    unsafe { seen(me, libc::AT_FDCWD, path, 0) }.map(drop)
-}
-
-libc_calls! {
-    /// Returns the metadata of the file at `path`.
-    fn stat(path: *const c_char, into: *mut libc::stat64) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { put(seen(me, libc::AT_FDCWD, path, 0)?.stat(), into) }
-    };
-    /// Behaves like `stat`.
-    fn stat64(path: *const c_char, into: *mut libc::stat64) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { put(seen(me, libc::AT_FDCWD, path, 0)?.stat(), into) }
-    };
-    /// Behaves like `stat`, but does not follow a symbolic link.
-    fn lstat(path: *const c_char, into: *mut libc::stat64) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { put(seen(me, libc::AT_FDCWD, path, libc::AT_SYMLINK_NOFOLLOW)?.stat(), into) }
-    };
-    /// Behaves like `lstat`.
-    fn lstat64(path: *const c_char, into: *mut libc::stat64) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { put(seen(me, libc::AT_FDCWD, path, libc::AT_SYMLINK_NOFOLLOW)?.stat(), into) }
-    };
-    /// Behaves like `stat`, for an open file.
-    fn fstat(fd: c_int, into: *mut libc::stat64) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { put(Seen::of(&*me.life.open_at(fd)?)?.stat(), into) }
-    };
-    /// Behaves like `fstat`.
-    fn fstat64(fd: c_int, into: *mut libc::stat64) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { put(Seen::of(&*me.life.open_at(fd)?)?.stat(), into) }
-    };
-    /// Behaves like `stat`, relative to a directory.
-    fn fstatat(dir: c_int, path: *const c_char, into: *mut libc::stat64, flags: c_int) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { put(seen(me, dir, path, flags)?.stat(), into) }
-    };
-    /// Behaves like `fstatat`.
-    fn fstatat64(dir: c_int, path: *const c_char, into: *mut libc::stat64, flags: c_int) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { put(seen(me, dir, path, flags)?.stat(), into) }
-    };
-    /// Behaves like `stat`. Programs built against an older glibc call it by this name.
-    fn __xstat(_version: c_int, path: *const c_char, into: *mut libc::stat64) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { put(seen(me, libc::AT_FDCWD, path, 0)?.stat(), into) }
-    };
-    /// Behaves like `__xstat`.
-    fn __xstat64(_version: c_int, path: *const c_char, into: *mut libc::stat64) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { put(seen(me, libc::AT_FDCWD, path, 0)?.stat(), into) }
-    };
-    /// Behaves like `lstat`. Programs built against an older glibc call it by this name.
-    fn __lxstat(_version: c_int, path: *const c_char, into: *mut libc::stat64) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { put(seen(me, libc::AT_FDCWD, path, libc::AT_SYMLINK_NOFOLLOW)?.stat(), into) }
-    };
-    /// Behaves like `__lxstat`.
-    fn __lxstat64(_version: c_int, path: *const c_char, into: *mut libc::stat64) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { put(seen(me, libc::AT_FDCWD, path, libc::AT_SYMLINK_NOFOLLOW)?.stat(), into) }
-    };
-    /// Behaves like `fstat`. Programs built against an older glibc call it by this name.
-    fn __fxstat(_version: c_int, fd: c_int, into: *mut libc::stat64) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { put(Seen::of(&*me.life.open_at(fd)?)?.stat(), into) }
-    };
-    /// Behaves like `__fxstat`.
-    fn __fxstat64(_version: c_int, fd: c_int, into: *mut libc::stat64) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { put(Seen::of(&*me.life.open_at(fd)?)?.stat(), into) }
-    };
-    /// Behaves like `fstatat`. Programs built against an older glibc call it by this name.
-    fn __fxstatat(_version: c_int, dir: c_int, path: *const c_char, into: *mut libc::stat64, flags: c_int) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { put(seen(me, dir, path, flags)?.stat(), into) }
-    };
-    /// Behaves like `__fxstatat`.
-    fn __fxstatat64(_version: c_int, dir: c_int, path: *const c_char, into: *mut libc::stat64, flags: c_int) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { put(seen(me, dir, path, flags)?.stat(), into) }
-    };
-    /// Behaves like `fstatat`, and also returns the time of creation.
-    fn statx(
-        dir: c_int,
-        path: *const c_char,
-        flags: c_int,
-        _mask: c_uint,
-        into: *mut libc::statx,
-    ) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { put(seen(me, dir, path, flags)?.statx(), into) }
-    };
-    /// Checks whether a file exists, and whether it can be read, written or executed.
-    fn access(path: *const c_char, mode: c_int) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { may(me, libc::AT_FDCWD, path, mode, 0) }
-    };
-    /// Behaves like `access`, relative to a directory.
-    fn faccessat(dir: c_int, path: *const c_char, mode: c_int, flags: c_int) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { may(me, dir, path, mode, flags) }
-    };
-    /// Behaves like `access`.
-    fn eaccess(path: *const c_char, mode: c_int) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { may(me, libc::AT_FDCWD, path, mode, 0) }
-    };
-    /// Returns the capacity and the free space of the disk.
-    fn statfs(path: *const c_char, into: *mut libc::statfs64) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { is_there(me, path).and_then(|()| put(room_as_statfs(me), into)) }
-    };
-    /// Behaves like `statfs`.
-    fn statfs64(path: *const c_char, into: *mut libc::statfs64) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { is_there(me, path).and_then(|()| put(room_as_statfs(me), into)) }
-    };
-    /// Behaves like `statfs`, for an open file.
-    fn fstatfs(fd: c_int, into: *mut libc::statfs64) -> c_int = |me| {
-        me.life.open_at(fd)?;
-        // SAFETY: libc's contract.
-        unsafe { put(room_as_statfs(me), into) }
-    };
-    /// Behaves like `fstatfs`.
-    fn fstatfs64(fd: c_int, into: *mut libc::statfs64) -> c_int = |me| {
-        me.life.open_at(fd)?;
-        // SAFETY: libc's contract.
-        unsafe { put(room_as_statfs(me), into) }
-    };
-    /// Behaves like `statfs`, with the result in POSIX's format.
-    fn statvfs(path: *const c_char, into: *mut libc::statvfs64) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { is_there(me, path).and_then(|()| put(room_as_statvfs(me), into)) }
-    };
-    /// Behaves like `statvfs`.
-    fn statvfs64(path: *const c_char, into: *mut libc::statvfs64) -> c_int = |me| {
-        // SAFETY: libc's contract.
-        unsafe { is_there(me, path).and_then(|()| put(room_as_statvfs(me), into)) }
-    };
-    /// Behaves like `statvfs`, for an open file.
-    fn fstatvfs(fd: c_int, into: *mut libc::statvfs64) -> c_int = |me| {
-        me.life.open_at(fd)?;
-        // SAFETY: libc's contract.
-        unsafe { put(room_as_statvfs(me), into) }
-    };
-    /// Behaves like `fstatvfs`.
-    fn fstatvfs64(fd: c_int, into: *mut libc::statvfs64) -> c_int = |me| {
-        me.life.open_at(fd)?;
-        // SAFETY: libc's contract.
-        unsafe { put(room_as_statvfs(me), into) }
-    };
+/// Describes the disk as an ext4 file system.
+pub(crate) fn file_system_status(me: &Thread) -> statfs64 {
+    const BLOCK_SIZE: u64 = 4096;
+    let (capacity, used) = with_disk(me, Disk::room);
+    let capacity = capacity.map_or(UNLIMITED_CAPACITY, |bytes| bytes.0);
+    let mut status = zeroed::<statfs64>();
+    (status.f_blocks, status.f_bfree) = (capacity / BLOCK_SIZE, capacity.saturating_sub(used.0) / BLOCK_SIZE);
+    (status.f_type, status.f_bavail) = (libc::EXT4_SUPER_MAGIC, status.f_bfree);
+    (status.f_bsize, status.f_frsize, status.f_namelen) = (BLOCK_SIZE as _, BLOCK_SIZE as _, 255);
+    (status.f_files, status.f_ffree) = (1 << 30, 1 << 30);
+    status
 }

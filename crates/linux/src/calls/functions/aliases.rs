@@ -56,6 +56,7 @@ aliases! {
     preadv64v2 = "preadv2";
     pwritev64v2 = "pwritev2";
     __fcntl = "fcntl";
+fileno_unlocked = "fileno";
     __dup2 = "dup2";
     __pipe = "pipe";
     __poll = "poll";

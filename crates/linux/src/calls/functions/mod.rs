@@ -7,18 +7,26 @@
 mod aliases;
 mod c11;
 mod descriptors;
+mod directories;
 mod entropy;
 mod environment;
 mod exits;
+mod heap;
+mod host_names;
+mod interfaces;
 mod libraries;
 mod locale;
 pub(crate) mod locks;
 mod machine;
+mod metadata;
+mod paths;
 mod refused;
 mod registrations;
 mod signals;
+pub(crate) mod stdio;
 mod stubs;
 mod table;
+mod temporary;
 pub(super) mod threads;
 mod users;
 
@@ -29,6 +37,7 @@ use super::entry::Definition;
 /// Returns the functions that these modules export.
 pub(super) fn defined() -> Vec<Definition> {
     let without_row = vec![
+        (c"fileno", stdio::fileno as *const c_void),
         (c"getenv", environment::getenv as *const c_void),
         (c"pthread_exit", threads::pthread_exit as *const c_void),
     ];

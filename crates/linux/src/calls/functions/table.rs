@@ -1,10 +1,15 @@
 //! The table of libc's functions that are no system calls, or differ from theirs.
 
 use super::locks::{barriers, conditions, mutexes, once, rwlocks, semaphores, spins};
-use super::{c11, descriptors, entropy, environment, exits, locale, machine, registrations, signals, threads, users};
+use super::{
+    c11, descriptors, directories, entropy, environment, exits, host_names, interfaces, locale, machine, metadata,
+    paths, registrations, signals, stdio, temporary, threads, users,
+};
 use crate::calls::entry::table;
+use crate::calls::files::{self, attributes, io, names, open, space, special};
 use crate::calls::handler::{ErrorNumber, InProgram};
 use crate::calls::scheduling;
+use crate::calls::sockets::transfer;
 
 table! {
     // Descriptors and polling
@@ -18,8 +23,74 @@ table! {
     [] __fdelt_chk => descriptors::word_in_set;
 
     // Files
+    [] __open_2 __open64_2 => open::open_without_mode;
+    [] preadv2 => io::libc_preadv2;
+    [] pwritev2 => io::libc_pwritev2;
+    [] posix_fallocate posix_fallocate64 => ErrorNumber(space::posix_fallocate);
+    [] lockf lockf64 => files::locks::lockf;
+    [] mkstemp mkstemp64 => temporary::mkstemp;
+    [] mkostemp => temporary::mkostemp;
+    [] mkstemps => temporary::mkstemps;
+    [] mkostemps => temporary::mkostemps;
+    [] mkdtemp => temporary::mkdtemp;
+
+    // Files: names and directories
+    [] remove => names::remove;
+    [] mkfifo => special::mkfifo;
+    [] mkfifoat => special::mkfifoat;
+    [] __xmknod => metadata::xmknod;
+    [] __xmknodat => metadata::xmknodat;
+    [] getcwd => paths::getcwd;
+    [] getwd => paths::getwd;
+    [] get_current_dir_name => paths::get_current_dir_name;
+    [] realpath => paths::realpath;
+    [] canonicalize_file_name => paths::canonicalize_file_name;
+    [] opendir => directories::opendir;
+    [] fdopendir => directories::fdopendir;
+    [] readdir readdir64 => directories::readdir;
+    [] readdir_r readdir64_r => ErrorNumber(directories::readdir_r);
+    [] rewinddir => directories::rewinddir;
+    [] telldir => directories::telldir;
+    [] seekdir => directories::seekdir;
+    [] dirfd => directories::dirfd;
+    [] closedir => directories::closedir;
+
+    // Files: metadata
+    [] __xstat __xstat64 => metadata::xstat;
+    [] __lxstat __lxstat64 => metadata::lxstat;
+    [] __fxstat __fxstat64 => metadata::fxstat;
+    [] __fxstatat __fxstatat64 => metadata::fxstatat;
+    [] statvfs statvfs64 => metadata::statvfs;
+    [] fstatvfs fstatvfs64 => metadata::fstatvfs;
+    [] pathconf => metadata::pathconf;
+    [] fpathconf => metadata::fpathconf;
+    [] isatty => metadata::isatty;
+    [] fchmodat => attributes::fchmodat_with_flags;
+    [] lchmod => attributes::lchmod;
+    [] futimens => attributes::futimens;
+    [] futimes => attributes::futimes;
+    [] lutimes => attributes::lutimes;
+
+    // C streams
+    [] fopen fopen64 => stdio::fopen;
+    [] fdopen => stdio::fdopen;
+    [] tmpfile tmpfile64 => stdio::tmpfile;
+    [] freopen => stdio::freopen;
+    [] freopen64 => stdio::freopen64;
+    [] fflush => stdio::fflush;
 
     // Sockets
+    [] send => transfer::send;
+    [] recv => transfer::recv;
+    [] __recv_chk => transfer::recv_chk;
+    [] __recvfrom_chk => transfer::recvfrom_chk;
+    [] getaddrinfo => host_names::getaddrinfo;
+    [] freeaddrinfo => host_names::freeaddrinfo;
+    [] getnameinfo => host_names::getnameinfo;
+    [] getifaddrs => interfaces::getifaddrs;
+    [] freeifaddrs => interfaces::freeifaddrs;
+    [] if_nametoindex => interfaces::if_nametoindex;
+    [] if_indextoname => interfaces::if_indextoname;
 
     // Signals
     [] sigaction => signals::sigaction;

@@ -8,7 +8,7 @@ mod process;
 use std::ffi::c_int;
 
 use super::real::executable;
-use super::{OpenFile, disk};
+use super::{OpenFile, with_disk};
 use crate::object::Object;
 use crate::objects::pipe::End;
 use crate::streams::is_standard;
@@ -98,7 +98,7 @@ impl Link {
                 .files
                 .current
                 .get()
-                .map_or(Some("/".into()), |fd| disk(me, |d| d.name_of(fd)))
+                .map_or(Some("/".into()), |fd| with_disk(me, |d| d.name_of(fd)))
                 .unwrap_or_else(removed),
             Self::Executable => executable().into(),
             Self::To(target) => target.into(),

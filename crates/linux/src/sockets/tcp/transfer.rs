@@ -65,7 +65,7 @@ impl TcpSocket {
     #[inline]
     pub(super) fn receive_stream(&self, me: &Thread, into: &mut [u8], peek: bool, how: How) -> Result<usize, Errno> {
         let id = self.stream().ok_or(Errno(libc::ENOTCONN))?;
-        let limit = || self.settings.patience(libc::SO_RCVTIMEO);
+        let limit = || self.settings.timeout(libc::SO_RCVTIMEO);
         wait_for(me, "bytes of a TCP stream", how, limit, |waiter| {
             let waiter = || waiter.map(|make| make());
             try_stream(id, |s| if peek { s.peek(into, waiter) } else { s.read(into, waiter) })
@@ -75,7 +75,7 @@ impl TcpSocket {
     /// Waits until `count` bytes can be read, or until no more arrive.
     fn wait_for_bytes(&self, me: &Thread, count: usize) -> Result<(), Errno> {
         let id = self.stream().ok_or(Errno(libc::ENOTCONN))?;
-        let limit = || self.settings.patience(libc::SO_RCVTIMEO);
+        let limit = || self.settings.timeout(libc::SO_RCVTIMEO);
         let arrived = wait_for(me, "bytes of a TCP stream", How { nonblocking: false }, limit, |waiter| {
             let waits = with_stream(id, |s| {
                 let now = s.readiness();
@@ -94,7 +94,7 @@ impl TcpSocket {
     /// Writes once, as much as there is room for.
     #[inline]
     fn send_some(&self, me: &Thread, id: StreamId, from: &[u8], how: How) -> Result<usize, Errno> {
-        let limit = || self.settings.patience(libc::SO_SNDTIMEO);
+        let limit = || self.settings.timeout(libc::SO_SNDTIMEO);
         wait_for(me, "room in the buffer of a TCP stream", how, limit, |waiter| {
             try_stream(id, |s| s.write(from, || waiter.map(|make| make())))
         })

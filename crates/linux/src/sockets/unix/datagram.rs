@@ -20,9 +20,9 @@ use tumult_kernel::task::{Waiter, Waiters};
 
 /// Number of datagrams in a queue from which on it accepts no further ones (`net.unix.max_dgram_qlen`, as distributions
 /// set it).
-const MOST: usize = 512;
+const QUEUE_LEN_MAX: usize = 512;
 /// Maximum length of a datagram in bytes: the size of a socket's buffer without the overhead of a datagram.
-const LONGEST: usize = 212_960;
+const DATAGRAM_LEN_MAX: usize = 212_960;
 
 /// The memory of the datagrams that a socket has sent and that were not received yet.
 #[derive(Debug, Default)]
@@ -66,7 +66,7 @@ pub(crate) struct Inbox {
 impl Inbox {
     /// Returns whether the queue accepts no datagram of `sender`. The limit does not apply to the socket's own peer.
     fn is_full(&self, sender: &Rc<Self>) -> bool {
-        !self.closed.get() && self.waiting.borrow().len() > MOST && !self.is_peer(sender)
+        !self.closed.get() && self.waiting.borrow().len() > QUEUE_LEN_MAX && !self.is_peer(sender)
     }
 
     fn is_peer(&self, sender: &Rc<Self>) -> bool {
@@ -232,10 +232,10 @@ impl Socket for UnixDatagram {
         if self.shut.get().1 {
             return Err(Errno(libc::EPIPE));
         }
-        if what.bytes.len() > LONGEST {
+        if what.bytes.len() > DATAGRAM_LEN_MAX {
             return Err(Errno(libc::EMSGSIZE));
         }
-        let limit = || self.settings.patience(libc::SO_SNDTIMEO);
+        let limit = || self.settings.timeout(libc::SO_SNDTIMEO);
         let inbox = match what.to {
             Some(to) => alive(&self.find(me, to)?)?,
             None => self.connected()?,
@@ -269,7 +269,7 @@ impl Socket for UnixDatagram {
     }
 
     fn receive(&self, me: &Thread, into: &mut [u8], what: Receiving, how: How) -> Result<Arrived, Errno> {
-        let limit = || self.settings.patience(libc::SO_RCVTIMEO);
+        let limit = || self.settings.timeout(libc::SO_RCVTIMEO);
         wait_for(me, "a Unix datagram", how, limit, |waiter| {
             let mut waiting = self.inbox.waiting.borrow_mut();
             let Some(Datagram { bytes, from, .. }) = waiting.front() else {

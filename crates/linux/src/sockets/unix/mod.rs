@@ -13,7 +13,7 @@ use std::rc::{Rc, Weak};
 
 use crate::address::Address;
 use crate::errno::Errno;
-use crate::files::{disk, look, place};
+use crate::files::{perform_at_path, resolve_path, with_disk};
 use crate::thread::Thread;
 use datagram::Inbox;
 use stream::Queue;
@@ -30,11 +30,11 @@ pub(crate) enum Named {
 #[derive(Debug, Default)]
 pub(crate) struct Names {
     /// Abstract names, which are not in the file system.
-    hidden: BTreeMap<Vec<u8>, Named>,
+    by_abstract_name: BTreeMap<Vec<u8>, Named>,
     /// Sockets by the inode number of their file.
     by_file: BTreeMap<u64, Named>,
     /// Number of generated names. As on Linux, a generated name is a zero and five digits.
-    made_up: u32,
+    generated: u32,
 }
 
 /// Returns the path in a name, or `None` for an abstract name.
@@ -44,7 +44,7 @@ fn path_of(me: &Thread, name: &[u8], last: Last) -> Result<Option<String>, Errno
     }
     let path =
         std::str::from_utf8(name).map_err(|_| Errno::refused(libc::EILSEQ, "a socket path that is not UTF-8"))?;
-    place(me, libc::AT_FDCWD, path, last)?.writable().map(Some)
+    resolve_path(me, libc::AT_FDCWD, path, last)?.writable().map(Some)
 }
 
 /// Binds a socket to `name`, or to a generated name if `name` is empty. Returns the name. A path gets a file, which
@@ -55,7 +55,7 @@ fn path_of(me: &Thread, name: &[u8], last: Last) -> Result<Option<String>, Errno
 fn bind(me: &Thread, names: &RefCell<Names>, name: &[u8], what: Named) -> Result<Vec<u8>, Errno> {
     let Some(path) = path_of(me, name, Last::Entry)? else { return names.borrow_mut().bind(name, what) };
     let mode = libc::S_IFSOCK | 0o777 & !me.life.files.umask.get();
-    let file = look(me, &path, Action::Open, |d, now| {
+    let file = perform_at_path(me, &path, Action::Open, |d, now| {
         if d.metadata_as(&path, Last::Entry).is_ok() {
             return Ok(None);
         }
@@ -78,9 +78,9 @@ fn bind(me: &Thread, names: &RefCell<Names>, name: &[u8], what: Named) -> Result
 /// ENOENT if a path does not exist; ECONNREFUSED if no socket has the name.
 fn find(me: &Thread, names: &RefCell<Names>, name: &[u8]) -> Result<Named, Errno> {
     let named = match path_of(me, name, Last::Followed)? {
-        None => names.borrow().hidden.get(name).cloned(),
+        None => names.borrow().by_abstract_name.get(name).cloned(),
         Some(path) => {
-            let file = disk(me, |d| d.metadata(&path)).map_err(std::io::Error::from)?;
+            let file = with_disk(me, |d| d.metadata(&path)).map_err(std::io::Error::from)?;
             names.borrow().by_file.get(&file.ino).cloned()
         }
     };
@@ -100,18 +100,18 @@ impl Names {
     fn bind(&mut self, name: &[u8], what: Named) -> Result<Vec<u8>, Errno> {
         let mut name = name.to_vec();
         if name.is_empty() {
-            self.made_up += 1;
-            name = format!("\0{:05x}", self.made_up).into_bytes();
+            self.generated += 1;
+            name = format!("\0{:05x}", self.generated).into_bytes();
         }
-        if self.hidden.get(&name).is_some_and(Named::is_open) {
+        if self.by_abstract_name.get(&name).is_some_and(Named::is_open) {
             return Err(Errno(libc::EADDRINUSE));
         }
-        self.hidden.insert(name.clone(), what);
+        self.by_abstract_name.insert(name.clone(), what);
         Ok(name)
     }
 
     fn forget(&mut self, name: &[u8]) {
-        self.hidden.remove(name);
+        self.by_abstract_name.remove(name);
         self.by_file.retain(|_, named| named.is_open());
     }
 }
@@ -124,8 +124,8 @@ fn name_in(address: &Address) -> Result<&[u8], Errno> {
     }
 }
 
-const fn kind(sort: c_int) -> (c_int, c_int, c_int) {
-    (libc::AF_UNIX, sort, 0)
+const fn kind(socket_type: c_int) -> (c_int, c_int, c_int) {
+    (libc::AF_UNIX, socket_type, 0)
 }
 
 /// Returns the Unix address for a name.

@@ -24,12 +24,12 @@ use tumult_runtime::runtime::with;
 
 /// The two pipes of a connection, as seen from one end.
 #[derive(Clone, Copy, Debug)]
-struct Ways {
+struct PipePair {
     reads: PipeId,
     writes: PipeId,
 }
 
-impl Ways {
+impl PipePair {
     /// Opens a connection, and returns its two ends.
     fn open(process: ProcessId) -> [Self; 2] {
         with(|w| {
@@ -44,14 +44,14 @@ impl Ways {
 
     /// Closes an end that was never accepted: the other end gets an error.
     fn refuse(self) {
-        on_pipes(|pipes, _| pipes.fail(self.writes, io::ErrorKind::ConnectionReset));
+        with_pipes(|pipes, _| pipes.fail(self.writes, io::ErrorKind::ConnectionReset));
         self.close();
     }
 
     /// Closes this end, like a native Unix stream that is dropped. The other end gets the end of the stream, or an
     /// error if data was left unread here.
     fn close(self) {
-        on_pipes(|pipes, core| {
+        with_pipes(|pipes, core| {
             if pipes.readiness(self.reads).unread > 0 {
                 pipes.fail(self.writes, io::ErrorKind::ConnectionReset);
             }
@@ -61,7 +61,7 @@ impl Ways {
     }
 }
 
-fn on_pipes<R>(f: impl FnOnce(&mut Pipes, &mut Core) -> R) -> R {
+fn with_pipes<R>(f: impl FnOnce(&mut Pipes, &mut Core) -> R) -> R {
     with(|w| f(&mut w.net.pipes, &mut w.core))
 }
 
@@ -70,7 +70,7 @@ fn on_pipes<R>(f: impl FnOnce(&mut Pipes, &mut Core) -> R) -> R {
 pub(crate) struct Queue {
     /// Maximum number of waiting connections; 0 if the socket does not listen.
     longest: Cell<usize>,
-    waiting: RefCell<VecDeque<(Ways, Vec<u8>)>>,
+    waiting: RefCell<VecDeque<(PipePair, Vec<u8>)>>,
     /// `accepting` wait for a connection, or watch the socket. `connecting` wait for room in the queue.
     accepting: RefCell<Waiters>,
     connecting: RefCell<Waiters>,
@@ -87,7 +87,7 @@ impl Queue {
 enum State {
     Fresh,
     Listening,
-    Stream(Ways),
+    Stream(PipePair),
 }
 
 /// A Unix stream socket.
@@ -119,54 +119,54 @@ impl UnixStream {
 
     /// Creates two sockets that are connected to each other.
     pub(crate) fn pair(life: &Life) -> [Self; 2] {
-        Ways::open(life.process).map(|ways| {
+        PipePair::open(life.process).map(|pipe_pair| {
             let new = Self::new(life);
-            new.state.set(State::Stream(ways));
+            new.state.set(State::Stream(pipe_pair));
             new.is_of_pair.set(true);
             new
         })
     }
 
-    fn ways(&self, otherwise: c_int) -> Result<Ways, Errno> {
+    fn pipe_pair(&self, otherwise: c_int) -> Result<PipePair, Errno> {
         match self.state.get() {
-            State::Stream(ways) => Ok(ways),
+            State::Stream(pipe_pair) => Ok(pipe_pair),
             _ => Err(Errno(otherwise)),
         }
     }
 
     fn receive_some(&self, me: &Thread, into: &mut [u8], peek: bool, how: How) -> Result<usize, Errno> {
-        let ways = self.ways(libc::EINVAL)?;
-        let limit = || self.settings.patience(libc::SO_RCVTIMEO);
+        let pipe_pair = self.pipe_pair(libc::EINVAL)?;
+        let limit = || self.settings.timeout(libc::SO_RCVTIMEO);
         wait_for(me, "bytes of a Unix stream", how, limit, |waiter| {
-            on_pipes(|pipes, core| {
-                let s = pipes.readiness(ways.reads);
+            with_pipes(|pipes, core| {
+                let s = pipes.readiness(pipe_pair.reads);
                 if !s.reader || into.is_empty() {
                     // Reading was shut down, or no bytes were requested.
                     return Ok(Some(0));
                 }
                 if s.unread > 0 && peek {
-                    return Ok(Some(pipes.peek(ways.reads, into)));
+                    return Ok(Some(pipes.peek(pipe_pair.reads, into)));
                 }
                 if waiter.is_none() && s.unread == 0 && s.writer && !s.failed {
                     return Ok(None);
                 }
-                Ok(pipes.read(core, ways.reads, into, || waiter.expect("there is something to read")())?)
+                Ok(pipes.read(core, pipe_pair.reads, into, || waiter.expect("there is something to read")())?)
             })
         })
     }
 
-    fn send_some(&self, me: &Thread, ways: Ways, from: &[u8], how: How) -> Result<usize, Errno> {
-        let limit = || self.settings.patience(libc::SO_SNDTIMEO);
+    fn send_some(&self, me: &Thread, pipe_pair: PipePair, from: &[u8], how: How) -> Result<usize, Errno> {
+        let limit = || self.settings.timeout(libc::SO_SNDTIMEO);
         wait_for(me, "room in a Unix stream", how, limit, |waiter| {
-            on_pipes(|pipes, core| {
-                let s = pipes.readiness(ways.writes);
+            with_pipes(|pipes, core| {
+                let s = pipes.readiness(pipe_pair.writes);
                 if !s.reader || !s.writer {
                     return Err(Errno(libc::EPIPE));
                 }
                 if waiter.is_none() && s.room == 0 && !from.is_empty() {
                     return Ok(None);
                 }
-                Ok(pipes.write(core, ways.writes, from, || waiter.expect("there is room")())?)
+                Ok(pipes.write(core, pipe_pair.writes, from, || waiter.expect("there is room")())?)
             })
         })
     }
@@ -193,8 +193,8 @@ impl Object for UnixStream {
         match self.state.get() {
             State::Fresh => Events::OUT.and(Events::HUP),
             State::Listening => Events::default().with(Events::IN, !self.queue.waiting.borrow().is_empty()),
-            State::Stream(ways) => {
-                let (r, w) = ways.readiness();
+            State::Stream(pipe_pair) => {
+                let (r, w) = pipe_pair.readiness();
                 let (read_ended, write_shut) = (!r.writer || !r.reader, !w.reader || !w.writer);
                 Events::default()
                     .with(Events::IN, r.unread > 0)
@@ -216,20 +216,20 @@ impl Object for UnixStream {
             State::Fresh | State::Listening => {
                 self.queue.accepting.borrow_mut().add(waiter());
             }
-            State::Stream(ways) => on_pipes(|pipes, core| {
+            State::Stream(pipe_pair) => with_pipes(|pipes, core| {
                 if reads {
-                    pipes.watch(core, ways.reads, PipeEnd::Reader, waiter());
+                    pipes.watch(core, pipe_pair.reads, PipeEnd::Reader, waiter());
                 }
                 if writes {
-                    pipes.watch(core, ways.writes, PipeEnd::Writer, waiter());
+                    pipes.watch(core, pipe_pair.writes, PipeEnd::Writer, waiter());
                 }
             }),
         }
     }
 
     fn unread(&self) -> Result<usize, Errno> {
-        let ways = self.ways(libc::EINVAL)?;
-        Ok(ways.readiness().0.unread)
+        let pipe_pair = self.pipe_pair(libc::EINVAL)?;
+        Ok(pipe_pair.readiness().0.unread)
     }
 
     fn close(&self) {
@@ -242,12 +242,12 @@ impl Object for UnixStream {
             State::Listening => {
                 self.queue.longest.set(0);
                 let waiting = self.queue.waiting.take();
-                for (ways, _) in waiting {
-                    ways.refuse();
+                for (pipe_pair, _) in waiting {
+                    pipe_pair.refuse();
                 }
                 Queue::wake(&self.queue.connecting);
             }
-            State::Stream(ways) => ways.close(),
+            State::Stream(pipe_pair) => pipe_pair.close(),
         }
     }
 }
@@ -286,8 +286,8 @@ impl Socket for UnixStream {
     }
 
     fn accept(&self, me: &Thread, how: How) -> Result<(Rc<dyn Socket>, Address), Errno> {
-        let limit = || self.settings.patience(libc::SO_RCVTIMEO);
-        let (ways, from) = wait_for(me, "a Unix connection to accept", how, limit, |waiter| {
+        let limit = || self.settings.timeout(libc::SO_RCVTIMEO);
+        let (pipe_pair, from) = wait_for(me, "a Unix connection to accept", how, limit, |waiter| {
             if !self.is_listening() {
                 return Err(Errno(libc::EINVAL));
             }
@@ -305,7 +305,7 @@ impl Socket for UnixStream {
         let new = Self {
             process: self.process,
             names: Rc::clone(&self.names),
-            state: Cell::new(State::Stream(ways)),
+            state: Cell::new(State::Stream(pipe_pair)),
             name: RefCell::default(),
             peer: RefCell::new(from.clone()),
             queue: Rc::default(),
@@ -326,7 +326,7 @@ impl Socket for UnixStream {
             Named::Stream(queue) => alive(&queue)?,
             Named::Datagram(_) => return Err(Errno(libc::EPROTOTYPE)),
         };
-        let limit = || self.settings.patience(libc::SO_SNDTIMEO);
+        let limit = || self.settings.timeout(libc::SO_SNDTIMEO);
         wait_for(me, "room at a Unix listener", how, limit, |waiter| {
             if queue.longest.get() == 0 {
                 return Err(Errno(libc::ECONNREFUSED));
@@ -339,7 +339,7 @@ impl Socket for UnixStream {
             }
             Ok(None)
         })?;
-        let [mine, theirs] = Ways::open(self.process);
+        let [mine, theirs] = PipePair::open(self.process);
         self.state.set(State::Stream(mine));
         *self.peer.borrow_mut() = name;
         queue.waiting.borrow_mut().push_back((theirs, self.name.borrow().clone()));
@@ -353,7 +353,7 @@ impl Socket for UnixStream {
     }
 
     fn peer(&self) -> Result<Address, Errno> {
-        self.ways(libc::ENOTCONN)?;
+        self.pipe_pair(libc::ENOTCONN)?;
         Ok(named(&self.peer.borrow()))
     }
 
@@ -364,26 +364,26 @@ impl Socket for UnixStream {
             Queue::wake(&self.queue.accepting);
             return Ok(());
         }
-        let ways = self.ways(libc::ENOTCONN)?;
-        on_pipes(|pipes, core| {
+        let pipe_pair = self.pipe_pair(libc::ENOTCONN)?;
+        with_pipes(|pipes, core| {
             if what != Shutdown::Write {
-                pipes.close(core, ways.reads, PipeEnd::Reader);
+                pipes.close(core, pipe_pair.reads, PipeEnd::Reader);
             }
             if what != Shutdown::Read {
-                pipes.close(core, ways.writes, PipeEnd::Writer);
+                pipes.close(core, pipe_pair.writes, PipeEnd::Writer);
             }
         });
         Ok(())
     }
 
     fn send(&self, me: &Thread, what: &Outgoing<'_>, how: How) -> Result<usize, Errno> {
-        let ways = self.ways(libc::ENOTCONN)?;
+        let pipe_pair = self.pipe_pair(libc::ENOTCONN)?;
         if what.to.is_some() {
             return Err(Errno(libc::EISCONN));
         }
-        let mut done = self.send_some(me, ways, what.bytes, how)?;
+        let mut done = self.send_some(me, pipe_pair, what.bytes, how)?;
         while done < what.bytes.len() && !how.nonblocking {
-            match self.send_some(me, ways, &what.bytes[done..], how) {
+            match self.send_some(me, pipe_pair, &what.bytes[done..], how) {
                 Ok(n) => done += n,
                 Err(_) => break,
             }

@@ -1,22 +1,21 @@
 //! Resolution of paths: to the disk of the process, to a device, to `/proc` or `/sys`, or to a listed real file.
 
-use std::ffi::{CStr, c_char, c_int};
+use std::ffi::c_int;
 
 use super::device::Device;
 use super::real::{self, RealDirectory};
 use super::system::{self, Link, Node};
-use super::{OpenFile, disk};
+use super::{OpenFile, with_disk};
 use crate::errno::Errno;
 use crate::thread::Thread;
 use tumult_kernel::disk::{LINKS_MAX, Last};
 
-/// Linux's maximum lengths in bytes: of a path with its terminating zero, and of a name.
-const PATH_MAX: usize = 4096;
+/// Linux's maximum length of a name in bytes.
 const NAME_MAX: usize = 255;
 
 /// The file to which an absolute path leads.
 #[derive(Clone, Debug)]
-pub(crate) enum Place {
+pub(crate) enum Location {
     /// A path of the disk, with the targets in place of the links that were followed.
     Disk(String),
     Device(Device),
@@ -34,26 +33,6 @@ pub(crate) enum Place {
     Nothing,
 }
 
-/// Converts a path that C code passed.
-///
-/// # Errors
-/// EFAULT for null, ENAMETOOLONG, and EILSEQ for a path that is not UTF-8, because names on simulated disks are UTF-8.
-///
-/// # Safety
-/// `path` is null, or a C string that outlives the result.
-pub(crate) unsafe fn text<'a>(path: *const c_char) -> Result<&'a str, Errno> {
-    if path.is_null() {
-        return Err(Errno(libc::EFAULT));
-    }
-    // SAFETY: guaranteed by the caller.
-    let path = unsafe { CStr::from_ptr(path) }.to_str();
-    let path = path.map_err(|_| Errno::refused(libc::EILSEQ, "a path that is not UTF-8"))?;
-    if path.len() >= PATH_MAX {
-        return Err(Errno(libc::ENAMETOOLONG));
-    }
-    Ok(path)
-}
-
 /// Returns the absolute path, with its original spelling. A relative path starts at `dir`, or at the current directory.
 ///
 /// # Errors
@@ -68,7 +47,7 @@ fn absolute(me: &Thread, dir: c_int, path: &str) -> Result<String, Errno> {
     let base = if dir == libc::AT_FDCWD {
         match me.life.files.current.get() {
             None => Some("/".into()),
-            Some(fd) => disk(me, |d| d.name_of(fd)),
+            Some(fd) => with_disk(me, |d| d.name_of(fd)),
         }
     } else {
         let open = me.life.open_at(dir)?;
@@ -81,14 +60,9 @@ fn absolute(me: &Thread, dir: c_int, path: &str) -> Result<String, Errno> {
     Ok(format!("{}/{path}", base.trim_end_matches('/')))
 }
 
-/// Returns how a call with these `AT_*` flags treats a symbolic link at the end of its path.
-pub(crate) const fn last(flags: c_int) -> Last {
-    if flags & libc::AT_SYMLINK_NOFOLLOW == 0 { Last::Followed } else { Last::Kept }
-}
-
 /// The result of one step of a resolution.
 enum Step {
-    Found(Place),
+    Found(Location),
     /// A link outside the disk leads to this path.
     Link(String),
 }
@@ -97,23 +71,23 @@ enum Step {
 ///
 /// # Errors
 /// ELOOP, ENAMETOOLONG, and the errors of [`absolute`].
-pub(crate) fn place(me: &Thread, dir: c_int, path: &str, last: Last) -> Result<Place, Errno> {
+pub(crate) fn resolve_path(me: &Thread, dir: c_int, path: &str, last: Last) -> Result<Location, Errno> {
     let mut path = absolute(me, dir, path)?;
     for _ in 0..=LINKS_MAX {
-        let resolved = disk(me, |d| d.resolve(&path, last)).map_err(|error| Errno(error.errno()))?;
+        let resolved = with_disk(me, |d| d.resolve(&path, last)).map_err(|error| Errno(error.errno()))?;
         if resolved.split('/').any(|name| name.len() > NAME_MAX) {
             return Err(Errno(libc::ENAMETOOLONG));
         }
-        match step(me, resolved.into_owned(), last)? {
-            Step::Found(place) => return Ok(place),
+        match resolve_step(me, resolved.into_owned(), last)? {
+            Step::Found(location) => return Ok(location),
             Step::Link(next) => path = next,
         }
     }
     Err(Errno(libc::ELOOP))
 }
 
-/// Finds the place of an absolute path that contains no link of the disk to follow.
-fn step(me: &Thread, path: String, last: Last) -> Result<Step, Errno> {
+/// Finds the location of an absolute path that contains no link of the disk to follow.
+fn resolve_step(me: &Thread, path: String, last: Last) -> Result<Step, Errno> {
     const DEVICES: [(&str, &str); 4] = [
         ("/dev/fd", "/proc/self/fd"),
         ("/dev/stdin", "/proc/self/fd/0"),
@@ -129,14 +103,14 @@ fn step(me: &Thread, path: String, last: Last) -> Result<Step, Errno> {
             let rest_after = |link| plain.strip_prefix(link).filter(|rest| rest.is_empty() || rest.starts_with('/'));
             match DEVICES.into_iter().find_map(|(link, target)| Some((target, rest_after(link)?))) {
                 Some((target, rest)) if last.follows(rest) => return Ok(Step::Link(format!("{target}{rest}"))),
-                Some((target, _)) => Place::Link(target.into()),
-                None => Device::at(&plain).map_or(Place::Disk(path), Place::Device),
+                Some((target, _)) => Location::Link(target.into()),
+                None => Device::at(&plain).map_or(Location::Disk(path), Location::Device),
             }
         }
         Some("proc" | "sys") => return in_system(me, &plain, last),
-        _ if real::is_listed(&plain) => Place::Real(plain),
-        Some("etc") => fixed(me, &plain).map_or(Place::Disk(path), |(path, text)| Place::Text(path, text)),
-        _ => Place::Disk(path),
+        _ if real::is_listed(&plain) => Location::Real(plain),
+        Some("etc") => fixed_text(me, &plain).map_or(Location::Disk(path), |(path, text)| Location::Text(path, text)),
+        _ => Location::Disk(path),
     }))
 }
 
@@ -153,11 +127,11 @@ fn in_system(me: &Thread, path: &str, last: Last) -> Result<Step, Errno> {
             _ => {}
         }
         let Some((_, found)) = system::entries(me, &at).into_iter().find(|(other, _)| other == name) else {
-            return Ok(Step::Found(Place::Nothing));
+            return Ok(Step::Found(Location::Nothing));
         };
         match found {
-            Node::Link(link) if !last.follows(rest) => return Ok(Step::Found(Place::Link(link.target(me)))),
-            Node::Link(Link::Descriptor(fd)) if rest.is_empty() => return Ok(Step::Found(Place::Descriptor(fd))),
+            Node::Link(link) if !last.follows(rest) => return Ok(Step::Found(Location::Link(link.target(me)))),
+            Node::Link(Link::Descriptor(fd)) if rest.is_empty() => return Ok(Step::Found(Location::Descriptor(fd))),
             Node::Link(link) => {
                 let target = link.target(me);
                 let base = if target.starts_with('/') { String::new() } else { format!("{at}/") };
@@ -166,7 +140,11 @@ fn in_system(me: &Thread, path: &str, last: Last) -> Result<Step, Errno> {
             _ => (at, node) = (format!("{at}/{name}"), found),
         }
     }
-    Ok(Step::Found(if matches!(node, Node::Maps) { Place::Real(real::MAPS.into()) } else { Place::System(at, node) }))
+    Ok(Step::Found(if matches!(node, Node::Maps) {
+        Location::Real(real::MAPS.into())
+    } else {
+        Location::System(at, node)
+    }))
 }
 
 /// A block of a time zone file (RFC 9636): its header with the number of zones and the length of their names, then the
@@ -178,14 +156,14 @@ macro_rules! utc_block {
 }
 
 /// Returns the path and the text of a file of the machine that programs read themselves, unless the disk has it.
-fn fixed(me: &Thread, path: &str) -> Option<(&'static str, &'static str)> {
+fn fixed_text(me: &Thread, path: &str) -> Option<(&'static str, &'static str)> {
     const TEXTS: [(&str, &str); 4] = [
         ("/etc/hosts", "127.0.0.1 localhost\n"),
         ("/etc/resolv.conf", "nameserver 127.0.0.1\n"),
         ("/etc/timezone", "Etc/UTC\n"),
         ("/etc/localtime", concat!(utc_block!(), utc_block!(), "\nUTC0\n")),
     ];
-    TEXTS.into_iter().find(|(name, _)| *name == path && disk(me, |d| d.metadata_as(name, Last::Kept)).is_err())
+    TEXTS.into_iter().find(|(name, _)| *name == path && with_disk(me, |d| d.metadata_as(name, Last::Kept)).is_err())
 }
 
 /// Removes `.`, `..` and duplicate `/` from a path whose symbolic links are resolved.
@@ -208,7 +186,7 @@ pub(super) fn parent_and_name(path: &str) -> (String, String) {
     (if directory.is_empty() { "/" } else { directory }.to_owned(), name.to_owned())
 }
 
-impl Place {
+impl Location {
     /// Returns the path on the disk, for an operation that changes it.
     ///
     /// # Errors

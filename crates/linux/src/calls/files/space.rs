@@ -1,0 +1,71 @@
+//! Preallocation (`fallocate`), and advice about future reads (`fadvise64`, `readahead`).
+
+use std::ffi::c_int;
+
+use libc::off64_t;
+use tumult_kernel::disk::{Action, Disk};
+
+use super::stats::UNLIMITED_CAPACITY;
+use crate::errno::Errno;
+use crate::files::{OpenFile, with_disk};
+use crate::objects::pipe::End;
+use crate::thread::Thread;
+
+/// Allocates a range of a file. New bytes up to the end of the range read as zeros. With `FALLOC_FL_KEEP_SIZE`, bytes
+/// past the end of the file are not allocated; a punched hole is only filled with zeros.
+pub(crate) fn fallocate(me: &Thread, fd: c_int, mode: c_int, at: off64_t, len: off64_t) -> Result<(), Errno> {
+    let open = me.life.open_at(fd)?;
+    let file = open.is::<OpenFile>(libc::ESPIPE)?.writable(libc::EBADF)?;
+    let (Ok(at), Ok(len @ 1..)) = (u64::try_from(at), u64::try_from(len)) else { return Err(Errno(libc::EINVAL)) };
+    let end = at.checked_add(len).filter(|end| i64::try_from(*end).is_ok()).ok_or(Errno(libc::EFBIG))?;
+    let keeps_size = mode & libc::FALLOC_FL_KEEP_SIZE != 0;
+    let zeros = match mode & !libc::FALLOC_FL_KEEP_SIZE {
+        0 => false,
+        libc::FALLOC_FL_PUNCH_HOLE if keeps_size => true,
+        libc::FALLOC_FL_ZERO_RANGE => true,
+        _ => return Err(Errno::refused(libc::EOPNOTSUPP, format!("fallocate with mode {mode:#x}"))),
+    };
+    if !keeps_size && len > UNLIMITED_CAPACITY && with_disk(me, Disk::room).0.is_none() {
+        return Err(Errno(libc::ENOSPC));
+    }
+    me.life.files.maps.borrow().write_back(file.ino);
+    let traced = [at.to_le_bytes(), end.to_le_bytes()].concat();
+    file.perform(Action::Allocate, &traced, |d, fd, now| {
+        let before = d.len(fd)?;
+        if !keeps_size {
+            // The holes before the range take no space.
+            let charged = d.metadata_of(fd)?.charged;
+            d.reserve(fd, end.min(charged.saturating_add(len)))?;
+            if end > before {
+                d.set_len(fd, end, now)?;
+            }
+        }
+        if zeros {
+            for range in d.data_ranges(fd, at..end)? {
+                d.write_at(fd, range.start, &vec![0; (range.end - range.start) as usize], now)?;
+            }
+        }
+        Ok(())
+    })?;
+    file.refresh();
+    Ok(())
+}
+
+/// Extends a file.
+pub(crate) fn posix_fallocate(me: &Thread, fd: c_int, at: off64_t, len: off64_t) -> Result<(), Errno> {
+    fallocate(me, fd, 0, at, len)
+}
+
+/// Checks its arguments and ignores the advice.
+pub(crate) fn fadvise(me: &Thread, fd: c_int, _at: off64_t, len: off64_t, advice: c_int) -> Result<(), Errno> {
+    if me.life.open_at(fd)?.is::<End>(0).is_ok() {
+        return Err(Errno(libc::ESPIPE));
+    }
+    let is_known = (libc::POSIX_FADV_NORMAL..=libc::POSIX_FADV_NOREUSE).contains(&advice);
+    if len >= 0 && is_known { Ok(()) } else { Err(Errno(libc::EINVAL)) }
+}
+
+/// Checks the descriptor and does nothing else.
+pub(crate) fn readahead(me: &Thread, fd: c_int) -> Result<(), Errno> {
+    me.life.open_at(fd).map(drop)
+}

@@ -1,0 +1,30 @@
+//! `ioctl`.
+
+use std::ffi::{c_int, c_uint};
+
+use crate::errno::Errno;
+use crate::memory::Ptr;
+use crate::thread::Thread;
+
+/// Sets flags of a descriptor, or returns the number of unread bytes. As in Linux, only 32 bits of the request count.
+pub(crate) fn ioctl(me: &Thread, fd: c_int, request: c_uint, argument: Ptr<c_int>) -> Result<(), Errno> {
+    let open = me.life.open_at(fd)?;
+    match request.into() {
+        libc::FIONBIO => {
+            let nonblocking = if argument.read(me)? == 0 { 0 } else { libc::O_NONBLOCK };
+            open.status.set(open.status.get() & !libc::O_NONBLOCK | nonblocking);
+            open.object.set_status(open.status.get());
+            Ok(())
+        }
+        libc::FIONREAD => argument.write(me, c_int::try_from(open.object.unread()?).unwrap_or(c_int::MAX)),
+        request @ (libc::FIOCLEX | libc::FIONCLEX) => {
+            *me.life.descriptors.borrow_mut().close_on_exec(fd)? = request == libc::FIOCLEX;
+            Ok(())
+        }
+        // No simulated object is a terminal.
+        libc::TCGETS..=libc::TIOCSPGRP | libc::TIOCGWINSZ | libc::TIOCSWINSZ | libc::TCGETS2 => {
+            Err(Errno(libc::ENOTTY))
+        }
+        _ => Err(Errno::refused(libc::ENOTTY, format!("ioctl with request {request:#x}"))),
+    }
+}
