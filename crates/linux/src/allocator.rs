@@ -38,27 +38,27 @@ unsafe impl GlobalAlloc for Preempting {
     #[inline]
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         preempt();
-        // SAFETY: the caller's promise.
+        // SAFETY: `GlobalAlloc` requires a layout of non-zero size from the caller too.
         unsafe { System.alloc(layout) }
     }
 
     #[inline]
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
         preempt();
-        // SAFETY: the caller's promise.
+        // SAFETY: `GlobalAlloc` requires a layout of non-zero size from the caller too.
         unsafe { System.alloc_zeroed(layout) }
     }
 
     #[inline]
     unsafe fn dealloc(&self, block: *mut u8, layout: Layout) {
-        // SAFETY: the caller's promise.
+        // SAFETY: the block is from this allocator with this layout, and so from `System`.
         unsafe { System.dealloc(block, layout) };
     }
 
     #[inline]
     unsafe fn realloc(&self, block: *mut u8, layout: Layout, len: usize) -> *mut u8 {
         preempt();
-        // SAFETY: the caller's promise.
+        // SAFETY: the block is from `System` with this layout, and the caller has chosen a valid size.
         unsafe { System.realloc(block, layout, len) }
     }
 }

@@ -8,9 +8,10 @@
 //! | yields and empty polls of a thread | 16 | 1 µs, and more the longer the thread has polled |
 //! | a loop without calls that cannot end by itself (`strict::spins`) | none | until the memory that it reads changes |
 //!
-//! The first two prices are about those of a real machine, so that long work which ends exceeds no time-out that it would
-//! keep there. The last two rows are certainly waits. Their time passes faster and faster, so that an endless one reaches
-//! the time limit of the run.
+//! The first two durations are about those of a real machine, so that long work which ends exceeds no time-out that it
+//! would keep there. The last two rows are usually waits. Their time passes faster and faster, so that an endless one
+//! reaches the time limit of the run. Yields speed up only slowly, because a thread that works can yield too, as does an
+//! async runtime with a paused clock.
 
 use std::cell::Cell;
 use std::time::Duration;
@@ -18,15 +19,16 @@ use std::time::Duration;
 use super::thread::Thread;
 use super::wait::{block_on, others_are_ready, yield_now};
 use tumult_base::Time;
+use tumult_kernel::time::SPIN_READS;
 use tumult_kernel::world::World;
 use tumult_runtime::runtime;
 use tumult_runtime::time::sleep;
 
-/// The price of a switch of threads, in microseconds. A call costs one.
+/// The duration of a switch of threads, in microseconds. A call takes one.
 const SWITCH_US: u64 = 5;
-/// A thread is suspended once for this many calls, which is much faster than a suspension for each.
+/// A thread is suspended once for this many calls or yields, which is much faster than a suspension for each.
 const BATCH: u64 = 32;
-/// The run fails when a process has paid for this many times its free calls without a break.
+/// The run fails when a process has made this many times its free calls without a break.
 const STALL_FACTOR: u64 = 1_000;
 /// Free reads of the clock in one turn.
 const FREE_READS: u32 = 256;
@@ -37,9 +39,23 @@ const FREE_YIELDS_END_US: u64 = 256;
 /// Each suspension of a spinning thread lasts for its whole wait so far, divided by this number.
 const SPIN_DIVISOR: u64 = 8;
 
+/// The virtual time that work beyond the free limit takes. A thread sleeps for it in batches.
+#[derive(Clone, Copy, Debug, Default)]
+struct BusyTime {
+    total_us: u64,
+    /// The part of the total that has not passed yet.
+    pending_us: u64,
+}
+
+impl BusyTime {
+    const fn plus(self, span_us: u64) -> Self {
+        Self { total_us: self.total_us.saturating_add(span_us), pending_us: self.pending_us.saturating_add(span_us) }
+    }
+}
+
 /// The work of a process.
 #[derive(Debug, Default)]
-pub(super) struct OfProcess {
+pub(super) struct Work {
     /// The number of all calls, and the number up to which they are free.
     calls: Cell<u64>,
     free_until: Cell<u64>,
@@ -47,9 +63,8 @@ pub(super) struct OfProcess {
     instant: Cell<Option<Time>>,
     /// Number of threads that are suspended for their work. Meanwhile, a new instant brings no free calls.
     suspended: Cell<u32>,
-    /// The price of the work since the free calls ended, and the part of it that no thread has paid yet.
-    charged_us: Cell<u64>,
-    owed_us: Cell<u64>,
+    /// The time of the calls and switches since the free calls ended.
+    time: Cell<BusyTime>,
     /// Number of turns that have ended in a loop without calls.
     spins: Cell<u64>,
 }
@@ -57,22 +72,20 @@ pub(super) struct OfProcess {
 /// The polling of a thread since it last waited for something else than the passing of time.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Polling {
-    /// The price of its yields, and the part of it that it has not paid yet.
-    charged_us: u64,
-    owed_us: u64,
+    /// The time of its yields.
+    time: BusyTime,
     /// Whether it has used up its free reads of the clock.
     reads_clock: bool,
 }
 
-impl OfProcess {
+impl Work {
     #[inline]
     fn is_busy(&self) -> bool {
         self.calls.get() > self.free_until.get()
     }
 
-    fn charge(&self, price_us: u64) {
-        self.charged_us.set(self.charged_us.get() + price_us);
-        self.owed_us.set(self.owed_us.get() + price_us);
+    fn add_time(&self, span_us: u64) {
+        self.time.set(self.time.get().plus(span_us));
     }
 }
 
@@ -90,10 +103,9 @@ pub(super) fn begin_turn(thread: &Thread) {
     }
     if is_new_instant {
         work.free_until.set(work.calls.get().saturating_add(limit));
-        work.charged_us.set(0);
-        work.owed_us.set(0);
+        work.time.take();
     } else if work.is_busy() {
-        work.charge(SWITCH_US);
+        work.add_time(SWITCH_US);
     }
 }
 
@@ -103,70 +115,69 @@ pub(super) fn count_call(me: &Thread) {
     let work = &me.life.work;
     work.calls.set(work.calls.get() + 1);
     if work.is_busy() {
-        work.charge(1);
+        work.add_time(1);
         // With shared statics, the caller may hold a lock that the test needs, such as that of the allocator or of the
-        // standard output. Such a thread pays only where threads switch anyway.
+        // standard output. Such a thread is suspended only where threads switch anyway.
         if me.life.statics().is_some() {
-            pay_for_calls(me);
+            throttle_calls(me);
         }
     }
 }
 
-/// Suspends the thread if its process owes enough time for calls.
+/// Suspends the thread if the calls of its process have gathered a batch of time.
 #[inline]
-pub(super) fn pay_for_calls(me: &Thread) {
-    if me.life.work.owed_us.get() >= BATCH {
-        pay_owed(me);
+pub(super) fn throttle_calls(me: &Thread) {
+    if me.life.work.time.get().pending_us >= BATCH {
+        sleep_for_calls(me);
     }
 }
 
 #[cold]
-fn pay_owed(me: &Thread) {
+fn sleep_for_calls(me: &Thread) {
     if !can_be_suspended() {
         return;
     }
-    let work = &me.life.work;
-    if work.charged_us.get() / STALL_FACTOR > runtime::with(|w| w.config().microstep_limit) {
+    let time = &me.life.work.time;
+    if time.get().total_us / STALL_FACTOR > runtime::with(|w| w.config().microstep_limit) {
         runtime::with(World::stall);
         yield_now(me);
     }
-    suspend(me, work.owed_us.take());
+    suspend(me, time.replace(BusyTime { pending_us: 0, ..time.get() }).pending_us);
 }
 
 /// Suspends a thread that has read the clock too often. Otherwise only its own clock would advance, and it could time out
 /// before other threads have run.
-pub(super) fn pay_for_reads(me: &Thread) {
+pub(super) fn throttle_clock_reads(me: &Thread) {
     // An allocator may read the clock while it holds its lock.
     if me.life.locks_in_allocator || !can_be_suspended() {
         return;
     }
     let (reads, steady) = runtime::with(|w| runtime::read_clock(w, |clock, _| (clock.reads(), clock.steady_reads())));
     let polling = me.polling.get();
-    let is_busy = polling.reads_clock || polling.charged_us >= FREE_YIELDS_END_US || me.life.work.is_busy();
+    let is_busy = polling.reads_clock || polling.time.total_us >= FREE_YIELDS_END_US || me.life.work.is_busy();
     if steady == 0 && (reads >= FREE_READS || is_busy) {
         me.polling.set(Polling { reads_clock: true, ..polling });
-        suspend(me, 2 * BATCH);
+        // The thread gets here once for each series of reads with the same result, and each read takes 1 µs.
+        suspend(me, SPIN_READS.into());
     }
 }
 
 /// Handles `sched_yield`: lets other threads that are ready at this instant run first.
 ///
-/// A loop that works and yields looks like a wait, as does an async runtime with a paused clock. So the price rises
-/// slowly: with the default `microstep_limit`, 100,000 yields take 0.3 s, and 700,000 a day.
+/// With the default `microstep_limit`, 100,000 yields take 0.3 s, and 700,000 a day.
 pub(super) fn yield_to_others(me: &Thread) {
     let mut polling = me.polling.get();
     let (now, limit) = runtime::with(|w| (w.now(), w.config().microstep_limit));
-    let has_free_yields = polling.charged_us < FREE_YIELDS_END_US;
+    let has_free_yields = polling.time.total_us < FREE_YIELDS_END_US;
     if has_free_yields && me.yields_at(now) <= FREE_YIELDS {
         return yield_now(me);
     }
-    let price_us = 1 + polling.charged_us / limit.div_ceil(2).max(1);
-    polling.charged_us = polling.charged_us.saturating_add(price_us);
-    polling.owed_us = polling.owed_us.saturating_add(price_us);
-    let pays = has_free_yields || polling.owed_us / BATCH >= price_us;
-    let span_us = if pays { std::mem::take(&mut polling.owed_us) } else { 0 };
+    let yield_us = 1 + polling.time.total_us / limit.div_ceil(2).max(1);
+    polling.time = polling.time.plus(yield_us);
+    let sleeps = has_free_yields || polling.time.pending_us / BATCH >= yield_us;
+    let span_us = if sleeps { std::mem::take(&mut polling.time.pending_us) } else { 0 };
     me.polling.set(polling);
-    if pays {
+    if sleeps {
         suspend(me, span_us);
     } else if others_are_ready(me) {
         yield_now(me);

@@ -33,7 +33,7 @@ fn clear(word: usize, mark: usize) -> bool {
 
 /// Searches the writable segments of the executable, which is the first object in the list.
 unsafe extern "C" fn search(info: *mut dl_phdr_info, _size: usize, mark: *mut c_void) -> c_int {
-    // SAFETY: the caller's promise; the object states the number of its program headers.
+    // SAFETY: `dl_iterate_phdr` passes an object with the number of its headers, and the address of the mark.
     let (mark, base, headers) = unsafe {
         let info = &*info;
         let headers = std::slice::from_raw_parts(info.dlpi_phdr, info.dlpi_phnum.into());

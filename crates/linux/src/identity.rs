@@ -105,7 +105,7 @@ impl Environment {
         isolation::isolated().then(|| {
             // SAFETY: the calling thread is the only one that runs in this OS process; the other threads wait.
             let before = unsafe { environ };
-            // SAFETY: same as above; the table exists as long as the incarnation.
+            // SAFETY: no other thread runs, and the table exists as long as the incarnation.
             unsafe { environ = self.table.pointers.as_ptr() };
             Shown(before)
         })
@@ -119,7 +119,7 @@ pub(super) struct Shown(*const *const c_char);
 impl Shown {
     /// Restores the previous value.
     pub(super) fn hide(self) {
-        // SAFETY: same as in `Environment::show`.
+        // SAFETY: only an isolated run has replaced the value, and no other thread runs in its OS process.
         unsafe { environ = self.0 };
     }
 }

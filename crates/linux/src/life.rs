@@ -69,7 +69,7 @@ pub(crate) struct Life {
     held: RefCell<Vec<Waiter>>,
     /// Number of times that its threads have yielded.
     pub(super) turns: Cell<u64>,
-    pub(super) work: busy::OfProcess,
+    pub(super) work: busy::Work,
     /// Number of times that its threads have read the time-stamp counter.
     counter_reads: Cell<u64>,
     /// Wakers of the program that the simulation stores.
@@ -136,7 +136,7 @@ impl Life {
             alone: Cell::new(None),
             held: RefCell::default(),
             turns: Cell::new(0),
-            work: busy::OfProcess::default(),
+            work: busy::Work::default(),
             counter_reads: Cell::new(0),
             wakers: Wakers::default(),
             names: Rc::default(),

@@ -278,7 +278,7 @@ fn handle(me: &Thread, signal: c_int, action: Action) {
 /// `action.handler` must be the address of a handler.
 unsafe fn call(signal: c_int, action: Action, pid: c_int) {
     if action.flags & libc::SA_SIGINFO == 0 {
-        // SAFETY: the caller's promise.
+        // SAFETY: without `SA_SIGINFO`, a handler takes only the number.
         return unsafe { transmute::<usize, extern "C" fn(c_int)>(action.handler)(signal) };
     }
     // SAFETY: all zero bits are a valid value of both types.
@@ -288,7 +288,7 @@ unsafe fn call(signal: c_int, action: Action, pid: c_int) {
     info.si_signo = signal;
     // SAFETY: the sender's process ID follows three numbers and padding to a word.
     unsafe { (&raw mut info).cast::<c_int>().add(4).write(pid) };
-    // SAFETY: the caller's promise.
+    // SAFETY: with `SA_SIGINFO`, a handler takes these three arguments, and both structures outlive the call.
     unsafe {
         let handler = transmute::<usize, extern "C" fn(c_int, *mut siginfo_t, *mut c_void)>(action.handler);
         handler(signal, &raw mut info, (&raw mut machine).cast());

@@ -109,6 +109,7 @@ impl Drop for Statics {
 pub struct Main<F>(UnsafeCell<F>);
 
 impl<F: Fn() -> T, T> Main<F> {
+    /// Stores the function until the main thread calls it.
     pub const fn new(function: F) -> Self {
         Self(UnsafeCell::new(function))
     }
@@ -120,7 +121,7 @@ impl<F: Fn() -> T, T> Main<F> {
             // SAFETY: only the main thread of the current incarnation uses the function.
             unsafe { statics.image.redirect(self.0.get()) };
         }
-        // SAFETY: same as above.
+        // SAFETY: only `redirect` changes the function, and it has returned.
         let function = unsafe { &*self.0.get() };
         let Some(statics) = statics else { return function() };
         statics.image.call(|| {

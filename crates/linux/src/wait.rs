@@ -161,7 +161,7 @@ const PREEMPTED: u64 = 4;
 /// The thread does not yield when no other one is ready, since only it can make another one ready at this instant.
 #[inline]
 pub(super) fn interleave(me: &Thread) {
-    busy::pay_for_calls(me);
+    busy::throttle_calls(me);
     if me.life.is_threaded() {
         may_interleave(me);
     }

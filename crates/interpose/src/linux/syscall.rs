@@ -52,7 +52,7 @@ pub(super) unsafe extern "C" fn syscall(
 /// Same as for the system call.
 #[cfg_attr(not(target_arch = "x86_64"), allow(dead_code, reason = "used for trapped system calls"))]
 pub unsafe fn answered(number: c_long, [a, b, c, d, e, f]: [usize; 6]) -> c_long {
-    // SAFETY: the caller's promise.
+    // SAFETY: the arguments keep the contract of the system call, which is all that `syscall` requires.
     unsafe { syscall(number, a, b, c, d, e, f) }
 }
 
@@ -68,7 +68,7 @@ pub fn address() -> Option<usize> {
 /// Same as for the system call.
 pub unsafe fn real_syscall(number: c_long, [a, b, c, d, e, f]: [usize; 6]) -> c_long {
     let Some(real) = SYSCALL.get() else { return -1 };
-    // SAFETY: the caller's promise.
+    // SAFETY: the arguments keep the contract of the system call, and the kernel ignores those that it lacks.
     unsafe { real(number, a, b, c, d, e, f) }
 }
 
@@ -78,7 +78,7 @@ pub unsafe fn real_syscall(number: c_long, [a, b, c, d, e, f]: [usize; 6]) -> c_
 /// # Safety
 /// Same as for the system call.
 unsafe fn answer_native(hooks: &Hooks, number: c_long, [a, b, c, d, ..]: [usize; 6]) -> Option<c_long> {
-    // SAFETY: the caller's promise, with the arguments in the order that the kernel documents.
+    // SAFETY: each function has the parameters of its system call, in the same order and with the same contract.
     Some(unsafe {
         match number {
             libc::SYS_getrandom => entropy::getrandom(a as _, b, c as c_uint) as c_long,

@@ -15,7 +15,7 @@ use tumult_base::{SmearId, Time, nanos};
 const LEAP_NS: u128 = 1_000_000_000;
 const BILLION: i128 = 1_000_000_000;
 /// From this number of reads without a yield on, each read advances the clock.
-const SPIN_READS: u32 = 64;
+pub const SPIN_READS: u32 = 64;
 /// The time by which such a read advances the clock: a busy wait for one second ends after a million reads.
 const SPIN_STEP_NS: u64 = 1_000;
 

@@ -7,7 +7,7 @@ mod heap;
 mod queue;
 mod timers;
 
-pub use clock::Clock;
+pub use clock::{Clock, SPIN_READS};
 pub use config::ClockConfig;
 pub(crate) use queue::{Entry, EventQueue, Pending};
 pub use timers::{TimerKey, Timers};

@@ -59,7 +59,7 @@ fn each_exported_function_of_libc_is_in_a_list() {
     let host = tumult_interpose::defined_names().into_iter().map(name);
     let mut defined: BTreeSet<String> = super::defined().into_iter().map(|(n, _)| name(n)).chain(host).collect();
     let missing = unlisted(&defined);
-    assert!(missing.is_empty(), "define these functions, or add them to hosted/calls/passed.txt: {missing:?}");
+    assert!(missing.is_empty(), "define these functions, or add them to calls/passed.txt: {missing:?}");
     for removed in ["connect", "execl", "utime", "read"] {
         assert!(defined.remove(removed));
         assert_eq!(unlisted(&defined), [removed]);

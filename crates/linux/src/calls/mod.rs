@@ -49,11 +49,11 @@ pub(super) use functions::stdio;
 /// Answers to libc calls on simulated threads, as far as the calls of native processes are answered too.
 pub(super) static ANSWERS: Hooks = Hooks {
     monotonic_ns: || {
-        me().inspect(|me| busy::pay_for_reads(me));
+        me().inspect(|me| busy::throttle_clock_reads(me));
         since_boot((runtime::ANSWERS.monotonic_ns)())
     },
     realtime_ns: || {
-        me().inspect(|me| busy::pay_for_reads(me));
+        me().inspect(|me| busy::throttle_clock_reads(me));
         (runtime::ANSWERS.realtime_ns)()
     },
     blocking_sleep: wait::sleep_ns,

@@ -30,7 +30,7 @@ static PREPARED: OnceLock<Prepared> = OnceLock::new();
 pub(crate) fn prepare_audit() {
     // SAFETY: zeros are a valid set, and the calls only fill and read it.
     let has_trap = |set: &libc::sigset_t| unsafe { libc::sigismember(set, libc::SIGSYS) } == 1;
-    // SAFETY: same as above.
+    // SAFETY: zeros are a valid set, and without a new mask the call only fills it.
     let blocked = unsafe {
         let mut blocked = std::mem::zeroed();
         libc::pthread_sigmask(libc::SIG_BLOCK, ptr::null(), &raw mut blocked);

@@ -29,7 +29,7 @@ pub(super) fn release() {
 /// # Safety
 /// Three bytes can be read at `at`.
 unsafe fn reads_counter(at: *const u8) -> Option<(i64, bool)> {
-    // SAFETY: the caller's promise.
+    // SAFETY: these are the three bytes that the caller has declared readable.
     match unsafe { [at.read(), at.add(1).read(), at.add(2).read()] } {
         [0x0f, 0x31, _] => Some((2, false)),
         [0x0f, 0x01, 0xf9] => Some((3, true)),

@@ -50,9 +50,9 @@ pub(super) fn is_by_futex() -> bool {
 #[inline(always)]
 pub(super) unsafe fn give(from: *const Context, to: *const Context) {
     match way() {
-        // SAFETY: the caller's promise.
+        // SAFETY: `to` is suspended, and with this method only `switch` and `park` suspend a thread.
         Way::Switch => unsafe { switch::switch(from, to) },
-        // SAFETY: the caller's promise: both contexts are valid.
+        // SAFETY: both contexts stay at their addresses, and only their atomic words are used.
         Way::Futex => unsafe {
             wake(&(*to).go, TURN);
             take(&(*from).go);
@@ -66,12 +66,12 @@ pub(super) unsafe fn give(from: *const Context, to: *const Context) {
 /// The context must exist until then.
 pub(super) unsafe fn park(me: *const Context) {
     match way() {
-        // SAFETY: the caller's promise.
+        // SAFETY: the context exists until the thread is resumed. This kernel thread only sleeps, and needs no signal.
         Way::Switch => unsafe {
             real::block_signals();
             switch::park(me);
         },
-        // SAFETY: the caller's promise.
+        // SAFETY: the context exists until the thread is resumed, and only its atomic words are used.
         Way::Futex => unsafe {
             wake(&(*me).parked, 1);
             take(&(*me).go);

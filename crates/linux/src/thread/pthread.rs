@@ -123,7 +123,7 @@ extern "C-unwind" fn trampoline(argument: *mut c_void) -> *mut c_void {
     if handover::is_by_futex() {
         strict::join();
     }
-    // SAFETY: same as above.
+    // SAFETY: the incarnation still keeps the thread, and no other one of the run is running now.
     unsafe { &*thread }.run()
 }
 
@@ -137,7 +137,7 @@ unsafe extern "C" fn leave_for_good(argument: *mut c_void) {
     }
     me.state.set(State::Leaving);
     // `go_home` resumes it, on the kernel thread that waits in `park`.
-    // SAFETY: same as in `leave`.
+    // SAFETY: the context that has resumed this thread is suspended in `resume`, and both exist meanwhile.
     unsafe { handover::give(&raw const me.context, me.carrier.get()) };
     strict::leave();
 }
@@ -158,7 +158,7 @@ pub(super) fn run_main(body: impl FnOnce()) -> *mut c_void {
     hosting::leave();
     me.life.flush_streams();
     me.state.set(State::Returned);
-    // SAFETY: same as in `leave`.
+    // SAFETY: the context that has resumed this thread is suspended in `resume`, and both exist meanwhile.
     unsafe { handover::give(&raw const me.context, me.carrier.get()) };
     unreachable!("a thread that has returned is not resumed")
 }

@@ -131,7 +131,7 @@ extern "C-unwind" fn serve(argument: *mut c_void) -> *mut c_void {
     let spare = unsafe { &*argument.cast_const().cast::<Spare>() };
     spare.tid.set(real::tid());
     spare.robust.set(RobustList::here());
-    // SAFETY: same as above.
+    // SAFETY: the context is a field of the spare, which is never freed.
     unsafe { handover::park(&raw const spare.context) };
     loop {
         // SAFETY: `take` has set the thread, which its incarnation keeps until it has ended.

@@ -91,7 +91,7 @@ impl Stack {
     /// # Safety
     /// The attributes are initialised.
     pub(super) unsafe fn add_to(self, attributes: &mut MaybeUninit<pthread_attr_t>) -> bool {
-        // SAFETY: the caller's promise.
+        // SAFETY: the attributes are initialised, and the range above the guard is mapped.
         unsafe {
             libc::pthread_attr_setstack(attributes.as_mut_ptr(), self.bottom() as *mut c_void, self.len - GUARD) == 0
         }

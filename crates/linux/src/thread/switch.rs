@@ -131,7 +131,7 @@ macro_rules! switch_by {
 #[expect(clippy::inline_always, reason = "see the module documentation about returns")]
 #[inline(always)]
 pub(super) unsafe fn switch(save: *const Context, load: *const Context) {
-    // SAFETY: the caller's promise; the variant is one that the processor supports.
+    // SAFETY: `load` holds the registers of a suspended thread, and the processor supports the chosen instruction.
     unsafe {
         if has_fsgsbase() {
             switch_by!(save, load, "wrfsbase rsi");
