@@ -8,8 +8,8 @@ use std::backtrace::Backtrace;
 use std::collections::BTreeMap;
 use std::rc::{Rc, Weak};
 
-use super::guests::Guests;
-use super::life::Life;
+use super::process::Process;
+use super::programs::Programs;
 use super::thread::{Thread, simulated};
 use tumult_base::{ProcessId, Time};
 use tumult_interpose::{self as interpose, Returns};
@@ -28,7 +28,7 @@ pub(super) struct Awaits {
 
 #[derive(Debug)]
 struct Task {
-    life: Weak<Life>,
+    process: Weak<Process>,
     /// Number of clones of its waker that exist.
     wakers: u64,
     /// The number of its last wait among all waits.
@@ -56,15 +56,15 @@ impl Awaits {
             stack
         });
         self.waits += 1;
-        let wakers = self.tasks.get(&(me.life.process, task)).map_or(0, |task| task.wakers) + 1;
+        let wakers = self.tasks.get(&(me.process.id, task)).map_or(0, |task| task.wakers) + 1;
         let since = runtime::current().world.try_borrow().ok().map(|world| world.now());
-        let life = Rc::downgrade(&me.life);
-        self.tasks.insert((me.life.process, task), Task { life, wakers, wait: self.waits, since, stack });
+        let process = Rc::downgrade(&me.process);
+        self.tasks.insert((me.process.id, task), Task { process, wakers, wait: self.waits, since, stack });
     }
 
     /// Notes the end of one waker.
     fn remove(&mut self, me: &Thread, task: usize) {
-        let at = (me.life.process, task);
+        let at = (me.process.id, task);
         if let Some(task) = self.tasks.get_mut(&at) {
             task.wakers -= 1;
             if task.wakers == 0 {
@@ -78,7 +78,7 @@ impl Awaits {
     pub(super) fn rows(&self) -> Vec<(ProcessId, ThreadRow)> {
         let locator = Locator::new();
         let mut known = BTreeMap::new();
-        let is_alive = |task: &Task| task.life.upgrade().is_some_and(|life| life.is_alive());
+        let is_alive = |task: &Task| task.process.upgrade().is_some_and(|process| process.is_alive());
         let mut tasks: Vec<_> = self.tasks.iter().filter(|(_, task)| is_alive(task)).collect();
         tasks.sort_unstable_by_key(|(_, task)| task.wait);
         let row = |((process, _), task): (&(ProcessId, usize), &Task)| {
@@ -95,8 +95,8 @@ impl Awaits {
 fn note(task: usize, is_cloned: bool) {
     let Some(me) = simulated() else { return };
     interpose::outside(|| {
-        let guests = Guests::of(runtime::current());
-        let Some(awaits) = &guests.awaits else { return };
+        let programs = Programs::of(runtime::current());
+        let Some(awaits) = &programs.awaits else { return };
         if is_cloned { awaits.borrow_mut().add(me, task) } else { awaits.borrow_mut().remove(me, task) }
     });
 }

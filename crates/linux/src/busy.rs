@@ -6,7 +6,7 @@
 //! | calls of a process | `microstep_limit` | 1 µs, and 5 µs for each switch of threads |
 //! | reads of the clock in one turn | 256 | 1 µs |
 //! | yields and empty polls of a thread | 16 | 1 µs, and more the longer the thread has polled |
-//! | a loop without calls that cannot end by itself (`strict::spins`) | none | until the memory that it reads changes |
+//! | a loop without calls that cannot end by itself (`traps::spins`) | none | until the memory that it reads changes |
 //!
 //! The first two durations are about those of a real machine, so that long work which ends exceeds no time-out that it
 //! would keep there. The last two rows are usually waits. Their time passes faster and faster, so that an endless one
@@ -92,7 +92,7 @@ impl Work {
 /// Counts a switch to the thread.
 #[inline]
 pub(super) fn begin_turn(thread: &Thread) {
-    let work = &thread.life.work;
+    let work = &thread.process.work;
     let (now, limit) = runtime::with(|w| {
         w.exempt_poll();
         (w.now(), w.config().microstep_limit)
@@ -112,13 +112,13 @@ pub(super) fn begin_turn(thread: &Thread) {
 /// Counts a call at its end.
 #[inline]
 pub(super) fn count_call(me: &Thread) {
-    let work = &me.life.work;
+    let work = &me.process.work;
     work.calls.set(work.calls.get() + 1);
     if work.is_busy() {
         work.add_time(1);
         // With shared statics, the caller may hold a lock that the test needs, such as that of the allocator or of the
         // standard output. Such a thread is suspended only where threads switch anyway.
-        if me.life.statics().is_some() {
+        if me.process.statics().is_some() {
             throttle_calls(me);
         }
     }
@@ -127,7 +127,7 @@ pub(super) fn count_call(me: &Thread) {
 /// Suspends the thread if the calls of its process have gathered a batch of time.
 #[inline]
 pub(super) fn throttle_calls(me: &Thread) {
-    if me.life.work.time.get().pending_us >= BATCH {
+    if me.process.work.time.get().pending_us >= BATCH {
         sleep_for_calls(me);
     }
 }
@@ -137,7 +137,7 @@ fn sleep_for_calls(me: &Thread) {
     if !can_be_suspended() {
         return;
     }
-    let time = &me.life.work.time;
+    let time = &me.process.work.time;
     if time.get().total_us / STALL_FACTOR > runtime::with(|w| w.config().microstep_limit) {
         runtime::with(World::stall);
         yield_now(me);
@@ -149,12 +149,12 @@ fn sleep_for_calls(me: &Thread) {
 /// before other threads have run.
 pub(super) fn throttle_clock_reads(me: &Thread) {
     // An allocator may read the clock while it holds its lock.
-    if me.life.locks_in_allocator || !can_be_suspended() {
+    if me.process.locks_in_allocator || !can_be_suspended() {
         return;
     }
     let (reads, steady) = runtime::with(|w| runtime::read_clock(w, |clock, _| (clock.reads(), clock.steady_reads())));
     let polling = me.polling.get();
-    let is_busy = polling.reads_clock || polling.time.total_us >= FREE_YIELDS_END_US || me.life.work.is_busy();
+    let is_busy = polling.reads_clock || polling.time.total_us >= FREE_YIELDS_END_US || me.process.work.is_busy();
     if steady == 0 && (reads >= FREE_READS || is_busy) {
         me.polling.set(Polling { reads_clock: true, ..polling });
         // The thread gets here once for each series of reads with the same result, and each read takes 1 µs.
@@ -169,7 +169,7 @@ pub(super) fn yield_to_others(me: &Thread) {
     let mut polling = me.polling.get();
     let (now, limit) = runtime::with(|w| (w.now(), w.config().microstep_limit));
     let has_free_yields = polling.time.total_us < FREE_YIELDS_END_US;
-    if has_free_yields && me.yields_at(now) <= FREE_YIELDS {
+    if has_free_yields && me.count_yield(now) <= FREE_YIELDS {
         return yield_now(me);
     }
     let yield_us = 1 + polling.time.total_us / limit.div_ceil(2).max(1);
@@ -197,8 +197,8 @@ pub(super) fn poll<T>(me: &Thread, mut found: impl FnMut() -> Option<T>) -> Opti
 /// thread of the process has worked: that one may expect the loop to do its work. Returns the new duration of the wait.
 #[cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "spins are found on x86-64 only"))]
 pub(super) fn spin(me: &Thread, mut waited_us: u64, is_due: impl Fn() -> bool) -> u64 {
-    let spins = &me.life.work.spins;
-    let working_turns = || me.life.turns.get().wrapping_sub(spins.get());
+    let spins = &me.process.work.spins;
+    let working_turns = || me.process.turns.get().wrapping_sub(spins.get());
     let before = working_turns();
     loop {
         let span_us = 1 + waited_us / SPIN_DIVISOR;
@@ -220,7 +220,7 @@ pub(super) fn can_be_suspended() -> bool {
 
 /// Lets `span_us` microseconds pass for the thread's work.
 fn suspend(me: &Thread, span_us: u64) {
-    let (suspended, polling) = (&me.life.work.suspended, me.polling.get());
+    let (suspended, polling) = (&me.process.work.suspended, me.polling.get());
     suspended.set(suspended.get() + 1);
     block_on("the passing of time (a busy wait)", sleep(Duration::from_micros(span_us)));
     suspended.set(suspended.get() - 1);

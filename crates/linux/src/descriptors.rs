@@ -9,7 +9,7 @@ use std::ffi::c_int;
 use std::rc::Rc;
 
 use super::errno::Errno;
-use super::object::{How, Object};
+use super::object::{Object, WaitMode};
 use super::pairs::{PAIRS, Pairs};
 use super::thread::{Thread, me};
 use tumult_base::ProcessId;
@@ -21,12 +21,12 @@ use tumult_runtime::runtime::{self, Cause};
 const LOWEST: c_int = 3;
 /// The first number of processes that share statics. Linux lets no process open that many files (`fs.nr_open` is 2^20
 /// unless raised to 2^30, which no distribution does).
-const FIRST: c_int = 1 << 28;
+const FIRST_SHARED: c_int = 1 << 28;
 /// Count of numbers for each process. Separate ranges identify the owner of a number, so a descriptor that another
 /// process of the run stored in a static is recognized.
-const EACH: c_int = 1 << 16;
+const NUMBERS_PER_PROCESS: c_int = 1 << 16;
 /// Count of processes with a range of their own.
-const PROCESSES: c_int = (PAIRS - FIRST) / EACH;
+const PROCESSES: c_int = (PAIRS - FIRST_SHARED) / NUMBERS_PER_PROCESS;
 
 /// An open file description, which the descriptors created by `dup` share.
 pub(super) struct Open {
@@ -52,15 +52,15 @@ impl Open {
         })
     }
 
-    pub(super) fn how(&self) -> How {
-        How { nonblocking: self.status.get() & libc::O_NONBLOCK != 0 }
+    pub(super) fn wait_mode(&self) -> WaitMode {
+        WaitMode { nonblocking: self.status.get() & libc::O_NONBLOCK != 0 }
     }
 
     /// Returns the object as a `T`.
     ///
     /// # Errors
     /// The error `otherwise` when the object is of another type.
-    pub(super) fn is<T: 'static>(&self, otherwise: c_int) -> Result<&T, Errno> {
+    pub(super) fn downcast<T: 'static>(&self, otherwise: c_int) -> Result<&T, Errno> {
         let object: &dyn Any = &*self.object;
         object.downcast_ref().ok_or(Errno(otherwise))
     }
@@ -91,7 +91,8 @@ pub(super) struct Descriptors {
 
 impl Descriptors {
     pub(super) fn new(process: ProcessId, shares_statics: bool) -> Self {
-        let first = if shares_statics { FIRST + (process.0 as c_int % PROCESSES) * EACH } else { LOWEST };
+        let first =
+            if shares_statics { FIRST_SHARED + (process.0 as c_int % PROCESSES) * NUMBERS_PER_PROCESS } else { LOWEST };
         Self { first, standard: [const { None }; 3], slots: vec![], pairs: Pairs::default() }
     }
 
@@ -147,8 +148,8 @@ impl Descriptors {
     }
 
     /// Returns whether the number belongs to this process's range.
-    fn are_own(&self, fd: c_int) -> bool {
-        (self.first..self.first + EACH).contains(&fd)
+    fn is_in_range(&self, fd: c_int) -> bool {
+        (self.first..self.first + NUMBERS_PER_PROCESS).contains(&fd)
     }
 
     /// Returns every number in use, in ascending order.
@@ -165,9 +166,9 @@ impl Descriptors {
     }
 }
 
-use super::life::Life;
+use super::process::Process;
 
-impl Life {
+impl Process {
     /// Returns the open file at a number.
     ///
     /// # Errors
@@ -192,7 +193,7 @@ impl Life {
     #[inline(always)]
     pub(super) fn stream_at(&self, fd: c_int) -> Option<StreamId> {
         let descriptors = self.descriptors.borrow();
-        descriptors.own(fd).filter(|open| open.how().nonblocking)?.stream()
+        descriptors.own(fd).filter(|open| open.wait_mode().nonblocking)?.stream()
     }
 
     /// Handles a number that is not in the table: it may be a socket pair from a static, or belong to another process.
@@ -205,8 +206,8 @@ impl Life {
             self.adopt_pair(fd)?;
             return self.descriptors.borrow_mut().get(fd);
         }
-        if fd >= FIRST && !self.descriptors.borrow().are_own(fd) {
-            refuse_anothers(fd);
+        if fd >= FIRST_SHARED && !self.descriptors.borrow().is_in_range(fd) {
+            refuse_foreign(fd);
         }
         Err(Errno(libc::EBADF))
     }
@@ -229,12 +230,12 @@ impl Life {
     /// # Errors
     /// EMFILE when the process is at its descriptor limit.
     pub(super) fn reserve(&self) -> Result<(), Errno> {
-        if count(self.process) { Ok(()) } else { Err(Errno(EMFILE)) }
+        if count_new_descriptor(self.id) { Ok(()) } else { Err(Errno(EMFILE)) }
     }
 
     /// Releases an unused reservation.
     pub(super) fn give_back(&self) {
-        runtime::with(|w| w.processes.get_mut(self.process).descriptors.close());
+        runtime::with(|w| w.processes.get_mut(self.id).descriptors.close());
     }
 
     /// Installs an object like [`install`](Self::install), with a number that was reserved.
@@ -253,7 +254,7 @@ impl Life {
         if !(0..=LOWEST).contains(&from) && !self.is_below_limit(from) {
             return Err(Errno(libc::EINVAL));
         }
-        if !count(self.process) {
+        if !count_new_descriptor(self.id) {
             return Err(Errno(EMFILE));
         }
         let mut table = self.descriptors.borrow_mut();
@@ -268,14 +269,14 @@ impl Life {
     pub(super) fn duplicate_to(&self, fd: c_int, to: c_int, close_on_exec: bool) -> Result<c_int, Errno> {
         let open = self.open_at(fd)?;
         let is_pair = to >= PAIRS && self.statics().is_none();
-        let is_own = self.descriptors.borrow().are_own(to) && self.is_below_limit(to);
+        let is_own = self.descriptors.borrow().is_in_range(to) && self.is_below_limit(to);
         if !(0..LOWEST).contains(&to) && !is_pair && !is_own {
             return Err(Errno(libc::EBADF));
         }
         let before = self.descriptors.borrow_mut().remove(to).ok();
         match before {
             Some(before) => release(before),
-            None if !count(self.process) => return Err(Errno(EMFILE)),
+            None if !count_new_descriptor(self.id) => return Err(Errno(EMFILE)),
             None => {}
         }
         let slot = Slot { open, close_on_exec };
@@ -297,9 +298,9 @@ impl Life {
     /// because the limit does not include the standard streams.
     fn is_below_limit(&self, fd: c_int) -> bool {
         let table = self.descriptors.borrow();
-        let place = if table.are_own(fd) { fd - table.first } else { fd };
-        let limit = runtime::with(|w| w.processes.get(self.process).descriptors.limit());
-        (0..EACH).contains(&place) && place.cast_unsigned() < limit
+        let place = if table.is_in_range(fd) { fd - table.first } else { fd };
+        let limit = runtime::with(|w| w.processes.get(self.id).descriptors.limit());
+        (0..NUMBERS_PER_PROCESS).contains(&place) && place.cast_unsigned() < limit
     }
 
     /// Closes a descriptor.
@@ -308,7 +309,7 @@ impl Life {
     /// EBADF when the number is not in use.
     pub(super) fn close(&self, fd: c_int) -> Result<(), Errno> {
         let open = self.descriptors.borrow_mut().remove(fd)?;
-        runtime::with(|w| w.processes.get_mut(self.process).descriptors.close());
+        runtime::with(|w| w.processes.get_mut(self.id).descriptors.close());
         release(open);
         Ok(())
     }
@@ -316,30 +317,30 @@ impl Life {
 
 /// Fails the run because a descriptor of another process was used: any result would be wrong.
 #[cold]
-fn refuse_anothers(fd: c_int) {
+fn refuse_foreign(fd: c_int) {
     let owner = runtime::with(|w| {
-        let at = (fd - FIRST) / EACH;
+        let at = (fd - FIRST_SHARED) / NUMBERS_PER_PROCESS;
         w.processes.iter().nth(at as usize).map(|(_, p)| p.name.to_string())
     });
     if let Some((owner, me)) = owner.zip(me()) {
-        crossed(me, &format!("used descriptor {fd} of process `{owner}`"));
+        fail_for_shared_statics(me, &format!("used descriptor {fd} of process `{owner}`"));
     }
 }
 
 /// Fails the run because a thread has affected another process, which is only possible through a shared static.
 #[cold]
-pub(super) fn crossed(me: &Thread, what: &str) -> ! {
+pub(super) fn fail_for_shared_statics(me: &Thread, what: &str) -> ! {
     let message = format!(
         "process `{}` {what}: both share the statics of the test, such as a runtime that is kept in one, or tokio's \
          list of signal listeners; give them their own with `.own_statics()` (docs/reference/linux.md, \"Statics\")",
-        me.life.name()
+        me.process.name()
     );
-    runtime::current().fail(Cause::Error { message }, Some(me.life.process));
+    runtime::current().fail(Cause::Error { message }, Some(me.process.id));
     me.stop()
 }
 
 /// Counts one more open descriptor. Returns false at the limit.
-fn count(process: ProcessId) -> bool {
+fn count_new_descriptor(process: ProcessId) -> bool {
     runtime::with(|w| w.processes.get_mut(process).descriptors.open())
 }
 

@@ -25,7 +25,7 @@ impl Errno {
     pub(super) fn refused(number: c_int, what: impl Into<Cow<'static, str>>) -> Self {
         if let Some(me) = me() {
             let hint = Hint::Refused { what: what.into(), errno: number };
-            runtime::with(|w| w.core.trace.hint(w.core.now, me.life.process, hint));
+            runtime::with(|w| w.core.trace.hint(w.core.now, me.process.id, hint));
         }
         Self(number)
     }

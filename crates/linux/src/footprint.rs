@@ -8,7 +8,7 @@
 use std::cell::Cell;
 
 use super::calls::stdio;
-use super::strict;
+use super::traps;
 use tumult_interpose as interpose;
 use tumult_runtime::runtime::hook;
 
@@ -22,7 +22,7 @@ pub(super) fn occupy() -> bool {
         return false;
     }
     interpose::outside(|| {
-        strict::begin();
+        traps::begin();
         stdio::begin();
     });
     true
@@ -33,7 +33,7 @@ pub(super) fn vacate() {
     if OCCUPIED.replace(false) {
         interpose::outside(|| {
             stdio::end();
-            strict::end();
+            traps::end();
             hook::repair();
         });
     }

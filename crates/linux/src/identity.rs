@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::ffi::{CStr, CString, c_char};
 
-use super::life::Life;
+use super::process::Process;
 use tumult_base::Key;
 use tumult_runtime::runtime::{self, isolation};
 
@@ -140,15 +140,15 @@ impl Table {
     }
 }
 
-impl Life {
+impl Process {
     /// Returns the number of cores of the process's machine, limited to the 8,192 that Linux supports.
     pub(super) fn cores(&self) -> u32 {
-        runtime::with(|w| w.machines.cpu(self.process).cores()).min(8192)
+        runtime::with(|w| w.machines.cpu(self.id).cores()).min(8192)
     }
 
     /// Returns the name of the process, which is also the host name of its machine.
     pub(super) fn name(&self) -> String {
-        runtime::with(|w| w.processes.get(self.process).name.to_string())
+        runtime::with(|w| w.processes.get(self.id).name.to_string())
     }
 }
 

@@ -6,7 +6,7 @@
 //! and switches back ([`wait`]). So scheduling, kills, pauses and the trace treat it like any other task. It can use
 //! all resources of the kernel directly, and it can wait for any native future.
 //!
-//! - [`life`]: one incarnation of a hosted process: its threads, descriptors, arguments and output
+//! - [`process`]: one incarnation of a hosted process: its threads, descriptors, arguments and output
 //! - [`descriptors`]: descriptor numbers; [`object`]: the trait of the objects that they refer to
 //! - [`pairs`]: socket pairs that libraries keep in statics
 //! - [`objects`]: pipes, event counters, timers and epoll instances, one kind per file
@@ -14,7 +14,7 @@
 //!   their options
 //! - [`files`]: files and directories of the process's disk, and other targets of a path
 //! - [`streams`]: the standard streams, whose lines go into the trace
-//! - [`ends`]: `exit` and `abort`
+//! - [`termination`]: `exit` and `abort`
 //! - [`statics`]: statics of their own for processes
 //! - [`loader`]: shared libraries that a process loads from its disk
 //! - [`identity`]: the environment, user, limits and other properties that a process can query
@@ -23,7 +23,7 @@
 //! - [`awaits`]: what the tasks of an async runtime wait for
 //! - [`footprint`]: changes to the operating system process while programs run
 //! - [`undo`]: preparations for runs that can be undone
-//! - [`guests`]: state that all hosted processes of a run share, and the reports about their threads
+//! - [`programs`]: state that all hosted processes of a run share, and the reports about their threads
 //! - [`busy`]: the time that passes for threads that never wait
 //! - [`watchdog`]: detects a thread that never yields
 //! - [`allocator`]: preemption at allocations
@@ -44,25 +44,25 @@ mod busy;
 mod calls;
 mod control;
 mod descriptors;
-mod ends;
 mod errno;
+mod exit_guard;
 mod files;
 mod footprint;
-mod guard;
-mod guests;
 mod identity;
-mod life;
 mod loader;
 mod memory;
 mod object;
 mod objects;
 mod pairs;
+mod process;
+mod programs;
 mod signals;
 mod sockets;
 mod statics;
 mod streams;
-mod strict;
+mod termination;
 mod thread;
+mod traps;
 pub mod undo;
 mod wait;
 mod wakers;
@@ -73,7 +73,7 @@ pub use allocator::is_in_use;
 pub use calls::check;
 pub use statics::{Main, prepare, prepare_image};
 pub use thread::start_main;
-pub use watchdog::look;
+pub use watchdog::check_threads;
 
 /// Whether this build can run unmodified programs.
 pub const IS_AVAILABLE: bool = true;

@@ -43,7 +43,7 @@ impl Events {
 
 /// The way in which a call may wait.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct How {
+pub(super) struct WaitMode {
     /// Set by `O_NONBLOCK` or `MSG_DONTWAIT`: the call returns EAGAIN instead of waiting.
     pub(super) nonblocking: bool,
 }
@@ -61,20 +61,20 @@ pub(super) trait Object: Any {
     }
 
     /// Reads into `into`, and waits if necessary and allowed. The default receives from the socket.
-    fn read(&self, me: &Thread, into: &mut [u8], how: How) -> Result<usize, Errno> {
+    fn read(&self, me: &Thread, into: &mut [u8], how: WaitMode) -> Result<usize, Errno> {
         let socket = self.as_socket().ok_or(Errno(libc::EINVAL))?;
         Ok(socket.receive(me, into, Receiving::default(), how)?.len)
     }
 
     /// Writes `from`, and waits if necessary and allowed. The default sends to the socket.
-    fn write(&self, me: &Thread, from: &[u8], how: How) -> Result<usize, Errno> {
+    fn write(&self, me: &Thread, from: &[u8], how: WaitMode) -> Result<usize, Errno> {
         let socket = self.as_socket().ok_or(Errno(libc::EINVAL))?;
         socket.send(me, &Outgoing::plain(from), how)
     }
 
     /// Returns whether each read or write transfers one whole message, so that the parts of `readv` and `writev` belong
     /// together.
-    fn is_of_messages(&self) -> bool {
+    fn has_message_boundaries(&self) -> bool {
         false
     }
 

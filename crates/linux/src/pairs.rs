@@ -14,8 +14,8 @@ use std::sync::atomic::{AtomicI32, Ordering};
 
 use super::descriptors::Slot;
 use super::errno::Errno;
-use super::life::Life;
 use super::object::Object;
+use super::process::Process;
 use super::signals::{Action, LAST};
 use super::sockets::unix::stream::UnixStream;
 
@@ -35,7 +35,7 @@ pub(super) struct Pairs {
     relies_on_statics: bool,
 }
 
-impl Life {
+impl Process {
     /// Installs two connected sockets and returns their numbers.
     ///
     /// # Errors
@@ -74,14 +74,14 @@ impl Life {
     }
 
     /// Returns the action for a signal for which this incarnation has set none.
-    pub(super) fn inherited(&self, signal: c_int) -> Option<Action> {
+    pub(super) fn inherited_action(&self, signal: c_int) -> Option<Action> {
         let relies = self.descriptors.borrow().pairs.relies_on_statics;
         HANDLERS.lock().ok().filter(|_| relies).and_then(|all| all[signal as usize - 1])
     }
 
     /// Stores a handler that this incarnation has installed. Handlers of programs without such pairs are not stored:
     /// another program of the test binary must not find them in place of tokio's.
-    pub(super) fn note_handler(&self, signal: c_int, action: Action) {
+    pub(super) fn record_handler(&self, signal: c_int, action: Action) {
         if ![libc::SIG_DFL, libc::SIG_IGN].contains(&action.handler)
             && !self.descriptors.borrow().pairs.slots.is_empty()
             && let Ok(mut all) = HANDLERS.lock()

@@ -12,7 +12,7 @@ use std::mem::{MaybeUninit, transmute};
 use libc::{siginfo_t, ucontext_t};
 
 use super::calls::ANSWERS;
-use super::ends;
+use super::termination;
 use super::thread::Thread;
 use tumult_interpose::{errno, hosting};
 use tumult_runtime::runtime;
@@ -22,7 +22,7 @@ pub(super) const LAST: c_int = 64;
 /// Signals that can be neither handled nor blocked.
 const UNSTOPPABLE: u64 = bit(libc::SIGKILL) | bit(libc::SIGSTOP);
 /// Signals that are ignored by default.
-const UNNOTICED: u64 = bit(libc::SIGCHLD) | bit(libc::SIGURG) | bit(libc::SIGWINCH) | bit(libc::SIGCONT);
+const IGNORED_BY_DEFAULT: u64 = bit(libc::SIGCHLD) | bit(libc::SIGURG) | bit(libc::SIGWINCH) | bit(libc::SIGCONT);
 /// Signals that stop a process by default.
 const STOPPING: u64 = bit(libc::SIGSTOP) | bit(libc::SIGTSTP) | bit(libc::SIGTTIN) | bit(libc::SIGTTOU);
 
@@ -75,7 +75,7 @@ impl Signals {
 
 /// The signal state of one thread.
 #[derive(Debug, Default)]
-pub(super) struct OfThread {
+pub(super) struct ThreadSignals {
     mask: Cell<u64>,
     pending: Cell<u64>,
     /// The signals that the thread waits for in `sigwait`.
@@ -85,7 +85,7 @@ pub(super) struct OfThread {
     interrupting: Cell<u64>,
 }
 
-impl OfThread {
+impl ThreadSignals {
     /// Creates the state of a new thread with its parent's mask and no pending signals.
     pub(super) fn inherit(mask: u64) -> Self {
         Self { mask: Cell::new(mask), ..Self::default() }
@@ -110,7 +110,7 @@ pub(super) fn set_mask(me: &Thread, mask: u64) {
 
 /// Returns the pending signals of the thread and its process.
 pub(super) fn pending(me: &Thread) -> u64 {
-    me.signals.pending.get() | me.life.signals.pending.get()
+    me.signals.pending.get() | me.process.signals.pending.get()
 }
 
 /// Runs `f` with a temporary signal mask, if one is given.
@@ -124,17 +124,17 @@ pub(super) fn with_mask<R>(me: &Thread, mask: Option<u64>, f: impl FnOnce() -> R
 
 /// Sends a signal to the process, from one of its threads.
 pub(super) fn send(me: &Thread, signal: c_int, by: &'static str) {
-    let all = &me.life.signals;
+    let all = &me.process.signals;
     all.pending.set(all.pending.get() | bit(signal));
     all.sent_by.set(by);
     deliver(me);
-    pass_on(me);
+    wake_other_receiver(me);
 }
 
 /// Sends a signal to one thread of the process.
 pub(super) fn send_to(me: &Thread, to: &Thread, signal: c_int, by: &'static str) {
     to.signals.pending.set(to.signals.pending.get() | bit(signal));
-    me.life.signals.sent_by.set(by);
+    me.process.signals.sent_by.set(by);
     if to.number == me.number {
         deliver(me);
     } else {
@@ -143,12 +143,12 @@ pub(super) fn send_to(me: &Thread, to: &Thread, signal: c_int, by: &'static str)
 }
 
 /// Wakes another thread that accepts a signal which this one blocks.
-fn pass_on(me: &Thread) {
-    let pending = me.life.signals.pending.get();
+fn wake_other_receiver(me: &Thread) {
+    let pending = me.process.signals.pending.get();
     if pending == 0 {
         return;
     }
-    let threads = me.life.threads.borrow();
+    let threads = me.process.threads.borrow();
     let takes = |t: &Thread| pending & (!t.signals.mask.get() | t.signals.awaited.get()) != 0;
     if let Some(other) = threads.iter().find(|t| t.number != me.number && takes(t)) {
         other.wake();
@@ -157,14 +157,14 @@ fn pass_on(me: &Thread) {
 
 /// Receives signals that the simulation has sent. The main thread is woken for them.
 #[cold]
-fn arrive(me: &Thread) {
+fn receive_from_simulation(me: &Thread) {
     let sent = runtime::with(|w| {
-        let process = w.processes.get_mut(me.life.process);
+        let process = w.processes.get_mut(me.process.id);
         let sent = process.signals & !process.awaits_signals;
         process.signals &= !sent;
         sent
     });
-    let all = &me.life.signals;
+    let all = &me.process.signals;
     all.pending.set(all.pending.get() | sent);
     all.sent_by.set("");
     watch(me);
@@ -174,7 +174,7 @@ fn arrive(me: &Thread) {
 pub(super) fn watch(me: &Thread) {
     let waiter = me.waiter();
     runtime::with(|w| {
-        let waiting = &mut w.processes.get_mut(me.life.process).waits_for_end;
+        let waiting = &mut w.processes.get_mut(me.process.id).waits_for_end;
         if !waiting.iter().any(|other| other.same(&waiter)) {
             waiting.push(waiter);
         }
@@ -183,13 +183,13 @@ pub(super) fn watch(me: &Thread) {
 
 /// Delivers the pending signals of a thread that was just resumed.
 #[inline]
-pub(super) fn turn(me: &Thread) {
-    if me.number == 0 && runtime::with(|w| w.processes.get(me.life.process).signals != 0) {
-        arrive(me);
+pub(super) fn on_resume(me: &Thread) {
+    if me.number == 0 && runtime::with(|w| w.processes.get(me.process.id).signals != 0) {
+        receive_from_simulation(me);
     }
     if pending(me) != 0 {
         deliver(me);
-        pass_on(me);
+        wake_other_receiver(me);
     }
 }
 
@@ -204,7 +204,7 @@ fn deliver(me: &Thread) {
         }
         let signal = due.trailing_zeros() as c_int + 1;
         take(me, signal);
-        act(me, signal);
+        perform_action(me, signal);
     }
 }
 
@@ -214,7 +214,7 @@ fn take(me: &Thread, signal: c_int) {
     if own & bit(signal) != 0 {
         me.signals.pending.set(own & !bit(signal));
     } else {
-        let all = &me.life.signals.pending;
+        let all = &me.process.signals.pending;
         all.set(all.get() & !bit(signal));
     }
 }
@@ -235,20 +235,20 @@ pub(super) fn stop_accepting(me: &Thread) {
     me.signals.awaited.set(0);
 }
 
-fn act(me: &Thread, signal: c_int) {
-    let action = match me.life.signals.action(signal) {
-        DEFAULT => me.life.inherited(signal).unwrap_or(DEFAULT),
+fn perform_action(me: &Thread, signal: c_int) {
+    let action = match me.process.signals.action(signal) {
+        DEFAULT => me.process.inherited_action(signal).unwrap_or(DEFAULT),
         action => action,
     };
     match action.handler {
         libc::SIG_IGN => {}
-        libc::SIG_DFL if bit(signal) & UNNOTICED != 0 => {}
+        libc::SIG_DFL if bit(signal) & IGNORED_BY_DEFAULT != 0 => {}
         libc::SIG_DFL if bit(signal) & STOPPING != 0 => {
             super::calls::refuse(me, &format!("default action at {}, which stops a process", name(signal)))
         }
-        libc::SIG_DFL => match me.life.signals.sent_by.get() {
-            "" => ends::killed(me),
-            by => ends::abort(me, &format!("{by}({})", name(signal))),
+        libc::SIG_DFL => match me.process.signals.sent_by.get() {
+            "" => termination::killed(me),
+            by => termination::abort(me, &format!("{by}({})", name(signal))),
         },
         _ => handle(me, signal, action),
     }
@@ -259,12 +259,12 @@ fn handle(me: &Thread, signal: c_int, action: Action) {
     let itself = if action.flags & libc::SA_NODEFER == 0 { bit(signal) } else { 0 };
     let before = of.mask.replace((of.mask.get() | action.mask | itself) & !UNSTOPPABLE);
     if action.flags & libc::SA_RESETHAND != 0 {
-        me.life.signals.set(signal, DEFAULT);
+        me.process.signals.set(signal, DEFAULT);
     }
     let number = errno::get();
     hosting::enter(&ANSWERS);
     // SAFETY: the program has registered this address as a handler of this kind.
-    unsafe { call(signal, action, me.life.pid()) };
+    unsafe { call(signal, action, me.process.pid()) };
     hosting::leave();
     errno::set(number);
     of.mask.set(before);

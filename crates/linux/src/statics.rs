@@ -116,7 +116,7 @@ impl<F: Fn() -> T, T> Main<F> {
 
     /// Calls the function on the main thread of a process, with the statics of the process.
     pub fn call(&self) -> T {
-        let statics = me().and_then(|me| me.life.statics());
+        let statics = me().and_then(|me| me.process.statics());
         if let Some(statics) = statics {
             // SAFETY: only the main thread of the current incarnation uses the function.
             unsafe { statics.image.redirect(self.0.get()) };

@@ -5,8 +5,8 @@ use std::rc::Rc;
 
 use super::descriptors::{Descriptors, Open};
 use super::errno::Errno;
-use super::life::Life;
-use super::object::{Events, How, Object};
+use super::object::{Events, Object, WaitMode};
+use super::process::Process;
 use super::thread::Thread;
 use tumult_base::ProcessId;
 use tumult_kernel::trace::Kind;
@@ -25,7 +25,7 @@ pub(super) fn open(descriptors: &mut Descriptors, process: ProcessId) {
 
 /// Returns whether an open object is one of the three streams.
 pub(super) fn is_standard(open: &Open) -> bool {
-    open.is::<Input>(0).is_ok() || open.is::<Output>(0).is_ok()
+    open.downcast::<Input>(0).is_ok() || open.downcast::<Output>(0).is_ok()
 }
 
 /// Standard input, which is always at its end.
@@ -35,10 +35,10 @@ impl Object for Input {
     fn what(&self) -> &'static str {
         "standard input"
     }
-    fn read(&self, _me: &Thread, _into: &mut [u8], _how: How) -> Result<usize, Errno> {
+    fn read(&self, _me: &Thread, _into: &mut [u8], _how: WaitMode) -> Result<usize, Errno> {
         Ok(0)
     }
-    fn write(&self, _me: &Thread, _from: &[u8], _how: How) -> Result<usize, Errno> {
+    fn write(&self, _me: &Thread, _from: &[u8], _how: WaitMode) -> Result<usize, Errno> {
         Err(Errno(libc::EBADF))
     }
     fn ready(&self) -> Events {
@@ -75,10 +75,10 @@ impl Object for Output {
     fn what(&self) -> &'static str {
         if self.stream == 1 { "standard output" } else { "standard error" }
     }
-    fn read(&self, _me: &Thread, _into: &mut [u8], _how: How) -> Result<usize, Errno> {
+    fn read(&self, _me: &Thread, _into: &mut [u8], _how: WaitMode) -> Result<usize, Errno> {
         Err(Errno(libc::EBADF))
     }
-    fn write(&self, _me: &Thread, from: &[u8], _how: How) -> Result<usize, Errno> {
+    fn write(&self, _me: &Thread, from: &[u8], _how: WaitMode) -> Result<usize, Errno> {
         for piece in from.split_inclusive(|byte| *byte == b'\n') {
             self.begun.borrow_mut().extend_from_slice(piece);
             if piece.ends_with(b"\n") {
@@ -103,13 +103,13 @@ impl Object for Output {
     }
 }
 
-impl Life {
+impl Process {
     /// Writes unfinished lines to the trace, before the process ends by itself.
     pub(super) fn flush_streams(&self) {
         let numbers = self.descriptors.borrow().numbers();
         for fd in numbers {
             if let Ok(open) = self.open_at(fd)
-                && let Ok(output) = open.is::<Output>(0)
+                && let Ok(output) = open.downcast::<Output>(0)
             {
                 output.flush();
             }

@@ -1,14 +1,14 @@
 //! Prepares a worker so that most runs change nothing but memory. A forked process can then undo them, and make the next
 //! run too ([`fork`](tumult_interpose::fork)).
 //!
-//! Such a run finds its threads and its heap in place, and [`strict`] audits it for other real system calls. All
+//! Such a run finds its threads and its heap in place, and [`traps`] audits it for other real system calls. All
 //! isolated runs are prepared and audited, so a run is the same whether or not its process has made others before.
 
 use super::thread::spares;
-use super::{files, strict};
+use super::{files, traps};
 use tumult_interpose::{self as interpose, Lane};
 
-pub use strict::{audit, can_be_undone};
+pub use traps::{audit, can_be_undone};
 
 /// Returns whether runs of this program can be undone. Other allocators than glibc's change their mappings at any time.
 pub fn is_possible() -> bool {
@@ -22,5 +22,5 @@ pub fn prepare() {
     // The first use of a file would ask the kernel for this path.
     files::executable();
     spares::prepare();
-    strict::prepare_audit();
+    traps::prepare_audit();
 }

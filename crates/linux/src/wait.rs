@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::busy;
 use super::errno::Errno;
-use super::object::How;
+use super::object::WaitMode;
 use super::thread::{Thread, me};
 use tumult_base::EARLY_WAKE;
 use tumult_kernel::task::{Schedule, Waiter, WakeEffect};
@@ -36,7 +36,7 @@ pub(super) fn block_on<F: Future>(why: &'static str, future: F) -> F::Output {
 pub(super) enum Interrupts {
     Nothing,
     /// A signal handler that was installed without `SA_RESTART`.
-    ByDecisive,
+    WithoutRestart,
     /// Any signal handler.
     ByAny,
 }
@@ -77,7 +77,7 @@ pub(super) fn interruptible<T>(
         {
             return Ok(None);
         }
-        me.heard.set(false);
+        me.has_read_pair.set(false);
         me.polling.take();
         me.give_turn(why);
         match ready(me) {
@@ -90,22 +90,22 @@ pub(super) fn interruptible<T>(
 
 /// The end of a wait, as a time of one of the process's clocks, in nanoseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Limit {
+pub(super) enum Deadline {
     Monotonic(i64),
     /// A calendar time. The wait becomes longer or shorter when the wall clock is stepped.
     Wall(i64),
 }
 
-impl Limit {
+impl Deadline {
     /// Returns the limit that ends `span` from now.
     pub(super) fn after(me: &Thread, span: Duration) -> Self {
-        Self::Monotonic(me.life.uptime_ns().saturating_add(i64::try_from(span.as_nanos()).unwrap_or(i64::MAX)))
+        Self::Monotonic(me.process.uptime_ns().saturating_add(i64::try_from(span.as_nanos()).unwrap_or(i64::MAX)))
     }
 
     fn left(self, me: &Thread) -> Duration {
         let ns = match self {
-            Self::Monotonic(until) => until.saturating_sub(me.life.uptime_ns()),
-            Self::Wall(until) => until.saturating_sub(me.life.wall_ns()),
+            Self::Monotonic(until) => until.saturating_sub(me.process.uptime_ns()),
+            Self::Wall(until) => until.saturating_sub(me.process.wall_ns()),
         };
         Duration::from_nanos(u64::try_from(ns).unwrap_or(0))
     }
@@ -115,17 +115,17 @@ impl Limit {
 pub(super) fn until_time<T>(
     me: &Thread,
     why: &'static str,
-    limit: Option<Limit>,
+    limit: Option<Deadline>,
     mut ready: impl FnMut(&Thread) -> Option<T>,
 ) -> Option<T> {
     let Some(limit) = limit else { return until(me, why, None, ready) };
     loop {
-        let clock = me.life.clock_change();
-        if let Limit::Wall(_) = limit {
-            me.life.watch_clock(me.waiter());
+        let clock = me.process.clock_change();
+        if let Deadline::Wall(_) = limit {
+            me.process.watch_clock(me.waiter());
         }
         // The inner value is missing if the clock was changed, so that the remaining time must be computed again.
-        let changed = |me: &Thread| (me.life.clock_change() != clock).then_some(None);
+        let changed = |me: &Thread| (me.process.clock_change() != clock).then_some(None);
         match until(me, why, Some(limit.left(me)), |me| ready(me).map(Some).or_else(|| changed(me))) {
             Some(Some(value)) => return Some(value),
             _ if limit.left(me).is_zero() => return None,
@@ -138,14 +138,14 @@ pub(super) fn until_time<T>(
 ///
 /// # Errors
 /// EAGAIN when a nonblocking call finds nothing; EINTR when the wait was interrupted.
-pub(super) fn as_asked<T>(
+pub(super) fn attempt_or_wait<T>(
     me: &Thread,
     why: &'static str,
-    how: How,
+    how: WaitMode,
     mut attempt: impl FnMut(&Thread) -> Option<T>,
 ) -> Result<T, Errno> {
     let got =
-        if how.nonblocking { attempt(me) } else { interruptible(me, why, None, Interrupts::ByDecisive, attempt)? };
+        if how.nonblocking { attempt(me) } else { interruptible(me, why, None, Interrupts::WithoutRestart, attempt)? };
     got.ok_or(Errno(libc::EAGAIN))
 }
 
@@ -155,14 +155,14 @@ pub(super) fn sleep_ns(ns: u64, call: &'static str) {
 }
 
 /// Under a random schedule, one of this many calls lets other threads of the process run first.
-const PREEMPTED: u64 = 4;
+const PREEMPTION_ODDS: u64 = 4;
 
 /// Preemption point at a call that does not wait; the schedule decides whether other threads of the process run first.
 /// The thread does not yield when no other one is ready, since only it can make another one ready at this instant.
 #[inline]
 pub(super) fn interleave(me: &Thread) {
     busy::throttle_calls(me);
-    if me.life.is_threaded() {
+    if me.process.is_threaded() {
         may_interleave(me);
     }
 }
@@ -178,14 +178,14 @@ fn may_interleave(me: &Thread) {
 /// Returns whether another thread of the process can run at this instant.
 pub(super) fn others_are_ready(me: &Thread) -> bool {
     let world = current().world.borrow();
-    world.core.tasks.any_queued(world.processes.get(me.life.process).tasks)
+    world.core.tasks.any_queued(world.processes.get(me.process.id).tasks)
 }
 
 /// Returns whether the schedule lets other threads of the process run first.
 fn yields(me: &Thread, schedule: Schedule) -> bool {
     match schedule {
         Schedule::Fifo => false,
-        Schedule::Random => me.draw().is_multiple_of(PREEMPTED),
+        Schedule::Random => me.draw().is_multiple_of(PREEMPTION_ODDS),
         // By priority: the thread with the highest priority continues.
         Schedule::Pct(_) => true,
     }
@@ -193,15 +193,15 @@ fn yields(me: &Thread, schedule: Schedule) -> bool {
 
 /// One of this many calls that send a packet within the process suspends the sender, so that the receiver can react
 /// before the sender's next step.
-const SUSPENDED: u64 = 8;
+const SUSPENSION_ODDS: u64 = 8;
 /// Duration of that suspension: longer than a packet takes on the loopback.
-const REACTION: Duration = Duration::from_micros(50);
+const REACTION_TIME: Duration = Duration::from_micros(50);
 
 /// Preemption point at the end of a call: if the call has made another thread ready, the schedule decides whether that
 /// thread runs before the caller's next step.
 #[inline]
 pub(super) fn let_woken_run(me: &Thread) {
-    if me.life.is_threaded() {
+    if me.process.is_threaded() {
         may_let_woken_run(me);
     }
 }
@@ -220,8 +220,8 @@ fn may_let_woken_run(me: &Thread) {
         }
         WakeEffect::Soon => {
             drop(world);
-            if schedule != Schedule::Fifo && me.draw().is_multiple_of(SUSPENDED) {
-                block_on("its next turn", sleep(REACTION));
+            if schedule != Schedule::Fifo && me.draw().is_multiple_of(SUSPENSION_ODDS) {
+                block_on("its next turn", sleep(REACTION_TIME));
             }
         }
     }
@@ -229,9 +229,9 @@ fn may_let_woken_run(me: &Thread) {
 
 /// Returns whether a wait on a condition or a futex must return early, although nothing has woken the thread: a
 /// spurious wake-up. Other threads have run meanwhile.
-pub(super) fn wakes_early(me: &Thread) -> bool {
+pub(super) fn draw_spurious_wake(me: &Thread) -> bool {
     let early = tumult_runtime::runtime::with(|w| {
-        let by = (me.life.process, &*w.processes.get(me.life.process).name);
+        let by = (me.process.id, &*w.processes.get(me.process.id).name);
         w.config().schedule != Schedule::Fifo && w.sites.draw_early_wake(by)
     });
     if early {

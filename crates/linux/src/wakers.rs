@@ -14,7 +14,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::{Rc, Weak};
 use std::task::{RawWaker, RawWakerVTable, Waker};
 
-use super::life::Life;
+use super::process::Process;
 use super::signals;
 use super::thread::{Thread, me, simulated};
 use super::wait;
@@ -45,7 +45,7 @@ pub(super) struct Wakers {
 /// A stored waker, with its process.
 struct Handle {
     waker: ManuallyDrop<Waker>,
-    life: Weak<Life>,
+    process: Weak<Process>,
 }
 
 // The data of these wakers is a pointer from `Rc::into_raw`. Only the simulation has them. It uses them on the threads
@@ -68,18 +68,18 @@ static VTABLE: RawWakerVTable = RawWakerVTable::new(
     |data| drop(unsafe { Rc::from_raw(data.cast::<Handle>()) }),
 );
 
-/// Returns the handle of `waker`, which belongs to the incarnation `life`. The world may be borrowed.
-pub(super) fn stored(life: &Rc<Life>, waker: &Waker) -> Waker {
+/// Returns the handle of `waker`, which belongs to the incarnation `process`. The world may be borrowed.
+pub(super) fn stored(process: &Rc<Process>, waker: &Waker) -> Waker {
     let address = address_of(waker);
-    let known = interpose::outside(|| life.wakers.handles.borrow().get(&address).and_then(Weak::upgrade));
+    let known = interpose::outside(|| process.wakers.handles.borrow().get(&address).and_then(Weak::upgrade));
     if let Some(handle) = known {
         return handle.into_waker();
     }
     // This is code of the program, unlike the rest.
     let waker = ManuallyDrop::new(waker.clone());
     interpose::outside(|| {
-        let handle = Rc::new(Handle { waker, life: Rc::downgrade(life) });
-        life.wakers.handles.borrow_mut().insert(address, Rc::downgrade(&handle));
+        let handle = Rc::new(Handle { waker, process: Rc::downgrade(process) });
+        process.wakers.handles.borrow_mut().insert(address, Rc::downgrade(&handle));
         handle.into_waker()
     })
 }
@@ -89,8 +89,8 @@ fn address_of(waker: &Waker) -> Address {
 }
 
 /// Returns whether the calling thread runs code of this incarnation.
-fn is_here(life: &Life) -> bool {
-    simulated().is_some_and(|me| std::ptr::eq(&raw const *me.life, life))
+fn is_here(process: &Process) -> bool {
+    simulated().is_some_and(|me| std::ptr::eq(&raw const *me.process, process))
 }
 
 impl Handle {
@@ -100,13 +100,13 @@ impl Handle {
     }
 
     fn wake(self: Rc<Self>) {
-        let Some(life) = self.life.upgrade().filter(|life| life.is_alive()) else { return };
-        if is_here(&life) {
+        let Some(process) = self.process.upgrade().filter(|process| process.is_alive()) else { return };
+        if is_here(&process) {
             return self.waker.wake_by_ref();
         }
         interpose::outside(|| {
-            life.wakers.due.borrow_mut().push(self);
-            run_waking_thread(&life);
+            process.wakers.due.borrow_mut().push(self);
+            run_waking_thread(&process);
         });
     }
 }
@@ -115,9 +115,9 @@ impl Drop for Handle {
     fn drop(&mut self) {
         // SAFETY: the field is not used afterwards.
         let waker = ManuallyDrop::new(unsafe { ManuallyDrop::take(&mut self.waker) });
-        let Some(life) = self.life.upgrade().filter(|life| life.is_alive()) else { return };
+        let Some(process) = self.process.upgrade().filter(|process| process.is_alive()) else { return };
         let is_full = interpose::outside(|| {
-            let wakers = &life.wakers;
+            let wakers = &process.wakers;
             let mut handles = wakers.handles.borrow_mut();
             let address = address_of(&waker);
             if handles.get(&address).is_some_and(|handle| handle.strong_count() == 0) {
@@ -125,29 +125,29 @@ impl Drop for Handle {
             }
             wakers.unused.borrow().len() >= UNUSED_MAX
         });
-        if is_here(&life) {
+        if is_here(&process) {
             return drop(ManuallyDrop::into_inner(waker));
         }
         interpose::outside(|| {
-            life.wakers.unused.borrow_mut().push(waker);
+            process.wakers.unused.borrow_mut().push(waker);
             if is_full {
-                run_waking_thread(&life);
+                run_waking_thread(&process);
             }
         });
     }
 }
 
 /// Resumes the waking thread; the first call starts it.
-fn run_waking_thread(life: &Rc<Life>) {
-    if let Some(thread) = life.wakers.thread.get() {
+fn run_waking_thread(process: &Rc<Process>) {
+    if let Some(thread) = process.wakers.thread.get() {
         return thread.wake();
     }
-    match Thread::spawn_hidden(life, Box::new(serve), NAME) {
-        Ok(thread) => drop(life.wakers.thread.set(thread)),
+    match Thread::spawn_hidden(process, Box::new(serve), NAME) {
+        Ok(thread) => drop(process.wakers.thread.set(thread)),
         Err(number) => {
             let error = std::io::Error::from_raw_os_error(number);
             let message = format!("failed to start a thread that wakes the tasks of the process: {error}");
-            runtime::current().fail(Cause::Error { message }, Some(life.process));
+            runtime::current().fail(Cause::Error { message }, Some(process.id));
         }
     }
 }
@@ -159,7 +159,7 @@ fn serve() -> *mut c_void {
     interpose::outside(|| signals::set_mask(me, u64::MAX));
     loop {
         let (due, unused) =
-            interpose::outside(|| wait::until(me, "wakes from the simulation", None, |me| me.life.wakers.take()))
+            interpose::outside(|| wait::until(me, "wakes from the simulation", None, |me| me.process.wakers.take()))
                 .expect("there is no time limit");
         let called = catch_unwind(AssertUnwindSafe(|| {
             for handle in due {
@@ -173,7 +173,7 @@ fn serve() -> *mut c_void {
             interpose::outside(|| {
                 let caught = take_panic();
                 let cause = Cause::Panic { message: caught.message, site: caught.site };
-                runtime::current().fail(cause, Some(me.life.process));
+                runtime::current().fail(cause, Some(me.process.id));
                 me.stop()
             });
         }

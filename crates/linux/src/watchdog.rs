@@ -1,5 +1,5 @@
 //! Detects a hosted thread that does not yield. The rest of its run cannot continue meanwhile, so the run would never
-//! end and never report the problem itself. If the thread spins, it is made to yield ([`strict`]).
+//! end and never report the problem itself. If the thread spins, it is made to yield ([`traps`]).
 //!
 //! After 5 s of computing, a message on standard error names the thread, its process and its last libc call; after
 //! 60 s the program is aborted. The runtime's [`look::warn`] adds the lines that the thread executes.
@@ -14,8 +14,8 @@ use std::ptr;
 use std::sync::atomic::{AtomicBool, AtomicI32, AtomicPtr, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 
-use super::strict;
 use super::thread::Thread;
+use super::traps;
 use tumult_interpose::{audit, fork, real};
 use tumult_runtime::runtime::look::{self, INTERVAL_MS, limits, spent_ms};
 use tumult_runtime::runtime::{isolation, with};
@@ -43,7 +43,7 @@ pub(super) struct Turns {
     names: Mutex<Vec<(u32, String)>>,
     /// The last seen count, and the number of consecutive checks that found it. Only the watchdog thread writes them.
     seen: AtomicU64,
-    looks: AtomicU64,
+    checks: AtomicU64,
     /// The thread's CPU time at the last full second of these checks, and the time that it has spent since the first one,
     /// both in milliseconds.
     cpu_ms: AtomicU64,
@@ -54,16 +54,16 @@ pub(super) struct Turns {
 static ALL: AtomicPtr<Turns> = AtomicPtr::new(ptr::null_mut());
 
 /// Releases the record when the kernel thread ends.
-struct Mine(&'static Turns);
+struct OwnRecord(&'static Turns);
 
-impl Drop for Mine {
+impl Drop for OwnRecord {
     fn drop(&mut self) {
         self.0.used.store(false, Ordering::Release);
     }
 }
 
 thread_local! {
-    static MINE: OnceCell<Mine> = const { OnceCell::new() };
+    static OWN_RECORD: OnceCell<OwnRecord> = const { OnceCell::new() };
 }
 
 /// Iterates over all records, the newest first.
@@ -95,7 +95,7 @@ fn take() -> &'static Turns {
 impl Turns {
     /// Records that `thread` starts to run.
     pub(super) fn begin(&self, thread: &Thread) {
-        self.ids.store(u64::from(thread.life.process.0) << 32 | u64::from(thread.number), Ordering::Relaxed);
+        self.ids.store(u64::from(thread.process.id.0) << 32 | u64::from(thread.number), Ordering::Relaxed);
         self.call.store(ptr::null_mut(), Ordering::Relaxed);
         self.count.store(self.count.load(Ordering::Relaxed) + 1, Ordering::Relaxed);
     }
@@ -133,16 +133,16 @@ impl fmt::Display for Turns {
 /// Returns the record of the calling kernel thread, and stores the process's name in it. The first call starts the
 /// watchdog.
 pub(super) fn watched(thread: &Thread) -> &'static Turns {
-    let turns = MINE.with(|mine| {
+    let turns = OWN_RECORD.with(|mine| {
         mine.get_or_init(|| {
             start();
             let turns = take();
             turns.kernel_thread.store(audit::harmless(real::tid), Ordering::Relaxed);
-            Mine(turns)
+            OwnRecord(turns)
         })
         .0
     });
-    let process = thread.life.process;
+    let process = thread.process.id;
     let name = with(|w| w.processes.get(process).name.to_string());
     let mut names = turns.names.lock().unwrap_or_else(PoisonError::into_inner);
     names.retain(|(n, _)| *n != process.0);
@@ -154,7 +154,7 @@ pub(super) fn watched(thread: &Thread) -> &'static Turns {
 /// it has a problem to report: its timing depends on the machine, and must not influence the addresses that a run gets
 /// from the allocator.
 ///
-/// A process for isolated runs has no such thread: its main thread waits for the run anyway and [looks](look) meanwhile.
+/// A process for isolated runs has no such thread: its main thread waits for the run anyway and [checks](check_threads) meanwhile.
 fn start() {
     static HAS_STARTED: AtomicBool = AtomicBool::new(false);
     if limits().is_none() || isolation::isolated() || HAS_STARTED.swap(true, Ordering::Relaxed) {
@@ -168,44 +168,44 @@ fn start() {
         libc::pthread_attr_init(attributes.as_mut_ptr());
         libc::pthread_attr_setstack(attributes.as_mut_ptr(), stack.add(stack.align_offset(4096)).cast(), STACK);
         let mut handle = 0;
-        real::pthread_create(&raw mut handle, attributes.as_ptr(), look_forever, ptr::null_mut());
+        real::pthread_create(&raw mut handle, attributes.as_ptr(), check_forever, ptr::null_mut());
     }
 }
 
 /// Checks all records at each interval, for as long as the program runs.
-extern "C-unwind" fn look_forever(_: *mut c_void) -> *mut c_void {
+extern "C-unwind" fn check_forever(_: *mut c_void) -> *mut c_void {
     // SAFETY: this kernel thread does nothing else.
     unsafe { real::block_signals() };
     loop {
         let pause = libc::timespec { tv_sec: 0, tv_nsec: INTERVAL_MS.cast_signed() * 1_000_000 };
         // SAFETY: the time can be read; the sleep is real, as this thread is not simulated.
         unsafe { libc::nanosleep(&raw const pause, ptr::null_mut()) };
-        look();
+        check_threads();
     }
 }
 
 /// Checks all records, [`INTERVAL_MS`] after the last time.
-pub fn look() {
+pub fn check_threads() {
     let Some((warn, abort)) = limits() else { return };
     for turns in all() {
         let count = turns.count.load(Ordering::Relaxed);
         if turns.seen.swap(count, Ordering::Relaxed) != count || count.is_multiple_of(2) {
-            turns.looks.store(0, Ordering::Relaxed);
+            turns.checks.store(0, Ordering::Relaxed);
             continue;
         }
-        let looks = turns.looks.fetch_add(1, Ordering::Relaxed) + 1;
+        let checks = turns.checks.fetch_add(1, Ordering::Relaxed) + 1;
         // Rarer with time, since each request slows a computation down.
-        if looks.is_power_of_two() {
-            let is_long = looks > 1 && turns.spent_ms.load(Ordering::Relaxed) >= 1_000;
-            strict::look_for_spin(turns.kernel_thread.load(Ordering::Relaxed), looks, is_long);
+        if checks.is_power_of_two() {
+            let is_long = checks > 1 && turns.spent_ms.load(Ordering::Relaxed) >= 1_000;
+            traps::request_spin_check(turns.kernel_thread.load(Ordering::Relaxed), checks, is_long);
         }
-        if looks != 1 && !looks.is_multiple_of(SECOND) {
+        if checks != 1 && !checks.is_multiple_of(SECOND) {
             continue;
         }
         let thread = turns.kernel_thread.load(Ordering::Relaxed);
         let (cpu_ms, new_ms) = spent_ms(thread, turns.cpu_ms.load(Ordering::Relaxed), 1_000);
         turns.cpu_ms.store(cpu_ms, Ordering::Relaxed);
-        if looks == 1 {
+        if checks == 1 {
             turns.spent_ms.store(0, Ordering::Relaxed);
             continue;
         }

@@ -57,7 +57,7 @@ pub mod undo {
 
 /// Does nothing, as no unmodified program runs.
 #[cfg(answers_libc)]
-pub const fn look() {}
+pub const fn check_threads() {}
 
 /// The system allocator. It has no preemption points on this platform.
 #[derive(Clone, Copy, Debug, Default)]

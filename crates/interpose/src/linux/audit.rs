@@ -1,6 +1,6 @@
 //! Whether a run has left the kernel's state of its process as it was, so that restoring the memory undoes the run.
 //!
-//! While the audit is on, the kernel traps each real system call of the run's kernel thread (`linux::strict`), and one
+//! While the audit is on, the kernel traps each real system call of the run's kernel thread (`linux::traps`), and one
 //! with a lasting effect ends the audit. Only that kernel thread changes the state here.
 
 use std::sync::atomic::{AtomicBool, Ordering};

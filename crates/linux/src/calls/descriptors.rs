@@ -15,19 +15,19 @@ use crate::wait;
 /// Reads from the object behind the descriptor.
 pub(super) fn read(me: &Thread, fd: c_int, into: Ptr<u8>, len: usize) -> Result<usize, Errno> {
     wait::interleave(me);
-    let open = me.life.open_at(fd)?;
-    into.fill(me, len, |room| open.object.read(me, room, open.how()))
+    let open = me.process.open_at(fd)?;
+    into.fill(me, len, |room| open.object.read(me, room, open.wait_mode()))
 }
 
 /// Behaves like `read`, with several buffers.
 pub(super) fn readv(me: &Thread, fd: c_int, list: Ptr<IoVec>, count: c_int) -> Result<usize, Errno> {
     wait::interleave(me);
-    let open = me.life.open_at(fd)?;
+    let open = me.process.open_at(fd)?;
     let buffers = Buffers::read(me, list, count)?;
-    if open.object.is_of_messages() {
-        return buffers.fill(&mut |room| open.object.read(me, room, open.how()));
+    if open.object.has_message_boundaries() {
+        return buffers.fill(&mut |room| open.object.read(me, room, open.wait_mode()));
     }
-    let (mut done, mut how) = (0, open.how());
+    let (mut done, mut how) = (0, open.wait_mode());
     for part in buffers.parts().iter().filter(|part| part.len > 0) {
         match part.base.fill(me, part.len, |room| open.object.read(me, room, how)) {
             Ok(len) => {
@@ -48,32 +48,32 @@ pub(super) fn readv(me: &Thread, fd: c_int, list: Ptr<IoVec>, count: c_int) -> R
 /// Writes to the object behind the descriptor.
 pub(super) fn write(me: &Thread, fd: c_int, from: Ptr<u8>, len: usize) -> Result<usize, Errno> {
     let open = target_of_write(me, fd)?;
-    open.object.write(me, &from.bytes(me, len)?, open.how())
+    open.object.write(me, &from.bytes(me, len)?, open.wait_mode())
 }
 
 /// Behaves like `write`, with several buffers.
 pub(super) fn writev(me: &Thread, fd: c_int, list: Ptr<IoVec>, count: c_int) -> Result<usize, Errno> {
     let open = target_of_write(me, fd)?;
     let buffers = Buffers::read(me, list, count)?;
-    if open.is::<OpenFile>(0).is_ok_and(OpenFile::is_direct) {
-        return buffers.write_each(&mut |part, _| open.object.write(me, part, open.how()));
+    if open.downcast::<OpenFile>(0).is_ok_and(OpenFile::is_direct) {
+        return buffers.write_each(&mut |part, _| open.object.write(me, part, open.wait_mode()));
     }
-    open.object.write(me, &buffers.gather()?, open.how())
+    open.object.write(me, &buffers.gather()?, open.wait_mode())
 }
 
 /// Returns the object to write to. Other threads may run first, unless the object forbids it.
 fn target_of_write(me: &Thread, fd: c_int) -> Result<Rc<Open>, Errno> {
-    let open = me.life.open_at(fd)?;
+    let open = me.process.open_at(fd)?;
     if !open.object.may_interleave() {
         return Ok(open);
     }
     drop(open);
     wait::interleave(me);
-    me.life.open_at(fd)
+    me.process.open_at(fd)
 }
 
 pub(super) fn close(me: &Thread, fd: c_int) -> Result<(), Errno> {
-    me.life.close(fd)
+    me.process.close(fd)
 }
 
 /// Closes all descriptors from `first` to `last`, or sets their `FD_CLOEXEC` flag.
@@ -81,25 +81,25 @@ pub(super) fn close_range(me: &Thread, first: c_uint, last: c_uint, flags: c_uin
     if first > last || flags & !(libc::CLOSE_RANGE_UNSHARE | libc::CLOSE_RANGE_CLOEXEC) != 0 {
         return Err(Errno(libc::EINVAL));
     }
-    let numbers = me.life.descriptors.borrow().numbers();
+    let numbers = me.process.descriptors.borrow().numbers();
     for fd in numbers.into_iter().filter(|fd| (first..=last).contains(&fd.cast_unsigned())) {
         if flags & libc::CLOSE_RANGE_CLOEXEC != 0 {
-            *me.life.descriptors.borrow_mut().close_on_exec(fd)? = true;
+            *me.process.descriptors.borrow_mut().close_on_exec(fd)? = true;
         } else {
-            me.life.close(fd)?;
+            me.process.close(fd)?;
         }
     }
     Ok(())
 }
 
 pub(super) fn dup(me: &Thread, fd: c_int) -> Result<c_int, Errno> {
-    me.life.duplicate(fd, 0, false)
+    me.process.duplicate(fd, 0, false)
 }
 
 /// Duplicates `fd` to the number `to`, which must be a standard stream or a number that the simulation has returned
 /// before.
 pub(super) fn dup2(me: &Thread, fd: c_int, to: c_int) -> Result<c_int, Errno> {
-    if fd == to { me.life.open_at(fd).map(|_| fd) } else { me.life.duplicate_to(fd, to, false) }
+    if fd == to { me.process.open_at(fd).map(|_| fd) } else { me.process.duplicate_to(fd, to, false) }
 }
 
 /// Behaves like `dup2`, with flags. Fails if the two numbers are equal.
@@ -107,21 +107,21 @@ pub(super) fn dup3(me: &Thread, fd: c_int, to: c_int, flags: c_int) -> Result<c_
     if fd == to || flags & !libc::O_CLOEXEC != 0 {
         return Err(Errno(libc::EINVAL));
     }
-    me.life.duplicate_to(fd, to, flags & libc::O_CLOEXEC != 0)
+    me.process.duplicate_to(fd, to, flags & libc::O_CLOEXEC != 0)
 }
 
 /// Reads and sets flags, duplicates descriptors, and locks ranges of files.
 pub(super) fn fcntl(me: &Thread, fd: c_int, command: c_int, argument: usize) -> Result<c_int, Errno> {
     let number = argument as c_int;
     match command {
-        libc::F_DUPFD => me.life.duplicate(fd, number, false),
-        libc::F_DUPFD_CLOEXEC => me.life.duplicate(fd, number, true),
-        libc::F_GETFD => Ok(c_int::from(*me.life.descriptors.borrow_mut().close_on_exec(fd)?)),
+        libc::F_DUPFD => me.process.duplicate(fd, number, false),
+        libc::F_DUPFD_CLOEXEC => me.process.duplicate(fd, number, true),
+        libc::F_GETFD => Ok(c_int::from(*me.process.descriptors.borrow_mut().close_on_exec(fd)?)),
         libc::F_SETFD => {
-            *me.life.descriptors.borrow_mut().close_on_exec(fd)? = number & libc::FD_CLOEXEC != 0;
+            *me.process.descriptors.borrow_mut().close_on_exec(fd)? = number & libc::FD_CLOEXEC != 0;
             Ok(0)
         }
-        libc::F_GETFL => Ok(me.life.open_at(fd)?.status.get()),
+        libc::F_GETFL => Ok(me.process.open_at(fd)?.status.get()),
         libc::F_SETFL => set_status(me, fd, number).map(|()| 0),
         _ if locks::is_lock_command(command) => {
             let at = Ptr::<libc::flock64>::new(argument);
@@ -139,8 +139,8 @@ pub(super) fn fcntl(me: &Thread, fd: c_int, command: c_int, argument: usize) -> 
 fn set_status(me: &Thread, fd: c_int, flags: c_int) -> Result<(), Errno> {
     /// Flags that `F_SETFL` can change.
     const CHANGEABLE: c_int = libc::O_APPEND | libc::O_NONBLOCK | libc::O_ASYNC | libc::O_DIRECT | libc::O_NOATIME;
-    let open = me.life.open_at(fd)?;
-    if flags & libc::O_DIRECT != 0 && open.is::<pipe::End>(0).is_ok() {
+    let open = me.process.open_at(fd)?;
+    if flags & libc::O_DIRECT != 0 && open.downcast::<pipe::End>(0).is_ok() {
         super::refuse(me, "`fcntl` with O_DIRECT on a pipe");
     }
     // Sockets and the other objects with events have no direct I/O.

@@ -9,7 +9,7 @@ use tumult_runtime::runtime::{self, Cause, take_panic};
 use super::handler::{Failure, Handler, Registers};
 use crate::errno::Errno;
 use crate::thread::{Thread, me, simulated};
-use crate::{busy, strict, wait};
+use crate::{busy, traps, wait};
 
 /// The type with which each function of a table is defined, and with which the real one is called.
 ///
@@ -106,7 +106,7 @@ pub(super) use c_name;
 pub(super) unsafe fn by_name(function: &'static Function, registers: &Registers) -> usize {
     in_original!(by_name(original_static(function), registers): unsafe fn(&'static Function, &Registers) -> usize);
     let result = if let Some(me) = simulated() {
-        me.calls(function.real.name());
+        me.record_call(function.real.name());
         run(me, function.handler, registers)
     } else if let Some(real) = function.real.get() {
         let [a, b, c, d, e, f, g] = *registers;
@@ -134,7 +134,7 @@ pub(super) unsafe fn by_name(function: &'static Function, registers: &Registers)
 pub(super) unsafe fn by_number(number: c_long, [a, b, c, d, e, f]: [usize; 6]) -> c_long {
     let me = me().expect("only simulated threads have these hooks");
     let result = if let Some((name, handler)) = super::table::find(number) {
-        me.calls(&name["SYS_".len()..]);
+        me.record_call(&name["SYS_".len()..]);
         run(me, handler, &[a, b, c, d, e, f, 0])
     } else {
         counted(me, || unknown(me, number))
@@ -198,7 +198,7 @@ fn in_simulator(me: &Thread, body: impl FnOnce() -> Result<usize, Errno>) -> Res
     };
     let result = interpose::outside(|| catch_unwind(AssertUnwindSafe(call))).unwrap_or_else(|_| panicked(me));
     errno.set(before);
-    strict::has_called(me);
+    traps::after_call(me);
     result
 }
 
@@ -208,7 +208,7 @@ fn panicked(me: &Thread) -> ! {
     let caught = take_panic();
     let what = format!("it panicked in a call of libc: {}   {}", caught.message, caught.site);
     interpose::outside(|| {
-        runtime::current().fail(Cause::Simulator { what }, Some(me.life.process));
+        runtime::current().fail(Cause::Simulator { what }, Some(me.process.id));
         me.stop()
     })
 }

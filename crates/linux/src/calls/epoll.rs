@@ -25,7 +25,7 @@ pub(super) fn epoll_create1(me: &Thread, flags: c_int) -> Result<c_int, Errno> {
     if flags & !libc::EPOLL_CLOEXEC != 0 {
         return Err(Errno(libc::EINVAL));
     }
-    me.life.install(Rc::new(Epoll::new()), libc::O_RDWR | flags)
+    me.process.install(Rc::new(Epoll::new()), libc::O_RDWR | flags)
 }
 
 /// Adds, changes or removes an interest.
@@ -37,12 +37,12 @@ pub(super) fn epoll_ctl(
     event: Ptr<epoll_event>,
 ) -> Result<(), Errno> {
     let event = if operation == libc::EPOLL_CTL_DEL { None } else { Some(event.read(me)?) };
-    let instance = me.life.open_at(epoll)?;
-    let open = me.life.open_at(fd)?;
+    let instance = me.process.open_at(epoll)?;
+    let open = me.process.open_at(fd)?;
     if !open.object.can_be_polled() {
         return Err(Errno(libc::EPERM));
     }
-    let epoll = instance.is::<Epoll>(libc::EINVAL)?;
+    let epoll = instance.downcast::<Epoll>(libc::EINVAL)?;
     if Rc::ptr_eq(&instance, &open) {
         return Err(Errno(libc::EINVAL));
     }
@@ -102,8 +102,8 @@ fn wait_for_events(
     const COUNT_MAX: usize = c_int::MAX as usize / size_of::<epoll_event>();
     let count = usize::try_from(count).ok().filter(|count| (1..=COUNT_MAX).contains(count));
     into.fill_slice(me, count.ok_or(Errno(libc::EINVAL))?, |events| {
-        let open = me.life.open_at(epoll)?;
-        let epoll = open.is::<Epoll>(libc::EINVAL)?;
+        let open = me.process.open_at(epoll)?;
+        let epoll = open.downcast::<Epoll>(libc::EINVAL)?;
         if limit == Some(Duration::ZERO) {
             return Ok(busy::poll(me, || Some(epoll.take(events)).filter(|n| *n > 0)).unwrap_or(0));
         }

@@ -19,5 +19,5 @@ pub(super) fn eventfd2(me: &Thread, count: c_uint, flags: c_int) -> Result<c_int
     }
     let semaphore = flags & libc::EFD_SEMAPHORE != 0;
     // All flags except `EFD_SEMAPHORE` have the values of `open`'s flags.
-    me.life.install(Rc::new(EventFd::new(count, semaphore)), libc::O_RDWR | flags & !libc::EFD_SEMAPHORE)
+    me.process.install(Rc::new(EventFd::new(count, semaphore)), libc::O_RDWR | flags & !libc::EFD_SEMAPHORE)
 }

@@ -13,11 +13,11 @@ use tumult_runtime::runtime;
 use tumult_runtime::runtime::isolation::isolated;
 
 use super::time::nanoseconds;
-use crate::descriptors::crossed;
+use crate::descriptors::fail_for_shared_statics;
 use crate::errno::Errno;
 use crate::memory::Ptr;
 use crate::thread::Thread;
-use crate::wait::{self, Limit};
+use crate::wait::{self, Deadline};
 
 /// The reason of a wait in reports, if the function that has called the futex is unknown.
 pub(crate) const WAITS: &str = "a futex (a lock, a channel, a parked thread)";
@@ -119,7 +119,7 @@ pub(super) fn futex(
                 compare(me, word, extra)?;
             }
             let woken = wake(me, address, value as usize, bits);
-            let moved = me.life.futexes.borrow_mut().requeue(address, other.address(), timeout_or_count);
+            let moved = me.process.futexes.borrow_mut().requeue(address, other.address(), timeout_or_count);
             Ok(woken + if command == libc::FUTEX_CMP_REQUEUE { moved } else { 0 })
         }
         _ => super::refuse(me, &format!("`syscall(SYS_futex)` with operation {command}")),
@@ -133,21 +133,21 @@ fn compare(me: &Thread, word: Ptr<u32>, expected: u32) -> Result<(), Errno> {
 
 /// Returns the end of a wait. The time is relative for `FUTEX_WAIT`; otherwise it is a time of one of the
 /// process's clocks.
-fn end_of_wait(me: &Thread, time: timespec, operation: c_int) -> Result<Limit, Errno> {
+fn end_of_wait(me: &Thread, time: timespec, operation: c_int) -> Result<Deadline, Errno> {
     let ns = nanoseconds(time)?;
     Ok(match operation & !libc::FUTEX_PRIVATE_FLAG {
-        libc::FUTEX_WAIT => Limit::after(me, Duration::from_nanos(ns.cast_unsigned())),
-        o if o & libc::FUTEX_CLOCK_REALTIME != 0 => Limit::Wall(ns),
-        _ => Limit::Monotonic(ns),
+        libc::FUTEX_WAIT => Deadline::after(me, Duration::from_nanos(ns.cast_unsigned())),
+        o if o & libc::FUTEX_CLOCK_REALTIME != 0 => Deadline::Wall(ns),
+        _ => Deadline::Monotonic(ns),
     })
 }
 
-fn wait_at(me: &Thread, word: Ptr<u32>, expected: u32, bits: u32, limit: Option<Limit>) -> Result<(), Errno> {
+fn wait_at(me: &Thread, word: Ptr<u32>, expected: u32, bits: u32, limit: Option<Deadline>) -> Result<(), Errno> {
     compare(me, word, expected)?;
     if is_static(word.address()) && !isolated() {
         wait_for_real_threads(me, word, expected)?;
     }
-    if wait::wakes_early(me) {
+    if wait::draw_spurious_wake(me) {
         if expected == PARKED {
             // std's `park` waits again unless it was notified. Any other wait returns early in any case, and the next
             // `park` of this thread too, which is also permitted.
@@ -155,28 +155,28 @@ fn wait_at(me: &Thread, word: Ptr<u32>, expected: u32, bits: u32, limit: Option<
         }
         return Ok(());
     }
-    let number = me.life.futexes.borrow_mut().add(word.address(), bits, me.waiter());
+    let number = me.process.futexes.borrow_mut().add(word.address(), bits, me.waiter());
     if wait_for(me, number, word.address(), WAITS, limit) { Ok(()) } else { Err(Errno(libc::ETIMEDOUT)) }
 }
 
 /// Waits until the waiter `number` at `address` is taken out to be woken. Returns false if `limit` passes first; the
 /// waiter is then removed.
-pub(super) fn wait_for(me: &Thread, number: u64, address: usize, what: &'static str, limit: Option<Limit>) -> bool {
+pub(super) fn wait_for(me: &Thread, number: u64, address: usize, what: &'static str, limit: Option<Deadline>) -> bool {
     me.waits_at.set(address);
-    let woken = |me: &Thread| (!me.life.futexes.borrow().is_waiting(number)).then_some(());
+    let woken = |me: &Thread| (!me.process.futexes.borrow().is_waiting(number)).then_some(());
     let woken = wait::until_time(me, what, limit, woken).is_some();
     me.waits_at.set(0);
     if !woken {
-        me.life.futexes.borrow_mut().give_up(number);
+        me.process.futexes.borrow_mut().give_up(number);
     }
     woken
 }
 
 /// Wakes at most `most` of the waiters at `address`. Returns their number.
 pub(super) fn wake_at(me: &Thread, address: usize, most: usize, bits: u32) -> usize {
-    let woken = me.life.futexes.borrow_mut().take(address, most, bits);
+    let woken = me.process.futexes.borrow_mut().take(address, most, bits);
     let count = woken.len();
-    if count > 0 && me.heard.get() && !is_static(address) {
+    if count > 0 && me.has_read_pair.get() && !is_static(address) {
         check_own(me, &woken);
     }
     if count > 0 {
@@ -193,11 +193,11 @@ fn check_own(me: &Thread, woken: &[Waiter]) {
             Waiter::Task(task) => Some(w.core.tasks.process_of(*task)),
             Waiter::Foreign(_) => None,
         });
-        let other = processes.find(|p| *p != me.life.process)?;
+        let other = processes.find(|p| *p != me.process.id)?;
         Some(w.processes.get(other).name.to_string())
     });
     if let Some(other) = other {
-        crossed(me, &format!("woke a thread of process `{other}` after it had received a signal"));
+        fail_for_shared_statics(me, &format!("woke a thread of process `{other}` after it had received a signal"));
     }
 }
 

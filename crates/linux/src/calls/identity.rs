@@ -14,7 +14,7 @@ pub(super) const DOMAIN: &str = "(none)";
 
 /// Returns the process ID, which is unique to the incarnation. It is also that of the process group.
 pub(super) fn getpid(me: &Thread) -> Result<pid_t, Errno> {
-    Ok(me.life.pid())
+    Ok(me.process.pid())
 }
 
 /// Returns 1: the parent process is outside the simulation.
@@ -24,12 +24,12 @@ pub(super) fn getppid(_: &Thread) -> Result<pid_t, Errno> {
 
 /// Returns the thread ID. That of the main thread is the process ID.
 pub(super) fn gettid(me: &Thread) -> Result<pid_t, Errno> {
-    Ok(me.life.tid(me.number))
+    Ok(me.process.tid(me.number))
 }
 
 /// Returns the process ID, as each process leads its own group and session. Fails with ESRCH unless `pid` is this ID or 0.
 pub(super) fn own_pid(me: &Thread, pid: pid_t) -> Result<pid_t, Errno> {
-    if pid == 0 || pid == me.life.pid() { Ok(me.life.pid()) } else { Err(Errno(libc::ESRCH)) }
+    if pid == 0 || pid == me.process.pid() { Ok(me.process.pid()) } else { Err(Errno(libc::ESRCH)) }
 }
 
 /// Fails with EPERM, because the process already leads its group.
@@ -69,7 +69,7 @@ pub(super) fn getgroups(_: &Thread, size: c_int) -> Result<c_int, Errno> {
 pub(super) fn uname(me: &Thread, into: Ptr<utsname>) -> Result<(), Errno> {
     let mut names: utsname = zeroed();
     put(&mut names.sysname, "Linux");
-    put(&mut names.nodename, &me.life.name());
+    put(&mut names.nodename, &me.process.name());
     put(&mut names.release, RELEASE);
     put(&mut names.version, "#1 SMP");
     put(&mut names.machine, std::env::consts::ARCH);

@@ -8,7 +8,7 @@ use crate::thread::Thread;
 
 /// Sets flags of a descriptor, or returns the number of unread bytes. As in Linux, only 32 bits of the request count.
 pub(crate) fn ioctl(me: &Thread, fd: c_int, request: c_uint, argument: Ptr<c_int>) -> Result<(), Errno> {
-    let open = me.life.open_at(fd)?;
+    let open = me.process.open_at(fd)?;
     match request.into() {
         libc::FIONBIO => {
             let nonblocking = if argument.read(me)? == 0 { 0 } else { libc::O_NONBLOCK };
@@ -18,7 +18,7 @@ pub(crate) fn ioctl(me: &Thread, fd: c_int, request: c_uint, argument: Ptr<c_int
         }
         libc::FIONREAD => argument.write(me, c_int::try_from(open.object.unread()?).unwrap_or(c_int::MAX)),
         request @ (libc::FIOCLEX | libc::FIONCLEX) => {
-            *me.life.descriptors.borrow_mut().close_on_exec(fd)? = request == libc::FIOCLEX;
+            *me.process.descriptors.borrow_mut().close_on_exec(fd)? = request == libc::FIOCLEX;
             Ok(())
         }
         // No simulated object is a terminal.

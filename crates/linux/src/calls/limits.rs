@@ -41,10 +41,10 @@ pub(super) fn prlimit(
         if new.rlim_max > hard {
             return Err(Errno(libc::EPERM));
         }
-        me.life.identity.borrow_mut().limits.insert(resource, (new.rlim_cur, new.rlim_max));
+        me.process.identity.borrow_mut().limits.insert(resource, (new.rlim_cur, new.rlim_max));
         if resource == libc::RLIMIT_NOFILE {
             let limit = u32::try_from(new.rlim_cur).unwrap_or(u32::MAX);
-            runtime::with(|w| w.processes.get_mut(me.life.process).descriptors.set_limit(limit));
+            runtime::with(|w| w.processes.get_mut(me.process.id).descriptors.set_limit(limit));
         }
     }
     into.write_optional(me, rlimit { rlim_cur: soft, rlim_max: hard })
@@ -53,11 +53,11 @@ pub(super) fn prlimit(
 /// Returns the soft and the hard limit of a resource: the one that was set, or else the default of Linux.
 pub(crate) fn current(me: &Thread, resource: c_uint) -> (u64, u64) {
     const MIB: u64 = 1 << 20;
-    let kept = me.life.identity.borrow().limits.get(&resource).copied();
+    let kept = me.process.identity.borrow().limits.get(&resource).copied();
     match resource {
         libc::RLIMIT_NOFILE => {
             // A fault may have changed the limit that the program set.
-            let now = runtime::with(|w| w.processes.get(me.life.process).descriptors.limit());
+            let now = runtime::with(|w| w.processes.get(me.process.id).descriptors.limit());
             (now.into(), kept.map_or(524_288, |(_, hard)| hard).max(now.into()))
         }
         _ => kept.unwrap_or(match resource {

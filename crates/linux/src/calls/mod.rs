@@ -39,9 +39,9 @@ use tumult_interpose::{self as interpose, Hooks, Hosting};
 use tumult_runtime::runtime::{self, Cause};
 
 use super::busy;
-use super::life::since_boot;
+use super::process::since_boot;
 use super::thread::{Thread, me};
-use super::wait::{self, Limit};
+use super::wait::{self, Deadline};
 
 pub(super) use entry::counted;
 pub(super) use functions::stdio;
@@ -75,7 +75,8 @@ static HOSTING: Hosting = Hosting {
     },
     sleep_until: |wall_ns| {
         let me = me().expect("only simulated threads have these hooks");
-        let _ = counted(me, || Ok(wait::until_time(me, "clock_nanosleep", Some(Limit::Wall(wall_ns)), |_| None::<()>)));
+        let _ =
+            counted(me, || Ok(wait::until_time(me, "clock_nanosleep", Some(Deadline::Wall(wall_ns)), |_| None::<()>)));
     },
     cpu_ns: |clock| interpose::outside(|| usage::read_cpu_clock(me()?, clock)),
     syscall: entry::by_number,
@@ -87,7 +88,7 @@ pub(super) fn refuse(me: &Thread, call: &str) -> ! {
         "the program called libc's {call}, which the simulation does not support; docs/reference/linux.md lists the \
          supported functions"
     );
-    runtime::current().fail(Cause::Error { message }, Some(me.life.process));
+    runtime::current().fail(Cause::Error { message }, Some(me.process.id));
     me.stop()
 }
 

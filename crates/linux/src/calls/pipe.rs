@@ -22,9 +22,9 @@ pub(super) fn pipe2(me: &Thread, into: Ptr<[c_int; 2]>, flags: c_int) -> Result<
     }
     into.non_null()?;
     let (reader, writer) = End::pair(me);
-    let reader = me.life.install(Rc::new(reader), libc::O_RDONLY | flags)?;
-    match me.life.install(Rc::new(writer), libc::O_WRONLY | flags) {
+    let reader = me.process.install(Rc::new(reader), libc::O_RDONLY | flags)?;
+    match me.process.install(Rc::new(writer), libc::O_WRONLY | flags) {
         Ok(writer) => into.write(me, [reader, writer]),
-        Err(error) => me.life.close(reader).and(Err(error)),
+        Err(error) => me.process.close(reader).and(Err(error)),
     }
 }

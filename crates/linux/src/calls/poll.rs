@@ -53,10 +53,10 @@ pub(super) fn select(
             Some(Duration::from_secs(t.tv_sec.cast_unsigned()) + Duration::from_micros(t.tv_usec.cast_unsigned()))
         }
     };
-    let begun = me.life.monotonic_ns();
+    let begun = me.process.monotonic_ns();
     let found = select_within(me, count, [read, write, other], span);
     if let Some(span) = span {
-        let left = span.saturating_sub(Duration::from_nanos((me.life.monotonic_ns() - begun).cast_unsigned()));
+        let left = span.saturating_sub(Duration::from_nanos((me.process.monotonic_ns() - begun).cast_unsigned()));
         limit.write(me, timeval { tv_sec: left.as_secs().cast_signed(), tv_usec: left.subsec_micros().into() })?;
     }
     found
@@ -85,9 +85,9 @@ fn counting_down(
     limit: Ptr<timespec>,
     wait: &dyn Fn(Option<Duration>) -> Result<c_int, Errno>,
 ) -> Result<c_int, Errno> {
-    let (span, begun) = (timeout(me, limit)?, me.life.uptime_ns());
+    let (span, begun) = (timeout(me, limit)?, me.process.uptime_ns());
     let found = wait(span);
-    let passed = Duration::from_nanos((me.life.uptime_ns() - begun).cast_unsigned());
+    let passed = Duration::from_nanos((me.process.uptime_ns() - begun).cast_unsigned());
     if let Some(span) = span.filter(|span| !span.is_zero() && !passed.is_zero()) {
         limit.write(me, timespec_of(span.saturating_sub(passed)))?;
     }
@@ -144,13 +144,13 @@ fn collect_events(me: &Thread, fds: &mut [pollfd], watches: bool) -> c_int {
 
 /// Returns the events of the object behind a descriptor, or `None` if the descriptor is not open.
 fn events_of(me: &Thread, fd: c_int) -> Option<Events> {
-    let open = me.life.open_at(fd).ok()?;
+    let open = me.process.open_at(fd).ok()?;
     let ready = if open.object.can_be_polled() { open.object.ready() } else { Events::IN.and(Events::OUT) };
     Some(ready.with_classes())
 }
 
 fn watch(me: &Thread, fd: c_int) {
-    if let Ok(open) = me.life.open_at(fd) {
+    if let Ok(open) = me.process.open_at(fd) {
         open.object.watch(&mut || me.waiter());
     }
 }
@@ -184,7 +184,7 @@ pub(super) fn select_within(
     let is_wanted = |set: usize, fd: usize| wanted[set][fd / 64] >> (fd % 64) & 1 == 1;
     let fds: Vec<usize> = (0..count).filter(|fd| (0..3).any(|set| is_wanted(set, *fd))).collect();
     for fd in &fds {
-        me.life.open_at(*fd as c_int)?;
+        me.process.open_at(*fd as c_int)?;
     }
     let mut ready = Bits::default();
     let found = wait_until(me, "events (select)", limit, &mut |watches| {

@@ -2,9 +2,9 @@
 
 use std::ffi::c_int;
 
-use crate::ends;
 use crate::errno::Errno;
 use crate::memory::Ptr;
+use crate::termination;
 use crate::thread::Thread;
 
 /// Maximum length of a thread's name in bytes.
@@ -14,7 +14,7 @@ const PR_GET_AUXV: c_int = 0x4155_5856;
 
 /// Ends the current process, not the other simulated processes or the test.
 pub(super) fn exit_group(me: &Thread, status: c_int) -> Result<(), Errno> {
-    ends::exit(me, "exit_group", status)
+    termination::exit(me, "exit_group", status)
 }
 
 /// Sets and returns the name of the thread, and accepts settings that have no visible effect in the simulation.
@@ -25,7 +25,7 @@ pub(super) fn prctl(me: &Thread, option: c_int, name: Ptr<u8>) -> Result<c_int, 
             Ok(0)
         }
         libc::PR_GET_NAME => {
-            let own = me.shown_name();
+            let own = me.display_name();
             name.write_string(me, &own.as_bytes()[..own.len().min(NAME_LEN_MAX)]).map(|()| 0)
         }
         libc::PR_GET_DUMPABLE => Ok(1),

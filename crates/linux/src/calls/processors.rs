@@ -19,7 +19,7 @@ pub(super) fn getcpu(me: &Thread, core: Ptr<c_uint>, node: Ptr<c_uint>) -> Resul
 /// Returns the uptime and the memory. All other values are constant.
 pub(super) fn sysinfo(me: &Thread, into: Ptr<libc::sysinfo>) -> Result<(), Errno> {
     let mut info: libc::sysinfo = zeroed();
-    info.uptime = me.life.monotonic_ns() / 1_000_000_000;
+    info.uptime = me.process.monotonic_ns() / 1_000_000_000;
     (Bytes(info.totalram), Bytes(info.freeram)) = memory(me);
     (info.procs, info.mem_unit) = (1, 1);
     into.write(me, info)
@@ -45,8 +45,8 @@ pub(super) fn core_of(me: &Thread) -> c_uint {
 /// Returns the memory limit of the process, and the memory that is still available to it.
 pub(crate) fn memory(me: &Thread) -> (Bytes, Bytes) {
     runtime::with(|w| {
-        let memory = w.machines.memory(me.life.process);
-        (memory.limit_of(me.life.process), memory.available_to(me.life.process))
+        let memory = w.machines.memory(me.process.id);
+        (memory.limit_of(me.process.id), memory.available_to(me.process.id))
     })
 }
 
@@ -55,17 +55,17 @@ pub(super) fn thread_of(me: &Thread, tid: pid_t) -> Result<u32, Errno> {
     if tid == 0 {
         return Ok(me.number);
     }
-    let threads = me.life.threads.borrow();
-    threads.iter().map(|t| t.number).find(|number| tid == me.life.tid(*number)).ok_or(Errno(libc::ESRCH))
+    let threads = me.process.threads.borrow();
+    threads.iter().map(|t| t.number).find(|number| tid == me.process.tid(*number)).ok_or(Errno(libc::ESRCH))
 }
 
 /// Returns the cores on which a thread may run, with one bit for each core.
 fn affinity(me: &Thread, thread: u32) -> Vec<u8> {
-    me.life.identity.borrow().affinity.get(&thread).cloned().unwrap_or_else(|| all_cores(me))
+    me.process.identity.borrow().affinity.get(&thread).cloned().unwrap_or_else(|| all_cores(me))
 }
 
 fn all_cores(me: &Thread) -> Vec<u8> {
-    let cores = me.life.cores() as usize;
+    let cores = me.process.cores() as usize;
     (0..cores.div_ceil(64) * 8).map(|n| ((1_u16 << cores.saturating_sub(n * 8).min(8)) - 1) as u8).collect()
 }
 
@@ -87,6 +87,6 @@ pub(super) fn set_affinity(me: &Thread, thread: u32, size: usize, from: Ptr<u8>)
     if mask.iter().all(|byte| *byte == 0) {
         return Err(Errno(libc::EINVAL));
     }
-    me.life.identity.borrow_mut().affinity.insert(thread, mask);
+    me.process.identity.borrow_mut().affinity.insert(thread, mask);
     Ok(())
 }

@@ -19,7 +19,7 @@ pub(super) fn sched_yield(me: &Thread) -> Result<(), Errno> {
 }
 
 pub(super) fn getpriority(me: &Thread, which: c_uint) -> Result<c_int, Errno> {
-    check_target(which).map(|()| NICENESS_END - me.life.identity.borrow().niceness)
+    check_target(which).map(|()| NICENESS_END - me.process.identity.borrow().niceness)
 }
 
 pub(super) fn setpriority(me: &Thread, which: c_uint, _who: id_t, niceness: c_int) -> Result<(), Errno> {
@@ -69,7 +69,7 @@ pub(super) fn check_policy(policy: c_int) -> Result<(), Errno> {
 
 /// Stores and returns the niceness, which a process can only increase.
 pub(super) fn set_niceness(me: &Thread, niceness: c_int) -> Result<c_int, Errno> {
-    let current = &mut me.life.identity.borrow_mut().niceness;
+    let current = &mut me.process.identity.borrow_mut().niceness;
     let niceness = niceness.clamp(-NICENESS_END, NICENESS_END - 1);
     if niceness < *current {
         return Err(Errno(libc::EACCES));

@@ -45,10 +45,10 @@ pub(super) fn exchange_action(me: &Thread, signal: c_int, to: Option<Action>) ->
     if !(1..=LAST).contains(&signal) || to.is_some() && [libc::SIGKILL, libc::SIGSTOP].contains(&signal) {
         return Err(Errno(libc::EINVAL));
     }
-    let was = me.life.signals.action(signal);
+    let was = me.process.signals.action(signal);
     if let Some(action) = to {
-        me.life.signals.set(signal, action);
-        me.life.note_handler(signal, action);
+        me.process.signals.set(signal, action);
+        me.process.record_handler(signal, action);
     }
     Ok(was)
 }
@@ -83,7 +83,7 @@ pub(super) fn rt_sigpending(me: &Thread, into: Ptr<SignalSet>, set_size: usize) 
 
 /// Sends a signal to the process itself. Other processes cannot be reached.
 pub(super) fn kill(me: &Thread, pid: pid_t, signal: c_int) -> Result<(), Errno> {
-    if pid != me.life.pid() && pid != 0 && pid != -me.life.pid() {
+    if pid != me.process.pid() && pid != 0 && pid != -me.process.pid() {
         return Err(Errno(libc::ESRCH));
     }
     if signal != 0 {
@@ -94,8 +94,8 @@ pub(super) fn kill(me: &Thread, pid: pid_t, signal: c_int) -> Result<(), Errno> 
 
 /// Sends a signal to a thread of the process.
 pub(super) fn tgkill(me: &Thread, pid: pid_t, tid: pid_t, signal: c_int) -> Result<(), Errno> {
-    let to = me.life.threads.borrow().iter().find(|t| me.life.tid(t.number) == tid && !t.is_gone()).cloned();
-    let to = to.filter(|_| pid == me.life.pid()).ok_or(Errno(libc::ESRCH))?;
+    let to = me.process.threads.borrow().iter().find(|t| me.process.tid(t.number) == tid && !t.is_gone()).cloned();
+    let to = to.filter(|_| pid == me.process.pid()).ok_or(Errno(libc::ESRCH))?;
     send_to_thread(me, &to, signal, "tgkill")
 }
 

@@ -203,8 +203,8 @@ table! {
     [SYS_setuid] setuid => identity::setuid;
     [SYS_setgid] setgid => identity::setuid;
     [SYS_getgroups] getgroups => identity::getgroups;
-    [SYS_getrlimit on "x86_64"] getrlimit getrlimit64 => limits::getrlimit;
-    [SYS_setrlimit on "x86_64"] setrlimit setrlimit64 => limits::setrlimit;
+    [SYS_getrlimit] getrlimit getrlimit64 => limits::getrlimit;
+    [SYS_setrlimit] setrlimit setrlimit64 => limits::setrlimit;
     [SYS_prlimit64] prlimit prlimit64 => limits::prlimit;
 
     // The machine and its scheduler

@@ -9,14 +9,14 @@ use libc::{clockid_t, itimerspec};
 use super::time::{nanoseconds, timespec_of};
 use crate::errno::Errno;
 use crate::memory::Ptr;
-use crate::objects::timerfd::{Of, TimerFd};
+use crate::objects::timerfd::{TimerClock, TimerFd};
 use crate::thread::Thread;
 
 /// Creates a timer on a clock of the process. The timer is not set yet.
 pub(super) fn timerfd_create(me: &Thread, clock: clockid_t, flags: c_int) -> Result<c_int, Errno> {
     let clock = match clock {
-        libc::CLOCK_MONOTONIC | libc::CLOCK_BOOTTIME => Of::Monotonic,
-        libc::CLOCK_REALTIME => Of::Realtime,
+        libc::CLOCK_MONOTONIC | libc::CLOCK_BOOTTIME => TimerClock::Monotonic,
+        libc::CLOCK_REALTIME => TimerClock::Realtime,
         // Alarm clocks can wake a sleeping machine, which requires a privilege that the program does not have.
         libc::CLOCK_REALTIME_ALARM | libc::CLOCK_BOOTTIME_ALARM => {
             return Err(Errno::refused(libc::EPERM, "a timerfd with an alarm clock"));
@@ -26,7 +26,7 @@ pub(super) fn timerfd_create(me: &Thread, clock: clockid_t, flags: c_int) -> Res
     if flags & !(libc::TFD_CLOEXEC | libc::TFD_NONBLOCK) != 0 {
         return Err(Errno(libc::EINVAL));
     }
-    me.life.install(Rc::new(TimerFd::new(clock)), libc::O_RDWR | flags)
+    me.process.install(Rc::new(TimerFd::new(clock)), libc::O_RDWR | flags)
 }
 
 /// Sets the timer, and returns its previous setting. `TFD_TIMER_CANCEL_ON_SET` is accepted and ignored.
@@ -42,8 +42,8 @@ pub(super) fn timerfd_settime(
     if flags & !(libc::TFD_TIMER_ABSTIME | libc::TFD_TIMER_CANCEL_ON_SET) != 0 {
         return Err(Errno(libc::EINVAL));
     }
-    let open = me.life.open_at(fd)?;
-    let timer = open.is::<TimerFd>(libc::EINVAL)?;
+    let open = me.process.open_at(fd)?;
+    let timer = open.downcast::<TimerFd>(libc::EINVAL)?;
     if !before.is_null() {
         before.write(me, setting(timer))?;
     }
@@ -52,7 +52,7 @@ pub(super) fn timerfd_settime(
 }
 
 pub(super) fn timerfd_gettime(me: &Thread, fd: c_int, into: Ptr<itimerspec>) -> Result<(), Errno> {
-    into.write(me, setting(me.life.open_at(fd)?.is::<TimerFd>(libc::EINVAL)?))
+    into.write(me, setting(me.process.open_at(fd)?.downcast::<TimerFd>(libc::EINVAL)?))
 }
 
 fn setting(timer: &TimerFd) -> itimerspec {

@@ -17,10 +17,10 @@ pub(super) const MAIN_THREAD_CLOCK: clockid_t = -1_000_000;
 /// that waits for such a clock ends.
 pub(super) fn read_cpu_clock(me: &Thread, clock: clockid_t) -> Option<i64> {
     let turns = match clock {
-        libc::CLOCK_PROCESS_CPUTIME_ID => me.life.turns.get(),
+        libc::CLOCK_PROCESS_CPUTIME_ID => me.process.turns.get(),
         libc::CLOCK_THREAD_CPUTIME_ID => me.turns.get(),
         ..=MAIN_THREAD_CLOCK => {
-            let threads = me.life.threads.borrow();
+            let threads = me.process.threads.borrow();
             threads.iter().find(|t| t.number.cast_signed() == MAIN_THREAD_CLOCK - clock)?.turns.get()
         }
         _ => return None,
@@ -41,7 +41,7 @@ pub(super) fn clock_getres(me: &Thread, clock: clockid_t, into: Ptr<timespec>) -
 pub(super) fn times(me: &Thread, into: Ptr<tms>) -> Result<clock_t, Errno> {
     let used_ns = read_cpu_clock(me, libc::CLOCK_PROCESS_CPUTIME_ID).unwrap_or(0);
     into.write_optional(me, tms { tms_utime: used_ns / 10_000_000, ..zeroed() })?;
-    Ok(me.life.monotonic_ns() / 10_000_000)
+    Ok(me.process.monotonic_ns() / 10_000_000)
 }
 
 /// Returns the CPU time and the number of turns. The memory is a constant, and all other values are 0.
@@ -58,7 +58,7 @@ pub(super) fn getrusage(me: &Thread, who: c_int, into: Ptr<rusage>) -> Result<()
         usage.ru_utime.tv_sec = ns / 1_000_000_000;
         usage.ru_utime.tv_usec = ns % 1_000_000_000 / 1_000;
         usage.ru_maxrss = MEMORY_KIB.cast_signed();
-        usage.ru_nvcsw = me.life.turns.get().cast_signed();
+        usage.ru_nvcsw = me.process.turns.get().cast_signed();
     }
     into.write(me, usage)
 }

@@ -2,7 +2,7 @@
 
 use crate::calls::ANSWERS;
 use crate::errno::Errno;
-use crate::object::{How, Object};
+use crate::object::{Object, WaitMode};
 use crate::thread::Thread;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,10 +56,10 @@ impl Object for Device {
     fn what(&self) -> &'static str {
         "a device"
     }
-    fn read(&self, _me: &Thread, into: &mut [u8], _how: How) -> Result<usize, Errno> {
+    fn read(&self, _me: &Thread, into: &mut [u8], _how: WaitMode) -> Result<usize, Errno> {
         Ok(self.fill(into))
     }
-    fn write(&self, _me: &Thread, from: &[u8], _how: How) -> Result<usize, Errno> {
+    fn write(&self, _me: &Thread, from: &[u8], _how: WaitMode) -> Result<usize, Errno> {
         if *self == Self::Full { Err(Errno(libc::ENOSPC)) } else { Ok(from.len()) }
     }
 }

@@ -120,7 +120,7 @@ impl Fifos {
                 runtime::with(|w| w.net.pipes.watch(&mut w.core, fifo.id, own, me.waiter()));
                 None
             };
-            wait::interruptible(me, why, None, Interrupts::ByDecisive, has_partner).inspect_err(|_| end.close())?;
+            wait::interruptible(me, why, None, Interrupts::WithoutRestart, has_partner).inspect_err(|_| end.close())?;
         }
         Ok(end)
     }
@@ -134,7 +134,7 @@ impl Fifos {
     }
 
     fn create(&self, me: &Thread, ino: u64) -> Rc<Fifo> {
-        let id = runtime::with(|w| w.net.pipes.open(me.life.process, true));
+        let id = runtime::with(|w| w.net.pipes.open(me.process.id, true));
         let fifo = Rc::new(Fifo { id, readers: Side::default(), writers: Side::default() });
         self.0.borrow_mut().insert(ino, Rc::downgrade(&fifo));
         fifo

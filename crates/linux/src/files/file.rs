@@ -11,7 +11,7 @@ use super::watches::Watches;
 use super::{Flags, with_disk_of};
 use crate::descriptors::Open;
 use crate::errno::Errno;
-use crate::object::{How, Object};
+use crate::object::{Object, WaitMode};
 use crate::objects::pipe::End;
 use crate::thread::Thread;
 use crate::wait::{self, block_on};
@@ -44,7 +44,7 @@ pub(crate) struct OpenFile {
 
 /// Reads or changes the disk without taking virtual time.
 pub(crate) fn with_disk<R>(me: &Thread, f: impl FnOnce(&mut Disk) -> R) -> R {
-    with_disk_of(me.life.process, f)
+    with_disk_of(me.process.id, f)
 }
 
 /// Performs an operation by path, which takes virtual time.
@@ -57,7 +57,7 @@ pub(crate) fn perform_at_path<R>(
     action: Action,
     f: impl FnOnce(&mut Disk, Time) -> Result<R, DiskError>,
 ) -> Result<R, Errno> {
-    let operation = perform(me.life.process, At::Entry(path), action, path.as_bytes(), f);
+    let operation = perform(me.process.id, At::Entry(path), action, path.as_bytes(), f);
     Ok(block_on("the disk", operation)?)
 }
 
@@ -92,12 +92,12 @@ impl OpenFile {
             Ok((fd, d.metadata_of(fd)?))
         })?;
         let file = Self {
-            locks: Rc::clone(&me.life.files.locks),
-            maps: Rc::clone(&me.life.files.maps),
-            watches: Rc::clone(&me.life.files.watches),
-            process: me.life.process,
+            locks: Rc::clone(&me.process.files.locks),
+            maps: Rc::clone(&me.process.files.maps),
+            watches: Rc::clone(&me.process.files.watches),
+            process: me.process.id,
             fd,
-            number: me.life.files.next(),
+            number: me.process.files.next(),
             ino: metadata.ino,
             is_dir: metadata.is_dir,
             is_fifo: metadata.is_fifo(),
@@ -120,7 +120,7 @@ impl OpenFile {
 
     /// Returns the file of the disk to which a descriptor refers, also if that is a named pipe.
     pub(crate) fn behind(open: &Open) -> Option<&Self> {
-        open.is::<Self>(0).ok().or_else(|| open.is::<End>(0).ok()?.file())
+        open.downcast::<Self>(0).ok().or_else(|| open.downcast::<End>(0).ok()?.file())
     }
 
     /// Reports an event to the `inotify` instances that watch the file or its directory.
@@ -342,17 +342,17 @@ impl Object for OpenFile {
         if self.is_dir { "a directory" } else { "a file" }
     }
 
-    fn read(&self, me: &Thread, into: &mut [u8], _how: How) -> Result<usize, Errno> {
+    fn read(&self, me: &Thread, into: &mut [u8], _how: WaitMode) -> Result<usize, Errno> {
         self.position.advance(me, |at| self.read_at(into, at).map(|n| (n, at + n as u64)))
     }
 
-    fn write(&self, me: &Thread, from: &[u8], _how: How) -> Result<usize, Errno> {
+    fn write(&self, me: &Thread, from: &[u8], _how: WaitMode) -> Result<usize, Errno> {
         self.position.advance(me, |at| self.write_at(from, at))
     }
 
     /// All buffers of a `readv` are read at once. With direct I/O they are read one by one, because each must be
     /// aligned.
-    fn is_of_messages(&self) -> bool {
+    fn has_message_boundaries(&self) -> bool {
         !self.is_direct()
     }
 

@@ -45,15 +45,15 @@ fn absolute(me: &Thread, dir: c_int, path: &str) -> Result<String, Errno> {
         return Ok(path.into());
     }
     let base = if dir == libc::AT_FDCWD {
-        match me.life.files.current.get() {
+        match me.process.files.current.get() {
             None => Some("/".into()),
             Some(fd) => with_disk(me, |d| d.name_of(fd)),
         }
     } else {
-        let open = me.life.open_at(dir)?;
-        match open.is::<RealDirectory>(libc::ENOTDIR) {
+        let open = me.process.open_at(dir)?;
+        match open.downcast::<RealDirectory>(libc::ENOTDIR) {
             Ok(real) => Some(real.path().into()),
-            Err(_) => open.is::<OpenFile>(libc::ENOTDIR)?.as_directory()?.name(),
+            Err(_) => open.downcast::<OpenFile>(libc::ENOTDIR)?.as_directory()?.name(),
         }
     };
     let base = base.ok_or(Errno(libc::ENOENT))?;

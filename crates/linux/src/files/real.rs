@@ -13,7 +13,7 @@ use super::position::Position;
 use super::system::{self, Node};
 use crate::errno::Errno;
 use crate::memory::zeroed;
-use crate::object::{How, Object};
+use crate::object::{Object, WaitMode};
 use crate::thread::{Thread, me};
 use tumult_interpose::{for_each_mapping, is_in_image};
 
@@ -149,10 +149,10 @@ impl Object for RealFile {
     fn what(&self) -> &'static str {
         "a file of the real file system"
     }
-    fn read(&self, me: &Thread, into: &mut [u8], _how: How) -> Result<usize, Errno> {
+    fn read(&self, me: &Thread, into: &mut [u8], _how: WaitMode) -> Result<usize, Errno> {
         self.position.advance(me, |at| self.read_at(into, at).map(|n| (n, at + n as u64)))
     }
-    fn write(&self, _me: &Thread, _from: &[u8], _how: How) -> Result<usize, Errno> {
+    fn write(&self, _me: &Thread, _from: &[u8], _how: WaitMode) -> Result<usize, Errno> {
         Err(Errno(libc::EBADF))
     }
     fn can_be_polled(&self) -> bool {
@@ -219,7 +219,7 @@ impl Object for RealDirectory {
     fn what(&self) -> &'static str {
         "a directory of the real file system"
     }
-    fn read(&self, _me: &Thread, _into: &mut [u8], _how: How) -> Result<usize, Errno> {
+    fn read(&self, _me: &Thread, _into: &mut [u8], _how: WaitMode) -> Result<usize, Errno> {
         Err(Errno(libc::EISDIR))
     }
     fn can_be_polled(&self) -> bool {

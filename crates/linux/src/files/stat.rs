@@ -24,8 +24,8 @@ const BLOCK: i64 = 4096;
 /// processes and incarnations share here: without unique numbers, `SQLite` would find the locks of an incarnation that
 /// was killed. No real disk has one of these numbers.
 fn disk_number() -> libc::dev_t {
-    let life = me().map_or((0, 0), |me| (me.life.process.0, me.life.incarnation.0));
-    libc::makedev(0x1000 + life.0, 1 + life.1)
+    let process = me().map_or((0, 0), |me| (me.process.id.0, me.process.incarnation.0));
+    libc::makedev(0x1000 + process.0, 1 + process.1)
 }
 
 /// The metadata of a file, by its kind.
@@ -59,7 +59,7 @@ impl FileStatus {
             Location::Device(device) => Self::Device(device),
             Location::Real(path) => Self::Real(real::stat(&path, last == Last::Followed)?),
             Location::Link(to) => Self::Link(to.len()),
-            Location::Descriptor(fd) => Self::of(&*me.life.open_at(fd).map_err(|_| Errno(libc::ENOENT))?)?,
+            Location::Descriptor(fd) => Self::of(&*me.process.open_at(fd).map_err(|_| Errno(libc::ENOENT))?)?,
             Location::System(_, node) => Self::System(node),
             Location::Text(_, text) => Self::Text(text.len()),
             Location::Nothing => return Err(Errno(libc::ENOENT)),
@@ -74,25 +74,25 @@ impl FileStatus {
         if let Some(file) = OpenFile::behind(open) {
             return Ok(Self::Disk(file.metadata()?));
         }
-        if let Ok(OpenLink(target)) = open.is(0) {
+        if let Ok(OpenLink(target)) = open.downcast(0) {
             return Ok(Self::Link(target.len()));
         }
-        if let Ok(device) = open.is::<Device>(0) {
+        if let Ok(device) = open.downcast::<Device>(0) {
             return Ok(Self::Device(*device));
         }
-        if let Ok(file) = open.is::<RealFile>(0) {
+        if let Ok(file) = open.downcast::<RealFile>(0) {
             return Ok(match &file.source {
                 Source::Real(file) => Self::Real(real::stat_of(file.as_raw_fd())?),
                 Source::Text(_, len) => Self::Text(*len),
                 Source::System(node, _) => Self::System(*node),
             });
         }
-        match open.is::<RealDirectory>(0) {
+        match open.downcast::<RealDirectory>(0) {
             Ok(directory) if directory.is_of_system() => Ok(Self::System(Node::Directory)),
             Ok(directory) => Ok(Self::Real(real::stat(directory.path(), true)?)),
             Err(_) if open.object.as_socket().is_some() => Ok(Self::Socket),
             // Programs may expect their standard streams to be pipes, never files.
-            Err(_) if open.is::<End>(0).is_ok() || is_standard(open) => Ok(Self::Pipe),
+            Err(_) if open.downcast::<End>(0).is_ok() || is_standard(open) => Ok(Self::Pipe),
             Err(_) => Ok(Self::Other),
         }
     }

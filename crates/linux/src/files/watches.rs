@@ -10,7 +10,7 @@ use libc::{IN_ATTRIB, IN_CREATE, IN_DELETE, IN_DELETE_SELF, IN_IGNORED, IN_ISDIR
 use super::location::parent_and_name;
 use super::with_disk_of;
 use crate::errno::Errno;
-use crate::object::{Events, How, Object};
+use crate::object::{Events, Object, WaitMode};
 use crate::thread::Thread;
 use crate::wait;
 use tumult_base::ProcessId;
@@ -257,8 +257,8 @@ impl Object for Inotify {
         "an inotify instance"
     }
 
-    fn read(&self, me: &Thread, into: &mut [u8], how: How) -> Result<usize, Errno> {
-        wait::as_asked(me, "a change of a watched file", how, |me| {
+    fn read(&self, me: &Thread, into: &mut [u8], how: WaitMode) -> Result<usize, Errno> {
+        wait::attempt_or_wait(me, "a change of a watched file", how, |me| {
             self.take(into).or_else(|| {
                 self.readers.borrow_mut().add(me.waiter());
                 None
@@ -266,11 +266,11 @@ impl Object for Inotify {
         })?
     }
 
-    fn write(&self, _me: &Thread, _from: &[u8], _how: How) -> Result<usize, Errno> {
+    fn write(&self, _me: &Thread, _from: &[u8], _how: WaitMode) -> Result<usize, Errno> {
         Err(Errno(libc::EBADF))
     }
 
-    fn is_of_messages(&self) -> bool {
+    fn has_message_boundaries(&self) -> bool {
         true
     }
 

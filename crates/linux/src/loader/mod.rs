@@ -14,7 +14,7 @@ use std::ffi::{CString, c_char, c_int, c_void};
 
 use libc::pthread_key_t;
 
-use super::guests::Guests;
+use super::programs::Programs;
 use super::thread::Thread;
 use super::wait;
 use copy::{Loaded, real_error};
@@ -76,17 +76,17 @@ impl Loader {
     pub(super) fn of(me: &Thread) -> &Self {
         Self::existing(me).unwrap_or_else(|| {
             let (libraries, holder, waiting, errors) = Default::default();
-            let new = Box::new(Self { incarnation: me.life.incarnation, libraries, holder, waiting, errors });
-            Guests::of(runtime::current()).loaders.borrow_mut().insert(me.life.process, new);
+            let new = Box::new(Self { incarnation: me.process.incarnation, libraries, holder, waiting, errors });
+            Programs::of(runtime::current()).loaders.borrow_mut().insert(me.process.id, new);
             Self::existing(me).expect("it was just inserted")
         })
     }
 
     fn existing(me: &Thread) -> Option<&Self> {
-        let guests = Guests::of(runtime::current());
-        let loader: *const Self = &raw const **guests.loaders.borrow().get(&me.life.process)?;
+        let programs = Programs::of(runtime::current());
+        let loader: *const Self = &raw const **programs.loaders.borrow().get(&me.process.id)?;
         // SAFETY: the run keeps the loader until the next incarnation replaces it, and then this thread runs no more.
-        Some(unsafe { &*loader }).filter(|loader| loader.incarnation == me.life.incarnation)
+        Some(unsafe { &*loader }).filter(|loader| loader.incarnation == me.process.incarnation)
     }
 
     /// Calls `f` with the library that contains one of the addresses. Returns whether there is one.
@@ -190,7 +190,7 @@ impl Loader {
         let loaded = Loaded::new(&file, &found.name, flags, &others)?;
         if let Some(thread_locals) = layout.thread_locals.clone() {
             let threads: Vec<_> =
-                me.life.threads.borrow().iter().filter(|t| !t.is_gone()).map(|t| t.handle()).collect();
+                me.process.threads.borrow().iter().filter(|t| !t.is_gone()).map(|t| t.handle()).collect();
             loaded.initialise(thread_locals, &threads);
         }
         let (handle, name, ino) = (loaded.handle(), name.to_owned(), found.ino);

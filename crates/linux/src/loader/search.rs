@@ -39,7 +39,7 @@ pub(super) fn find<'a>(
     if name.contains('/') {
         return at(me, name.into()).map(Some).map_err(|error| failed(name, "cannot open shared object file", error));
     }
-    let variable = me.life.identity.borrow().environment.get(b"LD_LIBRARY_PATH").map(ToOwned::to_owned);
+    let variable = me.process.identity.borrow().environment.get(b"LD_LIBRARY_PATH").map(ToOwned::to_owned);
     let variable = variable.and_then(|list| list.into_string().ok()).unwrap_or_default();
     let all = variable.split(':').map(String::from).chain(directories.cloned()).chain(DIRECTORIES.map(String::from));
     let mut all = all.filter(|directory| !directory.is_empty() && !name.is_empty());
@@ -49,7 +49,7 @@ pub(super) fn find<'a>(
 fn at(me: &Thread, name: String) -> Result<Found, Errno> {
     let path = match resolve_path(me, libc::AT_FDCWD, &name, Last::Followed)? {
         Location::Disk(path) => Some(path),
-        Location::Descriptor(fd) => OpenFile::behind(&*me.life.open_at(fd)?).and_then(OpenFile::name),
+        Location::Descriptor(fd) => OpenFile::behind(&*me.process.open_at(fd)?).and_then(OpenFile::name),
         _ => None,
     };
     let path = path.ok_or(Errno(libc::ENOENT))?;
@@ -65,7 +65,7 @@ impl Found {
     pub(super) fn read(&self, me: &Thread) -> Result<Vec<u8>, String> {
         let file = OpenFile::open(me, &self.path, Flags(libc::O_RDONLY), 0);
         let file = file.map_err(|error| failed(&self.name, "cannot open shared object file", error))?;
-        me.life.files.maps.borrow().write_back(file.ino);
+        me.process.files.maps.borrow().write_back(file.ino);
         let read = || {
             let len = Some(file.len()).filter(|len| *len <= SIZE_MAX).ok_or(Errno(libc::EFBIG))?;
             let mut bytes = vec![0; len as usize];

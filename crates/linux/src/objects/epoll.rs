@@ -29,7 +29,7 @@ const MODES: u32 = EDGE | ONE_SHOT | EXCLUSIVE | WAKE_UP;
 const WITH_EXCLUSIVE: u32 =
     (libc::EPOLLIN | libc::EPOLLOUT | libc::EPOLLERR | libc::EPOLLHUP) as u32 | MODES & !ONE_SHOT;
 /// Maximum depth of nested instances, below the outermost one.
-const DEEPEST: usize = 4;
+const DEPTH_MAX: usize = 4;
 
 #[derive(Debug)]
 struct Interest {
@@ -166,11 +166,11 @@ impl Epoll {
     /// # Errors
     /// The errors of `epoll_ctl` with `EPOLL_CTL_ADD`.
     pub(crate) fn add(&self, fd: c_int, open: &Rc<Open>, event: epoll_event) -> Result<(), Errno> {
-        if let Ok(inner) = open.is::<Self>(0) {
+        if let Ok(inner) = open.downcast::<Self>(0) {
             if event.events & EXCLUSIVE != 0 {
                 return Err(Errno(libc::EINVAL));
             }
-            if inner.reaches(self, DEEPEST)? {
+            if inner.reaches(self, DEPTH_MAX)? {
                 return Err(Errno(libc::ELOOP));
             }
         }
@@ -283,7 +283,7 @@ impl Epoll {
         let deeper = deepest.checked_sub(1).ok_or(Errno(libc::ELOOP))?;
         for interest in self.table.borrow().interests.iter().flatten() {
             if let Some(open) = interest.open.upgrade()
-                && let Ok(inner) = open.is::<Self>(0)
+                && let Ok(inner) = open.downcast::<Self>(0)
                 && inner.reaches(other, deeper)?
             {
                 return Ok(true);

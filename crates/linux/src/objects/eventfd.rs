@@ -3,7 +3,7 @@
 use std::cell::{Cell, RefCell};
 
 use crate::errno::Errno;
-use crate::object::{Events, How, Object};
+use crate::object::{Events, Object, WaitMode};
 use crate::thread::Thread;
 use crate::wait;
 use tumult_kernel::task::{Waiter, Waiters};
@@ -56,9 +56,9 @@ impl Object for EventFd {
         "an eventfd"
     }
 
-    fn read(&self, me: &Thread, into: &mut [u8], how: How) -> Result<usize, Errno> {
+    fn read(&self, me: &Thread, into: &mut [u8], how: WaitMode) -> Result<usize, Errno> {
         let into = into.first_chunk_mut().ok_or(Errno(libc::EINVAL))?;
-        let taken = wait::as_asked(me, "an eventfd", how, |me| {
+        let taken = wait::attempt_or_wait(me, "an eventfd", how, |me| {
             self.take().or_else(|| {
                 self.readers.borrow_mut().add(me.waiter());
                 None
@@ -68,12 +68,12 @@ impl Object for EventFd {
         Ok(size_of::<u64>())
     }
 
-    fn write(&self, me: &Thread, from: &[u8], how: How) -> Result<usize, Errno> {
+    fn write(&self, me: &Thread, from: &[u8], how: WaitMode) -> Result<usize, Errno> {
         let more = u64::from_ne_bytes(*from.first_chunk().ok_or(Errno(libc::EINVAL))?);
         if more > HIGHEST {
             return Err(Errno(libc::EINVAL));
         }
-        wait::as_asked(me, "room in an eventfd", how, |me| {
+        wait::attempt_or_wait(me, "room in an eventfd", how, |me| {
             self.add(more).or_else(|| {
                 self.writers.borrow_mut().add(me.waiter());
                 None
@@ -82,7 +82,7 @@ impl Object for EventFd {
         Ok(size_of::<u64>())
     }
 
-    fn is_of_messages(&self) -> bool {
+    fn has_message_boundaries(&self) -> bool {
         true
     }
 

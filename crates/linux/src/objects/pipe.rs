@@ -2,7 +2,7 @@
 
 use crate::errno::Errno;
 use crate::files::{Named, OpenFile};
-use crate::object::{Events, How, Object};
+use crate::object::{Events, Object, WaitMode};
 use crate::thread::Thread;
 use crate::wait;
 use tumult_kernel::core::Core;
@@ -26,7 +26,7 @@ fn call<R>(f: impl FnOnce(&mut Pipes, &mut Core) -> R) -> R {
 impl End {
     /// Creates a pipe of the calling process. Returns its reading and its writing end.
     pub(crate) fn pair(me: &Thread) -> (Self, Self) {
-        let id = runtime::with(|w| w.net.pipes.open(me.life.process, true));
+        let id = runtime::with(|w| w.net.pipes.open(me.process.id, true));
         let end = |reads: bool| Self { id, reads, writes: !reads, named: None };
         (end(true), end(false))
     }
@@ -60,15 +60,15 @@ impl Object for End {
         }
     }
 
-    fn read(&self, me: &Thread, into: &mut [u8], how: How) -> Result<usize, Errno> {
+    fn read(&self, me: &Thread, into: &mut [u8], how: WaitMode) -> Result<usize, Errno> {
         if !self.reads {
             return Err(Errno(libc::EBADF));
         }
         let attempt = |me: &Thread| call(|pipes, core| pipes.read(core, self.id, into, || me.waiter())).transpose();
-        Ok(wait::as_asked(me, "bytes from a pipe", how, attempt)??)
+        Ok(wait::attempt_or_wait(me, "bytes from a pipe", how, attempt)??)
     }
 
-    fn write(&self, me: &Thread, from: &[u8], how: How) -> Result<usize, Errno> {
+    fn write(&self, me: &Thread, from: &[u8], how: WaitMode) -> Result<usize, Errno> {
         if !self.writes {
             return Err(Errno(libc::EBADF));
         }
@@ -77,7 +77,7 @@ impl Object for End {
             let rest = &from[done..];
             let attempt =
                 |me: &Thread| call(|pipes, core| pipes.write(core, self.id, rest, || me.waiter())).transpose();
-            match wait::as_asked(me, "room in a pipe", how, attempt) {
+            match wait::attempt_or_wait(me, "room in a pipe", how, attempt) {
                 Ok(Ok(n)) => done += n,
                 Ok(Err(error)) if done == 0 => return Err(error.into()),
                 Err(errno) if done == 0 => return Err(errno),

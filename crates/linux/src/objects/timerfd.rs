@@ -8,7 +8,7 @@ use std::cell::Cell;
 use std::time::Duration;
 
 use crate::errno::Errno;
-use crate::object::{Events, How, Object};
+use crate::object::{Events, Object, WaitMode};
 use crate::thread::{Thread, me};
 use crate::wait;
 use tumult_kernel::task::{SetId, TaskId, Waiter};
@@ -17,18 +17,18 @@ use tumult_runtime::runtime;
 
 /// The clock of a timer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Of {
+pub(crate) enum TimerClock {
     Monotonic,
     Realtime,
 }
 
-impl Of {
+impl TimerClock {
     /// Returns the time of the clock in nanoseconds.
     fn now_ns(self) -> i64 {
         match self {
             // The program does not read the clock here, so this does not count as a read.
-            Self::Monotonic => me().map_or(0, |me| me.life.uptime_ns()),
-            Self::Realtime => me().map_or(0, |me| me.life.realtime_ns()),
+            Self::Monotonic => me().map_or(0, |me| me.process.uptime_ns()),
+            Self::Realtime => me().map_or(0, |me| me.process.realtime_ns()),
         }
     }
 }
@@ -75,7 +75,7 @@ impl Setting {
 /// A timerfd.
 #[derive(Debug)]
 pub(crate) struct TimerFd {
-    clock: Of,
+    clock: TimerClock,
     setting: Cell<Setting>,
     /// The tasks that wait for the timer. The only interest in the set is `alarm`, which the timer of the run triggers.
     waiting: SetId,
@@ -84,7 +84,7 @@ pub(crate) struct TimerFd {
 }
 
 impl TimerFd {
-    pub(crate) fn new(clock: Of) -> Self {
+    pub(crate) fn new(clock: TimerClock) -> Self {
         let (waiting, alarm) = runtime::with(|w| {
             let interests = &mut w.core.tasks.interests;
             let set = interests.open();
@@ -142,8 +142,8 @@ impl TimerFd {
             }
         });
         self.timer.set(timer);
-        if let (Of::Realtime, Some(me)) = (self.clock, me()) {
-            me.life.watch_clock(Waiter::Task(self.alarm));
+        if let (TimerClock::Realtime, Some(me)) = (self.clock, me()) {
+            me.process.watch_clock(Waiter::Task(self.alarm));
         }
     }
 
@@ -159,9 +159,9 @@ impl Object for TimerFd {
         "a timerfd"
     }
 
-    fn read(&self, me: &Thread, into: &mut [u8], how: How) -> Result<usize, Errno> {
+    fn read(&self, me: &Thread, into: &mut [u8], how: WaitMode) -> Result<usize, Errno> {
         let into = into.first_chunk_mut().ok_or(Errno(libc::EINVAL))?;
-        let expired = wait::as_asked(me, "a timerfd", how, |me| {
+        let expired = wait::attempt_or_wait(me, "a timerfd", how, |me| {
             self.take().or_else(|| {
                 self.watch(&mut || me.waiter());
                 None
@@ -171,7 +171,7 @@ impl Object for TimerFd {
         Ok(size_of::<u64>())
     }
 
-    fn is_of_messages(&self) -> bool {
+    fn has_message_boundaries(&self) -> bool {
         true
     }
 

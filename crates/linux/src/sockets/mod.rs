@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use super::address::Address;
 use super::errno::Errno;
-use super::object::{How, Object};
+use super::object::{Object, WaitMode};
 use super::thread::Thread;
 use super::wait::{self, Interrupts};
 use options::Settings;
@@ -102,11 +102,11 @@ pub(super) trait Socket: Object {
     }
 
     /// Accepts the next connection. Returns it with the address of its peer.
-    fn accept(&self, _me: &Thread, _how: How) -> Result<(Rc<dyn Socket>, Address), Errno> {
+    fn accept(&self, _me: &Thread, _how: WaitMode) -> Result<(Rc<dyn Socket>, Address), Errno> {
         Err(Errno(libc::EOPNOTSUPP))
     }
 
-    fn connect(&self, me: &Thread, to: &Address, how: How) -> Result<(), Errno>;
+    fn connect(&self, me: &Thread, to: &Address, how: WaitMode) -> Result<(), Errno>;
 
     fn local(&self) -> Address;
 
@@ -114,9 +114,9 @@ pub(super) trait Socket: Object {
 
     fn shutdown(&self, what: Shutdown) -> Result<(), Errno>;
 
-    fn send(&self, me: &Thread, what: &Outgoing<'_>, how: How) -> Result<usize, Errno>;
+    fn send(&self, me: &Thread, what: &Outgoing<'_>, how: WaitMode) -> Result<usize, Errno>;
 
-    fn receive(&self, me: &Thread, into: &mut [u8], what: Receiving, how: How) -> Result<Arrived, Errno>;
+    fn receive(&self, me: &Thread, into: &mut [u8], what: Receiving, how: WaitMode) -> Result<Arrived, Errno>;
 
     /// Returns the pending error (`SO_ERROR`) and clears it. Returns 0 if there is none.
     fn take_error(&self) -> c_int;
@@ -134,7 +134,7 @@ pub(super) trait Socket: Object {
 fn wait_for<T>(
     me: &Thread,
     why: &'static str,
-    how: How,
+    how: WaitMode,
     limit: impl FnOnce() -> Option<Duration>,
     mut attempt: impl FnMut(Option<&dyn Fn() -> Waiter>) -> Result<Option<T>, Errno>,
 ) -> Result<T, Errno> {
@@ -144,7 +144,7 @@ fn wait_for<T>(
     let ready = |me: &Thread| attempt(Some(&|| me.waiter())).transpose();
     let limit = limit();
     // As on Linux, a call with a timeout is never restarted after a signal handler.
-    let interrupts = if limit.is_some() { Interrupts::ByAny } else { Interrupts::ByDecisive };
+    let interrupts = if limit.is_some() { Interrupts::ByAny } else { Interrupts::WithoutRestart };
     wait::interruptible(me, why, limit, interrupts, ready)?.unwrap_or(Err(Errno(libc::EAGAIN)))
 }
 

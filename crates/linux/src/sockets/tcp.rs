@@ -14,7 +14,7 @@ use super::options::Settings;
 use super::{Arrived, Outgoing, Receiving, Socket, try_stream, wait_for, with_stream, with_tcp};
 use crate::address::{Address, Family};
 use crate::errno::Errno;
-use crate::object::{Events, How, Object};
+use crate::object::{Events, Object, WaitMode};
 use crate::thread::Thread;
 use crate::wait::wake_all;
 pub(super) use options::scope_of;
@@ -116,7 +116,7 @@ impl TcpSocket {
     }
 
     /// Waits until the connection is established.
-    fn wait_until_connected(&self, me: &Thread, id: StreamId, how: How) -> Result<(), Errno> {
+    fn wait_until_connected(&self, me: &Thread, id: StreamId, how: WaitMode) -> Result<(), Errno> {
         let limit = || self.settings.timeout(libc::SO_SNDTIMEO);
         let made = wait_for(me, "a connection to be made", how, limit, |waiter| {
             try_stream(id, |s| match (s.readiness().connecting, waiter) {
@@ -157,7 +157,7 @@ impl Object for TcpSocket {
         Some(self)
     }
 
-    fn read(&self, me: &Thread, into: &mut [u8], how: How) -> Result<usize, Errno> {
+    fn read(&self, me: &Thread, into: &mut [u8], how: WaitMode) -> Result<usize, Errno> {
         self.receive_stream(me, into, false, how)
     }
 
@@ -294,7 +294,7 @@ impl Socket for TcpSocket {
         matches!(self.state.get(), State::Listening(_))
     }
 
-    fn accept(&self, me: &Thread, how: How) -> Result<(Rc<dyn Socket>, Address), Errno> {
+    fn accept(&self, me: &Thread, how: WaitMode) -> Result<(Rc<dyn Socket>, Address), Errno> {
         let limit = || self.settings.timeout(libc::SO_RCVTIMEO);
         let id = wait_for(me, "a connection to accept", how, limit, |waiter| {
             // Read at each attempt, because another thread may shut the listener down meanwhile.
@@ -322,7 +322,7 @@ impl Socket for TcpSocket {
         Ok((Rc::new(new), peer))
     }
 
-    fn connect(&self, me: &Thread, to: &Address, how: How) -> Result<(), Errno> {
+    fn connect(&self, me: &Thread, to: &Address, how: WaitMode) -> Result<(), Errno> {
         if *to == Address::Unspecified {
             if let Some(id) = self.stream() {
                 self.reset_after_failure(id);
@@ -384,11 +384,11 @@ impl Socket for TcpSocket {
         }
     }
 
-    fn send(&self, me: &Thread, what: &Outgoing<'_>, how: How) -> Result<usize, Errno> {
+    fn send(&self, me: &Thread, what: &Outgoing<'_>, how: WaitMode) -> Result<usize, Errno> {
         self.send_bytes(me, what, how)
     }
 
-    fn receive(&self, me: &Thread, into: &mut [u8], what: Receiving, how: How) -> Result<Arrived, Errno> {
+    fn receive(&self, me: &Thread, into: &mut [u8], what: Receiving, how: WaitMode) -> Result<Arrived, Errno> {
         self.receive_bytes(me, into, what, how)
     }
 

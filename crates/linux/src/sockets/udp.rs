@@ -11,7 +11,7 @@ use super::tcp::scope_of;
 use super::{Arrived, Outgoing, Receiving, Socket, wait_for};
 use crate::address::{Address, Family};
 use crate::errno::Errno;
-use crate::object::{Events, How, Object};
+use crate::object::{Events, Object, WaitMode};
 use crate::thread::Thread;
 use crate::wait::wake_all;
 use tumult_base::ProcessId;
@@ -132,7 +132,7 @@ impl Object for UdpSocket {
         Some(self)
     }
 
-    fn is_of_messages(&self) -> bool {
+    fn has_message_boundaries(&self) -> bool {
         true
     }
 
@@ -207,7 +207,7 @@ impl Socket for UdpSocket {
         self.bind_port(address).map(drop)
     }
 
-    fn connect(&self, _: &Thread, to: &Address, _: How) -> Result<(), Errno> {
+    fn connect(&self, _: &Thread, to: &Address, _: WaitMode) -> Result<(), Errno> {
         if *to == Address::Unspecified {
             if let Some(id) = self.id.get() {
                 _ = with(|w| w.net.udp_sockets.connect(id, None));
@@ -247,7 +247,7 @@ impl Socket for UdpSocket {
         Ok(())
     }
 
-    fn send(&self, _: &Thread, what: &Outgoing<'_>, _: How) -> Result<usize, Errno> {
+    fn send(&self, _: &Thread, what: &Outgoing<'_>, _: WaitMode) -> Result<usize, Errno> {
         if self.shut.get().1 {
             return Err(Errno(libc::EPIPE));
         }
@@ -282,7 +282,7 @@ impl Socket for UdpSocket {
         Ok(what.bytes.len())
     }
 
-    fn receive(&self, me: &Thread, into: &mut [u8], what: Receiving, how: How) -> Result<Arrived, Errno> {
+    fn receive(&self, me: &Thread, into: &mut [u8], what: Receiving, how: WaitMode) -> Result<Arrived, Errno> {
         if what.refused {
             return with(|w| self.take_refused(w, into)).ok_or(Errno(libc::EAGAIN));
         }

@@ -12,31 +12,31 @@ use super::switch::{self, Context};
 use tumult_interpose::{self as interpose, real};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Way {
+enum Method {
     Switch,
     Futex,
 }
 
-fn way() -> Way {
-    static WAY: OnceLock<Way> = OnceLock::new();
-    *WAY.get_or_init(|| {
+fn method() -> Method {
+    static METHOD: OnceLock<Method> = OnceLock::new();
+    *METHOD.get_or_init(|| {
         #[expect(clippy::disallowed_methods, reason = "a run cannot observe which way is used")]
         let asked = interpose::outside(|| std::env::var("TUMULT_HANDOVER"));
         match asked.as_deref() {
-            Ok("futex") => Way::Futex,
-            Ok("switch") => Way::Switch,
+            Ok("futex") => Method::Futex,
+            Ok("switch") => Method::Switch,
             Ok(other) => {
                 panic!("invalid value `{other}` of TUMULT_HANDOVER: expected `switch` or `futex`")
             }
-            Err(_) if cfg!(target_arch = "x86_64") => Way::Switch,
-            Err(_) => Way::Futex,
+            Err(_) if cfg!(target_arch = "x86_64") => Method::Switch,
+            Err(_) => Method::Futex,
         }
     })
 }
 
 /// Returns whether every hosted thread runs on its own kernel thread, so that each of them must be prepared.
 pub(super) fn is_by_futex() -> bool {
-    way() == Way::Futex
+    method() == Method::Futex
 }
 
 /// Suspends the calling thread `from` and resumes `to`. Returns when `from` is resumed.
@@ -49,11 +49,11 @@ pub(super) fn is_by_futex() -> bool {
 )]
 #[inline(always)]
 pub(super) unsafe fn give(from: *const Context, to: *const Context) {
-    match way() {
+    match method() {
         // SAFETY: `to` is suspended, and with this method only `switch` and `park` suspend a thread.
-        Way::Switch => unsafe { switch::switch(from, to) },
+        Method::Switch => unsafe { switch::switch(from, to) },
         // SAFETY: both contexts stay at their addresses, and only their atomic words are used.
-        Way::Futex => unsafe {
+        Method::Futex => unsafe {
             wake(&(*to).go, TURN);
             take(&(*from).go);
         },
@@ -65,14 +65,14 @@ pub(super) unsafe fn give(from: *const Context, to: *const Context) {
 /// # Safety
 /// The context must exist until then.
 pub(super) unsafe fn park(me: *const Context) {
-    match way() {
+    match method() {
         // SAFETY: the context exists until the thread is resumed. This kernel thread only sleeps, and needs no signal.
-        Way::Switch => unsafe {
+        Method::Switch => unsafe {
             real::block_signals();
             switch::park(me);
         },
         // SAFETY: the context exists until the thread is resumed, and only its atomic words are used.
-        Way::Futex => unsafe {
+        Method::Futex => unsafe {
             wake(&(*me).parked, 1);
             take(&(*me).go);
         },
@@ -80,7 +80,7 @@ pub(super) unsafe fn park(me: *const Context) {
 }
 
 /// Returns the stack to the thread's own kernel thread, which then exits.
-pub(super) fn send_home(context: &Context) {
+pub(super) fn return_to_own_thread(context: &Context) {
     wake(&context.go, TURN);
 }
 
@@ -92,7 +92,7 @@ pub(super) fn abandon(context: &Context) {
 
 /// Returns the lowest used address of a suspended thread's stack; `None` when its kernel thread still uses the stack.
 pub(super) fn left_at(context: &Context) -> Option<usize> {
-    (way() == Way::Switch).then(|| context.left_at())
+    (method() == Method::Switch).then(|| context.left_at())
 }
 
 /// Waits until the new thread is parked.

@@ -27,9 +27,9 @@ use std::rc::Rc;
 use self::pthread::Origin;
 use self::switch::Context;
 use super::busy::Polling;
-use super::life::Life;
-use super::signals::{self, OfThread};
-use super::strict;
+use super::process::Process;
+use super::signals::{self, ThreadSignals};
+use super::traps;
 use super::watchdog::{self, Turns};
 use tumult_base::{Counter, Site, Time};
 use tumult_interpose::{self as interpose, hosting};
@@ -62,7 +62,7 @@ pub(crate) struct Thread {
     context: Context,
     /// The context of the kernel thread that resumed it, to switch back to.
     carrier: Cell<*const Context>,
-    pub(crate) life: Rc<Life>,
+    pub(crate) process: Rc<Process>,
     /// Number within the process; the main thread is 0.
     pub(crate) number: u32,
     task: Cell<Option<TaskId>>,
@@ -88,13 +88,13 @@ pub(crate) struct Thread {
     /// The watchdog's record of the kernel thread that runs it.
     watched: OnceCell<&'static Turns>,
     /// Whether a backtrace is requested, and the backtrace.
-    asked: Cell<bool>,
+    wants_backtrace: Cell<bool>,
     backtrace: RefCell<Option<Backtrace>>,
     /// The source of random numbers for its choices, and how many it has made.
     pub(crate) choices: Counter,
     chosen: Cell<u64>,
     allocations: Cell<u64>,
-    pub(crate) signals: OfThread,
+    pub(crate) signals: ThreadSignals,
     pub(crate) alternate_stack: Cell<Option<libc::stack_t>>,
     /// The instant of the last yield, and the number of yields at that instant.
     yields: Cell<(Time, u32)>,
@@ -103,7 +103,7 @@ pub(crate) struct Thread {
     pub(crate) polling: Cell<Polling>,
     /// Whether it has read from a socket pair since its last wait. It may then be about to forward a signal
     /// notification.
-    pub(crate) heard: Cell<bool>,
+    pub(crate) has_read_pair: Cell<bool>,
     /// Number of libc calls before it is suspended at an atomic operation.
     pub(crate) calls_left: Cell<u32>,
 }
@@ -128,21 +128,21 @@ pub(crate) fn me() -> Option<&'static Thread> {
 }
 
 impl Thread {
-    /// Starts a thread of `life` that runs `entry`, as a task of its process. `attributes` are those of
+    /// Starts a thread that runs `entry`, as a task of `process`. `attributes` are those of
     /// `pthread_create`.
     ///
     /// # Errors
     /// The error number of `pthread_create`.
     pub(crate) fn spawn(
-        life: &Rc<Life>,
+        process: &Rc<Process>,
         entry: Entry,
         attributes: *const libc::pthread_attr_t,
         site: Site,
     ) -> Result<Rc<Self>, i32> {
-        let thread = Self::new(life, entry);
+        let thread = Self::new(process, entry);
         thread.begin(attributes)?;
-        life.add(&thread);
-        spawn_in(runtime::current(), life.process, "thread", site, Box::pin(turn::Turn::new(Rc::clone(&thread))));
+        process.add(&thread);
+        spawn_in(runtime::current(), process.id, "thread", site, Box::pin(turn::Turn::new(Rc::clone(&thread))));
         Ok(thread)
     }
 
@@ -151,21 +151,21 @@ impl Thread {
     ///
     /// # Errors
     /// The error number of `pthread_create`.
-    pub(crate) fn spawn_hidden(life: &Rc<Life>, entry: Entry, name: &'static str) -> Result<Rc<Self>, i32> {
-        let thread = Self::new(life, entry);
+    pub(crate) fn spawn_hidden(process: &Rc<Process>, entry: Entry, name: &'static str) -> Result<Rc<Self>, i32> {
+        let thread = Self::new(process, entry);
         thread.begin(std::ptr::null())?;
         let turns = Box::pin(turn::Turn::new(Rc::clone(&thread)));
-        spawn_in(runtime::current(), life.process, name, Site::caller(), turns);
+        spawn_in(runtime::current(), process.id, name, Site::caller(), turns);
         Ok(thread)
     }
 
-    fn new(life: &Rc<Life>, entry: Entry) -> Rc<Self> {
-        let number = life.next_thread();
-        let choices = life.choices.below(u64::from(number));
+    fn new(process: &Rc<Process>, entry: Entry) -> Rc<Self> {
+        let number = process.next_thread();
+        let choices = process.choices.below(u64::from(number));
         Rc::new(Self {
             context: Context::default(),
             carrier: Cell::new(std::ptr::null()),
-            life: Rc::clone(life),
+            process: Rc::clone(process),
             number,
             task: Cell::new(None),
             real: Cell::new(0),
@@ -181,18 +181,18 @@ impl Thread {
             joiners: RefCell::default(),
             detached: Cell::new(false),
             watched: OnceCell::new(),
-            asked: Cell::new(false),
+            wants_backtrace: Cell::new(false),
             backtrace: RefCell::default(),
             choices,
             chosen: Cell::new(0),
             allocations: Cell::new(0),
-            signals: OfThread::inherit(me().map_or(0, |parent| parent.signals.mask())),
+            signals: ThreadSignals::inherit(me().map_or(0, |parent| parent.signals.mask())),
             alternate_stack: Cell::new(None),
             yields: Cell::new((Time::ZERO, 0)),
             turns: Cell::new(0),
             polling: Cell::default(),
-            heard: Cell::new(false),
-            calls_left: Cell::new(strict::calls_before(life, number, choices)),
+            has_read_pair: Cell::new(false),
+            calls_left: Cell::new(traps::draw_calls_before_suspension(process, number, choices)),
         })
     }
 
@@ -216,13 +216,13 @@ impl Thread {
         self.state.set(State::Waiting);
         self.count_turn();
         self.leave();
-        while self.asked.take() {
+        while self.wants_backtrace.take() {
             *self.backtrace.borrow_mut() = Some(Backtrace::force_capture());
             self.state.set(State::Waiting);
             self.leave();
         }
         self.waits_for.set("");
-        signals::turn(self);
+        signals::on_resume(self);
     }
 
     /// Resumes the thread, whatever it waits for. A thread that has not run yet needs no wake.
@@ -235,7 +235,7 @@ impl Thread {
     /// Counts one more turn, which is charged as CPU time.
     pub(crate) fn count_turn(&self) {
         self.turns.set(self.turns.get() + 1);
-        self.life.turns.set(self.life.turns.get() + 1);
+        self.process.turns.set(self.process.turns.get() + 1);
     }
 
     /// Switches back to the kernel thread's context, and returns when the thread is resumed.
@@ -268,7 +268,7 @@ impl Thread {
     }
 
     /// Returns the return value if the thread has ended; otherwise registers `waiter` for its end.
-    pub(crate) fn joined(&self, waiter: Waiter) -> Option<*mut c_void> {
+    pub(crate) fn join_or_register(&self, waiter: Waiter) -> Option<*mut c_void> {
         if self.state.get() == State::Gone {
             return Some(self.result.get());
         }
@@ -277,7 +277,7 @@ impl Thread {
     }
 
     /// Counts a yield at the instant `now` and returns the number of yields at this instant.
-    pub(crate) fn yields_at(&self, now: Time) -> u32 {
+    pub(crate) fn count_yield(&self, now: Time) -> u32 {
         let (at, n) = self.yields.get();
         let n = if at == now { n + 1 } else { 1 };
         self.yields.set((now, n));
@@ -285,9 +285,9 @@ impl Thread {
     }
 
     /// Returns the thread's name. Without one it is the beginning of the process's name, as in a real kernel.
-    pub(crate) fn shown_name(&self) -> String {
+    pub(crate) fn display_name(&self) -> String {
         let name = self.name.borrow();
-        if name.is_empty() { self.life.name().chars().take(15).collect() } else { name.clone() }
+        if name.is_empty() { self.process.name().chars().take(15).collect() } else { name.clone() }
     }
 
     pub(crate) fn is_gone(&self) -> bool {
@@ -305,7 +305,7 @@ impl Thread {
 
     /// Records a libc call for the watchdog.
     #[inline]
-    pub(crate) fn calls(&self, name: &'static CStr) {
+    pub(crate) fn record_call(&self, name: &'static CStr) {
         if let Some(turns) = self.watched.get() {
             turns.call(name);
         }
@@ -318,7 +318,7 @@ impl Thread {
         if self.state.get() != State::Waiting {
             return None;
         }
-        self.asked.set(true);
+        self.wants_backtrace.set(true);
         self.resume();
         self.backtrace.take().map(|trace| trace.to_string())
     }
@@ -335,7 +335,7 @@ impl Thread {
         self.carrier.set(&raw const carrier);
         let turns = self.watched.get_or_init(|| watchdog::watched(self));
         turns.begin(self);
-        let shown = self.life.identity.borrow().environment.show();
+        let shown = self.process.identity.borrow().environment.show();
         // SAFETY: the thread is suspended in `park` or in `leave`, and only this function resumes it.
         unsafe { handover::give(&raw const carrier, &raw const self.context) };
         if let Some(shown) = shown {

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use super::spares::Spare;
 use super::stacks::Stack;
 use super::{ME, State, Thread, handover, me};
-use crate::{signals, strict};
+use crate::{signals, traps};
 use tumult_interpose::{self as interpose, hosting, real};
 use tumult_runtime::runtime::{self, take_panic};
 
@@ -49,27 +49,27 @@ impl Thread {
     }
 
     /// Returns whether its stack has a guard page that libc does not know.
-    pub(crate) fn guards_its_stack(&self) -> bool {
+    pub(crate) fn has_own_guard(&self) -> bool {
         !matches!(self.origin.get(), Origin::Libc)
     }
 
     /// Runs the function of the thread on its pthread, when it is first resumed.
     pub(super) fn run(&self) -> *mut c_void {
-        if let Some(statics) = self.life.statics() {
+        if let Some(statics) = self.process.statics() {
             statics.adopt_thread();
         }
         self.state.set(State::Running);
         ME.set(self);
         // SAFETY: the destructor that is registered first is called last.
-        unsafe { real::at_thread_exit(leave_for_good, std::ptr::from_ref(self).cast_mut().cast()) };
-        self.life.enter();
+        unsafe { real::at_thread_exit(last_destructor, std::ptr::from_ref(self).cast_mut().cast()) };
+        self.process.enter();
         interpose::outside(|| runtime::current().listen_here());
         let entry = self.entry.take().expect("a thread begins once");
         entry()
     }
 
     /// Keeps the argument of `pthread_exit`.
-    pub(crate) fn exits_with(&self, result: *mut c_void) {
+    pub(crate) fn set_result(&self, result: *mut c_void) {
         self.result.set(result);
     }
 
@@ -86,16 +86,16 @@ impl Thread {
     }
 
     /// Ends a thread that has finished, on its own kernel thread if it has one.
-    pub(super) fn go_home(&self) {
+    pub(super) fn finish(&self) {
         if !matches!(self.origin.get(), Origin::Spare(_)) {
-            handover::send_home(&self.context);
+            handover::return_to_own_thread(&self.context);
             // SAFETY: the pthread was created joinable, and only this function joins it.
             unsafe { real::pthread_join(self.real.get(), self.result.as_ptr()) };
         }
         self.state.set(State::Gone);
         let joiners = std::mem::take(&mut *self.joiners.borrow_mut());
         runtime::with(|w| joiners.into_iter().for_each(|waiter| w.core.wake(waiter)));
-        self.life.gone(self.number);
+        self.process.on_thread_end(self.number);
     }
 }
 
@@ -121,14 +121,14 @@ extern "C-unwind" fn trampoline(argument: *mut c_void) -> *mut c_void {
         handover::park(&raw const (*thread).context);
     }
     if handover::is_by_futex() {
-        strict::join();
+        traps::join();
     }
     // SAFETY: the incarnation still keeps the thread, and no other one of the run is running now.
     unsafe { &*thread }.run()
 }
 
 /// The last destructor of the thread. Afterwards the thread continues on its own kernel thread, if it has one.
-unsafe extern "C" fn leave_for_good(argument: *mut c_void) {
+unsafe extern "C" fn last_destructor(argument: *mut c_void) {
     hosting::leave();
     // SAFETY: the argument that `run` registered.
     let me = unsafe { &*argument.cast_const().cast::<Thread>() };
@@ -136,10 +136,10 @@ unsafe extern "C" fn leave_for_good(argument: *mut c_void) {
         return spare.intercept_exit(me);
     }
     me.state.set(State::Leaving);
-    // `go_home` resumes it, on the kernel thread that waits in `park`.
+    // `finish` resumes it, on the kernel thread that waits in `park`.
     // SAFETY: the context that has resumed this thread is suspended in `resume`, and both exist meanwhile.
     unsafe { handover::give(&raw const me.context, me.carrier.get()) };
-    strict::leave();
+    traps::leave();
 }
 
 /// Runs the process function on the main thread and keeps its panic. It never returns: the process ends with this
@@ -147,7 +147,7 @@ unsafe extern "C" fn leave_for_good(argument: *mut c_void) {
 pub(super) fn run_main(body: impl FnOnce()) -> *mut c_void {
     let me = me().expect("this is a hosted thread");
     interpose::outside(|| signals::watch(me));
-    if let Some(statics) = me.life.statics() {
+    if let Some(statics) = me.process.statics() {
         statics.begin();
     }
     if let Err(payload) = std::panic::catch_unwind(std::panic::AssertUnwindSafe(body)) {
@@ -156,7 +156,7 @@ pub(super) fn run_main(body: impl FnOnce()) -> *mut c_void {
     }
     crate::calls::stdio::flush(me);
     hosting::leave();
-    me.life.flush_streams();
+    me.process.flush_streams();
     me.state.set(State::Returned);
     // SAFETY: the context that has resumed this thread is suspended in `resume`, and both exist meanwhile.
     unsafe { handover::give(&raw const me.context, me.carrier.get()) };

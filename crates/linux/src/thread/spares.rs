@@ -86,7 +86,8 @@ impl Spare {
     /// Takes a spare with the stack that the attributes ask for. It runs `thread` when that is first resumed.
     pub(super) fn take(attributes: *const pthread_attr_t, thread: &Thread) -> Option<&'static Self> {
         let mut free = FREE.lock().unwrap_or_else(PoisonError::into_inner);
-        let (size, _) = stacks::wanted(attributes).filter(|_| !free.is_empty() && LOADED.get() == Some(&loaded()))?;
+        let (size, _) =
+            stacks::requested(attributes).filter(|_| !free.is_empty() && LOADED.get() == Some(&loaded()))?;
         let at = free.iter().rposition(|spare| spare.stack.size() == size)?;
         let spare = free.remove(at);
         spare.stack.guard();

@@ -22,7 +22,7 @@ use tumult_interpose::audit;
 /// Size of a guard in bytes: the largest possible page size of the architecture.
 pub(crate) const GUARD: usize = if cfg!(target_arch = "x86_64") { 4 << 10 } else { 64 << 10 };
 /// Number of stacks in one mapping. Untouched pages use no memory.
-const MANY: usize = 64;
+const STACKS_PER_MAPPING: usize = 64;
 
 /// A guard, and the stack above it.
 #[derive(Clone, Copy, Debug)]
@@ -45,7 +45,7 @@ fn own_stack(attributes: *const pthread_attr_t) -> Option<usize> {
 
 /// Returns the size of the stack that the attributes ask for, with its guard, and a copy of them. Returns `None` when the
 /// caller has provided a stack, or the size exceeds the address space.
-pub(super) fn wanted(given: *const pthread_attr_t) -> Option<(usize, MaybeUninit<pthread_attr_t>)> {
+pub(super) fn requested(given: *const pthread_attr_t) -> Option<(usize, MaybeUninit<pthread_attr_t>)> {
     let mut attributes = MaybeUninit::uninit();
     let mut size = 0;
     // SAFETY: the attributes are the caller's or initialised here, and can be copied because they have no pointers to
@@ -73,7 +73,7 @@ impl Stack {
     /// Allocates a stack for a thread and returns it with attributes that contain it. Returns `None` when the caller
     /// has provided a stack or no memory is available; libc then handles the attributes as usual.
     pub(super) fn take(given: *const pthread_attr_t) -> Option<(Self, MaybeUninit<pthread_attr_t>)> {
-        let (size, mut attributes) = wanted(given)?;
+        let (size, mut attributes) = requested(given)?;
         let stack = Self::of(size)?;
         stack.guard();
         // SAFETY: the attributes are initialised.
@@ -108,7 +108,7 @@ impl Stack {
         if let Some(at) = free.iter().rposition(|stack| stack.len == len) {
             return Some(free.swap_remove(at));
         }
-        let all = len.checked_mul(MANY)?;
+        let all = len.checked_mul(STACKS_PER_MAPPING)?;
         let (access, flags) = (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_PRIVATE | libc::MAP_ANONYMOUS);
         let flags = flags | libc::MAP_NORESERVE | libc::MAP_STACK;
         // SAFETY: new memory, at an address that the kernel chooses.
@@ -123,7 +123,7 @@ impl Stack {
             begin.cast::<u8>().add(all - 1).write_volatile(0);
             begin as usize
         };
-        free.extend((0..MANY).map(|n| Self { begin: begin + n * len, len }));
+        free.extend((0..STACKS_PER_MAPPING).map(|n| Self { begin: begin + n * len, len }));
         free.pop()
     }
 

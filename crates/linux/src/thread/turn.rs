@@ -9,7 +9,7 @@ use std::task::{Context, Poll};
 use super::pthread::run_main;
 use super::{State, Thread};
 use crate::busy;
-use crate::life::Life;
+use crate::process::Process;
 use tumult_base::{Error, Kind};
 use tumult_kernel::task::Waiter;
 use tumult_runtime::runtime::{self, waiter};
@@ -29,10 +29,10 @@ impl Drop for Turn {
     /// Ends the incarnation together with its main thread. When the run itself is over, processes are left as they are.
     fn drop(&mut self) {
         if self.thread.number == 0 && runtime::try_current().is_some() {
-            self.thread.life.ended();
+            self.thread.process.on_main_thread_end();
         }
         if let Some(task) = self.thread.task.get() {
-            self.thread.life.futexes.borrow_mut().forget(task);
+            self.thread.process.futexes.borrow_mut().forget(task);
         }
         self.thread.abandon();
     }
@@ -47,17 +47,17 @@ impl Future for Turn {
             let Waiter::Task(task) = waiter(cx.waker()) else { unreachable!("the executor polls with its own wakers") };
             thread.task.set(Some(task));
         }
-        if thread.life.holds(thread.number, || waiter(cx.waker())) {
+        if thread.process.defer_if_excluded(thread.number, || waiter(cx.waker())) {
             return Poll::Pending;
         }
         busy::begin_turn(thread);
         match thread.resume() {
             State::Leaving => {
-                thread.go_home();
+                thread.finish();
                 Poll::Ready(())
             }
             State::Returned => {
-                thread.life.files.leave();
+                thread.process.files.leave();
                 let panic = thread.panic.borrow_mut().take();
                 if let Some((payload, caught)) = panic {
                     // The panic is raised again where the executor sees it, with the message that was kept.
@@ -74,7 +74,7 @@ impl Future for Turn {
 impl Thread {
     /// Calls `run`, which runs other threads while this one is suspended in its own code.
     #[cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "threads are suspended there on x86-64 only"))]
-    pub(crate) fn lend(&self, run: impl FnOnce()) {
+    pub(crate) fn while_others_run(&self, run: impl FnOnce()) {
         let turns = self.watched.get();
         turns.inspect(|turns| turns.end());
         run();
@@ -93,13 +93,13 @@ pub fn start_main(
 ) -> Result<impl Future<Output = ()> + use<>, Error> {
     let actor = runtime::with(|w| w.actor()).expect("a process function is started for its process");
     crate::footprint::occupy();
-    let life = Life::begin(actor.process, environment, shares_statics)?;
-    let thread = Thread::new(&life, Box::new(move || run_main(body)));
+    let process = Process::begin(actor.process, environment, shares_statics)?;
+    let thread = Thread::new(&process, Box::new(move || run_main(body)));
     thread.begin(std::ptr::null()).map_err(|number| {
         let error = std::io::Error::from_raw_os_error(number);
         let message = format!("start the main thread of an unmodified program: {error}; lower TUMULT_JOBS");
         Error::new(Kind::Io, message)
     })?;
-    life.add(&thread);
+    process.add(&thread);
     Ok(Turn::new(thread))
 }

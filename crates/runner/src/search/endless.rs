@@ -79,7 +79,7 @@ impl Watched {
             if fork::is_overdue() {
                 look::give_up(self.thread.load(Ordering::Relaxed));
             }
-            linux::look();
+            linux::check_threads();
         }
         false
     }

@@ -143,10 +143,10 @@ impl Target {
         match self {
             Self::Path(path) => {
                 perform_at_path(me, path, Action::SetAttributes, |d, _| d.set_attribute(Of::Path(path), attribute))?;
-                me.life.files.watches.changed(path, libc::IN_ATTRIB);
+                me.process.files.watches.changed(path, libc::IN_ATTRIB);
             }
             Self::Open(fd) => {
-                let open = me.life.open_at(*fd)?;
+                let open = me.process.open_at(*fd)?;
                 let file = OpenFile::behind(&open).ok_or(Errno(libc::EROFS))?;
                 file.perform(Action::SetAttributes, &[], |d, fd, _| d.set_attribute(Of::File(fd), attribute))?;
                 file.report(libc::IN_ATTRIB);
@@ -167,19 +167,19 @@ impl Target {
     fn check_exists(&self, me: &Thread) -> Result<(), Errno> {
         match self {
             Self::Path(path) => FileStatus::at(me, Location::Disk(path.clone()), Last::Kept).map(drop),
-            Self::Open(fd) => me.life.open_at(*fd).map(drop),
+            Self::Open(fd) => me.process.open_at(*fd).map(drop),
         }
     }
 
     /// Sets the times of the last read and the last write; `None` stands for the current time.
     fn set_times(&self, me: &Thread, times: Option<[timespec; 2]>) -> Result<(), Errno> {
         let [read, written] = match times {
-            None => [Some(me.life.realtime_ns()); 2],
+            None => [Some(me.process.realtime_ns()); 2],
             Some([read, written]) => [new_time_ns(me, read)?, new_time_ns(me, written)?],
         };
         let status = match self {
             Self::Path(path) => FileStatus::at(me, Location::Disk(path.clone()), Last::Kept)?,
-            Self::Open(fd) => FileStatus::of(&*me.life.open_at(*fd)?)?,
+            Self::Open(fd) => FileStatus::of(&*me.process.open_at(*fd)?)?,
         };
         let stat = status.stat();
         let read = read.unwrap_or(total_ns(stat.st_atime, stat.st_atime_nsec));
@@ -198,7 +198,7 @@ impl Target {
 fn new_time_ns(me: &Thread, time: timespec) -> Result<Option<i64>, Errno> {
     match time.tv_nsec {
         libc::UTIME_OMIT => Ok(None),
-        libc::UTIME_NOW => Ok(Some(me.life.realtime_ns())),
+        libc::UTIME_NOW => Ok(Some(me.process.realtime_ns())),
         ns @ 0..SECOND_NS => Ok(Some(total_ns(time.tv_sec, ns))),
         _ => Err(Errno(libc::EINVAL)),
     }

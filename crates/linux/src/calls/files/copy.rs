@@ -31,13 +31,13 @@ pub(crate) fn copy_file_range(
     if flags != 0 {
         return Err(Errno(libc::EINVAL));
     }
-    let target = me.life.open_at(to)?;
-    let source = me.life.open_at(from)?;
-    let file = target.is::<OpenFile>(libc::EINVAL)?.writable(libc::EBADF)?;
+    let target = me.process.open_at(to)?;
+    let source = me.process.open_at(from)?;
+    let file = target.downcast::<OpenFile>(libc::EINVAL)?.writable(libc::EBADF)?;
     if target.status.get() & libc::O_APPEND != 0 {
         return Err(Errno(libc::EBADF));
     }
-    if let Ok(source) = source.is::<OpenFile>(0) {
+    if let Ok(source) = source.downcast::<OpenFile>(0) {
         source.readable()?;
         if let (Some(a), Some(b)) = (from_at.read_optional(me)?, to_at.read_optional(me)?)
             && source.ino == file.ino
@@ -47,7 +47,7 @@ pub(crate) fn copy_file_range(
             return Err(Errno(libc::EINVAL));
         }
     } else {
-        source.is::<RealFile>(libc::EINVAL)?;
+        source.downcast::<RealFile>(libc::EINVAL)?;
     }
     transfer(me, (&source, from_at), (&target, to_at), len)
 }
@@ -67,8 +67,8 @@ pub(crate) fn splice(
     if flags & !KNOWN != 0 {
         return Err(Errno(libc::EINVAL));
     }
-    let (source, target) = (me.life.open_at(from)?, me.life.open_at(to)?);
-    let (source_pipe, target_pipe) = (source.is::<End>(0), target.is::<End>(0));
+    let (source, target) = (me.process.open_at(from)?, me.process.open_at(to)?);
+    let (source_pipe, target_pipe) = (source.downcast::<End>(0), target.downcast::<End>(0));
     if source_pipe.is_err() && target_pipe.is_err() {
         return Err(Errno(libc::EINVAL));
     }
@@ -83,7 +83,7 @@ pub(crate) fn splice(
         return Err(Errno(libc::EAGAIN));
     }
     let is_ready = !target.object.can_be_polled() || target.object.ready().0 & Events::OUT.0 != 0;
-    if !is_ready && (!waits || target.how().nonblocking) {
+    if !is_ready && (!waits || target.wait_mode().nonblocking) {
         return Err(Errno(libc::EAGAIN));
     }
     // A descriptor that is ready for writing accepts at least this much.
@@ -93,15 +93,15 @@ pub(crate) fn splice(
 
 /// Copies from a file to any descriptor.
 pub(crate) fn sendfile(me: &Thread, to: c_int, from: c_int, at: Ptr<off64_t>, len: usize) -> Result<usize, Errno> {
-    let target = me.life.open_at(to)?;
-    let source = me.life.open_at(from)?;
-    let seek = |by, whence| match source.is::<OpenFile>(0) {
+    let target = me.process.open_at(to)?;
+    let source = me.process.open_at(from)?;
+    let seek = |by, whence| match source.downcast::<OpenFile>(0) {
         Ok(file) => file.seek(me, by, whence),
-        Err(_) => source.is::<RealFile>(libc::EINVAL)?.seek(me, by, whence),
+        Err(_) => source.downcast::<RealFile>(libc::EINVAL)?.seek(me, by, whence),
     };
     let offset = if at.is_null() { seek(0, libc::SEEK_CUR)? } else { at.read(me)? };
     let bytes = read_source(me, &source, Some(offset), len)?;
-    let sent = if bytes.is_empty() { 0 } else { target.object.write(me, &bytes, target.how())? };
+    let sent = if bytes.is_empty() { 0 } else { target.object.write(me, &bytes, target.wait_mode())? };
     let after = offset + sent as off64_t;
     if at.is_null() {
         seek(after, libc::SEEK_SET)?;
@@ -131,12 +131,12 @@ fn transfer(
 fn read_source(me: &Thread, source: &Open, at: Option<off64_t>, len: usize) -> Result<Vec<u8>, Errno> {
     let mut bytes = vec![0; len.min(COPY_LEN_MAX)];
     let read = match at {
-        None => source.object.read(me, &mut bytes, source.how())?,
+        None => source.object.read(me, &mut bytes, source.wait_mode())?,
         Some(at) => {
             let at = u64::try_from(at).map_err(|_| Errno(libc::EINVAL))?;
-            match source.is::<RealFile>(libc::ESPIPE) {
+            match source.downcast::<RealFile>(libc::ESPIPE) {
                 Ok(real) => real.read_at(&mut bytes, at)?,
-                Err(_) => source.is::<OpenFile>(libc::ESPIPE)?.read_at(&mut bytes, at)?,
+                Err(_) => source.downcast::<OpenFile>(libc::ESPIPE)?.read_at(&mut bytes, at)?,
             }
         }
     };
@@ -149,10 +149,10 @@ fn write_target(me: &Thread, target: &Open, at: Option<off64_t>, bytes: &[u8]) -
     let mut done = 0;
     while done < bytes.len() {
         let written = match at {
-            None => target.object.write(me, &bytes[done..], target.how()),
+            None => target.object.write(me, &bytes[done..], target.wait_mode()),
             Some(at) => {
                 let offset = u64::try_from(at).map_err(|_| Errno(libc::EINVAL))? + done as u64;
-                target.is::<OpenFile>(libc::ESPIPE)?.write_at(&bytes[done..], offset).map(|(written, _)| written)
+                target.downcast::<OpenFile>(libc::ESPIPE)?.write_at(&bytes[done..], offset).map(|(written, _)| written)
             }
         };
         match written {

@@ -34,21 +34,21 @@ pub(crate) fn chdir(me: &Thread, path: Ptr<u8>) -> Result<(), Errno> {
 
 /// Behaves like `chdir`, for an open directory.
 pub(crate) fn fchdir(me: &Thread, fd: c_int) -> Result<(), Errno> {
-    let open = me.life.open_at(fd)?;
-    let name = open.is::<OpenFile>(libc::ENOTDIR)?.as_directory()?.name();
+    let open = me.process.open_at(fd)?;
+    let name = open.downcast::<OpenFile>(libc::ENOTDIR)?.as_directory()?.name();
     change_directory(me, &name.ok_or(Errno(libc::ENOENT))?)
 }
 
 /// Returns the path of the current directory, which is `/` at first. Fails with ENOENT if it was removed.
 pub(crate) fn current_directory(me: &Thread) -> Result<String, Errno> {
-    let fd = me.life.files.current.get();
+    let fd = me.process.files.current.get();
     fd.map_or(Ok("/".into()), |fd| with_disk(me, |d| d.name_of(fd)).ok_or(Errno(libc::ENOENT)))
 }
 
 /// Makes `path` the current directory, which stays open until the next change.
 fn change_directory(me: &Thread, path: &str) -> Result<(), Errno> {
     let directory = OpenFile::open(me, path, Flags(libc::O_DIRECTORY), 0)?;
-    if let Some(former) = me.life.files.current.replace(Some(directory.fd())) {
+    if let Some(former) = me.process.files.current.replace(Some(directory.fd())) {
         // Ignore the error: if the process has ended, the file was closed with it.
         let _ = with_disk(me, |d| d.close(former));
     }

@@ -25,12 +25,12 @@ pub(crate) struct Entry {
 /// Writes as many entries as fit, in the kernel's format, starting at the position of the descriptor.
 pub(crate) fn getdents64(me: &Thread, fd: c_int, into: Ptr<u8>, len: u32) -> Result<usize, Errno> {
     into.fill(me, len as usize, |room| {
-        let open = me.life.open_at(fd)?;
+        let open = me.process.open_at(fd)?;
         let entries = list_entries(me, &open)?;
         let encode = |position| encode(&entries, position, room);
-        match open.is::<RealDirectory>(0) {
+        match open.downcast::<RealDirectory>(0) {
             Ok(directory) => directory.advance(me, encode),
-            Err(_) => open.is::<OpenFile>(libc::ENOTDIR)?.advance(me, encode),
+            Err(_) => open.downcast::<OpenFile>(libc::ENOTDIR)?.advance(me, encode),
         }
     })
 }
@@ -58,15 +58,15 @@ fn encode(entries: &[Entry], mut position: u64, into: &mut [u8]) -> Result<(usiz
 pub(crate) fn list_entries(me: &Thread, open: &Open) -> Result<Vec<Entry>, Errno> {
     let dots = [".", ".."].map(|name| Entry { name: name.into(), kind: libc::DT_DIR, ino: 1 });
     let mut all = Vec::from(dots);
-    if let Ok(real) = open.is::<RealDirectory>(libc::ENOTDIR) {
+    if let Ok(real) = open.downcast::<RealDirectory>(libc::ENOTDIR) {
         all.extend(real.entries().into_iter().map(|(name, kind)| Entry { name, kind, ino: 1 }));
         return Ok(all);
     }
-    let directory = open.is::<OpenFile>(libc::ENOTDIR)?.as_directory()?;
+    let directory = open.downcast::<OpenFile>(libc::ENOTDIR)?.as_directory()?;
     // A directory that was removed has no entries.
     let Some(path) = directory.name() else { return Ok(all) };
     let entries = perform_at_path(me, &path, Action::ReadDir, |d, _| d.read_dir(&path))?;
-    me.life.files.watches.changed(&path, libc::IN_ACCESS);
+    me.process.files.watches.changed(&path, libc::IN_ACCESS);
     all.extend(entries.into_iter().map(|entry| Entry {
         name: entry.name.into(),
         kind: match entry.metadata {

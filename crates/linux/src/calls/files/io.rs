@@ -21,30 +21,30 @@ const FILE_POSITION: off64_t = -1;
 /// Reads at an offset.
 pub(crate) fn pread(me: &Thread, fd: c_int, into: Ptr<u8>, len: usize, at: off64_t) -> Result<usize, Errno> {
     wait::interleave(me);
-    let open = me.life.open_at(fd)?;
+    let open = me.process.open_at(fd)?;
     into.fill(me, len, |room| read_at(&open, room, at))
 }
 
 /// Writes at an offset. As on Linux, writes at the end instead if the file was opened with `O_APPEND`.
 pub(crate) fn pwrite(me: &Thread, fd: c_int, from: Ptr<u8>, len: usize, at: off64_t) -> Result<usize, Errno> {
     wait::interleave(me);
-    let open = me.life.open_at(fd)?;
+    let open = me.process.open_at(fd)?;
     write_at(me, &open, &from.bytes(me, len)?, at)
 }
 
 /// Behaves like `pread`, with several buffers and a single read.
 pub(crate) fn preadv(me: &Thread, fd: c_int, list: Ptr<IoVec>, count: c_int, at: off64_t) -> Result<usize, Errno> {
     wait::interleave(me);
-    let open = me.life.open_at(fd)?;
+    let open = me.process.open_at(fd)?;
     Buffers::read(me, list, count)?.fill(&mut |room| read_at(&open, room, at))
 }
 
 /// Behaves like `pwrite`, with several buffers and, except for direct I/O, a single write.
 pub(crate) fn pwritev(me: &Thread, fd: c_int, list: Ptr<IoVec>, count: c_int, at: off64_t) -> Result<usize, Errno> {
     wait::interleave(me);
-    let open = me.life.open_at(fd)?;
+    let open = me.process.open_at(fd)?;
     let buffers = Buffers::read(me, list, count)?;
-    if open.is::<OpenFile>(0).is_ok_and(OpenFile::is_direct) {
+    if open.downcast::<OpenFile>(0).is_ok_and(OpenFile::is_direct) {
         return buffers.write_each(&mut |part, done| write_at(me, &open, part, at + done as off64_t));
     }
     write_at(me, &open, &buffers.gather()?, at)
@@ -79,8 +79,8 @@ pub(crate) fn pwritev2(
     if at != FILE_POSITION {
         return pwritev(me, fd, list, count, at);
     }
-    let open = me.life.open_at(fd)?;
-    open.object.write(me, &Buffers::read(me, list, count)?.gather()?, open.how())
+    let open = me.process.open_at(fd)?;
+    open.object.write(me, &Buffers::read(me, list, count)?.gather()?, open.wait_mode())
 }
 
 /// Implements libc's `preadv2`, whose offset is one parameter.
@@ -110,22 +110,22 @@ pub(crate) fn libc_pwritev2(
 /// Moves the file position.
 pub(crate) fn lseek(me: &Thread, fd: c_int, by: off64_t, whence: c_int) -> Result<off64_t, Errno> {
     wait::interleave(me);
-    let open = me.life.open_at(fd)?;
-    if let Ok(real) = open.is::<RealFile>(0) {
+    let open = me.process.open_at(fd)?;
+    if let Ok(real) = open.downcast::<RealFile>(0) {
         return real.seek(me, by, whence);
     }
-    if open.is::<Device>(0).is_ok() {
+    if open.downcast::<Device>(0).is_ok() {
         return Ok(0);
     }
-    if let Ok(directory) = open.is::<RealDirectory>(0) {
+    if let Ok(directory) = open.downcast::<RealDirectory>(0) {
         return directory.advance(me, |at| seek_target(at, 0, by, whence).map(|to| (to, to.cast_unsigned())));
     }
-    open.is::<OpenFile>(ESPIPE)?.seek(me, by, whence)
+    open.downcast::<OpenFile>(ESPIPE)?.seek(me, by, whence)
 }
 
 /// Truncates or extends an open file.
 pub(crate) fn ftruncate(me: &Thread, fd: c_int, len: off64_t) -> Result<(), Errno> {
-    me.life.open_at(fd)?.is::<OpenFile>(libc::EINVAL)?.set_len(len)
+    me.process.open_at(fd)?.downcast::<OpenFile>(libc::EINVAL)?.set_len(len)
 }
 
 /// Truncates or extends a file.
@@ -148,7 +148,7 @@ pub(crate) fn truncate(me: &Thread, path: Ptr<u8>, len: off64_t) -> Result<(), E
 /// metadata, is needed to read the data.
 pub(crate) fn fsync(me: &Thread, fd: c_int) -> Result<(), Errno> {
     wait::interleave(me);
-    me.life.open_at(fd)?.is::<OpenFile>(libc::EINVAL)?.sync()
+    me.process.open_at(fd)?.downcast::<OpenFile>(libc::EINVAL)?.sync()
 }
 
 /// Checks its arguments, and takes as long as `fstat`. As on Linux, nothing is durable afterwards: the call flushes
@@ -156,16 +156,16 @@ pub(crate) fn fsync(me: &Thread, fd: c_int) -> Result<(), Errno> {
 pub(crate) fn sync_file_range(me: &Thread, fd: c_int, at: off64_t, len: off64_t, flags: u32) -> Result<(), Errno> {
     const KNOWN: u32 =
         libc::SYNC_FILE_RANGE_WAIT_BEFORE | libc::SYNC_FILE_RANGE_WRITE | libc::SYNC_FILE_RANGE_WAIT_AFTER;
-    let open = me.life.open_at(fd)?;
+    let open = me.process.open_at(fd)?;
     if at < 0 || len < 0 || at.checked_add(len).is_none() || flags & !KNOWN != 0 {
         return Err(Errno(libc::EINVAL));
     }
-    open.is::<OpenFile>(ESPIPE)?.metadata().map(drop)
+    open.downcast::<OpenFile>(ESPIPE)?.metadata().map(drop)
 }
 
 /// Makes everything on the disk durable.
 pub(crate) fn syncfs(me: &Thread, fd: c_int) -> Result<(), Errno> {
-    me.life.open_at(fd)?;
+    me.process.open_at(fd)?;
     sync_disk(me)
 }
 
@@ -175,31 +175,31 @@ pub(crate) fn sync(me: &Thread) -> Result<(), Errno> {
 }
 
 fn sync_disk(me: &Thread) -> Result<(), Errno> {
-    me.life.files.maps.borrow().write_back_all();
-    let all = gate::perform(me.life.process, At::Dir("/"), Action::SyncDir, b"*", |d, _| d.sync_disk());
+    me.process.files.maps.borrow().write_back_all();
+    let all = gate::perform(me.process.id, At::Dir("/"), Action::SyncDir, b"*", |d, _| d.sync_disk());
     Ok(block_on("the disk", all)?)
 }
 
 fn read_at(open: &Open, into: &mut [u8], at: off64_t) -> Result<usize, Errno> {
     let at = checked_offset(at)?;
-    if let Ok(real) = open.is::<RealFile>(0) {
+    if let Ok(real) = open.downcast::<RealFile>(0) {
         return real.read_at(into, at);
     }
-    if let Ok(device) = open.is::<Device>(0) {
+    if let Ok(device) = open.downcast::<Device>(0) {
         return Ok(device.fill(into));
     }
-    open.is::<OpenFile>(ESPIPE)?.read_at(into, at)
+    open.downcast::<OpenFile>(ESPIPE)?.read_at(into, at)
 }
 
 fn write_at(me: &Thread, open: &Open, from: &[u8], at: off64_t) -> Result<usize, Errno> {
     let at = checked_offset(at)?;
-    if open.is::<Device>(0).is_ok() {
-        return open.object.write(me, from, open.how());
+    if open.downcast::<Device>(0).is_ok() {
+        return open.object.write(me, from, open.wait_mode());
     }
-    if open.is::<RealFile>(0).is_ok() {
+    if open.downcast::<RealFile>(0).is_ok() {
         return Err(Errno(libc::EBADF));
     }
-    Ok(open.is::<OpenFile>(ESPIPE)?.write_at(from, at)?.0)
+    Ok(open.downcast::<OpenFile>(ESPIPE)?.write_at(from, at)?.0)
 }
 
 fn checked_offset(offset: off64_t) -> Result<u64, Errno> {

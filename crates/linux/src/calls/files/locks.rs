@@ -15,9 +15,9 @@ const FILE_LEN_MAX: u64 = 1 << 63;
 /// Locks or unlocks an open file. The lock ends when the last descriptor of the open file is closed.
 pub(crate) fn flock(me: &Thread, fd: c_int, operation: c_int) -> Result<(), Errno> {
     wait::interleave(me);
-    let open = me.life.open_at(fd)?;
-    let file = open.is::<OpenFile>(libc::EINVAL)?;
-    let locks = &me.life.files.locks;
+    let open = me.process.open_at(fd)?;
+    let file = open.downcast::<OpenFile>(libc::EINVAL)?;
+    let locks = &me.process.files.locks;
     let exclusive = match operation & !libc::LOCK_NB {
         libc::LOCK_SH => false,
         libc::LOCK_EX => true,
@@ -37,7 +37,7 @@ pub(crate) fn flock(me: &Thread, fd: c_int, operation: c_int) -> Result<(), Errn
     if operation & libc::LOCK_NB != 0 {
         return Err(Errno(libc::EAGAIN));
     }
-    wait::interruptible(me, "a lock on a file (flock)", None, Interrupts::ByDecisive, |me| {
+    wait::interruptible(me, "a lock on a file (flock)", None, Interrupts::WithoutRestart, |me| {
         let mut locks = locks.borrow_mut();
         let taken = locks.take_whole(file.ino, file.number, exclusive);
         if !taken {
@@ -77,8 +77,8 @@ pub(in crate::calls) const fn is_lock_command(command: c_int) -> bool {
 /// # Errors
 /// The errors of `fcntl`.
 pub(in crate::calls) fn control(me: &Thread, fd: c_int, command: c_int, lock: &mut flock64) -> Result<c_int, Errno> {
-    let open = me.life.open_at(fd)?;
-    let file = open.is::<OpenFile>(libc::EINVAL)?;
+    let open = me.process.open_at(fd)?;
+    let file = open.downcast::<OpenFile>(libc::EINVAL)?;
     let by_open = matches!(command, libc::F_OFD_GETLK | libc::F_OFD_SETLK | libc::F_OFD_SETLKW);
     if by_open && lock.l_pid != 0 {
         return Err(Errno(libc::EINVAL));
@@ -91,7 +91,7 @@ pub(in crate::calls) fn control(me: &Thread, fd: c_int, command: c_int, lock: &m
         libc::F_UNLCK => None,
         _ => return Err(Errno(libc::EINVAL)),
     };
-    let locks = &me.life.files.locks;
+    let locks = &me.process.files.locks;
     let conflicting =
         |exclusive: Option<bool>| exclusive.and_then(|e| locks.borrow().conflicting(file.ino, owner, e, range));
     if matches!(command, libc::F_GETLK | libc::F_OFD_GETLK) {
@@ -104,7 +104,7 @@ pub(in crate::calls) fn control(me: &Thread, fd: c_int, command: c_int, lock: &m
                 lock.l_start = held.range.start.cast_signed();
                 lock.l_len =
                     if held.range.end == u64::MAX { 0 } else { (held.range.end - held.range.start).cast_signed() };
-                lock.l_pid = if held.owner == Owner::Process { me.life.pid() } else { -1 };
+                lock.l_pid = if held.owner == Owner::Process { me.process.pid() } else { -1 };
             }
         }
         return Ok(0);
@@ -119,7 +119,7 @@ pub(in crate::calls) fn control(me: &Thread, fd: c_int, command: c_int, lock: &m
         if matches!(command, libc::F_SETLK | libc::F_OFD_SETLK) {
             return Err(Errno(libc::EAGAIN));
         }
-        wait::interruptible(me, "a lock on a part of a file (fcntl)", None, Interrupts::ByDecisive, |me| {
+        wait::interruptible(me, "a lock on a part of a file (fcntl)", None, Interrupts::WithoutRestart, |me| {
             if conflicting(wanted).is_none() {
                 return Some(());
             }

@@ -30,22 +30,22 @@ pub(crate) fn mmap(
         remove_if_fixed(me, pages, flags);
         return pages.map(me, protection, flags, None);
     }
-    let open = me.life.open_at(fd)?;
+    let open = me.process.open_at(fd)?;
     let offset = u64::try_from(offset).map_err(|_| Errno(libc::EINVAL))?;
     if len == 0 || !offset.is_multiple_of(PAGE) {
         return Err(Errno(libc::EINVAL));
     }
     check_range(offset, len)?;
-    if let Ok(real) = open.is::<RealFile>(0) {
+    if let Ok(real) = open.downcast::<RealFile>(0) {
         if flags & libc::MAP_TYPE != libc::MAP_PRIVATE && protection & libc::PROT_WRITE != 0 {
             return Err(Errno(libc::EACCES));
         }
         return pages.map(me, protection, flags, Some((real.descriptor()?, offset)));
     }
-    if open.is::<Device>(0).is_ok() {
+    if open.downcast::<Device>(0).is_ok() {
         return pages.map(me, protection, flags, None);
     }
-    let file = open.is::<OpenFile>(libc::ENODEV)?;
+    let file = open.downcast::<OpenFile>(libc::ENODEV)?;
     match file.readable() {
         Err(Errno(libc::EISDIR)) => return Err(Errno(libc::ENODEV)),
         Err(_) => return Err(Errno(libc::EACCES)),
@@ -61,7 +61,7 @@ pub(crate) fn mmap(
 /// Removes mappings. Data stored in shared ones is written to the file.
 pub(crate) fn munmap(me: &Thread, address: usize, len: usize) -> Result<(), Errno> {
     Pages { address, len }.unmap(me)?;
-    me.life.files.maps.borrow_mut().remove(address, len.next_multiple_of(PAGE as usize));
+    me.process.files.maps.borrow_mut().remove(address, len.next_multiple_of(PAGE as usize));
     Ok(())
 }
 
@@ -74,7 +74,7 @@ pub(crate) fn mremap(
     flags: c_int,
     to: usize,
 ) -> Result<usize, Errno> {
-    let mut maps = me.life.files.maps.borrow_mut();
+    let mut maps = me.process.files.maps.borrow_mut();
     let former = maps.within(old, old_len);
     if let [region] = former.as_slice() {
         let fd = maps.disk_fd(region.ino).ok_or(Errno(libc::EFAULT))?;
@@ -99,19 +99,18 @@ pub(crate) fn msync(me: &Thread, address: usize, len: usize, flags: c_int) -> Re
         return Err(Errno(libc::EINVAL));
     }
     wait::interleave(me);
-    let regions = me.life.files.maps.borrow().within(address, len.max(1));
+    let regions = me.process.files.maps.borrow().within(address, len.max(1));
     if regions.is_empty() {
         return Pages { address, len }.sync(me, flags);
     }
     for region in regions {
-        me.life.files.maps.borrow().write_back(region.ino);
-        let fd = me.life.files.maps.borrow().disk_fd(region.ino);
+        me.process.files.maps.borrow().write_back(region.ino);
+        let fd = me.process.files.maps.borrow().disk_fd(region.ino);
         if let Some(fd) = fd.filter(|_| flags & libc::MS_SYNC != 0) {
             let from = region.offset + address.saturating_sub(region.address) as u64;
             let end = address.saturating_add(len).min(region.address + region.len);
             let to = region.offset + (end - region.address) as u64;
-            let sync =
-                gate::perform(me.life.process, At::File(fd), Action::Sync, &[], |d, _| d.sync_range(fd, from, to));
+            let sync = gate::perform(me.process.id, At::File(fd), Action::Sync, &[], |d, _| d.sync_range(fd, from, to));
             block_on("the disk", sync)?;
         }
     }
@@ -130,7 +129,7 @@ fn check_range(offset: u64, len: usize) -> Result<(), Errno> {
 /// Ends the shared mappings that a new one with `MAP_FIXED` replaces.
 fn remove_if_fixed(me: &Thread, pages: Pages, flags: c_int) {
     if flags & libc::MAP_FIXED != 0 {
-        me.life.files.maps.borrow_mut().remove(pages.address, pages.len);
+        me.process.files.maps.borrow_mut().remove(pages.address, pages.len);
     }
 }
 
@@ -143,7 +142,7 @@ fn map_copy(
     file: &OpenFile,
     offset: u64,
 ) -> Result<usize, Errno> {
-    me.life.files.maps.borrow().write_back(file.ino);
+    me.process.files.maps.borrow().write_back(file.ino);
     let ranges = with_disk(me, |d| d.data_ranges(file.fd(), offset..offset + pages.len as u64));
     let mut parts = vec![];
     for range in ranges.map_err(std::io::Error::from)? {
@@ -180,7 +179,7 @@ fn map_shared(
     // A mapping takes the time of one read. Loading its pages takes no further time.
     file.read_unaligned(&mut [0; 1], offset)?;
     remove_if_fixed(me, pages, flags);
-    let mut maps = me.life.files.maps.borrow_mut();
+    let mut maps = me.process.files.maps.borrow_mut();
     let real = maps.prepare((file.ino, file.fd()), offset, pages.len as u64, writable.is_ok())?;
     let address = pages.map(me, protection, libc::MAP_SHARED | flags & PLACEMENT_FLAGS, Some((real, offset)))?;
     maps.add(Region { address, len: pages.len.next_multiple_of(PAGE as usize), ino: file.ino, offset });

@@ -77,14 +77,14 @@ pub(crate) fn renameat2(
         return Err(Errno::refused(libc::EINVAL, format!("renameat2 with flags {flags:#x}")));
     }
     let traced = [from, to].join("\0");
-    let moved = gate::perform_dated(me.life.process, At::Entry(to), Action::Rename, traced.as_bytes(), |d, now| {
+    let moved = gate::perform_dated(me.process.id, At::Entry(to), Action::Rename, traced.as_bytes(), |d, now| {
         // The check that `to` does not exist and the move are one step.
         if flags != 0 && d.metadata_as(from, Last::Entry).is_ok() && d.metadata_as(to, Last::Entry).is_ok() {
             return Ok(Err(Errno(libc::EEXIST)));
         }
         d.rename(from, to, now).map(Ok)
     });
-    let watches = &me.life.files.watches;
+    let watches = &me.process.files.watches;
     let (file, replaced) = (watches.find(from), watches.find(to));
     block_on("the disk", moved)??;
     watches.moved(file.as_ref(), to, replaced.as_ref());
@@ -107,11 +107,11 @@ pub(crate) fn linkat(
 ) -> Result<(), Errno> {
     let (file, name) = (&*path_to_link(me, file_dir, file, flags)?, &*path_to_create(me, name_dir, name)?);
     let traced = [file, name].join("\0");
-    let link = gate::perform_dated(me.life.process, At::Entry(name), Action::HardLink, traced.as_bytes(), |d, now| {
+    let link = gate::perform_dated(me.process.id, At::Entry(name), Action::HardLink, traced.as_bytes(), |d, now| {
         d.hard_link(file, name, now)
     });
     block_on("the disk", link)?;
-    me.life.files.watches.linked(name);
+    me.process.files.watches.linked(name);
     Ok(())
 }
 
@@ -147,18 +147,18 @@ fn path_to_link(me: &Thread, dir: c_int, path: Ptr<u8>, flags: c_int) -> Result<
             _ => return Err(Errno(libc::EXDEV)),
         },
     };
-    OpenFile::behind(&*me.life.open_at(fd)?).ok_or(Errno(libc::EXDEV))?.name().ok_or(Errno(libc::ENOENT))
+    OpenFile::behind(&*me.process.open_at(fd)?).ok_or(Errno(libc::EXDEV))?.name().ok_or(Errno(libc::ENOENT))
 }
 
 /// Creates a directory at a path of the disk.
 pub(crate) fn create_directory(me: &Thread, path: &str, mode: mode_t) -> Result<(), Errno> {
-    let mode = (mode & !me.life.files.umask.get() & 0o7777) as u16;
+    let mode = (mode & !me.process.files.umask.get() & 0o7777) as u16;
     perform_at_path(me, path, Action::CreateDir, |d, now| {
         d.create_dir(path, now)?;
         d.set_new_mode(Of::Path(path), mode);
         Ok(())
     })?;
-    me.life.files.watches.changed(path, libc::IN_CREATE);
+    me.process.files.watches.changed(path, libc::IN_CREATE);
     Ok(())
 }
 
@@ -181,8 +181,8 @@ fn remove_name(
     action: Action,
     remove: fn(&mut Disk, &str, Time) -> Result<(), DiskError>,
 ) -> Result<(), Errno> {
-    let file = me.life.files.watches.find(path);
+    let file = me.process.files.watches.find(path);
     perform_at_path(me, path, action, |d, now| remove(d, path, now))?;
-    me.life.files.watches.removed(file.as_ref());
+    me.process.files.watches.removed(file.as_ref());
     Ok(())
 }

@@ -23,7 +23,7 @@ pub(crate) fn open(me: &Thread, path: Ptr<u8>, flags: c_int, mode: mode_t) -> Re
 /// Behaves like `open`, relative to a directory.
 pub(crate) fn openat(me: &Thread, dir: c_int, path: Ptr<u8>, flags: c_int, mode: mode_t) -> Result<c_int, Errno> {
     let flags = Flags(flags).effective();
-    open_location(me, &locate(me, dir, path, flags.last())?, flags, mode & !me.life.files.umask.get())
+    open_location(me, &locate(me, dir, path, flags.last())?, flags, mode & !me.process.files.umask.get())
 }
 
 /// Fails with ENOSYS, so that the program uses `openat`.
@@ -43,7 +43,7 @@ pub(crate) fn creat(me: &Thread, path: Ptr<u8>, mode: mode_t) -> Result<c_int, E
 
 /// Sets the permissions that new files and directories do not get. Returns the previous mask.
 pub(crate) fn umask(me: &Thread, mask: mode_t) -> Result<mode_t, Errno> {
-    Ok(me.life.files.umask.replace(mask & 0o777))
+    Ok(me.process.files.umask.replace(mask & 0o777))
 }
 
 /// Opens `location` and returns its descriptor.
@@ -56,24 +56,24 @@ pub(crate) fn open_location(me: &Thread, location: &Location, flags: Flags, mode
         return Err(Errno::refused(libc::EOPNOTSUPP, "O_TMPFILE"));
     }
     if let Location::Descriptor(fd) = location {
-        let open = me.life.open_at(*fd).map_err(|_| Errno(libc::ENOENT))?;
+        let open = me.process.open_at(*fd).map_err(|_| Errno(libc::ENOENT))?;
         // Opening a standard stream or a pipe again gives another descriptor of it.
-        if is_standard(&open) || open.is::<End>(0).is_ok_and(|end| end.file().is_none()) {
-            return me.life.duplicate(*fd, 0, flags.has(libc::O_CLOEXEC));
+        if is_standard(&open) || open.downcast::<End>(0).is_ok_and(|end| end.file().is_none()) {
+            return me.process.duplicate(*fd, 0, flags.has(libc::O_CLOEXEC));
         }
         let name = OpenFile::behind(&open).ok_or(Errno(libc::ENXIO))?.name().ok_or(Errno(libc::ENOENT))?;
         return open_location(me, &Location::Disk(name), flags, mode);
     }
-    me.life.reserve()?;
-    let object = open_object(me, location, flags, mode).inspect_err(|_| me.life.give_back())?;
-    Ok(me.life.install_reserved(object, flags.0))
+    me.process.reserve()?;
+    let object = open_object(me, location, flags, mode).inspect_err(|_| me.process.give_back())?;
+    Ok(me.process.install_reserved(object, flags.0))
 }
 
 fn open_object(me: &Thread, location: &Location, flags: Flags, mode: u32) -> Result<Rc<dyn Object>, Errno> {
     let fail_if = |when: bool, number: c_int| if when { Err(Errno(number)) } else { Ok(()) };
     match location {
         Location::Disk(path) => {
-            let watches = &me.life.files.watches;
+            let watches = &me.process.files.watches;
             let existed = watches.find(path).is_some();
             let file = OpenFile::open(me, path, flags, mode)?;
             if !existed {
@@ -81,7 +81,7 @@ fn open_object(me: &Thread, location: &Location, flags: Flags, mode: u32) -> Res
             }
             watches.changed(path, libc::IN_OPEN);
             if file.is_fifo && !flags.has(libc::O_PATH) {
-                return Ok(Rc::new(me.life.files.fifos.open(me, file, flags)?));
+                return Ok(Rc::new(me.process.files.fifos.open(me, file, flags)?));
             }
             if existed && flags.has(libc::O_TRUNC) {
                 watches.changed(path, libc::IN_MODIFY);

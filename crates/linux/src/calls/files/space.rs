@@ -14,8 +14,8 @@ use crate::thread::Thread;
 /// Allocates a range of a file. New bytes up to the end of the range read as zeros. With `FALLOC_FL_KEEP_SIZE`, bytes
 /// past the end of the file are not allocated; a punched hole is only filled with zeros.
 pub(crate) fn fallocate(me: &Thread, fd: c_int, mode: c_int, at: off64_t, len: off64_t) -> Result<(), Errno> {
-    let open = me.life.open_at(fd)?;
-    let file = open.is::<OpenFile>(libc::ESPIPE)?.writable(libc::EBADF)?;
+    let open = me.process.open_at(fd)?;
+    let file = open.downcast::<OpenFile>(libc::ESPIPE)?.writable(libc::EBADF)?;
     let (Ok(at), Ok(len @ 1..)) = (u64::try_from(at), u64::try_from(len)) else { return Err(Errno(libc::EINVAL)) };
     let end = at.checked_add(len).filter(|end| i64::try_from(*end).is_ok()).ok_or(Errno(libc::EFBIG))?;
     let keeps_size = mode & libc::FALLOC_FL_KEEP_SIZE != 0;
@@ -28,7 +28,7 @@ pub(crate) fn fallocate(me: &Thread, fd: c_int, mode: c_int, at: off64_t, len: o
     if !keeps_size && len > UNLIMITED_CAPACITY && with_disk(me, Disk::room).0.is_none() {
         return Err(Errno(libc::ENOSPC));
     }
-    me.life.files.maps.borrow().write_back(file.ino);
+    me.process.files.maps.borrow().write_back(file.ino);
     let traced = [at.to_le_bytes(), end.to_le_bytes()].concat();
     file.perform(Action::Allocate, &traced, |d, fd, now| {
         let before = d.len(fd)?;
@@ -58,7 +58,7 @@ pub(crate) fn posix_fallocate(me: &Thread, fd: c_int, at: off64_t, len: off64_t)
 
 /// Checks its arguments and ignores the advice.
 pub(crate) fn fadvise(me: &Thread, fd: c_int, _at: off64_t, len: off64_t, advice: c_int) -> Result<(), Errno> {
-    if me.life.open_at(fd)?.is::<End>(0).is_ok() {
+    if me.process.open_at(fd)?.downcast::<End>(0).is_ok() {
         return Err(Errno(libc::ESPIPE));
     }
     let is_known = (libc::POSIX_FADV_NORMAL..=libc::POSIX_FADV_NOREUSE).contains(&advice);
@@ -67,5 +67,5 @@ pub(crate) fn fadvise(me: &Thread, fd: c_int, _at: off64_t, len: off64_t, advice
 
 /// Checks the descriptor and does nothing else.
 pub(crate) fn readahead(me: &Thread, fd: c_int) -> Result<(), Errno> {
-    me.life.open_at(fd).map(drop)
+    me.process.open_at(fd).map(drop)
 }

@@ -56,7 +56,7 @@ pub(crate) fn mknodat(me: &Thread, dir: c_int, name: Ptr<u8>, mode: mode_t) -> R
         libc::S_IFDIR => return Err(Errno(libc::EPERM)),
         _ => return Err(Errno(libc::EINVAL)),
     };
-    create(me, &path_to_create(me, dir, name)?, kind | mode & 0o7777 & !me.life.files.umask.get(), None)
+    create(me, &path_to_create(me, dir, name)?, kind | mode & 0o7777 & !me.process.files.umask.get(), None)
 }
 
 /// Creates a named pipe.
@@ -71,18 +71,18 @@ pub(crate) fn mkfifoat(me: &Thread, dir: c_int, name: Ptr<u8>, mode: mode_t) -> 
 
 fn create(me: &Thread, path: &str, mode: mode_t, target: Option<&str>) -> Result<(), Errno> {
     perform_at_path(me, path, Action::CreateSpecial, |d, now| d.create_special(path, mode as u16, target, now))?;
-    me.life.files.watches.changed(path, libc::IN_CREATE);
+    me.process.files.watches.changed(path, libc::IN_CREATE);
     Ok(())
 }
 
 /// Returns the target of a symbolic link. An empty path stands for the link that is open at `dir`.
 fn link_target(me: &Thread, dir: c_int, path: &str) -> Result<String, Errno> {
     if path.is_empty() && dir != AT_FDCWD {
-        let open = me.life.open_at(dir)?;
-        if let Ok(OpenLink(target)) = open.is(0) {
+        let open = me.process.open_at(dir)?;
+        if let Ok(OpenLink(target)) = open.downcast(0) {
             return Ok(target.clone());
         }
-        let fd = open.is::<OpenFile>(libc::ENOENT)?.fd();
+        let fd = open.downcast::<OpenFile>(libc::ENOENT)?.fd();
         return with_disk(me, |d| d.read_link_of(fd)).map_err(|_| Errno(libc::ENOENT));
     }
     match resolve_path(me, dir, path, Last::Kept)? {

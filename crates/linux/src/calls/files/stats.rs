@@ -26,7 +26,7 @@ pub(crate) fn lstat(me: &Thread, path: Ptr<u8>, into: Ptr<stat64>) -> Result<(),
 
 /// Behaves like `stat`, for an open file.
 pub(crate) fn fstat(me: &Thread, fd: c_int, into: Ptr<stat64>) -> Result<(), Errno> {
-    into.write(me, FileStatus::of(&*me.life.open_at(fd)?)?.stat())
+    into.write(me, FileStatus::of(&*me.process.open_at(fd)?)?.stat())
 }
 
 /// Behaves like `stat`, relative to a directory.
@@ -81,7 +81,7 @@ pub(crate) fn statfs(me: &Thread, path: Ptr<u8>, into: Ptr<statfs64>) -> Result<
 
 /// Behaves like `statfs`, for an open file.
 pub(crate) fn fstatfs(me: &Thread, fd: c_int, into: Ptr<statfs64>) -> Result<(), Errno> {
-    me.life.open_at(fd)?;
+    me.process.open_at(fd)?;
     into.write(me, file_system_status(me))
 }
 
@@ -93,7 +93,7 @@ pub(crate) fn status_at(me: &Thread, dir: c_int, path: Ptr<u8>, flags: c_int) ->
         if dir == AT_FDCWD {
             return FileStatus::at(me, resolve_path(me, dir, ".", Last::Followed)?, Last::Followed);
         }
-        return FileStatus::of(&*me.life.open_at(dir)?);
+        return FileStatus::of(&*me.process.open_at(dir)?);
     }
     FileStatus::at(me, resolve_path(me, dir, &path, last_link(flags))?, last_link(flags))
 }

@@ -21,14 +21,14 @@ pub(crate) fn inotify_init1(me: &Thread, flags: c_int) -> Result<c_int, Errno> {
         return Err(Errno(libc::EINVAL));
     }
     // The flags have the values of `open`'s.
-    me.life.install(me.life.files.watches.new_instance(), flags)
+    me.process.install(me.process.files.watches.new_instance(), flags)
 }
 
 /// Watches a file or directory, or changes its watch. Files that are not on the disk never change.
 pub(crate) fn inotify_add_watch(me: &Thread, fd: c_int, path: Ptr<u8>, mask: u32) -> Result<c_int, Errno> {
     const EXCLUSIVE: u32 = libc::IN_MASK_ADD | libc::IN_MASK_CREATE;
-    let open = me.life.open_at(fd)?;
-    let instance = open.is::<Inotify>(libc::EINVAL)?;
+    let open = me.process.open_at(fd)?;
+    let instance = open.downcast::<Inotify>(libc::EINVAL)?;
     if mask & libc::IN_ALL_EVENTS == 0 || mask & EXCLUSIVE == EXCLUSIVE {
         return Err(Errno(libc::EINVAL));
     }
@@ -45,5 +45,5 @@ pub(crate) fn inotify_add_watch(me: &Thread, fd: c_int, path: Ptr<u8>, mask: u32
 
 /// Removes a watch.
 pub(crate) fn inotify_rm_watch(me: &Thread, fd: c_int, watch: c_int) -> Result<(), Errno> {
-    me.life.open_at(fd)?.is::<Inotify>(libc::EINVAL)?.remove(watch)
+    me.process.open_at(fd)?.downcast::<Inotify>(libc::EINVAL)?.remove(watch)
 }

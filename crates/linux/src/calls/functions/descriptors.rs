@@ -20,16 +20,16 @@ pub(super) fn closefrom(me: &Thread, first: c_int) -> Result<(), Errno> {
 
 /// Returns the counter and resets it to 0. In semaphore mode, decrements it by 1 instead.
 pub(super) fn eventfd_read(me: &Thread, fd: c_int, into: Ptr<u64>) -> Result<(), Errno> {
-    let open = me.life.open_at(fd)?;
+    let open = me.process.open_at(fd)?;
     let mut bytes = [0; size_of::<u64>()];
-    open.object.read(me, &mut bytes, open.how())?;
+    open.object.read(me, &mut bytes, open.wait_mode())?;
     into.write(me, u64::from_ne_bytes(bytes))
 }
 
 /// Adds `amount` to the counter.
 pub(super) fn eventfd_write(me: &Thread, fd: c_int, amount: u64) -> Result<(), Errno> {
-    let open = me.life.open_at(fd)?;
-    open.object.write(me, &amount.to_ne_bytes(), open.how()).map(drop)
+    let open = me.process.open_at(fd)?;
+    open.object.write(me, &amount.to_ne_bytes(), open.wait_mode()).map(drop)
 }
 
 pub(super) fn epoll_pwait(

@@ -44,9 +44,9 @@ pub(crate) fn opendir(me: &Thread, path: Ptr<u8>) -> Result<Ptr<Dir>, Errno> {
 
 /// Behaves like `opendir`, for an open directory.
 pub(crate) fn fdopendir(me: &Thread, fd: c_int) -> Result<Ptr<Dir>, Errno> {
-    let open = me.life.open_at(fd)?;
-    if open.is::<RealDirectory>(0).is_err() {
-        open.is::<OpenFile>(libc::ENOTDIR)?.as_directory()?;
+    let open = me.process.open_at(fd)?;
+    if open.downcast::<RealDirectory>(0).is_err() {
+        open.downcast::<OpenFile>(libc::ENOTDIR)?.as_directory()?;
     }
     Ok(Dir::allocate(fd))
 }
@@ -55,7 +55,7 @@ pub(crate) fn fdopendir(me: &Thread, fd: c_int) -> Result<Ptr<Dir>, Errno> {
 pub(crate) fn readdir(me: &Thread, dir: Ptr<Dir>) -> Result<Ptr<dirent64>, Errno> {
     let dir = Dir::of(dir)?;
     if dir.entries.is_none() {
-        dir.entries = Some(list_entries(me, &*me.life.open_at(dir.fd)?)?);
+        dir.entries = Some(list_entries(me, &*me.process.open_at(dir.fd)?)?);
     }
     let Some(entry) = dir.entries.as_ref().and_then(|entries| entries.get(dir.position)) else {
         return Ok(Ptr::NULL);
@@ -114,5 +114,5 @@ pub(crate) fn closedir(me: &Thread, dir: Ptr<Dir>) -> Result<(), Errno> {
     let fd = dirfd(me, dir)?;
     // SAFETY: `dirfd` has rejected null, so `Dir::allocate` has made this box. The program gives it up by this call.
     drop(unsafe { Box::from_raw(dir.as_raw()) });
-    me.life.close(fd)
+    me.process.close(fd)
 }

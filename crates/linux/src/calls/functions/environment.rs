@@ -37,13 +37,13 @@ pub(super) unsafe extern "C" fn getenv(name: *const c_char) -> *const c_char {
 
 /// Returns the value of a variable, or null.
 pub(super) fn variable(me: &Thread, name: Ptr<u8>) -> Result<Ptr<c_char>, Errno> {
-    let identity = me.life.identity.borrow();
+    let identity = me.process.identity.borrow();
     Ok(identity.environment.get(&name.string(me)?).map_or(Ptr::NULL, |value| Ptr::from_raw(value.as_ptr())))
 }
 
 pub(super) fn setenv(me: &Thread, name: Ptr<u8>, value: Ptr<u8>, overwrite: c_int) -> Result<(), Errno> {
     let name = valid_name(me, name)?;
-    if overwrite != 0 || me.life.identity.borrow().environment.get(&name).is_none() {
+    if overwrite != 0 || me.process.identity.borrow().environment.get(&name).is_none() {
         let value = value.string(me)?;
         change(me, &|environment| environment.set(&name, CString::new(&*value).unwrap_or_default()));
     }
@@ -73,7 +73,7 @@ pub(super) fn clearenv(me: &Thread) -> Result<(), Errno> {
 
 /// Changes the variables, and updates `environ`.
 fn change(me: &Thread, edit: &dyn Fn(&mut Environment)) {
-    let environment = &mut me.life.identity.borrow_mut().environment;
+    let environment = &mut me.process.identity.borrow_mut().environment;
     edit(environment);
     environment.show();
 }

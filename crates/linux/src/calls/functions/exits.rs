@@ -8,32 +8,32 @@ use std::ffi::{c_int, c_uint};
 
 use crate::calls::entry::counted;
 use crate::calls::{descriptors, stdio};
-use crate::ends;
 use crate::errno::Errno;
 use crate::memory::Ptr;
+use crate::termination;
 use crate::thread::Thread;
 
 /// std's `process::exit` calls it.
 pub(super) fn exit(me: &Thread, status: c_int) -> Result<(), Errno> {
     stdio::flush(me);
-    ends::exit(me, "exit", status)
+    termination::exit(me, "exit", status)
 }
 
 pub(super) fn posix_exit(me: &Thread, status: c_int) -> Result<(), Errno> {
-    ends::exit(me, "_exit", status)
+    termination::exit(me, "_exit", status)
 }
 
 pub(super) fn c99_exit(me: &Thread, status: c_int) -> Result<(), Errno> {
-    ends::exit(me, "_Exit", status)
+    termination::exit(me, "_Exit", status)
 }
 
 pub(super) fn quick_exit(me: &Thread, status: c_int) -> Result<(), Errno> {
-    ends::exit(me, "quick_exit", status)
+    termination::exit(me, "quick_exit", status)
 }
 
 /// std's `process::abort` calls it, and so does a panic that cannot unwind.
 pub(super) fn abort(me: &Thread) -> Result<(), Errno> {
-    ends::abort(me, "abort()")
+    termination::abort(me, "abort()")
 }
 
 /// Reports a failed assertion of C code, and aborts the process.

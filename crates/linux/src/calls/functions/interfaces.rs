@@ -44,7 +44,7 @@ pub(crate) fn if_indextoname(me: &Thread, index: c_uint, into: Ptr<u8>) -> Resul
 pub(crate) fn getifaddrs(me: &Thread, into: Ptr<Ptr<ifaddrs>>) -> Result<(), Errno> {
     into.non_null()?;
     let list = allocate(NAMES.len() * size_of::<Interface>())?.cast::<Interface>();
-    for (n, ip) in [Ipv4Addr::LOCALHOST, address_of(me.life.process)].into_iter().enumerate() {
+    for (n, ip) in [Ipv4Addr::LOCALHOST, address_of(me.process.id)].into_iter().enumerate() {
         let write_address = |offset: usize, ip: Ipv4Addr| {
             let field = list.add(n).cast::<u8>().add(offset);
             field.write_slice(me, &Address::Inet((ip, 0).into()).bytes()).map(|()| field.cast::<sockaddr>().as_raw())

@@ -87,7 +87,7 @@ pub(super) fn tzset(me: &Thread) -> Result<(), Errno> {
 
 /// Returns true if the time zone of the process is UTC. Otherwise lets glibc load the zone; the run fails if it cannot.
 fn select_zone(me: &Thread, call: &str) -> bool {
-    let identity = me.life.identity.borrow();
+    let identity = me.process.identity.borrow();
     let zone = identity.environment.get(b"TZ").map(CStr::to_bytes);
     if matches!(zone, None | Some(b"" | b"UTC" | b"UTC0" | b":UTC" | b"Etc/UTC" | b"GMT" | b":/etc/localtime")) {
         return true;

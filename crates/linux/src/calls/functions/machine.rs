@@ -28,10 +28,10 @@ unsafe extern "C" {
 /// Returns the cores, the memory and the limits of the simulated process. Constants of glibc stay the same.
 pub(super) fn sysconf(me: &Thread, name: c_int) -> Result<c_long, Errno> {
     Ok(match name {
-        libc::_SC_NPROCESSORS_CONF | libc::_SC_NPROCESSORS_ONLN => me.life.cores().into(),
+        libc::_SC_NPROCESSORS_CONF | libc::_SC_NPROCESSORS_ONLN => me.process.cores().into(),
         libc::_SC_PHYS_PAGES => pages(memory(me).0),
         libc::_SC_AVPHYS_PAGES => pages(memory(me).1),
-        libc::_SC_OPEN_MAX => runtime::with(|w| w.processes.get(me.life.process).descriptors.limit()).into(),
+        libc::_SC_OPEN_MAX => runtime::with(|w| w.processes.get(me.process.id).descriptors.limit()).into(),
         libc::_SC_CHILD_MAX => 4096,
         libc::_SC_ARG_MAX => 2_097_152,
         libc::_SC_CLK_TCK => 100,
@@ -84,7 +84,7 @@ pub(super) fn getloadavg(me: &Thread, into: Ptr<f64>, count: c_int) -> Result<us
 /// Returns the values with which the program was started. The simulated process is never privileged.
 pub(super) fn getauxval(me: &Thread, kind: c_ulong) -> Result<c_ulong, Errno> {
     Ok(match kind {
-        libc::AT_RANDOM => me.life.identity.borrow().random.as_ptr() as c_ulong,
+        libc::AT_RANDOM => me.process.identity.borrow().random.as_ptr() as c_ulong,
         libc::AT_UID | libc::AT_EUID | libc::AT_GID | libc::AT_EGID => USER.into(),
         libc::AT_SECURE => 0,
         // Features of the processor and addresses chosen by the loader are those of the real machine.
@@ -94,7 +94,7 @@ pub(super) fn getauxval(me: &Thread, kind: c_ulong) -> Result<c_ulong, Errno> {
 
 /// Returns the name of the process.
 pub(super) fn gethostname(me: &Thread, into: Ptr<u8>, len: usize) -> Result<(), Errno> {
-    let name = me.life.name();
+    let name = me.process.name();
     if len <= name.len() { Err(Errno(libc::ENAMETOOLONG)) } else { into.write_string(me, name.as_bytes()) }
 }
 
@@ -139,7 +139,7 @@ pub(super) fn getpriority(me: &Thread, which: c_uint) -> Result<c_int, Errno> {
 
 /// Behaves like `setpriority`, with a difference instead of a value.
 pub(super) fn nice(me: &Thread, by: c_int) -> Result<c_int, Errno> {
-    let current = me.life.identity.borrow().niceness;
+    let current = me.process.identity.borrow().niceness;
     scheduling::set_niceness(me, current.saturating_add(by)).map_err(|_| Errno(libc::EPERM))
 }
 

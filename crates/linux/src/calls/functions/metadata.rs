@@ -18,7 +18,7 @@ pub(crate) fn statvfs(me: &Thread, path: Ptr<u8>, into: Ptr<statvfs64>) -> Resul
 
 /// Behaves like `statvfs`, for an open file.
 pub(crate) fn fstatvfs(me: &Thread, fd: c_int, into: Ptr<statvfs64>) -> Result<(), Errno> {
-    me.life.open_at(fd)?;
+    me.process.open_at(fd)?;
     into.write(me, posix_status(me))
 }
 
@@ -38,7 +38,7 @@ pub(crate) fn pathconf(me: &Thread, path: Ptr<u8>, name: c_int) -> Result<c_long
 
 /// Behaves like `pathconf`, for an open file.
 pub(crate) fn fpathconf(me: &Thread, fd: c_int, name: c_int) -> Result<c_long, Errno> {
-    me.life.open_at(fd)?;
+    me.process.open_at(fd)?;
     Ok(limit_of(name))
 }
 
@@ -72,7 +72,7 @@ impl Output for Terminal {
 
 /// Fails with ENOTTY for each open descriptor.
 pub(crate) fn isatty(me: &Thread, fd: c_int) -> Result<Terminal, Errno> {
-    me.life.open_at(fd)?;
+    me.process.open_at(fd)?;
     Err(Errno(libc::ENOTTY))
 }
 

@@ -72,7 +72,7 @@ fn canonical_path(me: &Thread, location: Location) -> Result<String, Errno> {
             path.into_os_string().into_string().map_err(|_| Errno(libc::EILSEQ))
         }
         Location::Descriptor(fd) => {
-            OpenFile::behind(&*me.life.open_at(fd)?).and_then(OpenFile::name).ok_or(Errno(libc::ENOENT))
+            OpenFile::behind(&*me.process.open_at(fd)?).and_then(OpenFile::name).ok_or(Errno(libc::ENOENT))
         }
         Location::Device(device) => Ok(device.path().into()),
         Location::Text(path, _) => Ok(path.into()),

@@ -11,8 +11,8 @@ use libc::pthread_key_t;
 use crate::errno::Errno;
 use crate::loader::{Library, Loader};
 use crate::memory::Ptr;
-use crate::strict;
 use crate::thread::Thread;
+use crate::traps;
 
 /// An address that stands for the test program itself.
 static IN_PROGRAM: u8 = 0;
@@ -34,7 +34,7 @@ pub(super) fn pthread_key_create(me: &Thread, into: Ptr<pthread_key_t>, destruct
     let (owners, mut key) = ([into.non_null()?.address(), destructor], 0);
     // SAFETY: the program has passed the destructor. If its code can be unmapped, the key is deleted before that.
     Errno::check(unsafe { real_key_create(&mut key, destructor) })?;
-    if let Some(statics) = me.life.statics().filter(|statics| owners.iter().any(|at| statics.contains(*at))) {
+    if let Some(statics) = me.process.statics().filter(|statics| owners.iter().any(|at| statics.contains(*at))) {
         statics.add_key(key);
     }
     Loader::with_library_at(me, &owners, |library| library.keys.push(key));
@@ -42,7 +42,7 @@ pub(super) fn pthread_key_create(me: &Thread, into: Ptr<pthread_key_t>, destruct
 }
 
 pub(super) fn pthread_key_delete(me: &Thread, key: pthread_key_t) -> Result<(), Errno> {
-    if let Some(statics) = me.life.statics() {
+    if let Some(statics) = me.process.statics() {
         statics.remove_key(key);
     }
     Loader::remove_key(me, key);
@@ -53,7 +53,7 @@ pub(super) fn pthread_key_delete(me: &Thread, key: pthread_key_t) -> Result<(), 
 /// Registers a function for the exit of the program. `atexit` calls it. The exit of a simulated process does not run
 /// such functions.
 pub(super) fn at_exit(me: &Thread, function: usize, argument: Ptr<c_void>, library: usize) -> Result<c_int, Errno> {
-    if me.life.statics().is_some_and(|statics| statics.contains(function))
+    if me.process.statics().is_some_and(|statics| statics.contains(function))
         || Loader::with_library_at(me, &[library], |library| library.at_exit.push((function, argument.as_raw())))
     {
         return Ok(0);
@@ -64,7 +64,7 @@ pub(super) fn at_exit(me: &Thread, function: usize, argument: Ptr<c_void>, libra
 
 /// Registers the destructor of a thread-local. That is the last libc call of std before the function of a new thread.
 pub(super) fn at_thread_exit(me: &Thread, destructor: usize, object: usize, library: usize) -> Result<c_int, Errno> {
-    strict::starts(me);
+    traps::on_function_start(me);
     // The real loader would keep a library until the destructor has run, which is never if the thread is killed.
     let is_kept = Loader::with_library_at(me, &[library], Library::keep);
     let library = if is_kept { &raw const IN_PROGRAM as usize } else { library };
@@ -74,7 +74,7 @@ pub(super) fn at_thread_exit(me: &Thread, destructor: usize, object: usize, libr
 
 /// Registers functions for forks. `pthread_atfork` calls it. Simulated processes cannot fork.
 pub(super) fn at_fork(me: &Thread, before: usize, parent: usize, child: usize, library: usize) -> Result<c_int, Errno> {
-    if me.life.statics().is_some_and(|statics| [before, parent, child].into_iter().any(|at| statics.contains(at)))
+    if me.process.statics().is_some_and(|statics| [before, parent, child].into_iter().any(|at| statics.contains(at)))
         || Loader::with_library_at(me, &[library], |_| ())
     {
         return Ok(0);

@@ -75,7 +75,7 @@ pub(super) fn raise(me: &Thread, signal: c_int) -> Result<(), Errno> {
 }
 
 pub(super) fn pthread_kill(me: &Thread, thread: pthread_t, signal: c_int) -> Result<(), Errno> {
-    let to = me.life.thread(thread).filter(|thread| !thread.is_gone()).ok_or(Errno(libc::ESRCH))?;
+    let to = me.process.thread(thread).filter(|thread| !thread.is_gone()).ok_or(Errno(libc::ESRCH))?;
     send_to_thread(me, &to, signal, "pthread_kill")
 }
 

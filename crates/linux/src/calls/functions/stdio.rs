@@ -31,13 +31,13 @@ pub(crate) fn fopen(me: &Thread, path: Ptr<u8>, mode: Ptr<u8>) -> Result<Ptr<FIL
     {
         refuse(me, "`fopen` of a named pipe");
     }
-    own_stream(me, open_location(me, &location, Flags(flags), 0o666 & !me.life.files.umask.get())?, mode)
+    own_stream(me, open_location(me, &location, Flags(flags), 0o666 & !me.process.files.umask.get())?, mode)
 }
 
 /// Creates a stream for an open descriptor.
 pub(crate) fn fdopen(me: &Thread, fd: c_int, mode: Ptr<u8>) -> Result<Ptr<FILE>, Errno> {
     let (mode, _) = parse_mode(&mode.string(me)?)?;
-    let what = me.life.open_at(fd)?.object.what();
+    let what = me.process.open_at(fd)?.object.what();
     if fd >= 3 && !is_file(me, fd) {
         refuse(me, &format!("`fdopen` of {what}"));
     }
@@ -114,7 +114,7 @@ fn new_stream(owner: Option<(ProcessId, Incarnation)>, fd: c_int, mode: &CStr) -
 /// called because glibc keeps one list of all streams of the program.
 fn is_foreign(cookie: &Cookie) -> bool {
     let Some(owner) = cookie.owner else { return false };
-    simulated().is_none_or(|me| owner != (me.life.process, me.life.incarnation))
+    simulated().is_none_or(|me| owner != (me.process.id, me.process.incarnation))
 }
 
 /// Calls `call` with the descriptor of a stream. The other threads of the process are stopped if the call may wait for
@@ -125,10 +125,10 @@ fn with_descriptor<R>(cookie: &Cookie, failed: R, call: impl FnOnce(c_int) -> R)
         return failed;
     }
     let me = simulated().filter(|me| is_file(me, cookie.fd));
-    let alone = me.is_some_and(|me| me.life.stand_alone(me.number));
+    let alone = me.is_some_and(|me| me.process.begin_exclusive(me.number));
     let result = call(cookie.fd);
     if let Some(me) = me.filter(|_| alone) {
-        tumult_interpose::outside(|| wait::wake_all(me.life.not_alone()));
+        tumult_interpose::outside(|| wait::wake_all(me.process.end_exclusive()));
     }
     result
 }
@@ -158,7 +158,7 @@ extern "C" fn close(cookie: Box<Cookie>) -> c_int {
         return 0;
     }
     if let Some(me) = simulated() {
-        me.life.files.streams.borrow_mut().retain(|(_, fd)| *fd != cookie.fd);
+        me.process.files.streams.borrow_mut().retain(|(_, fd)| *fd != cookie.fd);
     }
     // SAFETY: the stream owns the descriptor, and glibc closes a stream once.
     unsafe { libc::close(cookie.fd) }
@@ -194,14 +194,14 @@ fn parse_mode(mode: &[u8]) -> Result<(&'static CStr, c_int), Errno> {
 
 /// Creates a stream of the calling process.
 fn own_stream(me: &Thread, fd: c_int, mode: &CStr) -> Result<Ptr<FILE>, Errno> {
-    let stream = new_stream(Some((me.life.process, me.life.incarnation)), fd, mode)?;
-    me.life.files.streams.borrow_mut().push((stream as usize, fd));
+    let stream = new_stream(Some((me.process.id, me.process.incarnation)), fd, mode)?;
+    me.process.files.streams.borrow_mut().push((stream as usize, fd));
     Ok(Ptr::from_raw(stream))
 }
 
 /// Flushes the process's streams, as `exit` and the return of the main function do.
 pub(crate) fn flush(me: &Thread) {
-    let all: Vec<usize> = me.life.files.streams.borrow().iter().map(|(stream, _)| *stream).collect();
+    let all: Vec<usize> = me.process.files.streams.borrow().iter().map(|(stream, _)| *stream).collect();
     let shared = STANDARD.iter().map(|stream| stream.load(Ordering::Relaxed) as usize).filter(|s| *s != 0).skip(1);
     let shared: Vec<usize> = shared.collect();
     if all.is_empty() && shared.is_empty() {
@@ -280,7 +280,7 @@ pub(crate) unsafe extern "C" fn fileno(stream: *mut FILE) -> c_int {
         return fd as c_int;
     }
     if let Some(me) = simulated() {
-        let own = me.life.files.streams.borrow();
+        let own = me.process.files.streams.borrow();
         if let Some((_, fd)) = own.iter().find(|(s, _)| *s == stream as usize) {
             return *fd;
         }
@@ -291,5 +291,5 @@ pub(crate) unsafe extern "C" fn fileno(stream: *mut FILE) -> c_int {
 
 /// Returns whether `fd` is an open file of the simulated disk.
 fn is_file(me: &Thread, fd: c_int) -> bool {
-    tumult_interpose::outside(|| me.life.open_at(fd).is_ok_and(|open| open.is::<OpenFile>(0).is_ok()))
+    tumult_interpose::outside(|| me.process.open_at(fd).is_ok_and(|open| open.downcast::<OpenFile>(0).is_ok()))
 }

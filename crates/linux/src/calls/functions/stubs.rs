@@ -59,7 +59,7 @@ pub(super) extern "C" fn target(stub: &'static Stub) -> *const () {
     let Some(me) = simulated() else {
         return stub.real.get().map_or(failed as *const (), |real| real as *const ());
     };
-    me.calls(stub.real.name());
+    me.record_call(stub.real.name());
     match stub.answer {
         Answer::Refuse(instead) => {
             let _: Result<(), _> = counted(me, || refuse(me, &stub.real.name().to_string_lossy(), instead));
@@ -84,7 +84,7 @@ fn refuse(me: &Thread, call: &str, instead: &str) -> ! {
         "the program called libc's `{call}`, which the simulation does not support: {instead}; \
          docs/reference/linux.md lists the supported functions"
     );
-    runtime::current().fail(Cause::Error { message }, Some(me.life.process));
+    runtime::current().fail(Cause::Error { message }, Some(me.process.id));
     me.stop()
 }
 

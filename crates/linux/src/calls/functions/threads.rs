@@ -16,7 +16,7 @@ use crate::calls::{processors, refuse, scheduling, stdio, usage};
 use crate::errno::Errno;
 use crate::memory::{Ptr, zeroed};
 use crate::thread::{Entry, GUARD, Thread, me, simulated};
-use crate::{ends, wait};
+use crate::{termination, wait};
 
 // These functions access only one field of the attributes.
 unsafe extern "C" {
@@ -36,7 +36,7 @@ pub(in crate::calls) unsafe fn pthread_create(
     argument: *mut c_void,
 ) -> c_int {
     let me = me().expect("only simulated threads have these hooks");
-    me.calls(c"pthread_create");
+    me.record_call(c"pthread_create");
     let create = || spawn(me, Ptr::from_raw(into), Ptr::from_raw(attributes), Box::new(move || start(argument)));
     counted(me, create).map_or_else(|error| error.0, |()| 0)
 }
@@ -58,7 +58,7 @@ pub(super) fn spawn(
         pthread_attr_setdetachstate(attributes, libc::PTHREAD_CREATE_JOINABLE);
     }
     let attributes = attributes.as_ref().map_or(ptr::null(), ptr::from_ref);
-    let thread = Thread::spawn(&me.life, entry, attributes, Site::caller()).map_err(Errno)?;
+    let thread = Thread::spawn(&me.process, entry, attributes, Site::caller()).map_err(Errno)?;
     thread.detached.set(state == libc::PTHREAD_CREATE_DETACHED);
     into.write(me, thread.handle())?;
     wait::interleave(me);
@@ -66,7 +66,7 @@ pub(super) fn spawn(
 }
 
 fn find(me: &Thread, thread: pthread_t) -> Result<Rc<Thread>, Errno> {
-    me.life.thread(thread).ok_or(Errno(libc::ESRCH))
+    me.process.thread(thread).ok_or(Errno(libc::ESRCH))
 }
 
 pub(super) fn pthread_join(me: &Thread, thread: pthread_t, into: Ptr<usize>) -> Result<(), Errno> {
@@ -82,8 +82,8 @@ pub(super) fn join(me: &Thread, thread: pthread_t) -> Result<usize, Errno> {
     if other.detached.replace(true) {
         return Err(Errno(libc::EINVAL));
     }
-    let result = wait::until(me, "the end of a thread (pthread_join)", None, |me| other.joined(me.waiter()));
-    me.life.forget(other.number);
+    let result = wait::until(me, "the end of a thread (pthread_join)", None, |me| other.join_or_register(me.waiter()));
+    me.process.forget(other.number);
     Ok(result.map_or(0, |result| result as usize))
 }
 
@@ -93,7 +93,7 @@ pub(super) fn pthread_detach(me: &Thread, thread: pthread_t) -> Result<(), Errno
         return Err(Errno(libc::EINVAL));
     }
     if other.is_gone() {
-        me.life.forget(other.number);
+        me.process.forget(other.number);
     }
     Ok(())
 }
@@ -115,7 +115,7 @@ pub(super) fn pthread_setname_np(me: &Thread, thread: pthread_t, name: Ptr<u8>) 
 
 /// Returns the name of a thread, or that of the process if the thread has none.
 pub(super) fn pthread_getname_np(me: &Thread, thread: pthread_t, into: Ptr<u8>, len: usize) -> Result<(), Errno> {
-    let name = find(me, thread)?.shown_name();
+    let name = find(me, thread)?.display_name();
     if len <= name.len() { Err(Errno(libc::ERANGE)) } else { into.write_string(me, name.as_bytes()) }
 }
 
@@ -126,7 +126,7 @@ pub(super) fn pthread_getattr_np(me: &Thread, thread: pthread_t, into: Ptr<pthre
     let mut attributes = zeroed();
     // SAFETY: the program has passed the handle of a thread, which is also its real one. The result is a local variable.
     Errno::check(unsafe { libc::pthread_getattr_np(thread, &raw mut attributes) })?;
-    if me.life.thread(thread).is_some_and(|thread| thread.guards_its_stack()) {
+    if me.process.thread(thread).is_some_and(|thread| thread.has_own_guard()) {
         pthread_attr_setguardsize(&mut attributes, GUARD);
     }
     into.write(me, attributes)
@@ -179,7 +179,7 @@ pub(super) unsafe extern "C-unwind" fn pthread_exit(result: *mut c_void) -> ! {
         if me.number == 0 {
             let _: Result<(), _> = counted(me, || exit_after_other_threads(me));
         }
-        me.exits_with(result);
+        me.set_result(result);
         prepare_unwinder();
     }
     match REAL.get() {
@@ -191,14 +191,14 @@ pub(super) unsafe extern "C-unwind" fn pthread_exit(result: *mut c_void) -> ! {
 
 fn exit_after_other_threads(me: &Thread) -> ! {
     let others_are_gone = |me: &Thread| {
-        let threads = me.life.threads.borrow().clone();
+        let threads = me.process.threads.borrow().clone();
         let mut others = threads.iter().filter(|t| t.number != me.number);
         // Registers a waiter with the first thread that is still running.
-        others.all(|t| t.joined(me.waiter()).is_some()).then_some(())
+        others.all(|t| t.join_or_register(me.waiter()).is_some()).then_some(())
     };
     wait::until(me, "the end of all threads (pthread_exit)", None, others_are_gone);
     stdio::flush(me);
-    ends::exit(me, "pthread_exit", 0)
+    termination::exit(me, "pthread_exit", 0)
 }
 
 /// Ends a real thread by `pthread_exit`, once. The first such unwinding in a program makes libc calls of its own. On a

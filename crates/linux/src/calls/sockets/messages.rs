@@ -13,7 +13,7 @@ use crate::calls::{refuse, time};
 use crate::control;
 use crate::errno::Errno;
 use crate::memory::{Buffers, Ptr};
-use crate::object::How;
+use crate::object::WaitMode;
 use crate::sockets::{Arrived, Outgoing, Socket};
 use crate::thread::Thread;
 use crate::wait;
@@ -24,14 +24,14 @@ const UIO_MAXIOV: usize = libc::UIO_MAXIOV as usize;
 /// Sends a message from several buffers.
 pub(crate) fn sendmsg(me: &Thread, fd: c_int, message: Ptr<msghdr>, flags: c_int) -> Result<usize, Errno> {
     wait::interleave(me);
-    let open = me.life.open_at(fd)?;
+    let open = me.process.open_at(fd)?;
     send(me, socket_of(&open)?, message, flags, how(&open, flags))
 }
 
 /// Receives a message into several buffers.
 pub(crate) fn recvmsg(me: &Thread, fd: c_int, message: Ptr<msghdr>, flags: c_int) -> Result<usize, Errno> {
     wait::interleave(me);
-    let open = me.life.open_at(fd)?;
+    let open = me.process.open_at(fd)?;
     receive(me, socket_of(&open)?, message, flags, how(&open, flags))
 }
 
@@ -44,7 +44,7 @@ pub(crate) fn sendmmsg(
     flags: c_int,
 ) -> Result<usize, Errno> {
     wait::interleave(me);
-    let open = me.life.open_at(fd)?;
+    let open = me.process.open_at(fd)?;
     let (socket, how) = (socket_of(&open)?, how(&open, flags));
     for_each_message(me, messages, count, &mut |message| send(me, socket, message, flags, how))
 }
@@ -59,13 +59,13 @@ pub(crate) fn recvmmsg(
     flags: c_int,
     timeout: Ptr<timespec>,
 ) -> Result<usize, Errno> {
-    let limit = time::timeout(me, timeout)?.map(|limit| (limit, me.life.uptime_ns()));
+    let limit = time::timeout(me, timeout)?.map(|limit| (limit, me.process.uptime_ns()));
     let time_left = || {
         let (limit, begun_ns) = limit?;
-        Some(limit.saturating_sub(Duration::from_nanos((me.life.uptime_ns() - begun_ns).cast_unsigned())))
+        Some(limit.saturating_sub(Duration::from_nanos((me.process.uptime_ns() - begun_ns).cast_unsigned())))
     };
     wait::interleave(me);
-    let open = me.life.open_at(fd)?;
+    let open = me.process.open_at(fd)?;
     let (socket, mut how, mut is_first) = (socket_of(&open)?, how(&open, flags), true);
     let received = for_each_message(me, messages, count, &mut |message| {
         if !std::mem::take(&mut is_first) && time_left() == Some(Duration::ZERO) {
@@ -109,7 +109,7 @@ fn buffers_of<'a>(me: &'a Thread, header: &msghdr) -> Result<Buffers<'a>, Errno>
     Buffers::read(me, Ptr::from_raw(header.msg_iov).cast(), header.msg_iovlen as c_int)
 }
 
-fn send(me: &Thread, socket: &dyn Socket, message: Ptr<msghdr>, flags: c_int, how: How) -> Result<usize, Errno> {
+fn send(me: &Thread, socket: &dyn Socket, message: Ptr<msghdr>, flags: c_int, how: WaitMode) -> Result<usize, Errno> {
     let header = message.read(me)?;
     let buffers = buffers_of(me, &header)?;
     let control = control::read(&Ptr::from_raw(header.msg_control).cast::<u8>().bytes(me, header.msg_controllen)?)?;
@@ -122,7 +122,13 @@ fn send(me: &Thread, socket: &dyn Socket, message: Ptr<msghdr>, flags: c_int, ho
     socket.send(me, &Outgoing { bytes: &buffers.gather()?, ..outgoing }, how)
 }
 
-fn receive(me: &Thread, socket: &dyn Socket, message: Ptr<msghdr>, flags: c_int, how: How) -> Result<usize, Errno> {
+fn receive(
+    me: &Thread,
+    socket: &dyn Socket,
+    message: Ptr<msghdr>,
+    flags: c_int,
+    how: WaitMode,
+) -> Result<usize, Errno> {
     let mut header = message.read(me)?;
     let buffers = buffers_of(me, &header)?;
     let (receiving, mut arrived) = (receive_flags(flags)?, Arrived::default());

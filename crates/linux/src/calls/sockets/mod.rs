@@ -29,7 +29,7 @@ const DESCRIPTOR_FLAGS: c_int = libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC;
 /// Creates a socket: TCP or UDP over IPv4 or IPv6, or a Unix stream or datagram socket.
 pub(crate) fn socket(me: &Thread, family: c_int, type_and_flags: c_int, protocol: c_int) -> Result<c_int, Errno> {
     let object = new_socket(me, family, type_and_flags & !DESCRIPTOR_FLAGS, protocol)?;
-    me.life.install(object, libc::O_RDWR | type_and_flags & DESCRIPTOR_FLAGS)
+    me.process.install(object, libc::O_RDWR | type_and_flags & DESCRIPTOR_FLAGS)
 }
 
 /// Creates two connected sockets. As on Linux, only Unix sockets can be created this way.
@@ -42,19 +42,19 @@ pub(crate) fn socketpair(
 ) -> Result<(), Errno> {
     into.non_null()?;
     let pair = new_pair(me, family, type_and_flags & !DESCRIPTOR_FLAGS, protocol)?;
-    into.write(me, me.life.install_pair(pair, libc::O_RDWR | type_and_flags & DESCRIPTOR_FLAGS)?)
+    into.write(me, me.process.install_pair(pair, libc::O_RDWR | type_and_flags & DESCRIPTOR_FLAGS)?)
 }
 
 /// Binds a socket to an address.
 pub(crate) fn bind(me: &Thread, fd: c_int, address: Ptr<u8>, len: socklen_t) -> Result<(), Errno> {
-    let open = me.life.open_at(fd)?;
+    let open = me.process.open_at(fd)?;
     let address = read_address(me, address, len)?;
     socket_of(&open)?.bind(me, &address)
 }
 
 /// Makes a socket listen for connections.
 pub(crate) fn listen(me: &Thread, fd: c_int, backlog: c_int) -> Result<(), Errno> {
-    socket_of(&*me.life.open_at(fd)?)?.listen(me, backlog)
+    socket_of(&*me.process.open_at(fd)?)?.listen(me, backlog)
 }
 
 /// Accepts the next connection of a listener. Returns the address of the peer unless `address` is null.
@@ -74,14 +74,14 @@ pub(crate) fn accept4(
         return Err(Errno(libc::EINVAL));
     }
     wait::interleave(me);
-    let open = me.life.open_at(fd)?;
-    let (socket, peer) = socket_of(&open)?.accept(me, open.how())?;
-    let fd = me.life.install(socket, libc::O_RDWR | flags)?;
+    let open = me.process.open_at(fd)?;
+    let (socket, peer) = socket_of(&open)?.accept(me, open.wait_mode())?;
+    let fd = me.process.install(socket, libc::O_RDWR | flags)?;
     if !address.is_null()
         && let Err(error) = write_address(me, &peer, address, len)
     {
         // As on Linux, the connection is lost.
-        me.life.close(fd)?;
+        me.process.close(fd)?;
         return Err(error);
     }
     Ok(fd)
@@ -90,25 +90,25 @@ pub(crate) fn accept4(
 /// Connects a socket to an address.
 pub(crate) fn connect(me: &Thread, fd: c_int, address: Ptr<u8>, len: socklen_t) -> Result<(), Errno> {
     wait::interleave(me);
-    let open = me.life.open_at(fd)?;
+    let open = me.process.open_at(fd)?;
     let address = read_address(me, address, len)?;
-    socket_of(&open)?.connect(me, &address, open.how())
+    socket_of(&open)?.connect(me, &address, open.wait_mode())
 }
 
 /// Returns the local address of a socket.
 pub(crate) fn getsockname(me: &Thread, fd: c_int, address: Ptr<u8>, len: Ptr<socklen_t>) -> Result<(), Errno> {
-    write_address(me, &socket_of(&*me.life.open_at(fd)?)?.local(), address, len)
+    write_address(me, &socket_of(&*me.process.open_at(fd)?)?.local(), address, len)
 }
 
 /// Returns the address of the peer.
 pub(crate) fn getpeername(me: &Thread, fd: c_int, address: Ptr<u8>, len: Ptr<socklen_t>) -> Result<(), Errno> {
-    write_address(me, &socket_of(&*me.life.open_at(fd)?)?.peer()?, address, len)
+    write_address(me, &socket_of(&*me.process.open_at(fd)?)?.peer()?, address, len)
 }
 
 /// Shuts down reading, writing or both.
 pub(crate) fn shutdown(me: &Thread, fd: c_int, direction: c_int) -> Result<(), Errno> {
     wait::interleave(me);
-    let open = me.life.open_at(fd)?;
+    let open = me.process.open_at(fd)?;
     let direction = match direction {
         libc::SHUT_RD => Shutdown::Read,
         libc::SHUT_WR => Shutdown::Write,
@@ -145,7 +145,7 @@ fn write_truncated_address(me: &Thread, address: &Address, into: Ptr<u8>, room: 
 }
 
 fn new_socket(me: &Thread, family: c_int, socket_type: c_int, protocol: c_int) -> Result<Rc<dyn Object>, Errno> {
-    let process = me.life.process;
+    let process = me.process.id;
     let family = match family {
         libc::AF_INET => Family::V4,
         libc::AF_INET6 => Family::V6,
@@ -171,8 +171,8 @@ fn new_unix_socket(me: &Thread, socket_type: c_int, protocol: c_int) -> Result<R
         return Err(Errno(libc::EPROTONOSUPPORT));
     }
     match socket_type {
-        libc::SOCK_STREAM => Ok(Rc::new(UnixStream::new(&me.life))),
-        libc::SOCK_DGRAM => Ok(Rc::new(UnixDatagram::new(&me.life))),
+        libc::SOCK_STREAM => Ok(Rc::new(UnixStream::new(&me.process))),
+        libc::SOCK_DGRAM => Ok(Rc::new(UnixDatagram::new(&me.process))),
         libc::SOCK_SEQPACKET => super::refuse(me, "`socket` of packets in sequence (SOCK_SEQPACKET)"),
         _ => Err(Errno(libc::ESOCKTNOSUPPORT)),
     }
@@ -186,7 +186,7 @@ fn new_pair(me: &Thread, family: c_int, socket_type: c_int, protocol: c_int) -> 
     // Invalid arguments fail with the same errors as for `socket`.
     new_unix_socket(me, socket_type, protocol)?;
     if socket_type == libc::SOCK_STREAM {
-        return Ok(UnixStream::pair(&me.life).map(|s| -> Rc<dyn Object> { Rc::new(s) }));
+        return Ok(UnixStream::pair(&me.process).map(|s| -> Rc<dyn Object> { Rc::new(s) }));
     }
-    Ok(UnixDatagram::pair(&me.life).map(|s| -> Rc<dyn Object> { Rc::new(s) }))
+    Ok(UnixDatagram::pair(&me.process).map(|s| -> Rc<dyn Object> { Rc::new(s) }))
 }

@@ -22,7 +22,7 @@ pub(crate) fn setsockopt(
     value: Ptr<u8>,
     len: socklen_t,
 ) -> Result<(), Errno> {
-    let open = me.life.open_at(fd)?;
+    let open = me.process.open_at(fd)?;
     let value = value.bytes(me, len as usize)?;
     set(socket_of(&open)?, (level, name), &value)
 }
@@ -36,7 +36,7 @@ pub(crate) fn getsockopt(
     into: Ptr<u8>,
     len: Ptr<socklen_t>,
 ) -> Result<(), Errno> {
-    let mut value = get(me, socket_of(&*me.life.open_at(fd)?)?, (level, name))?;
+    let mut value = get(me, socket_of(&*me.process.open_at(fd)?)?, (level, name))?;
     value.truncate(len.read(me)? as usize);
     into.non_null()?.write_slice(me, &value)?;
     len.write(me, value.len() as socklen_t)
@@ -75,7 +75,7 @@ fn get(me: &Thread, socket: &dyn Socket, option: (c_int, c_int)) -> Result<Vec<u
         (SOL_SOCKET, libc::SO_PEERCRED) => {
             // Both ends belong to the process itself.
             let user = USER.cast_signed();
-            let ids = if knows_its_peer(socket) { [me.life.pid(), user, user] } else { [0, -1, -1] };
+            let ids = if knows_its_peer(socket) { [me.process.pid(), user, user] } else { [0, -1, -1] };
             Ok(ids.into_iter().flat_map(c_int::to_ne_bytes).collect())
         }
         (IPPROTO_IP, libc::IP_MTU) => number(65_535),

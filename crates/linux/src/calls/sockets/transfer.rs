@@ -10,7 +10,7 @@ use crate::address::Address;
 use crate::descriptors::Open;
 use crate::errno::Errno;
 use crate::memory::Ptr;
-use crate::object::How;
+use crate::object::WaitMode;
 use crate::sockets::{Arrived, Outgoing, Receiving, with_stream};
 use crate::thread::Thread;
 use crate::wait;
@@ -19,7 +19,7 @@ use crate::wait;
 pub(crate) fn send(me: &Thread, fd: c_int, from: Ptr<u8>, len: usize, flags: c_int) -> Result<usize, Errno> {
     wait::interleave(me);
     if flags & (libc::MSG_OOB | libc::MSG_FASTOPEN | libc::MSG_MORE) == 0
-        && let (Ok(from), Some(id)) = (from.bytes(me, len), me.life.stream_at(fd))
+        && let (Ok(from), Some(id)) = (from.bytes(me, len), me.process.stream_at(fd))
         && let Some(sent) = with_stream(id, |s| or_eagain(s.write(&from, || None::<Waiter>)))
     {
         return sent;
@@ -48,12 +48,12 @@ pub(crate) fn recv(me: &Thread, fd: c_int, into: Ptr<u8>, len: usize, flags: c_i
         return recvfrom(me, fd, into, len, flags, Ptr::NULL, Ptr::NULL);
     }
     wait::interleave(me);
-    let Some(id) = me.life.stream_at(fd) else { return read_socket(me, fd, into, len, flags) };
+    let Some(id) = me.process.stream_at(fd) else { return read_socket(me, fd, into, len, flags) };
     into.fill(me, len, |room| {
         if let Some(read) = with_stream(id, |s| or_eagain(s.read(room, || None::<Waiter>))) {
             return read;
         }
-        let open = me.life.open_at(fd)?;
+        let open = me.process.open_at(fd)?;
         socket_of(&open)?.read(me, room, how(&open, flags))
     })
 }
@@ -72,7 +72,7 @@ pub(crate) fn recvfrom(
     if from.is_null() && is_plain_read(len, flags) {
         return read_socket(me, fd, into, len, flags);
     }
-    let open = me.life.open_at(fd)?;
+    let open = me.process.open_at(fd)?;
     let mut arrived = Arrived::default();
     into.fill(me, len, |room| {
         arrived = socket_of(&open)?.receive(me, room, receive_flags(flags)?, how(&open, flags))?;
@@ -121,13 +121,13 @@ fn send_to(
     flags: c_int,
     to: Option<&Address>,
 ) -> Result<usize, Errno> {
-    let open = me.life.open_at(fd)?;
+    let open = me.process.open_at(fd)?;
     let bytes = &from.bytes(me, len)?;
     socket_of(&open)?.send(me, &Outgoing { bytes, to, ..send_flags(flags)? }, how(&open, flags))
 }
 
 fn read_socket(me: &Thread, fd: c_int, into: Ptr<u8>, len: usize, flags: c_int) -> Result<usize, Errno> {
-    let open = me.life.open_at(fd)?;
+    let open = me.process.open_at(fd)?;
     into.fill(me, len, |room| socket_of(&open)?.read(me, room, how(&open, flags)))
 }
 
@@ -144,8 +144,8 @@ const fn is_plain_read(len: usize, flags: c_int) -> bool {
 }
 
 /// Returns whether a call may wait, from the flags of the descriptor and of the call.
-pub(super) fn how(open: &Open, flags: c_int) -> How {
-    How { nonblocking: open.how().nonblocking || flags & libc::MSG_DONTWAIT != 0 }
+pub(super) fn how(open: &Open, flags: c_int) -> WaitMode {
+    WaitMode { nonblocking: open.wait_mode().nonblocking || flags & libc::MSG_DONTWAIT != 0 }
 }
 
 /// Returns the number of copied bytes or, with `MSG_TRUNC`, the length of the whole message.

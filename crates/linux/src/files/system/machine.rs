@@ -9,7 +9,7 @@ pub(super) use crate::identity::RELEASE;
 
 /// Returns `/proc/cpuinfo`: one processor with the declared cores, each with one thread.
 pub(super) fn processors(me: &Thread) -> String {
-    let cores = me.life.cores();
+    let cores = me.process.cores();
     let core = |n| {
         format!(
             "processor\t: {n}\nvendor_id\t: tumult\nmodel name\t: Simulated processor\ncpu MHz\t\t: 1000.000\n\
@@ -21,7 +21,7 @@ pub(super) fn processors(me: &Thread) -> String {
 
 /// Returns the list of the cores, such as `0-3`.
 pub(super) fn cores(me: &Thread) -> String {
-    match me.life.cores() {
+    match me.process.cores() {
         ..=1 => "0\n".into(),
         cores => format!("0-{}\n", cores - 1),
     }
@@ -39,28 +39,28 @@ pub(super) fn memory(me: &Thread) -> String {
 
 /// Returns `/proc/loadavg`.
 pub(super) fn load(me: &Thread) -> String {
-    format!("0.00 0.00 0.00 1/{} {}\n", process::threads(me), me.life.pid())
+    format!("0.00 0.00 0.00 1/{} {}\n", process::threads(me), me.process.pid())
 }
 
 /// Returns the ticks in which each core has worked, and those in which it was idle. The cores share the work evenly.
 fn ticks_of_core(me: &Thread) -> (i64, i64) {
-    let busy = cpu_ns(me.life.turns.get()) / TICK_NS / i64::from(me.life.cores());
-    (busy, (me.life.uptime_ns() / TICK_NS - busy).max(0))
+    let busy = cpu_ns(me.process.turns.get()) / TICK_NS / i64::from(me.process.cores());
+    (busy, (me.process.uptime_ns() / TICK_NS - busy).max(0))
 }
 
 /// Returns `/proc/uptime`.
 pub(super) fn uptime(me: &Thread) -> String {
-    let (up, idle) = (me.life.uptime_ns() / TICK_NS, ticks_of_core(me).1.saturating_mul(me.life.cores().into()));
+    let (up, idle) = (me.process.uptime_ns() / TICK_NS, ticks_of_core(me).1.saturating_mul(me.process.cores().into()));
     format!("{}.{:02} {}.{:02}\n", up / 100, up % 100, idle / 100, idle % 100)
 }
 
 /// Returns `/proc/stat`.
 pub(super) fn times(me: &Thread) -> String {
-    let (cores, (busy, idle)) = (i64::from(me.life.cores()), ticks_of_core(me));
+    let (cores, (busy, idle)) = (i64::from(me.process.cores()), ticks_of_core(me));
     let line =
         |name: String, cores: i64| format!("{name} {} 0 0 {} 0 0 0 0 0 0\n", busy * cores, idle.saturating_mul(cores));
     let each: String = (0..cores).map(|n| line(format!("cpu{n}"), 1)).collect();
-    let booted = me.life.wall_ns().saturating_sub(me.life.uptime_ns()).max(0) / 1_000_000_000;
-    let (all, switches) = (line("cpu ".into(), cores), me.life.turns.get());
+    let booted = me.process.wall_ns().saturating_sub(me.process.uptime_ns()).max(0) / 1_000_000_000;
+    let (all, switches) = (line("cpu ".into(), cores), me.process.turns.get());
     format!("{all}{each}intr 0\nctxt {switches}\nbtime {booted}\nprocesses 1\nprocs_running 1\nprocs_blocked 0\n")
 }

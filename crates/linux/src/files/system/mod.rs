@@ -26,7 +26,7 @@ const MACHINE: [(&str, Text); 14] = [
     ("/proc/loadavg", |me, _| machine::load(me).into()),
     ("/proc/meminfo", |me, _| machine::memory(me).into()),
     ("/proc/stat", |me, _| machine::times(me).into()),
-    ("/proc/sys/kernel/hostname", |me, _| format!("{}\n", me.life.name()).into()),
+    ("/proc/sys/kernel/hostname", |me, _| format!("{}\n", me.process.name()).into()),
     ("/proc/sys/kernel/osrelease", |_, _| format!("{}\n", machine::RELEASE).into()),
     ("/proc/sys/kernel/ostype", |_, _| "Linux\n".into()),
     ("/proc/uptime", |me, _| machine::uptime(me).into()),
@@ -42,8 +42,8 @@ const MACHINE: [(&str, Text); 14] = [
 const TASK: [(&str, Text); 9] = [
     ("auxv", |_, _| process::auxiliary_vector()),
     ("cmdline", |_, _| format!("{}\0", executable()).into()),
-    ("comm", |_, task| format!("{}\n", task.shown_name()).into()),
-    ("environ", |me, _| me.life.identity.borrow().environment.block()),
+    ("comm", |_, task| format!("{}\n", task.display_name()).into()),
+    ("environ", |me, _| me.process.identity.borrow().environment.block()),
     ("limits", |me, _| process::limits(me).into()),
     ("mounts", |_, _| "/dev/root / ext4 rw 0 0\nproc /proc proc rw 0 0\nsysfs /sys sysfs rw 0 0\n".into()),
     ("stat", |_, task| process::stat(task, task.turns.get()).into()),
@@ -91,10 +91,10 @@ impl Link {
     pub(super) fn target(self, me: &Thread) -> String {
         let removed = || "/ (deleted)".to_owned();
         match self {
-            Self::Process => me.life.pid().to_string(),
-            Self::Thread => format!("{}/task/{}", me.life.pid(), me.life.tid(me.number)),
+            Self::Process => me.process.pid().to_string(),
+            Self::Thread => format!("{}/task/{}", me.process.pid(), me.process.tid(me.number)),
             Self::Current => me
-                .life
+                .process
                 .files
                 .current
                 .get()
@@ -102,13 +102,13 @@ impl Link {
                 .unwrap_or_else(removed),
             Self::Executable => executable().into(),
             Self::To(target) => target.into(),
-            Self::Descriptor(fd) => me.life.open_at(fd).map_or_else(
+            Self::Descriptor(fd) => me.process.open_at(fd).map_or_else(
                 |_| removed(),
-                |open| match (OpenFile::behind(&open), open.is::<super::RealDirectory>(0)) {
+                |open| match (OpenFile::behind(&open), open.downcast::<super::RealDirectory>(0)) {
                     (Some(file), _) => file.name().unwrap_or_else(removed),
                     (_, Ok(directory)) => directory.path().into(),
                     _ if open.object.as_socket().is_some() => "socket:[0]".into(),
-                    _ if open.is::<End>(0).is_ok() || is_standard(&open) => "pipe:[0]".into(),
+                    _ if open.downcast::<End>(0).is_ok() || is_standard(&open) => "pipe:[0]".into(),
                     _ => format!("anon_inode:[{}]", open.object.what()),
                 },
             ),
@@ -118,18 +118,18 @@ impl Link {
 
 /// Returns the entries of a directory, sorted by name. Its path has no dots and no links; the root is the empty path.
 pub(crate) fn entries(me: &Thread, directory: &str) -> Vec<(String, Node)> {
-    let own = format!("/proc/{}", me.life.pid());
+    let own = format!("/proc/{}", me.process.pid());
     let named = |(name, node): (&str, Node)| (name.to_owned(), node);
-    let living = || me.life.threads.borrow().iter().filter(|t| !t.is_gone()).map(|t| t.number).collect::<Vec<_>>();
+    let living = || me.process.threads.borrow().iter().filter(|t| !t.is_gone()).map(|t| t.number).collect::<Vec<_>>();
     let mut found: Vec<(String, Node)> = match directory.strip_prefix(&own) {
         Some("") => of_task(0, true).into_iter().chain([("task", Node::Directory)]).map(named).collect(),
-        Some("/task") => living().into_iter().map(|n| (me.life.tid(n).to_string(), Node::Directory)).collect(),
+        Some("/task") => living().into_iter().map(|n| (me.process.tid(n).to_string(), Node::Directory)).collect(),
         Some(rest) if rest.ends_with("/fd") => {
-            let numbers = me.life.descriptors.borrow().numbers();
+            let numbers = me.process.descriptors.borrow().numbers();
             return numbers.into_iter().map(|fd| (fd.to_string(), Node::Link(Link::Descriptor(fd)))).collect();
         }
         Some(rest) => {
-            let number = living().into_iter().find(|n| rest == format!("/task/{}", me.life.tid(*n)));
+            let number = living().into_iter().find(|n| rest == format!("/task/{}", me.process.tid(*n)));
             number.into_iter().flat_map(|n| of_task(n, false)).map(named).collect()
         }
         None => MACHINE.iter().filter_map(|(path, text)| below(directory, path, *text)).map(named).collect(),
@@ -137,7 +137,7 @@ pub(crate) fn entries(me: &Thread, directory: &str) -> Vec<(String, Node)> {
     if directory == "/proc" {
         let links = [("self", Link::Process), ("thread-self", Link::Thread), ("mounts", Link::To("self/mounts"))];
         found.extend(links.map(|(name, link)| named((name, Node::Link(link)))));
-        found.push((me.life.pid().to_string(), Node::Directory));
+        found.push((me.process.pid().to_string(), Node::Directory));
     }
     found.sort_by(|a, b| a.0.cmp(&b.0));
     found.dedup_by(|a, b| a.0 == b.0);
@@ -152,7 +152,7 @@ fn below(directory: &str, path: &'static str, text: Text) -> Option<(&'static st
 
 /// Returns the entries of the directory of a thread, or of the whole process.
 fn of_task(number: u32, is_process: bool) -> Vec<(&'static str, Node)> {
-    let of_process: Text = |me, main| process::stat(main, me.life.turns.get()).into();
+    let of_process: Text = |me, main| process::stat(main, me.process.turns.get()).into();
     let file = |(name, text)| (name, Node::File(if is_process && name == "stat" { of_process } else { text }, number));
     let others = [
         ("cwd", Node::Link(Link::Current)),
@@ -177,7 +177,7 @@ impl Node {
     /// Returns the current text of a file, or `None` if its thread has ended.
     pub(super) fn text(self, me: &Thread) -> Option<Vec<u8>> {
         let Self::File(text, number) = self else { return None };
-        let task = me.life.threads.borrow().iter().find(|t| t.number == number && !t.is_gone()).cloned()?;
+        let task = me.process.threads.borrow().iter().find(|t| t.number == number && !t.is_gone()).cloned()?;
         Some(text(me, &task))
     }
 }

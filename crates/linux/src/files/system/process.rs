@@ -31,7 +31,7 @@ const LIMITS: [(&str, &str); 16] = [
 
 /// Returns the number of threads that have not ended.
 pub(super) fn threads(me: &Thread) -> usize {
-    me.life.threads.borrow().iter().filter(|t| !t.is_gone()).count()
+    me.process.threads.borrow().iter().filter(|t| !t.is_gone()).count()
 }
 
 /// Returns the letter and the word for the state of a thread. Only the calling one runs.
@@ -42,11 +42,11 @@ fn state(task: &Thread) -> (char, &'static str) {
 /// Returns `stat`, with the CPU time of `turns` turns. `proc_pid_stat(5)` lists the 52 fields. The start time of a thread
 /// is that of its process.
 pub(super) fn stat(task: &Thread, turns: u64) -> String {
-    let life = &task.life;
-    let (tid, name, state, pid) = (life.tid(task.number), task.shown_name(), state(task).0, life.pid());
-    let (used, niceness, threads) = (cpu_ns(turns) / TICK_NS, life.identity.borrow().niceness, threads(task));
-    let age_ns = clock_ns(life.process).saturating_sub(life.files.begun_ns);
-    let started = life.uptime_ns().saturating_sub_unsigned(age_ns) / TICK_NS;
+    let process = &task.process;
+    let (tid, name, state, pid) = (process.tid(task.number), task.display_name(), state(task).0, process.pid());
+    let (used, niceness, threads) = (cpu_ns(turns) / TICK_NS, process.identity.borrow().niceness, threads(task));
+    let age_ns = clock_ns(process.id).saturating_sub(process.files.begun_ns);
+    let started = process.uptime_ns().saturating_sub_unsigned(age_ns) / TICK_NS;
     let (priority, bytes, limit) = (20 + niceness, PAGES * PAGE, limits::current(task, libc::RLIMIT_RSS).0);
     format!(
         "{tid} ({name}) {state} 1 {pid} {pid} 0 -1 0 0 0 0 0 {used} 0 0 0 {priority} {niceness} {threads} 0 {started} \
@@ -62,24 +62,24 @@ pub(super) fn pages() -> String {
 
 /// Returns `status`.
 pub(super) fn status(task: &Thread) -> String {
-    let life = &task.life;
+    let process = &task.process;
     let signals_with = |is_meant: fn(usize) -> bool| {
-        (1..=LAST).filter(|signal| is_meant(life.signals.action(*signal).handler)).map(bit).sum::<u64>()
+        (1..=LAST).filter(|signal| is_meant(process.signals.action(*signal).handler)).map(bit).sum::<u64>()
     };
     let set = |bits: u64| format!("{bits:016x}");
     let (ids, memory) = (format!("{USER}\t{USER}\t{USER}\t{USER}"), format!("{MEMORY_KIB:>8} kB"));
     let (letter, word) = state(task);
     let fields = [
-        ("Name", task.shown_name()),
-        ("Umask", format!("{:04o}", life.files.umask.get())),
+        ("Name", task.display_name()),
+        ("Umask", format!("{:04o}", process.files.umask.get())),
         ("State", format!("{letter} ({word})")),
-        ("Tgid", life.pid().to_string()),
-        ("Pid", life.tid(task.number).to_string()),
+        ("Tgid", process.pid().to_string()),
+        ("Pid", process.tid(task.number).to_string()),
         ("PPid", "1".into()),
         ("TracerPid", "0".into()),
         ("Uid", ids.clone()),
         ("Gid", ids),
-        ("FDSize", life.descriptors.borrow().numbers().len().next_power_of_two().max(64).to_string()),
+        ("FDSize", process.descriptors.borrow().numbers().len().next_power_of_two().max(64).to_string()),
         ("Groups", String::new()),
         ("VmPeak", memory.clone()),
         ("VmSize", memory.clone()),

@@ -2,13 +2,13 @@
 
 use super::TcpSocket;
 use crate::errno::Errno;
-use crate::object::{How, Object};
+use crate::object::{Object, WaitMode};
 use crate::sockets::{Arrived, Outgoing, Receiving, try_stream, wait_for, with_stream};
 use crate::thread::Thread;
 use tumult_kernel::net::tcp::StreamId;
 
 impl TcpSocket {
-    pub(super) fn send_bytes(&self, me: &Thread, what: &Outgoing<'_>, how: How) -> Result<usize, Errno> {
+    pub(super) fn send_bytes(&self, me: &Thread, what: &Outgoing<'_>, how: WaitMode) -> Result<usize, Errno> {
         // The destination is ignored, because a stream has a peer.
         let id = self.stream().ok_or(Errno(libc::EPIPE))?;
         let mut done = self.send_some(me, id, what.bytes, how)?;
@@ -39,7 +39,7 @@ impl TcpSocket {
         me: &Thread,
         into: &mut [u8],
         what: Receiving,
-        how: How,
+        how: WaitMode,
     ) -> Result<Arrived, Errno> {
         if what.refused {
             return Err(Errno(libc::EAGAIN));
@@ -63,7 +63,13 @@ impl TcpSocket {
     }
 
     #[inline]
-    pub(super) fn receive_stream(&self, me: &Thread, into: &mut [u8], peek: bool, how: How) -> Result<usize, Errno> {
+    pub(super) fn receive_stream(
+        &self,
+        me: &Thread,
+        into: &mut [u8],
+        peek: bool,
+        how: WaitMode,
+    ) -> Result<usize, Errno> {
         let id = self.stream().ok_or(Errno(libc::ENOTCONN))?;
         let limit = || self.settings.timeout(libc::SO_RCVTIMEO);
         wait_for(me, "bytes of a TCP stream", how, limit, |waiter| {
@@ -76,7 +82,7 @@ impl TcpSocket {
     fn wait_for_bytes(&self, me: &Thread, count: usize) -> Result<(), Errno> {
         let id = self.stream().ok_or(Errno(libc::ENOTCONN))?;
         let limit = || self.settings.timeout(libc::SO_RCVTIMEO);
-        let arrived = wait_for(me, "bytes of a TCP stream", How { nonblocking: false }, limit, |waiter| {
+        let arrived = wait_for(me, "bytes of a TCP stream", WaitMode { nonblocking: false }, limit, |waiter| {
             let waits = with_stream(id, |s| {
                 let now = s.readiness();
                 let waits = now.unread < count as u64 && !(now.read_ended || now.closed || now.failed);
@@ -93,7 +99,7 @@ impl TcpSocket {
 
     /// Writes once, as much as there is room for.
     #[inline]
-    fn send_some(&self, me: &Thread, id: StreamId, from: &[u8], how: How) -> Result<usize, Errno> {
+    fn send_some(&self, me: &Thread, id: StreamId, from: &[u8], how: WaitMode) -> Result<usize, Errno> {
         let limit = || self.settings.timeout(libc::SO_SNDTIMEO);
         wait_for(me, "room in the buffer of a TCP stream", how, limit, |waiter| {
             try_stream(id, |s| s.write(from, || waiter.map(|make| make())))

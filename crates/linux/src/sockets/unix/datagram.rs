@@ -9,8 +9,8 @@ use std::rc::{Rc, Weak};
 use super::{Named, Names, alive, bind, find, kind, name_in, named};
 use crate::address::Address;
 use crate::errno::Errno;
-use crate::life::Life;
-use crate::object::{Events, How, Object};
+use crate::object::{Events, Object, WaitMode};
+use crate::process::Process;
 use crate::sockets::options::Settings;
 use crate::sockets::{Arrived, Outgoing, Receiving, Socket, wait_for};
 use crate::thread::Thread;
@@ -93,9 +93,9 @@ pub(crate) struct UnixDatagram {
 }
 
 impl UnixDatagram {
-    pub(crate) fn new(life: &Life) -> Self {
+    pub(crate) fn new(process: &Process) -> Self {
         Self {
-            names: Rc::clone(&life.names),
+            names: Rc::clone(&process.names),
             inbox: Rc::default(),
             account: Rc::default(),
             name: RefCell::default(),
@@ -106,8 +106,8 @@ impl UnixDatagram {
     }
 
     /// Creates two sockets that are connected to each other.
-    pub(crate) fn pair(life: &Life) -> [Self; 2] {
-        let [a, b] = [Self::new(life), Self::new(life)];
+    pub(crate) fn pair(process: &Process) -> [Self; 2] {
+        let [a, b] = [Self::new(process), Self::new(process)];
         a.set_peer(Some((Rc::downgrade(&b.inbox), vec![])));
         b.set_peer(Some((Rc::downgrade(&a.inbox), vec![])));
         [a, b]
@@ -142,7 +142,7 @@ impl Object for UnixDatagram {
         Some(self)
     }
 
-    fn is_of_messages(&self) -> bool {
+    fn has_message_boundaries(&self) -> bool {
         true
     }
 
@@ -203,7 +203,7 @@ impl Socket for UnixDatagram {
         Ok(())
     }
 
-    fn connect(&self, me: &Thread, to: &Address, _: How) -> Result<(), Errno> {
+    fn connect(&self, me: &Thread, to: &Address, _: WaitMode) -> Result<(), Errno> {
         let peer = match to {
             Address::Unspecified => None,
             to => Some((self.find(me, to)?, name_in(to)?.to_vec())),
@@ -228,7 +228,7 @@ impl Socket for UnixDatagram {
         Ok(())
     }
 
-    fn send(&self, me: &Thread, what: &Outgoing<'_>, how: How) -> Result<usize, Errno> {
+    fn send(&self, me: &Thread, what: &Outgoing<'_>, how: WaitMode) -> Result<usize, Errno> {
         if self.shut.get().1 {
             return Err(Errno(libc::EPIPE));
         }
@@ -268,7 +268,7 @@ impl Socket for UnixDatagram {
         })
     }
 
-    fn receive(&self, me: &Thread, into: &mut [u8], what: Receiving, how: How) -> Result<Arrived, Errno> {
+    fn receive(&self, me: &Thread, into: &mut [u8], what: Receiving, how: WaitMode) -> Result<Arrived, Errno> {
         let limit = || self.settings.timeout(libc::SO_RCVTIMEO);
         wait_for(me, "a Unix datagram", how, limit, |waiter| {
             let mut waiting = self.inbox.waiting.borrow_mut();

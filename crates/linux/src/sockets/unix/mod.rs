@@ -54,7 +54,7 @@ fn path_of(me: &Thread, name: &[u8], last: Last) -> Result<Option<String>, Errno
 /// EADDRINUSE if the path exists, or an existing socket has the name.
 fn bind(me: &Thread, names: &RefCell<Names>, name: &[u8], what: Named) -> Result<Vec<u8>, Errno> {
     let Some(path) = path_of(me, name, Last::Entry)? else { return names.borrow_mut().bind(name, what) };
-    let mode = libc::S_IFSOCK | 0o777 & !me.life.files.umask.get();
+    let mode = libc::S_IFSOCK | 0o777 & !me.process.files.umask.get();
     let file = perform_at_path(me, &path, Action::Open, |d, now| {
         if d.metadata_as(&path, Last::Entry).is_ok() {
             return Ok(None);
@@ -67,7 +67,7 @@ fn bind(me: &Thread, names: &RefCell<Names>, name: &[u8], what: Named) -> Result
         Ok(Some(file))
     })?;
     let file = file.ok_or(Errno(libc::EADDRINUSE))?;
-    me.life.files.watches.changed(&path, libc::IN_CREATE);
+    me.process.files.watches.changed(&path, libc::IN_CREATE);
     names.borrow_mut().by_file.insert(file, what);
     Ok(name.to_vec())
 }

@@ -10,8 +10,8 @@ use std::rc::Rc;
 use super::{Named, Names, alive, bind, find, kind, name_in, named};
 use crate::address::Address;
 use crate::errno::Errno;
-use crate::life::Life;
-use crate::object::{Events, How, Object};
+use crate::object::{Events, Object, WaitMode};
+use crate::process::Process;
 use crate::sockets::options::Settings;
 use crate::sockets::{Arrived, Outgoing, Receiving, Socket, wait_for};
 use crate::thread::Thread;
@@ -104,10 +104,10 @@ pub(crate) struct UnixStream {
 }
 
 impl UnixStream {
-    pub(crate) fn new(life: &Life) -> Self {
+    pub(crate) fn new(process: &Process) -> Self {
         Self {
-            process: life.process,
-            names: Rc::clone(&life.names),
+            process: process.id,
+            names: Rc::clone(&process.names),
             state: Cell::new(State::Fresh),
             name: RefCell::default(),
             peer: RefCell::default(),
@@ -118,9 +118,9 @@ impl UnixStream {
     }
 
     /// Creates two sockets that are connected to each other.
-    pub(crate) fn pair(life: &Life) -> [Self; 2] {
-        PipePair::open(life.process).map(|pipe_pair| {
-            let new = Self::new(life);
+    pub(crate) fn pair(process: &Process) -> [Self; 2] {
+        PipePair::open(process.id).map(|pipe_pair| {
+            let new = Self::new(process);
             new.state.set(State::Stream(pipe_pair));
             new.is_of_pair.set(true);
             new
@@ -134,7 +134,7 @@ impl UnixStream {
         }
     }
 
-    fn receive_some(&self, me: &Thread, into: &mut [u8], peek: bool, how: How) -> Result<usize, Errno> {
+    fn receive_some(&self, me: &Thread, into: &mut [u8], peek: bool, how: WaitMode) -> Result<usize, Errno> {
         let pipe_pair = self.pipe_pair(libc::EINVAL)?;
         let limit = || self.settings.timeout(libc::SO_RCVTIMEO);
         wait_for(me, "bytes of a Unix stream", how, limit, |waiter| {
@@ -155,7 +155,7 @@ impl UnixStream {
         })
     }
 
-    fn send_some(&self, me: &Thread, pipe_pair: PipePair, from: &[u8], how: How) -> Result<usize, Errno> {
+    fn send_some(&self, me: &Thread, pipe_pair: PipePair, from: &[u8], how: WaitMode) -> Result<usize, Errno> {
         let limit = || self.settings.timeout(libc::SO_SNDTIMEO);
         wait_for(me, "room in a Unix stream", how, limit, |waiter| {
             with_pipes(|pipes, core| {
@@ -184,7 +184,7 @@ impl Object for UnixStream {
         Some(self)
     }
 
-    fn read(&self, me: &Thread, into: &mut [u8], how: How) -> Result<usize, Errno> {
+    fn read(&self, me: &Thread, into: &mut [u8], how: WaitMode) -> Result<usize, Errno> {
         self.receive_some(me, into, false, how)
     }
 
@@ -285,7 +285,7 @@ impl Socket for UnixStream {
         matches!(self.state.get(), State::Listening)
     }
 
-    fn accept(&self, me: &Thread, how: How) -> Result<(Rc<dyn Socket>, Address), Errno> {
+    fn accept(&self, me: &Thread, how: WaitMode) -> Result<(Rc<dyn Socket>, Address), Errno> {
         let limit = || self.settings.timeout(libc::SO_RCVTIMEO);
         let (pipe_pair, from) = wait_for(me, "a Unix connection to accept", how, limit, |waiter| {
             if !self.is_listening() {
@@ -315,7 +315,7 @@ impl Socket for UnixStream {
         Ok((Rc::new(new), named(&from)))
     }
 
-    fn connect(&self, me: &Thread, to: &Address, how: How) -> Result<(), Errno> {
+    fn connect(&self, me: &Thread, to: &Address, how: WaitMode) -> Result<(), Errno> {
         match self.state.get() {
             State::Fresh => {}
             State::Listening => return Err(Errno(libc::EINVAL)),
@@ -376,7 +376,7 @@ impl Socket for UnixStream {
         Ok(())
     }
 
-    fn send(&self, me: &Thread, what: &Outgoing<'_>, how: How) -> Result<usize, Errno> {
+    fn send(&self, me: &Thread, what: &Outgoing<'_>, how: WaitMode) -> Result<usize, Errno> {
         let pipe_pair = self.pipe_pair(libc::ENOTCONN)?;
         if what.to.is_some() {
             return Err(Errno(libc::EISCONN));
@@ -391,7 +391,7 @@ impl Socket for UnixStream {
         Ok(done)
     }
 
-    fn receive(&self, me: &Thread, into: &mut [u8], what: Receiving, how: How) -> Result<Arrived, Errno> {
+    fn receive(&self, me: &Thread, into: &mut [u8], what: Receiving, how: WaitMode) -> Result<Arrived, Errno> {
         if into.is_empty() {
             // As on Linux, this waits for data.
             self.receive_some(me, &mut [0], true, how)?;
@@ -405,7 +405,7 @@ impl Socket for UnixStream {
             }
         }
         if done > 0 && self.is_of_pair.get() {
-            me.heard.set(true);
+            me.has_read_pair.set(true);
         }
         Ok(Arrived::stream(done))
     }

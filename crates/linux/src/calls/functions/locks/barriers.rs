@@ -20,12 +20,12 @@ const COUNT: usize = 2;
 pub(in crate::calls) fn pthread_barrier_wait(me: &Thread, barrier: Ptr<pthread_barrier_t>) -> Result<c_int, Errno> {
     wait::interleave(me);
     let (at, expected) = (barrier.address(), field(me, barrier, COUNT)?.cast_unsigned());
-    let arrived = me.life.barriers.borrow_mut().remove(&at).unwrap_or(0) + 1;
+    let arrived = me.process.barriers.borrow_mut().remove(&at).unwrap_or(0) + 1;
     if arrived >= expected {
         wake_at(me, at, usize::MAX);
         return Ok(libc::PTHREAD_BARRIER_SERIAL_THREAD);
     }
-    me.life.barriers.borrow_mut().insert(at, arrived);
+    me.process.barriers.borrow_mut().insert(at, arrived);
     wait_at(me, at, WAITS, None);
     Ok(0)
 }

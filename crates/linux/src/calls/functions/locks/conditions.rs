@@ -6,7 +6,7 @@ use super::{end_of_wait, in_glibc, mutexes, wait_for, wake_at};
 use crate::errno::Errno;
 use crate::memory::Ptr;
 use crate::thread::Thread;
-use crate::wait::{self, Limit};
+use crate::wait::{self, Deadline};
 
 const WAITS: &str = "a condition (pthread_cond_wait)";
 
@@ -27,7 +27,7 @@ pub(in crate::calls) fn pthread_cond_init(
         }
         libc::pthread_cond_init(condition.as_raw(), attributes.as_raw())
     })?;
-    let clocks = &mut *me.life.clocks.borrow_mut();
+    let clocks = &mut *me.process.clocks.borrow_mut();
     if clock == libc::CLOCK_REALTIME {
         clocks.remove(&condition.address());
     } else {
@@ -38,7 +38,7 @@ pub(in crate::calls) fn pthread_cond_init(
 
 /// Destroys a condition that has no waiters.
 pub(in crate::calls) fn pthread_cond_destroy(me: &Thread, condition: Condition) -> Result<(), Errno> {
-    me.life.clocks.borrow_mut().remove(&condition.address());
+    me.process.clocks.borrow_mut().remove(&condition.address());
     in_glibc(libc::pthread_cond_destroy, condition)
 }
 
@@ -54,7 +54,7 @@ pub(in crate::calls) fn pthread_cond_timedwait(
     mutex: Mutex,
     until: Ptr<timespec>,
 ) -> Result<(), Errno> {
-    let clock = me.life.clocks.borrow().get(&condition.address()).copied().unwrap_or(libc::CLOCK_REALTIME);
+    let clock = me.process.clocks.borrow().get(&condition.address()).copied().unwrap_or(libc::CLOCK_REALTIME);
     pthread_cond_clockwait(me, condition, mutex, clock, until)
 }
 
@@ -81,12 +81,12 @@ pub(in crate::calls) fn pthread_cond_broadcast(me: &Thread, condition: Condition
     Ok(())
 }
 
-fn wait(me: &Thread, condition: Condition, mutex: Mutex, limit: Option<Limit>) -> Result<(), Errno> {
+fn wait(me: &Thread, condition: Condition, mutex: Mutex, limit: Option<Deadline>) -> Result<(), Errno> {
     // Registered before the mutex is unlocked, so that no signal in between is lost.
-    let number = me.life.futexes.borrow_mut().add(condition.address(), u32::MAX, me.waiter());
-    let give_up = || me.life.futexes.borrow_mut().give_up(number);
+    let number = me.process.futexes.borrow_mut().add(condition.address(), u32::MAX, me.waiter());
+    let give_up = || me.process.futexes.borrow_mut().give_up(number);
     mutexes::unlock(me, mutex).inspect_err(|_| give_up())?;
-    let woken = if wait::wakes_early(me) {
+    let woken = if wait::draw_spurious_wake(me) {
         give_up();
         true
     } else {

@@ -23,7 +23,7 @@ use crate::calls::time::nanoseconds;
 use crate::errno::Errno;
 use crate::memory::Ptr;
 use crate::thread::Thread;
-use crate::wait::Limit;
+use crate::wait::Deadline;
 
 /// Calls the operation of glibc for a primitive that the program has passed. Returns its error: the result, or `errno`
 /// if that is -1, as for semaphores.
@@ -42,18 +42,18 @@ fn field<T>(me: &Thread, primitive: Ptr<T>, index: usize) -> Result<i32, Errno> 
 }
 
 /// Returns the end of a wait, which is `time` of `clock`, one of the process's clocks.
-fn end_of_wait(me: &Thread, clock: clockid_t, time: Ptr<timespec>) -> Result<Limit, Errno> {
+fn end_of_wait(me: &Thread, clock: clockid_t, time: Ptr<timespec>) -> Result<Deadline, Errno> {
     let ns = nanoseconds(time.read(me)?)?;
     match clock {
-        libc::CLOCK_REALTIME => Ok(Limit::Wall(ns)),
-        libc::CLOCK_MONOTONIC => Ok(Limit::Monotonic(ns)),
+        libc::CLOCK_REALTIME => Ok(Deadline::Wall(ns)),
+        libc::CLOCK_MONOTONIC => Ok(Deadline::Monotonic(ns)),
         _ => Err(Errno(libc::EINVAL)),
     }
 }
 
 /// Waits at `address` until another thread wakes this one. Returns false if `limit` passes first.
-fn wait_at(me: &Thread, address: usize, what: &'static str, limit: Option<Limit>) -> bool {
-    let number = me.life.futexes.borrow_mut().add(address, u32::MAX, me.waiter());
+fn wait_at(me: &Thread, address: usize, what: &'static str, limit: Option<Deadline>) -> bool {
+    let number = me.process.futexes.borrow_mut().add(address, u32::MAX, me.waiter());
     wait_for(me, number, address, what, limit)
 }
 
@@ -68,7 +68,7 @@ fn acquire(
     me: &Thread,
     address: usize,
     what: &'static str,
-    limit: Option<Limit>,
+    limit: Option<Deadline>,
     attempt: &dyn Fn() -> Result<(), Errno>,
 ) -> Result<(), Errno> {
     let mut has_time = true;

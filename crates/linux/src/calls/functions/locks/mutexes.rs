@@ -6,10 +6,10 @@ use tumult_runtime::runtime;
 
 use super::{acquire, end_of_wait, field, in_glibc, wake_at};
 use crate::errno::Errno;
-use crate::guests::Guests;
 use crate::memory::Ptr;
+use crate::programs::Programs;
 use crate::thread::Thread;
-use crate::wait::{self, Limit};
+use crate::wait::{self, Deadline};
 
 /// The description, in reports, of the object that a thread waits for.
 pub(crate) const WAITS: &str = "a mutex (pthread_mutex_lock)";
@@ -61,18 +61,18 @@ pub(in crate::calls) fn pthread_mutex_unlock(me: &Thread, mutex: Mutex) -> Resul
 /// Handles each use of a mutex: a preemption point, except in programs whose global allocator may use the mutex. The
 /// simulation allocates too, so it would wait forever for a thread that it has suspended while it allocates.
 fn interleave(me: &Thread) {
-    me.life.locks();
-    if !me.life.locks_in_allocator {
+    me.process.record_mutex_use();
+    if !me.process.locks_in_allocator {
         wait::interleave(me);
     }
 }
 
-pub(super) fn lock(me: &Thread, mutex: Mutex, limit: Option<Limit>) -> Result<(), Errno> {
+pub(super) fn lock(me: &Thread, mutex: Mutex, limit: Option<Deadline>) -> Result<(), Errno> {
     acquire(me, mutex.address(), WAITS, limit, &|| match in_glibc(libc::pthread_mutex_trylock, mutex) {
         Err(Errno(libc::EBUSY)) if reports_deadlock(me, mutex)? => Err(Errno(libc::EDEADLK)),
         // Another thread of the test program allocates. Its unlocking would not wake a simulated thread.
         Err(Errno(libc::EBUSY))
-            if me.life.locks_in_allocator && !Guests::of(runtime::current()).contain(holder(me, mutex)) =>
+            if me.process.locks_in_allocator && !Programs::of(runtime::current()).have_thread(holder(me, mutex)) =>
         {
             in_glibc(libc::pthread_mutex_lock, mutex)
         }

@@ -6,7 +6,7 @@ use super::{acquire, end_of_wait, field, in_glibc, wake_at};
 use crate::errno::Errno;
 use crate::memory::Ptr;
 use crate::thread::Thread;
-use crate::wait::{self, Limit};
+use crate::wait::{self, Deadline};
 
 /// The description, in reports, of the object that a thread waits for.
 pub(crate) const WAITS: &str = "a read-write lock (pthread_rwlock)";
@@ -81,7 +81,7 @@ pub(in crate::calls) fn unlock(me: &Thread, lock: Lock) -> Result<(), Errno> {
 
 /// Takes the lock without waiting.
 fn attempt(me: &Thread, lock: Lock, side: Side) -> Result<(), Errno> {
-    let writers_wait = || me.life.writers.borrow().contains_key(&lock.address());
+    let writers_wait = || me.process.writers.borrow().contains_key(&lock.address());
     match side {
         Side::Reader if field(me, lock, KIND)? == PREFERS_WRITERS && writers_wait() => Err(Errno(libc::EBUSY)),
         Side::Reader => in_glibc(libc::pthread_rwlock_tryrdlock, lock),
@@ -89,11 +89,11 @@ fn attempt(me: &Thread, lock: Lock, side: Side) -> Result<(), Errno> {
     }
 }
 
-fn take(me: &Thread, lock: Lock, side: Side, limit: Option<Limit>) -> Result<(), Errno> {
+fn take(me: &Thread, lock: Lock, side: Side, limit: Option<Deadline>) -> Result<(), Errno> {
     wait::interleave(me);
     let count_writer = |by: i32| {
         if side == Side::Writer {
-            let writers = &mut *me.life.writers.borrow_mut();
+            let writers = &mut *me.process.writers.borrow_mut();
             let waiting = writers.remove(&lock.address()).unwrap_or(0).saturating_add_signed(by);
             if waiting > 0 {
                 writers.insert(lock.address(), waiting);

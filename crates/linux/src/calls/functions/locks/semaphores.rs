@@ -7,7 +7,7 @@ use super::{acquire, end_of_wait, in_glibc, wake_at};
 use crate::errno::Errno;
 use crate::memory::Ptr;
 use crate::thread::Thread;
-use crate::wait::{self, Limit};
+use crate::wait::{self, Deadline};
 
 const WAITS: &str = "a semaphore (sem_wait)";
 
@@ -42,7 +42,7 @@ pub(in crate::calls) fn sem_post(me: &Thread, semaphore: Ptr<sem_t>) -> Result<(
     Ok(())
 }
 
-fn take(me: &Thread, semaphore: Ptr<sem_t>, limit: Option<Limit>) -> Result<(), Errno> {
+fn take(me: &Thread, semaphore: Ptr<sem_t>, limit: Option<Deadline>) -> Result<(), Errno> {
     wait::interleave(me);
     acquire(me, semaphore.address(), WAITS, limit, &|| match in_glibc(libc::sem_trywait, semaphore) {
         Err(Errno(libc::EAGAIN)) => Err(Errno(libc::EBUSY)),

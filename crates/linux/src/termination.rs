@@ -2,7 +2,7 @@
 
 use std::ffi::c_int;
 
-use super::guard;
+use super::exit_guard;
 use super::thread::Thread;
 use tumult_kernel::process::Exit;
 use tumult_runtime::runtime::{self, Cause};
@@ -10,8 +10,8 @@ use tumult_runtime::runtime::{self, Cause};
 /// Ends the calling thread's process with an exit status. A client process that exits with 0 has finished; with another
 /// status, it fails the run.
 pub(super) fn exit(me: &Thread, call: &str, status: c_int) -> ! {
-    if me.life.statics().is_none() {
-        guard::take_back();
+    if me.process.statics().is_none() {
+        exit_guard::clear_mark();
     }
     // Only the lower eight bits count, as for a parent process.
     match status & 0xff {
@@ -27,14 +27,14 @@ pub(super) fn abort(me: &Thread, call: &str) -> ! {
 
 /// Ends the process by a signal from the simulation, like a fault that kills it.
 pub(super) fn killed(me: &Thread) -> ! {
-    me.life.flush_streams();
-    runtime::with(|w| w.end(me.life.process, Exit::Killed));
+    me.process.flush_streams();
+    runtime::with(|w| w.end(me.process.id, Exit::Killed));
     me.stop()
 }
 
 fn end(me: &Thread, exit: Exit, how: String) -> ! {
-    let process = me.life.process;
-    me.life.flush_streams();
+    let process = me.process.id;
+    me.process.flush_streams();
     let primary = runtime::with(|w| {
         w.end(process, exit);
         w.processes.get(process).is_client

@@ -12,9 +12,9 @@ use tracing::dispatcher::Dispatch;
 use super::awaits::Awaits;
 use super::calls::functions::locks::{mutexes, rwlocks};
 use super::calls::futex::{self, Futexes};
-use super::life::Life;
 use super::loader::Loader;
 use super::memory::Ptr;
+use super::process::Process;
 use super::statics::Statics;
 use super::thread::{Thread, me};
 use super::{footprint, wait, wakers};
@@ -25,9 +25,9 @@ use tumult_runtime::runtime::{self, Locator, Run, ThreadRow};
 
 /// The shared state of a run's hosted processes.
 #[derive(Debug, Default)]
-pub(super) struct Guests {
+pub(super) struct Programs {
     pub(super) futexes: Rc<RefCell<Futexes>>,
-    lives: RefCell<Vec<Weak<Life>>>,
+    processes: RefCell<Vec<Weak<Process>>>,
     statics: RefCell<BTreeMap<ProcessId, Box<Statics>>>,
     pub(super) loaders: RefCell<BTreeMap<ProcessId, Box<Loader>>>,
     /// Numbers for the addresses at which threads wait. Addresses differ between runs, these numbers do not.
@@ -36,16 +36,16 @@ pub(super) struct Guests {
     pub(super) awaits: Option<RefCell<Awaits>>,
 }
 
-impl Guests {
+impl Programs {
     /// Returns the state of a run; creates it at the first call.
     pub(super) fn of(run: &Run) -> Rc<Self> {
-        let mut guests = run.guests.borrow_mut();
-        let guests = guests.get_or_insert_with(|| {
+        let mut programs = run.guests.borrow_mut();
+        let programs = programs.get_or_insert_with(|| {
             let awaits = run.finds_awaits.get().then(|| RefCell::new(Awaits::begin()));
             Rc::new(Self { awaits, ..Self::default() })
         });
-        let guests: Rc<dyn Any> = Rc::clone(guests) as _;
-        guests.downcast().expect("nothing else is kept there")
+        let programs: Rc<dyn Any> = Rc::clone(programs) as _;
+        programs.downcast().expect("nothing else is kept there")
     }
 
     /// Returns the statics for a new incarnation of a process, with their initial values.
@@ -63,21 +63,21 @@ impl Guests {
     }
 
     /// Adds a new incarnation of a process.
-    pub(super) fn add(&self, life: &Rc<Life>) {
-        self.lives.borrow_mut().retain(|life| life.strong_count() > 0);
-        self.lives.borrow_mut().push(Rc::downgrade(life));
+    pub(super) fn add(&self, process: &Rc<Process>) {
+        self.processes.borrow_mut().retain(|process| process.strong_count() > 0);
+        self.processes.borrow_mut().push(Rc::downgrade(process));
     }
 
     fn threads(&self) -> Vec<Rc<Thread>> {
-        let lives: Vec<_> = self.lives.borrow().iter().filter_map(Weak::upgrade).collect();
-        lives.iter().flat_map(|life| life.threads.borrow().clone()).collect()
+        let processes: Vec<_> = self.processes.borrow().iter().filter_map(Weak::upgrade).collect();
+        processes.iter().flat_map(|process| process.threads.borrow().clone()).collect()
     }
 
     /// Returns whether a kernel thread's ID belongs to a simulated thread. It does not allocate.
-    pub(super) fn contain(&self, tid: i32) -> bool {
+    pub(super) fn have_thread(&self, tid: i32) -> bool {
         // A new thread has no ID yet.
-        let is_of = |life: Rc<Life>| life.threads.borrow().iter().any(|thread| thread.real_tid.get() == tid);
-        tid != 0 && self.lives.borrow().iter().filter_map(Weak::upgrade).any(is_of)
+        let is_of = |process: Rc<Process>| process.threads.borrow().iter().any(|thread| thread.real_tid.get() == tid);
+        tid != 0 && self.processes.borrow().iter().filter_map(Weak::upgrade).any(is_of)
     }
 
     /// Describes what a thread waits for, and which thread holds it, if known.
@@ -94,15 +94,16 @@ impl Guests {
             _ => 0,
         };
         let holds = |t: &&Rc<Thread>| holder != 0 && t.real_tid.get() == holder;
-        let by = self.threads().iter().find(holds).map_or_else(String::new, |t| format!(", held by {}", named(t)));
+        let by =
+            self.threads().iter().find(holds).map_or_else(String::new, |t| format!(", held by {}", name_in_reports(t)));
         format!("{what}, number {number}{by}")
     }
 }
 
-impl runtime::Guests for Guests {
+impl runtime::Guests for Programs {
     fn thread(&self, task: TaskId, finds_lines: bool) -> Option<ThreadRow> {
         let thread = self.threads().into_iter().find(|t| t.is_task(task))?;
-        let (name, mut waits_for, mut backtrace) = (named(&thread), self.waits_for(&thread), vec![]);
+        let (name, mut waits_for, mut backtrace) = (name_in_reports(&thread), self.waits_for(&thread), vec![]);
         if let Some(stack) = Some(&thread).filter(|_| finds_lines).and_then(|thread| thread.backtrace()) {
             let locator = Locator::new();
             backtrace = locator.program_frames(&stack);
@@ -115,12 +116,13 @@ impl runtime::Guests for Guests {
 
     fn calling_thread(&self) -> Option<String> {
         // This may interrupt a change of the name.
-        me().filter(|me| me.name.try_borrow().is_ok()).map(named)
+        me().filter(|me| me.name.try_borrow().is_ok()).map(name_in_reports)
     }
 
     fn may_be_thread(&self, task: TaskId) -> bool {
-        let lacks = |life: Rc<Life>| life.threads.try_borrow().is_ok_and(|all| !all.iter().any(|t| t.is_task(task)));
-        !self.lives.try_borrow().is_ok_and(|lives| lives.iter().filter_map(Weak::upgrade).all(lacks))
+        let lacks =
+            |process: Rc<Process>| process.threads.try_borrow().is_ok_and(|all| !all.iter().any(|t| t.is_task(task)));
+        !self.processes.try_borrow().is_ok_and(|processes| processes.iter().filter_map(Weak::upgrade).all(lacks))
     }
 
     fn tasks(&self) -> Vec<(ProcessId, ThreadRow)> {
@@ -128,11 +130,11 @@ impl runtime::Guests for Guests {
     }
 
     fn waker(&self, waker: &Waker) -> Waker {
-        me().map_or_else(|| waker.clone(), |me| wakers::stored(&me.life, waker))
+        me().map_or_else(|| waker.clone(), |me| wakers::stored(&me.process, waker))
     }
 
     fn subscriber(&self) -> Option<Dispatch> {
-        me()?.life.statics()?.subscriber()
+        me()?.process.statics()?.subscriber()
     }
 
     fn yields(&self) -> fn() {
@@ -153,7 +155,7 @@ impl runtime::Guests for Guests {
 }
 
 /// Returns the name of a thread in reports.
-fn named(thread: &Thread) -> String {
+fn name_in_reports(thread: &Thread) -> String {
     let number = match thread.number {
         0 => "main thread".to_owned(),
         n => format!("thread {n}"),

@@ -13,7 +13,7 @@ use std::sync::OnceLock;
 use libc::ucontext_t;
 
 use super::instruction::{FLAGS, GENERAL, Instruction, Registers, Span, UPPER, VECTORS};
-use crate::strict::steps::register;
+use crate::traps::steps::register;
 
 /// Maximum number of instructions of a round.
 pub(super) const CAPACITY: usize = 16 << 10;

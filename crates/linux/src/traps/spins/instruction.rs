@@ -8,7 +8,7 @@ use yaxpeax_arch::LengthedInstruction as _;
 use yaxpeax_x86::long_mode::behavior::AccessVisitor;
 use yaxpeax_x86::long_mode::{self as x86, InstDecoder, Opcode, Operand, RegSpec, register_class as class};
 
-use crate::strict::steps::register;
+use crate::traps::steps::register;
 
 /// A set of registers. Bit `n` is the lowest byte of general register `n`, and bit `UPPER + n` the rest of it: conditions
 /// are stored in the lowest byte, whatever the rest contains. The stack pointer and the instruction pointer are omitted,

@@ -13,7 +13,7 @@ use libc::dl_phdr_info;
 static FOUND: AtomicUsize = AtomicUsize::new(0);
 
 /// Clears std's mark of the exiting thread. There is no mark when libc's `exit` was called without std.
-pub(super) fn take_back() {
+pub(super) fn clear_mark() {
     // SAFETY: the call has no precondition.
     let mark = unsafe { libc::__errno_location() } as usize;
     let found = FOUND.load(Ordering::Relaxed);

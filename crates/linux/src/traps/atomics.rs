@@ -16,7 +16,7 @@ use libc::ucontext_t;
 
 use super::steps::{register, while_suspended};
 use crate::busy;
-use crate::life::Life;
+use crate::process::Process;
 use crate::thread::{Thread, me};
 use tumult_base::{Counter, SUSPENSION, scale_draw};
 use tumult_interpose::{self as interpose, errno};
@@ -71,8 +71,8 @@ thread_local! {
 /// Draws the number of libc calls that the new thread `number` of a process makes before it is suspended.
 ///
 /// A global allocator of the program may use locks, which the simulation would wait for.
-pub(crate) fn calls_before(life: &Life, number: u32, choices: Counter) -> u32 {
-    let possible = !super::is_off() && !life.locks_in_allocator;
+pub(crate) fn draw_calls_before_suspension(process: &Process, number: u32, choices: Counter) -> u32 {
+    let possible = !super::is_off() && !process.locks_in_allocator;
     match choices.draw(0, SLOT) % THREADS {
         _ if !possible => NEVER,
         0 | 1 => STARTS + scale_draw(choices.draw(1, SLOT), 2 << scale_draw(choices.draw(2, SLOT), CALLS_LOG2)) as u32,
@@ -83,7 +83,7 @@ pub(crate) fn calls_before(life: &Life, number: u32, choices: Counter) -> u32 {
 }
 
 /// Handles the start of a thread's function.
-pub(crate) fn starts(me: &Thread) {
+pub(crate) fn on_function_start(me: &Thread) {
     if me.calls_left.get() != NEVER {
         me.calls_left.set(me.calls_left.get() & !STARTS);
     }
@@ -91,7 +91,7 @@ pub(crate) fn starts(me: &Thread) {
 
 /// Handles the end of a libc call.
 #[inline]
-pub(crate) fn has_called(me: &Thread) {
+pub(crate) fn after_call(me: &Thread) {
     match me.calls_left.get() {
         STARTS.. => {}
         0 => begin(me),
@@ -102,19 +102,18 @@ pub(crate) fn has_called(me: &Thread) {
 /// Begins the single steps if another thread of the process can run.
 fn begin(me: &Thread) {
     // No thread is suspended within the suspension of another one.
-    if !me.life.is_threaded() || !runtime::current().preempts_now().at_atomics {
+    if !me.process.is_threaded() || !runtime::current().preempts_now().at_atomics {
         return;
     }
     let begins = || {
         let mut world = runtime::current().world.borrow_mut();
-        let process = world.processes.get(me.life.process);
+        let process = world.processes.get(me.process.id);
         if !world.core.tasks.any_queued(process.tasks) {
             return false;
         }
         me.calls_left.set(NEVER);
         let name = process.name.to_string();
-        let suspends =
-            world.config().schedule != Schedule::Fifo && world.sites.draw_suspension((me.life.process, &name));
+        let suspends = world.config().schedule != Schedule::Fifo && world.sites.draw_suspension((me.process.id, &name));
         if suspends {
             let draw = |number| me.choices.draw(number, SLOT);
             // Each further operation is half as likely. A suspension before an operation is mostly the same as one after
@@ -181,11 +180,11 @@ fn suspend(me: &Thread) -> Option<Until> {
     while_suspended(|| {
         runtime::with(|w| w.point(SUSPENSION));
         let preempts = run.preempts.replace(Preempts { at_atomics: false, ..run.preempts.get() });
-        me.lend(|| run_others(run, me.choices.below(0)));
+        me.while_others_run(|| run_others(run, me.choices.below(0)));
         run.preempts.set(preempts);
         me.count_turn();
     });
-    Some(if me.life.is_alive() { Until::Now } else { Until::End })
+    Some(if me.process.is_alive() { Until::Now } else { Until::End })
 }
 
 /// Returns whether the address is in the code of the program, not of a shared library.
@@ -196,7 +195,7 @@ pub(super) fn is_own(me: &Thread, at: usize) -> bool {
         static etext: u8;
     }
     (&raw const __executable_start as usize..&raw const etext as usize).contains(&at)
-        || me.life.statics().is_some_and(|statics| statics.contains(at))
+        || me.process.statics().is_some_and(|statics| statics.contains(at))
 }
 
 /// Returns whether an instruction that is executed next is an atomic operation.

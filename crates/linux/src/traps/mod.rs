@@ -25,7 +25,7 @@ mod steps;
 mod tsc;
 
 #[cfg(target_arch = "x86_64")]
-pub(super) use atomics::{calls_before, has_called, starts};
+pub(super) use atomics::{after_call, draw_calls_before_suspension, on_function_start};
 #[cfg(target_arch = "x86_64")]
 pub(crate) use audit::prepare_audit;
 #[cfg(target_arch = "x86_64")]
@@ -91,7 +91,7 @@ pub(super) fn end() {
 /// Lets the hosted thread of a kernel thread yield if it is spinning. Its turn has lasted for `intervals` of the watchdog,
 /// and `is_long` if that was a second of CPU time. Without traps, the signal has no effect.
 #[cfg(target_arch = "x86_64")]
-pub(super) fn look_for_spin(kernel_thread: i32, intervals: u64, is_long: bool) {
+pub(super) fn request_spin_check(kernel_thread: i32, intervals: u64, is_long: bool) {
     spins::announce(intervals, is_long);
     #[expect(clippy::disallowed_methods, reason = "the real ID, for a real signal")]
     let process = std::process::id();
@@ -116,21 +116,21 @@ fn is_off() -> bool {
 
 /// Returns a number that has no meaning.
 #[cfg(not(target_arch = "x86_64"))]
-pub(super) const fn calls_before(_: &super::life::Life, _: u32, _: tumult_base::Counter) -> u32 {
+pub(super) const fn draw_calls_before_suspension(_: &super::process::Process, _: u32, _: tumult_base::Counter) -> u32 {
     0
 }
 
 /// Does nothing.
 #[cfg(not(target_arch = "x86_64"))]
-pub(super) const fn starts(_: &super::thread::Thread) {}
+pub(super) const fn on_function_start(_: &super::thread::Thread) {}
 
 /// Does nothing.
 #[cfg(not(target_arch = "x86_64"))]
-pub(super) const fn has_called(_: &super::thread::Thread) {}
+pub(super) const fn after_call(_: &super::thread::Thread) {}
 
 /// Does nothing.
 #[cfg(not(target_arch = "x86_64"))]
-pub(super) const fn look_for_spin(_: i32, _: u64, _: bool) {}
+pub(super) const fn request_spin_check(_: i32, _: u64, _: bool) {}
 
 /// Does nothing: other architectures have no traps.
 #[cfg(not(target_arch = "x86_64"))]

@@ -10,8 +10,8 @@ use super::calls::ANSWERS;
 use super::calls::futex::Futexes;
 use super::descriptors::Descriptors;
 use super::files::Files;
-use super::guests::Guests;
 use super::identity::Identity;
+use super::programs::Programs;
 use super::signals::Signals;
 use super::sockets::unix::Names;
 use super::statics::Statics;
@@ -33,8 +33,8 @@ const UPTIME_STEP_NS: u64 = 1_000_000;
 const COUNTER_READ_NS_MAX: u64 = 32;
 
 /// One incarnation of a hosted process.
-pub(crate) struct Life {
-    pub(super) process: ProcessId,
+pub(crate) struct Process {
+    pub(super) id: ProcessId,
     pub(super) incarnation: Incarnation,
     run: *const Run,
     /// The statics of the process; null if it shares those of the test.
@@ -65,8 +65,8 @@ pub(crate) struct Life {
     pub(super) writers: RefCell<BTreeMap<usize, u32>>,
     pub(super) identity: RefCell<Identity>,
     /// The only thread that may run, if there is such a restriction, and the threads that wait for its end.
-    alone: Cell<Option<u32>>,
-    held: RefCell<Vec<Waiter>>,
+    exclusive: Cell<Option<u32>>,
+    excluded: RefCell<Vec<Waiter>>,
     /// Number of times that its threads have yielded.
     pub(super) turns: Cell<u64>,
     pub(super) work: busy::Work,
@@ -81,25 +81,25 @@ pub(crate) struct Life {
 /// Converts a time of the process's monotonic clock to the one that the program of the calling thread reads.
 #[inline]
 pub(super) fn since_boot(ns: u64) -> u64 {
-    ns.saturating_add(super::thread::me().map_or(UPTIME_NS, |me| me.life.booted_ns))
+    ns.saturating_add(super::thread::me().map_or(UPTIME_NS, |me| me.process.booted_ns))
 }
 
-impl Life {
-    /// Begins an incarnation of `process`, which shares the statics of the test or gets its own.
+impl Process {
+    /// Begins an incarnation of the process `id`, which shares the statics of the test or gets its own.
     ///
     /// # Errors
     /// Says why the process cannot have its own statics.
     pub(super) fn begin(
-        process: ProcessId,
+        id: ProcessId,
         environment: &[(String, String)],
         shares_statics: bool,
     ) -> Result<Rc<Self>, Error> {
         let run = runtime::current();
-        let guests = Guests::of(run);
-        let statics = if shares_statics { std::ptr::null() } else { guests.statics_of(process)? };
+        let programs = Programs::of(run);
+        let statics = if shares_statics { std::ptr::null() } else { programs.statics_of(id)? };
         let (incarnation, choices, key) = {
             let mut world = run.world.borrow_mut();
-            let process = world.processes.get_mut(process);
+            let process = world.processes.get_mut(id);
             // The process itself handles every signal, in `signals`.
             process.takes_signals = u64::MAX;
             (
@@ -111,10 +111,10 @@ impl Life {
         // Generators such as that of `fastrand` are seeded with the time and the number of the thread. With their own
         // statics, all processes number their threads alike, so their clocks must differ, as on real machines.
         let drawn_ns = scale_draw(choices.draw(0, 1), UPTIME_STEP_NS) + u64::from(incarnation.0) * UPTIME_STEP_NS;
-        let mut descriptors = Descriptors::new(process, shares_statics);
-        streams::open(&mut descriptors, process);
-        let life = Rc::new(Self {
-            process,
+        let mut descriptors = Descriptors::new(id, shares_statics);
+        streams::open(&mut descriptors, id);
+        let process = Rc::new(Self {
+            id,
             incarnation,
             run,
             statics,
@@ -125,24 +125,24 @@ impl Life {
             living: Cell::new(0),
             descriptors: RefCell::new(descriptors),
             signals: Signals::default(),
-            files: Files::begin(process),
-            futexes: Rc::clone(&guests.futexes),
+            files: Files::begin(id),
+            futexes: Rc::clone(&programs.futexes),
             locks_in_allocator: !interpose::is_of_libc(),
             has_locked: Cell::new(false),
             clocks: RefCell::default(),
             barriers: RefCell::default(),
             writers: RefCell::default(),
             identity: RefCell::new(Identity::new(&key, environment)),
-            alone: Cell::new(None),
-            held: RefCell::default(),
+            exclusive: Cell::new(None),
+            excluded: RefCell::default(),
             turns: Cell::new(0),
             work: busy::Work::default(),
             counter_reads: Cell::new(0),
             wakers: Wakers::default(),
             names: Rc::default(),
         });
-        guests.add(&life);
-        Ok(life)
+        programs.add(&process);
+        Ok(process)
     }
 
     /// Returns the process's own statics; `None` if it shares those of the test.
@@ -152,9 +152,9 @@ impl Life {
     }
 
     /// Records that the program locks a mutex of libc. C libraries keep such mutexes in statics.
-    pub(super) fn locks(&self) {
+    pub(super) fn record_mutex_use(&self) {
         if !self.has_locked.replace(true) && self.statics.is_null() {
-            runtime::with(|w| w.processes.get_mut(self.process).leaves_locks = true);
+            runtime::with(|w| w.processes.get_mut(self.id).leaves_locks = true);
         }
     }
 
@@ -166,7 +166,7 @@ impl Life {
     /// Returns the process ID, which is unique for each incarnation.
     pub(super) fn pid(&self) -> i32 {
         // Differs between processes and between the incarnations of one process.
-        1000 + (self.process.0 as i32 + 1) * 1000 + self.incarnation.0 as i32 % 1000
+        1000 + (self.id.0 as i32 + 1) * 1000 + self.incarnation.0 as i32 % 1000
     }
 
     /// Returns the thread ID of a thread; that of the main thread equals the process ID.
@@ -178,24 +178,24 @@ impl Life {
 
     /// Returns the time of the process's monotonic clock in nanoseconds, without counting a read by the program.
     pub(super) fn uptime_ns(&self) -> i64 {
-        let ns = runtime::with(|w| w.processes.get(self.process).clock.deadline_ns(w.now(), Duration::ZERO));
+        let ns = runtime::with(|w| w.processes.get(self.id).clock.deadline_ns(w.now(), Duration::ZERO));
         i64::try_from(ns.saturating_add(self.booted_ns)).unwrap_or(i64::MAX)
     }
 
     /// Returns the time of the process's wall clock in nanoseconds, without counting a read by the program.
     pub(super) fn wall_ns(&self) -> i64 {
-        runtime::with(|w| w.processes.get(self.process).clock.wall_at(w.now()))
+        runtime::with(|w| w.processes.get(self.id).clock.wall_at(w.now()))
     }
 
     /// Identifies the last change of the process's clock by a fault.
     pub(super) fn clock_change(&self) -> u32 {
-        runtime::with(|w| w.processes.get(self.process).clock.changed)
+        runtime::with(|w| w.processes.get(self.id).clock.changed)
     }
 
     /// Registers a waiter that is woken when the process's clock is changed by a fault.
     pub(super) fn watch_clock(&self, waiter: Waiter) {
         runtime::with(|w| {
-            let waiting = &mut w.processes.get_mut(self.process).waits_for_step;
+            let waiting = &mut w.processes.get_mut(self.id).waits_for_step;
             if !waiting.iter().any(|other| other.same(&waiter)) {
                 waiting.push(waiter);
             }
@@ -235,26 +235,26 @@ impl Life {
     }
 
     /// Prevents all other threads of the process from running. Returns false if such a restriction was active already.
-    pub(super) fn stand_alone(&self, number: u32) -> bool {
-        self.alone.replace(Some(number)).is_none()
+    pub(super) fn begin_exclusive(&self, number: u32) -> bool {
+        self.exclusive.replace(Some(number)).is_none()
     }
 
     /// Lets other threads run again. Returns the waiters that must be woken.
     #[must_use]
-    pub(super) fn not_alone(&self) -> Vec<Waiter> {
-        self.alone.set(None);
-        self.held.take()
+    pub(super) fn end_exclusive(&self) -> Vec<Waiter> {
+        self.exclusive.set(None);
+        self.excluded.take()
     }
 
     /// Returns whether this thread must wait because another one runs exclusively; `waiter` is then registered for the
     /// end of that.
     #[inline]
-    pub(super) fn holds(&self, number: u32, waiter: impl FnOnce() -> Waiter) -> bool {
-        let holds = self.alone.get().is_some_and(|alone| alone != number);
-        if holds {
-            self.held.borrow_mut().push(waiter());
+    pub(super) fn defer_if_excluded(&self, number: u32, waiter: impl FnOnce() -> Waiter) -> bool {
+        let is_excluded = self.exclusive.get().is_some_and(|exclusive| exclusive != number);
+        if is_excluded {
+            self.excluded.borrow_mut().push(waiter());
         }
-        holds
+        is_excluded
     }
 
     /// Returns whether code on the calling thread may affect this incarnation: it has not ended, and the thread is in
@@ -264,7 +264,7 @@ impl Life {
             return false;
         };
         run.world.try_borrow_mut().is_ok_and(|world| {
-            let process = world.processes.get(self.process);
+            let process = world.processes.get(self.id);
             process.incarnation == self.incarnation && process.is_alive()
         })
     }
@@ -277,9 +277,9 @@ impl Life {
 
     /// Handles the end of the main thread. After a kill, the data that was written to mapped files is kept, as by a
     /// real system.
-    pub(super) fn ended(&self) {
+    pub(super) fn on_main_thread_end(&self) {
         let killed = runtime::with(|w| {
-            let process = w.processes.get(self.process);
+            let process = w.processes.get(self.id);
             process.incarnation == self.incarnation
                 && matches!(process.state, State::Ended(exit) if exit != Exit::PowerLost)
         });
@@ -294,7 +294,7 @@ impl Life {
     }
 
     /// Handles the end of a thread.
-    pub(super) fn gone(&self, number: u32) {
+    pub(super) fn on_thread_end(&self, number: u32) {
         self.living.set(self.living.get() - 1);
         self.forget(number);
     }
@@ -305,8 +305,8 @@ impl Life {
     }
 }
 
-impl std::fmt::Debug for Life {
+impl std::fmt::Debug for Process {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Life").field("process", &self.process).finish_non_exhaustive()
+        f.debug_struct("Process").field("id", &self.id).finish_non_exhaustive()
     }
 }

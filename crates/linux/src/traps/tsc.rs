@@ -65,7 +65,7 @@ unsafe extern "C" fn on_fault(signal: c_int, info: *mut libc::siginfo_t, context
 const SI_KERNEL: c_int = 0x80;
 
 fn simulated() -> u64 {
-    me().map_or(0, |me| tumult_interpose::outside(|| me.life.read_counter()))
+    me().map_or(0, |me| tumult_interpose::outside(|| me.process.read_counter()))
 }
 
 /// Returns the real counter, mainly for the vDSO's clocks, which the simulator itself reads.
