@@ -52,14 +52,15 @@ mod linux {
     pub(super) const ANSWERED: bool = false;
 
     /// Has no values, as no thread runs an unmodified program.
-    pub(crate) enum Hosting {}
+    pub enum Hosting {}
 
     /// Has no values, as each thread needs its own kernel thread.
     #[derive(Debug)]
-    pub(crate) enum Lane {}
+    pub enum Lane {}
 
     impl Lane {
-        pub(crate) const fn start() -> Option<Self> {
+        /// Returns `None`.
+        pub const fn start() -> Option<Self> {
             None
         }
 
@@ -68,11 +69,13 @@ mod linux {
             match *self {}
         }
 
-        pub(crate) fn run<S, W>(&self, _: String, _: S, _: W) {
+        /// Cannot be called, as the type has no values.
+        pub fn run<S, W>(&self, _: String, _: S, _: W) {
             match *self {}
         }
     }
 
+    #[expect(clippy::unnecessary_wraps, reason = "the real check can fail")]
     pub(super) fn check() -> Result<(), tumult_base::Error> {
         Ok(())
     }

@@ -1,5 +1,11 @@
 //! Stand-ins for platforms on which a run cannot have a process of its own: every operation fails or does nothing.
 
+#![allow(
+    missing_docs,
+    clippy::pedantic,
+    reason = "the items have the signatures and the documentation of the real ones"
+)]
+
 use std::io;
 use std::process::Command;
 use std::time::Duration;
@@ -24,13 +30,13 @@ pub fn is_readable_within<F>(_: F, _: Option<Duration>) -> bool {
 pub struct Forks;
 
 impl Forks {
-    pub(crate) fn new(_: bool) -> Self {
+    pub fn new(_: bool) -> Self {
         Self
     }
-    pub(crate) fn lasting(&self) -> u64 {
+    pub fn lasting(&self) -> u64 {
         0
     }
-    pub(crate) fn ask<P>(
+    pub fn ask<P>(
         &mut self,
         _: P,
         _: Order<'_>,
@@ -48,14 +54,14 @@ impl Forks {
 pub struct Shared;
 
 impl Shared {
-    pub(crate) fn new(_: usize) -> io::Result<Self> {
+    pub fn new(_: usize) -> io::Result<Self> {
         Ok(Self)
     }
-    pub(crate) fn len(self) -> usize {
+    pub fn len(self) -> usize {
         0
     }
-    pub(crate) fn write(self, _: usize, _: &[u8]) {}
-    pub(crate) fn read(self, _: usize, _: &mut [u8]) {}
+    pub fn write(self, _: usize, _: &[u8]) {}
+    pub fn read(self, _: usize, _: &mut [u8]) {}
 }
 
 /// Nothing, as no process is forked.
@@ -63,11 +69,11 @@ impl Shared {
 pub struct Code;
 
 impl Code {
-    pub(crate) fn new() -> io::Result<Self> {
+    pub fn new() -> io::Result<Self> {
         Ok(Self)
     }
-    pub(crate) fn report(&self) -> io::Result<()> {
+    pub fn report(&self) -> io::Result<()> {
         Ok(())
     }
-    pub(crate) fn map(&self, _: impl Fn(usize)) {}
+    pub fn map(&self, _: impl Fn(usize)) {}
 }

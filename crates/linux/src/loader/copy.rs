@@ -22,7 +22,7 @@ pub(super) struct Loaded(*mut LinkMap);
 
 /// Returns the message of the real loader about the calling thread's last failure, once.
 pub(super) fn real_error() -> Option<String> {
-    // SAFETY: the function has no precondition, and returns null or a C string that is valid until the next call.
+    // SAFETY: `dlerror` returns null or a C string that is valid until the next call.
     unsafe { libc::dlerror().as_ref().map(|text| CStr::from_ptr(text).to_string_lossy().into_owned()) }
 }
 

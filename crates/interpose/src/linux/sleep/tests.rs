@@ -103,7 +103,7 @@ fn errors_are_the_same_inside_and_outside() {
 #[test]
 fn rejected_sleep_names_the_call_and_its_replacement() {
     let _guard = enter(&REFUSING);
-    // SAFETY: the call has no precondition.
+    // SAFETY: the call takes only a number.
     assert_eq!(unsafe { libc::sleep(2) }, 0);
     thread::sleep(Duration::from_secs(3));
     let payload = take_panic().unwrap();

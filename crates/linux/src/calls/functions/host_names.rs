@@ -54,7 +54,7 @@ pub(crate) fn getaddrinfo(
 /// Frees a list. As in glibc, each entry is one allocation, and its canonical name is another.
 pub(crate) fn freeaddrinfo(me: &Thread, mut list: Ptr<addrinfo>) -> Result<(), Errno> {
     while let Some(entry) = list.read_optional(me)? {
-        // SAFETY: the program gives up a list of `getaddrinfo`, in which both are blocks of `calloc`, or the name is null.
+        // SAFETY: the program gives up a list of `getaddrinfo`, whose entries and names are blocks of `calloc`.
         unsafe {
             libc::free(entry.ai_canonname.cast());
             libc::free(list.as_raw().cast());

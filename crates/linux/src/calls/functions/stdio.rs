@@ -99,7 +99,7 @@ unsafe extern "C" {
 
 fn new_stream(owner: Option<(ProcessId, Incarnation)>, fd: c_int, mode: &CStr) -> Result<*mut FILE, Errno> {
     let cookie = Box::into_raw(Box::new(Cookie { owner, fd }));
-    // SAFETY: glibc calls the functions with this cookie, until `close` frees it. If it fails, it has not kept the cookie.
+    // SAFETY: glibc calls the functions with this cookie, until `close` frees it. After a failure it keeps nothing.
     unsafe {
         let stream = fopencookie(cookie, mode.as_ptr(), CookieFunctions { read, write, seek, close });
         if stream.is_null() {

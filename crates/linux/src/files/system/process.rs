@@ -118,7 +118,7 @@ pub(super) fn limits(me: &Thread) -> String {
 /// Returns `auxv`, from which rustix takes the page size and the length of a tick. It lacks the address of the vDSO,
 /// whose clocks are real.
 pub(super) fn auxiliary_vector() -> Vec<u8> {
-    // SAFETY: the function has no preconditions.
+    // SAFETY: `getauxval` only reads the vector that the kernel passed to the program.
     let page = unsafe { libc::getauxval(libc::AT_PAGESZ) };
     let ids = [libc::AT_UID, libc::AT_EUID, libc::AT_GID, libc::AT_EGID].map(|kind| [kind, USER.into()]);
     let others = [[libc::AT_PAGESZ, page], [libc::AT_CLKTCK, 100], [libc::AT_SECURE, 0], [libc::AT_NULL, 0]];
