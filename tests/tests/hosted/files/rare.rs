@@ -16,6 +16,10 @@ cases![
     copies_through_pipes,
     descriptors_in_a_range,
     names_and_limits,
+    older_ways_to_create_and_change_files,
+    isatty_sets_errno,
+    flags_of_preadv2_follow_both_halves_of_the_offset,
+    short_buffer_truncates_an_address,
     files_of_sockets,
     unaccepted_and_foreign_senders,
     direct_writes,
@@ -23,6 +27,15 @@ cases![
 
 unsafe extern "C" {
     fn futimesat(dir: c_int, path: *const c_char, times: *const libc::timeval) -> c_int;
+    fn lchmod(path: *const c_char, mode: libc::mode_t) -> c_int;
+    fn __xmknod(version: c_int, path: *const c_char, mode: libc::mode_t, device: *mut libc::dev_t) -> c_int;
+    fn __xmknodat(
+        version: c_int,
+        dir: c_int,
+        path: *const c_char,
+        mode: libc::mode_t,
+        device: *mut libc::dev_t,
+    ) -> c_int;
     fn getwd(into: *mut c_char) -> *mut c_char;
 }
 
@@ -98,6 +111,51 @@ fn names_and_limits(dir: &Path, log: &mut Log) {
         let here = getwd(here.as_mut_ptr());
         log.note(Path::new(CStr::from_ptr(here).to_str().unwrap()) == std::env::current_dir().unwrap());
     }
+}
+
+fn older_ways_to_create_and_change_files(dir: &Path, log: &mut Log) {
+    let (first, directory) = (c(&dir.join("first")), File::open(dir).unwrap());
+    // SAFETY: the paths are C strings, and the device numbers are temporaries that outlive the calls.
+    unsafe {
+        log.seen(os(__xmknod(0, first.as_ptr(), libc::S_IFIFO | 0o600, &mut 0) as isize));
+        log.seen(os(__xmknodat(0, directory.as_raw_fd(), c"second".as_ptr(), 0o400, &mut 0) as isize));
+        log.seen(os(lchmod(first.as_ptr(), 0o640) as isize));
+    }
+    log.note(["first", "second"].map(|name| fs::metadata(dir.join(name)).unwrap().mode()));
+}
+
+fn isatty_sets_errno(dir: &Path, log: &mut Log) {
+    let file = File::create(dir.join("file")).unwrap();
+    for fd in [file.as_raw_fd(), -1] {
+        // SAFETY: `isatty` takes only a number.
+        log.note((unsafe { libc::isatty(fd) }, std::io::Error::last_os_error().raw_os_error()));
+    }
+}
+
+fn flags_of_preadv2_follow_both_halves_of_the_offset(dir: &Path, log: &mut Log) {
+    const UNKNOWN_FLAG: usize = 1 << 30;
+    let file = File::create_new(dir.join("file")).unwrap();
+    let mut bytes = *b"text";
+    let part = libc::iovec { iov_base: bytes.as_mut_ptr().cast(), iov_len: bytes.len() };
+    for number in [libc::SYS_pwritev2, libc::SYS_preadv2] {
+        for (upper_half, flags) in [(UNKNOWN_FLAG, 0), (0, UNKNOWN_FLAG)] {
+            // SAFETY: the list has one buffer, which can be read and written.
+            let result = unsafe {
+                libc::syscall(number, file.as_raw_fd(), &raw const part, 1_usize, 2_usize, upper_half, flags)
+            };
+            log.seen(os(result as isize));
+        }
+    }
+    log.seen(fs::read(dir.join("file")));
+}
+
+fn short_buffer_truncates_an_address(dir: &Path, log: &mut Log) {
+    let path = dir.join("socket");
+    let socket = UnixDatagram::bind(&path).unwrap();
+    let (mut into, mut len) = ([9_u8; 8], 3);
+    // SAFETY: the buffer is longer than `len`.
+    log.seen(os(unsafe { libc::getsockname(socket.as_raw_fd(), into.as_mut_ptr().cast(), &raw mut len) } as isize));
+    log.note((into, len as usize - path.as_os_str().len()));
 }
 
 fn files_of_sockets(dir: &Path, log: &mut Log) {
