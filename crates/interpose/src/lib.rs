@@ -36,14 +36,14 @@ pub use linux::image::{
 };
 #[cfg(answers_libc)]
 pub use linux::{
-    Floats, Hosting, Real, Returns, RobustList, Start, ThreadEnd, audit, check_each, errno, hosting, is_of_libc,
-    pthread_create, reals as real,
+    FloatEnvironment, Hosting, Real, Returns, RobustList, StartRoutine, ThreadEnd, audit, check_each, errno,
+    heap_is_from_glibc, hosting, pthread_create, reals as real,
 };
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
 pub use mappings::{Mapping, for_each_mapping};
 
 pub use hook::{Guard, Hooks, enter, outside, refuse_sleep, take_panic};
-pub use hook::{has_called, is_hosting};
+pub use hook::{is_hosting, take_has_called};
 pub use linux::Lane;
 
 /// Stand-ins for platforms on which no libc function is defined.

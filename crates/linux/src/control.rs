@@ -9,8 +9,8 @@ use libc::{IPPROTO_IP, IPPROTO_IPV6, SOL_UDP};
 
 use super::address::Address;
 use super::errno::Errno;
-use super::sockets::Arrived;
-use super::sockets::options::Settings;
+use super::sockets::Received;
+use super::sockets::options::SocketOptions;
 
 /// Size of a header.
 const HEADER_LEN: usize = size_of::<libc::cmsghdr>();
@@ -62,7 +62,7 @@ pub(super) fn read(mut bytes: &[u8]) -> Result<ControlData, Errno> {
 
 /// Returns the control messages for a received message that the socket's options request, in at most `room` bytes. The
 /// second value tells whether all of them fitted.
-pub(super) fn write(arrived: &Arrived, settings: &Settings, room: usize) -> (Vec<u8>, bool) {
+pub(super) fn write(received: &Received, settings: &SocketOptions, room: usize) -> (Vec<u8>, bool) {
     let mut all: Vec<u8> = vec![];
     let mut whole = true;
     let mut append = |level: c_int, name: c_int, data: &[u8]| {
@@ -76,7 +76,7 @@ pub(super) fn write(arrived: &Arrived, settings: &Settings, room: usize) -> (Vec
         all.extend(data);
         all.resize(padded(all.len()), 0);
     };
-    let Some(at) = arrived.at else { return (all, true) };
+    let Some(at) = received.at else { return (all, true) };
     let on = |level, name| settings.is_on(level, name);
     let interface = if at.is_loopback() { LOOPBACK } else { NETWORK };
     let octets = match at {
@@ -102,8 +102,8 @@ pub(super) fn write(arrived: &Arrived, settings: &Settings, room: usize) -> (Vec
     if on(IPPROTO_IPV6, libc::IPV6_RECVTCLASS) {
         append(IPPROTO_IPV6, libc::IPV6_TCLASS, &0_i32.to_ne_bytes());
     }
-    if arrived.refused
-        && let Some(Address::Inet(by)) = arrived.from
+    if received.refused
+        && let Some(Address::Inet(by)) = received.from
     {
         let option = if by.is_ipv4() { (IPPROTO_IP, libc::IP_RECVERR) } else { (IPPROTO_IPV6, libc::IPV6_RECVERR) };
         append(option.0, option.1, &extended_error(at, by));
@@ -147,17 +147,17 @@ mod tests {
 
     #[test]
     fn requested_control_messages_are_written_as_far_as_they_fit() {
-        let arrived = Arrived { at: Some("10.0.0.2".parse().unwrap()), ..Arrived::default() };
-        let settings = Settings::default();
-        assert_eq!(write(&arrived, &settings, 100), (vec![], true));
+        let received = Received { at: Some("10.0.0.2".parse().unwrap()), ..Received::default() };
+        let settings = SocketOptions::default();
+        assert_eq!(write(&received, &settings, 100), (vec![], true));
         let kind = (libc::AF_INET, libc::SOCK_DGRAM);
         settings.set(kind, (IPPROTO_IP, libc::IP_PKTINFO), &[1]).unwrap();
         settings.set(kind, (IPPROTO_IP, libc::IP_RECVTOS), &[1]).unwrap();
-        let (all, whole) = write(&arrived, &settings, 100);
+        let (all, whole) = write(&received, &settings, 100);
         assert_eq!((all.len(), whole), (32 + 24, true));
         assert_eq!(all[..8], 28_usize.to_ne_bytes());
         assert_eq!(all[16..28], [2, 0, 0, 0, 10, 0, 0, 2, 10, 0, 0, 2]);
-        let (some, whole) = write(&arrived, &settings, 40);
+        let (some, whole) = write(&received, &settings, 40);
         assert_eq!((some.len(), whole), (32, false));
     }
 }

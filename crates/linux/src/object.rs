@@ -4,7 +4,7 @@ use std::any::Any;
 use std::ffi::c_int;
 
 use super::errno::Errno;
-use super::sockets::{Outgoing, Receiving, Socket};
+use super::sockets::{Outgoing, ReceiveFlags, Socket};
 use super::thread::Thread;
 use tumult_kernel::net::tcp::StreamId;
 use tumult_kernel::task::Waiter;
@@ -63,7 +63,7 @@ pub(super) trait Object: Any {
     /// Reads into `into`, and waits if necessary and allowed. The default receives from the socket.
     fn read(&self, me: &Thread, into: &mut [u8], how: WaitMode) -> Result<usize, Errno> {
         let socket = self.as_socket().ok_or(Errno(libc::EINVAL))?;
-        Ok(socket.receive(me, into, Receiving::default(), how)?.len)
+        Ok(socket.receive(me, into, ReceiveFlags::default(), how)?.len)
     }
 
     /// Writes `from`, and waits if necessary and allowed. The default sends to the socket.

@@ -125,9 +125,9 @@ impl Process {
             living: Cell::new(0),
             descriptors: RefCell::new(descriptors),
             signals: Signals::default(),
-            files: Files::begin(id),
+            files: Files::new(id),
             futexes: Rc::clone(&programs.futexes),
-            locks_in_allocator: !interpose::is_of_libc(),
+            locks_in_allocator: !interpose::heap_is_from_glibc(),
             has_locked: Cell::new(false),
             clocks: RefCell::default(),
             barriers: RefCell::default(),
@@ -284,7 +284,7 @@ impl Process {
                 && matches!(process.state, State::Ended(exit) if exit != Exit::PowerLost)
         });
         if killed {
-            self.files.leave();
+            self.files.write_back_mappings();
         }
     }
 

@@ -12,7 +12,7 @@ pub use traps::{audit, can_be_undone};
 
 /// Returns whether runs of this program can be undone. Other allocators than glibc's change their mappings at any time.
 pub fn is_possible() -> bool {
-    cfg!(target_arch = "x86_64") && Lane::is_supported() && interpose::is_of_libc()
+    cfg!(target_arch = "x86_64") && Lane::is_supported() && interpose::heap_is_from_glibc()
 }
 
 /// Prepares this process, after it has run a minimal program.

@@ -137,7 +137,7 @@ pub(super) fn watched(thread: &Thread) -> &'static Turns {
         mine.get_or_init(|| {
             start();
             let turns = take();
-            turns.kernel_thread.store(audit::harmless(real::tid), Ordering::Relaxed);
+            turns.kernel_thread.store(audit::untrapped(real::tid), Ordering::Relaxed);
             OwnRecord(turns)
         })
         .0

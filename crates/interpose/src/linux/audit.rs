@@ -34,7 +34,7 @@ pub(super) fn pause() -> bool {
 
 /// Calls `f` without trapping its system calls. They have no effect on later runs, or the run undoes it. `f` must not
 /// switch to another thread.
-pub fn harmless<R>(f: impl FnOnce() -> R) -> R {
+pub fn untrapped<R>(f: impl FnOnce() -> R) -> R {
     let was_trapped = pause();
     let result = f();
     if was_trapped {

@@ -79,7 +79,7 @@ pub(super) unsafe extern "C" fn readv(fd: c_int, parts: *const iovec, count: c_i
 fn is_random(fd: c_int) -> bool {
     let mut stat = MaybeUninit::<libc::stat>::uninit();
     // SAFETY: the buffer has the type that the call expects.
-    if errno::kept(|| unsafe { libc::fstat(fd, stat.as_mut_ptr()) }) != 0 {
+    if errno::preserved(|| unsafe { libc::fstat(fd, stat.as_mut_ptr()) }) != 0 {
         return false;
     }
     // SAFETY: the call succeeded, so it filled the buffer.

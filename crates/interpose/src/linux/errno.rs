@@ -5,9 +5,9 @@ use std::ffi::c_int;
 use super::super::hook;
 
 /// The address of a thread's `errno`.
-pub struct Place(*mut c_int);
+pub struct Location(*mut c_int);
 
-impl Place {
+impl Location {
     /// Returns the address for the calling thread. Thread-locals move with a thread when another kernel thread runs it.
     #[inline]
     pub fn here() -> Self {
@@ -32,12 +32,12 @@ impl Place {
 
 /// Returns the calling thread's `errno`.
 pub fn get() -> c_int {
-    Place::here().get()
+    Location::here().get()
 }
 
 /// Sets the calling thread's `errno`.
 pub fn set(value: c_int) {
-    Place::here().set(value);
+    Location::here().set(value);
 }
 
 /// Sets `errno` and returns −1, the error result of libc's functions.
@@ -47,7 +47,7 @@ pub fn fail<R: From<i8>>(value: c_int) -> R {
 }
 
 /// Runs `f` and restores `errno` afterwards.
-pub fn kept<R>(f: impl FnOnce() -> R) -> R {
+pub fn preserved<R>(f: impl FnOnce() -> R) -> R {
     let before = get();
     let answer = f();
     set(before);
@@ -56,5 +56,5 @@ pub fn kept<R>(f: impl FnOnce() -> R) -> R {
 
 /// Calls a hook like [`hook::call_hook`] and preserves `errno`.
 pub(crate) fn call_hook<R>(f: impl FnOnce() -> R) -> Option<R> {
-    kept(|| hook::call_hook(f))
+    preserved(|| hook::call_hook(f))
 }

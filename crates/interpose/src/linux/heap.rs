@@ -10,7 +10,7 @@ const LENGTHS: [usize; 3] = [1_000, 2_000, 5_000];
 const BLOCKS: usize = 4;
 
 /// Returns whether the memory of Rust's heap comes from glibc.
-pub fn is_of_libc() -> bool {
+pub fn heap_is_from_glibc() -> bool {
     LENGTHS.into_iter().all(|n| {
         let blocks: [Vec<u8>; BLOCKS] = std::array::from_fn(|_| black_box(Vec::with_capacity(n)));
         // SAFETY: the vectors own these blocks.
@@ -26,7 +26,7 @@ pub(crate) fn is_in_library() -> bool {
         // SAFETY: a program whose `malloc` is replaced from outside uses it, and valgrind accepts any address.
         unsafe { libc::malloc_usable_size(block.as_mut_ptr().cast()) >= length }
     };
-    is_of_libc() || (is_malloc_replaced() && LENGTHS.into_iter().all(is_of_malloc))
+    heap_is_from_glibc() || (is_malloc_replaced() && LENGTHS.into_iter().all(is_of_malloc))
 }
 
 /// Returns whether `malloc` belongs neither to glibc nor to the executable.

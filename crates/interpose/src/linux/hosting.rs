@@ -6,13 +6,13 @@ use std::ffi::{c_int, c_long, c_void};
 use libc::{clockid_t, pthread_attr_t, pthread_t, timespec};
 
 use super::super::hook::{self, Hooks};
-use super::Start;
+use super::StartRoutine;
 
 /// Answers to libc calls of unmodified programs, for functions that this crate also defines for native processes. They run
 /// inside of simulated code and behave like libc's functions, including `errno`.
 pub struct Hosting {
     /// Handles `pthread_create`, whose contract the caller must keep.
-    pub pthread_create: unsafe fn(*mut pthread_t, *const pthread_attr_t, Start, *mut c_void) -> c_int,
+    pub pthread_create: unsafe fn(*mut pthread_t, *const pthread_attr_t, StartRoutine, *mut c_void) -> c_int,
     /// Returns the nanoseconds of the process's monotonic clock, and how many more reads before the next switch get the
     /// same answer. It runs inside of simulated code, so it calls no libc function, does not allocate and does not
     /// panic. It returns `None` when it would have to; then the ordinary hooks are used.

@@ -109,7 +109,7 @@ unsafe extern "C" fn on_signal(_: c_int, _: *mut libc::siginfo_t, context: *mut 
     if call != 0 {
         // SAFETY: `attempt` has stored a function of this type.
         let f = unsafe { std::mem::transmute::<usize, fn(Interrupted) -> bool>(call) };
-        if errno::kept(|| outside(|| f(interrupted))) {
+        if errno::preserved(|| outside(|| f(interrupted))) {
             COMPLETED_CALLS.fetch_add(1, Ordering::Release);
         }
     }

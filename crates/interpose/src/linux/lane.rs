@@ -19,10 +19,10 @@ use std::time::Duration;
 
 use libc::{pthread_attr_t, pthread_t};
 
-pub use self::settings::Floats;
+pub use self::settings::FloatEnvironment;
 use self::settings::Settings;
 use super::super::{boundary, hook};
-use super::pthread::Start;
+use super::pthread::StartRoutine;
 use super::thread_end::{RobustList, ThreadEnd};
 use super::{audit, errno, reals as real};
 use crate::in_original;
@@ -178,7 +178,7 @@ fn serve(shared: &Shared, end: &ThreadEnd, boundary: usize) {
         initial.restore();
         let [start, argument] = [&shared.start, &shared.argument].map(|word| word.swap(0, Ordering::Relaxed));
         // SAFETY: `pthread_create` has stored a function of this type.
-        let start: Start = unsafe { std::mem::transmute(start) };
+        let start: StartRoutine = unsafe { std::mem::transmute(start) };
         start(argument as *mut c_void);
     }
 }
@@ -191,12 +191,12 @@ fn serve(shared: &Shared, end: &ThreadEnd, boundary: usize) {
 pub unsafe extern "C" fn pthread_create(
     into: *mut pthread_t,
     attributes: *const pthread_attr_t,
-    start: Start,
+    start: StartRoutine,
     argument: *mut c_void,
 ) -> c_int {
     in_original!(
         pthread_create(into, attributes, start, argument):
-            unsafe extern "C" fn(*mut pthread_t, *const pthread_attr_t, Start, *mut c_void) -> c_int
+            unsafe extern "C" fn(*mut pthread_t, *const pthread_attr_t, StartRoutine, *mut c_void) -> c_int
     );
     // SAFETY: `into` has room for a handle, and both other implementations have the contract of this function.
     // `queue` keeps the lane while `CREATING_FOR` points to it.

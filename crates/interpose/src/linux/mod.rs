@@ -40,11 +40,11 @@ pub mod reals {
 }
 pub use frames::Returns;
 pub(super) use frames::frames;
-pub use heap::is_of_libc;
+pub use heap::heap_is_from_glibc;
 pub use hosting::Hosting;
 pub(crate) use hosting::hide_time;
-pub use lane::{Floats, Lane, pthread_create};
-pub use pthread::Start;
+pub use lane::{FloatEnvironment, Lane, pthread_create};
+pub use pthread::StartRoutine;
 pub use real::Real;
 pub use thread_end::{RobustList, ThreadEnd};
 

@@ -12,8 +12,8 @@ use super::real::Real;
 use super::syscall::real_syscall;
 
 /// The function of a thread.
-pub type Start = extern "C-unwind" fn(*mut c_void) -> *mut c_void;
-type Create = unsafe extern "C" fn(*mut pthread_t, *const pthread_attr_t, Start, *mut c_void) -> c_int;
+pub type StartRoutine = extern "C-unwind" fn(*mut c_void) -> *mut c_void;
+type Create = unsafe extern "C" fn(*mut pthread_t, *const pthread_attr_t, StartRoutine, *mut c_void) -> c_int;
 // SAFETY: `Create` is the C signature of `pthread_create`.
 static PTHREAD_CREATE: Real<Create> = unsafe { Real::new(c"pthread_create") };
 
@@ -22,7 +22,7 @@ static PTHREAD_CREATE: Real<Create> = unsafe { Real::new(c"pthread_create") };
 pub unsafe fn pthread_create(
     into: *mut pthread_t,
     attributes: *const pthread_attr_t,
-    start: Start,
+    start: StartRoutine,
     argument: *mut c_void,
 ) -> c_int {
     let Some(real) = PTHREAD_CREATE.get() else { return libc::ENOSYS };
@@ -75,7 +75,7 @@ pub fn wake(word: usize, limit: usize) {
     let operation = libc::FUTEX_WAKE | libc::FUTEX_PRIVATE_FLAG;
     // SAFETY: the kernel uses the address only as a key.
     let wake = || unsafe { real_syscall(libc::SYS_futex, [word, operation as usize, limit, 0, 0, 0]) };
-    super::errno::kept(|| super::audit::harmless(wake));
+    super::errno::preserved(|| super::audit::untrapped(wake));
 }
 
 /// Returns the kernel's ID of the calling kernel thread.

@@ -53,7 +53,7 @@ impl<F: Copy> Real<F> {
     /// reads the time.
     #[cold]
     fn find(&self) -> *mut c_void {
-        let address = errno::kept(|| next(self.name));
+        let address = errno::preserved(|| next(self.name));
         self.address.store(address, Ordering::Relaxed);
         address
     }

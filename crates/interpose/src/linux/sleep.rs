@@ -25,7 +25,7 @@ pub(super) unsafe extern "C" fn nanosleep(request: *const timespec, rest: *mut t
         // SAFETY: the caller of `nanosleep` passes a `timespec` or null.
         return match unsafe { ns_of(request) } {
             Ok(ns) => {
-                errno::kept(|| hook::block(hooks, ns.cast_unsigned(), "nanosleep"));
+                errno::preserved(|| hook::block(hooks, ns.cast_unsigned(), "nanosleep"));
                 0
             }
             Err(error) => errno::fail(error),
@@ -67,7 +67,7 @@ pub(super) unsafe extern "C" fn clock_nanosleep(
                 if flags & libc::TIMER_ABSTIME != 0 {
                     ns = ns.saturating_sub(clock.now_ns(hooks)).max(0);
                 }
-                errno::kept(|| hook::block(hooks, ns.cast_unsigned(), "clock_nanosleep"));
+                errno::preserved(|| hook::block(hooks, ns.cast_unsigned(), "clock_nanosleep"));
                 0
             }
             Err(error) => error,
@@ -86,7 +86,7 @@ static USLEEP: Real<Usleep> = unsafe { Real::new(c"usleep") };
 pub(super) extern "C" fn usleep(us: c_uint) -> c_int {
     in_original!(usleep(us): Usleep);
     if let Some(hooks) = hook::current() {
-        errno::kept(|| hook::block(hooks, u64::from(us) * 1_000, "usleep"));
+        errno::preserved(|| hook::block(hooks, u64::from(us) * 1_000, "usleep"));
         return 0;
     }
     let Some(real) = USLEEP.get() else { return -1 };
@@ -102,7 +102,7 @@ static SLEEP: Real<Sleep> = unsafe { Real::new(c"sleep") };
 pub(super) extern "C" fn sleep(s: c_uint) -> c_uint {
     in_original!(sleep(s): Sleep);
     if let Some(hooks) = hook::current() {
-        errno::kept(|| hook::block(hooks, u64::from(s) * NS_PER_S.cast_unsigned(), "sleep"));
+        errno::preserved(|| hook::block(hooks, u64::from(s) * NS_PER_S.cast_unsigned(), "sleep"));
         return 0;
     }
     let Some(real) = SLEEP.get() else { return s };

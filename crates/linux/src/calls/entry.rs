@@ -188,7 +188,7 @@ pub(crate) fn counted<R>(me: &Thread, body: impl FnOnce() -> Result<R, Errno>) -
 /// is counted, and other threads may run. A panic cannot unwind through C, so it fails the run.
 #[inline]
 fn in_simulator(me: &Thread, body: impl FnOnce() -> Result<usize, Errno>) -> Result<usize, Errno> {
-    let errno = errno::Place::here();
+    let errno = errno::Location::here();
     let before = errno.get();
     let call = || {
         let result = body();

@@ -59,14 +59,14 @@ impl Fifo {
 
 /// The state that an open named pipe has in addition to the end of an ordinary pipe.
 #[derive(Debug)]
-pub(crate) struct Named {
+pub(crate) struct OpenFifo {
     pub(crate) file: OpenFile,
     fifo: Rc<Fifo>,
     /// The number of writers that had left before it was opened.
     former_writers: u64,
 }
 
-impl Named {
+impl OpenFifo {
     /// Returns whether a writer has had the pipe open since this end was opened. Until then, there is no hang-up.
     pub(crate) fn has_seen_writer(&self) -> bool {
         self.fifo.writers.ever.get() > self.former_writers
@@ -100,7 +100,7 @@ impl Fifos {
             return Err(Errno(number));
         }
         let fifo = known.unwrap_or_else(|| self.create(me, file.ino));
-        let named = Named { file, fifo: Rc::clone(&fifo), former_writers: fifo.writers.gone() };
+        let named = OpenFifo { file, fifo: Rc::clone(&fifo), former_writers: fifo.writers.gone() };
         let (own, partners) = if reads { (PipeEnd::Reader, &fifo.writers) } else { (PipeEnd::Writer, &fifo.readers) };
         let former_partners = partners.gone();
         if reads {

@@ -97,7 +97,7 @@ impl OpenFile {
             watches: Rc::clone(&me.process.files.watches),
             process: me.process.id,
             fd,
-            number: me.process.files.next(),
+            number: me.process.files.next_file_number(),
             ino: metadata.ino,
             is_dir: metadata.is_dir,
             is_fifo: metadata.is_fifo(),
@@ -128,7 +128,7 @@ impl OpenFile {
         if self.watches.are_used()
             && let Some(path) = self.name()
         {
-            self.watches.changed(&path, event);
+            self.watches.report_change(&path, event);
         }
     }
 

@@ -29,7 +29,7 @@ pub(crate) enum Owner {
 
 /// A range lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Held {
+pub(crate) struct RangeLock {
     ino: u64,
     pub(crate) owner: Owner,
     pub(crate) exclusive: bool,
@@ -37,7 +37,7 @@ pub(crate) struct Held {
 }
 
 #[derive(Debug)]
-struct Whole {
+struct FileLock {
     ino: u64,
     open: u64,
     exclusive: bool,
@@ -46,8 +46,8 @@ struct Whole {
 /// All file locks of one incarnation.
 #[derive(Debug, Default)]
 pub(crate) struct Locks {
-    wholes: Vec<Whole>,
-    ranges: Vec<Held>,
+    wholes: Vec<FileLock>,
+    ranges: Vec<RangeLock>,
     waiting: Vec<Waiter>,
 }
 
@@ -59,26 +59,26 @@ impl Locks {
 
     /// Takes the `flock` lock for an open file, and replaces the lock that it has. Returns false if another open file
     /// has a conflicting lock.
-    pub(crate) fn take_whole(&mut self, ino: u64, open: u64, exclusive: bool) -> bool {
-        let conflicting = |w: &Whole| w.ino == ino && w.open != open && (w.exclusive || exclusive);
+    pub(crate) fn try_lock_file(&mut self, ino: u64, open: u64, exclusive: bool) -> bool {
+        let conflicting = |w: &FileLock| w.ino == ino && w.open != open && (w.exclusive || exclusive);
         if self.wholes.iter().any(conflicting) {
             return false;
         }
         self.wholes.retain(|w| w.open != open);
-        self.wholes.push(Whole { ino, open, exclusive });
+        self.wholes.push(FileLock { ino, open, exclusive });
         true
     }
 
     /// Releases the `flock` lock of an open file. Returns the waiters to wake.
     #[must_use = "the returned waiters must be woken"]
-    pub(crate) fn release_whole(&mut self, open: u64) -> Vec<Waiter> {
+    pub(crate) fn unlock_file(&mut self, open: u64) -> Vec<Waiter> {
         let before = self.wholes.len();
         self.wholes.retain(|w| w.open != open);
         if self.wholes.len() < before { std::mem::take(&mut self.waiting) } else { vec![] }
     }
 
     /// Returns the conflicting lock of another owner that has the lowest start.
-    pub(crate) fn conflicting(&self, ino: u64, owner: Owner, exclusive: bool, range: Range) -> Option<Held> {
+    pub(crate) fn conflicting(&self, ino: u64, owner: Owner, exclusive: bool, range: Range) -> Option<RangeLock> {
         let others = self.ranges.iter().filter(|h| h.ino == ino && h.owner != owner && (h.exclusive || exclusive));
         others.filter(|h| h.range.overlaps(range)).min_by_key(|h| h.range.start).copied()
     }
@@ -87,16 +87,16 @@ impl Locks {
     /// wake.
     #[must_use = "the returned waiters must be woken"]
     pub(crate) fn set(&mut self, ino: u64, owner: Owner, lock: Option<bool>, range: Range) -> Vec<Waiter> {
-        let mine = |h: &Held| h.ino == ino && h.owner == owner && h.range.overlaps(range);
+        let mine = |h: &RangeLock| h.ino == ino && h.owner == owner && h.range.overlaps(range);
         let former: Vec<_> = self.ranges.extract_if(.., |h| mine(h)).collect();
         for held in &former {
             let (before, after) = (held.range.start..range.start, range.end..held.range.end);
             for rest in [before, after].into_iter().filter(|rest| rest.start < rest.end) {
-                self.ranges.push(Held { range: Range { start: rest.start, end: rest.end }, ..*held });
+                self.ranges.push(RangeLock { range: Range { start: rest.start, end: rest.end }, ..*held });
             }
         }
         if let Some(exclusive) = lock {
-            self.ranges.push(Held { ino, owner, exclusive, range });
+            self.ranges.push(RangeLock { ino, owner, exclusive, range });
         }
         if former.is_empty() { vec![] } else { std::mem::take(&mut self.waiting) }
     }
@@ -104,7 +104,7 @@ impl Locks {
     /// Releases all locks of an open file that is being closed. Returns the waiters to wake.
     #[must_use = "the returned waiters must be woken"]
     pub(crate) fn release_all_of(&mut self, open: u64) -> Vec<Waiter> {
-        let mut woken = self.release_whole(open);
+        let mut woken = self.unlock_file(open);
         let before = self.ranges.len();
         self.ranges.retain(|h| h.owner != Owner::Open(open));
         if self.ranges.len() < before {
@@ -140,9 +140,9 @@ mod tests {
         let _ = locks.set(7, one, Some(false), Range::WHOLE);
         assert!(locks.conflicting(7, two, false, Range::WHOLE).is_none());
         assert!(locks.conflicting(7, two, true, range(5, 6)).is_some());
-        assert!(locks.take_whole(7, 1, true), "`flock` and `fcntl` locks ignore each other");
-        assert!(!locks.take_whole(7, 2, false));
+        assert!(locks.try_lock_file(7, 1, true), "`flock` and `fcntl` locks ignore each other");
+        assert!(!locks.try_lock_file(7, 2, false));
         let _ = locks.release_all_of(1);
-        assert!(locks.take_whole(7, 2, false) && locks.take_whole(7, 3, false));
+        assert!(locks.try_lock_file(7, 2, false) && locks.try_lock_file(7, 3, false));
     }
 }

@@ -42,7 +42,7 @@ use tumult_kernel::disk::{Disk, DiskError, Fd};
 use tumult_runtime::runtime;
 
 pub(super) use device::Device;
-pub(super) use fifo::{Fifos, Named};
+pub(super) use fifo::{Fifos, OpenFifo};
 pub(crate) use file::{OpenFile, perform_at_path, seek_target, with_disk};
 pub(super) use flags::Flags;
 pub(super) use location::{Location, canonical, resolve_path};
@@ -95,7 +95,7 @@ pub(super) struct Files {
 impl Files {
     /// Creates the state of a new incarnation. An empty disk gets the durable directories that programs expect on every
     /// system.
-    pub(super) fn begin(process: ProcessId) -> Self {
+    pub(super) fn new(process: ProcessId) -> Self {
         runtime::with(|w| {
             let now = w.wall_clock_of(process);
             let disk = w.disks.get_mut(process);
@@ -118,11 +118,11 @@ impl Files {
     }
 
     /// Copies the data of mapped files to the disk when the incarnation has ended, as an operating system does.
-    pub(super) fn leave(&self) {
+    pub(super) fn write_back_mappings(&self) {
         self.maps.borrow().write_back_all();
     }
 
-    fn next(&self) -> u64 {
+    fn next_file_number(&self) -> u64 {
         self.opened.replace(self.opened.get() + 1)
     }
 }

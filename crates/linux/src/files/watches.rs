@@ -26,7 +26,7 @@ const OF_FILES: u32 = !(IN_CREATE | IN_DELETE | IN_MOVED_FROM | libc::IN_MOVED_T
 
 /// A file, as events describe it.
 #[derive(Clone, Debug)]
-pub(crate) struct Subject {
+pub(crate) struct WatchedFile {
     ino: u64,
     is_dir: bool,
     is_last_name: bool,
@@ -62,7 +62,7 @@ impl Watches {
     }
 
     /// Returns the file at `path`. Returns `None` if there is none, or if no instance could report it.
-    pub(crate) fn find(&self, path: &str) -> Option<Subject> {
+    pub(crate) fn find(&self, path: &str) -> Option<WatchedFile> {
         self.instances.borrow_mut().retain(|instance| instance.strong_count() > 0);
         if self.instances.borrow().is_empty() {
             return None;
@@ -70,29 +70,29 @@ impl Watches {
         let (directory, name) = parent_and_name(path);
         with_disk_of(self.process, |d| {
             let (file, directory) = (d.metadata_as(path, Last::Kept).ok()?, d.metadata(&directory).ok()?.ino);
-            Some(Subject { ino: file.ino, is_dir: file.is_dir, is_last_name: file.nlink <= 1, directory, name })
+            Some(WatchedFile { ino: file.ino, is_dir: file.is_dir, is_last_name: file.nlink <= 1, directory, name })
         })
     }
 
     /// Reports an event about the file at `path`.
-    pub(crate) fn changed(&self, path: &str, event: u32) {
+    pub(crate) fn report_change(&self, path: &str, event: u32) {
         if let Some(file) = self.find(path) {
             self.report(&file, event, 0);
         }
     }
 
     /// Reports that a name of `file` was removed.
-    pub(crate) fn removed(&self, file: Option<&Subject>) {
+    pub(crate) fn report_removal(&self, file: Option<&WatchedFile>) {
         let Some(file) = file else { return };
         if !file.is_dir {
             self.report_to_file(file, IN_ATTRIB);
         }
         self.report(file, IN_DELETE, 0);
-        self.ended(file);
+        self.end_watches_of(file);
     }
 
     /// Reports that `file` was moved to the path `to`, and that it replaced another file.
-    pub(crate) fn moved(&self, file: Option<&Subject>, to: &str, replaced: Option<&Subject>) {
+    pub(crate) fn report_move(&self, file: Option<&WatchedFile>, to: &str, replaced: Option<&WatchedFile>) {
         let Some(file) = file else { return };
         self.moves.set(self.moves.get() + 1);
         self.report(file, IN_MOVED_FROM, self.moves.get());
@@ -103,12 +103,12 @@ impl Watches {
         }
         self.report_to_file(&new, IN_MOVE_SELF);
         if let Some(replaced) = replaced {
-            self.ended(replaced);
+            self.end_watches_of(replaced);
         }
     }
 
     /// Reports that the file at `name` got this name in addition to others.
-    pub(crate) fn linked(&self, name: &str) {
+    pub(crate) fn report_link(&self, name: &str) {
         if let Some(file) = self.find(name) {
             self.report_to_file(&file, IN_ATTRIB);
             self.report(&file, IN_CREATE, 0);
@@ -116,20 +116,20 @@ impl Watches {
     }
 
     /// Ends the watches of a file that has no name any more.
-    fn ended(&self, file: &Subject) {
+    fn end_watches_of(&self, file: &WatchedFile) {
         if file.is_last_name || file.is_dir {
             self.report_to_file(file, IN_DELETE_SELF);
             self.for_each_instance(|instance| _ = instance.forget(|watch| watch.ino == file.ino));
         }
     }
 
-    fn report(&self, file: &Subject, event: u32, cookie: u32) {
+    fn report(&self, file: &WatchedFile, event: u32, cookie: u32) {
         self.for_each_instance(|instance| instance.add(file.directory, file, event, cookie));
         self.report_to_file(file, event & OF_FILES);
     }
 
-    fn report_to_file(&self, file: &Subject, event: u32) {
-        let file = Subject { name: String::new(), ..file.clone() };
+    fn report_to_file(&self, file: &WatchedFile, event: u32) {
+        let file = WatchedFile { name: String::new(), ..file.clone() };
         self.for_each_instance(|instance| instance.add(file.ino, &file, event, 0));
     }
 
@@ -205,7 +205,7 @@ impl Inotify {
     }
 
     /// Queues an event for the watch of `ino`, if there is one that wants it.
-    fn add(&self, ino: u64, file: &Subject, event: u32, cookie: u32) {
+    fn add(&self, ino: u64, file: &WatchedFile, event: u32, cookie: u32) {
         let wants = |watch: &&Watch| watch.ino == ino && watch.mask & event != 0;
         let Some((number, mask)) = self.watches.borrow().iter().find(wants).map(|w| (w.number, w.mask)) else { return };
         let is_of_itself = event & (IN_DELETE_SELF | IN_MOVE_SELF) != 0;

@@ -18,7 +18,7 @@ struct LinkMap {
 
 /// A loaded copy. Drop it only when no code runs there any more.
 #[derive(Debug)]
-pub(super) struct Loaded(*mut LinkMap);
+pub(super) struct LoadedCopy(*mut LinkMap);
 
 /// Returns the message of the real loader about the calling thread's last failure, once.
 pub(super) fn real_error() -> Option<String> {
@@ -35,7 +35,7 @@ fn unused_path(fd: c_int) -> String {
     format!("/proc/self/fd/{bits}{fd}")
 }
 
-impl Loaded {
+impl LoadedCopy {
     /// Loads a prepared file, which messages, `dladdr` and backtraces then know as `path`. `others` are the copies that
     /// it may need, with the names by which it asks for them.
     ///
@@ -120,7 +120,7 @@ impl Loaded {
     }
 }
 
-impl Drop for Loaded {
+impl Drop for LoadedCopy {
     fn drop(&mut self) {
         // SAFETY: `new` has opened the handle, and the prepared file has no destructors for the loader to run.
         interpose::outside(|| unsafe { libc::dlclose(self.handle()) });

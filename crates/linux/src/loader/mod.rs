@@ -17,7 +17,7 @@ use libc::pthread_key_t;
 use super::programs::Programs;
 use super::thread::Thread;
 use super::wait;
-use copy::{Loaded, real_error};
+use copy::{LoadedCopy, real_error};
 use elf::Layout;
 use tumult_base::Incarnation;
 use tumult_kernel::task::Waiters;
@@ -29,7 +29,7 @@ pub(super) type Destructor = (usize, *mut c_void);
 /// A loaded library.
 #[derive(Debug)]
 pub(super) struct Library {
-    loaded: Loaded,
+    loaded: LoadedCopy,
     layout: Layout,
     /// The name by which it was opened first, and the number of its file.
     name: String,
@@ -187,7 +187,7 @@ impl Loader {
             Some((CString::new(&**name).ok()?, &libraries.iter().find(|it| it.loaded.handle() == *handle)?.loaded))
         };
         let others: Vec<_> = libraries.iter().flat_map(|it| &it.needs).chain(&needs).filter_map(other).collect();
-        let loaded = Loaded::new(&file, &found.name, flags, &others)?;
+        let loaded = LoadedCopy::new(&file, &found.name, flags, &others)?;
         if let Some(thread_locals) = layout.thread_locals.clone() {
             let threads: Vec<_> =
                 me.process.threads.borrow().iter().filter(|t| !t.is_gone()).map(|t| t.handle()).collect();

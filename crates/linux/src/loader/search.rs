@@ -14,7 +14,7 @@ const SIZE_MAX: u64 = 2 << 30;
 
 /// The file of a library.
 #[derive(Debug)]
-pub(super) struct Found {
+pub(super) struct LibraryFile {
     /// The path for messages, as the program or the search has spelled it.
     pub(super) name: String,
     path: String,
@@ -35,7 +35,7 @@ pub(super) fn find<'a>(
     me: &Thread,
     name: &str,
     directories: impl Iterator<Item = &'a String>,
-) -> Result<Option<Found>, String> {
+) -> Result<Option<LibraryFile>, String> {
     if name.contains('/') {
         return at(me, name.into()).map(Some).map_err(|error| failed(name, "cannot open shared object file", error));
     }
@@ -46,7 +46,7 @@ pub(super) fn find<'a>(
     Ok(all.find_map(|directory| at(me, format!("{directory}/{name}")).ok()))
 }
 
-fn at(me: &Thread, name: String) -> Result<Found, Errno> {
+fn at(me: &Thread, name: String) -> Result<LibraryFile, Errno> {
     let path = match resolve_path(me, libc::AT_FDCWD, &name, Last::Followed)? {
         Location::Disk(path) => Some(path),
         Location::Descriptor(fd) => OpenFile::behind(&*me.process.open_at(fd)?).and_then(OpenFile::name),
@@ -54,10 +54,10 @@ fn at(me: &Thread, name: String) -> Result<Found, Errno> {
     };
     let path = path.ok_or(Errno(libc::ENOENT))?;
     let ino = with_disk(me, |d| d.metadata(&path)).map_err(io::Error::from)?.ino;
-    Ok(Found { name, path, ino })
+    Ok(LibraryFile { name, path, ino })
 }
 
-impl Found {
+impl LibraryFile {
     /// Reads the file, which takes the time of the disk and is subject to its faults.
     ///
     /// # Errors

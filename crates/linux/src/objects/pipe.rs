@@ -1,7 +1,7 @@
 //! The ends of a pipe.
 
 use crate::errno::Errno;
-use crate::files::{Named, OpenFile};
+use crate::files::{OpenFifo, OpenFile};
 use crate::object::{Events, Object, WaitMode};
 use crate::thread::Thread;
 use crate::wait;
@@ -16,7 +16,7 @@ pub(crate) struct End {
     id: PipeId,
     reads: bool,
     writes: bool,
-    named: Option<Box<Named>>,
+    named: Option<Box<OpenFifo>>,
 }
 
 fn call<R>(f: impl FnOnce(&mut Pipes, &mut Core) -> R) -> R {
@@ -32,7 +32,7 @@ impl End {
     }
 
     /// Creates an end of a named pipe.
-    pub(crate) fn named(id: PipeId, reads: bool, writes: bool, named: Named) -> Self {
+    pub(crate) fn named(id: PipeId, reads: bool, writes: bool, named: OpenFifo) -> Self {
         Self { id, reads, writes, named: Some(Box::new(named)) }
     }
 

@@ -19,7 +19,7 @@ use super::errno::Errno;
 use super::object::{Object, WaitMode};
 use super::thread::Thread;
 use super::wait::{self, Interrupts};
-use options::Settings;
+use options::SocketOptions;
 use tumult_kernel::core::Core;
 use tumult_kernel::net::tcp::{Side, StreamId, Tcp};
 use tumult_kernel::task::Waiter;
@@ -45,7 +45,7 @@ impl<'a> Outgoing<'a> {
 
 /// Flags of a receiving call.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Receiving {
+pub(super) struct ReceiveFlags {
     /// `MSG_PEEK`: the data stays in the queue.
     pub(super) peek: bool,
     /// `MSG_WAITALL`: waits until the buffer is full.
@@ -56,7 +56,7 @@ pub(super) struct Receiving {
 
 /// The result of a receiving call.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Arrived {
+pub(super) struct Received {
     /// Number of bytes that were copied.
     pub(super) len: usize,
     /// Length of the message. Larger than `len` if the message was truncated.
@@ -68,7 +68,7 @@ pub(super) struct Arrived {
     pub(super) refused: bool,
 }
 
-impl Arrived {
+impl Received {
     /// Returns the result for a stream, which is never truncated.
     pub(super) fn stream(len: usize) -> Self {
         Self { len, whole: len, ..Self::default() }
@@ -81,7 +81,7 @@ pub(super) trait Socket: Object {
     fn kind(&self) -> (c_int, c_int, c_int);
 
     /// Returns the socket options.
-    fn settings(&self) -> &Settings;
+    fn settings(&self) -> &SocketOptions;
 
     /// Applies the socket options after a change.
     fn apply(&self) -> Result<(), Errno> {
@@ -89,7 +89,7 @@ pub(super) trait Socket: Object {
     }
 
     /// Performs the action of an option that is a request instead of a state, after the program has set it.
-    fn act_on(&self, _option: (c_int, c_int)) {}
+    fn perform_option_request(&self, _option: (c_int, c_int)) {}
 
     fn bind(&self, me: &Thread, to: &Address) -> Result<(), Errno>;
 
@@ -116,7 +116,7 @@ pub(super) trait Socket: Object {
 
     fn send(&self, me: &Thread, what: &Outgoing<'_>, how: WaitMode) -> Result<usize, Errno>;
 
-    fn receive(&self, me: &Thread, into: &mut [u8], what: Receiving, how: WaitMode) -> Result<Arrived, Errno>;
+    fn receive(&self, me: &Thread, into: &mut [u8], what: ReceiveFlags, how: WaitMode) -> Result<Received, Errno>;
 
     /// Returns the pending error (`SO_ERROR`) and clears it. Returns 0 if there is none.
     fn take_error(&self) -> c_int;

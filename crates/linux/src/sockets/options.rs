@@ -123,9 +123,9 @@ const SUPPORTED: &[SupportedOption] = known! {
 
 /// The options that were set on a socket, by level and name, as bytes in C's format.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Settings(RefCell<BTreeMap<(c_int, c_int), Vec<u8>>>);
+pub(crate) struct SocketOptions(RefCell<BTreeMap<(c_int, c_int), Vec<u8>>>);
 
-impl Settings {
+impl SocketOptions {
     /// Sets an option of a socket. `kind` is the family and the type of the socket.
     ///
     /// # Errors
@@ -248,7 +248,7 @@ mod tests {
 
     #[test]
     fn set_options_are_returned_and_unknown_options_fail() {
-        let settings = Settings::default();
+        let settings = SocketOptions::default();
         let nodelay = (IPPROTO_TCP, libc::TCP_NODELAY);
         assert_eq!(settings.get(TCP, nodelay), Ok(vec![0; 4]));
         settings.set(TCP, nodelay, &1_i32.to_ne_bytes()).unwrap();
@@ -261,7 +261,7 @@ mod tests {
 
     #[test]
     fn invalid_option_values_fail_as_on_linux() {
-        let settings = Settings::default();
+        let settings = SocketOptions::default();
         let time = |s: i64, us: i64| [s.to_ne_bytes(), us.to_ne_bytes()].concat();
         let timeout = (SOL_SOCKET, libc::SO_RCVTIMEO);
         assert_eq!(settings.timeout(libc::SO_RCVTIMEO), None);

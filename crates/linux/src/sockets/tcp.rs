@@ -10,8 +10,8 @@ use std::rc::Rc;
 
 use libc::IPPROTO_TCP;
 
-use super::options::Settings;
-use super::{Arrived, Outgoing, Receiving, Socket, try_stream, wait_for, with_stream, with_tcp};
+use super::options::SocketOptions;
+use super::{Outgoing, ReceiveFlags, Received, Socket, try_stream, wait_for, with_stream, with_tcp};
 use crate::address::{Address, Family};
 use crate::errno::Errno;
 use crate::object::{Events, Object, WaitMode};
@@ -47,7 +47,7 @@ pub(crate) struct TcpSocket {
     bound: Cell<Option<SocketAddr>>,
     /// The port that the socket holds while it is bound and neither listens nor is connected.
     port: Cell<Option<Reservation>>,
-    settings: Settings,
+    settings: SocketOptions,
     /// Waiters that watch a new socket, which neither listens nor is connected.
     watchers: RefCell<Waiters>,
 }
@@ -60,7 +60,7 @@ impl TcpSocket {
             state: Cell::new(State::Fresh),
             bound: Cell::new(None),
             port: Cell::new(None),
-            settings: Settings::default(),
+            settings: SocketOptions::default(),
             watchers: RefCell::default(),
         }
     }
@@ -243,7 +243,7 @@ impl Socket for TcpSocket {
         (self.family.number(), libc::SOCK_STREAM, IPPROTO_TCP)
     }
 
-    fn settings(&self) -> &Settings {
+    fn settings(&self) -> &SocketOptions {
         &self.settings
     }
 
@@ -251,7 +251,7 @@ impl Socket for TcpSocket {
         self.apply_options()
     }
 
-    fn act_on(&self, option: (c_int, c_int)) {
+    fn perform_option_request(&self, option: (c_int, c_int)) {
         if let (Some(id), (IPPROTO_TCP, libc::TCP_QUICKACK)) = (self.stream(), option) {
             with_stream(id, |s| s.set_quickack(self.settings.is_on(option.0, option.1)));
         }
@@ -388,7 +388,7 @@ impl Socket for TcpSocket {
         self.send_bytes(me, what, how)
     }
 
-    fn receive(&self, me: &Thread, into: &mut [u8], what: Receiving, how: WaitMode) -> Result<Arrived, Errno> {
+    fn receive(&self, me: &Thread, into: &mut [u8], what: ReceiveFlags, how: WaitMode) -> Result<Received, Errno> {
         self.receive_bytes(me, into, what, how)
     }
 

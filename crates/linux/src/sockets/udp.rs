@@ -6,9 +6,9 @@ use std::net::{IpAddr, Shutdown, SocketAddr};
 
 use libc::{IPPROTO_IP, IPPROTO_IPV6, SOL_SOCKET, SOL_UDP};
 
-use super::options::Settings;
+use super::options::SocketOptions;
 use super::tcp::scope_of;
-use super::{Arrived, Outgoing, Receiving, Socket, wait_for};
+use super::{Outgoing, ReceiveFlags, Received, Socket, wait_for};
 use crate::address::{Address, Family};
 use crate::errno::Errno;
 use crate::object::{Events, Object, WaitMode};
@@ -33,7 +33,7 @@ pub(crate) struct UdpSocket {
     local: Cell<SocketAddr>,
     /// Whether reading and writing were shut down.
     shut: Cell<(bool, bool)>,
-    settings: Settings,
+    settings: SocketOptions,
     /// Waiters that watch the socket before it has a port.
     watchers: RefCell<Waiters>,
 }
@@ -46,7 +46,7 @@ impl UdpSocket {
             id: Cell::new(None),
             local: Cell::new(family.unbound()),
             shut: Cell::new((false, false)),
-            settings: Settings::default(),
+            settings: SocketOptions::default(),
             watchers: RefCell::default(),
         }
     }
@@ -84,10 +84,10 @@ impl UdpSocket {
     }
 
     /// Copies a datagram into `into`.
-    fn copy(&self, p: &Packet, into: &mut [u8]) -> Arrived {
+    fn copy(&self, p: &Packet, into: &mut [u8]) -> Received {
         let len = p.bytes.len().min(into.len());
         into[..len].copy_from_slice(&p.bytes[..len]);
-        Arrived {
+        Received {
             len,
             whole: p.bytes.len(),
             from: Some(self.reported(p.sender())),
@@ -97,29 +97,29 @@ impl UdpSocket {
     }
 
     /// Copies the first datagram into `into`. Removes it from the queue unless `peek` is set.
-    fn receive_first(&self, w: &mut World, id: SocketId, slot: u32, into: &mut [u8], peek: bool) -> Arrived {
+    fn receive_first(&self, w: &mut World, id: SocketId, slot: u32, into: &mut [u8], peek: bool) -> Received {
         let p = w.net.packets.get(slot);
         w.core.trace.add_cause(p.cause);
-        let arrived = self.copy(p, into);
+        let received = self.copy(p, into);
         if !peek {
             let taken = w.net.udp_sockets.take(id, &mut w.net.packets, |_| unreachable!("it is there"), |_| ());
             debug_assert!(matches!(taken, Ok(Some(()))));
         }
-        arrived
+        received
     }
 
     /// Takes the first datagram that was refused, with its original destination. Returns `None` if there is none.
-    fn take_refused(&self, w: &mut World, into: &mut [u8]) -> Option<Arrived> {
+    fn take_refused(&self, w: &mut World, into: &mut [u8]) -> Option<Received> {
         let id = self.id.get()?;
-        let arrived = w.net.udp_sockets.take_refused(id, &mut w.net.packets, |p| {
+        let received = w.net.udp_sockets.take_refused(id, &mut w.net.packets, |p| {
             w.core.trace.add_cause(p.cause);
-            Arrived { refused: true, ..self.copy(p, into) }
+            Received { refused: true, ..self.copy(p, into) }
         })?;
         if w.net.udp_sockets.has_error(id) {
             // As on Linux, each refused datagram that remains is an event of its own.
             w.net.udp_sockets.wake(&mut w.core, id);
         }
-        Some(arrived)
+        Some(received)
     }
 }
 
@@ -186,7 +186,7 @@ impl Socket for UdpSocket {
         (self.family.number(), libc::SOCK_DGRAM, libc::IPPROTO_UDP)
     }
 
-    fn settings(&self) -> &Settings {
+    fn settings(&self) -> &SocketOptions {
         &self.settings
     }
 
@@ -282,7 +282,7 @@ impl Socket for UdpSocket {
         Ok(what.bytes.len())
     }
 
-    fn receive(&self, me: &Thread, into: &mut [u8], what: Receiving, how: WaitMode) -> Result<Arrived, Errno> {
+    fn receive(&self, me: &Thread, into: &mut [u8], what: ReceiveFlags, how: WaitMode) -> Result<Received, Errno> {
         if what.refused {
             return with(|w| self.take_refused(w, into)).ok_or(Errno(libc::EAGAIN));
         }
@@ -296,7 +296,7 @@ impl Socket for UdpSocket {
                 }
                 let Some(waiter) = waiter else { return Ok(None) };
                 if self.shut.get().0 {
-                    return Ok(Some(Arrived::default()));
+                    return Ok(Some(Received::default()));
                 }
                 w.net.udp_sockets.watch(id, waiter());
                 Ok(None)

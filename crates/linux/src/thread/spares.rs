@@ -14,7 +14,7 @@ use libc::{pthread_attr_t, pthread_t};
 use super::stacks::{self, Stack};
 use super::switch::Context;
 use super::{State, Thread, handover};
-use tumult_interpose::{Floats, RobustList, ThreadEnd, real};
+use tumult_interpose::{FloatEnvironment, RobustList, ThreadEnd, real};
 
 /// Number of spares for each size of stacks. A run that needs more creates real threads. Each spare makes a fork slower.
 const COUNT: usize = 32;
@@ -28,7 +28,7 @@ pub(super) struct Spare {
     pub(super) tid: Cell<i32>,
     robust: Cell<RobustList>,
     /// The modes that the hosted thread inherits from its creator.
-    floats: Cell<Floats>,
+    floats: Cell<FloatEnvironment>,
     end: &'static ThreadEnd,
     /// The hosted thread, until its function returns.
     thread: Cell<*const Thread>,
@@ -91,7 +91,7 @@ impl Spare {
         let at = free.iter().rposition(|spare| spare.stack.size() == size)?;
         let spare = free.remove(at);
         spare.stack.guard();
-        spare.floats.set(Floats::here());
+        spare.floats.set(FloatEnvironment::here());
         spare.thread.set(thread);
         thread.context.take_over(&spare.context);
         Some(spare)

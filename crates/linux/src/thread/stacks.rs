@@ -83,7 +83,7 @@ impl Stack {
     /// Makes the guard inaccessible. That does not concern a later run of the process, which would do the same.
     pub(super) fn guard(self) {
         // SAFETY: the guard is mapped, and nothing uses it.
-        audit::harmless(|| unsafe { libc::mprotect(self.begin as *mut c_void, GUARD, libc::PROT_NONE) });
+        audit::untrapped(|| unsafe { libc::mprotect(self.begin as *mut c_void, GUARD, libc::PROT_NONE) });
     }
 
     /// Makes this the stack of the attributes, and returns whether libc accepts it.

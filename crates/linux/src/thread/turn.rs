@@ -57,7 +57,7 @@ impl Future for Turn {
                 Poll::Ready(())
             }
             State::Returned => {
-                thread.process.files.leave();
+                thread.process.files.write_back_mappings();
                 let panic = thread.panic.borrow_mut().take();
                 if let Some((payload, caught)) = panic {
                     // The panic is raised again where the executor sees it, with the message that was kept.

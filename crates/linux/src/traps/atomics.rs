@@ -124,10 +124,10 @@ fn begin(me: &Thread) {
         }
         suspends
     };
-    if !errno::kept(|| interpose::outside(begins)) {
+    if !errno::preserved(|| interpose::outside(begins)) {
         return;
     }
-    interpose::has_called();
+    interpose::take_has_called();
     // SAFETY: sets the trap flag, for which SIGTRAP has a handler.
     unsafe { asm!("pushfq; or dword ptr [rsp], 0x100; popfq") };
 }
@@ -143,7 +143,7 @@ pub(super) fn on_step(context: &ucontext_t) -> bool {
     let (me, at) = (me().expect("only hosted threads are suspended"), register(context, libc::REG_RIP));
     let is_own = is_own(me, at);
     let is_spent = steps.own == 0 || steps.all == 0;
-    let ends = is_spent || !interpose::is_hosting() || interpose::has_called() || returns_from_handler(context);
+    let ends = is_spent || !interpose::is_hosting() || interpose::take_has_called() || returns_from_handler(context);
     let next = match until {
         _ if ends => Until::Now,
         Until::Atomic { .. } if !is_own => until,

@@ -110,7 +110,7 @@ unsafe extern "C" fn on_call(_: c_int, info: *mut libc::siginfo_t, context: *mut
         unsafe { real::answered_syscall(number, arguments) }
     } else if !audit::is_on() || is_harmless(number, arguments) {
         // SAFETY: the kernel gets the call that the code has made, with the same arguments.
-        audit::harmless(|| unsafe { real::syscall(number, arguments) })
+        audit::untrapped(|| unsafe { real::syscall(number, arguments) })
     } else {
         // The thread makes the call again, because some work only from their own place, such as `clone`.
         audit::set(false);

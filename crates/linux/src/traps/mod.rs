@@ -37,7 +37,7 @@ pub use audit::{audit, can_be_undone};
 pub(super) fn begin() {
     if !is_off() {
         spins::prepare();
-        tumult_interpose::audit::harmless(|| {
+        tumult_interpose::audit::untrapped(|| {
             calls::HANDLER.install();
             tsc::HANDLER.install();
             steps::REQUESTED.install();
@@ -75,7 +75,7 @@ pub(super) fn leave() {
 #[cfg(target_arch = "x86_64")]
 pub(super) fn end() {
     if !is_off() {
-        tumult_interpose::audit::harmless(|| {
+        tumult_interpose::audit::untrapped(|| {
             tsc::release();
             calls::release();
             steps::STEPPED.remove();

@@ -35,9 +35,9 @@ pub(super) fn while_suspended<R>(switches: impl FnOnce() -> R) -> R {
         mask_requests(libc::SIG_BLOCK);
         result
     };
-    let result = errno::kept(|| interpose::outside(with_requests));
+    let result = errno::preserved(|| interpose::outside(with_requests));
     // The calls of the simulation on this thread are not those of the program, which end its steps.
-    interpose::has_called();
+    interpose::take_has_called();
     result
 }
 
@@ -82,6 +82,6 @@ fn mask_requests(how: c_int) {
     // SAFETY: a zeroed set is empty, and outside of the simulation this is libc's own function.
     unsafe {
         libc::sigaddset(set.as_mut_ptr(), REQUEST);
-        interpose::audit::harmless(|| libc::pthread_sigmask(how, set.as_ptr(), std::ptr::null_mut()));
+        interpose::audit::untrapped(|| libc::pthread_sigmask(how, set.as_ptr(), std::ptr::null_mut()));
     }
 }

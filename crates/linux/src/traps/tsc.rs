@@ -71,7 +71,7 @@ fn simulated() -> u64 {
 /// Returns the real counter, mainly for the vDSO's clocks, which the simulator itself reads.
 fn counter() -> u64 {
     // SAFETY: the instruction is enabled only during this call.
-    audit::harmless(|| unsafe {
+    audit::untrapped(|| unsafe {
         libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_ENABLE);
         let count = std::arch::x86_64::_rdtsc();
         libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV);

@@ -11,19 +11,19 @@ pub(super) struct Settings {
     /// The cores on which it may run, one bit for each.
     cores: [u64; 16],
     pub(super) blocked_signals: u64,
-    floats: Floats,
+    floats: FloatEnvironment,
 }
 
 /// The modes of a thread's floating-point operations: a `fenv_t`.
 #[derive(Clone, Copy, Default)]
-pub struct Floats([u64; 4]);
+pub struct FloatEnvironment([u64; 4]);
 
 unsafe extern "C" {
     fn fegetenv(into: *mut [u64; 4]) -> c_int;
     fn fesetenv(from: *const [u64; 4]) -> c_int;
 }
 
-impl Floats {
+impl FloatEnvironment {
     /// Returns those of the calling thread.
     pub fn here() -> Self {
         let mut this = Self::default();
@@ -42,7 +42,7 @@ impl Floats {
 impl Settings {
     /// Returns those of the calling thread.
     pub(super) fn here() -> Self {
-        let mut this = Self { floats: Floats::here(), ..Self::default() };
+        let mut this = Self { floats: FloatEnvironment::here(), ..Self::default() };
         let Self { cores, blocked_signals, .. } = &mut this;
         // SAFETY: the fields can be written, and have these sizes.
         unsafe {

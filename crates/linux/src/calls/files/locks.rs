@@ -22,24 +22,24 @@ pub(crate) fn flock(me: &Thread, fd: c_int, operation: c_int) -> Result<(), Errn
         libc::LOCK_SH => false,
         libc::LOCK_EX => true,
         libc::LOCK_UN => {
-            let woken = locks.borrow_mut().release_whole(file.number);
+            let woken = locks.borrow_mut().unlock_file(file.number);
             wait::wake_all(woken);
             return Ok(());
         }
         _ => return Err(Errno(libc::EINVAL)),
     };
-    if locks.borrow_mut().take_whole(file.ino, file.number, exclusive) {
+    if locks.borrow_mut().try_lock_file(file.ino, file.number, exclusive) {
         return Ok(());
     }
     // As on Linux, an open file releases its lock before it waits for one of another kind.
-    let woken = locks.borrow_mut().release_whole(file.number);
+    let woken = locks.borrow_mut().unlock_file(file.number);
     wait::wake_all(woken);
     if operation & libc::LOCK_NB != 0 {
         return Err(Errno(libc::EAGAIN));
     }
     wait::interruptible(me, "a lock on a file (flock)", None, Interrupts::WithoutRestart, |me| {
         let mut locks = locks.borrow_mut();
-        let taken = locks.take_whole(file.ino, file.number, exclusive);
+        let taken = locks.try_lock_file(file.ino, file.number, exclusive);
         if !taken {
             locks.wait(me.waiter());
         }

@@ -87,7 +87,7 @@ pub(crate) fn renameat2(
     let watches = &me.process.files.watches;
     let (file, replaced) = (watches.find(from), watches.find(to));
     block_on("the disk", moved)??;
-    watches.moved(file.as_ref(), to, replaced.as_ref());
+    watches.report_move(file.as_ref(), to, replaced.as_ref());
     Ok(())
 }
 
@@ -111,7 +111,7 @@ pub(crate) fn linkat(
         d.hard_link(file, name, now)
     });
     block_on("the disk", link)?;
-    me.process.files.watches.linked(name);
+    me.process.files.watches.report_link(name);
     Ok(())
 }
 
@@ -158,7 +158,7 @@ pub(crate) fn create_directory(me: &Thread, path: &str, mode: mode_t) -> Result<
         d.set_new_mode(Of::Path(path), mode);
         Ok(())
     })?;
-    me.process.files.watches.changed(path, libc::IN_CREATE);
+    me.process.files.watches.report_change(path, libc::IN_CREATE);
     Ok(())
 }
 
@@ -183,6 +183,6 @@ fn remove_name(
 ) -> Result<(), Errno> {
     let file = me.process.files.watches.find(path);
     perform_at_path(me, path, action, |d, now| remove(d, path, now))?;
-    me.process.files.watches.removed(file.as_ref());
+    me.process.files.watches.report_removal(file.as_ref());
     Ok(())
 }

@@ -77,14 +77,14 @@ fn open_object(me: &Thread, location: &Location, flags: Flags, mode: u32) -> Res
             let existed = watches.find(path).is_some();
             let file = OpenFile::open(me, path, flags, mode)?;
             if !existed {
-                watches.changed(path, libc::IN_CREATE);
+                watches.report_change(path, libc::IN_CREATE);
             }
-            watches.changed(path, libc::IN_OPEN);
+            watches.report_change(path, libc::IN_OPEN);
             if file.is_fifo && !flags.has(libc::O_PATH) {
                 return Ok(Rc::new(me.process.files.fifos.open(me, file, flags)?));
             }
             if existed && flags.has(libc::O_TRUNC) {
-                watches.changed(path, libc::IN_MODIFY);
+                watches.report_change(path, libc::IN_MODIFY);
             }
             Ok(Rc::new(file))
         }

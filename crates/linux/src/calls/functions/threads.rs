@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use libc::{clockid_t, pthread_attr_t, pthread_t, sched_param};
 use tumult_base::Site;
-use tumult_interpose::{Real, Start, in_original, real};
+use tumult_interpose::{Real, StartRoutine, in_original, real};
 
 use super::machine::write_whole_affinity;
 use crate::calls::entry::counted;
@@ -32,7 +32,7 @@ unsafe extern "C" {
 pub(in crate::calls) unsafe fn pthread_create(
     into: *mut pthread_t,
     attributes: *const pthread_attr_t,
-    start: Start,
+    start: StartRoutine,
     argument: *mut c_void,
 ) -> c_int {
     let me = me().expect("only simulated threads have these hooks");

@@ -14,7 +14,7 @@ use crate::control;
 use crate::errno::Errno;
 use crate::memory::{Buffers, Ptr};
 use crate::object::WaitMode;
-use crate::sockets::{Arrived, Outgoing, Socket};
+use crate::sockets::{Outgoing, Received, Socket};
 use crate::thread::Thread;
 use crate::wait;
 
@@ -131,25 +131,25 @@ fn receive(
 ) -> Result<usize, Errno> {
     let mut header = message.read(me)?;
     let buffers = buffers_of(me, &header)?;
-    let (receiving, mut arrived) = (receive_flags(flags)?, Arrived::default());
+    let (receiving, mut received) = (receive_flags(flags)?, Received::default());
     buffers.fill(&mut |room| {
-        arrived = socket.receive(me, room, receiving, how)?;
-        Ok(arrived.len)
+        received = socket.receive(me, room, receiving, how)?;
+        Ok(received.len)
     })?;
     let name = Ptr::from_raw(header.msg_name).cast();
-    header.msg_namelen = match &arrived.from {
+    header.msg_namelen = match &received.from {
         Some(from) if !name.is_null() => write_truncated_address(me, from, name, header.msg_namelen)?,
         _ => 0,
     };
     let control_buffer = Ptr::from_raw(header.msg_control).cast::<u8>();
     let room = if control_buffer.is_null() { 0 } else { header.msg_controllen };
-    let (control, is_complete) = control::write(&arrived, socket.settings(), room);
+    let (control, is_complete) = control::write(&received, socket.settings(), room);
     control_buffer.write_slice(me, &control)?;
     header.msg_controllen = control.len();
     let flag_if = |is_set: bool, flag: c_int| if is_set { flag } else { 0 };
-    header.msg_flags = flag_if(arrived.whole > arrived.len, libc::MSG_TRUNC)
-        | flag_if(arrived.refused, libc::MSG_ERRQUEUE)
+    header.msg_flags = flag_if(received.whole > received.len, libc::MSG_TRUNC)
+        | flag_if(received.refused, libc::MSG_ERRQUEUE)
         | flag_if(!is_complete, libc::MSG_CTRUNC);
     message.write(me, header)?;
-    Ok(reported_len(&arrived, flags))
+    Ok(reported_len(&received, flags))
 }

@@ -57,7 +57,7 @@ fn set(socket: &dyn Socket, option: (c_int, c_int), value: &[u8]) -> Result<(), 
         _ => {
             socket.settings().set((family, socket_type), option, value)?;
             socket.apply()?;
-            socket.act_on(option);
+            socket.perform_option_request(option);
             Ok(())
         }
     }

@@ -11,7 +11,7 @@ use crate::descriptors::Open;
 use crate::errno::Errno;
 use crate::memory::Ptr;
 use crate::object::WaitMode;
-use crate::sockets::{Arrived, Outgoing, Receiving, with_stream};
+use crate::sockets::{Outgoing, ReceiveFlags, Received, with_stream};
 use crate::thread::Thread;
 use crate::wait;
 
@@ -73,17 +73,17 @@ pub(crate) fn recvfrom(
         return read_socket(me, fd, into, len, flags);
     }
     let open = me.process.open_at(fd)?;
-    let mut arrived = Arrived::default();
+    let mut received = Received::default();
     into.fill(me, len, |room| {
-        arrived = socket_of(&open)?.receive(me, room, receive_flags(flags)?, how(&open, flags))?;
-        Ok(arrived.len)
+        received = socket_of(&open)?.receive(me, room, receive_flags(flags)?, how(&open, flags))?;
+        Ok(received.len)
     })?;
-    match &arrived.from {
+    match &received.from {
         _ if from.is_null() => {}
         Some(address) => write_address(me, address, from, from_len)?,
         None => from_len.write(me, 0)?,
     }
-    Ok(reported_len(&arrived, flags))
+    Ok(reported_len(&received, flags))
 }
 
 /// Behaves like `recv`. C code compiled with buffer checks (`_FORTIFY_SOURCE`) also passes the size of the buffer.
@@ -149,8 +149,8 @@ pub(super) fn how(open: &Open, flags: c_int) -> WaitMode {
 }
 
 /// Returns the number of copied bytes or, with `MSG_TRUNC`, the length of the whole message.
-pub(super) const fn reported_len(arrived: &Arrived, flags: c_int) -> usize {
-    if flags & libc::MSG_TRUNC == 0 { arrived.len } else { arrived.whole }
+pub(super) const fn reported_len(received: &Received, flags: c_int) -> usize {
+    if flags & libc::MSG_TRUNC == 0 { received.len } else { received.whole }
 }
 
 /// Converts the flags of a sending call. The result has no data and no destination yet.
@@ -169,10 +169,14 @@ pub(super) fn send_flags(flags: c_int) -> Result<Outgoing<'static>, Errno> {
 ///
 /// # Errors
 /// EINVAL for urgent data, which is not simulated.
-pub(super) fn receive_flags(flags: c_int) -> Result<Receiving, Errno> {
+pub(super) fn receive_flags(flags: c_int) -> Result<ReceiveFlags, Errno> {
     refuse_urgent_data(flags)?;
     let is_set = |flag| flags & flag != 0;
-    Ok(Receiving { peek: is_set(libc::MSG_PEEK), all: is_set(libc::MSG_WAITALL), refused: is_set(libc::MSG_ERRQUEUE) })
+    Ok(ReceiveFlags {
+        peek: is_set(libc::MSG_PEEK),
+        all: is_set(libc::MSG_WAITALL),
+        refused: is_set(libc::MSG_ERRQUEUE),
+    })
 }
 
 fn refuse_urgent_data(flags: c_int) -> Result<(), Errno> {

@@ -7,7 +7,7 @@ use libc::{IPPROTO_IPV6, IPPROTO_TCP, SOL_SOCKET};
 
 use super::{State, TcpSocket};
 use crate::errno::Errno;
-use crate::sockets::options::Settings;
+use crate::sockets::options::SocketOptions;
 use crate::sockets::try_stream;
 use tumult_kernel::net::Scope;
 use tumult_kernel::net::tcp::{Keepalive, Side, StreamOptions};
@@ -63,7 +63,7 @@ impl TcpSocket {
 
 /// Returns the scope of a socket that is bound to an address. With `IPV6_V6ONLY`, `::` does not stand for the IPv4
 /// addresses too.
-pub(in crate::sockets) fn scope_of(address: SocketAddr, settings: &Settings) -> Scope {
+pub(in crate::sockets) fn scope_of(address: SocketAddr, settings: &SocketOptions) -> Scope {
     match Scope::of(address.ip()) {
         Scope::Any if settings.is_on(IPPROTO_IPV6, libc::IPV6_V6ONLY) => Scope::ONLY_V6,
         scope => scope,

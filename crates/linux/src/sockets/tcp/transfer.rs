@@ -3,7 +3,7 @@
 use super::TcpSocket;
 use crate::errno::Errno;
 use crate::object::{Object, WaitMode};
-use crate::sockets::{Arrived, Outgoing, Receiving, try_stream, wait_for, with_stream};
+use crate::sockets::{Outgoing, ReceiveFlags, Received, try_stream, wait_for, with_stream};
 use crate::thread::Thread;
 use tumult_kernel::net::tcp::StreamId;
 
@@ -38,16 +38,16 @@ impl TcpSocket {
         &self,
         me: &Thread,
         into: &mut [u8],
-        what: Receiving,
+        what: ReceiveFlags,
         how: WaitMode,
-    ) -> Result<Arrived, Errno> {
+    ) -> Result<Received, Errno> {
         if what.refused {
             return Err(Errno(libc::EAGAIN));
         }
         if into.is_empty() {
             // As on Linux, this waits for data.
             self.receive_stream(me, &mut [0], true, how)?;
-            return Ok(Arrived::stream(0));
+            return Ok(Received::stream(0));
         }
         if what.peek && what.all && !how.nonblocking {
             self.wait_for_bytes(me, into.len())?;
@@ -59,7 +59,7 @@ impl TcpSocket {
                 Ok(0) | Err(_) => break,
             }
         }
-        Ok(Arrived::stream(done))
+        Ok(Received::stream(done))
     }
 
     #[inline]
@@ -82,7 +82,7 @@ impl TcpSocket {
     fn wait_for_bytes(&self, me: &Thread, count: usize) -> Result<(), Errno> {
         let id = self.stream().ok_or(Errno(libc::ENOTCONN))?;
         let limit = || self.settings.timeout(libc::SO_RCVTIMEO);
-        let arrived = wait_for(me, "bytes of a TCP stream", WaitMode { nonblocking: false }, limit, |waiter| {
+        let received = wait_for(me, "bytes of a TCP stream", WaitMode { nonblocking: false }, limit, |waiter| {
             let waits = with_stream(id, |s| {
                 let now = s.readiness();
                 let waits = now.unread < count as u64 && !(now.read_ended || now.closed || now.failed);
@@ -94,7 +94,7 @@ impl TcpSocket {
             Ok((waits != Some(true)).then_some(()))
         });
         // At the timeout, the bytes that have arrived are returned.
-        if arrived == Err(Errno(libc::EAGAIN)) { Ok(()) } else { arrived }
+        if received == Err(Errno(libc::EAGAIN)) { Ok(()) } else { received }
     }
 
     /// Writes once, as much as there is room for.

@@ -6,13 +6,13 @@ use std::ffi::c_int;
 use std::net::Shutdown;
 use std::rc::{Rc, Weak};
 
-use super::{Named, Names, alive, bind, find, kind, name_in, named};
+use super::{BoundSocket, Names, alive, bind, find, kind, name_in, named};
 use crate::address::Address;
 use crate::errno::Errno;
 use crate::object::{Events, Object, WaitMode};
 use crate::process::Process;
-use crate::sockets::options::Settings;
-use crate::sockets::{Arrived, Outgoing, Receiving, Socket, wait_for};
+use crate::sockets::options::SocketOptions;
+use crate::sockets::{Outgoing, ReceiveFlags, Received, Socket, wait_for};
 use crate::thread::Thread;
 use crate::wait::wake_all;
 use tumult_kernel::net::memory;
@@ -26,7 +26,7 @@ const DATAGRAM_LEN_MAX: usize = 212_960;
 
 /// The memory of the datagrams that a socket has sent and that were not received yet.
 #[derive(Debug, Default)]
-struct Account {
+struct SendBuffer {
     charged: Cell<usize>,
     /// Threads that wait for room, or watch the socket.
     waiting: RefCell<Waiters>,
@@ -35,18 +35,18 @@ struct Account {
 #[derive(Debug)]
 struct Datagram {
     bytes: Vec<u8>,
-    /// The name of the sender, and its account.
+    /// The name of the sender, and its send buffer.
     from: Vec<u8>,
-    account: Rc<Account>,
+    send_buffer: Rc<SendBuffer>,
 }
 
 impl Datagram {
     /// Releases the memory, and lets the sender continue.
     fn release(&self) {
-        let account = &self.account;
-        account.charged.set(account.charged.get() - memory::of_datagram(self.bytes.len()));
-        if memory::is_writable(account.charged.get()) {
-            Inbox::wake(&account.waiting);
+        let send_buffer = &self.send_buffer;
+        send_buffer.charged.set(send_buffer.charged.get() - memory::of_datagram(self.bytes.len()));
+        if memory::is_writable(send_buffer.charged.get()) {
+            Inbox::wake(&send_buffer.waiting);
         }
     }
 }
@@ -83,13 +83,13 @@ impl Inbox {
 pub(crate) struct UnixDatagram {
     names: Rc<RefCell<Names>>,
     inbox: Rc<Inbox>,
-    account: Rc<Account>,
+    send_buffer: Rc<SendBuffer>,
     name: RefCell<Vec<u8>>,
     /// The queue and the name of the socket to which this one is connected.
     peer: RefCell<Option<(Weak<Inbox>, Vec<u8>)>>,
     /// Whether reading and writing were shut down.
     shut: Cell<(bool, bool)>,
-    settings: Settings,
+    settings: SocketOptions,
 }
 
 impl UnixDatagram {
@@ -97,11 +97,11 @@ impl UnixDatagram {
         Self {
             names: Rc::clone(&process.names),
             inbox: Rc::default(),
-            account: Rc::default(),
+            send_buffer: Rc::default(),
             name: RefCell::default(),
             peer: RefCell::default(),
             shut: Cell::default(),
-            settings: Settings::default(),
+            settings: SocketOptions::default(),
         }
     }
 
@@ -115,8 +115,8 @@ impl UnixDatagram {
 
     fn find(&self, me: &Thread, to: &Address) -> Result<Weak<Inbox>, Errno> {
         match find(me, &self.names, name_in(to)?)? {
-            Named::Datagram(inbox) => Ok(inbox),
-            Named::Stream(_) => Err(Errno(libc::EPROTOTYPE)),
+            BoundSocket::Datagram(inbox) => Ok(inbox),
+            BoundSocket::Stream(_) => Err(Errno(libc::EPROTOTYPE)),
         }
     }
 
@@ -153,13 +153,13 @@ impl Object for UnixDatagram {
             .with(Events::IN, !self.inbox.waiting.borrow().is_empty())
             .with(Events::IN.and(Events::RDHUP), read_shut)
             .with(Events::HUP, read_shut && write_shut)
-            .with(Events::OUT, !full && memory::is_writable(self.account.charged.get()))
+            .with(Events::OUT, !full && memory::is_writable(self.send_buffer.charged.get()))
     }
 
     fn watch(&self, waiter: &mut dyn FnMut() -> Waiter) {
         self.inbox.readers.borrow_mut().add(waiter());
-        if !memory::is_writable(self.account.charged.get()) {
-            self.account.waiting.borrow_mut().add(waiter());
+        if !memory::is_writable(self.send_buffer.charged.get()) {
+            self.send_buffer.waiting.borrow_mut().add(waiter());
         }
         if let Ok(inbox) = self.connected()
             && inbox.is_full(&self.inbox)
@@ -189,7 +189,7 @@ impl Socket for UnixDatagram {
         kind(libc::SOCK_DGRAM)
     }
 
-    fn settings(&self) -> &Settings {
+    fn settings(&self) -> &SocketOptions {
         &self.settings
     }
 
@@ -197,7 +197,7 @@ impl Socket for UnixDatagram {
         if !self.name.borrow().is_empty() {
             return Err(Errno(libc::EINVAL));
         }
-        let what = Named::Datagram(Rc::downgrade(&self.inbox));
+        let what = BoundSocket::Datagram(Rc::downgrade(&self.inbox));
         let name = bind(me, &self.names, name_in(to)?, what)?;
         *self.name.borrow_mut() = name;
         Ok(())
@@ -247,10 +247,10 @@ impl Socket for UnixDatagram {
             if inbox.only.borrow().is_some() && !inbox.is_peer(&self.inbox) {
                 return Err(Errno(libc::EPERM));
             }
-            let charged = &self.account.charged;
+            let charged = &self.send_buffer.charged;
             if charged.get() >= memory::BUFFER {
                 if let Some(waiter) = waiter {
-                    self.account.waiting.borrow_mut().add(waiter());
+                    self.send_buffer.waiting.borrow_mut().add(waiter());
                 }
                 return Ok(None);
             }
@@ -261,35 +261,35 @@ impl Socket for UnixDatagram {
                 return Ok(None);
             }
             charged.set(charged.get() + memory::of_datagram(what.bytes.len()));
-            let (from, account) = (self.name.borrow().clone(), Rc::clone(&self.account));
-            inbox.waiting.borrow_mut().push_back(Datagram { bytes: what.bytes.to_vec(), from, account });
+            let (from, send_buffer) = (self.name.borrow().clone(), Rc::clone(&self.send_buffer));
+            inbox.waiting.borrow_mut().push_back(Datagram { bytes: what.bytes.to_vec(), from, send_buffer });
             Inbox::wake(&inbox.readers);
             Ok(Some(what.bytes.len()))
         })
     }
 
-    fn receive(&self, me: &Thread, into: &mut [u8], what: Receiving, how: WaitMode) -> Result<Arrived, Errno> {
+    fn receive(&self, me: &Thread, into: &mut [u8], what: ReceiveFlags, how: WaitMode) -> Result<Received, Errno> {
         let limit = || self.settings.timeout(libc::SO_RCVTIMEO);
         wait_for(me, "a Unix datagram", how, limit, |waiter| {
             let mut waiting = self.inbox.waiting.borrow_mut();
             let Some(Datagram { bytes, from, .. }) = waiting.front() else {
                 let Some(waiter) = waiter else { return Ok(None) };
                 if self.shut.get().0 {
-                    return Ok(Some(Arrived::default()));
+                    return Ok(Some(Received::default()));
                 }
                 self.inbox.readers.borrow_mut().add(waiter());
                 return Ok(None);
             };
             let len = bytes.len().min(into.len());
             into[..len].copy_from_slice(&bytes[..len]);
-            let arrived = Arrived { len, whole: bytes.len(), from: Some(named(from)), ..Arrived::default() };
+            let received = Received { len, whole: bytes.len(), from: Some(named(from)), ..Received::default() };
             if !what.peek {
                 let received = waiting.pop_front();
                 drop(waiting);
                 received.iter().for_each(Datagram::release);
                 Inbox::wake(&self.inbox.senders);
             }
-            Ok(Some(arrived))
+            Ok(Some(received))
         })
     }
 

@@ -21,7 +21,7 @@ use tumult_kernel::disk::{Action, Last, Of, OpenOptions};
 
 /// The socket that a name refers to.
 #[derive(Clone, Debug)]
-pub(crate) enum Named {
+pub(crate) enum BoundSocket {
     Stream(Weak<Queue>),
     Datagram(Weak<Inbox>),
 }
@@ -30,9 +30,9 @@ pub(crate) enum Named {
 #[derive(Debug, Default)]
 pub(crate) struct Names {
     /// Abstract names, which are not in the file system.
-    by_abstract_name: BTreeMap<Vec<u8>, Named>,
+    by_abstract_name: BTreeMap<Vec<u8>, BoundSocket>,
     /// Sockets by the inode number of their file.
-    by_file: BTreeMap<u64, Named>,
+    by_file: BTreeMap<u64, BoundSocket>,
     /// Number of generated names. As on Linux, a generated name is a zero and five digits.
     generated: u32,
 }
@@ -52,7 +52,7 @@ fn path_of(me: &Thread, name: &[u8], last: Last) -> Result<Option<String>, Errno
 ///
 /// # Errors
 /// EADDRINUSE if the path exists, or an existing socket has the name.
-fn bind(me: &Thread, names: &RefCell<Names>, name: &[u8], what: Named) -> Result<Vec<u8>, Errno> {
+fn bind(me: &Thread, names: &RefCell<Names>, name: &[u8], what: BoundSocket) -> Result<Vec<u8>, Errno> {
     let Some(path) = path_of(me, name, Last::Entry)? else { return names.borrow_mut().bind(name, what) };
     let mode = libc::S_IFSOCK | 0o777 & !me.process.files.umask.get();
     let file = perform_at_path(me, &path, Action::Open, |d, now| {
@@ -67,7 +67,7 @@ fn bind(me: &Thread, names: &RefCell<Names>, name: &[u8], what: Named) -> Result
         Ok(Some(file))
     })?;
     let file = file.ok_or(Errno(libc::EADDRINUSE))?;
-    me.process.files.watches.changed(&path, libc::IN_CREATE);
+    me.process.files.watches.report_change(&path, libc::IN_CREATE);
     names.borrow_mut().by_file.insert(file, what);
     Ok(name.to_vec())
 }
@@ -76,7 +76,7 @@ fn bind(me: &Thread, names: &RefCell<Names>, name: &[u8], what: Named) -> Result
 ///
 /// # Errors
 /// ENOENT if a path does not exist; ECONNREFUSED if no socket has the name.
-fn find(me: &Thread, names: &RefCell<Names>, name: &[u8]) -> Result<Named, Errno> {
+fn find(me: &Thread, names: &RefCell<Names>, name: &[u8]) -> Result<BoundSocket, Errno> {
     let named = match path_of(me, name, Last::Followed)? {
         None => names.borrow().by_abstract_name.get(name).cloned(),
         Some(path) => {
@@ -84,10 +84,10 @@ fn find(me: &Thread, names: &RefCell<Names>, name: &[u8]) -> Result<Named, Errno
             names.borrow().by_file.get(&file.ino).cloned()
         }
     };
-    named.filter(Named::is_open).ok_or(Errno(libc::ECONNREFUSED))
+    named.filter(BoundSocket::is_open).ok_or(Errno(libc::ECONNREFUSED))
 }
 
-impl Named {
+impl BoundSocket {
     fn is_open(&self) -> bool {
         match self {
             Self::Stream(queue) => queue.strong_count() > 0,
@@ -97,13 +97,13 @@ impl Named {
 }
 
 impl Names {
-    fn bind(&mut self, name: &[u8], what: Named) -> Result<Vec<u8>, Errno> {
+    fn bind(&mut self, name: &[u8], what: BoundSocket) -> Result<Vec<u8>, Errno> {
         let mut name = name.to_vec();
         if name.is_empty() {
             self.generated += 1;
             name = format!("\0{:05x}", self.generated).into_bytes();
         }
-        if self.by_abstract_name.get(&name).is_some_and(Named::is_open) {
+        if self.by_abstract_name.get(&name).is_some_and(BoundSocket::is_open) {
             return Err(Errno(libc::EADDRINUSE));
         }
         self.by_abstract_name.insert(name.clone(), what);

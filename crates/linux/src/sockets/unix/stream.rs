@@ -7,13 +7,13 @@ use std::io;
 use std::net::Shutdown;
 use std::rc::Rc;
 
-use super::{Named, Names, alive, bind, find, kind, name_in, named};
+use super::{BoundSocket, Names, alive, bind, find, kind, name_in, named};
 use crate::address::Address;
 use crate::errno::Errno;
 use crate::object::{Events, Object, WaitMode};
 use crate::process::Process;
-use crate::sockets::options::Settings;
-use crate::sockets::{Arrived, Outgoing, Receiving, Socket, wait_for};
+use crate::sockets::options::SocketOptions;
+use crate::sockets::{Outgoing, ReceiveFlags, Received, Socket, wait_for};
 use crate::thread::Thread;
 use crate::wait::wake_all;
 use tumult_base::ProcessId;
@@ -98,7 +98,7 @@ pub(crate) struct UnixStream {
     name: RefCell<Vec<u8>>,
     peer: RefCell<Vec<u8>>,
     queue: Rc<Queue>,
-    settings: Settings,
+    settings: SocketOptions,
     /// Whether `socketpair` created the socket. Programs use such pairs to notify themselves of signals.
     is_of_pair: Cell<bool>,
 }
@@ -112,7 +112,7 @@ impl UnixStream {
             name: RefCell::default(),
             peer: RefCell::default(),
             queue: Rc::default(),
-            settings: Settings::default(),
+            settings: SocketOptions::default(),
             is_of_pair: Cell::new(false),
         }
     }
@@ -257,7 +257,7 @@ impl Socket for UnixStream {
         kind(libc::SOCK_STREAM)
     }
 
-    fn settings(&self) -> &Settings {
+    fn settings(&self) -> &SocketOptions {
         &self.settings
     }
 
@@ -265,7 +265,7 @@ impl Socket for UnixStream {
         if !self.name.borrow().is_empty() {
             return Err(Errno(libc::EINVAL));
         }
-        let what = Named::Stream(Rc::downgrade(&self.queue));
+        let what = BoundSocket::Stream(Rc::downgrade(&self.queue));
         let name = bind(me, &self.names, name_in(to)?, what)?;
         *self.name.borrow_mut() = name;
         Ok(())
@@ -309,7 +309,7 @@ impl Socket for UnixStream {
             name: RefCell::default(),
             peer: RefCell::new(from.clone()),
             queue: Rc::default(),
-            settings: Settings::default(),
+            settings: SocketOptions::default(),
             is_of_pair: Cell::new(false),
         };
         Ok((Rc::new(new), named(&from)))
@@ -323,8 +323,8 @@ impl Socket for UnixStream {
         }
         let name = name_in(to)?.to_vec();
         let queue = match find(me, &self.names, &name)? {
-            Named::Stream(queue) => alive(&queue)?,
-            Named::Datagram(_) => return Err(Errno(libc::EPROTOTYPE)),
+            BoundSocket::Stream(queue) => alive(&queue)?,
+            BoundSocket::Datagram(_) => return Err(Errno(libc::EPROTOTYPE)),
         };
         let limit = || self.settings.timeout(libc::SO_SNDTIMEO);
         wait_for(me, "room at a Unix listener", how, limit, |waiter| {
@@ -391,11 +391,11 @@ impl Socket for UnixStream {
         Ok(done)
     }
 
-    fn receive(&self, me: &Thread, into: &mut [u8], what: Receiving, how: WaitMode) -> Result<Arrived, Errno> {
+    fn receive(&self, me: &Thread, into: &mut [u8], what: ReceiveFlags, how: WaitMode) -> Result<Received, Errno> {
         if into.is_empty() {
             // As on Linux, this waits for data.
             self.receive_some(me, &mut [0], true, how)?;
-            return Ok(Arrived::stream(0));
+            return Ok(Received::stream(0));
         }
         let mut done = self.receive_some(me, into, what.peek, how)?;
         while what.all && !what.peek && !how.nonblocking && done > 0 && done < into.len() {
@@ -407,7 +407,7 @@ impl Socket for UnixStream {
         if done > 0 && self.is_of_pair.get() {
             me.has_read_pair.set(true);
         }
-        Ok(Arrived::stream(done))
+        Ok(Received::stream(done))
     }
 
     fn take_error(&self) -> c_int {

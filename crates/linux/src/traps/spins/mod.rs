@@ -71,7 +71,7 @@ pub(super) fn is_stepping() -> bool {
 /// Begins a search at a request. Returns whether steps follow.
 pub(super) fn begin(context: &ucontext_t) -> bool {
     let (left, trusts_pause) = (NEXT_STEPS.load(Ordering::Relaxed), NEXT_TRUSTS_PAUSE.load(Ordering::Relaxed));
-    interpose::has_called();
+    interpose::take_has_called();
     round::clear();
     SEARCH.set(Some(Search { skip: 0, left, proof: None, trusts_pause, waited_us: 0 }));
     on_step(context)
@@ -79,7 +79,7 @@ pub(super) fn begin(context: &ucontext_t) -> bool {
 
 /// Handles the moment before an instruction. Returns whether another step follows.
 pub(super) fn on_step(context: &ucontext_t) -> bool {
-    let me = me().filter(|_| interpose::is_hosting() && !interpose::has_called());
+    let me = me().filter(|_| interpose::is_hosting() && !interpose::take_has_called());
     let next = SEARCH.take().zip(me).and_then(|(search, me)| search.step(me, context));
     SEARCH.set(next);
     next.is_some()
