@@ -16,8 +16,10 @@ mod names;
 mod probability;
 mod seed;
 mod signal;
+pub mod sort;
 mod time;
 mod traffic;
+mod vec_map;
 mod zone;
 
 pub use cache::prefetch;
@@ -39,4 +41,5 @@ pub use signal::Signal;
 pub use time::{Bytes, Time};
 pub use time::{nanos, saturating_secs};
 pub use traffic::{Bandwidth, BurstLoss};
+pub use vec_map::VecMap;
 pub use zone::{Part, Zone};

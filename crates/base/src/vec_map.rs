@@ -1,0 +1,139 @@
+//! [`VecMap`]: an ordered map that is fast to compile.
+
+use std::borrow::Borrow;
+use std::fmt;
+
+/// A map that is stored as a list, sorted by key.
+///
+/// The compiler generates thousands of lines for each `BTreeMap` with other types, and a tenth of that for this map.
+/// Inserting or removing a key moves all later entries, so use it for few keys, or for keys that come in ascending order.
+#[derive(Clone, PartialEq, Eq)]
+pub struct VecMap<K, V>(Vec<(K, V)>);
+
+impl<K, V> VecMap<K, V> {
+    /// Creates an empty map.
+    pub const fn new() -> Self {
+        Self(Vec::new())
+    }
+
+    /// Returns the entries, sorted by key.
+    pub fn entries(&self) -> &[(K, V)] {
+        &self.0
+    }
+
+    /// Converts the map into its entries, sorted by key.
+    pub fn into_entries(self) -> Vec<(K, V)> {
+        self.0
+    }
+
+    /// Removes the entries whose key `keep` rejects.
+    pub fn retain(&mut self, keep: impl Fn(&K) -> bool) {
+        self.0.retain(|(key, _)| keep(key));
+    }
+}
+
+impl<K: Ord, V> VecMap<K, V> {
+    /// Returns the value of `key`.
+    pub fn get<Q: Ord + ?Sized>(&self, key: &Q) -> Option<&V>
+    where
+        K: Borrow<Q>,
+    {
+        match self.search(key) {
+            Ok(at) => Some(&self.0[at].1),
+            Err(_) => None,
+        }
+    }
+
+    /// Returns whether the map has a value for `key`.
+    pub fn contains_key<Q: Ord + ?Sized>(&self, key: &Q) -> bool
+    where
+        K: Borrow<Q>,
+    {
+        self.search(key).is_ok()
+    }
+
+    /// Sets the value of `key`.
+    pub fn insert(&mut self, key: K, value: V) {
+        match self.search(&key) {
+            Ok(at) => self.0[at].1 = value,
+            Err(at) => self.0.insert(at, (key, value)),
+        }
+    }
+
+    /// Returns the value of `key`, after inserting `value` if there is none.
+    pub fn get_or_insert(&mut self, key: K, value: V) -> &mut V {
+        let at = match self.search(&key) {
+            Ok(at) => at,
+            Err(at) => {
+                self.0.insert(at, (key, value));
+                at
+            }
+        };
+        &mut self.0[at].1
+    }
+
+    /// Removes `key` and returns its value.
+    pub fn remove(&mut self, key: &K) -> Option<V> {
+        match self.search(key) {
+            Ok(at) => Some(self.0.remove(at).1),
+            Err(_) => None,
+        }
+    }
+
+    /// Returns the position of `key`, or else the position at which it belongs.
+    fn search<Q: Ord + ?Sized>(&self, key: &Q) -> Result<usize, usize>
+    where
+        K: Borrow<Q>,
+    {
+        self.0.binary_search_by(|(other, _)| other.borrow().cmp(key))
+    }
+}
+
+impl<K, V> Default for VecMap<K, V> {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
+impl<K: fmt::Debug, V: fmt::Debug> fmt::Debug for VecMap<K, V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut map = f.debug_map();
+        for (key, value) in &self.0 {
+            map.entry(key, value);
+        }
+        map.finish()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use proptest::prelude::*;
+
+    use super::VecMap;
+
+    proptest! {
+        #[test]
+        fn map_behaves_like_a_btree_map(steps in prop::collection::vec((0..4_u8, 0..12_u8, any::<u8>()), 0..100)) {
+            let (mut map, mut model) = (VecMap::new(), BTreeMap::new());
+            for (step, key, value) in steps {
+                match step {
+                    0 => {
+                        map.insert(key, value);
+                        model.insert(key, value);
+                    }
+                    1 => prop_assert_eq!(map.get_or_insert(key, value), model.entry(key).or_insert(value)),
+                    2 => prop_assert_eq!(map.remove(&key), model.remove(&key)),
+                    _ => {
+                        map.retain(|other| *other != key);
+                        model.retain(|other, _| *other != key);
+                    }
+                }
+                prop_assert_eq!((map.get(&key), map.contains_key(&key)), (model.get(&key), model.contains_key(&key)));
+                prop_assert_eq!(format!("{map:?}"), format!("{model:?}"));
+            }
+            prop_assert_eq!(map.into_entries(), Vec::from_iter(model));
+        }
+    }
+}
