@@ -115,12 +115,12 @@ impl Attribute {
 
 /// Collects attributes; unknown values are omitted.
 #[derive(Default)]
-pub(super) struct Gathered {
+pub(super) struct AttributeList {
     probe: Option<String>,
     list: Vec<Attribute>,
 }
 
-impl Gathered {
+impl AttributeList {
     pub(super) fn put(&mut self, name: &'static str, value: impl Into<AttributeValue>) {
         self.list.push(Attribute { name, probe: self.probe.clone(), value: value.into() });
     }
@@ -131,15 +131,15 @@ impl Gathered {
         }
     }
 
-    pub(super) fn done(self) -> Vec<Attribute> {
+    pub(super) fn into_vec(self) -> Vec<Attribute> {
         self.list
     }
 
-    fn about(&mut self, probe: &str) {
+    fn select_probe(&mut self, probe: &str) {
         self.probe = Some(probe.to_owned());
     }
 
-    fn about_all(&mut self) {
+    fn select_system(&mut self) {
         self.probe = None;
     }
 }
@@ -147,7 +147,7 @@ impl Gathered {
 impl Journal {
     /// Returns the journal's attributes, in the order of [`Attribute::NAMES`] and, within a phase, of the probes.
     pub fn attributes(&self) -> Vec<Attribute> {
-        let mut to = Gathered::default();
+        let mut to = AttributeList::default();
         if let Some(estimate) = &self.estimate {
             put_estimate(&mut to, estimate);
         }
@@ -160,14 +160,14 @@ impl Journal {
         if let Some(post) = &self.post {
             put_post(&mut to, post);
         }
-        to.about_all();
+        to.select_system();
         put_analysis(&mut to, self.analysis.as_ref(), &self.frameworks().join(","));
         put_verify(&mut to, &self.verify);
-        to.done()
+        to.into_vec()
     }
 }
 
-fn put_estimate(to: &mut Gathered, e: &EstimateRecord) {
+fn put_estimate(to: &mut AttributeList, e: &EstimateRecord) {
     to.put("resilience.estimate.expected_outcome", e.expected_outcome.as_str());
     to.put_known("resilience.estimate.expected_recovery_s", e.expected_recovery_s);
     to.put_known("resilience.estimate.expected_degradation", e.expected_degradation);
@@ -176,8 +176,8 @@ fn put_estimate(to: &mut Gathered, e: &EstimateRecord) {
     to.put_known("resilience.estimate.rationale", e.rationale.as_deref());
 }
 
-fn put_baseline(to: &mut Gathered, b: &ProbeBaseline) {
-    to.about(&b.probe);
+fn put_baseline(to: &mut AttributeList, b: &ProbeBaseline) {
+    to.select_probe(&b.probe);
     to.put("resilience.baseline.method", b.method.as_str());
     to.put("resilience.baseline.samples", b.samples);
     to.put("resilience.baseline.interval_s", b.interval_s);
@@ -192,8 +192,8 @@ fn put_baseline(to: &mut Gathered, b: &ProbeBaseline) {
     to.put("resilience.baseline.anomalous", b.anomalous);
 }
 
-fn put_during(to: &mut Gathered, d: &ProbeDuring) {
-    to.about(&d.probe);
+fn put_during(to: &mut AttributeList, d: &ProbeDuring) {
+    to.select_probe(&d.probe);
     to.put_known("resilience.during.onset_epoch_ns", d.onset_epoch_ns);
     to.put_known("resilience.during.peak_epoch_ns", d.peak_epoch_ns);
     to.put_known("resilience.during.peak_value", d.peak_value);
@@ -204,8 +204,8 @@ fn put_during(to: &mut Gathered, d: &ProbeDuring) {
     to.put("resilience.during.samples", d.samples);
 }
 
-fn put_post(to: &mut Gathered, p: &PostRecord) {
-    to.about_all();
+fn put_post(to: &mut AttributeList, p: &PostRecord) {
+    to.select_system();
     to.put_known("resilience.post.recovery_epoch_ns", p.recovery_epoch_ns);
     to.put_known("resilience.post.recovery_duration_s", p.recovery_duration_s);
     to.put_known("resilience.post.mttr_s", p.mttr_s);
@@ -219,8 +219,8 @@ fn put_post(to: &mut Gathered, p: &PostRecord) {
     }
 }
 
-fn put_post_probe(to: &mut Gathered, p: &ProbePost) {
-    to.about(&p.probe);
+fn put_post_probe(to: &mut AttributeList, p: &ProbePost) {
+    to.select_probe(&p.probe);
     to.put_known("resilience.post.recovery_epoch_ns", p.recovery_epoch_ns);
     to.put_known("resilience.post.recovery_duration_s", p.recovery_duration_s);
     to.put("resilience.post.fully_recovered", p.recovered);
@@ -228,14 +228,14 @@ fn put_post_probe(to: &mut Gathered, p: &ProbePost) {
     to.put("resilience.post.samples_within_threshold", p.samples_within_threshold);
 }
 
-fn put_analysis(to: &mut Gathered, a: Option<&AnalysisRecord>, frameworks: &str) {
+fn put_analysis(to: &mut AttributeList, a: Option<&AnalysisRecord>, frameworks: &str) {
     to.put_known("resilience.analysis.estimate_accuracy", a.and_then(|a| a.estimate_accuracy));
     to.put_known("resilience.analysis.estimate_outcome_match", a.and_then(|a| a.estimate_outcome_match));
     to.put_known("resilience.analysis.resilience_score", a.and_then(|a| a.resilience_score));
     to.put_known("resilience.analysis.regulatory_frameworks", Some(frameworks).filter(|f| !f.is_empty()));
 }
 
-fn put_verify(to: &mut Gathered, v: &VerifyRecord) {
+fn put_verify(to: &mut AttributeList, v: &VerifyRecord) {
     to.put("resilience.verify.checks", v.checks);
     to.put("resilience.verify.invariants", v.invariants.join(","));
     to.put("resilience.verify.violations", v.violations);

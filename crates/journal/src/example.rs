@@ -9,7 +9,7 @@ pub(super) fn full() -> Journal {
     journal.replay_token = Some("tm1:AAEC".into());
     journal.tags = [("team".into(), "payments".into()), ("tier".into(), "1".into())].into();
     journal.target = Some("replicated log".into());
-    journal.phase(Phase::Baseline, start, start + 60_000_000_000);
+    journal.record_phase(Phase::Baseline, start, start + 60_000_000_000);
     journal.estimate = Some(EstimateRecord {
         expected_recovery_s: Some(30.0),
         expected_degradation: Some(0.15),
@@ -29,7 +29,7 @@ pub(super) fn full() -> Journal {
     journal.analysis = Some(analysis());
     journal.verify = VerifyRecord::watching(["INV_001", "INV_002"]);
     journal.verify.checks = 4711;
-    journal.verify.violation("INV_001", start + 61_000_000_000, "job-1 was applied 2 times");
+    journal.verify.record_violation("INV_001", start + 61_000_000_000, "job-1 was applied 2 times");
     journal.hypotheses = vec![HypothesisRecord {
         title: "serves reads".into(),
         tolerance: "0.99..=1".into(),
@@ -197,5 +197,5 @@ pub(super) fn put(test: &std::path::Path, target: &str, recovery_s: f64, at: i64
     journal.target = Some(target.to_owned());
     journal.status = Status::Completed;
     journal.post.as_mut().unwrap().recovery_duration_s = Some(recovery_s);
-    history::keep(test, &journal, |n| RunRecord::of(&journal, n, at, "here".into()), limit).unwrap()
+    history::add_to_history(test, &journal, |n| RunRecord::of(&journal, n, at, "here".into()), limit).unwrap()
 }

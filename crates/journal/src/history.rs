@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 
 use super::recoveries::last_number;
 use super::store::{self, JOURNAL};
-use super::{Journal, RunRecord};
-use tumult_base::{Error, Kind};
+use super::{Journal, RunRecord, atomic_file};
+use tumult_base::{Error, Kind, sort};
 
 /// Name of the folder that contains the runs of a test.
 pub(super) const RUNS: &str = "runs";
@@ -59,7 +59,7 @@ pub fn history(out: &Path) -> History {
             Err(error) => all.skipped.push(error),
         }
     }
-    all.runs.sort_by(|a, b| (a.run.started_at, &a.folder).cmp(&(b.run.started_at, &b.folder)));
+    sort::by(&mut all.runs, |a, b| (a.run.started_at, &a.folder).cmp(&(b.run.started_at, &b.folder)));
     all
 }
 
@@ -68,13 +68,18 @@ pub fn history(out: &Path) -> History {
 ///
 /// # Errors
 /// Returns an error with the path if the file system reports one, or if the journal cannot be serialized.
-pub fn keep(test: &Path, journal: &Journal, record: impl Fn(u64) -> RunRecord, keep: usize) -> Result<PathBuf, Error> {
+pub fn add_to_history(
+    test: &Path,
+    journal: &Journal,
+    record: impl Fn(u64) -> RunRecord,
+    keep: usize,
+) -> Result<PathBuf, Error> {
     let runs = test.join(RUNS);
-    let temporary = store::temporary_beside(&runs.join("run"));
-    let kept = store::save_journal(&temporary, journal).and_then(|()| number(&runs, &temporary, record));
+    let temporary = atomic_file::temporary_beside(&runs.join("run"));
+    let kept = store::save_journal(&temporary, journal).and_then(|()| rename_to_next_number(&runs, &temporary, record));
     match kept {
         Ok(folder) => {
-            thin_out(&runs, keep);
+            remove_oldest(&runs, keep);
             Ok(folder)
         }
         Err(error) => {
@@ -85,11 +90,11 @@ pub fn keep(test: &Path, journal: &Journal, record: impl Fn(u64) -> RunRecord, k
 }
 
 /// Gives a run the next number.
-fn number(runs: &Path, temporary: &Path, record: impl Fn(u64) -> RunRecord) -> Result<PathBuf, Error> {
+fn rename_to_next_number(runs: &Path, temporary: &Path, record: impl Fn(u64) -> RunRecord) -> Result<PathBuf, Error> {
     let mut refused = None;
     for _ in 0..TRIES {
         // Numbers are never reused, even if the newest runs were removed.
-        let number = numbers(runs).last().map_or(0, |(n, _)| *n).max(last_number(runs)) + 1;
+        let number = numbered_runs(runs).last().map_or(0, |(n, _)| *n).max(last_number(runs)) + 1;
         store::save_run(temporary, &record(number))?;
         let folder = runs.join(format!("{number:06}"));
         match fs::rename(temporary, &folder) {
@@ -104,20 +109,20 @@ fn number(runs: &Path, temporary: &Path, record: impl Fn(u64) -> RunRecord) -> R
 }
 
 /// Returns the run folders with their numbers, sorted by number.
-pub(super) fn numbers(runs: &Path) -> Vec<(u64, PathBuf)> {
+pub(super) fn numbered_runs(runs: &Path) -> Vec<(u64, PathBuf)> {
     let entries = fs::read_dir(runs).into_iter().flatten().filter_map(Result::ok);
     let mut all: Vec<_> =
         entries.filter_map(|entry| Some((entry.file_name().to_str()?.parse().ok()?, entry.path()))).collect();
-    all.sort();
+    sort::ascending(&mut all);
     all
 }
 
 /// Removes all but the newest `keep` runs. Errors are ignored: a remaining run does no harm.
-fn thin_out(runs: &Path, keep: usize) {
-    let all = numbers(runs);
+fn remove_oldest(runs: &Path, keep: usize) {
+    let all = numbered_runs(runs);
     for (_, folder) in &all[..all.len().saturating_sub(keep.max(1))] {
         // Rename the folder first, so that no reader finds a partial run.
-        let gone = store::temporary_beside(folder);
+        let gone = atomic_file::temporary_beside(folder);
         if fs::rename(folder, &gone).is_ok() {
             let _ = fs::remove_dir_all(gone);
         }
@@ -141,7 +146,7 @@ fn folders(out: &Path) -> Vec<PathBuf> {
         }
         level = next;
     }
-    found.sort();
+    sort::ascending(&mut found);
     found
 }
 

@@ -4,7 +4,7 @@
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::{Journal, RunRecord, json_path};
+use super::{Journal, RunRecord};
 use tumult_base::{Error, Kind};
 
 impl Journal {
@@ -49,7 +49,7 @@ fn print<T: Serialize + DeserializeOwned + PartialEq>(value: &T, what: &str) -> 
     let mut json = serde_json::to_string_pretty(value).map_err(|e| fail(e.to_string()))?;
     json.push('\n');
     // JSON replaces an infinity or NaN by null, so reading the value back reveals it.
-    match serde_json::from_str::<T>(&json) {
+    match deserialize::<T>(&json) {
         Ok(back) if back == *value => Ok(json),
         _ => Err(fail("it contains a number that is not finite".to_owned())),
     }
@@ -70,13 +70,13 @@ pub(super) trait Versioned: DeserializeOwned {
     const OLDEST: u32 = 1;
 
     /// Returns the value with its version set to the one that is written.
-    fn made_current(self) -> Self;
+    fn with_current_version(self) -> Self;
 }
 
 impl Versioned for Journal {
     const WRITTEN: u32 = Self::SCHEMA_VERSION;
 
-    fn made_current(self) -> Self {
+    fn with_current_version(self) -> Self {
         Self { schema_version: Self::WRITTEN, ..self }
     }
 }
@@ -84,7 +84,7 @@ impl Versioned for Journal {
 impl Versioned for RunRecord {
     const WRITTEN: u32 = Self::SCHEMA_VERSION;
 
-    fn made_current(self) -> Self {
+    fn with_current_version(self) -> Self {
         Self { schema_version: Self::WRITTEN, ..self }
     }
 }
@@ -109,8 +109,13 @@ pub(super) fn parse<T: Versioned>(json: &str, what: &str) -> Result<T, Error> {
     let fail = |why: String| Error::new(Kind::Journal, format!("read the {what}: {why}"));
     let version: Version = serde_json::from_str(json).map_err(|e| fail(format!("it is damaged: {e}")))?;
     version.check::<T>().map_err(fail)?;
-    let value: T = serde_json::from_str(json).map_err(|e| fail(format!("at `{}`: {e}", json_path::at(json, &e))))?;
-    Ok(value.made_current())
+    deserialize(json).map(T::with_current_version).map_err(fail)
+}
+
+/// Deserializes a value of any schema version. The error names the field, the reason and the line.
+pub(super) fn deserialize<T: DeserializeOwned>(json: &str) -> Result<T, String> {
+    serde_path_to_error::deserialize(&mut serde_json::Deserializer::from_str(json))
+        .map_err(|error| format!("at `{}`: {}", error.path(), error.inner()))
 }
 
 #[cfg(test)]

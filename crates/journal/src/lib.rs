@@ -11,6 +11,8 @@
 
 mod action;
 mod analysis;
+#[doc(hidden)]
+pub mod atomic_file;
 mod attribute;
 mod bounds;
 mod epoch;
@@ -18,15 +20,14 @@ mod estimate;
 mod fault;
 mod history;
 mod json;
-mod json_path;
+
 mod life;
 mod measured;
 mod record;
 #[doc(hidden)]
 pub mod recoveries;
 mod run;
-#[doc(hidden)]
-pub mod store;
+mod store;
 #[cfg(feature = "toon")]
 mod toon;
 mod verify;
@@ -40,7 +41,7 @@ pub use epoch::Epoch;
 pub use estimate::EstimateRecord;
 pub use fault::FaultRecord;
 #[doc(hidden)]
-pub use history::keep;
+pub use history::add_to_history;
 pub use history::{History, Stored, history};
 pub use life::LifeRecord;
 pub use measured::{BaselineRecord, DuringRecord, PostRecord, ProbeBaseline, ProbeDuring, ProbePost, ProbeSamples};

@@ -9,7 +9,7 @@ use super::{
     ActionRecord, AnalysisRecord, BaselineRecord, DuringRecord, EstimateRecord, FaultRecord, HypothesisRecord,
     LifeRecord, Phase, PostRecord, ProbeSamples, Status, VerifyRecord,
 };
-use tumult_base::{Key, Seed};
+use tumult_base::{Key, Seed, sort};
 
 /// The complete results of an experiment.
 ///
@@ -138,7 +138,7 @@ impl Journal {
 
     /// Records that `phase` ran from `from_ns` to `to_ns`.
     #[doc(hidden)]
-    pub fn phase(&mut self, phase: Phase, from_ns: i64, to_ns: i64) {
+    pub fn record_phase(&mut self, phase: Phase, from_ns: i64, to_ns: i64) {
         self.phases.push(PhaseRecord { phase, started_at_ns: from_ns, ended_at_ns: to_ns });
     }
 
@@ -153,7 +153,7 @@ impl Journal {
     /// Returns the regulatory frameworks of the journal, sorted and without duplicates.
     pub fn frameworks(&self) -> Vec<&str> {
         let mut names: Vec<&str> = self.regulatory.iter().map(|r| r.framework.as_str()).collect();
-        names.sort_unstable();
+        sort::ascending(&mut names);
         names.dedup();
         names
     }

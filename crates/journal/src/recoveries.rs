@@ -5,15 +5,15 @@
 //! and lines of removed runs are ignored. This is sound because runs never change and their numbers are not reused.
 //! Lines are appended in a single write, so parallel writers never mix their lines; duplicate lines do no harm.
 
-use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs;
 use std::io::Write as _;
 use std::path::Path;
 
 use super::RunRecord;
-use super::history::{RUNS, numbers};
-use super::store;
+use super::history::{RUNS, numbered_runs};
+use super::{atomic_file, store};
+use tumult_base::{VecMap, sort};
 
 /// Name of the list within a `runs` folder.
 const LIST: &str = ".recoveries";
@@ -28,17 +28,18 @@ pub fn recoveries(out: &Path, target: Option<&str>) -> Vec<f64> {
         for test in folders(&package) {
             let runs = test.join(RUNS);
             let list = List::up_to_date(&runs);
-            let lines = list.lines.iter().filter_map(|(number, line)| line.recovery_of(&target).zip(Some(*number)));
+            let lines =
+                list.lines.entries().iter().filter_map(|(number, line)| line.recovery_of(&target).zip(Some(*number)));
             found.extend(lines.map(|((at, recovery), number)| (at, runs.clone(), number, recovery)));
         }
     }
-    found.sort_by(|a, b| (a.0, &a.1, a.2).cmp(&(b.0, &b.1, b.2)));
+    sort::by(&mut found, |a, b| (a.0, &a.1, a.2).cmp(&(b.0, &b.1, b.2)));
     found.into_iter().map(|(.., recovery)| recovery).collect()
 }
 
 /// Returns the highest run number that the list contains, including removed runs.
 pub(super) fn last_number(runs: &Path) -> u64 {
-    List::read(runs).lines.into_keys().next_back().unwrap_or(0)
+    List::read(runs).lines.entries().last().map_or(0, |(number, _)| *number)
 }
 
 fn folders(of: &Path) -> Vec<std::path::PathBuf> {
@@ -61,7 +62,7 @@ impl Line {
         let mut parts = text.splitn(3, ' ');
         let (at, recovery, target) = (parts.next()?, parts.next()?, parts.next()?);
         let number = recovery == "-" || recovery.parse::<f64>().is_ok();
-        (is_whole(target) && number && at.parse::<i64>().is_ok()).then(|| Self(text.to_owned()))
+        (is_complete(target) && number && at.parse::<i64>().is_ok()).then(|| Self(text.to_owned()))
     }
 
     /// Returns start and recovery time if the run counts for `target`.
@@ -75,7 +76,7 @@ impl Line {
 
 /// Returns whether `target` is complete output of [`quoted`]. A quote within it is either escaped, or shows that a
 /// partial write joined two lines, so only then is the text parsed as JSON.
-fn is_whole(target: &str) -> bool {
+fn is_complete(target: &str) -> bool {
     let inner = target.strip_prefix('"').and_then(|target| target.strip_suffix('"'));
     target == "null" || inner.is_some_and(|i| !i.contains('"') || serde_json::from_str::<String>(target).is_ok())
 }
@@ -88,7 +89,7 @@ fn quoted(target: Option<&str>) -> String {
 /// The list of one `runs` folder.
 #[derive(Debug, Default)]
 struct List {
-    lines: BTreeMap<u64, Line>,
+    lines: VecMap<u64, Line>,
     /// Number of lines in the file, including invalid and duplicate ones.
     written: usize,
 }
@@ -100,46 +101,50 @@ impl List {
         for text in String::from_utf8_lossy(&text).lines().filter(|line| !line.is_empty()) {
             list.written += 1;
             let line = text.split_once(' ').and_then(|(number, line)| Some((number.parse().ok()?, Line::read(line)?)));
-            list.lines.extend(line);
+            if let Some((number, line)) = line {
+                list.lines.insert(number, line);
+            }
         }
         list
     }
 
     /// Reads the list and updates it, so that it has exactly one line for each existing run.
     fn up_to_date(runs: &Path) -> Self {
-        let there = numbers(runs);
-        if there.is_empty() {
+        let existing = numbered_runs(runs);
+        if existing.is_empty() {
             return Self::default();
         }
         let mut list = Self::read(runs);
-        let mut known = std::mem::take(&mut list.lines);
-        let mut news = String::new();
-        for (number, folder) in &there {
-            let line = known.remove(number).or_else(|| {
+        let known = std::mem::take(&mut list.lines);
+        let mut new_lines = String::new();
+        for (number, folder) in &existing {
+            let line = known.get(number).cloned().or_else(|| {
                 let line = Line::of(&store::run(folder).ok()?);
-                let _ = writeln!(news, "{number} {}", line.0);
+                let _ = writeln!(new_lines, "{number} {}", line.0);
                 Some(line)
             });
-            list.lines.extend(line.map(|line| (*number, line)));
+            if let Some(line) = line {
+                list.lines.insert(*number, line);
+            }
         }
-        list.keep(runs, &news, there.len());
+        list.save(runs, &new_lines, existing.len());
         list
     }
 
     /// Writes new lines to the file. Errors are ignored: the next reader creates the missing lines again, which only
     /// takes time.
-    fn keep(&self, runs: &Path, news: &str, there: usize) {
+    fn save(&self, runs: &Path, new_lines: &str, existing: usize) {
         let path = runs.join(LIST);
-        if self.written > 2 * there + SPARE {
+        if self.written > 2 * existing + SPARE {
             let mut all = String::new();
-            for (number, line) in &self.lines {
+            for (number, line) in self.lines.entries() {
                 let _ = writeln!(all, "{number} {}", line.0);
             }
-            let _ = store::replace(&path, all.as_bytes());
-        } else if !news.is_empty() {
+            let _ = atomic_file::replace(&path, all.as_bytes());
+        } else if !new_lines.is_empty() {
             // The leading line break separates the new lines from a possible partial line at the end of the file.
             let file = fs::OpenOptions::new().create(true).append(true).open(path);
-            let _ = file.and_then(|mut file| file.write_all(format!("\n{news}").as_bytes()));
+            let _ = file.and_then(|mut file| file.write_all(format!("\n{new_lines}").as_bytes()));
         }
     }
 }
@@ -166,7 +171,7 @@ mod tests {
         aborted.status = Status::Aborted;
         aborted.target = Some("log".into());
         let record = |n| RunRecord::of(&aborted, n, 5, "here".into());
-        history::keep(&out.join("kv/c"), &aborted, record, 9).unwrap();
+        history::add_to_history(&out.join("kv/c"), &aborted, record, 9).unwrap();
         // The first pass reads the records, the second one the lists.
         for _ in 0..2 {
             assert_eq!(recoveries(&out, Some("log")), [10.0, 30.5]);

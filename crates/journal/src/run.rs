@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::Journal;
-use super::attribute::{Attribute, Gathered};
+use super::attribute::{Attribute, AttributeList};
 use super::vocabulary::{Status, Trend};
 
 /// Describes one run on one machine: its real time, its place in the history, and the trend.
@@ -70,9 +70,9 @@ impl RunRecord {
 
     /// Returns the two attributes that a journal cannot contain.
     pub fn attributes(&self) -> Vec<Attribute> {
-        let mut to = Gathered::default();
+        let mut to = AttributeList::default();
         to.put_known("resilience.analysis.trend_direction", self.trend_direction.map(Trend::as_str));
         to.put("resilience.analysis.trend_run_count", self.trend_run_count);
-        to.done()
+        to.into_vec()
     }
 }

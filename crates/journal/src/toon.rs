@@ -5,8 +5,8 @@
 
 use serde_json::Value;
 
-use super::json::{Version, Versioned as _};
-use super::{Journal, json_path};
+use super::Journal;
+use super::json::{Version, Versioned as _, deserialize};
 use tumult_base::{Error, Kind};
 
 impl Journal {
@@ -36,12 +36,10 @@ impl Journal {
         let json = value.to_string();
         let version: Version = serde_json::from_str(&json).map_err(|e| fail(format!("it is damaged: {e}")))?;
         version.check::<Self>().map_err(fail)?;
-        let journal: Self = serde_json::from_str(&json).map_err(|e| {
-            // The position in the JSON text means nothing to the reader of the TOON text.
-            let why = e.to_string();
-            fail(format!("at `{}`: {}", json_path::at(&json, &e), why.split(" at line ").next().unwrap_or(&why)))
-        })?;
-        Ok(journal.made_current())
+        // The position in the JSON text means nothing to the reader of the TOON text.
+        let journal: Self =
+            deserialize(&json).map_err(|why| fail(why.split(" at line ").next().unwrap_or(&why).to_owned()))?;
+        Ok(journal.with_current_version())
     }
 }
 

@@ -1,6 +1,7 @@
 //! Journal record of phase 5: the invariants that were checked during baseline, during and post.
 
 use serde::{Deserialize, Serialize};
+use tumult_base::sort;
 
 /// The results of the invariants.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -41,14 +42,14 @@ impl VerifyRecord {
     #[doc(hidden)]
     pub fn watching<'a>(invariants: impl IntoIterator<Item = &'a str>) -> Self {
         let mut ids: Vec<String> = invariants.into_iter().map(str::to_owned).collect();
-        ids.sort();
+        sort::ascending(&mut ids);
         ids.dedup();
         Self { invariants: ids, ..Self::default() }
     }
 
     /// Adds a violation. Violations must be added in chronological order.
     #[doc(hidden)]
-    pub fn violation(&mut self, invariant: &str, epoch_ns: i64, message: impl Into<String>) {
+    pub fn record_violation(&mut self, invariant: &str, epoch_ns: i64, message: impl Into<String>) {
         self.violations += 1;
         if self.first_violation_epoch_ns.is_none() {
             self.first_violation_epoch_ns = Some(epoch_ns);
@@ -84,8 +85,8 @@ mod tests {
         let mut verify = VerifyRecord::watching(["INV_002", "INV_001", "INV_002"]);
         assert_eq!(verify.invariants, ["INV_001", "INV_002"]);
         assert_eq!(verify.held_of_checked(), (2, 2));
-        verify.violation("INV_002", 5, "twice");
-        verify.violation("INV_002", 9, "thrice");
+        verify.record_violation("INV_002", 5, "twice");
+        verify.record_violation("INV_002", 9, "thrice");
         assert_eq!((verify.violations, verify.first_violation_epoch_ns), (2, Some(5)));
         assert_eq!(verify.first_violation_invariant.as_deref(), Some("INV_002"));
         assert_eq!((verify.violated.len(), verify.violated[0].times), (1, 2));

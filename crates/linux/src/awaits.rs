@@ -82,7 +82,9 @@ impl Awaits {
         let mut tasks: Vec<_> = self.tasks.iter().filter(|(_, task)| is_alive(task)).collect();
         tasks.sort_unstable_by_key(|(_, task)| task.wait);
         let row = |((process, _), task): (&(ProcessId, usize), &Task)| {
-            let place = known.entry(Rc::as_ptr(&task.stack)).or_insert_with(|| locator.task(&task.stack.to_string()));
+            let place = known
+                .entry(Rc::as_ptr(&task.stack))
+                .or_insert_with(|| locator.task(&runtime::stack_frames(&task.stack)));
             let (awaited, backtrace) = place.clone()?;
             let since = task.since.map_or_else(String::new, |since| format!(", since {since}"));
             Some((*process, ThreadRow { name: "task".to_owned(), waits_for: awaited + &since, backtrace }))

@@ -17,7 +17,7 @@ use std::sync::{Mutex, PoisonError};
 use super::thread::Thread;
 use super::traps;
 use tumult_interpose::{audit, fork, real};
-use tumult_runtime::runtime::look::{self, INTERVAL_MS, limits, spent_ms};
+use tumult_runtime::runtime::busy_thread::{self, INTERVAL_MS, limits, spent_ms};
 use tumult_runtime::runtime::{isolation, with};
 
 /// Number of checks in a second.
@@ -213,10 +213,10 @@ pub fn check_threads() {
         let passes = |s: u64| (before_ms + 1..=before_ms + new_ms).contains(&(s * 1_000));
         if passes(abort) {
             fork::say(format_args!("tumult: {turns} has not yielded for {abort} s: aborting"));
-            look::give_up(thread);
+            busy_thread::give_up(thread);
         }
         if passes(warn) {
-            look::warn(
+            busy_thread::warn(
                 thread,
                 format_args!(
                     "tumult: {turns} has not yielded for {warn} s: it runs a long computation, waits for something that is not \

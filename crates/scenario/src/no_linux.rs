@@ -19,6 +19,9 @@ pub fn check() -> Result<(), Error> {
 }
 
 /// Never called, because [`check`] fails first.
+///
+/// # Errors
+/// Always returns the error of [`check`].
 pub fn start_main(_: Box<dyn FnOnce()>, _: &[(String, String)], _: bool) -> Result<Ready<()>, Error> {
     check().map(|()| std::future::ready(()))
 }
@@ -28,10 +31,12 @@ pub fn start_main(_: Box<dyn FnOnce()>, _: &[(String, String)], _: bool) -> Resu
 pub struct Main<F>(F);
 
 impl<F: Fn() -> T, T> Main<F> {
+    /// Wraps the function.
     pub const fn new(function: F) -> Self {
         Self(function)
     }
 
+    /// Calls the function.
     pub fn call(&self) -> T {
         self.0()
     }
@@ -45,11 +50,15 @@ pub const fn prepare_image(_: usize) {}
 
 /// Runs cannot be undone, as their system calls are not audited.
 pub mod undo {
+    /// Returns false.
     pub const fn is_possible() -> bool {
         false
     }
+    /// Does nothing.
     pub const fn prepare() {}
+    /// Does nothing.
     pub const fn audit() {}
+    /// Returns false.
     pub const fn can_be_undone() -> bool {
         false
     }

@@ -314,13 +314,13 @@ impl Thread {
     // ---- called by the kernel thread that runs the hosted thread
 
     /// Returns the backtrace of a waiting thread, which is resumed only to capture it.
-    pub(crate) fn backtrace(&self) -> Option<String> {
+    pub(crate) fn backtrace(&self) -> Option<Vec<runtime::StackFrame>> {
         if self.state.get() != State::Waiting {
             return None;
         }
         self.wants_backtrace.set(true);
         self.resume();
-        self.backtrace.take().map(|trace| trace.to_string())
+        self.backtrace.take().map(|trace| runtime::stack_frames(&trace))
     }
 
     /// Resumes the thread until it switches back, and returns its new state.

@@ -2,7 +2,7 @@
 
 use super::FailureMode;
 use super::rules::{Tally, has_effect, reproduced, took_effect_in_half};
-use crate::search::{Found, Seen, Session, Subject, TestDecl, TestKind};
+use crate::search::{Found, PassedRun, Session, Subject, TestDecl, TestKind};
 use tumult_base::OrPanic as _;
 use tumult_runtime::runtime::Cause;
 use tumult_scenario::experiments::{self, Experiment, Role};
@@ -13,7 +13,7 @@ use tumult_scenario::sim::Sim;
 #[track_caller]
 pub fn run_test(decl: &'static TestDecl, body: fn(&mut Sim), expected_panic: Option<&'static str>) {
     let session = Session::begin(Subject::of(decl), decl, TestKind::Test, None, expected_panic);
-    if session.is_elsewhere() {
+    if session.runs_on_another_machine() {
         return;
     }
     let found = session.search().run(body);
@@ -34,7 +34,7 @@ pub fn run_experiment(decl: &'static TestDecl, body: fn(&mut Experiment<'_>), ex
         fail_on_failed_action(&x);
     };
     let session = Session::begin(subject, decl, TestKind::Experiment, None, expected_panic);
-    if session.is_elsewhere() {
+    if session.runs_on_another_machine() {
         return;
     }
     let found = session.search().run(&test);
@@ -45,7 +45,7 @@ pub fn run_experiment(decl: &'static TestDecl, body: fn(&mut Experiment<'_>), ex
 #[track_caller]
 pub fn repro(mode: &'static FailureMode) {
     let session = session(mode, TestKind::Repro);
-    if session.is_elsewhere() {
+    if session.runs_on_another_machine() {
         return;
     }
     // A single seed reports its violation as a failure. In a search the violation is the expected result.
@@ -57,17 +57,17 @@ pub fn repro(mode: &'static FailureMode) {
         fail_on(&x, found.iter().find(|v| alone || !named(v)));
     };
     let found = session.search().run(test);
-    let tally = tally(found.seen(), |_| true);
+    let tally = tally(found.passed(), |_| true);
     let verdict =
         if session.is_partial() || found.failure().is_some() { Ok(()) } else { reproduced(&tally, mode.violates) };
-    session.end(&found, &test, |seen| !seen.violated.is_empty(), verdict);
+    session.end(&found, &test, |run| !run.violated.is_empty(), verdict);
 }
 
 /// Runs the failure mode with its guard.
 #[track_caller]
 pub fn prevent(mode: &'static FailureMode) {
     let session = session(mode, TestKind::Prevent);
-    if session.is_elsewhere() {
+    if session.runs_on_another_machine() {
         return;
     }
     let test = move |sim: &mut Sim| {
@@ -80,15 +80,15 @@ pub fn prevent(mode: &'static FailureMode) {
     };
     let found = session.search().run(test);
     let unguarded = move |sim: &mut Sim| drop(scenario(mode, sim, Role::Repro));
-    let verdict = check_without(&session, &found, unguarded, |seen| !seen.violated.is_empty(), "the guard");
-    session.end(&found, &test, |seen| seen.met, verdict);
+    let verdict = check_without(&session, &found, unguarded, |run| !run.violated.is_empty(), "the guard");
+    session.end(&found, &test, |run| run.met, verdict);
 }
 
 /// Runs the recovery of the failure mode.
 #[track_caller]
 pub fn recover(mode: &'static FailureMode) {
     let session = session(mode, TestKind::Recover);
-    if session.is_elsewhere() {
+    if session.runs_on_another_machine() {
         return;
     }
     let run = move |sim: &mut Sim, act: bool| {
@@ -109,8 +109,8 @@ pub fn recover(mode: &'static FailureMode) {
     };
     let found = session.search().run(test);
     let idle = move |sim: &mut Sim| drop(run(sim, false));
-    let verdict = check_without(&session, &found, idle, |seen| seen.met && seen.newly_violated, "the action");
-    session.end(&found, &test, |seen| seen.met, verdict);
+    let verdict = check_without(&session, &found, idle, |run| run.met && run.newly_violated, "the action");
+    session.end(&found, &test, |run| run.met, verdict);
 }
 
 /// Checks that the trigger took effect in enough seeds, and that some of the same seeds fail without `what`, the guard
@@ -119,16 +119,16 @@ fn check_without(
     session: &Session,
     found: &Found,
     without: impl Fn(&mut Sim) + Sync,
-    hit: impl Fn(&Seen) -> bool,
+    hit: impl Fn(&PassedRun) -> bool,
     what: &str,
 ) -> Result<(), String> {
     if session.is_partial() || found.failure().is_some() {
         return Ok(());
     }
-    took_effect_in_half(&tally(found.seen(), |seen| seen.met))?;
+    took_effect_in_half(&tally(found.passed(), |run| run.met))?;
     let without = session.search().unchecked().run(without);
     ended(&without)?;
-    has_effect(&Tally { violating: count(without.seen(), hit), ..tally(without.seen(), |_| true) }, what)
+    has_effect(&Tally { violating: count(without.passed(), hit), ..tally(without.passed(), |_| true) }, what)
 }
 
 #[track_caller]
@@ -169,17 +169,17 @@ fn fail_on_failed_action(x: &Experiment<'_>) {
     }
 }
 
-fn count(seen: &[Seen], which: impl Fn(&Seen) -> bool) -> u64 {
-    seen.iter().filter(|s| which(s)).count() as u64
+fn count(passed: &[PassedRun], which: impl Fn(&PassedRun) -> bool) -> u64 {
+    passed.iter().filter(|s| which(s)).count() as u64
 }
 
 /// Counts the results of the seeds. Violations count only in seeds that `counts` selects.
-fn tally(seen: &[Seen], counts: impl Fn(&Seen) -> bool) -> Tally {
-    let mut tally = Tally { runs: seen.len() as u64, met: count(seen, |s| s.met), ..Tally::default() };
-    for s in seen.iter().filter(|s| counts(s)) {
+fn tally(passed: &[PassedRun], counts: impl Fn(&PassedRun) -> bool) -> Tally {
+    let mut tally = Tally { runs: passed.len() as u64, met: count(passed, |s| s.met), ..Tally::default() };
+    for s in passed.iter().filter(|s| counts(s)) {
         tally.violating += u64::from(!s.violated.is_empty());
         for id in &s.violated {
-            *tally.violated.entry(id).or_default() += 1;
+            *tally.violated.get_or_insert(id, 0) += 1;
         }
     }
     tally

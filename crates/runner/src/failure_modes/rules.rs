@@ -1,7 +1,6 @@
 //! Judges the combined results of all seeds of a failure mode's test. Pure functions: counts in, a verdict out.
 
-use std::collections::BTreeMap;
-
+use tumult_base::VecMap;
 use tumult_scenario::invariant::InvariantInfo;
 
 /// The results of all seeds of one test.
@@ -12,7 +11,7 @@ pub(crate) struct Tally {
     /// Number of seeds in which the trigger took effect.
     pub(crate) met: u64,
     /// For each invariant, the number of seeds that violated it, among those that count for the test.
-    pub(crate) violated: BTreeMap<&'static str, u64>,
+    pub(crate) violated: VecMap<&'static str, u64>,
     /// Number of seeds that violated any invariant.
     pub(crate) violating: u64,
 }
@@ -64,8 +63,11 @@ mod tests {
     static TWO: InvariantInfo = InvariantInfo { id: "INV_002", ..ONE };
 
     fn tally(met: u64, violating: u64) -> Tally {
-        let violated = (violating > 0).then_some(("INV_001", violating));
-        Tally { runs: 64, met, violated: violated.into_iter().collect(), violating }
+        let mut violated = VecMap::new();
+        if violating > 0 {
+            violated.insert("INV_001", violating);
+        }
+        Tally { runs: 64, met, violated, violating }
     }
 
     #[test]

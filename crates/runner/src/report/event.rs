@@ -13,14 +13,14 @@ use tumult_scenario::invariant::site_of_hash;
 
 /// A recording and the names of its processes.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Scene<'a> {
+pub(crate) struct RunView<'a> {
     pub(crate) recording: &'a Recording,
     pub(crate) names: &'a [String],
 }
 
 /// One event as a report shows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Seen {
+pub(crate) struct EventView {
     pub(crate) at_ns: u64,
     /// [`Kind::name`].
     pub(crate) kind: String,
@@ -75,19 +75,19 @@ const DISK: [&str; 19] = [
 /// Kinds that are too frequent and too technical for the last lines of a report.
 const QUIET: [Kind; 4] = [Kind::Poll, Kind::Timer, Kind::Observe, Kind::Draw];
 
-impl Scene<'_> {
+impl RunView<'_> {
     /// Returns the last `n` meaningful events until `until`, one line each. Returns nothing if processes and tasks have
     /// only been started.
     pub(crate) fn last(&self, n: usize, until: Time) -> Vec<String> {
-        let told = |i: usize| self.recording.get(i).is_some_and(|r| r.at <= until && !QUIET.contains(&r.kind));
+        let is_shown = |i: usize| self.recording.get(i).is_some_and(|r| r.at <= until && !QUIET.contains(&r.kind));
         let starts = |r: Record<'_>| r.kind == Kind::Spawn || r.kind == Kind::Process && r.b == 0;
-        let tells = |i: usize| told(i) && !self.recording.get(i).is_some_and(starts);
-        if self.recording.logs().next().is_none() && !(0..self.recording.len()).any(tells) {
+        let is_meaningful = |i: usize| is_shown(i) && !self.recording.get(i).is_some_and(starts);
+        if self.recording.logs().next().is_none() && !(0..self.recording.len()).any(is_meaningful) {
             return vec![];
         }
-        let said = |events| self.recording.logs_after(events).rev().filter(|log| log.at <= until);
-        let of = |i: usize| said(i + 1).map(|log| self.log(&log)).chain(told(i).then(|| self.line(i)));
-        let first = said(0).map(|log| self.log(&log));
+        let logs_after = |events| self.recording.logs_after(events).rev().filter(|log| log.at <= until);
+        let of = |i: usize| logs_after(i + 1).map(|log| self.log(&log)).chain(is_shown(i).then(|| self.line(i)));
+        let first = logs_after(0).map(|log| self.log(&log));
         let mut lines: Vec<String> = (0..self.recording.len()).rev().flat_map(of).chain(first).take(n).collect();
         lines.reverse();
         lines
@@ -95,8 +95,9 @@ impl Scene<'_> {
 
     /// Returns all events and `tracing` events, one line each.
     pub(crate) fn all(&self) -> impl Iterator<Item = String> {
-        let said = |events| self.recording.logs_after(events).map(|log| self.log(&log));
-        said(0).chain((0..self.recording.len()).flat_map(move |i| std::iter::once(self.line(i)).chain(said(i + 1))))
+        let logs_after = |events| self.recording.logs_after(events).map(|log| self.log(&log));
+        logs_after(0)
+            .chain((0..self.recording.len()).flat_map(move |i| std::iter::once(self.line(i)).chain(logs_after(i + 1))))
     }
 
     /// Returns the `tracing` events, one line each.
@@ -105,13 +106,13 @@ impl Scene<'_> {
             let who = log.process.map_or("(test)", |process| self.name(process));
             let task = log.task.and_then(|task| self.recording.task(log.after.saturating_sub(1), task));
             let (slash, task) = task.map_or(("", ""), |(name, _)| ("/", name));
-            format!("{:>12} seed {seed} {who}{slash}{task}  {}", log.at, said(&log))
+            format!("{:>12} seed {seed} {who}{slash}{task}  {}", log.at, log_text(&log))
         })
     }
 
     fn log(&self, log: &Log<'_>) -> String {
         let who = log.process.map_or("", |process| self.name(process));
-        self.with_time(log.at, who, &said(log))
+        self.with_time(log.at, who, &log_text(log))
     }
 
     fn with_time(&self, at: Time, who: &str, what: &str) -> String {
@@ -120,30 +121,30 @@ impl Scene<'_> {
     }
 
     /// Returns an event for reports, or `None` if `index` is behind the end.
-    pub(crate) fn seen(&self, index: usize) -> Option<Seen> {
+    pub(crate) fn event_view(&self, index: usize) -> Option<EventView> {
         let record = self.recording.get(index)?;
         let task = self.acting(index).map(|(process, task)| self.task(index, process, task));
         let kind = record.kind.name().to_owned();
-        Some(Seen { at_ns: record.at.as_nanos(), kind, line: self.line(index), task })
+        Some(EventView { at_ns: record.at.as_nanos(), kind, line: self.line(index), task })
     }
 
     /// Describes an event: the process and what it did.
-    pub(crate) fn words_of(&self, index: usize) -> String {
+    pub(crate) fn describe_with_process(&self, index: usize) -> String {
         let Some(record) = self.recording.get(index) else { return "the end".into() };
-        let (who, what) = self.words(index, &record);
+        let (who, what) = self.describe(index, &record);
         format!("{who} {what}").trim().to_owned()
     }
 
     fn line(&self, index: usize) -> String {
         let record = self.recording.get(index).expect("the index is within the recording");
-        let (who, what) = self.words(index, &record);
+        let (who, what) = self.describe(index, &record);
         self.with_time(record.at, who, &what)
     }
 
     /// Describes what happened in an event, without time and process.
     pub(super) fn what(&self, index: usize) -> String {
         let record = self.recording.get(index).expect("the index is within the recording");
-        self.words(index, &record).1
+        self.describe(index, &record).1
     }
 
     pub(super) fn name(&self, process: u32) -> &str {
@@ -180,11 +181,11 @@ impl Scene<'_> {
     /// Describes the packet of an event. A datagram that arrives has its own bytes, which a link may have damaged.
     fn contents(&self, index: usize, r: &Record<'_>) -> String {
         let sent = Packet::of(self.recording, index).filter(|_| r.kind == Kind::Send || r.bytes.is_empty());
-        sent.map_or_else(|| payload(r.bytes), Packet::words)
+        sent.map_or_else(|| payload(r.bytes), Packet::describe)
     }
 
     /// Returns the process of an event, and what happened.
-    pub(super) fn words(&self, index: usize, r: &Record<'_>) -> (&str, String) {
+    pub(super) fn describe(&self, index: usize, r: &Record<'_>) -> (&str, String) {
         let text = || String::from_utf8_lossy(r.bytes);
         let label = |task| match self.recording.task(index, task) {
             Some((name, _)) => format!("`{name}`"),
@@ -303,7 +304,7 @@ fn clock_change(kind: u32, amount: i64) -> String {
 }
 
 /// Formats a `tracing` event without time and process.
-pub(super) fn said(log: &Log<'_>) -> String {
+pub(super) fn log_text(log: &Log<'_>) -> String {
     format!("{:>5} {}: {}", log.level, log.target, log.text)
 }
 
@@ -314,7 +315,7 @@ pub(super) fn log_text_with_site(log: &Log<'_>) -> String {
         Mark::Begins(_) => " begins",
         Mark::Ends(_) => " ends",
     };
-    format!("{}{what}   {}", said(log).trim_start(), log.site).trim_end().to_owned()
+    format!("{}{what}   {}", log_text(log).trim_start(), log.site).trim_end().to_owned()
 }
 
 /// Formats the ports, flags and length of a TCP segment.
@@ -352,22 +353,22 @@ mod tests {
         trace.take_recording().unwrap()
     }
 
-    fn scene<'a>(recording: &'a Recording, names: &'a [String]) -> Scene<'a> {
-        Scene { recording, names }
+    fn view<'a>(recording: &'a Recording, names: &'a [String]) -> RunView<'a> {
+        RunView { recording, names }
     }
 
     #[test]
     fn events_are_rendered_as_lines() {
         let (recording, names) = (recording(), ["alpha".to_owned(), "b".to_owned()]);
-        let lines = scene(&recording, &names).last(100, Time::MAX).join("\n");
+        let lines = view(&recording, &names).last(100, Time::MAX).join("\n");
         let lines = lines.replace(&recording.task(1, 3).unwrap().1, "FILE:LINE");
         insta::assert_snapshot!(lines);
-        assert_eq!(scene(&recording, &names).last(2, Time::MAX).len(), 2);
-        assert!(scene(&recording, &names).last(100, Time::ZERO).iter().all(|l| l.trim_start().starts_with("0.000s")));
+        assert_eq!(view(&recording, &names).last(2, Time::MAX).len(), 2);
+        assert!(view(&recording, &names).last(100, Time::ZERO).iter().all(|l| l.trim_start().starts_with("0.000s")));
         let mut started = Trace::new(true);
         started.note(Time::ZERO, Kind::Process, A << 32, 0, &[]);
         started.note(Time::ZERO, Kind::Spawn, A << 32 | 3, u64::MAX, &[]);
-        assert!(scene(&started.take_recording().unwrap(), &names).last(100, Time::MAX).is_empty());
+        assert!(view(&started.take_recording().unwrap(), &names).last(100, Time::MAX).is_empty());
     }
 
     #[test]
@@ -388,10 +389,10 @@ mod tests {
             trace.note(Time::ZERO, Kind::Clock, how << 32 | A, by as u64, &[]);
         }
         let (recording, names) = (trace.take_recording().unwrap(), ["a".to_owned()]);
-        let lines = scene(&recording, &names).last(100, Time::MAX);
-        let said: Vec<&str> = lines.iter().map(|l| l.trim_start().trim_start_matches("0.000s  a  ")).collect();
+        let lines = view(&recording, &names).last(100, Time::MAX);
+        let logs_after: Vec<&str> = lines.iter().map(|l| l.trim_start().trim_start_matches("0.000s  a  ")).collect();
         assert_eq!(
-            said,
+            logs_after,
             [
                 "starts 1.5ms of CPU work",
                 "has 5 % of its cores left",
@@ -422,7 +423,7 @@ mod tests {
         trace.note(Time::ZERO, Kind::Disk, A << 32 | 2, 3, b"abc");
         trace.explain(5, "/log".into());
         let (recording, names) = (trace.take_recording().unwrap(), ["a".to_owned()]);
-        let words: Vec<String> = (0..6).map(|n| scene(&recording, &names).words_of(n)).collect();
+        let words: Vec<String> = (0..6).map(|n| view(&recording, &names).describe_with_process(n)).collect();
         assert_eq!(
             words[..4],
             [
@@ -439,12 +440,12 @@ mod tests {
     #[test]
     fn events_are_attributed_to_their_task() {
         let (recording, names) = (recording(), ["alpha".to_owned(), "b".to_owned()]);
-        let scene = scene(&recording, &names);
-        let task = |i| scene.seen(i).unwrap().task;
+        let view = view(&recording, &names);
+        let task = |i| view.event_view(i).unwrap().task;
         let main = Some(format!("task `main` of alpha, spawned at {}", recording.task(1, 3).unwrap().1));
         assert_eq!(task(3), main, "a sent message belongs to the sending task");
         assert_eq!(task(5), main, "a timer belongs to the task that it wakes");
         assert_eq!(task(4), None, "no task runs at that instant");
-        assert_eq!(scene.seen(100), None);
+        assert_eq!(view.event_view(100), None);
     }
 }

@@ -11,6 +11,6 @@ mod tests;
 mod text;
 mod words;
 
-pub(crate) use event::{Scene, Seen};
+pub(crate) use event::{EventView, RunView};
 pub(crate) use page::{PageData, RunData, page};
 pub(crate) use text::{Details, FailureText};

@@ -35,7 +35,7 @@ impl<'a> Packet<'a> {
     }
 
     /// Returns its data, or its purpose if it has none.
-    pub(super) fn words(self) -> String {
+    pub(super) fn describe(self) -> String {
         let data = self.message.map_or_else(|| payload(self.bytes), str::to_owned);
         let Some((flags, len)) = self.segment else { return data };
         match len {
@@ -59,7 +59,7 @@ mod tests {
 
     #[test]
     fn segment_whose_bytes_are_released_is_shown_with_its_length() {
-        let words = |bytes, len| Packet { bytes, message: None, segment: Some((TcpFlags::of(0), len)) }.words();
+        let words = |bytes, len| Packet { bytes, message: None, segment: Some((TcpFlags::of(0), len)) }.describe();
         assert_eq!(words(b"", 112), "112 bytes again");
         assert_eq!(words(b"", 0), "acknowledges");
         assert!(words(b"GET /", 5).contains("GET /"));

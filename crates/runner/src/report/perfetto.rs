@@ -1,20 +1,18 @@
 //! Exports a recording in Chrome's trace event format, which Perfetto opens. Each simulated process is a process with a
 //! track for each of its tasks. Messages are arrows; process states and faults are spans.
 
-use std::collections::BTreeMap;
-
 use serde_json::{Value, json};
 
-use super::Scene;
+use super::RunView;
 use super::event::log_text_with_site;
-use tumult_base::Time;
+use tumult_base::{Time, VecMap};
 use tumult_kernel::trace::{Kind, Mark, Record};
 use tumult_scenario::fault::Step;
 
 /// Length of the slices at both ends of a message, in microseconds. The format connects arrows only to slices.
 const MESSAGE_US: f64 = 0.001;
 /// The track of the process itself, before those of its tasks.
-const LIFE: u64 = 0;
+const STATE_TRACK: u64 = 0;
 /// The ID of the process that contains the faults.
 const FAULTS: u64 = 0;
 
@@ -43,18 +41,18 @@ fn with(mut entry: Value, field: &str, value: impl Into<Value>) -> Value {
     entry
 }
 
-impl Scene<'_> {
+impl RunView<'_> {
     /// Returns the trace as JSON.
     pub(crate) fn perfetto(&self) -> String {
-        let mut events: Vec<Value> = vec![named("process_name", "faults", FAULTS, LIFE)];
+        let mut events: Vec<Value> = vec![named("process_name", "faults", FAULTS, STATE_TRACK)];
         for (process, name) in (0..).zip(self.names) {
-            events.push(named("process_name", name, pid(process), LIFE));
-            events.push(named("thread_name", "process state", pid(process), LIFE));
+            events.push(named("process_name", name, pid(process), STATE_TRACK));
+            events.push(named("thread_name", "process state", pid(process), STATE_TRACK));
         }
-        let mut open: BTreeMap<u32, Vec<&str>> = BTreeMap::new();
+        let mut open: VecMap<u32, Vec<&str>> = VecMap::new();
         let mut end = Time::ZERO;
-        let mut spans: BTreeMap<u32, Value> = BTreeMap::new();
-        self.said(0, &mut spans, &mut events);
+        let mut spans: VecMap<u32, Value> = VecMap::new();
+        self.add_log_entries(0, &mut spans, &mut events);
         for (n, r) in self.recording.iter().enumerate() {
             end = r.at;
             match r.kind {
@@ -63,31 +61,31 @@ impl Scene<'_> {
                     events.push(named("thread_name", name, pid(r.a_high()), tid(r.a_low())));
                 }
                 Kind::Send | Kind::Deliver | Kind::Drop => self.arrow(n, &r, &mut events),
-                Kind::Process => life(&r, open.entry(r.a_high()).or_default(), &mut events),
+                Kind::Process => add_process_state(&r, open.get_or_insert(r.a_high(), vec![]), &mut events),
                 Kind::Fault => fault(&r, &mut events),
                 Kind::Timer | Kind::Segment | Kind::Observe | Kind::Draw | Kind::Overlay | Kind::End => {}
                 _ => {
-                    let (_, what) = self.words(n, &r);
+                    let (_, what) = self.describe(n, &r);
                     let (process, task) = self.track(n, &r);
                     let scope = if matches!(r.kind, Kind::Violation | Kind::Phase) { "g" } else { "t" };
                     events.push(with(entry("i", &what, r.at, process, task), "s", scope));
                 }
             }
-            self.said(n + 1, &mut spans, &mut events);
+            self.add_log_entries(n + 1, &mut spans, &mut events);
         }
         // Spans without an end last until the end of the run.
-        events.extend(spans.into_values().map(|span| with(span, "ts", us(end))));
-        for (process, spans) in open {
-            events.extend(spans.iter().map(|name| entry("E", name, end, pid(process), LIFE)));
+        events.extend(spans.into_entries().into_iter().map(|(_, span)| with(span, "ts", us(end))));
+        for (process, spans) in open.into_entries() {
+            events.extend(spans.iter().map(|name| entry("E", name, end, pid(process), STATE_TRACK)));
         }
         json!({ "traceEvents": events, "displayTimeUnit": "ns" }).to_string()
     }
 
     /// Adds the `tracing` events that occurred after the first `events` events, on the tracks of their tasks. `open`
     /// contains the end entry of each span that has not ended yet.
-    fn said(&self, events: usize, open: &mut BTreeMap<u32, Value>, to: &mut Vec<Value>) {
+    fn add_log_entries(&self, events: usize, open: &mut VecMap<u32, Value>, to: &mut Vec<Value>) {
         for log in self.recording.logs_and_spans_after(events) {
-            let (process, task) = (log.process.map_or(FAULTS, pid), log.task.map_or(LIFE, tid));
+            let (process, task) = (log.process.map_or(FAULTS, pid), log.task.map_or(STATE_TRACK, tid));
             let span = |phase, number: u32| {
                 let span = with(entry(phase, log.text, log.at, process, task), "id", number);
                 with(span, "cat", "span")
@@ -113,20 +111,20 @@ impl Scene<'_> {
         let poll = self.recording.cause(index).and_then(|n| self.recording.get(n)).filter(|r| r.kind == Kind::Poll);
         match (poll, r.kind) {
             (Some(poll), _) => (pid(poll.a_high()), tid(poll.a_low())),
-            (None, Kind::Clock | Kind::Limit) => (pid(r.a_low()), LIFE),
-            (None, Kind::Violation | Kind::Phase | Kind::Name) => (FAULTS, LIFE),
-            (None, _) => (pid(r.a_high()), LIFE),
+            (None, Kind::Clock | Kind::Limit) => (pid(r.a_low()), STATE_TRACK),
+            (None, Kind::Violation | Kind::Phase | Kind::Name) => (FAULTS, STATE_TRACK),
+            (None, _) => (pid(r.a_high()), STATE_TRACK),
         }
     }
 
     /// Adds a slice at the send and at the delivery of a message, and an arrow between them.
     fn arrow(&self, index: usize, r: &Record<'_>, events: &mut Vec<Value>) {
-        let (_, what) = self.words(index, r);
+        let (_, what) = self.describe(index, r);
         let arrives = r.kind == Kind::Deliver;
         let (process, task) = match r.kind {
             Kind::Send => self.track(index, r),
-            Kind::Deliver => (pid(r.a_low()), LIFE),
-            _ => (pid(r.a_high()), LIFE),
+            Kind::Deliver => (pid(r.a_low()), STATE_TRACK),
+            _ => (pid(r.a_high()), STATE_TRACK),
         };
         events.push(with(entry("X", &what, r.at, process, task), "dur", MESSAGE_US));
         let sent = if arrives { self.recording.cause(index) } else { Some(index) };
@@ -143,7 +141,7 @@ fn named(what: &str, name: &str, pid: u64, tid: u64) -> Value {
 }
 
 /// Adds the running and paused states of a process as spans on its own track.
-fn life(r: &Record<'_>, open: &mut Vec<&str>, events: &mut Vec<Value>) {
+fn add_process_state(r: &Record<'_>, open: &mut Vec<&str>, events: &mut Vec<Value>) {
     const STARTS: u32 = 0;
     const PAUSED: u32 = 5;
     const RESUMED: u32 = 6;
@@ -158,12 +156,12 @@ fn life(r: &Record<'_>, open: &mut Vec<&str>, events: &mut Vec<Value>) {
     };
     for _ in 0..ends {
         if let Some(name) = open.pop() {
-            events.push(entry("E", name, r.at, pid(r.a_high()), LIFE));
+            events.push(entry("E", name, r.at, pid(r.a_high()), STATE_TRACK));
         }
     }
     if let Some(name) = begins {
         open.push(name);
-        events.push(entry("B", name, r.at, pid(r.a_high()), LIFE));
+        events.push(entry("B", name, r.at, pid(r.a_high()), STATE_TRACK));
     }
 }
 
@@ -175,7 +173,7 @@ fn fault(r: &Record<'_>, events: &mut Vec<Value>) {
         b if b == Step::Healed as u64 => "e",
         _ => return,
     };
-    events.push(with(entry(phase, &text, r.at, FAULTS, LIFE), "id", r.a));
+    events.push(with(entry(phase, &text, r.at, FAULTS, STATE_TRACK), "id", r.a));
 }
 
 #[cfg(test)]
@@ -189,7 +187,11 @@ mod tests {
         // Starts, receives SIGHUP, is paused, resumes, and exits.
         for change in [0, (1 << 32) | 0xb, 5, 6, 9] {
             let (at, hash) = (Time::from_nanos(7), TraceHash::from_bits(0));
-            life(&Record { at, kind: Kind::Process, a: 1, b: change, bytes: &[], hash }, &mut open, &mut events);
+            add_process_state(
+                &Record { at, kind: Kind::Process, a: 1, b: change, bytes: &[], hash },
+                &mut open,
+                &mut events,
+            );
         }
         let spans: Vec<_> = events.iter().map(|e| format!("{} {}", e["ph"], e["name"]).replace('"', "")).collect();
         assert_eq!(spans, ["B running", "B paused", "E paused", "E running"]);

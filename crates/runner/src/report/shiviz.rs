@@ -1,12 +1,11 @@
 //! Exports a recording for `ShiViz` (Beschastnikh et al., "Debugging Distributed Systems", 2016), which draws the
 //! communication of processes. Its log has a vector clock with each event.
 
-use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use super::Scene;
+use super::RunView;
 use super::event::log_text_with_site;
-use tumult_base::Time;
+use tumult_base::{Time, VecMap};
 use tumult_kernel::trace::{Kind, Record};
 
 /// The regular expression with which `ShiViz` parses the log, and an empty delimiter line: the log has a single
@@ -14,35 +13,35 @@ use tumult_kernel::trace::{Kind, Record};
 const HEADER: &str = "(?<event>.*)\\n(?<host>\\S*) (?<clock>\\{.*\\})\n\n";
 
 /// A vector clock: the number of known events of each process.
-type Clock = BTreeMap<u32, u64>;
+type Clock = VecMap<u32, u64>;
 
-impl Scene<'_> {
+impl RunView<'_> {
     /// Returns the log for `ShiViz`: the events and `tracing` output of the processes, and their messages.
     pub(crate) fn shiviz(&self) -> String {
-        let mut clocks: BTreeMap<u32, Clock> = BTreeMap::new();
-        let mut sent: BTreeMap<usize, Clock> = BTreeMap::new();
+        let mut clocks: VecMap<u32, Clock> = VecMap::new();
+        let mut sent: VecMap<usize, Clock> = VecMap::new();
         let mut log = HEADER.to_owned();
-        self.say(0, &mut clocks, &mut log);
+        self.add_logs(0, &mut clocks, &mut log);
         for (n, r) in self.recording.iter().enumerate() {
             let Some(host) = self.host(n, &r) else {
-                self.say(n + 1, &mut clocks, &mut log);
+                self.add_logs(n + 1, &mut clocks, &mut log);
                 continue;
             };
-            let clock = clocks.entry(host).or_default();
+            let clock = clocks.get_or_insert(host, Clock::new());
             if r.kind == Kind::Deliver
                 && let Some(told) = self.recording.cause(n).and_then(|send| sent.get(&send))
             {
-                for (process, events) in told {
-                    let known = clock.entry(*process).or_default();
+                for (process, events) in told.entries() {
+                    let known = clock.get_or_insert(*process, 0);
                     *known = (*known).max(*events);
                 }
             }
-            *clock.entry(host).or_default() += 1;
+            *clock.get_or_insert(host, 0) += 1;
             if r.kind == Kind::Send {
                 sent.insert(n, clock.clone());
             }
-            self.entry(r.at, host, &self.words(n, &r).1, clock, &mut log);
-            self.say(n + 1, &mut clocks, &mut log);
+            self.entry(r.at, host, &self.describe(n, &r).1, clock, &mut log);
+            self.add_logs(n + 1, &mut clocks, &mut log);
         }
         log
     }
@@ -50,17 +49,17 @@ impl Scene<'_> {
     fn entry(&self, at: Time, host: u32, what: &str, clock: &Clock, log: &mut String) {
         let what = what.replace('\n', " ");
         let clock: Vec<String> =
-            clock.iter().map(|(p, events)| format!("\"{}\":{events}", self.host_name(*p))).collect();
+            clock.entries().iter().map(|(p, events)| format!("\"{}\":{events}", self.host_name(*p))).collect();
         writeln!(log, "{at} {what}\n{} {{{}}}", self.host_name(host), clock.join(","))
             .expect("writing to a String cannot fail");
     }
 
     /// Adds the `tracing` events that occurred after the first `events` events.
-    fn say(&self, events: usize, clocks: &mut BTreeMap<u32, Clock>, log: &mut String) {
+    fn add_logs(&self, events: usize, clocks: &mut VecMap<u32, Clock>, log: &mut String) {
         for said in self.recording.logs_and_spans_after(events) {
             let Some(host) = said.process else { continue };
-            let clock = clocks.entry(host).or_default();
-            *clock.entry(host).or_default() += 1;
+            let clock = clocks.get_or_insert(host, Clock::new());
+            *clock.get_or_insert(host, 0) += 1;
             self.entry(said.at, host, &log_text_with_site(&said), clock, log);
         }
     }

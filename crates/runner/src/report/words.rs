@@ -28,7 +28,7 @@ pub(super) fn payload(bytes: &[u8]) -> String {
     let (len, unit) = (bytes.len(), if bytes.len() == 1 { "byte" } else { "bytes" });
     let head = &bytes[..len.min(SHOWN)];
     let dots = if len > SHOWN { "…" } else { "" };
-    match text(head, len > SHOWN) {
+    match as_text(head, len > SHOWN) {
         _ if len == 0 => "empty".into(),
         Some(text) => format!("{len} {unit} {text:?}{dots}"),
         None if has_word(head) => format!("{len} {unit} \"{}\"{dots}", head.escape_ascii()),
@@ -46,7 +46,7 @@ fn has_word(bytes: &[u8]) -> bool {
 
 /// Returns the text in `head`, if it is text such as that of HTTP or Redis. The last character may be incomplete if
 /// `more` bytes follow.
-fn text(head: &[u8], more: bool) -> Option<&str> {
+fn as_text(head: &[u8], more: bool) -> Option<&str> {
     let text = match str::from_utf8(head) {
         Ok(text) => text,
         Err(e) if more && e.error_len().is_none() => str::from_utf8(&head[..e.valid_up_to()]).ok()?,

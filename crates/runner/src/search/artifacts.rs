@@ -8,9 +8,9 @@ use std::path::{Path, PathBuf};
 
 use super::subject::Subject;
 use super::summary::{Summary, default_out};
-use crate::report::{PageData, RunData, Scene, page};
-use tumult_base::{Error, Seed};
-use tumult_journal::store;
+use crate::report::{PageData, RunData, RunView, page};
+use tumult_base::{Error, Seed, sort};
+use tumult_journal::atomic_file;
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 
 /// Number of failing seeds for which a test keeps pages. The page of a long run has some megabytes.
@@ -36,7 +36,7 @@ pub(super) fn folder(subject: &Subject, out: Option<&Path>) -> PathBuf {
 ///
 /// # Errors
 /// Returns an error with the path if the file system reports one.
-pub(super) fn leave(
+pub(super) fn write_failure_files(
     folder: &Path,
     subject: &Subject,
     config: &SimConfig,
@@ -45,10 +45,10 @@ pub(super) fn leave(
 ) -> Result<Option<PathBuf>, Error> {
     let recorded = runs.iter().filter(|(_, run)| run.recording.is_some());
     let first = recorded.clone().next();
-    let scene =
-        first.and_then(|(_, run)| Some(Scene { recording: run.recording.as_ref()?, names: &run.process_names }));
+    let view =
+        first.and_then(|(_, run)| Some(RunView { recording: run.recording.as_ref()?, names: &run.process_names }));
     let histories = first.map(|(_, run)| &*run.histories).unwrap_or_default();
-    let exported = scene.filter(|scene| scene.recording.len() <= EXPORTED);
+    let exported = view.filter(|view| view.recording.len() <= EXPORTED);
     let runs: Vec<RunData> =
         recorded.map(|(label, run)| RunData::of(*label, run, config.epoch_ns, runs.len())).collect();
     if runs.is_empty() {
@@ -56,12 +56,12 @@ pub(super) fn leave(
     }
     let page = page(&PageData { title: subject.path.clone(), text: text.to_owned(), runs });
     let path = write(folder, config.seed, &page)?;
-    if let Some(scene) = exported {
-        store::replace(&path.with_file_name(SHIVIZ), scene.shiviz().as_bytes())?;
-        store::replace(&path.with_file_name(PERFETTO), scene.perfetto().as_bytes())?;
+    if let Some(view) = exported {
+        atomic_file::replace(&path.with_file_name(SHIVIZ), view.shiviz().as_bytes())?;
+        atomic_file::replace(&path.with_file_name(PERFETTO), view.perfetto().as_bytes())?;
     }
     for history in histories {
-        store::replace(&path.with_file_name(history_name(&history.name)), history.lines.as_bytes())?;
+        atomic_file::replace(&path.with_file_name(history_name(&history.name)), history.lines.as_bytes())?;
     }
     Ok(Some(path))
 }
@@ -75,20 +75,20 @@ fn history_name(history: &str) -> String {
 /// Writes the page of a seed and returns its path.
 fn write(folder: &Path, seed: Seed, page: &str) -> Result<PathBuf, Error> {
     let path = folder.join(format!("{:08x}", seed.0)).join(PAGE);
-    store::replace(&path, page.as_bytes())?;
-    thin_out(folder, &path);
+    atomic_file::replace(&path, page.as_bytes())?;
+    remove_oldest(folder, &path);
     Ok(path)
 }
 
 /// Removes all but the newest pages. Errors are ignored: a remaining page does no harm.
-fn thin_out(folder: &Path, newest: &Path) {
+fn remove_oldest(folder: &Path, newest: &Path) {
     let pages = fs::read_dir(folder).into_iter().flatten().filter_map(|entry| {
         let path = entry.ok()?.path().join(PAGE);
         let written = fs::metadata(&path).and_then(|about| about.modified()).ok()?;
         (path != newest).then_some((written, path))
     });
     let mut pages: Vec<_> = pages.collect();
-    pages.sort();
+    sort::ascending(&mut pages);
     let surplus = (pages.len() + 1).saturating_sub(KEPT);
     for (_, page) in &pages[..surplus] {
         for file in [PAGE, SHIVIZ, PERFETTO] {

@@ -146,7 +146,7 @@ impl Search {
                 let subject = &search.subject;
                 let folder = Regressions::folder(&subject.manifest_dir, &subject.package, env.regressions.as_deref());
                 let pinned = Regressions::read(&folder, &subject.id)?;
-                Ok(search.guarded_by(pinned))
+                Ok(search.with_pinned(pinned))
             }
         }
     }
@@ -294,6 +294,6 @@ impl Search {
     /// Panics if no thread can be started for a run.
     #[track_caller]
     pub fn run(&self, test: impl Fn(&mut Sim) + Sync) -> Found {
-        self.hunt(&test)
+        self.search_for_failure(&test)
     }
 }

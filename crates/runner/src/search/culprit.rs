@@ -2,14 +2,14 @@
 
 use std::fmt::Write as _;
 
-use crate::report::{Scene, Seen};
+use crate::report::{EventView, RunView};
 
 /// The first event in which two runs differ; `None` for a run that ended before it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Parting {
+pub(super) struct Divergence {
     pub(super) index: usize,
-    pub(super) one: Option<Seen>,
-    pub(super) other: Option<Seen>,
+    pub(super) one: Option<EventView>,
+    pub(super) other: Option<EventView>,
 }
 
 /// The circumstances under which the two runs differed.
@@ -21,20 +21,20 @@ pub(super) enum Circumstance {
     NewProcess,
 }
 
-impl Parting {
+impl Divergence {
     /// Returns the first difference of two recordings.
-    pub(super) fn of(one: Scene<'_>, other: Scene<'_>) -> Option<Self> {
+    pub(super) fn of(one: RunView<'_>, other: RunView<'_>) -> Option<Self> {
         let index = one.recording.first_difference(other.recording)?;
-        Some(Self { index, one: one.seen(index), other: other.seen(index) })
+        Some(Self { index, one: one.event_view(index), other: other.event_view(index) })
     }
 
     /// Returns the text for the report: the event, its task and the likely culprit.
-    pub(super) fn text(&self, circumstance: Circumstance) -> String {
-        let task = [&self.one, &self.other].into_iter().flatten().find_map(|seen| seen.task.as_ref());
+    pub(super) fn describe(&self, circumstance: Circumstance) -> String {
+        let task = [&self.one, &self.other].into_iter().flatten().find_map(|event| event.task.as_ref());
         let by = task.map_or_else(String::new, |task| format!(", by {task}"));
         let mut text = format!("the first event that differs is event {}{by}", self.index + 1);
-        for (label, seen) in [("one run:", &self.one), ("another:", &self.other)] {
-            let line = seen.as_ref().map_or("             the run is over", |s| &s.line);
+        for (label, event) in [("one run:", &self.one), ("another:", &self.other)] {
+            let line = event.as_ref().map_or("             the run is over", |s| &s.line);
             write!(text, "\n  {label:<9}{line}").expect("writing to a String cannot fail");
         }
         write!(text, "\nlikely culprit: {}", self.culprit(circumstance)).expect("writing to a String cannot fail");
@@ -75,7 +75,7 @@ impl Parting {
 }
 
 /// Returns the text for two runs that differ only when they are not recorded.
-pub(super) fn unseen(circumstance: Circumstance) -> String {
+pub(super) fn without_visible_difference(circumstance: Circumstance) -> String {
     let source = match circumstance {
         Circumstance::Again => {
             "the difference occurs once in a process: look for a static that the first run builds, or a value that \
@@ -92,31 +92,31 @@ pub(super) fn unseen(circumstance: Circumstance) -> String {
 mod tests {
     use super::*;
 
-    fn seen(at_ns: u64, kind: &str, line: &str) -> Seen {
+    fn event(at_ns: u64, kind: &str, line: &str) -> EventView {
         let task = Some("task `main` of client, spawned at src/a.rs:3".to_owned());
-        Seen { at_ns, kind: kind.into(), line: line.into(), task }
+        EventView { at_ns, kind: kind.into(), line: line.into(), task }
     }
 
-    fn text(one: Seen, other: impl Into<Option<Seen>>) -> String {
-        Parting { index: 17, one: Some(one), other: other.into() }.text(Circumstance::Again)
+    fn describe(one: EventView, other: impl Into<Option<EventView>>) -> String {
+        Divergence { index: 17, one: Some(one), other: other.into() }.describe(Circumstance::Again)
     }
 
     #[test]
     fn difference_is_described_with_event_task_and_culprit() {
         let line = |n| format!("      0.001s  client  -> server #0, 1 byte \"{n}\"");
-        insta::assert_snapshot!(text(seen(1, "send", &line(1)), seen(1, "send", &line(2))));
+        insta::assert_snapshot!(describe(event(1, "send", &line(1)), event(1, "send", &line(2))));
     }
 
     #[test]
     fn culprit_depends_on_the_kind_of_difference() {
         for (one, other, word) in [
-            (seen(1, "send", "a"), Some(seen(1, "spawn", "b")), "a branch depends"),
-            (seen(1, "timer", "a"), Some(seen(2, "timer", "b")), "at another time"),
-            (seen(1, "draw", "a"), Some(seen(1, "draw", "b")), "random values are drawn"),
-            (seen(1, "poll", "a"), Some(seen(1, "poll", "b")), "another task runs first"),
-            (seen(1, "poll", "a"), None, "one run ends here"),
+            (event(1, "send", "a"), Some(event(1, "spawn", "b")), "a branch depends"),
+            (event(1, "timer", "a"), Some(event(2, "timer", "b")), "at another time"),
+            (event(1, "draw", "a"), Some(event(1, "draw", "b")), "random values are drawn"),
+            (event(1, "poll", "a"), Some(event(1, "poll", "b")), "another task runs first"),
+            (event(1, "poll", "a"), None, "one run ends here"),
         ] {
-            let text = text(one, other);
+            let text = describe(one, other);
             assert!(text.contains(word), "{text}");
         }
     }

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use super::culprit::{Circumstance, Parting, unseen};
+use super::culprit::{Circumstance, Divergence, without_visible_difference};
 use super::padding::Padding;
 use super::runner::Runner;
 use super::subject::Subject;
-use super::worker::{Order, Worker, is_killed_from_outside};
-use crate::report::Scene;
+use super::worker::{RunRequest, Worker};
+use crate::report::RunView;
 use tumult_base::{Error, Kind};
 use tumult_interpose::fork::SLOWDOWN_MAX;
 use tumult_kernel::trace::TraceHash;
@@ -17,11 +17,15 @@ use tumult_scenario::sim::{RunOutcome, SimConfig};
 /// Number of attempts to reproduce a difference with both runs recorded.
 const TRIES: u64 = 4;
 /// Minimum time limit for a new process, even if the runs are short: a large binary starts slowly under load.
-const PATIENCE: Duration = Duration::from_secs(60);
+const NEW_PROCESS_PATIENCE: Duration = Duration::from_secs(60);
+
+/// The signals of the simulator's own traps, and those that the system or another program sends: SIGTRAP, SIGKILL,
+/// SIGTERM and SIGSYS.
+const OUTSIDE_SIGNALS: [i32; 4] = [5, 9, 15, 31];
 
 /// Repeats runs and compares them.
 #[derive(Debug)]
-pub(super) struct Judge<'a> {
+pub(super) struct DeterminismCheck<'a> {
     pub(super) runner: &'a Runner<'a>,
     pub(super) subject: &'a Subject,
     /// Whether the test can run in a new process, which requires that the standard harness knows it.
@@ -30,7 +34,7 @@ pub(super) struct Judge<'a> {
     pub(super) took: Duration,
 }
 
-impl Judge<'_> {
+impl DeterminismCheck<'_> {
     /// Repeats the runs, in this process and in a new one. Returns the index of the first run that differs and the
     /// cause.
     ///
@@ -38,13 +42,16 @@ impl Judge<'_> {
     /// Returns an error if the new process failed.
     pub(super) fn differs(&self, runs: &[(SimConfig, TraceHash)]) -> Result<Option<(usize, Cause)>, Error> {
         for (n, (config, before)) in runs.iter().enumerate() {
-            let again = self.runner.run_as(config, false, Padding::number(n as u64 + 1));
+            let again = self.runner.run_one(config, false, Padding::number(n as u64 + 1));
             if let Some(Cause::Setup { message }) = again.failure.as_ref().map(|f| &f.cause) {
                 return Err(Error::new(Kind::Io, message.clone()));
             }
             if again.trace != *before {
-                let cause = again.failure.as_ref().and_then(interruption);
-                return Ok(Some((n, cause.unwrap_or_else(|| self.parted_here(config, *before, again.trace)))));
+                let cause = interruption(again.failure.as_ref(), again.killed_by);
+                return Ok(Some((
+                    n,
+                    cause.unwrap_or_else(|| self.divergence_in_process(config, *before, again.trace)),
+                )));
             }
         }
         if self.new_process { self.differs_in_new_process(runs) } else { Ok(None) }
@@ -58,18 +65,21 @@ impl Judge<'_> {
         &self,
         runs: &[(SimConfig, TraceHash)],
     ) -> Result<Option<(usize, Cause)>, Error> {
-        let there = self.elsewhere(runs.iter().map(|run| &run.0), false)?;
+        let there = self.run_in_new_process(runs.iter().map(|run| &run.0), false)?;
         for (n, ((config, before), there)) in runs.iter().zip(there).enumerate() {
             if there.trace != *before {
-                let cause = there.failure.as_ref().and_then(interruption);
-                return Ok(Some((n, cause.map_or_else(|| self.parted_there(config, *before, there.trace), Ok)?)));
+                let cause = interruption(there.failure.as_ref(), there.killed_by);
+                return Ok(Some((
+                    n,
+                    cause.map_or_else(|| self.divergence_in_new_process(config, *before, there.trace), Ok)?,
+                )));
             }
         }
         Ok(None)
     }
 
     /// Makes runs in a new process. Recorded runs also get another heap layout.
-    fn elsewhere<'a>(
+    fn run_in_new_process<'a>(
         &self,
         configs: impl Iterator<Item = &'a SimConfig>,
         record: bool,
@@ -82,36 +92,40 @@ impl Judge<'_> {
         let isolator = &self.runner.isolator;
         let isolated = isolator.is_on().then_some(isolator.patience);
         // The new process runs one job beside other work, so it gets many times the time that all runs took here.
-        let patience =
-            (PATIENCE + self.took * 50).saturating_add(isolated.unwrap_or_default().saturating_mul(SLOWDOWN_MAX));
+        let patience = (NEW_PROCESS_PATIENCE + self.took * 50)
+            .saturating_add(isolated.unwrap_or_default().saturating_mul(SLOWDOWN_MAX));
         let padding = if record { Padding::number(1) } else { Padding::NONE };
-        let mut worker = Worker::start(&isolator.place, isolated.is_some()).map_err(failed)?;
+        let mut worker = Worker::start(&isolator.position, isolated.is_some()).map_err(failed)?;
         let run = |config| {
-            let order = Order::new(config, record, padding, isolated);
-            worker.ask(&order, patience).map_err(failed)
+            let request = RunRequest::new(config, record, padding, isolated);
+            worker.ask(&request, patience).map_err(failed)
         };
         configs.map(run).collect()
     }
 
     /// Explains why two runs in this process differ.
-    pub(super) fn parted_here(&self, config: &SimConfig, one: TraceHash, other: TraceHash) -> Cause {
+    pub(super) fn divergence_in_process(&self, config: &SimConfig, one: TraceHash, other: TraceHash) -> Cause {
         let found = (1..=TRIES).find_map(|n| {
-            let a = self.runner.run_as(config, true, Padding::NONE);
-            let b = self.runner.run_as(config, true, Padding::number(n));
-            Parting::of(scene(&a)?, scene(&b)?)
+            let a = self.runner.run_one(config, true, Padding::NONE);
+            let b = self.runner.run_one(config, true, Padding::number(n));
+            Divergence::of(view(&a)?, view(&b)?)
         });
-        let why = found.map_or_else(|| unseen(Circumstance::Again), |p| p.text(Circumstance::Again));
+        let why =
+            found.map_or_else(|| without_visible_difference(Circumstance::Again), |p| p.describe(Circumstance::Again));
         let seed = config.seed;
         let what = format!("seed {seed} ran twice with different results: trace {one} and trace {other}\n{why}");
         Cause::Nondeterminism { what }
     }
 
     /// Explains why a run in this process differs from one in a new process.
-    fn parted_there(&self, config: &SimConfig, here: TraceHash, there: TraceHash) -> Result<Cause, Error> {
-        let ours = self.runner.run_as(config, true, Padding::NONE);
-        let theirs = self.elsewhere(std::iter::once(config), true)?.pop();
-        let found = theirs.and_then(|theirs| Parting::of(scene(&ours)?, scene(&theirs)?));
-        let why = found.map_or_else(|| unseen(Circumstance::NewProcess), |p| p.text(Circumstance::NewProcess));
+    fn divergence_in_new_process(&self, config: &SimConfig, here: TraceHash, there: TraceHash) -> Result<Cause, Error> {
+        let ours = self.runner.run_one(config, true, Padding::NONE);
+        let theirs = self.run_in_new_process(std::iter::once(config), true)?.pop();
+        let found = theirs.and_then(|theirs| Divergence::of(view(&ours)?, view(&theirs)?));
+        let why = found.map_or_else(
+            || without_visible_difference(Circumstance::NewProcess),
+            |p| p.describe(Circumstance::NewProcess),
+        );
         let seed = config.seed;
         let what = format!(
             "seed {seed} ran here and in a new process with different results: trace {here} and trace {there}\n{why}"
@@ -121,11 +135,13 @@ impl Judge<'_> {
 }
 
 /// Returns the cause to report for a failure that another run of the same seed did not have, unless the program is to
-/// blame for the difference.
-pub(super) fn interruption(failure: &Failure) -> Option<Cause> {
+/// blame for the difference. `killed_by` is the signal that ended the failing run.
+pub(super) fn interruption(failure: Option<&Failure>, killed_by: Option<i32>) -> Option<Cause> {
+    let (failure, is_killed_from_outside) =
+        (failure?, killed_by.is_some_and(|signal| OUTSIDE_SIGNALS.contains(&signal)));
     match &failure.cause {
         Cause::Hung { .. } => Some(failure.cause.clone()),
-        Cause::Crashed { how, .. } if is_killed_from_outside(how) => Some(Cause::Simulator {
+        Cause::Crashed { how, .. } if is_killed_from_outside => Some(Cause::Simulator {
             what: format!(
                 "the run's process {how}, but not in another run of the same seed; unless the machine has run out of \
                  memory or another program has sent the signal, please report this"
@@ -135,7 +151,23 @@ pub(super) fn interruption(failure: &Failure) -> Option<Cause> {
     }
 }
 
-fn scene(outcome: &RunOutcome) -> Option<Scene<'_>> {
+fn view(outcome: &RunOutcome) -> Option<RunView<'_>> {
     let recording = outcome.recording.as_ref()?;
-    Some(Scene { recording, names: &outcome.process_names })
+    Some(RunView { recording, names: &outcome.process_names })
+}
+
+#[cfg(test)]
+mod tests {
+    use tumult_base::Time;
+
+    use super::*;
+
+    #[test]
+    fn only_a_signal_from_outside_counts_as_an_interruption() {
+        let cause = Cause::Crashed { how: "was killed".into(), said: String::new() };
+        let failure = Failure { cause, at: Time::ZERO, process: None };
+        assert!(matches!(interruption(Some(&failure), Some(9)), Some(Cause::Simulator { .. })));
+        assert_eq!(interruption(Some(&failure), Some(11)), None);
+        assert_eq!(interruption(Some(&failure), None), None);
+    }
 }

@@ -4,23 +4,23 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use super::artifacts;
-use super::determinism::{Judge, interruption};
+use super::determinism::{DeterminismCheck, interruption};
 use super::explain::{Near, Other, Scope, explain, scope};
 use super::found::Failed;
 use super::logs::Logs;
 use super::padding::Padding;
 use super::portfolio::Portfolio;
 use super::seeds::Cases;
-use super::shrink::{as_it_is, shrink};
+use super::shrink::{shrink, without_shrinking};
 use super::subject::Subject;
 use super::token::Token;
-use crate::report::{Details, FailureText, Scene};
+use crate::report::{Details, FailureText, RunView};
 use tumult_base::Seed;
 use tumult_kernel::trace::TraceHash;
 use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::fault::{Outcome, Style};
 use tumult_scenario::invariant::{Catalogue, Coverage, Gap};
-use tumult_scenario::sim::{Manner, RunOutcome, SimConfig, Sites};
+use tumult_scenario::sim::{RunOutcome, SearchOptions, SimConfig, SourceLines};
 
 /// Number of events before the failure that a report shows.
 const LAST: usize = 12;
@@ -48,18 +48,20 @@ fn describe_faults(faults: &[Outcome]) -> Vec<String> {
 pub(super) struct Case {
     pub(super) number: u64,
     /// The position of the case among those that were run.
-    pub(super) place: u64,
+    pub(super) position: u64,
     /// The seed that the search found; the shrunk run may have another one.
     pub(super) found: Seed,
     /// The settings of its run.
     pub(super) config: SimConfig,
     pub(super) trace: TraceHash,
+    /// The signal that ended the process of its run.
+    pub(super) killed_by: Option<i32>,
 }
 
 /// The state of a search when it reports a case.
 #[derive(Debug)]
 pub(super) struct Diagnosis<'a> {
-    pub(super) judge: &'a Judge<'a>,
+    pub(super) determinism: &'a DeterminismCheck<'a>,
     pub(super) cases: &'a Cases,
     /// The results so far, if the cases of the search are a portfolio.
     pub(super) portfolio: Option<&'a Portfolio>,
@@ -81,45 +83,49 @@ pub(super) struct Diagnosis<'a> {
 impl Diagnosis<'_> {
     /// Reports a case that failed.
     pub(super) fn of_failing(&self, case: &Case, failure: &Failure, coverage: &Coverage) -> Box<Failed> {
-        let runner = self.judge.runner;
+        let runner = self.determinism.runner;
         let is_hung = matches!(failure.cause, Cause::Hung { .. });
-        let mut recorded =
-            if is_hung { runner.briefly(&case.config) } else { runner.run_as(&case.config, true, Padding::NONE) };
-        if let Err(cause) = self.same(case, failure, &recorded, Padding::number(1)) {
+        let mut recorded = if is_hung {
+            runner.record_hung_run(&case.config)
+        } else {
+            runner.run_one(&case.config, true, Padding::NONE)
+        };
+        if let Err(cause) = self.check_reproduction(case, failure, &recorded, Padding::number(1)) {
             let failure = Failure { cause, ..failure.clone() };
-            let details = Details { plan: describe_faults(&recorded.faults), ..led_to(&recorded, &recorded, &failure) };
+            let details =
+                Details { plan: describe_faults(&recorded.faults), ..describe_causes(&recorded, &recorded, &failure) };
             let details = Details { sound: "no: the run does not replay, see WHAT".into(), ..details };
-            let case = Case { config: as_data(&case.config, &recorded), ..case.clone() };
+            let case = Case { config: with_explicit_plan(&case.config, &recorded), ..case.clone() };
             return self.report(&case, failure, &details, &[("as found", &recorded)]);
         }
         let begun = Instant::now();
         // If the portfolio mutated the plan of another run, the plan becomes part of the settings.
-        let config = as_data(&case.config, &recorded);
+        let config = with_explicit_plan(&case.config, &recorded);
         if config.plan != case.config.plan && !is_hung {
-            recorded = runner.run_as(&config, true, Padding::NONE);
+            recorded = runner.run_one(&config, true, Padding::NONE);
         }
         let case = &Case { config, trace: recorded.trace, ..case.clone() };
         let shrunk = self.explains.filter(|_| failure.is_reproducible()).and_then(|budget| {
             if self.shrinks {
                 shrink(runner, &case.config, &recorded, failure, budget)
             } else {
-                as_it_is(runner, &case.config, &recorded, failure)
+                without_shrinking(runner, &case.config, &recorded, failure)
             }
         });
         let Some((mut shrunk, budget)) = shrunk.zip(self.explains) else {
-            let note = if is_hung { None } else { self.logs.listen(runner, &case.config, &mut recorded) };
+            let note = if is_hung { None } else { self.logs.add_to_recording(runner, &case.config, &mut recorded) };
             self.logs.print(&recorded);
             let plan = describe_faults(&recorded.faults);
-            let details = Details { plan, ..self.led_to(&case.config, &recorded, failure) };
-            return self.proven(case, failure, Details { note, ..details }, &[("as found", &recorded)]);
+            let details = Details { plan, ..self.describe_causes(&case.config, &recorded, failure) };
+            return self.replay_and_report(case, failure, Details { note, ..details }, &[("as found", &recorded)]);
         };
         let signature = failure.signature();
         let failure = shrunk.outcome.failure.clone().expect("shrinking keeps only failing runs");
         let explained = explain(runner, &shrunk, &signature, begun + budget);
-        let note = self.logs.listen(runner, &shrunk.config, &mut shrunk.outcome);
+        let note = self.logs.add_to_recording(runner, &shrunk.config, &mut shrunk.outcome);
         // If the user asked for one run, print that run instead of its shrunk version.
         if self.logs.is_asked_for() && matches!(self.cases, Cases::Given(_)) {
-            self.logs.listen(runner, &case.config, &mut recorded);
+            self.logs.add_to_recording(runner, &case.config, &mut recorded);
             self.logs.print(&recorded);
         } else {
             self.logs.print(&shrunk.outcome);
@@ -128,26 +134,27 @@ impl Diagnosis<'_> {
             why: explained.why,
             turn: explained.turn,
             near: explained.near.map(|near| self.near(near)).unwrap_or_default(),
-            scope: self.scope(&scope(runner, self.cases, self.portfolio, case.place, &signature)),
-            gaps: gaps(coverage, self.judge.subject),
+            scope: self.scope(&scope(runner, self.cases, self.portfolio, case.position, &signature)),
+            gaps: gaps(coverage, self.determinism.subject),
             note,
-            ..self.led_to(&shrunk.config, &shrunk.outcome, &failure)
+            ..self.describe_causes(&shrunk.config, &shrunk.outcome, &failure)
         };
-        let case = Case { config: shrunk.config, trace: shrunk.outcome.trace, ..case.clone() };
+        let (trace, killed_by) = (shrunk.outcome.trace, shrunk.outcome.killed_by);
+        let case = Case { config: shrunk.config, trace, killed_by, ..case.clone() };
         let mut runs = vec![("shrunk", &shrunk.outcome)];
         // If shrinking removed nothing, both are the same run.
         runs.extend((shrunk.outcome.trace != recorded.trace).then_some(("as found", &recorded)));
-        self.proven(&case, &failure, details, &runs)
+        self.replay_and_report(&case, &failure, details, &runs)
     }
 
     /// Describes how a failure came about, with source locations. These are collected in a separate run, which is used
     /// only if its trace is the same: collecting them allocates memory, which can change a run that depends on
     /// addresses.
-    fn led_to(&self, config: &SimConfig, recorded: &RunOutcome, failure: &Failure) -> Details {
-        let sites = if failure.is_hang() { Sites::OfEventsAndWaits } else { Sites::OfEvents };
-        let manner = Manner { sites, ..config.manner.clone() };
-        let locating = SimConfig { manner, ..config.clone() };
-        let again = || self.judge.runner.run_as(&locating, true, Padding::NONE);
+    fn describe_causes(&self, config: &SimConfig, recorded: &RunOutcome, failure: &Failure) -> Details {
+        let lines = if failure.is_hang() { SourceLines::OfEventsAndWaits } else { SourceLines::OfEvents };
+        let search = SearchOptions { lines, ..config.search.clone() };
+        let locating = SimConfig { search, ..config.clone() };
+        let again = || self.determinism.runner.run_one(&locating, true, Padding::NONE);
         let again = failure.is_reproducible().then(again);
         let is_same = |again: &RunOutcome| again.trace == recorded.trace;
         // Another run that hangs in the same way still shows where tasks wait.
@@ -159,12 +166,15 @@ impl Diagnosis<'_> {
             located.copy_logs_from(heard);
         }
         let same = |found: &Failure| found.signature() == failure.signature();
-        Details { located: hangs.filter(same), ..led_to(recorded, located.as_ref().unwrap_or(recorded), failure) }
+        Details {
+            located: hangs.filter(same),
+            ..describe_causes(recorded, located.as_ref().unwrap_or(recorded), failure)
+        }
     }
 
     /// Returns the lines of NEAR: the description of the run and the command that replays it.
     fn near(&self, near: Near) -> Vec<String> {
-        let subject = self.judge.subject;
+        let subject = self.determinism.subject;
         let token = Token { trace: Some(near.trace), ..Token::of(&subject.id, &near.config) };
         near.lines.into_iter().chain([subject.command(&token)]).collect()
     }
@@ -172,7 +182,7 @@ impl Diagnosis<'_> {
     /// Returns the lines of SCOPE: the number of failures, and for each other kind its text and the command that replays
     /// it.
     fn scope(&self, scope: &Scope) -> String {
-        let subject = self.judge.subject;
+        let subject = self.determinism.subject;
         let lines = scope.others.iter().flat_map(|Other { count, first: (failure, config, trace) }| {
             let token = Token { trace: Some(*trace), ..Token::of(&subject.id, config) };
             let text = failure.to_string();
@@ -188,7 +198,13 @@ impl Diagnosis<'_> {
     }
 
     /// Replays a failing case and reports it with the result of the replays.
-    fn proven(&self, case: &Case, failure: &Failure, details: Details, runs: &[(&str, &RunOutcome)]) -> Box<Failed> {
+    fn replay_and_report(
+        &self,
+        case: &Case,
+        failure: &Failure,
+        details: Details,
+        runs: &[(&str, &RunOutcome)],
+    ) -> Box<Failed> {
         let (failure, sound) = match self.replays(case, failure, runs[0].1) {
             Ok(sound) => (details.located.as_ref().unwrap_or(failure).clone(), sound),
             Err(cause) => (Failure { cause, ..failure.clone() }, "no: the run does not replay, see WHAT".to_owned()),
@@ -197,20 +213,27 @@ impl Diagnosis<'_> {
     }
 
     /// Checks that the recorded run, and another run with other heap addresses, both reproduce the case.
-    fn same(&self, case: &Case, failure: &Failure, recorded: &RunOutcome, padding: Padding) -> Result<(), Cause> {
+    fn check_reproduction(
+        &self,
+        case: &Case,
+        failure: &Failure,
+        recorded: &RunOutcome,
+        padding: Padding,
+    ) -> Result<(), Cause> {
         if matches!(failure.cause, Cause::Tainted { .. } | Cause::Hung { .. }) {
             return Ok(());
         }
-        let padded = self.judge.runner.run_as(&case.config, false, padding);
+        let padded = self.determinism.runner.run_one(&case.config, false, padding);
         for replay in [recorded, &padded] {
             if let Some(cause @ Cause::Setup { .. }) = replay.failure.as_ref().map(|f| &f.cause) {
                 return Err(cause.clone());
             }
             if replay.trace != case.trace {
-                if let Some(cause) = replay.failure.iter().chain([failure]).find_map(interruption) {
+                let of_replay = interruption(replay.failure.as_ref(), replay.killed_by);
+                if let Some(cause) = of_replay.or_else(|| interruption(Some(failure), case.killed_by)) {
                     return Err(cause);
                 }
-                let cause = self.judge.parted_here(&case.config, case.trace, replay.trace);
+                let cause = self.determinism.divergence_in_process(&case.config, case.trace, replay.trace);
                 return Err(with_first_failure(cause, failure));
             }
             if replay.failure.as_ref().map(Failure::signature) != Some(failure.signature()) {
@@ -228,23 +251,23 @@ impl Diagnosis<'_> {
         if matches!(failure.cause, Cause::Hung { .. }) {
             return Ok("not replayed: a run that hangs stops at a different event each time".into());
         }
-        self.same(case, failure, recorded, Padding::number(2))?;
-        let times = if self.judge.new_process {
-            match self.judge.differs_in_new_process(&[(case.config.clone(), case.trace)]) {
+        self.check_reproduction(case, failure, recorded, Padding::number(2))?;
+        let times = if self.determinism.new_process {
+            match self.determinism.differs_in_new_process(&[(case.config.clone(), case.trace)]) {
                 Ok(None) => "3 times, one of them in a new process".to_owned(),
                 Ok(Some((_, cause))) => return Err(with_first_failure(cause, failure)),
                 // A failure to start a new process must not hide the failure of the run, so it is only noted.
                 Err(error) => format!("2 times ({error})"),
             }
         } else {
-            self.same(case, failure, recorded, Padding::number(3))?;
+            self.check_reproduction(case, failure, recorded, Padding::number(3))?;
             "3 times".to_owned()
         };
         Ok(format!("replayed {times}, trace {} each time", case.trace))
     }
 
     fn report(&self, case: &Case, failure: Failure, details: &Details, runs: &[(&str, &RunOutcome)]) -> Box<Failed> {
-        let subject = self.judge.subject;
+        let subject = self.determinism.subject;
         let trace = failure.is_reproducible().then_some(case.trace);
         let token = Token { trace, ..Token::of(&subject.id, &case.config) };
         let (numbered, shard) = match self.cases {
@@ -254,7 +277,7 @@ impl Diagnosis<'_> {
             Cases::Given(_) => (None, None),
         };
         let mut noted: Vec<String> = self.warnings.iter().chain(&details.note).cloned().collect();
-        if let Style::Dense(times) = case.config.manner.style
+        if let Style::Dense(times) = case.config.search.style
             && runs.first().is_some_and(|(_, run)| run.has_drawn_faults())
         {
             // A token contains its rate, whatever the test declares.
@@ -278,7 +301,9 @@ impl Diagnosis<'_> {
             warnings: &noted,
             open: "",
         };
-        let left = self.folder.map(|folder| artifacts::leave(folder, subject, &case.config, &text.render(), runs));
+        let left = self
+            .folder
+            .map(|folder| artifacts::write_failure_files(folder, subject, &case.config, &text.render(), runs));
         let page = left.transpose().unwrap_or_else(|error| {
             warnings.push(error.to_string());
             None
@@ -292,24 +317,24 @@ impl Diagnosis<'_> {
 }
 
 /// Returns the settings of a run with its fault plan included, unless the plan follows from the seed and the profiles.
-pub(super) fn as_data(config: &SimConfig, recorded: &RunOutcome) -> SimConfig {
-    let (plan, style) = match &config.manner.style {
+pub(super) fn with_explicit_plan(config: &SimConfig, recorded: &RunOutcome) -> SimConfig {
+    let (plan, style) = match &config.search.style {
         Style::Like(..) => (Some(recorded.plan.clone()), Style::AsIs),
         style => (config.plan.clone(), style.clone()),
     };
-    SimConfig { plan, manner: Manner { style, ..Manner::default() }, ..config.clone() }
+    SimConfig { plan, search: SearchOptions { style, ..SearchOptions::default() }, ..config.clone() }
 }
 
 /// Describes how a failure came about, from the recording of `located`. If the causes are unknown, returns the last
 /// events before it instead.
-fn led_to(recorded: &RunOutcome, located: &RunOutcome, failure: &Failure) -> Details {
+fn describe_causes(recorded: &RunOutcome, located: &RunOutcome, failure: &Failure) -> Details {
     let Some(recording) = located.recording.as_ref().or(recorded.recording.as_ref()) else { return Details::default() };
-    let scene = Scene { recording, names: &recorded.process_names };
+    let view = RunView { recording, names: &recorded.process_names };
     // A hung run has no meaningful failure time.
     let hung = matches!(failure.cause, Cause::Hung { .. });
-    let how = if hung { vec![] } else { scene.how() };
+    let how = if hung { vec![] } else { view.how() };
     let until = if hung { recorded.ended_at } else { failure.at };
-    let last = if how.is_empty() { scene.last(LAST, until) } else { vec![] };
+    let last = if how.is_empty() { view.last(LAST, until) } else { vec![] };
     let hints = if located.recording.is_some() { located.hints() } else { recorded.hints() };
     Details { hints, how, last, ..Details::default() }
 }

@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use tumult_base::Seed;
 use tumult_interpose::fork;
+use tumult_runtime::runtime::busy_thread::{self, INTERVAL_MS, limits, polls, spent_ms, this_thread};
 use tumult_runtime::runtime::isolation::isolated;
-use tumult_runtime::runtime::look::{self, INTERVAL_MS, limits, polls, spent_ms, this_thread};
 use tumult_scenario::linux;
 
 /// The current run of a series, as another thread sees it.
 #[derive(Debug, Default)]
-pub(super) struct Watched {
+pub(super) struct WatchedRun {
     /// The kernel thread of the run.
     thread: AtomicI32,
     seed: AtomicU64,
@@ -19,9 +19,9 @@ pub(super) struct Watched {
     runs: AtomicU64,
 }
 
-impl Watched {
+impl WatchedRun {
     /// Notes that a run begins on the calling thread.
-    pub(super) fn begins(&self, seed: Seed) {
+    pub(super) fn record_start(&self, seed: Seed) {
         self.thread.store(this_thread(), Ordering::Relaxed);
         self.seed.store(seed.0, Ordering::Relaxed);
         self.runs.fetch_add(1, Ordering::Relaxed);
@@ -33,17 +33,17 @@ impl Watched {
     /// watchdog of unmodified programs does the same for these.
     pub(super) fn until_end(&self, has_ended: &dyn Fn(Duration) -> bool) {
         let Some((warn, abort)) = limits() else { return };
-        let look_ms = warn * 500;
-        // The number of polls at the last look, and the time that the thread has spent since it changed.
+        let interval_ms = warn * 500;
+        // The number of polls at the last check, and the time that the thread has spent since it changed.
         let (mut last, mut cpu_ms, mut all_ms) = (None, 0, 0);
         let mut last_runs = 1;
-        while !self.wait(has_ended, look_ms) {
-            // A look interrupts the thread, so short runs are left alone.
+        while !self.wait(has_ended, interval_ms) {
+            // A check interrupts the thread, so short runs are left alone.
             let runs = self.runs.load(Ordering::Relaxed);
             let is_long = runs == last_runs;
             last_runs = runs;
             let (thread, seed) = (self.thread.load(Ordering::Relaxed), Seed(self.seed.load(Ordering::Relaxed)));
-            let (now, spent) = (is_long.then(|| polls(thread)).flatten(), spent_ms(thread, cpu_ms, look_ms));
+            let (now, spent) = (is_long.then(|| polls(thread)).flatten(), spent_ms(thread, cpu_ms, interval_ms));
             cpu_ms = spent.0;
             if now.is_none() || now != last {
                 (last, all_ms) = (now, 0);
@@ -53,9 +53,9 @@ impl Watched {
             all_ms += spent.1;
             if all_ms >= abort * 1_000 {
                 fork::say(format_args!("tumult: seed {seed} has not awaited anything for {abort} s: aborting"));
-                look::give_up(thread);
+                busy_thread::give_up(thread);
             } else if before_ms < warn * 1_000 && all_ms >= warn * 1_000 {
-                look::warn(
+                busy_thread::warn(
                     thread,
                     format_args!(
                         "tumult: seed {seed} cannot continue, because it has not awaited anything for {warn} s; the program \
@@ -77,7 +77,7 @@ impl Watched {
                 return true;
             }
             if fork::is_overdue() {
-                look::give_up(self.thread.load(Ordering::Relaxed));
+                busy_thread::give_up(self.thread.load(Ordering::Relaxed));
             }
             linux::check_threads();
         }

@@ -10,7 +10,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use super::isolation::Isolation;
-use super::logs::Printed;
+use super::logs::TraceOutput;
 use super::portfolio::Strategy;
 use super::seeds::Shard;
 use super::shard::shard;
@@ -63,7 +63,7 @@ pub(crate) struct Environment {
     /// Selects the `tracing` events that are printed.
     pub(crate) log: Option<LogFilter>,
     /// Whether and where every event of the run is printed.
-    pub(crate) trace: Option<Printed>,
+    pub(crate) trace: Option<TraceOutput>,
 }
 
 pub(super) type Lookup<'a> = &'a dyn Fn(&str) -> Option<OsString>;
@@ -80,7 +80,7 @@ impl Environment {
                 v.parse().map_err(|_| "expected a 64-bit number, for example `0x5eed1f3a`".into())
             })?,
             seeds: parse(lookup, "TUMULT_SEEDS", |v| at_least_one(v, "seed, for example `500`"))?,
-            replay: match text(lookup, "TUMULT_REPLAY")? {
+            replay: match trimmed_value(lookup, "TUMULT_REPLAY")? {
                 Some(token) => Some(token.parse()?),
                 None => None,
             },
@@ -89,7 +89,7 @@ impl Environment {
                 NonZeroUsize::new(n as usize).ok_or_else(|| "expected a smaller number".into())
             })?,
             shard: shard(lookup)?.unwrap_or(Shard::WHOLE),
-            is_shared: text(lookup, "TUMULT_SHARD")?.is_some(),
+            is_shared: trimmed_value(lookup, "TUMULT_SHARD")?.is_some(),
             check: parse(lookup, "TUMULT_CHECK", check)?,
             usual_check: if in_ci(lookup) { Check::Sample } else { Check::Light },
             time_budget: parse(lookup, "TUMULT_TIME_BUDGET", duration)?,
@@ -97,7 +97,7 @@ impl Environment {
             keep: parse(lookup, "TUMULT_KEEP", |v| at_least_one(v, "run to keep, for example `100`"))?
                 .map_or(KEPT, |n| usize::try_from(n).unwrap_or(usize::MAX)),
             // Cargo and nextest set these for the tests that they run.
-            package: text(lookup, "CARGO_PKG_NAME")?.zip(lookup("CARGO_MANIFEST_DIR").map(PathBuf::from)),
+            package: trimmed_value(lookup, "CARGO_PKG_NAME")?.zip(lookup("CARGO_MANIFEST_DIR").map(PathBuf::from)),
             regressions: lookup("TUMULT_REGRESSIONS").filter(|v| !v.is_empty()),
             isolation: parse(lookup, "TUMULT_ISOLATION", isolation)?,
             patience: parse(lookup, "TUMULT_PATIENCE", duration)?,
@@ -127,10 +127,10 @@ fn in_ci(lookup: Lookup<'_>) -> bool {
 }
 
 /// Returns the trimmed value if the variable is set and not empty.
-pub(super) fn text(lookup: Lookup<'_>, name: &str) -> Result<Option<String>, Error> {
+pub(super) fn trimmed_value(lookup: Lookup<'_>, name: &str) -> Result<Option<String>, Error> {
     match lookup(name).map(OsString::into_string) {
         Some(Ok(value)) if !value.trim().is_empty() => Ok(Some(value.trim().to_owned())),
-        Some(Err(value)) => Err(wrong(name, &value.to_string_lossy(), "expected UTF-8 text")),
+        Some(Err(value)) => Err(invalid_value(name, &value.to_string_lossy(), "expected UTF-8 text")),
         _ => Ok(None),
     }
 }
@@ -140,11 +140,11 @@ pub(super) fn parse<T>(
     name: &str,
     parse: impl Fn(&str) -> Result<T, String>,
 ) -> Result<Option<T>, Error> {
-    let Some(value) = text(lookup, name)? else { return Ok(None) };
-    parse(&value).map(Some).map_err(|fix| wrong(name, &value, &fix))
+    let Some(value) = trimmed_value(lookup, name)? else { return Ok(None) };
+    parse(&value).map(Some).map_err(|fix| invalid_value(name, &value, &fix))
 }
 
-pub(super) fn wrong(name: &str, value: &str, fix: &str) -> Error {
+pub(super) fn invalid_value(name: &str, value: &str, fix: &str) -> Error {
     Error::new(Kind::Environment, format!("read the variable {name}=`{value}`: {fix}"))
 }
 
@@ -174,11 +174,11 @@ fn isolation(value: &str) -> Result<Isolation, String> {
 }
 
 /// Parses the destination of a trace; `0` is none.
-fn trace(value: &str) -> Result<Option<Printed>, String> {
+fn trace(value: &str) -> Result<Option<TraceOutput>, String> {
     match value {
-        "1" => Ok(Some(Printed::ToStandardError)),
+        "1" => Ok(Some(TraceOutput::ToStandardError)),
         "0" => Ok(None),
-        _ if value.contains(std::path::is_separator) => Ok(Some(Printed::ToFile(value.into()))),
+        _ if value.contains(std::path::is_separator) => Ok(Some(TraceOutput::ToFile(value.into()))),
         _ => Err("expected `1`, `0` or the path of a file, such as `./trace.txt`".into()),
     }
 }
@@ -259,9 +259,9 @@ mod tests {
         );
         assert_eq!(read(&[("TUMULT_EXPLAIN", "2m")]).unwrap().explain, Some(Duration::from_secs(120)));
         assert_eq!(env.log, Some("info,raft=debug".parse().unwrap()));
-        assert_eq!(env.trace, Some(Printed::ToStandardError));
+        assert_eq!(env.trace, Some(TraceOutput::ToStandardError));
         let to_file = read(&[("TUMULT_TRACE", "./trace.txt")]).unwrap();
-        assert_eq!(to_file.trace, Some(Printed::ToFile("./trace.txt".into())));
+        assert_eq!(to_file.trace, Some(TraceOutput::ToFile("./trace.txt".into())));
         assert_eq!(env.regressions, Some("/tmp/pinned".into()));
         assert_eq!((env.isolation, env.patience), (Some(Isolation::Process), Some(Duration::from_secs(9))));
         assert_eq!(read(&[("TUMULT_SEED", "0x5eed")]).unwrap().seed, Some(Seed(0x5eed)));

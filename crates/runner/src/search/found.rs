@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::token::Token;
-use super::worker::Place;
+use super::worker::SearchPosition;
 use tumult_base::Seed;
 use tumult_runtime::runtime::Failure;
 use tumult_scenario::fault::{Outcome, Plan};
@@ -15,7 +15,7 @@ use tumult_scenario::sim::{RunOutcome, SimConfig};
 #[derive(Debug)]
 pub struct Found {
     /// Results of the passing runs, in the order of the cases.
-    pub(super) seen: Vec<Seen>,
+    pub(super) passed: Vec<PassedRun>,
     pub(super) coverage: Coverage,
     pub(super) runs: u64,
     pub(super) virtual_time: Duration,
@@ -23,13 +23,13 @@ pub struct Found {
     pub(super) failed: Option<Box<Failed>>,
     /// The number of faults for which an exhaustive search has run every plan without a failure.
     pub(super) tolerated: Option<u32>,
-    /// If the runs are isolated: the place of the search in its program, for further runs of it.
-    pub(super) isolated: Option<Place>,
+    /// If the runs are isolated: the position of the search in its program, for further runs of it.
+    pub(super) isolated: Option<SearchPosition>,
 }
 
 /// The part of a passing run's outcome that is kept, to judge many runs together.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Seen {
+pub(crate) struct PassedRun {
     pub(crate) seed: Seed,
     /// Whether every fault of the trigger took effect; true if there is no trigger.
     pub(crate) met: bool,
@@ -44,7 +44,7 @@ pub(crate) struct Seen {
     pub(super) config: Option<Box<SimConfig>>,
 }
 
-impl Seen {
+impl PassedRun {
     pub(super) fn of(outcome: &RunOutcome) -> Self {
         Self {
             seed: outcome.seed,
@@ -76,7 +76,7 @@ impl Found {
     /// Returns the result of a search without runs.
     pub(super) fn nothing() -> Self {
         Self {
-            seen: vec![],
+            passed: vec![],
             coverage: Coverage::default(),
             runs: 0,
             virtual_time: Duration::ZERO,
@@ -88,8 +88,8 @@ impl Found {
     }
 
     /// Returns the results of the passing runs, in the order of the cases.
-    pub(crate) fn seen(&self) -> &[Seen] {
-        &self.seen
+    pub(crate) fn passed(&self) -> &[PassedRun] {
+        &self.passed
     }
 
     /// Returns which sites of the linked program ([`sometimes!`](tumult_scenario::sometimes) and similar macros) the runs

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::padding::Padding;
 use super::runner::Runner;
-use super::worker::{Order, Place, START, Worker};
+use super::worker::{RunRequest, START_LIMIT, SearchPosition, Worker};
 use tumult_base::Time;
 use tumult_interpose::fork::{FORKS, SLOWDOWN_MAX};
 use tumult_runtime::runtime::Cause;
@@ -32,7 +32,7 @@ pub enum Isolation {
 #[derive(Debug)]
 pub(super) struct Isolator {
     pub(super) isolation: Isolation,
-    pub(super) place: Place,
+    pub(super) position: SearchPosition,
     /// A run that takes longer is killed.
     pub(super) patience: Duration,
     /// Whether a run has requested its own process.
@@ -47,8 +47,8 @@ const BRIEF: Duration = Duration::from_secs(3);
 pub(super) const PATIENCE: Duration = Duration::from_secs(120);
 
 impl Isolator {
-    pub(super) fn new(isolation: Isolation, place: Place, patience: Duration) -> Self {
-        Self { isolation, place, patience, asked: AtomicBool::new(false), idle: Mutex::default() }
+    pub(super) fn new(isolation: Isolation, position: SearchPosition, patience: Duration) -> Self {
+        Self { isolation, position, patience, asked: AtomicBool::new(false), idle: Mutex::default() }
     }
 
     /// Returns whether runs have their own processes.
@@ -66,12 +66,12 @@ impl Isolator {
             return Err("this requires Linux with glibc".into());
         }
         let idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner).pop();
-        idle.map_or_else(|| Worker::start(&self.place, true), Ok)
+        idle.map_or_else(|| Worker::start(&self.position, true), Ok)
     }
 
-    fn ask(&self, order: &Order) -> Result<RunOutcome, String> {
+    fn ask(&self, request: &RunRequest) -> Result<RunOutcome, String> {
         let mut worker = self.worker()?;
-        let outcome = worker.ask(order, self.patience.saturating_mul(SLOWDOWN_MAX).saturating_add(START))?;
+        let outcome = worker.ask(request, self.patience.saturating_mul(SLOWDOWN_MAX).saturating_add(START_LIMIT))?;
         self.idle.lock().unwrap_or_else(PoisonError::into_inner).push(worker);
         Ok(outcome)
     }
@@ -83,18 +83,18 @@ impl Runner<'_> {
     /// All these runs have the same addresses, and depend on that: the fairness of `parking_lot`'s locks, which tokio
     /// uses with all features enabled, depends on the addresses of neighbouring locks. So the heap is never padded
     /// here.
-    pub(super) fn apart(&self, config: &SimConfig, record: bool) -> RunOutcome {
-        self.apart_within(self.isolator.patience, config, record)
+    pub(super) fn run_in_worker(&self, config: &SimConfig, record: bool) -> RunOutcome {
+        self.run_in_worker_within(self.isolator.patience, config, record)
     }
 
     /// Repeats a run that has not ended, to record its last events. It is ended after a few seconds.
-    pub(super) fn briefly(&self, config: &SimConfig) -> RunOutcome {
-        self.apart_within(BRIEF.min(self.isolator.patience), config, true)
+    pub(super) fn record_hung_run(&self, config: &SimConfig) -> RunOutcome {
+        self.run_in_worker_within(BRIEF.min(self.isolator.patience), config, true)
     }
 
-    fn apart_within(&self, patience: Duration, config: &SimConfig, record: bool) -> RunOutcome {
-        let order = Order::new(config, record, Padding::NONE, Some(patience));
-        self.isolator.ask(&order).unwrap_or_else(|why| {
+    fn run_in_worker_within(&self, patience: Duration, config: &SimConfig, record: bool) -> RunOutcome {
+        let request = RunRequest::new(config, record, Padding::NONE, Some(patience));
+        self.isolator.ask(&request).unwrap_or_else(|why| {
             let message =
                 format!("failed to run in a separate process: {why}; TUMULT_ISOLATION=none runs in this process");
             RunOutcome::failed(config.seed, Cause::Setup { message }, Time::ZERO)

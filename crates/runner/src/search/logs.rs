@@ -10,7 +10,7 @@ use std::path::PathBuf;
 
 use super::padding::Padding;
 use super::runner::Runner;
-use crate::report::Scene;
+use crate::report::RunView;
 use tumult_kernel::trace::LogFilter;
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 
@@ -22,12 +22,12 @@ pub(crate) struct Logs {
     /// Whether these are also printed.
     pub(crate) prints: bool,
     /// Where all events of the simulation are printed, if they are.
-    pub(crate) traces: Option<Printed>,
+    pub(crate) traces: Option<TraceOutput>,
 }
 
 /// The destination of printed events.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Printed {
+pub(crate) enum TraceOutput {
     ToStandardError,
     /// To this file, which is replaced.
     ToFile(PathBuf),
@@ -40,20 +40,25 @@ impl Default for Logs {
 }
 
 /// The note for a run that changes when its `tracing` events are recorded.
-const OTHER: &str = "`tracing` events are not shown: recording them changes the run, because an expression in a \
+const CHANGED_RUN: &str = "`tracing` events are not shown: recording them changes the run, because an expression in a \
                      `tracing` macro draws random values, waits or sends; move it out of the macro";
 
 impl Logs {
     /// Adds the `tracing` events of a run to its recording. Returns a note if that is not possible.
-    pub(super) fn listen(&self, runner: &Runner<'_>, config: &SimConfig, recorded: &mut RunOutcome) -> Option<String> {
+    pub(super) fn add_to_recording(
+        &self,
+        runner: &Runner<'_>,
+        config: &SimConfig,
+        recorded: &mut RunOutcome,
+    ) -> Option<String> {
         if recorded.recording.is_none() || self.filter.most() == tracing::level_filters::LevelFilter::OFF {
             return None;
         }
         let config = SimConfig { log: Some(self.filter.clone()), ..config.clone() };
-        let listened = runner.run_as(&config, true, Padding::NONE);
+        let listened = runner.run_one(&config, true, Padding::NONE);
         let (Some(heard), Some(recording)) = (listened.recording, &mut recorded.recording) else { return None };
         if listened.trace != recorded.trace {
-            return Some(OTHER.to_owned());
+            return Some(CHANGED_RUN.to_owned());
         }
         recording.copy_logs_from(&heard);
         None
@@ -63,16 +68,16 @@ impl Logs {
     /// output only for failing tests.
     pub(super) fn print(&self, recorded: &RunOutcome) {
         let Some(recording) = &recorded.recording else { return };
-        let scene = Scene { recording, names: &recorded.process_names };
+        let view = RunView { recording, names: &recorded.process_names };
         let mut to: Box<dyn Write> = Box::new(std::io::stderr().lock());
         let mut lines: Box<dyn Iterator<Item = String>> = match &self.traces {
-            None if self.prints => Box::new(scene.logs(recorded.seed)),
+            None if self.prints => Box::new(view.logs(recorded.seed)),
             None => return,
-            Some(Printed::ToStandardError) => Box::new(scene.all()),
-            Some(Printed::ToFile(path)) => match File::create(path) {
+            Some(TraceOutput::ToStandardError) => Box::new(view.all()),
+            Some(TraceOutput::ToFile(path)) => match File::create(path) {
                 Ok(file) => {
                     to = Box::new(file);
-                    Box::new(scene.all())
+                    Box::new(view.all())
                 }
                 Err(e) => {
                     let _ = writeln!(to, "note: failed to write the trace to {}: {e}", path.display());

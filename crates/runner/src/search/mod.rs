@@ -13,7 +13,7 @@
 )]
 
 mod artifacts;
-mod base64url;
+
 mod builder;
 mod culprit;
 mod determinism;
@@ -24,9 +24,9 @@ mod environment;
 mod exhaust;
 mod explain;
 mod found;
-mod hunt;
 mod isolation;
 mod logs;
+mod main_loop;
 mod padding;
 mod pinned;
 mod portfolio;
@@ -49,7 +49,7 @@ mod worker;
 pub use builder::Search;
 pub use environment::Check;
 pub use found::Found;
-pub(crate) use found::Seen;
+pub(crate) use found::PassedRun;
 pub use isolation::Isolation;
 pub use regressions::Regressions;
 pub use replay::Replay;

@@ -16,8 +16,8 @@ use tumult_base::{Error, OrPanic as _};
 
 impl Search {
     /// Adds pinned runs, which the search replays first.
-    pub(super) fn guarded_by(mut self, pinned: Regressions) -> Self {
-        self.pinned = pinned.places().collect();
+    pub(super) fn with_pinned(mut self, pinned: Regressions) -> Self {
+        self.pinned = pinned.with_locations().collect();
         self
     }
 

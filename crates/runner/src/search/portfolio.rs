@@ -7,7 +7,7 @@ use tumult_base::{Key, Seed};
 use tumult_kernel::task::Schedule;
 use tumult_kernel::trace::Features;
 use tumult_scenario::fault::{Plan, Style};
-use tumult_scenario::sim::{Manner, SimConfig};
+use tumult_scenario::sim::{SearchOptions, SimConfig};
 
 /// Number of cases in a generation; their results guide the next one.
 pub(super) const GENERATION: u64 = 16;
@@ -43,7 +43,7 @@ impl Strategy {
         if self == Self::Rates
             && let (Faults::Dense(times), ..) = ROUND[(seed.0 % ROUND.len() as u64) as usize]
         {
-            config.manner.style = Style::Dense(times);
+            config.search.style = Style::Dense(times);
         }
         config
     }
@@ -67,7 +67,7 @@ enum Faults {
 
 /// The settings of a case: its faults, whether latencies are drawn from the ends of their range, and the depth of PCT
 /// (0 keeps the search's own schedule).
-type Way = (Faults, bool, u32);
+type CaseSettings = (Faults, bool, u32);
 
 /// The way in which each case is run, by its number modulo 16.
 ///
@@ -76,7 +76,7 @@ type Way = (Faults, bool, u32);
 /// succeed. Those are still found with twice as many faults, so every fourth case has no more than that. Sixteen times
 /// as many faults, and modified plans of earlier cases, hide most of these defects, so each of the two has one place.
 /// `tests/defects/README.md` has the figures.
-const ROUND: [Way; 16] = [
+const ROUND: [CaseSettings; 16] = [
     (Faults::Dense(8), false, 0),
     (Faults::Dense(2), false, 0),
     (Faults::Dense(8), true, 0),
@@ -119,7 +119,7 @@ impl Portfolio {
                 None => Style::Dense(3),
             },
         };
-        SimConfig { manner: Manner { style, features: true, ..config.manner }, ..config }
+        SimConfig { search: SearchOptions { style, features: true, ..config.search }, ..config }
     }
 
     /// Records the behaviour and the plan of a finished case.

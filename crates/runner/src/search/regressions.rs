@@ -13,7 +13,7 @@ use std::{fs, io};
 use super::artifacts::shown;
 use super::token::Token;
 use tumult_base::{Error, Kind};
-use tumult_journal::store;
+use tumult_journal::atomic_file;
 
 /// Name of the folder within the folder of the package.
 const FOLDER: &str = "tumult-regressions";
@@ -144,7 +144,7 @@ impl Regressions {
         }
         text.push_str(&token.to_string());
         text.push('\n');
-        store::replace(&self.path, text.as_bytes())?;
+        atomic_file::replace(&self.path, text.as_bytes())?;
         let line = text.lines().count();
         self.text = text;
         self.pinned.push(Pinned { line, token });
@@ -160,7 +160,7 @@ impl Regressions {
     }
 
     /// Returns the pinned runs, each with its path and line.
-    pub(super) fn places(self) -> impl Iterator<Item = (String, Token)> {
+    pub(super) fn with_locations(self) -> impl Iterator<Item = (String, Token)> {
         let path = shown(&self.path);
         self.pinned.into_iter().map(move |p| (format!("{path}:{}", p.line), p.token))
     }
@@ -225,7 +225,7 @@ mod tests {
     fn pinned_runs_keep_their_order_and_are_unique() {
         let folder = Folder::new("order");
         let mut pinned = folder.read().unwrap();
-        assert_eq!(pinned.clone().places().count(), 0);
+        assert_eq!(pinned.clone().with_locations().count(), 0);
         let about = ["WHAT  lost 7", "      at 1s", "", "PLAN  f1 at 1s kill \"a\rb\""].map(str::to_owned);
         let lines: Vec<usize> = [3, 1, 3, 2].map(|n| pinned.pin(&token(n).to_string(), &about).unwrap()).into();
         assert_eq!(lines, [10, 17, 10, 24]);
@@ -237,7 +237,7 @@ mod tests {
         assert_eq!(read.text, pinned.text);
         let seeds: Vec<Seed> = read.pinned.iter().map(|p| p.token.seed).collect();
         assert_eq!(seeds, [Seed(3), Seed(1), Seed(2)]);
-        assert!(read.places().nth(1).unwrap().0.ends_with("crash__deep__survives.txt:17"));
+        assert!(read.with_locations().nth(1).unwrap().0.ends_with("crash__deep__survives.txt:17"));
         assert!(pinned.text.lines().all(|l| l.is_empty() || l.starts_with('#') || l.starts_with("tm1:")));
     }
 

@@ -19,7 +19,7 @@ use super::seeds::Shard;
 use super::subject::Subject;
 use super::summary::{Status, Summary};
 use tumult_base::Error;
-use tumult_journal::store;
+use tumult_journal::atomic_file;
 
 /// The result files of one test.
 #[derive(Debug)]
@@ -59,7 +59,7 @@ impl ResultFiles {
 
     /// Records the start. `unfinished` is the result that applies until [`finish`](Self::finish) is called.
     pub(super) fn start(&self, unfinished: &Summary) -> Result<(), Error> {
-        store::replace(&self.of_crate("started"), &self.json(unfinished, None))?;
+        atomic_file::replace(&self.of_crate("started"), &self.json(unfinished, None))?;
         let _ = fs::remove_file(self.of_crate("failed"));
         Ok(())
     }
@@ -67,9 +67,9 @@ impl ResultFiles {
     /// Records the result.
     pub(super) fn finish(&self, summary: &Summary, seeds_left: Option<u64>) -> Result<(), Error> {
         let json = self.json(summary, seeds_left);
-        store::replace(&self.folder.join("summary.json"), &json)?;
+        atomic_file::replace(&self.folder.join("summary.json"), &json)?;
         if summary.status == Status::Failed {
-            store::replace(&self.of_crate("failed"), &json)?;
+            atomic_file::replace(&self.of_crate("failed"), &json)?;
         } else {
             let _ = fs::remove_file(self.of_crate("failed"));
         }

@@ -1,26 +1,26 @@
 //! Runs seeds in parallel, each on a fresh thread or in its own process.
 //!
-//! A fresh thread has fresh thread-locals, so no run sees what another one left there. The workers share two atomic
-//! integers and no lock: the number of the next case and the lowest case that has failed. Workers claim cases in order,
+//! A fresh thread has fresh thread-locals, so no run sees what another one left there. While they run, the workers share two
+//! atomic integers and no lock: the number of the next case and the lowest case that has failed. Workers claim cases in order,
 //! so every case below a failing one was claimed before it and runs to its end. The first failure therefore does not
 //! depend on the number or the speed of the workers.
 
+use std::any::Any;
 use std::ops::Range;
-use std::panic::resume_unwind;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::thread;
+use std::sync::{Arc, Mutex, PoisonError};
+
 use std::time::Instant;
 
 use super::isolation::{Isolation, Isolator, PATIENCE};
 use super::padding::Padding;
 use super::portfolio::Strategy;
 use super::seeds::Cases;
-use super::threads::in_series;
-use super::worker::Place;
-use tumult_base::Seed;
+use super::threads::{in_parallel, in_series};
+use super::worker::SearchPosition;
+use tumult_base::{Seed, sort};
 use tumult_interpose::Lane;
-use tumult_scenario::sim::{RunOutcome, Sim, SimConfig, Surroundings, run_once};
+use tumult_scenario::sim::{RunOutcome, RunServices, Sim, SimConfig, run_once};
 
 /// Maximum number of threads that make runs, whatever the user asks for.
 const JOBS_MAX: usize = 1024;
@@ -53,7 +53,7 @@ struct Claimed {
 impl<'a> Runner<'a> {
     /// Creates a runner that runs every seed to its end.
     pub(crate) fn new(test: Test<'a>, config: SimConfig, jobs: usize) -> Self {
-        let isolator = Arc::new(Isolator::new(Isolation::None, Place::unknown(), PATIENCE));
+        let isolator = Arc::new(Isolator::new(Isolation::None, SearchPosition::unknown(), PATIENCE));
         Self { test, config, strategy: Strategy::Seeds, jobs, deadline: None, stops_at_failure: false, isolator }
     }
 
@@ -76,22 +76,22 @@ impl<'a> Runner<'a> {
     }
 
     /// Makes one run with these settings, in its own process if it needs one.
-    pub(crate) fn run_as(&self, config: &SimConfig, record: bool, padding: Padding) -> RunOutcome {
+    pub(crate) fn run_one(&self, config: &SimConfig, record: bool, padding: Padding) -> RunOutcome {
         let mut outcome = None;
         if !self.isolator.is_on() {
             in_series(None, config.seed, &mut || {
-                outcome = self.try_here(SimConfig { record, ..config.clone() }, padding);
+                outcome = self.try_in_process(SimConfig { record, ..config.clone() }, padding);
                 None
             });
         }
-        outcome.unwrap_or_else(|| self.apart(config, record))
+        outcome.unwrap_or_else(|| self.run_in_worker(config, record))
     }
 
     /// Makes one run on the calling thread, which is new. Returns `None` if this and all further runs need their own
     /// process.
-    fn try_here(&self, config: SimConfig, padding: Padding) -> Option<RunOutcome> {
+    fn try_in_process(&self, config: SimConfig, padding: Padding) -> Option<RunOutcome> {
         let offers_isolation = self.isolator.isolation != Isolation::None;
-        let outcome = self.here(config, padding, Surroundings { offers_isolation, ..Surroundings::default() });
+        let outcome = self.run_in_process(config, padding, RunServices { offers_isolation, ..RunServices::default() });
         if outcome.is_none() {
             self.isolator.turn_on();
         }
@@ -99,14 +99,23 @@ impl<'a> Runner<'a> {
     }
 
     /// Makes one run on the calling thread, which is new. Returns `None` if the run needs its own process.
-    pub(super) fn here(&self, config: SimConfig, padding: Padding, surroundings: Surroundings) -> Option<RunOutcome> {
+    pub(super) fn run_in_process(
+        &self,
+        config: SimConfig,
+        padding: Padding,
+        services: RunServices,
+    ) -> Option<RunOutcome> {
         let _padded = padding.apply();
-        run_once(config, surroundings, self.test)
+        run_once(config, services, self.test)
     }
 
     /// Runs all cases, as far as the deadline and failures allow. Returns the case number and the result of `keep` for
     /// each, in the order of the cases. `keep` runs on the thread of the run, so that large outcomes are freed there.
-    pub(crate) fn run<T: Send>(&self, cases: &Cases, keep: &(dyn Fn(RunOutcome) -> T + Sync)) -> Vec<(u64, T)> {
+    pub(crate) fn run<T: Send + 'static>(
+        &self,
+        cases: &Cases,
+        keep: &(dyn Fn(RunOutcome) -> T + Sync),
+    ) -> Vec<(u64, T)> {
         let case = |n| {
             let (case, seed) = cases.get(n);
             (case, self.config_of(seed))
@@ -116,12 +125,24 @@ impl<'a> Runner<'a> {
 
     /// Makes the runs with these numbers, as [`run`](Self::run) does. `case` returns the case number and the settings
     /// of a run.
-    pub(super) fn run_each<T: Send>(
+    pub(super) fn run_each<T: Send + 'static>(
         &self,
         numbers: Range<u64>,
         case: &(dyn Fn(u64) -> (u64, SimConfig) + Sync),
         keep: &(dyn Fn(&SimConfig, RunOutcome) -> T + Sync),
     ) -> Vec<(u64, T)> {
+        let boxed = self.run_each_boxed(numbers, case, &|config, outcome| Box::new(keep(config, outcome)));
+        boxed.into_iter().map(|(case, kept)| (case, *kept.downcast().expect("`keep` returns this type"))).collect()
+    }
+
+    /// Implements [`run_each`](Self::run_each) once for all types of results.
+    fn run_each_boxed(
+        &self,
+        numbers: Range<u64>,
+        case: &(dyn Fn(u64) -> (u64, SimConfig) + Sync),
+        keep: &(dyn Fn(&SimConfig, RunOutcome) -> Box<dyn Any + Send> + Sync),
+    ) -> Vec<(u64, Box<dyn Any + Send>)> {
+        let all = Mutex::new(vec![]);
         let (first, end) = (numbers.start, numbers.end);
         let next = AtomicU64::new(first);
         let failed = AtomicU64::new(u64::MAX);
@@ -133,7 +154,8 @@ impl<'a> Runner<'a> {
                 Claimed { number: n, case, config }
             })
         };
-        let seed_here = |run: &Option<Claimed>| Some(run.as_ref()?.config.seed).filter(|_| !self.isolator.is_on());
+        let seed_in_process =
+            |run: &Option<Claimed>| Some(run.as_ref()?.config.seed).filter(|_| !self.isolator.is_on());
         let worker = || {
             let mut kept = vec![];
             let mut finish = |run: Claimed, outcome: RunOutcome| {
@@ -143,34 +165,26 @@ impl<'a> Runner<'a> {
                 kept.push((run.number, run.case, keep(&run.config, outcome)));
             };
             let mut claimed = claim();
-            if let Some(seed) = seed_here(&claimed) {
+            if let Some(seed) = seed_in_process(&claimed) {
                 in_series(Lane::start().as_ref(), seed, &mut || {
-                    let outcome = self.try_here(claimed.as_ref()?.config.clone(), Padding::NONE)?;
+                    let outcome = self.try_in_process(claimed.as_ref()?.config.clone(), Padding::NONE)?;
                     finish(claimed.take()?, outcome);
                     claimed = claim();
-                    seed_here(&claimed)
+                    seed_in_process(&claimed)
                 });
             }
             // This and all further runs need their own process.
             while let Some(run) = claimed {
-                let outcome = self.apart(&run.config, run.config.record);
+                let outcome = self.run_in_worker(&run.config, run.config.record);
                 finish(run, outcome);
                 claimed = claim();
             }
-            kept
+            all.lock().unwrap_or_else(PoisonError::into_inner).append(&mut kept);
         };
         let jobs = self.jobs.min(usize::try_from(end - first).unwrap_or(usize::MAX)).clamp(1, JOBS_MAX);
-        let mut all = if jobs == 1 {
-            worker()
-        } else {
-            thread::scope(|scope| {
-                let workers: Vec<_> = (0..jobs).map(|_| scope.spawn(worker)).collect();
-                let join =
-                    |w: thread::ScopedJoinHandle<'_, _>| w.join().unwrap_or_else(|payload| resume_unwind(payload));
-                workers.into_iter().flat_map(join).collect()
-            })
-        };
-        all.sort_unstable_by_key(|kept| kept.0);
+        in_parallel(jobs, &worker);
+        let mut all = all.into_inner().unwrap_or_else(PoisonError::into_inner);
+        sort::by_key(&mut all, |kept| kept.0);
         let failed = failed.into_inner();
         all.into_iter().filter(|kept| kept.0 <= failed).map(|(_, case, kept)| (case, kept)).collect()
     }
@@ -186,6 +200,7 @@ impl std::fmt::Debug for Runner<'_> {
 mod tests {
     use super::*;
     use crate::search::seeds::Shard;
+    use std::thread;
 
     fn cases(total: u64) -> Cases {
         Cases::Numbered { test: "runner".into(), total, shard: Shard::WHOLE }

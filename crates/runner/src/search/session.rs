@@ -8,10 +8,10 @@ use std::time::{Instant, SystemTime};
 
 use super::artifacts;
 use super::builder::Search;
-use super::diagnose::{as_data, gaps};
+use super::diagnose::{gaps, with_explicit_plan};
 use super::environment::Environment;
 use super::exhaust::Bounds;
-use super::found::{Found, Seen};
+use super::found::{Found, PassedRun};
 use super::isolation::{Isolation, Isolator, PATIENCE};
 use super::padding::Padding;
 use super::portfolio::Strategy;
@@ -34,7 +34,7 @@ pub(crate) struct Session {
     env: Environment,
     files: ResultFiles,
     /// Whether another machine runs this test.
-    is_elsewhere: bool,
+    runs_on_another_machine: bool,
     subject: Subject,
     decl: &'static TestDecl,
     kind: TestKind,
@@ -46,7 +46,7 @@ pub(crate) struct Session {
     /// Start by the wall clock, in nanoseconds since 1970.
     started_at: i64,
     /// Whether the summary was written.
-    has_left: AtomicBool,
+    has_written_summary: AtomicBool,
 }
 
 /// The run that represents a test in its history.
@@ -85,16 +85,27 @@ impl Session {
             && env.time_budget.is_none();
         // The seed that fails as expected may be in any share.
         let needs_all_seeds = judges_all_seeds || expected_panic.is_some();
-        let is_elsewhere = (needs_all_seeds || Bounds::of(decl).is_ok_and(|bounds| bounds.faults.is_some()))
+        let runs_on_another_machine = (needs_all_seeds || Bounds::of(decl).is_ok_and(|bounds| bounds.faults.is_some()))
             && env.seed.is_none()
             && env.replay.is_none()
             && {
                 let shard = std::mem::replace(&mut env.shard, Shard::WHOLE);
                 !shard.owns(&subject.id)
             };
-        let (begun, started_at, has_left) = (Instant::now(), wall_clock(), AtomicBool::new(false));
-        let session =
-            Self { env, files, is_elsewhere, subject, decl, kind, mode, expected_panic, begun, started_at, has_left };
+        let (begun, started_at, has_written_summary) = (Instant::now(), wall_clock(), AtomicBool::new(false));
+        let session = Self {
+            env,
+            files,
+            runs_on_another_machine,
+            subject,
+            decl,
+            kind,
+            mode,
+            expected_panic,
+            begun,
+            started_at,
+            has_written_summary,
+        };
         if !worker::is_worker() {
             // A folder that cannot be written is reported with the result.
             let _ = session.files.start(&Summary { wall_ms: 0, ..session.without_runs("did not finish") });
@@ -109,11 +120,11 @@ impl Session {
     ///
     /// # Panics
     /// Panics if another machine runs a test with `#[should_panic]`, since the test passes only by its panic.
-    pub(crate) fn is_elsewhere(&self) -> bool {
-        if !self.is_elsewhere {
+    pub(crate) fn runs_on_another_machine(&self) -> bool {
+        if !self.runs_on_another_machine {
             return false;
         }
-        if let Err(error) = self.leave(&self.summary(&Found::nothing(), None, true), None, None) {
+        if let Err(error) = self.write_results(&self.summary(&Found::nothing(), None, true), None, None) {
             eprintln!("note: {error}");
         }
         if let Some(expected) = self.expected_panic {
@@ -153,30 +164,30 @@ impl Session {
         &self,
         found: &Found,
         test: Test<'_>,
-        shows: impl Fn(&Seen) -> bool,
+        shows: impl Fn(&PassedRun) -> bool,
         together: Result<(), String>,
     ) {
         if worker::is_worker() {
             return found.assert_held();
         }
         let held = found.failure().is_none() && together.is_ok();
-        let shown = found.seen().iter().find(|seen| shows(seen));
+        let shown = found.passed().iter().find(|run| shows(run));
         let evidence = self.evidence(found, shown, test);
         let summary = self.as_the_harness_judges(self.summary(found, evidence.as_ref(), held));
         let seeds_left = self.seeds_left(found);
-        if let Some(left) = seeds_left {
+        if let Some(remaining) = seeds_left {
             let (test, ran) = (&self.subject.path, found.runs());
-            let note = format!("note: the time budget ended {test} after {ran} of {} seeds\n", ran + left);
+            let note = format!("note: the time budget ended {test} after {ran} of {} seeds\n", ran + remaining);
             // The harness would hide captured output of passing tests.
             let _ = std::io::stderr().write_all(note.as_bytes());
         }
-        let left = self.leave(&summary, seeds_left, evidence);
+        let written = self.write_results(&summary, seeds_left, evidence);
         // Failures of the runs come first: a file that could not be written must not hide them.
         found.assert_held();
         if let Err(what) = together {
             panic!("{}: {what}", self.subject.path);
         }
-        match left {
+        match written {
             Err(error) if self.env.out.is_some() => panic!("{error}; set TUMULT_OUT to a writable folder"),
             Err(error) => eprintln!("note: {error}"),
             Ok(()) => {}
@@ -189,8 +200,8 @@ impl Session {
             return None;
         }
         let search = self.search();
-        let left = search.cases.len().saturating_sub(found.runs());
-        (left > 0 && search.bounds.faults.is_none()).then_some(left)
+        let remaining = search.cases.len().saturating_sub(found.runs());
+        (remaining > 0 && search.bounds.faults.is_none()).then_some(remaining)
     }
 
     /// Applies `#[should_panic]` to the summary of a search: the expected failure is a pass, and no failure is one.
@@ -224,13 +235,13 @@ impl Session {
 
     fn summary(&self, found: &Found, evidence: Option<&Evidence>, held: bool) -> Summary {
         let mut violated = std::collections::BTreeMap::new();
-        for id in found.seen().iter().flat_map(|seen| &seen.violated) {
+        for id in found.passed().iter().flat_map(|run| &run.violated) {
             *violated.entry((*id).to_owned()).or_default() += 1;
         }
         if let Some(id) = found.failure().and_then(Failure::invariant) {
             *violated.entry(id.to_owned()).or_default() += 1;
         }
-        let scores: Vec<f64> = found.seen().iter().filter_map(|seen| seen.score).collect();
+        let scores: Vec<f64> = found.passed().iter().filter_map(|run| run.score).collect();
         let has_trigger = self.mode.is_some();
         Summary {
             version: Summary::VERSION,
@@ -243,10 +254,10 @@ impl Session {
             status: if held { Status::Passed } else { Status::Failed },
             seeds: found.runs(),
             failures: u64::from(found.failure().is_some())
-                + found.seen().iter().filter(|seen| self.kind == TestKind::Repro && !seen.violated.is_empty()).count()
+                + found.passed().iter().filter(|run| self.kind == TestKind::Repro && !run.violated.is_empty()).count()
                     as u64,
             violated,
-            met: has_trigger.then(|| found.seen().iter().filter(|seen| seen.met).count() as u64),
+            met: has_trigger.then(|| found.passed().iter().filter(|run| run.met).count() as u64),
             virtual_ns: u64::try_from(found.virtual_time().as_nanos()).unwrap_or(u64::MAX),
             wall_ms: self.begun.elapsed().as_millis() as u64,
             score: (!scores.is_empty()).then(|| scores.iter().sum::<f64>() / scores.len() as f64),
@@ -264,23 +275,23 @@ impl Session {
 
     /// Makes the run that represents the test once more, to get its journal; so the search keeps no journal for each
     /// run. This is the failing run as it was found or, if none failed, the run `shown`. Plain tests have none.
-    fn evidence(&self, found: &Found, shown: Option<&Seen>, test: Test<'_>) -> Option<Evidence> {
+    fn evidence(&self, found: &Found, shown: Option<&PassedRun>, test: Test<'_>) -> Option<Evidence> {
         // A run that hung or crashed leaves no journal, so it is not repeated.
         let is_lost = |failure: &Failure| matches!(failure.cause, Cause::Hung { .. } | Cause::Crashed { .. });
         if self.kind == TestKind::Test || found.failure().is_some_and(is_lost) {
             return None;
         }
         let failed = found.failed.as_ref().map(|failed| (failed.seed, &failed.config));
-        let (seed, config) = failed.or(shown.map(|seen| (seen.seed, &seen.config)))?;
+        let (seed, config) = failed.or(shown.map(|run| (run.seed, &run.config)))?;
         let search = self.search();
         let config = config.as_deref().cloned().unwrap_or_else(|| search.strategy.settings(seed, &search.config));
         let mut runner = Runner::new(test, config.clone(), 1);
-        if let Some(place) = &found.isolated {
+        if let Some(position) = &found.isolated {
             let patience = self.env.patience.unwrap_or(PATIENCE);
-            runner.isolator = Arc::new(Isolator::new(Isolation::Process, place.clone(), patience));
+            runner.isolator = Arc::new(Isolator::new(Isolation::Process, position.clone(), patience));
         }
-        let outcome = runner.run_as(&config, false, Padding::NONE);
-        let mut token = Token::of(&self.subject.id, &as_data(&config, &outcome));
+        let outcome = runner.run_one(&config, false, Padding::NONE);
+        let mut token = Token::of(&self.subject.id, &with_explicit_plan(&config, &outcome));
         if outcome.journal.is_some() && !outcome.has_drawn_faults() {
             // The declared rate has no effect, so the journal has the same token as in earlier versions.
             token.rate = token.rate.filter(|rate| *rate > 1);
@@ -289,17 +300,22 @@ impl Session {
     }
 
     /// Writes the summary, and the journal of the representative run.
-    fn leave(&self, summary: &Summary, seeds_left: Option<u64>, evidence: Option<Evidence>) -> Result<(), Error> {
-        self.has_left.store(true, Ordering::Relaxed);
+    fn write_results(
+        &self,
+        summary: &Summary,
+        seeds_left: Option<u64>,
+        evidence: Option<Evidence>,
+    ) -> Result<(), Error> {
+        self.has_written_summary.store(true, Ordering::Relaxed);
         self.files.finish(summary, seeds_left)?;
         let Some(Evidence { token, journal: Some(mut journal) }) = evidence else { return Ok(()) };
         journal.replay_token = Some(token);
-        self.keep(self.files.folder(), &journal)
+        self.add_journal(self.files.folder(), &journal)
     }
 
     /// Adds a journal to the history of its test. The record beside it has what a journal must not contain: the run's
     /// number in the history, and the trend of the recovery times over all runs of the same target.
-    fn keep(&self, folder: &Path, journal: &Journal) -> Result<(), Error> {
+    fn add_journal(&self, folder: &Path, journal: &Journal) -> Result<(), Error> {
         let record = |number| RunRecord::of(journal, number, self.started_at, host());
         let this = record(0);
         let out = folder.ancestors().nth(2).unwrap_or(folder);
@@ -307,16 +323,16 @@ impl Session {
         recovered.extend(this.recovery_of(this.target.as_deref()));
         let (trend_direction, trend_run_count) = (trend(&recovered), recovered.len() as u64);
         let record = |number| RunRecord { trend_direction, trend_run_count, ..record(number) };
-        tumult_journal::keep(folder, journal, record, self.env.keep).map(drop)
+        tumult_journal::add_to_history(folder, journal, record, self.env.keep).map(drop)
     }
 }
 
 /// A test that panics outside its runs leaves a summary too. Otherwise it would count as killed.
 impl Drop for Session {
     fn drop(&mut self) {
-        if std::thread::panicking() && !*self.has_left.get_mut() && !worker::is_worker() {
+        if std::thread::panicking() && !*self.has_written_summary.get_mut() && !worker::is_worker() {
             // The panic of the test is the more important error.
-            let _ = self.leave(&self.without_runs("panicked outside its runs"), None, None);
+            let _ = self.write_results(&self.without_runs("panicked outside its runs"), None, None);
         }
     }
 }

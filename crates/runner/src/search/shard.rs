@@ -4,7 +4,7 @@
 //! *Must never* cut the seeds without being asked: many systems set an index for other purposes. *Must never* leave out
 //! seeds either, so an index that does not identify a share is an error.
 
-use super::environment::{Lookup, at_least_one, parse, text, wrong};
+use super::environment::{Lookup, at_least_one, invalid_value, parse, trimmed_value};
 use super::seeds::Shard;
 use tumult_base::Error;
 
@@ -51,10 +51,10 @@ const WITHOUT_INDEX: [(&str, &str); 2] = [
 
 /// Returns the requested share, or `None` if `TUMULT_SHARD` is not set.
 pub(super) fn shard(lookup: Lookup<'_>) -> Result<Option<Shard>, Error> {
-    match text(lookup, SHARD)?.as_deref() {
+    match trimmed_value(lookup, SHARD)?.as_deref() {
         None => Ok(None),
         Some("auto") => assigned(lookup).map(Some),
-        Some(value) => fraction(value).map(Some).ok_or_else(|| wrong(SHARD, value, FIX)),
+        Some(value) => fraction(value).map(Some).ok_or_else(|| invalid_value(SHARD, value, FIX)),
     }
 }
 
@@ -76,7 +76,7 @@ fn assigned(lookup: Lookup<'_>) -> Result<Shard, Error> {
         let Some(index) = number(index_name)? else { continue };
         let count = number(count_name)?.ok_or_else(|| {
             let fix = format!("the number of shards is unknown: set {count_name}, or TUMULT_SHARD, for example to 1/4");
-            wrong(index_name, &index.to_string(), &fix)
+            invalid_value(index_name, &index.to_string(), &fix)
         })?;
         let from_zero = match first {
             First::Zero => Some(index),
@@ -90,15 +90,15 @@ fn assigned(lookup: Lookup<'_>) -> Result<Shard, Error> {
             First::Slurm => "the indexes of the array have unequal distances: use an array such as `0-4`".into(),
             _ => format!("there are {count} shards by {count_name}: set TUMULT_SHARD, for example to 1/{count}"),
         };
-        return Err(wrong(index_name, &index.to_string(), &fix));
+        return Err(invalid_value(index_name, &index.to_string(), &fix));
     }
     if let Some((_, fix)) = WITHOUT_INDEX.iter().find(|(name, _)| is_set(name)) {
-        return Err(wrong(SHARD, "auto", fix));
+        return Err(invalid_value(SHARD, "auto", fix));
     }
-    if let Some(index) = text(lookup, "CI_NODE_INDEX")? {
+    if let Some(index) = trimmed_value(lookup, "CI_NODE_INDEX")? {
         let fix =
             "this CI system is unknown, so the index may begin at 0 or at 1: set TUMULT_SHARD, for example to 1/4";
-        return Err(wrong("CI_NODE_INDEX", &index, fix));
+        return Err(invalid_value("CI_NODE_INDEX", &index, fix));
     }
     Ok(Shard::WHOLE)
 }

@@ -1,12 +1,12 @@
 //! The threads of runs. Each run gets a new one, named after its seed, so that no run sees the thread-locals of another.
 
 use std::panic::resume_unwind;
-use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::sync::{Condvar, Mutex, PoisonError};
 use std::thread;
 use std::time::Duration;
 
 #[cfg(answers_libc)]
-use super::endless::Watched;
+use super::endless::WatchedRun;
 use tumult_base::Seed;
 use tumult_interpose::Lane;
 
@@ -14,9 +14,9 @@ use tumult_interpose::Lane;
 /// share its kernel thread.
 pub(super) fn in_series(lane: Option<&Lane>, first: Seed, step: &mut (dyn FnMut() -> Option<Seed> + Send)) {
     let name = |seed: Seed| format!("seed {seed}");
-    let (watched, mut seed) = (Watched::default(), first);
+    let (watched, mut seed) = (WatchedRun::default(), first);
     let mut step = || {
-        watched.begins(seed);
+        watched.record_start(seed);
         seed = step()?;
         Some(name(seed))
     };
@@ -26,15 +26,15 @@ pub(super) fn in_series(lane: Option<&Lane>, first: Seed, step: &mut (dyn FnMut(
     }
     let mut next = Some(name(first));
     while let Some(name) = next {
-        let (running, ended) = channel::<()>();
+        let end = End::default();
         let run = || {
-            let _running = running;
+            let _running = Running(&end);
             step()
         };
         next = thread::scope(|scope| match thread::Builder::new().name(name.clone()).spawn_scoped(scope, run) {
             // A run catches the panics of its test, so a panic that arrives here is a defect of this library.
             Ok(handle) => {
-                watch(&|time| ended.recv_timeout(time) != Err(RecvTimeoutError::Timeout));
+                watch(&|time| end.wait(time));
                 handle.join().unwrap_or_else(|payload| resume_unwind(payload))
             }
             Err(error) => panic!("failed to start a thread for {name}: {error}; lower TUMULT_JOBS"),
@@ -42,14 +42,53 @@ pub(super) fn in_series(lane: Option<&Lane>, first: Seed, step: &mut (dyn FnMut(
     }
 }
 
+/// Calls `work` on `jobs` threads at once, and waits for them. A single job runs on the calling thread.
+pub(super) fn in_parallel(jobs: usize, work: &(dyn Fn() + Sync)) {
+    if jobs <= 1 {
+        return work();
+    }
+    thread::scope(|scope| {
+        let threads: Vec<_> = (0..jobs).map(|_| scope.spawn(work)).collect();
+        for thread in threads {
+            thread.join().unwrap_or_else(|payload| resume_unwind(payload));
+        }
+    });
+}
+
+/// The end of a run, for which another thread waits.
+#[derive(Default)]
+struct End {
+    is_reached: Mutex<bool>,
+    changed: Condvar,
+}
+
+impl End {
+    /// Waits for at most `time`, and returns whether the run has ended.
+    fn wait(&self, time: Duration) -> bool {
+        let is_reached = self.is_reached.lock().unwrap_or_else(PoisonError::into_inner);
+        let waited = self.changed.wait_timeout_while(is_reached, time, |is_reached| !*is_reached);
+        *waited.unwrap_or_else(PoisonError::into_inner).0
+    }
+}
+
+/// Marks the end of a run when it is dropped, also during a panic.
+struct Running<'a>(&'a End);
+
+impl Drop for Running<'_> {
+    fn drop(&mut self) {
+        *self.0.is_reached.lock().unwrap_or_else(PoisonError::into_inner) = true;
+        self.0.changed.notify_one();
+    }
+}
+
 /// Does nothing, as no thread can be interrupted.
 #[cfg(not(answers_libc))]
 #[derive(Default)]
-struct Watched {}
+struct WatchedRun {}
 
 #[cfg(not(answers_libc))]
 #[expect(clippy::unused_self, reason = "a stand-in")]
-impl Watched {
-    fn begins(&self, _: Seed) {}
+impl WatchedRun {
+    fn record_start(&self, _: Seed) {}
     fn until_end(&self, _: &dyn Fn(Duration) -> bool) {}
 }

@@ -17,12 +17,14 @@
 use std::fmt;
 use std::str::FromStr;
 
-use super::base64url::{self, Bad};
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+
 use tumult_base::{Choices, Error, Kind, Seed};
 use tumult_kernel::task::Schedule;
 use tumult_kernel::trace::TraceHash;
 use tumult_scenario::fault::{Plan, Style};
-use tumult_scenario::sim::{Manner, SimConfig};
+use tumult_scenario::sim::{SearchOptions, SimConfig};
 
 const PREFIX: &str = "tm1:";
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -86,7 +88,7 @@ impl Token {
     /// Creates the token of the run with these settings.
     pub(crate) fn of(test: &str, config: &SimConfig) -> Self {
         let plan = config.plan.as_ref().map(|plan| plan.to_string().into_bytes());
-        let rate = match config.manner.style {
+        let rate = match config.search.style {
             Style::Dense(times) if plan.is_none() => u8::try_from(times).ok(),
             Style::AsIs if plan.is_none() => Some(1),
             _ => None,
@@ -111,8 +113,8 @@ impl Token {
             None | Some(1) => Style::AsIs,
             Some(times) => Style::Dense(times.into()),
         };
-        let manner = Manner { style, ..config.manner.clone() };
-        Ok(SimConfig { seed, schedule, plan: self.plan()?, choices, manner, ..config.clone() })
+        let search = SearchOptions { style, ..config.search.clone() };
+        Ok(SimConfig { seed, schedule, plan: self.plan()?, choices, search, ..config.clone() })
     }
 
     /// Returns the token if it belongs to this test, and an error otherwise.
@@ -164,7 +166,7 @@ impl fmt::Display for Token {
         put_bytes(&mut all, &body);
         let sum = crc32fast::hash(&all);
         all.extend(sum.to_le_bytes());
-        write!(f, "{PREFIX}{}", base64url::encode(&all))
+        write!(f, "{PREFIX}{}", URL_SAFE_NO_PAD.encode(&all))
     }
 }
 
@@ -193,13 +195,16 @@ impl FromStr for Token {
 impl Token {
     /// Decodes the part of a token after its prefix.
     fn decode(encoded: &str) -> Result<Self, Error> {
-        let all = match base64url::decode(encoded) {
-            Ok(all) => all,
-            Err(Bad::Character(c, at)) => {
-                return Err(damaged(&format!("character {} is `{c}`, which is not allowed", PREFIX.len() + at + 1)));
+        let all = URL_SAFE_NO_PAD.decode(encoded).map_err(|_| {
+            // The error of the decoder names a byte, and not always the first wrong one.
+            let is_foreign = |(_, c): &(usize, char)| !c.is_ascii_alphanumeric() && !matches!(c, '-' | '_');
+            match encoded.chars().enumerate().find(is_foreign) {
+                Some((at, c)) => {
+                    damaged(&format!("character {} is `{c}`, which is not allowed", PREFIX.len() + at + 1))
+                }
+                None => damaged("it is cut off, or its last character was changed"),
             }
-            Err(Bad::End) => return Err(damaged("it is cut off, or its last character was changed")),
-        };
+        })?;
         let mut input = Input(&all);
         let length = input.varint().ok_or_else(|| damaged("it is cut off at its beginning"))?;
         let have = input.0.len().saturating_sub(4);
@@ -335,7 +340,7 @@ mod tests {
         put_bytes(&mut all, body);
         let sum = crc32fast::hash(&all);
         all.extend(sum.to_le_bytes());
-        format!("{PREFIX}{}", base64url::encode(&all))
+        format!("{PREFIX}{}", URL_SAFE_NO_PAD.encode(&all))
     }
 
     #[test]

@@ -1,17 +1,14 @@
 //! Names what a stack waits for: the type or the module of a library that the program has called.
 
-use super::within_packages;
-
-/// The name and the location of a stack frame. The debug information of the code decides how complete they are.
-pub(super) type Frame<'a> = (&'a str, &'a str);
+use super::{StackFrame, within_packages};
 
 /// Modules that say nothing about the reason of a wait.
 const PLUMBING: [&str; 5] = ["core::", "alloc::", "tumult_interpose::", "tumult_linux::", "tumult_runtime::runtime::"];
 
 /// Returns what the program waits for, from the frames between the wait and the program, innermost first. `None` if the
 /// program itself has implemented the wait.
-pub(super) fn awaited(frames: &[Frame<'_>]) -> Option<String> {
-    let named = frames.iter().filter_map(|(name, place)| type_in(name).or_else(|| module_of(place)));
+pub(super) fn awaited(frames: &[StackFrame]) -> Option<String> {
+    let named = frames.iter().filter_map(|frame| type_in(&frame.function).or_else(|| module_of(&frame.file)));
     let called: Vec<String> = named.filter(|name| !PLUMBING.iter().any(|own| name.starts_with(own))).collect();
     // The type of a socket says more than the functions that read and write it.
     let name = called.iter().rfind(|name| name.contains("::net::")).or(called.last())?;
@@ -36,9 +33,9 @@ fn type_in(name: &str) -> Option<String> {
     (parts.len() > 1).then(|| parts.join("::"))
 }
 
-/// Returns the module of a location in a downloaded package or in std.
-fn module_of(place: &str) -> Option<String> {
-    let within = within_packages(place).or_else(|| Some(place.split_once("/library/")?.1))?;
+/// Returns the module of a source file of a downloaded package or of std.
+fn module_of(path: &str) -> Option<String> {
+    let within = within_packages(path).or_else(|| Some(path.split_once("/library/")?.1))?;
     let (package, file) = within.split_once("/src/")?;
     let package = package.rsplit_once('-').map_or(package, |(name, _version)| name).replace('-', "_");
     let module = file.split_once(".rs")?.0.replace('/', "::");
@@ -52,10 +49,13 @@ mod tests {
     #[test]
     fn reason_of_a_wait_is_the_type_that_the_program_has_called() {
         let waker = ("<core::task::wake::Waker as core::clone::Clone>::clone", "");
-        let of = |frames: &[Frame<'_>]| awaited(&[&[("tumult_linux::awaits::note", ""), waker], frames].concat());
+        let of = |frames: &[(&str, &str)]| {
+            let all = [&[("tumult_linux::awaits::note", ""), waker], frames].concat();
+            awaited(&all.iter().map(|(function, file)| StackFrame::new(function, file, 1)).collect::<Vec<_>>())
+        };
         let notified = ("<tokio::sync::notify::Notified as core::future::future::Future>::poll", "");
         assert_eq!(of(&[notified]).as_deref(), Some("tokio::sync::notify::Notified"));
-        let boxed = ("<core::pin::Pin<P> as core::future::future::Future>::poll", "/rustc/1/library/core/src/a.rs:1:1");
+        let boxed = ("<core::pin::Pin<P> as core::future::future::Future>::poll", "/rustc/1/library/core/src/a.rs");
         let lock = ("tokio::sync::mutex::Mutex<T>::lock::{{closure}}", "");
         assert_eq!(
             of(&[("tokio::sync::batch_semaphore::Acquire::poll", ""), lock, boxed]).as_deref(),
@@ -69,13 +69,13 @@ mod tests {
 
     #[test]
     fn location_names_the_module_of_a_frame_without_a_path() {
-        let of = |name, place| awaited(&[(name, place)]);
-        let lock = of("{async_fn#0}<u64>", "/c/registry/src/index-1/tokio-1.54.1/src/sync/mutex.rs:455:33");
+        let of = |function, file| awaited(&[StackFrame::new(function, file, 1)]);
+        let lock = of("{async_fn#0}<u64>", "/c/registry/src/index-1/tokio-1.54.1/src/sync/mutex.rs");
         assert_eq!(lock.as_deref(), Some("tokio::sync::mutex"));
-        let read = of("poll_next<a::B>", "/c/registry/src/index-1/futures-util-0.3.31/src/stream/mod.rs:7:3");
+        let read = of("poll_next<a::B>", "/c/registry/src/index-1/futures-util-0.3.31/src/stream/mod.rs");
         assert_eq!(read.as_deref(), Some("futures_util::stream"));
-        let park = of("park", "/rustc/1/library/std/src/thread/functions.rs:3:5");
+        let park = of("park", "/rustc/1/library/std/src/thread/functions.rs");
         assert_eq!(park.as_deref(), Some("std::thread::functions"));
-        assert_eq!(of("main", "/w/src/main.rs:1:1"), None);
+        assert_eq!(of("main", "/w/src/main.rs"), None);
     }
 }

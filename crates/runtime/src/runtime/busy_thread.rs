@@ -4,17 +4,17 @@
 //! isolated run gets afterwards. Such a run is therefore examined only when it is given up.
 
 use std::backtrace::Backtrace;
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
 use super::isolation::isolated;
-use super::{Locator, Run, try_current};
+use super::{Locator, Run, stack_frames, try_current};
+use tumult_base::VecMap;
 use tumult_interpose::fork;
 use tumult_interpose::real::{self, Interrupted};
 
-const DEFAULT: (u64, u64) = (5, 60);
+const DEFAULT_LIMITS_S: (u64, u64) = (5, 60);
 /// Interval in milliseconds at which the threads of unmodified programs are checked.
 pub const INTERVAL_MS: u64 = 5;
 
@@ -36,7 +36,7 @@ pub fn limits() -> Option<(u64, u64)> {
             text.is_empty() || set.is_some(),
             "invalid value `{text}` of TUMULT_WATCHDOG: expected two numbers of seconds, such as `5,60`, or `off`"
         );
-        Some(set.unwrap_or(DEFAULT))
+        Some(set.unwrap_or(DEFAULT_LIMITS_S))
     })
 }
 
@@ -58,30 +58,30 @@ pub fn polls(kernel_thread: i32) -> Option<u64> {
     const NONE: u64 = u64::MAX;
     static POLLS: AtomicU64 = AtomicU64::new(NONE);
     // Allocates nothing, because the run continues.
-    let tell = |_| {
+    let store_polls = |_| {
         let is_native = |run: &&Run| run.guests.try_borrow().is_ok_and(|guests| guests.is_none());
         let run = try_current().filter(|run| run.is_here() && run.executes.get()).filter(is_native);
         let world = run.and_then(|run| run.world.try_borrow().ok()).filter(|world| world.actor().is_some());
         POLLS.store(world.map_or(NONE, |world| world.polls), Ordering::Relaxed);
         true
     };
-    let is_told = real::call_on(kernel_thread, tell);
-    Some(POLLS.load(Ordering::Relaxed)).filter(|polls| is_told && *polls != NONE)
+    let has_answered = real::call_on(kernel_thread, store_polls);
+    Some(POLLS.load(Ordering::Relaxed)).filter(|polls| has_answered && *polls != NONE)
 }
 
 /// Warns of a run that makes no progress on the kernel thread, and prints its lines unless that could change it.
 pub fn warn(kernel_thread: i32, warning: fmt::Arguments<'_>) {
     fork::say(warning);
     if !isolated() {
-        print_lines(kernel_thread, outside_libc);
+        print_lines(kernel_thread, sample_outside_libc);
     }
 }
 
 /// Prints the lines that the run on the kernel thread executes, and ends the process.
 pub fn give_up(kernel_thread: i32) -> ! {
     // A thread that never leaves libc is probably blocked there. If it holds a lock of libc, the parent kills the process.
-    if isolated() && !print_lines(kernel_thread, outside_libc) {
-        print_lines(kernel_thread, |at| here(at).is_some_and(keep));
+    if isolated() && !print_lines(kernel_thread, sample_outside_libc) {
+        print_lines(kernel_thread, |at| sample_calling_thread(at).is_some_and(store_sample));
     }
     fork::give_up()
 }
@@ -98,34 +98,35 @@ fn print_lines(kernel_thread: i32, take: fn(Interrupted) -> bool) -> bool {
     const SAMPLES: u32 = 16;
     /// Maximum number of lines of one stack.
     const LINES: usize = 6;
-    // The watchdogs of several jobs may look at the same time.
-    static ONE: Mutex<()> = Mutex::new(());
-    let _one = ONE.lock().unwrap_or_else(PoisonError::into_inner);
+    // The watchdogs of several jobs may take samples at the same time.
+    static SAMPLING: Mutex<()> = Mutex::new(());
+    let _sampling = SAMPLING.lock().unwrap_or_else(PoisonError::into_inner);
     let sample = |_| real::call_on(kernel_thread, take).then(|| TAKEN.lock().ok()?.take())?;
     let samples: Vec<Sample> = (0..SAMPLES).map_while(sample).collect();
-    let mut busy: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    let mut busy: VecMap<String, Vec<String>> = VecMap::new();
+    let locator = Locator::new();
     for (name, stack) in samples {
-        let (lines, longest) = (Locator::new().program_frames(&stack.to_string()), busy.entry(name).or_default());
+        let (lines, longest) = (locator.program_frames(&stack_frames(&stack)), busy.get_or_insert(name, vec![]));
         if lines.len() > longest.len() {
             *longest = lines;
         }
     }
-    for (name, lines) in &busy {
+    for (name, lines) in busy.entries() {
         fork::say(format_args!("{name} computes at\n    {}", lines[..lines.len().min(LINES)].join("\n    ")));
     }
-    !busy.is_empty()
+    !busy.entries().is_empty()
 }
 
-fn outside_libc(at: Interrupted) -> bool {
-    !at.in_libc && here(at).is_some_and(keep)
+fn sample_outside_libc(at: Interrupted) -> bool {
+    !at.in_libc && sample_calling_thread(at).is_some_and(store_sample)
 }
 
-fn keep(sample: Sample) -> bool {
-    TAKEN.try_lock().map(|mut place| *place = Some(sample)).is_ok()
+fn store_sample(sample: Sample) -> bool {
+    TAKEN.try_lock().map(|mut slot| *slot = Some(sample)).is_ok()
 }
 
 /// Takes a sample of the calling thread, unless the simulator itself is at work.
-fn here(at: Interrupted) -> Option<Sample> {
+fn sample_calling_thread(at: Interrupted) -> Option<Sample> {
     let run = try_current()?;
     let world = run.world.try_borrow().ok()?;
     let actor = world.actor()?;

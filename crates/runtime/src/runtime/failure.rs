@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::within_packages;
+use super::{intern, within_packages};
 use tumult_base::Time;
 
 /// The failure of a run, as data. The report turns it into text.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Failure {
     /// The cause.
     pub cause: Cause,
@@ -20,15 +20,17 @@ pub struct Failure {
 }
 
 /// The cause of a failure.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Cause {
     /// An invariant was violated.
     Violation {
         /// The ID of the invariant.
-        id: &'static str,
+        #[serde(deserialize_with = "intern::deserialize")]
+        id: &'static core::primitive::str,
         /// The title of the invariant.
-        title: &'static str,
+        #[serde(deserialize_with = "intern::deserialize")]
+        title: &'static core::primitive::str,
         /// The violation, as described by the check.
         what: String,
         /// The source location of the check.
@@ -42,7 +44,8 @@ pub enum Cause {
     /// Code that must never be reached was reached: `unreachable!`.
     Unreachable {
         /// The name of the site.
-        name: &'static str,
+        #[serde(deserialize_with = "intern::deserialize")]
+        name: &'static core::primitive::str,
         /// The source location.
         site: String,
     },
@@ -152,12 +155,13 @@ impl Stuck {
 }
 
 /// One task in the report of a stall, a deadlock or a time limit.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TaskRow {
     /// The name of its process.
     pub process: String,
     /// The name of the task.
-    pub name: &'static str,
+    #[serde(deserialize_with = "intern::deserialize")]
+    pub name: &'static core::primitive::str,
     /// The source location at which it was spawned; empty for a task of the program's own async runtime.
     pub site: String,
     /// Number of times that it was woken; 0 for such a task.
@@ -169,7 +173,7 @@ pub struct TaskRow {
 }
 
 /// The wait of a task, or of a thread of an unmodified program, in such a report.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ThreadRow {
     /// The name of the task; or the number of the thread within the process, and its name, if it has one.
     pub name: String,

@@ -5,24 +5,27 @@
 
 mod answers;
 mod awaited;
+#[cfg(answers_libc)]
+pub mod busy_thread;
 mod failure;
 mod futures;
 pub mod hook;
+mod intern;
 pub mod isolation;
 mod locate;
 mod log;
-#[cfg(answers_libc)]
-pub mod look;
 mod own_thread;
 mod panics;
 mod rules;
 mod run;
+mod stack_frames;
 mod taint;
 mod waker;
 
 pub use answers::{ANSWERS, read_clock};
 pub use failure::{Cause, Failure, Stuck, TaskRow, ThreadRow};
 pub(crate) use futures::catch;
+pub use intern::{Interner, intern_str};
 pub use locate::{Locator, within_packages};
 pub use panics::{Caught, message as panic_message, repeat as repeat_panic, take as take_panic};
 pub(crate) use rules::apply_rules;
@@ -30,6 +33,7 @@ pub use run::{
     BoxFuture, ExecutorHooks, Factory, Guard, Guests, NumberedRule, Preempts, Rule, Run, Unpreempted, adopt, current,
     try_current, with,
 };
+pub use stack_frames::{StackFrame, stack_frames};
 pub use waker::{stored, waiter};
 
 /// Prepares std and `tracing` in another image of the program, where their statics are as at program start: panics and

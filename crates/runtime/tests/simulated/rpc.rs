@@ -31,7 +31,7 @@ async fn client() -> Client<u64, u64> {
 }
 
 fn apply_at(sim: &mut Sim, at_ms: u32, effect: Effect) {
-    let cue = sim.hub().on_cue(move || tumult_runtime::runtime::with(|w| assert!(w.apply(&effect))));
+    let cue = sim.hooks().on_cue(move || tumult_runtime::runtime::with(|w| assert!(w.apply(&effect))));
     sim.inner().world.borrow_mut().cue_at(tumult_base::Time::ZERO + at_ms * MS, cue);
 }
 

@@ -33,11 +33,11 @@ impl<T: 'static, E: std::fmt::Display + 'static> ActionOutput for Result<T, E> {
 }
 
 /// The future of a running action. It returns the reason if the action fails.
-type Acting = Pin<Box<dyn Future<Output = Result<(), String>>>>;
+type ActionFuture = Pin<Box<dyn Future<Output = Result<(), String>>>>;
 
 /// A factory for the future of an action.
 #[derive(Clone)]
-pub(super) struct Action(Rc<dyn Fn() -> Acting>);
+pub(super) struct Action(Rc<dyn Fn() -> ActionFuture>);
 
 impl Action {
     pub(super) fn new<T: ActionOutput>(action: impl AsyncFn() -> T + 'static) -> Self {
@@ -75,23 +75,23 @@ type Ended = Rc<RefCell<Option<(Result<(), String>, Time)>>>;
 
 /// An action that was started. It runs in a process of its own.
 #[derive(Debug)]
-pub(super) struct Begun {
+pub(super) struct StartedAction {
     name: String,
     at: Time,
     pub(super) process: Process,
     ended: Ended,
 }
 
-impl Begun {
+impl StartedAction {
     /// Starts `action` in a process named `process`.
     pub(super) fn new(x: &mut Experiment<'_>, name: &str, process: &str, action: &Action) -> Self {
         let ended = Ended::default();
-        let (gives, action) = (Rc::clone(&ended), action.clone());
+        let (result_slot, action) = (Rc::clone(&ended), action.clone());
         let process = x.process(process, move || {
-            let (action, gives) = (action.clone(), Rc::clone(&gives));
+            let (action, result_slot) = (action.clone(), Rc::clone(&result_slot));
             async move {
                 let result = (action.0)().await;
-                gives.replace(Some((result, tumult_runtime::time::now())));
+                result_slot.replace(Some((result, tumult_runtime::time::now())));
             }
         });
         Self { name: name.to_owned(), at: x.now(), process, ended }

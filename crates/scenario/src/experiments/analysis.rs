@@ -164,7 +164,7 @@ mod tests {
     #[test]
     fn a_violation_caps_the_score_and_an_aborted_run_has_none() {
         let mut verify = VerifyRecord::watching(["INV_001", "INV_002"]);
-        verify.violation("INV_001", 5, "twice");
+        verify.record_violation("INV_001", 5, "twice");
         assert_eq!(analysis(&run(|_| Some(45.0), 0), None, &verify).resilience_score, Some(0.5));
         let nothing = VerifyRecord::default();
         let estimate = Estimate::degraded();

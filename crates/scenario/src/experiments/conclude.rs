@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use super::pipeline::Times;
+use super::pipeline::PhaseTimes;
 use super::{
-    DataChecks, Evidence, Experiment, Facts, FaultWindow, PostRules, Series, analyse, during, faults, lives, outcome,
+    DataChecks, Evidence, Experiment, Facts, FaultWindow, PostRules, Series, analyse, during, faults, incarnations,
+    outcome,
 };
 use crate::fault::Outcome;
 use crate::invariant::Violation;
@@ -13,7 +14,13 @@ use tumult_base::Time;
 use tumult_journal::{BaselineRecord, DuringRecord, Epoch, Journal, PostRecord, ProbeMode, ProbeSamples, VerifyRecord};
 
 /// Completes `journal` and hands it to the simulation.
-pub(super) fn conclude(x: &mut Experiment<'_>, mut journal: Journal, mut facts: Facts, times: Times, epoch: Epoch) {
+pub(super) fn conclude(
+    x: &mut Experiment<'_>,
+    mut journal: Journal,
+    mut facts: Facts,
+    times: PhaseTimes,
+    epoch: Epoch,
+) {
     x.check_end();
     let (outcomes, found) = (x.fault_outcomes(), x.violations());
     let window = window(&outcomes, times.rollback);
@@ -32,7 +39,7 @@ pub(super) fn conclude(x: &mut Experiment<'_>, mut journal: Journal, mut facts: 
     journal.during = during;
     journal.verify = verify(x, &found, epoch);
     journal.faults = faults::records(x, &outcomes, epoch);
-    journal.lives = Some(lives::records(x, epoch));
+    journal.lives = Some(incarnations::records(x, epoch));
     facts.invariant_violated = !found.is_empty();
     facts.hypothesis_violated = hypothesis_violated(&journal);
     journal.analysis = Some(analyse(&Evidence {
@@ -88,7 +95,7 @@ fn post_record(
     during: &DuringRecord,
     baseline: &BaselineRecord,
     data: DataChecks,
-    times: Times,
+    times: PhaseTimes,
     epoch: Epoch,
 ) -> PostRecord {
     let rules = x.declared.post;
@@ -105,7 +112,7 @@ fn verify(sim: &Sim, found: &[Violation], epoch: Epoch) -> VerifyRecord {
     let mut record = VerifyRecord::watching(ids.iter().map(|i| i.id));
     record.checks = sim.checks_made();
     for v in found {
-        record.violation(v.invariant.id, epoch.at(v.at), v.what.clone());
+        record.record_violation(v.invariant.id, epoch.at(v.at), v.what.clone());
     }
     record
 }

@@ -23,9 +23,11 @@ pub enum Role {
     Repro,
     /// The prevent test: runs with the guard.
     Prevent,
-    /// The recover test: runs without the guard and with the trigger of the recovery. `act` says whether the recovery
-    /// action runs; a run without it shows that the action is needed.
-    Recover { act: bool },
+    /// The recover test: runs without the guard and with the trigger of the recovery.
+    Recover {
+        /// Whether the recovery action runs. A run without it shows that the action is needed.
+        act: bool,
+    },
 }
 
 /// An experiment: a simulation with probes, hypotheses, a prediction, faults, and the durations of its phases.

@@ -1,7 +1,5 @@
 //! The journal records of a plan's faults.
 
-use std::collections::BTreeSet;
-
 use super::Experiment;
 use crate::fault::{Category, FaultKind, Outcome, When};
 use tumult_journal::{BlastRadius, Epoch, FaultRecord, FaultType};
@@ -9,7 +7,7 @@ use tumult_journal::{BlastRadius, Epoch, FaultRecord, FaultType};
 /// Returns one record for each fault, in the order of the plan.
 pub(super) fn records(x: &Experiment<'_>, outcomes: &[Outcome], epoch: Epoch) -> Vec<FaultRecord> {
     let all: Vec<String> = x.processes().into_iter().map(|p| x.name(p)).filter(|name| !is_action(name)).collect();
-    let zones: Vec<BTreeSet<String>> =
+    let zones: Vec<Vec<String>> =
         x.zone_members().into_iter().map(|zone| zone.into_iter().map(|p| x.name(p)).collect()).collect();
     outcomes
         .iter()
@@ -43,13 +41,13 @@ fn record(outcome: &Outcome, epoch: Epoch) -> FaultRecord {
 }
 
 /// Returns the blast radius of a fault with these targets. A fault without named targets is global.
-fn radius(targets: &[String], all: &[String], zones: &[BTreeSet<String>]) -> BlastRadius {
-    let hit: BTreeSet<&String> = targets.iter().collect();
-    if hit.len() == 1 {
+fn radius(targets: &[String], all: &[String], zones: &[Vec<String>]) -> BlastRadius {
+    let are_hit = |names: &[String]| names.iter().all(|name| targets.contains(name));
+    if !targets.is_empty() && targets.iter().all(|name| *name == targets[0]) {
         BlastRadius::SingleInstance
-    } else if hit.is_empty() || all.iter().all(|name| hit.contains(name)) {
+    } else if targets.is_empty() || are_hit(all) {
         BlastRadius::Global
-    } else if zones.iter().any(|zone| zone.iter().collect::<BTreeSet<_>>() == hit) {
+    } else if zones.iter().any(|zone| are_hit(zone) && targets.iter().all(|name| zone.contains(name))) {
         BlastRadius::AvailabilityZone
     } else {
         BlastRadius::Service

@@ -6,9 +6,9 @@ use tumult_kernel::process::Exit;
 
 /// Returns one record for each incarnation, ordered by the declaration of the processes and then by start.
 pub(super) fn records(x: &Experiment<'_>, epoch: Epoch) -> Vec<LifeRecord> {
-    let lives = x.lives().into_iter().map(|life| {
-        let begun = LifeRecord::begun(x.name(life.process), life.incarnation.0, epoch.at(life.from));
-        match life.end {
+    let incarnations = x.lives().into_iter().map(|span| {
+        let begun = LifeRecord::begun(x.name(span.process), span.incarnation.0, epoch.at(span.from));
+        match span.end {
             None => begun,
             Some((at, exit)) => {
                 let status = if let Exit::Exited(status) = exit { Some(status) } else { None };
@@ -16,7 +16,7 @@ pub(super) fn records(x: &Experiment<'_>, epoch: Epoch) -> Vec<LifeRecord> {
             }
         }
     });
-    lives.collect()
+    incarnations.collect()
 }
 
 /// Returns the journal's name of an exit.

@@ -10,7 +10,7 @@
 //! | 2 during | `during`, `shape`, `outcome` |
 //! | 3 post | `post` |
 //! | 4 analysis | `analysis`, `accuracy`, `score`, `weighted`, `trend`, `status` |
-//! | all | [`Hypothesis`] and its [`Tolerance`]; `action`: other actions; `watch`: `tracing` output |
+//! | all | [`Hypothesis`] and its [`Tolerance`]; `action`: other actions; `logging`: `tracing` output |
 
 mod accuracy;
 mod action;
@@ -24,7 +24,8 @@ mod estimate;
 mod experiment;
 mod faults;
 mod hypothesis;
-mod lives;
+mod incarnations;
+mod logging;
 mod method;
 mod outcome;
 mod pipeline;
@@ -41,7 +42,6 @@ mod statistics;
 mod status;
 mod tolerance;
 mod trend;
-mod watch;
 mod weighted;
 
 pub use action::ActionOutput;

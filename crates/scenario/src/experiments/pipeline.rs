@@ -5,11 +5,11 @@
 
 use std::time::Duration;
 
-use super::action::{ACTION_LIMIT, Begun};
+use super::action::{ACTION_LIMIT, StartedAction};
 use super::conclude::{conclude, hypothesis_violated};
 use super::experiment::Declared;
 use super::experiment::{Experiment, Role};
-use super::{Facts, watch};
+use super::{Facts, logging};
 use crate::fault::Outcome;
 use tumult_base::Time;
 use tumult_journal::{ActionRecord, Epoch, Journal, Phase, ProbeMode, Status};
@@ -23,7 +23,7 @@ const SAMPLES_MAX: u128 = 100_000_000;
 
 /// The phase boundaries.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Times {
+pub(super) struct PhaseTimes {
     pub(super) during: Time,
     /// The end of DURING, when the rollback begins.
     pub(super) rollback: Time,
@@ -35,7 +35,7 @@ struct Pipeline<'x, 'a> {
     x: &'x mut Experiment<'a>,
     journal: Journal,
     facts: Facts,
-    times: Times,
+    times: PhaseTimes,
     epoch: Epoch,
     /// The first failed action, with the reason.
     failed: Option<String>,
@@ -57,14 +57,14 @@ pub fn run(experiment: &mut Experiment<'_>) {
     (journal.target, journal.tags) = (declared.target.clone(), declared.tags.clone());
     (journal.estimate, journal.regulatory) = (declared.estimate.clone(), declared.regulatory.clone());
     journal.hypotheses = declared.hypotheses.iter().map(super::Hypothesis::record).collect();
-    let said = experiment.outside_any_process(|| watch::experiment(experiment));
-    let (facts, times) = (Facts::default(), Times::default());
+    let span = experiment.outside_any_process(|| logging::experiment(experiment));
+    let (facts, times) = (Facts::default(), PhaseTimes::default());
     let mut pipeline = Pipeline { x: experiment, journal, facts, times, epoch, failed: None };
-    pipeline.go_through();
+    pipeline.run_phases();
     let Pipeline { journal, facts, times, failed, .. } = pipeline;
     conclude(experiment, journal, facts, times, epoch);
     experiment.failed_action = failed;
-    experiment.outside_any_process(|| drop(said));
+    experiment.outside_any_process(|| drop(span));
     experiment.end();
 }
 
@@ -90,9 +90,9 @@ fn length_flaw(declared: &Declared) -> Option<String> {
 
 impl Pipeline<'_, '_> {
     /// Runs BASELINE, DURING and POST.
-    fn go_through(&mut self) {
+    fn run_phases(&mut self) {
         self.in_phase(Phase::Baseline, Self::baseline);
-        if !self.facts.unfit_before && !self.x.has_failed() {
+        if !self.facts.failed_before_fault && !self.x.has_failed() {
             self.in_phase(Phase::During, Self::during);
             if !self.x.has_failed() {
                 self.in_phase(Phase::Post, Self::post);
@@ -112,14 +112,14 @@ impl Pipeline<'_, '_> {
         self.x.note(Kind::Phase, phase as u64);
         self.x.boundary();
         self.x.phases.begin(phase);
-        let said = self.x.outside_any_process(|| watch::phase(phase));
+        let span = self.x.outside_any_process(|| logging::phase(phase));
         go(self);
-        self.x.outside_any_process(|| drop(said));
+        self.x.outside_any_process(|| drop(span));
         if self.x.has_failed() {
             self.times.end = self.x.now();
             self.times.rollback = self.times.rollback.min(self.times.end);
         }
-        self.journal.phase(phase, self.epoch.at(from), self.epoch.at(self.times.end));
+        self.journal.record_phase(phase, self.epoch.at(from), self.epoch.at(self.times.end));
     }
 
     fn baseline(&mut self) {
@@ -128,16 +128,16 @@ impl Pipeline<'_, '_> {
         let warm = Time::ZERO + slowest * declared.warmup;
         let end = warm + declared.baseline;
         self.sample_until(end);
-        self.look(ProbeMode::Before);
+        self.check_hypotheses(ProbeMode::Before);
         let rules = self.x.declared.rules;
         let of_warm_up = |s: &super::experiment::Sampled| s.series.iter().take_while(|(at, _)| *at <= warm).count();
         let baseline = rules.all(self.x.declared.probes.iter().map(|s| (&s.probe, &s.series, of_warm_up(s))));
         let aborts = rules.aborts(&baseline);
-        self.x.outside_any_process(|| watch::anomaly(&baseline, aborts));
+        self.x.outside_any_process(|| logging::anomaly(&baseline, aborts));
         let untrue = self.journal.hypotheses.iter().any(|h| h.held(ProbeMode::Before) == Some(false));
-        self.facts.unfit_before = aborts || untrue;
+        self.facts.failed_before_fault = aborts || untrue;
         self.journal.baseline = Some(baseline);
-        self.times = Times { during: end, rollback: end, end };
+        self.times = PhaseTimes { during: end, rollback: end, end };
     }
 
     fn during(&mut self) {
@@ -150,28 +150,28 @@ impl Pipeline<'_, '_> {
         stops.extend([from + length / 2, self.times.rollback]);
         stops.sort_unstable();
         stops.dedup();
-        let mut begun: Vec<Begun> = vec![];
+        let mut started: Vec<StartedAction> = vec![];
         for stop in stops {
             if !self.sample_until(stop) {
                 break;
             }
-            self.look(ProbeMode::Continuous);
+            self.check_hypotheses(ProbeMode::Continuous);
             for n in 0..self.x.declared.actions.len() {
                 if due(&self.x.declared.actions[n]) == stop {
                     let action = self.x.declared.actions[n].action.clone();
                     let name = self.x.declared.actions[n].name.clone();
-                    let begins = Begun::new(self.x, &name, &format!("action {name}"), &action);
-                    self.x.survives_panic(begins.process);
-                    begun.push(begins);
+                    let action = StartedAction::new(self.x, &name, &format!("action {name}"), &action);
+                    self.x.survives_panic(action.process);
+                    started.push(action);
                 }
             }
         }
         for (hypothesis, record) in self.x.declared.hypotheses.iter_mut().zip(&mut self.journal.hypotheses) {
             hypothesis.end_continuous(record);
         }
-        for action in begun {
+        for action in started {
             let record = action.record(self.x, self.epoch);
-            self.acted("action", &record);
+            self.record_action_failure("action", &record);
             self.journal.method_results.push(record);
         }
     }
@@ -180,14 +180,14 @@ impl Pipeline<'_, '_> {
         self.times.end = self.times.rollback + self.x.declared.baseline;
         if let Some(record) = self.recover() {
             self.facts.action_failed |= record.error.is_some();
-            self.x.outside_any_process(|| watch::action_failed("recovery", &record));
+            self.x.outside_any_process(|| logging::action_failed("recovery", &record));
             self.journal.method_results.push(record);
         }
         self.roll_back();
         self.x.heal_faults();
         self.times.end = self.times.end.max(self.x.now());
         self.sample_until(self.times.end);
-        self.look(ProbeMode::After);
+        self.check_hypotheses(ProbeMode::After);
     }
 
     /// Advances the time to `until` and samples each probe at its interval. Returns `false` if the run has failed.
@@ -210,7 +210,7 @@ impl Pipeline<'_, '_> {
                 }
             }
             if now < until {
-                self.look(ProbeMode::Continuous);
+                self.check_hypotheses(ProbeMode::Continuous);
             }
         }
     }
@@ -229,12 +229,12 @@ impl Pipeline<'_, '_> {
         let outcomes = self.x.fault_outcomes();
         let active = |o: &Outcome| o.injected_at.is_some_and(|at| at <= now);
         if outcomes.is_empty() || outcomes.iter().any(active) {
-            self.x.outside_any_process(|| watch::breach(sampled.probe.name(), value, &baseline.bounds, now));
+            self.x.outside_any_process(|| logging::breach(sampled.probe.name(), value, &baseline.bounds, now));
         }
     }
 
     /// Checks the hypotheses of `mode`. Continuous checks take place only in DURING.
-    fn look(&mut self, mode: ProbeMode) {
+    fn check_hypotheses(&mut self, mode: ProbeMode) {
         if mode == ProbeMode::Continuous && self.x.phases.current() != Some(Phase::During) {
             return;
         }
@@ -256,8 +256,8 @@ impl Pipeline<'_, '_> {
         if !act {
             return None;
         }
-        let begun = Begun::new(self.x, "recovery", "recovery", &action);
-        Some(self.run_to_end(begun))
+        let started = StartedAction::new(self.x, "recovery", "recovery", &action);
+        Some(self.run_to_end(started))
     }
 
     /// Runs the declared rollback actions one after the other, if the policy applies. Otherwise records them as
@@ -269,36 +269,36 @@ impl Pipeline<'_, '_> {
             let declared = &self.x.declared.rollback_actions[n];
             let record = if applies && !self.x.has_failed() {
                 let (name, action) = (declared.name.clone(), declared.action.clone());
-                let begun = Begun::new(self.x, &name, &format!("rollback {name}"), &action);
-                self.x.survives_panic(begun.process);
-                self.run_to_end(begun)
+                let started = StartedAction::new(self.x, &name, &format!("rollback {name}"), &action);
+                self.x.survives_panic(started.process);
+                self.run_to_end(started)
             } else {
                 declared.skipped(self.x.now(), self.epoch)
             };
-            self.acted("rollback", &record);
+            self.record_action_failure("rollback", &record);
             self.journal.rollback_results.push(record);
         }
     }
 
     /// Advances the time until an action has ended or has reached its time limit.
-    fn run_to_end(&mut self, begun: Begun) -> ActionRecord {
+    fn run_to_end(&mut self, started: StartedAction) -> ActionRecord {
         // The steps begin small, so that a short action does not prolong the faults.
         let mut step = Duration::from_millis(1);
         let end = self.x.now() + ACTION_LIMIT;
-        while !begun.is_over(self.x) && self.x.now() < end {
+        while !started.is_over(self.x) && self.x.now() < end {
             let until = (self.x.now() + step).min(end);
             if !self.sample_until(until) {
                 break;
             }
             step *= 2;
         }
-        begun.record(self.x, self.epoch)
+        started.record(self.x, self.epoch)
     }
 
     /// Marks the experiment as failed if an action failed, and logs the failure.
-    fn acted(&mut self, what: &str, record: &ActionRecord) {
+    fn record_action_failure(&mut self, what: &str, record: &ActionRecord) {
         let Some(error) = &record.error else { return };
-        self.x.outside_any_process(|| watch::action_failed(what, record));
+        self.x.outside_any_process(|| logging::action_failed(what, record));
         self.facts.action_failed = true;
         self.failed.get_or_insert_with(|| format!("the {what} `{}` failed: {error}", record.name));
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::{Estimate, Experiment, Role, RollbackPolicy, Unit, run};
 use crate::fault::Fault;
 use crate::invariant::{Invariant, InvariantInfo, Verdict};
-use crate::sim::{RunOutcome, Sim, SimConfig, Surroundings, run_once};
+use crate::sim::{RunOutcome, RunServices, Sim, SimConfig, run_once};
 use crate::violated;
 use tumult_base::Seed;
 use tumult_journal::{ActionStatus, ExitKind, Journal, Outcome, Phase, ProbeMode, Status};
@@ -52,7 +52,7 @@ fn experiment(x: &mut Experiment<'_>, fault: impl Fn(crate::sim::Process) -> Opt
 }
 
 fn once(config: SimConfig, test: &dyn Fn(&mut Sim)) -> RunOutcome {
-    run_once(config, Surroundings::default(), test).expect("the test needs no child process")
+    run_once(config, RunServices::default(), test).expect("the test needs no child process")
 }
 
 fn journal(fault: impl Fn(crate::sim::Process) -> Option<Fault>) -> Journal {
@@ -95,10 +95,10 @@ fn journal_lists_each_incarnation_with_its_exit() {
     let j = journal(|server| Some(Fault::kill(server).at(Duration::from_secs(1)).lasting(Duration::from_secs(2))));
     let incarnations = |j: &Journal| -> Vec<_> {
         let at = |ns: i64| (ns - j.started_at_ns) / 1_000_000;
-        let lives = j.lives.iter().flatten().map(|life| {
+        let incarnations = j.lives.iter().flatten().map(|life| {
             (life.process.clone(), life.incarnation, at(life.started_at_ns), life.ended_at_ns.map(at), life.exit)
         });
-        lives.collect()
+        incarnations.collect()
     };
     let first = ("server".to_owned(), 0, 0, Some(6000), Some(ExitKind::Killed));
     assert_eq!(incarnations(&j), [first, ("server".to_owned(), 1, 8000, None, None)]);

@@ -27,7 +27,6 @@ impl Experiment<'_> {
     ///
     /// # Panics
     /// If `interval` is zero.
-    /// When the interval is zero.
     #[track_caller]
     pub fn counter(
         &mut self,

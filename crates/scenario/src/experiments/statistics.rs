@@ -25,7 +25,7 @@ impl Summary {
     pub(super) fn of(values: impl IntoIterator<Item = f64>) -> Option<Self> {
         let mut sorted: Vec<f64> = values.into_iter().collect();
         // The values are sorted before summation, so that the result does not depend on the order of the samples.
-        sorted.sort_by(f64::total_cmp);
+        sorted.sort_unstable_by(f64::total_cmp);
         let (min, max) = (*sorted.first()?, *sorted.last()?);
         let mean = mean(&sorted)?.clamp(min, max);
         let p = |rank| percentile(&sorted, rank);

@@ -7,7 +7,7 @@ use tumult_journal::Status;
 #[expect(clippy::struct_excessive_bools, reason = "five independent facts, each with its name")]
 pub(crate) struct Facts {
     /// A hypothesis failed before the fault, or the baseline was anomalous and the experiment aborts on anomalies.
-    pub(crate) unfit_before: bool,
+    pub(crate) failed_before_fault: bool,
     /// A declared action failed.
     pub(crate) action_failed: bool,
     /// A hypothesis failed during the fault or after it.
@@ -24,7 +24,7 @@ impl Facts {
     /// interrupted if the run was stopped early. `interrupted` ranks last, because findings from before the stop remain
     /// valid.
     pub(crate) fn status(self) -> Status {
-        if self.unfit_before {
+        if self.failed_before_fault {
             Status::Aborted
         } else if self.action_failed {
             Status::Failed
@@ -52,7 +52,7 @@ mod tests {
         assert_eq!(facts.status(), Status::Deviated);
         facts.action_failed = true;
         assert_eq!(facts.status(), Status::Failed);
-        facts.unfit_before = true;
+        facts.failed_before_fault = true;
         assert_eq!(facts.status(), Status::Aborted);
         assert_eq!(Facts { hypothesis_violated: true, ..Facts::default() }.status(), Status::Deviated);
     }

@@ -17,7 +17,7 @@ pub fn trend(recovery_s: &[f64]) -> Option<Trend> {
     let latest = &recovery_s[recovery_s.len().saturating_sub(RUNS)..];
     let pairs = (0..latest.len()).flat_map(|to| (0..to).map(move |from| (from, to)));
     let mut slopes: Vec<f64> = pairs.map(|(from, to)| (latest[to] - latest[from]) / (to - from) as f64).collect();
-    slopes.sort_by(f64::total_cmp);
+    slopes.sort_unstable_by(f64::total_cmp);
     let middle = slopes.len() / 2;
     let step = match slopes.len() % 2 {
         0 => f64::midpoint(*slopes.get(middle.checked_sub(1)?)?, slopes[middle]),

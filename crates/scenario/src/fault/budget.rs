@@ -11,14 +11,13 @@
 //! waits for a condition may occur at any time, so it counts as active for the whole run. Disk corruption is permanent,
 //! so it is counted over the whole plan.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::harm::Harm;
 use super::quorum::{Names, Quorum};
 use super::replicas::Replicas;
 use super::{Plan, PlannedFault, What, When};
-use tumult_base::{Bytes, Error, Kind, Time, nanos};
+use tumult_base::{Bytes, Error, Kind, Time, VecMap, nanos};
 
 /// Limits how much a plan may disable at one instant. The default has no limits.
 ///
@@ -128,7 +127,9 @@ impl Budget {
         if let Some(excess) = self.replicas.iter().find_map(|set| set.exceeded(faults)) {
             return Some(excess);
         }
-        let instants: BTreeSet<Time> = faults.iter().map(|f| span(f).0).collect();
+        let mut instants: Vec<Time> = faults.iter().map(|f| span(f).0).collect();
+        instants.sort_unstable();
+        instants.dedup();
         instants.into_iter().find_map(|at| {
             let active: Vec<&PlannedFault> = faults.iter().copied().filter(|f| is_active(f, at)).collect();
             self.exceeded(&active).map(|excess| format!("at {at} {excess}"))
@@ -153,7 +154,9 @@ impl Budget {
         self.quorums.extend(other.quorums.iter().cloned());
         self.replicas.extend(other.replicas.iter().cloned());
         self.domains.extend(other.domains.iter().cloned());
-        self.names.extend(other.names.clone());
+        for (name, stands_for) in other.names.entries() {
+            self.names.insert(name.clone(), stands_for.clone());
+        }
         self
     }
 
@@ -194,19 +197,22 @@ impl Budget {
 
     /// Returns how the faults in `active`, all of them active at once, exceed the budget.
     pub(crate) fn exceeded(&self, active: &[&PlannedFault]) -> Option<String> {
-        let mut dead: BTreeMap<&str, &str> = BTreeMap::new();
-        let mut useless = BTreeMap::new();
+        let mut dead: VecMap<&str, &str> = VecMap::new();
+        let mut useless = VecMap::new();
         for fault in active {
-            if let Some((process, is_dead)) = takes(&fault.what) {
-                useless.entry(process).or_insert(&*fault.id);
+            if let Some((process, is_dead)) = disabled_process(&fault.what) {
+                useless.get_or_insert(process, &*fault.id);
                 if is_dead {
-                    dead.entry(process).or_insert(&fault.id);
+                    dead.get_or_insert(process, &fault.id);
                 }
             }
         }
         let domain = |process: &str| self.domains.iter().position(|domain| domain.iter().any(|p| p == process));
-        let units: BTreeSet<_> = dead.keys().map(|process| domain(process).ok_or(*process)).collect();
-        if let Some(max) = self.max_dead.filter(|max| units.len() > *max) {
+        let dead = dead.entries();
+        let shares_domain =
+            |n: usize| domain(dead[n].0).is_some_and(|own| dead[..n].iter().any(|(p, _)| domain(p) == Some(own)));
+        let units = (0..dead.len()).filter(|n| !shares_domain(*n)).count();
+        if let Some(max) = self.max_dead.filter(|max| units > *max) {
             let who: Vec<String> = dead.iter().map(|(p, f)| format!("{p} by {f}")).collect();
             let (n, who) = (dead.len(), who.join(", "));
             return Some(format!("{n} processes are down ({who}), the budget allows {max}; end one of these earlier"));
@@ -237,7 +243,7 @@ pub(super) fn is_active(fault: &PlannedFault, at: Time) -> bool {
 
 /// Returns the process that a fault disables, and whether the process is down (`true`) or only useless to a quorum
 /// (`false`).
-pub(super) fn takes(what: &What) -> Option<(&str, bool)> {
+pub(super) fn disabled_process(what: &What) -> Option<(&str, bool)> {
     match what.harm() {
         Harm::Down(process) => Some((process, true)),
         Harm::Useless(process) => Some((process, false)),

@@ -62,9 +62,9 @@ impl Fault {
 
     /// Returns the fault as data, with process names instead of IDs.
     pub(crate) fn planned(&self, id: impl Into<String>, mut name: impl FnMut(ProcessId) -> String) -> PlannedFault {
-        let mut name = |p: &ProcessId| Ok::<_, std::convert::Infallible>(name(*p));
+        let mut name = |p: &ProcessId| name(*p);
         let when = self.when.as_ref().unwrap_or(&When::At(Time::ZERO));
-        let (Ok(when), Ok(what)) = (when.try_map(&mut name), self.what.try_map(&mut name));
+        let (when, what) = (when.map(&mut name), self.what.map(&mut name));
         PlannedFault { id: id.into(), when, what, lasts: self.lasts }
     }
 }

@@ -43,15 +43,23 @@ pub(super) fn compile(
     known: &Known<'_>,
     next_overlay: &mut u32,
 ) -> Result<Compiled, Error> {
-    let mut find_process = |name: &String| find(fault, "process", &known.processes, name).map(ProcessId);
-    let when = fault.when.try_map(&mut find_process)?;
-    let what = fault.what.try_map(&mut find_process)?;
+    let mut unknown = None;
+    let mut find_process = |name: &String| {
+        ProcessId(find(fault, "process", &known.processes, name).unwrap_or_else(|error| {
+            unknown.get_or_insert(error);
+            u32::MAX
+        }))
+    };
+    let (when, what) = (fault.when.map(&mut find_process), fault.what.map(&mut find_process));
+    if let Some(error) = unknown {
+        return Err(error);
+    }
     let number = number as u32;
-    let mut maker = Maker { fault, known, number, next_overlay, inject: vec![], later: vec![], heal: vec![] };
-    what.add_effects(&mut maker)?;
+    let mut builder = EffectBuilder { fault, known, number, next_overlay, inject: vec![], later: vec![], heal: vec![] };
+    what.add_effects(&mut builder)?;
     let named = what.processes();
-    let processes = if named.is_empty() { maker.all().collect() } else { named.into_iter().copied().collect() };
-    Ok(Compiled { when, processes, inject: maker.inject, later: maker.later, heal: maker.heal })
+    let processes = if named.is_empty() { builder.all().collect() } else { named.into_iter().copied().collect() };
+    Ok(Compiled { when, processes, inject: builder.inject, later: builder.later, heal: builder.heal })
 }
 
 /// Returns the index of `name` in `names`. The error lists the known names.
@@ -68,7 +76,7 @@ fn find(fault: &PlannedFault, kind: &str, names: &[&str], name: &str) -> Result<
 }
 
 /// Collects the effects of one fault. See [`Compiled`] for the three lists.
-pub(super) struct Maker<'a> {
+pub(super) struct EffectBuilder<'a> {
     fault: &'a PlannedFault,
     known: &'a Known<'a>,
     /// The number of the fault among all of the run.
@@ -79,7 +87,7 @@ pub(super) struct Maker<'a> {
     pub(super) heal: Vec<Effect>,
 }
 
-impl Maker<'_> {
+impl EffectBuilder<'_> {
     /// Adds an effect and its inverse.
     pub(super) fn pair(&mut self, inject: Effect, heal: Effect) {
         self.inject.push(inject);

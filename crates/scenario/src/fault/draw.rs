@@ -5,11 +5,11 @@
 
 use std::time::Duration;
 
-use super::budget::{is_active, takes, within};
+use super::budget::{disabled_process, is_active, within};
 use super::replicas::Atlas;
 use super::style::Style;
 use super::{Between, FaultKind, Plan, PlannedFault, Profile, What, When};
-use tumult_base::{Error, Key, Kind, Probability, Stream, Time, saturating_secs};
+use tumult_base::{Error, Key, Kind, Probability, Stream, Time, saturating_secs, sort};
 
 /// Maximum number of faults in a plan. A profile that exceeds it has the wrong rate.
 const FAULTS_MAX: u64 = 10_000;
@@ -64,7 +64,7 @@ impl Profile {
             }
             let kind = weighted(&weights, stream.below(total));
             let lasts = within(end, at, log_uniform(&mut stream, self.lasts.0, self.lasts.1));
-            let mut drawn = Drawn { kind, lasts, stream: &mut stream, all: &all, targets: &targets, profile: self };
+            let mut drawn = FaultDraw { kind, lasts, stream: &mut stream, all: &all, targets: &targets, profile: self };
             let mut what = kind.draw(&mut drawn);
             if let What::DiskLatent(process, .., zone) = &mut what {
                 let Some(allowed) = atlas.zone(process, self.weights.contains_key(&kind)) else { continue };
@@ -94,7 +94,7 @@ impl Profile {
     /// Whether `fault` can be added to `plan`. It must not begin earlier than the faults of the plan.
     pub(super) fn allows(&self, plan: &Plan, fault: &PlannedFault, at: Time) -> bool {
         let mut active: Vec<&PlannedFault> = plan.iter().filter(|f| is_active(f, at)).collect();
-        let dead = |f: &PlannedFault| takes(&f.what).filter(|taken| taken.1).map(|taken| taken.0.to_owned());
+        let dead = |f: &PlannedFault| disabled_process(&f.what).filter(|taken| taken.1).map(|taken| taken.0.to_owned());
         let target = dead(fault);
         // The fault would be skipped, because its process is already down.
         if target.is_some() && active.iter().any(|f| dead(f) == target) {
@@ -145,7 +145,7 @@ pub(super) enum Needs {
 }
 
 /// The state for drawing one fault.
-pub(super) struct Drawn<'a> {
+pub(super) struct FaultDraw<'a> {
     pub(super) kind: FaultKind,
     /// The duration of the fault.
     pub(super) lasts: Duration,
@@ -157,7 +157,7 @@ pub(super) struct Drawn<'a> {
     pub(super) profile: &'a Profile,
 }
 
-impl Drawn<'_> {
+impl FaultDraw<'_> {
     /// Draws a number below `limit`.
     pub(super) fn below(&mut self, limit: u64) -> u64 {
         self.stream.below(limit)
@@ -210,8 +210,8 @@ impl Drawn<'_> {
     /// Splits the processes into two non-empty groups.
     pub(super) fn halves(&mut self, mut names: Vec<String>) -> Vec<Vec<String>> {
         let mut other = names.split_off(1 + self.stream.below(names.len() as u64 - 1) as usize);
-        names.sort_unstable();
-        other.sort_unstable();
+        sort::ascending(&mut names);
+        sort::ascending(&mut other);
         vec![names, other]
     }
 
@@ -355,7 +355,7 @@ f6 at 9.784s pause n2 for 216ms
                 let together = plan.iter().filter(|f| is_active(f, at)).count();
                 prop_assert!(together <= active, "{}", fault);
                 prop_assert!(at + fault.lasts.unwrap_or_default() <= Time::ZERO + HOUR, "{}", fault);
-                prop_assert!(takes(&fault.what).is_none_or(|taken| taken.0 != "client"), "{}", fault);
+                prop_assert!(disabled_process(&fault.what).is_none_or(|taken| taken.0 != "client"), "{}", fault);
             }
         }
 

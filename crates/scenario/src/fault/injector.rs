@@ -11,11 +11,11 @@ use tumult_kernel::trace::Kind;
 use tumult_kernel::world::World;
 
 /// Bit that marks the injector's cues. Cues without it belong to other components.
-const OURS: u32 = 1 << 31;
+const INJECTOR_CUE: u32 = 1 << 31;
 /// Bit that marks a cue to heal a fault.
-const HEAL: u32 = 1 << 30;
+const HEAL_CUE: u32 = 1 << 30;
 /// Bit that marks a cue for a later step of a fault.
-const STEP: u32 = 1 << 29;
+const STEP_CUE: u32 = 1 << 29;
 
 /// Injects the faults of plans into a world and records the outcome of each.
 #[derive(Debug, Default)]
@@ -42,7 +42,7 @@ pub(crate) struct Injector {
 struct Armed {
     compiled: Compiled,
     /// The incarnation of each process when it was killed or paused. Healing does not affect a later incarnation.
-    lives: Vec<(ProcessId, Incarnation)>,
+    incarnations: Vec<(ProcessId, Incarnation)>,
     /// The usage counter of the changed clock or disk, from before the injection.
     uses: u64,
     /// The trace event that causes the fault's effects: first its planning, then its injection.
@@ -54,7 +54,7 @@ struct Armed {
 impl Injector {
     /// Whether a cue belongs to the injector.
     pub(crate) fn owns(cue: u32) -> bool {
-        cue & OURS != 0
+        cue & INJECTOR_CUE != 0
     }
 
     /// Arms a plan. Several plans can be armed, also during the run. Faults whose time has passed occur immediately.
@@ -76,7 +76,7 @@ impl Injector {
         self.next_overlay = next_overlay;
         for (fault, compiled) in plan.iter().zip(compiled) {
             let n = self.faults.len();
-            let cue = OURS | n as u32;
+            let cue = INJECTOR_CUE | n as u32;
             match &compiled.when {
                 // Faults that are due immediately occur before any other event.
                 When::At(at) if *at <= world.now() => world.cue_now(cue),
@@ -86,7 +86,7 @@ impl Injector {
             self.planned += usize::from(matches!(compiled.when, When::At(_)));
             self.faults.push(Armed {
                 compiled,
-                lives: vec![],
+                incarnations: vec![],
                 uses: 0,
                 event: world.core.trace.next_event(),
                 moment: None,
@@ -106,8 +106,8 @@ impl Injector {
 
     /// Handles a cue. Returns `false` if it does not belong to the injector.
     pub(crate) fn cue(&mut self, world: &mut World, cue: u32) -> bool {
-        let n = (cue & !(OURS | HEAL | STEP)) as usize;
-        let known = if cue & STEP == 0 { self.faults.len() } else { self.steps.len() };
+        let n = (cue & !(INJECTOR_CUE | HEAL_CUE | STEP_CUE)) as usize;
+        let known = if cue & STEP_CUE == 0 { self.faults.len() } else { self.steps.len() };
         if !Self::owns(cue) || n >= known {
             return false;
         }
@@ -116,9 +116,9 @@ impl Injector {
         }
         // The effects of this cue may hide those of another fault.
         self.settle(world);
-        match cue & (HEAL | STEP) {
+        match cue & (HEAL_CUE | STEP_CUE) {
             0 => self.inject(world, n),
-            HEAL => self.heal(world, n),
+            HEAL_CUE => self.heal(world, n),
             _ => self.step(world, n),
         }
         true
@@ -155,7 +155,7 @@ impl Injector {
             if is_met {
                 self.outcomes[n].met_at = Some(world.now());
                 let event = self.faults[n].event;
-                following(world, event, |world| note(world, n, Step::Met, &self.outcomes[n].fault.id));
+                caused_by(world, event, |world| note(world, n, Step::Met, &self.outcomes[n].fault.id));
             }
             !is_met
         });
@@ -216,7 +216,7 @@ impl Injector {
             if let Moment::Act { nth, until } = moment
                 && !self.leaves_locks(world, n)
             {
-                let cue = OURS | n as u32;
+                let cue = INJECTOR_CUE | n as u32;
                 world.await_act(self.faults[n].compiled.processes.clone(), nth, cue);
                 self.outcomes[n].fault.when = When::At(until);
                 return world.cue_at(until, cue);
@@ -228,7 +228,7 @@ impl Injector {
         }
         // For a fault that waits for a point, reaching the point is a second cause.
         let reached = matches!(self.faults[n].compiled.when, When::On(_)).then_some(world.core.trace.current_cause());
-        following(world, self.faults[n].event, |world| self.inject_now(world, n, reached));
+        caused_by(world, self.faults[n].event, |world| self.inject_now(world, n, reached));
     }
 
     /// Returns whether the fault ends a process whose locks would stay locked. While it acts, it probably holds some, and
@@ -257,14 +257,14 @@ impl Injector {
     fn inject_now(&mut self, world: &mut World, n: usize, reached: Option<u32>) {
         let effects = self.faults[n].compiled.inject.clone();
         let why_not = effects.first().and_then(|e| obstacle(world, e));
-        self.note_before(world, n, &effects);
+        self.record_state_before(world, n, &effects);
         let mut done = false;
         for effect in &effects {
-            let base = former(world, effect);
+            let base = restoring_effect(world, effect);
             // If another fault already holds a setting, both faults hold it, even if they set the same value.
             let applied = world.apply(effect) || self.layers.holds(effect);
             if applied {
-                self.layers.lay(n, effect, || base);
+                self.layers.push(n, effect, || base);
             }
             done |= applied;
         }
@@ -272,7 +272,7 @@ impl Injector {
             return self.skip(world, n, why_not.unwrap_or_else(|| "it could have no effect as things were".into()));
         }
         for (k, (after, _)) in self.faults[n].compiled.later.iter().enumerate() {
-            world.cue_at(world.now() + *after, OURS | STEP | self.steps.len() as u32);
+            world.cue_at(world.now() + *after, INJECTOR_CUE | STEP_CUE | self.steps.len() as u32);
             self.steps.push((n, k));
         }
         let outcome = &mut self.outcomes[n];
@@ -286,7 +286,7 @@ impl Injector {
         self.planned -= usize::from(matches!(outcome.fault.when, When::At(_)));
         if let Some(lasts) = outcome.fault.lasts {
             self.planned += 1;
-            world.cue_at(world.now() + lasts, OURS | HEAL | n as u32);
+            world.cue_at(world.now() + lasts, INJECTOR_CUE | HEAL_CUE | n as u32);
         } else if self.faults[n].compiled.heal.is_empty() {
             outcome.healed_at = Some(world.now());
             self.quiet_at = world.now();
@@ -308,7 +308,7 @@ impl Injector {
             return;
         }
         let later = &self.faults[n].compiled.later;
-        following(world, self.faults[n].event, |world| world.apply(&later[k].1));
+        caused_by(world, self.faults[n].event, |world| world.apply(&later[k].1));
         if k + 1 == later.len() && self.outcomes[n].fault.lasts.is_none() {
             self.heal(world, n);
         }
@@ -317,14 +317,14 @@ impl Injector {
     fn skip(&mut self, world: &mut World, n: usize, why: String) {
         let fault = &self.outcomes[n].fault;
         let event = self.faults[n].event;
-        following(world, event, |world| note(world, n, Step::Skipped, &format!("{} {}: {why}", fault.id, fault.what)));
+        caused_by(world, event, |world| note(world, n, Step::Skipped, &format!("{} {}: {why}", fault.id, fault.what)));
         self.planned -= usize::from(matches!(fault.when, When::At(_)));
         self.outcomes[n].skipped = Some(why);
     }
 
     fn heal(&mut self, world: &mut World, n: usize) {
         if self.outcomes[n].is_active() {
-            following(world, self.faults[n].event, |world| self.heal_now(world, n));
+            caused_by(world, self.faults[n].event, |world| self.heal_now(world, n));
         }
     }
 
@@ -338,7 +338,10 @@ impl Injector {
                 continue;
             }
             if let Effect::Restart(p) | Effect::Resume(p) = effect
-                && self.faults[n].lives.iter().any(|(q, life)| q == p && *life != world.processes.get(*p).incarnation)
+                && self.faults[n]
+                    .incarnations
+                    .iter()
+                    .any(|(q, incarnation)| q == p && *incarnation != world.processes.get(*p).incarnation)
             {
                 // The process has started again since. Its state now belongs to another fault.
                 continue;
@@ -353,7 +356,7 @@ impl Injector {
         note(world, n, Step::Healed, &format!("{} {}", outcome.fault.id, outcome.fault.what));
     }
 
-    fn note_before(&mut self, world: &mut World, n: usize, effects: &[Effect]) {
+    fn record_state_before(&mut self, world: &mut World, n: usize, effects: &[Effect]) {
         let armed = &mut self.faults[n];
         for effect in effects {
             match effect {
@@ -362,7 +365,7 @@ impl Injector {
                 | Effect::Pause(p)
                 | Effect::Shutdown(p, _)
                 | Effect::Signal(p, _) => {
-                    armed.lives.push((*p, world.processes.get(*p).incarnation));
+                    armed.incarnations.push((*p, world.processes.get(*p).incarnation));
                 }
                 _ => armed.uses = uses(world, effect).unwrap_or(armed.uses),
             }
@@ -407,7 +410,7 @@ impl Injector {
 }
 
 /// Runs `f` with `event` as the cause of everything that it does, then restores the current cause.
-fn following<R>(world: &mut World, event: u32, f: impl FnOnce(&mut World) -> R) -> R {
+fn caused_by<R>(world: &mut World, event: u32, f: impl FnOnce(&mut World) -> R) -> R {
     let step = world.core.trace.current_cause();
     world.core.set_cause(event);
     let result = f(world);
@@ -446,7 +449,7 @@ fn uses(world: &mut World, effect: &Effect) -> Option<u64> {
 }
 
 /// Returns the effect that restores the current value of a setting.
-fn former(world: &mut World, effect: &Effect) -> Effect {
+fn restoring_effect(world: &mut World, effect: &Effect) -> Effect {
     match effect {
         Effect::Clock(p, ClockChange::Drift(_)) => {
             Effect::Clock(*p, ClockChange::Drift(world.processes.get(*p).clock.drift()))

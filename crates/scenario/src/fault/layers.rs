@@ -38,7 +38,7 @@ pub(super) struct Layers(Vec<Layer>);
 impl Layers {
     /// Records that a fault changes a setting. `base` returns the original value; it is called only for the first
     /// fault.
-    pub(super) fn lay(&mut self, fault: usize, effect: &Effect, base: impl FnOnce() -> Effect) {
+    pub(super) fn push(&mut self, fault: usize, effect: &Effect, base: impl FnOnce() -> Effect) {
         let Some(setting) = setting(effect) else { return };
         match self.0.iter_mut().find(|layer| layer.setting == setting) {
             Some(layer) => layer.faults.push((fault, effect.clone())),
@@ -77,12 +77,12 @@ mod tests {
     #[test]
     fn latest_fault_takes_precedence_and_the_original_value_is_restored() {
         let mut layers = Layers::default();
-        layers.lay(1, &drift(100), || drift(5));
-        layers.lay(2, &drift(200), || unreachable!("the original value is known"));
+        layers.push(1, &drift(100), || drift(5));
+        layers.push(2, &drift(200), || unreachable!("the original value is known"));
         assert_eq!(layers.lift(1, &drift(0)), None, "the later fault stays active");
         assert_eq!(layers.lift(2, &drift(0)), Some(drift(5)));
-        layers.lay(3, &drift(100), || drift(7));
-        layers.lay(4, &drift(200), || unreachable!("the original value is known"));
+        layers.push(3, &drift(100), || drift(7));
+        layers.push(4, &drift(200), || unreachable!("the original value is known"));
         assert_eq!(layers.lift(4, &drift(0)), Some(drift(100)));
         assert_eq!(layers.lift(3, &drift(0)), Some(drift(7)));
         assert_eq!(layers.lift(3, &drift(0)), None);
@@ -92,8 +92,8 @@ mod tests {
     fn settings_are_independent() {
         let stall = Effect::Disk(ProcessId(0), DiskChange::Stall(true));
         let mut layers = Layers::default();
-        layers.lay(1, &drift(100), || drift(0));
-        layers.lay(1, &stall, || Effect::Disk(ProcessId(0), DiskChange::Stall(false)));
+        layers.push(1, &drift(100), || drift(0));
+        layers.push(1, &stall, || Effect::Disk(ProcessId(0), DiskChange::Stall(false)));
         assert_eq!(layers.lift(1, &drift(0)), Some(drift(0)));
         assert_eq!(layers.lift(1, &stall), Some(Effect::Disk(ProcessId(0), DiskChange::Stall(false))));
         assert_eq!(setting(&Effect::Kill(ProcessId(0))), None);

@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::draw::whole_ms;
 use super::style::Style;
 use super::{Plan, PlannedFault, Profile, When};
-use tumult_base::{Error, Key, Stream, Time};
+use tumult_base::{Error, Key, Stream, Time, sort};
 
 /// Maximum number of changes to a plan.
 const CHANGES: u64 = 3;
@@ -52,17 +52,17 @@ impl Profile {
             0..=2 => {
                 let Some(mut new) = stream.choose(&fresh.iter().cloned().collect::<Vec<_>>()).cloned() else { return };
                 if stream.below(4) > 0 {
-                    new.when = When::At(near(&faults[one], stream));
+                    new.when = When::At(time_near(&faults[one], stream));
                 }
                 faults.push(new);
             }
             // Move a fault.
-            3 => faults[one].when = When::At(near(&faults[one].clone(), stream)),
+            3 => faults[one].when = When::At(time_near(&faults[one].clone(), stream)),
             // Apply a fault to another process, in addition or instead.
             4 | 5 => {
-                let mut twin = aimed(&faults[one], targets, stream);
+                let mut twin = with_swapped_processes(&faults[one], targets, stream);
                 if stream.below(2) == 0 {
-                    twin.when = When::At(near(&faults[one], stream));
+                    twin.when = When::At(time_near(&faults[one], stream));
                     faults.push(twin);
                 } else {
                     faults[one] = twin;
@@ -87,7 +87,7 @@ impl Profile {
             When::On(_) => end,
         };
         faults.retain(|fault| begins(fault) < end);
-        faults.sort_by_key(begins);
+        sort::by_key(&mut faults, begins);
         let mut plan = Plan::new();
         for (n, fault) in (1..).zip(faults) {
             let at = begins(&fault);
@@ -103,7 +103,7 @@ impl Profile {
 }
 
 /// Returns a time near the beginning or the end of a fault, with small and large distances equally frequent.
-fn near(fault: &PlannedFault, stream: &mut Stream) -> Time {
+fn time_near(fault: &PlannedFault, stream: &mut Stream) -> Time {
     let When::At(at) = fault.when else { return Time::ZERO };
     let at = if stream.below(2) == 0 { at } else { at + fault.lasts.unwrap_or_default() };
     let by = Duration::from_millis(libm::pow(NEAR_MS, stream.unit()) as u64);
@@ -112,26 +112,23 @@ fn near(fault: &PlannedFault, stream: &mut Stream) -> Time {
 }
 
 /// Returns the fault with two processes swapped.
-fn aimed(fault: &PlannedFault, targets: &[String], stream: &mut Stream) -> PlannedFault {
+fn with_swapped_processes(fault: &PlannedFault, targets: &[String], stream: &mut Stream) -> PlannedFault {
     if fault.what.kind().latent().is_some() {
         return fault.clone();
     }
     let (Some(a), Some(b)) = (stream.choose(targets).cloned(), stream.choose(targets).cloned()) else {
         return fault.clone();
     };
-    let mut swap = |name: &String| -> Result<String, std::convert::Infallible> {
-        Ok(if *name == a {
-            b.clone()
+    let mut swap = |name: &String| {
+        String::clone(if *name == a {
+            &b
         } else if *name == b {
-            a.clone()
+            &a
         } else {
-            name.clone()
+            name
         })
     };
-    match fault.what.try_map(&mut swap) {
-        Ok(what) => PlannedFault { what, ..fault.clone() },
-        Err(never) => match never {},
-    }
+    PlannedFault { what: fault.what.map(&mut swap), ..fault.clone() }
 }
 
 #[cfg(test)]

@@ -58,9 +58,14 @@ impl fmt::Display for Outcome {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u64)]
 pub enum Step {
+    /// The fault is armed.
     Planned = 0,
+    /// The fault begins.
     Injected = 1,
+    /// The fault ends.
     Healed = 2,
+    /// The fault is left out.
     Skipped = 3,
+    /// The fault has taken effect.
     Met = 4,
 }

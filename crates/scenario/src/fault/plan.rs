@@ -24,7 +24,7 @@ use tumult_base::{Error, Kind};
 pub struct Plan {
     faults: Vec<PlannedFault>,
     /// The position of each fault, by ID.
-    places: BTreeMap<String, usize>,
+    positions: BTreeMap<String, usize>,
 }
 
 /// A fault of a plan. Processes are identified by name, so that a plan stays valid if their order changes.
@@ -67,13 +67,13 @@ impl Plan {
 
     /// Like `push`. The error consists of the fault's ID and the reason.
     pub(super) fn insert(&mut self, fault: PlannedFault) -> Result<(), (String, String)> {
-        if self.places.contains_key(&fault.id) {
+        if self.positions.contains_key(&fault.id) {
             return Err((fault.id, "duplicate fault ID; each fault needs an ID of its own".into()));
         }
         if let Some(flaw) = fault.flaw() {
             return Err((fault.id, flaw.into()));
         }
-        self.places.insert(fault.id.clone(), self.faults.len());
+        self.positions.insert(fault.id.clone(), self.faults.len());
         self.faults.push(fault);
         Ok(())
     }
@@ -95,20 +95,27 @@ impl Plan {
 
     /// Returns the fault with this ID.
     pub fn get(&self, id: &str) -> Option<&PlannedFault> {
-        self.places.get(id).map(|place| &self.faults[*place])
+        self.positions.get(id).map(|position| &self.faults[*position])
     }
 
     /// Replaces the fault with the same ID.
     pub(crate) fn replace(&mut self, fault: &PlannedFault) {
-        if let Some(place) = self.places.get(&fault.id) {
-            self.faults[*place].clone_from(fault);
+        if let Some(position) = self.positions.get(&fault.id) {
+            self.faults[*position].clone_from(fault);
         }
     }
 
     /// Removes the faults for which `keep` returns `false`.
     pub fn retain(&mut self, keep: impl FnMut(&PlannedFault) -> bool) {
         self.faults.retain(keep);
-        self.places = self.faults.iter().map(|fault| fault.id.clone()).zip(0..).collect();
+        self.reindex();
+    }
+
+    fn reindex(&mut self) {
+        self.positions.clear();
+        for (position, fault) in self.faults.iter().enumerate() {
+            self.positions.insert(fault.id.clone(), position);
+        }
     }
 }
 

@@ -1,10 +1,9 @@
 //! [`Profile`]: the settings for generated plans.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::{Budget, FaultKind};
-use tumult_base::Stream;
+use tumult_base::{Stream, VecMap};
 
 /// The settings for generated plans: the frequency, duration and kinds of faults, and the limits that they respect.
 ///
@@ -18,7 +17,7 @@ use tumult_base::Stream;
 /// ```
 #[derive(Clone, Debug, PartialEq)]
 pub struct Profile {
-    pub(super) weights: BTreeMap<FaultKind, u32>,
+    pub(super) weights: VecMap<FaultKind, u32>,
     pub(super) every: Duration,
     pub(super) lasts: (Duration, Duration),
     pub(super) max_active: usize,
@@ -42,8 +41,11 @@ impl Default for Profile {
     /// `shutdown` already sends one to ask a process to exit. Disks are corrupted only if [`Budget::replicas`] declares
     /// copies, or if [`weight`](Self::weight) requests it.
     fn default() -> Self {
-        let weights = FaultKind::ALL.into_iter().map(|kind| (kind, kind.default_weight()));
-        Self { weights: weights.filter(|(_, weight)| *weight > 0).collect(), corrupts: true, ..Self::none() }
+        let mut profile = Self { corrupts: true, ..Self::none() };
+        for kind in FaultKind::ALL.into_iter().filter(|kind| kind.default_weight() > 0) {
+            profile.weights.insert(kind, kind.default_weight());
+        }
+        profile
     }
 }
 
@@ -51,7 +53,7 @@ impl Profile {
     /// Creates a profile with the default settings but no kinds of fault. Add kinds with [`weight`](Self::weight).
     pub fn none() -> Self {
         Self {
-            weights: BTreeMap::new(),
+            weights: VecMap::new(),
             every: Duration::from_secs(10),
             lasts: (Duration::from_millis(100), Duration::from_secs(10)),
             max_active: 3,
@@ -91,7 +93,7 @@ impl Profile {
     /// ```
     pub fn only(mut self, kinds: impl IntoIterator<Item = FaultKind>) -> Self {
         let kinds: Vec<FaultKind> = kinds.into_iter().collect();
-        self.weights.retain(|kind, _| kinds.contains(kind));
+        self.weights.retain(|kind| kinds.contains(kind));
         self
     }
 
@@ -183,10 +185,11 @@ impl Profile {
         let mut weights = self.weights.clone();
         if self.corrupts && !self.budget.replicas.is_empty() {
             for kind in FaultKind::ALL.into_iter().filter(|kind| kind.latent().is_some()) {
-                weights.entry(kind).or_insert(1);
+                weights.get_or_insert(kind, 1);
             }
         }
-        let mut kinds: Vec<(FaultKind, u32)> = weights.into_iter().filter(|k| k.1 > 0).collect();
+        let mut kinds = weights.into_entries();
+        kinds.retain(|(_, weight)| *weight > 0);
         if !self.swarm || kinds.is_empty() {
             return kinds;
         }

@@ -32,6 +32,6 @@ use tumult_runtime::runtime::current;
 /// If called outside a simulation.
 #[track_caller]
 pub fn quiet_since() -> Option<Time> {
-    let attendant = current().hooks.borrow().clone()?;
-    attendant.quiet_since()
+    let hooks = current().hooks.borrow().clone()?;
+    hooks.quiet_since()
 }

@@ -1,12 +1,12 @@
 //! [`Quorum`]: the number of members of a group that must be up and reach each other.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use super::PlannedFault;
+use tumult_base::VecMap;
 
 /// The processes that each name stands for.
-pub(super) type Names = BTreeMap<String, Vec<String>>;
+pub(super) type Names = VecMap<String, Vec<String>>;
 
 /// A group of processes of which `size` must be up and reach each other.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,7 +36,7 @@ impl Quorum {
 
     /// Whether a member that is up reaches enough members that are up, itself included, in both directions, although
     /// the faults in `active` are active. `useless` contains the processes that are down or cannot work.
-    pub(super) fn holds(&self, useless: &BTreeMap<&str, &str>, active: &[&PlannedFault], names: &Names) -> bool {
+    pub(super) fn holds(&self, useless: &VecMap<&str, &str>, active: &[&PlannedFault], names: &Names) -> bool {
         let up: Vec<&String> = self.members.iter().filter(|p| !useless.contains_key(p.as_str())).collect();
         // A name that is neither declared nor that of a member may stand for any process.
         let stands_for = |name: &str, p: &str| match names.get(name) {

@@ -7,10 +7,8 @@
 //! *Why survivable*: the other disks have the corrupted data, and they are a majority that agrees. (`TigerBeetle`'s
 //! storage fault atlas does the same.)
 
-use std::collections::BTreeSet;
-
 use super::{PlannedFault, What};
-use tumult_base::{Bytes, Key, Part, Zone};
+use tumult_base::{Bytes, Key, Part, Zone, sort};
 
 /// Processes whose disks store copies of the same data.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,12 +66,13 @@ impl Replicas {
         for (_, _, zone) in &faults {
             for class in classes(zone) {
                 let met = faults.iter().filter(|(_, _, other)| zone.meets_path(other) && self.has(other, zone, class));
-                let (ids, members): (Vec<&str>, BTreeSet<&str>) = met.map(|(id, p, _)| (*id, *p)).unzip();
+                let (ids, mut members): (Vec<&str>, Vec<&str>) = met.map(|(id, p, _)| (*id, *p)).unzip();
+                sort::ascending(&mut members);
+                members.dedup();
                 if members.len() > self.spare() {
-                    let who: Vec<&str> = members.into_iter().collect();
                     return Some(format!(
                         "the same data may be corrupted on {} of {{{}}}, the budget allows {}; remove one of {}",
-                        who.join(", "),
+                        members.join(", "),
                         self.members.join(","),
                         self.spare(),
                         ids.join(", ")
@@ -135,6 +134,8 @@ impl<'a> Atlas<'a> {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use std::time::Duration;
 
     use proptest::prelude::*;

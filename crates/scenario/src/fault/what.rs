@@ -1,7 +1,6 @@
 //! The operations on [`What`] that are the same for all kinds. `P` identifies processes: by ID in code, by name in a
 //! plan.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -23,10 +22,7 @@ impl<P> What<P> {
     /// Returns the processes in all fields, in order.
     pub(super) fn processes_of_fields(&self) -> Vec<&P> {
         let mut named = vec![];
-        let Ok(_) = self.try_map(&mut |process| {
-            named.push(process);
-            Ok::<_, Infallible>(())
-        });
+        self.map(&mut |process| named.push(process));
         named
     }
 
@@ -50,7 +46,7 @@ pub(super) trait Field<P, Q, Shape> {
     type Mapped;
 
     /// Converts the process identifiers with `f`.
-    fn try_map<'a, E>(&'a self, f: &mut dyn FnMut(&'a P) -> Result<Q, E>) -> Result<Self::Mapped, E>;
+    fn map<'a>(&'a self, f: &mut dyn FnMut(&'a P) -> Q) -> Self::Mapped;
 }
 
 /// The shape of a field that is a process.
@@ -59,7 +55,7 @@ pub(super) struct Process;
 impl<P, Q> Field<P, Q, Process> for P {
     type Mapped = Q;
 
-    fn try_map<'a, E>(&'a self, f: &mut dyn FnMut(&'a P) -> Result<Q, E>) -> Result<Q, E> {
+    fn map<'a>(&'a self, f: &mut dyn FnMut(&'a P) -> Q) -> Q {
         f(self)
     }
 }
@@ -67,27 +63,27 @@ impl<P, Q> Field<P, Q, Process> for P {
 impl<P, Q> Field<P, Q, Between<Process>> for Between<P> {
     type Mapped = Between<Q>;
 
-    fn try_map<'a, E>(&'a self, f: &mut dyn FnMut(&'a P) -> Result<Q, E>) -> Result<Between<Q>, E> {
-        Ok(match self {
-            Self::Two(a, b) => Between::Two(f(a)?, f(b)?),
+    fn map<'a>(&'a self, f: &mut dyn FnMut(&'a P) -> Q) -> Between<Q> {
+        match self {
+            Self::Two(a, b) => Between::Two(f(a), f(b)),
             Self::Everyone => Between::Everyone,
-        })
+        }
     }
 }
 
 impl<P, Q, Shape, T: Field<P, Q, Shape>> Field<P, Q, Vec<Shape>> for Vec<T> {
     type Mapped = Vec<T::Mapped>;
 
-    fn try_map<'a, E>(&'a self, f: &mut dyn FnMut(&'a P) -> Result<Q, E>) -> Result<Self::Mapped, E> {
-        self.iter().map(|item| item.try_map(f)).collect()
+    fn map<'a>(&'a self, f: &mut dyn FnMut(&'a P) -> Q) -> Self::Mapped {
+        self.iter().map(|item| item.map(f)).collect()
     }
 }
 
 impl<P, Q, T: Plain> Field<P, Q, ()> for T {
     type Mapped = T;
 
-    fn try_map<'a, E>(&'a self, _: &mut dyn FnMut(&'a P) -> Result<Q, E>) -> Result<T, E> {
-        Ok(self.clone())
+    fn map<'a>(&'a self, _: &mut dyn FnMut(&'a P) -> Q) -> T {
+        self.clone()
     }
 }
 

@@ -58,14 +58,12 @@ impl<P> Condition<P> {
 }
 
 impl<P> When<P> {
-    pub(crate) fn try_map<Q, E>(&self, f: &mut impl FnMut(&P) -> Result<Q, E>) -> Result<When<Q>, E> {
-        Ok(match self {
+    /// Converts the process identifier with `f`.
+    pub(crate) fn map<Q>(&self, f: &mut dyn FnMut(&P) -> Q) -> When<Q> {
+        match self {
             Self::At(t) => When::At(*t),
-            Self::On(c) => {
-                let by = c.by.as_ref().map(f).transpose()?;
-                When::On(Condition { point: c.point.clone(), by, nth: c.nth })
-            }
-        })
+            Self::On(c) => When::On(Condition { point: c.point.clone(), by: c.by.as_ref().map(f), nth: c.nth }),
+        }
     }
 
     /// Returns why the condition is invalid and how to correct it.

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::{InvariantInfo, Verdict};
-use tumult_base::Time;
+use tumult_base::{Time, sort};
 use tumult_runtime::runtime::Cause;
 
 /// The times at which an invariant must hold.
@@ -58,7 +58,7 @@ pub(crate) struct Check {
     info: &'static InvariantInfo,
     run: Box<dyn Fn() -> Verdict>,
     /// Number of its evaluations.
-    made: Cell<u64>,
+    evaluations: Cell<u64>,
     /// The invariant has been violated. It is not checked again.
     violated: Cell<bool>,
     /// The time since which the check fails (only for `Eventually`).
@@ -68,11 +68,11 @@ pub(crate) struct Check {
 impl Check {
     /// Evaluates the invariant by `run`, unless it has been violated before. Returns the message if it does not hold.
     #[inline(always)]
-    pub(crate) fn failure(&self, run: impl FnOnce() -> Verdict) -> Option<String> {
+    pub(crate) fn evaluate(&self, run: impl FnOnce() -> Verdict) -> Option<String> {
         if self.violated.get() {
             return None;
         }
-        self.made.set(self.made.get() + 1);
+        self.evaluations.set(self.evaluations.get() + 1);
         match run() {
             Verdict::Holds => self.failing_since.set(None),
             Verdict::Violated(what) => return Some(what),
@@ -97,8 +97,8 @@ impl Checks {
         info: &'static InvariantInfo,
         run: Box<dyn Fn() -> Verdict>,
     ) -> Rc<Check> {
-        let (made, violated, failing_since) = Default::default();
-        let check = Rc::new(Check { observed, when, info, run, made, violated, failing_since });
+        let (evaluations, violated, failing_since) = Default::default();
+        let check = Rc::new(Check { observed, when, info, run, evaluations, violated, failing_since });
         self.all.borrow_mut().push(Rc::clone(&check));
         check
     }
@@ -106,14 +106,14 @@ impl Checks {
     /// Returns the invariants that are checked, ordered by ID, without duplicates.
     pub(crate) fn checked(&self) -> Vec<&'static InvariantInfo> {
         let mut infos: Vec<_> = self.all.borrow().iter().map(|c| c.info).collect();
-        infos.sort_by_key(|i| i.id);
+        sort::by_key(&mut infos, |i| i.id);
         infos.dedup_by_key(|i| i.id);
         infos
     }
 
     /// Returns how many times invariants were evaluated.
-    pub(crate) fn made(&self) -> u64 {
-        self.all.borrow().iter().map(|check| check.made.get()).sum()
+    pub(crate) fn evaluations(&self) -> u64 {
+        self.all.borrow().iter().map(|check| check.evaluations.get()).sum()
     }
 
     /// Returns the number of violations.
@@ -130,13 +130,13 @@ impl Checks {
     /// Runs the checks for which `select` returns `true`. Returns the deadlines that start now.
     fn run(&self, now: Time, select: impl Fn(&Check) -> bool, end: bool) -> Vec<Deadline> {
         let all = self.all.borrow();
-        let deadline = |check: &Rc<Check>| self.failed(now, check, check.failure(&check.run)?, end);
+        let deadline = |check: &Rc<Check>| self.record_failure(now, check, check.evaluate(&check.run)?, end);
         all.iter().filter(|check| select(check)).filter_map(deadline).collect()
     }
 
     /// Handles a check that does not hold. Returns its deadline if that starts now.
     #[cold]
-    pub(crate) fn failed(&self, now: Time, check: &Check, mut what: String, end: bool) -> Option<Deadline> {
+    pub(crate) fn record_failure(&self, now: Time, check: &Check, mut what: String, end: bool) -> Option<Deadline> {
         let mut deadline = None;
         match check.when {
             When::AtEnd if !end => return None,

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use tumult_marks::site::CATALOGUE;
 
 use super::{Catalogue, SiteInfo, SiteKind};
+use tumult_base::sort;
 pub use tumult_kernel::sites::SiteCount;
 
 /// The sites that one run reached: a count for each site of the linked program.
@@ -61,7 +62,7 @@ impl Coverage {
     pub fn add(&mut self, run: &SiteCounts) {
         self.runs += 1;
         for (index, count) in run.by_index.iter().enumerate() {
-            self.at(index, *count, u64::from(count.hits > 0));
+            self.add_count(index, *count, u64::from(count.hits > 0));
         }
     }
 
@@ -69,11 +70,11 @@ impl Coverage {
     pub fn merge(&mut self, other: &Self) {
         self.runs += other.runs;
         for (index, (count, runs)) in other.by_index.iter().enumerate() {
-            self.at(index, *count, *runs);
+            self.add_count(index, *count, *runs);
         }
     }
 
-    fn at(&mut self, index: usize, count: SiteCount, runs: u64) {
+    fn add_count(&mut self, index: usize, count: SiteCount, runs: u64) {
         if self.by_index.len() <= index {
             self.by_index.resize(index + 1, Default::default());
         }
@@ -95,7 +96,7 @@ impl Coverage {
             Covered { site, count, runs }
         };
         let mut rows: Vec<_> = CATALOGUE.iter().enumerate().map(covered).collect();
-        rows.sort_by_key(|r| (r.site.name(), r.site.file(), r.site.line()));
+        sort::by_key(&mut rows, |r| (r.site.name(), r.site.file(), r.site.line()));
         rows
     }
 

@@ -11,9 +11,9 @@ use tumult_base::Time;
 use tumult_runtime::runtime::{Stuck, with};
 
 /// The goodput has recovered if it reaches at least this part of the goodput before the faults.
-const BACK: f64 = 0.8;
+const GOODPUT_SHARE_MIN: f64 = 0.8;
 /// The load has recovered if each request takes less than this multiple of the attempts before the faults.
-const AMPLIFIED: f64 = 2.0;
+const AMPLIFICATION_MAX: f64 = 2.0;
 
 /// The requests of the clients. Returned by [`Sim::goodput_recovers`](crate::sim::Sim::goodput_recovers); clones refer to
 /// the same requests.
@@ -144,8 +144,9 @@ impl Goodput {
     /// each request. Without a request before the faults there is nothing to compare, and the result is `true`.
     pub fn has_recovered(&self) -> bool {
         let Self { before, after, .. } = self;
-        let amplified = before.amplification > 0.0 && after.amplification >= AMPLIFIED * before.amplification;
-        before.requests == 0.0 || (after.requests > 0.0 && after.goodput >= BACK * before.goodput && !amplified)
+        let amplified = before.amplification > 0.0 && after.amplification >= AMPLIFICATION_MAX * before.amplification;
+        before.requests == 0.0
+            || (after.requests > 0.0 && after.goodput >= GOODPUT_SHARE_MIN * before.goodput && !amplified)
     }
 }
 

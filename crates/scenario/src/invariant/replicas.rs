@@ -1,12 +1,12 @@
 //! [`Replicas`]: compares the states of replicas after each operation, and finds the first operation on which they
 //! differ.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
 use super::Observed;
 use super::recovery::Window;
+use tumult_base::sort;
 use tumult_runtime::runtime::{Stuck, with};
 
 /// Replicas that must converge. Returned by [`Sim::replicas_converge`](crate::sim::Sim::replicas_converge); clones refer to
@@ -23,7 +23,19 @@ pub(crate) struct Logs(Vec<Log>);
 #[derive(Debug)]
 struct Log {
     replica: String,
-    applied: BTreeMap<u64, Applied>,
+    /// The operations with their positions, in ascending order.
+    applied: Vec<(u64, Applied)>,
+}
+
+impl Log {
+    /// Returns the number of operations before the position `index`.
+    fn count_before(&self, index: u64) -> usize {
+        self.applied.partition_point(|(at, _)| *at < index)
+    }
+
+    fn applied_at(&self, index: u64) -> Option<&Applied> {
+        self.applied.get(self.count_before(index)).filter(|(at, _)| *at == index).map(|(_, applied)| applied)
+    }
 }
 
 /// An operation and the state after it.
@@ -69,13 +81,13 @@ impl Replicas {
 
 impl Logs {
     pub(crate) fn new(replicas: impl IntoIterator<Item = String>) -> Self {
-        Self(replicas.into_iter().map(|replica| Log { replica, applied: BTreeMap::new() }).collect())
+        Self(replicas.into_iter().map(|replica| Log { replica, applied: vec![] }).collect())
     }
 
     fn apply(&mut self, process: &str, index: u64, applied: Applied) {
         if let Some(log) = self.0.iter_mut().find(|log| log.replica == process) {
-            drop(log.applied.split_off(&index));
-            log.applied.insert(index, applied);
+            log.applied.truncate(log.count_before(index));
+            log.applied.push((index, applied));
         }
     }
 
@@ -86,15 +98,17 @@ impl Logs {
     /// Whether all replicas are in the same state, after the same operation.
     fn have_converged(&self, window: &Window) -> bool {
         let logs = self.concerned(window);
-        logs.windows(2).all(|pair| pair[0].applied.last_key_value() == pair[1].applied.last_key_value())
+        logs.windows(2).all(|pair| pair[0].applied.last() == pair[1].applied.last())
     }
 
     /// Describes the first operation on which two replicas differ, or else the replica that lags most.
     fn difference(&self, window: &Window) -> (Option<Stuck>, String) {
         let logs = self.concerned(window);
-        let positions: BTreeSet<u64> = logs.iter().flat_map(|log| log.applied.keys().copied()).collect();
+        let mut positions: Vec<u64> = logs.iter().flat_map(|log| &log.applied).map(|(at, _)| *at).collect();
+        sort::ascending(&mut positions);
+        positions.dedup();
         for at in positions {
-            let mut there = logs.iter().filter_map(|log| Some((log, log.applied.get(&at)?)));
+            let mut there = logs.iter().filter_map(|log| Some((log, log.applied_at(at)?)));
             let Some((one, first)) = there.next() else { continue };
             let Some((other, second)) = there.find(|(_, applied)| *applied != first) else { continue };
             let (one, other) = (&one.replica, &other.replica);
@@ -105,11 +119,11 @@ impl Logs {
             };
             return (Some(Stuck::Diverged), format!("the replicas differ from operation {at} on: {what}"));
         }
-        let last = |log: &&&Log| log.applied.last_key_value().map(|(at, _)| *at);
+        let last = |log: &&&Log| log.applied.last().map(|(at, _)| *at);
         let (Some(behind), Some(ahead)) = (logs.iter().min_by_key(last), logs.iter().max_by_key(last)) else {
             return (None, "there are no replicas".into());
         };
-        let reached = |log: &Log| match log.applied.last_key_value() {
+        let reached = |log: &Log| match log.applied.last() {
             Some((at, applied)) => format!("{} has applied operation {at}, `{}`", log.replica, applied.operation),
             None => format!("{} has applied none", log.replica),
         };

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Manner, Sim, SimConfig};
+use super::{SearchOptions, Sim, SimConfig};
 use crate::fault::Profile;
 use tumult_base::{Branch, Choices, Drawn, MessageName, Seed, Time};
 use tumult_kernel::task::Schedule;
@@ -165,8 +165,8 @@ fn workload_is_drawn_from_the_seed_and_shrinks_step_by_step() {
 #[test]
 fn budgeted_plan_that_exceeds_the_fault_budget_fails() {
     let ends = |plan: &str, budgeted: bool| {
-        let manner = Manner { budgeted, ..Manner::default() };
-        let mut sim = Sim::with_config(SimConfig { plan: Some(plan.parse().unwrap()), manner, ..SimConfig::default() });
+        let search = SearchOptions { budgeted, ..SearchOptions::default() };
+        let mut sim = Sim::with_config(SimConfig { plan: Some(plan.parse().unwrap()), search, ..SimConfig::default() });
         for name in ["a", "b"] {
             sim.process(name, std::future::pending::<()>);
         }

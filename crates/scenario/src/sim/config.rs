@@ -40,32 +40,30 @@ pub struct SimConfig {
     /// Random decisions that are not made by the seed.
     pub choices: Choices,
     #[doc(hidden)]
-    pub manner: Manner,
+    pub search: SearchOptions,
 }
 
 /// Options that a search sets for a run, in addition to its settings; not part of the public API.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Manner {
+pub struct SearchOptions {
     /// The way in which faults are drawn.
-    #[doc(hidden)]
     pub style: Style,
     /// Whether the run collects the kinds of events that occurred.
-    #[doc(hidden)]
     pub features: bool,
     /// The code locations that a recording contains.
-    #[doc(hidden)]
-    pub sites: Sites,
+    pub lines: SourceLines,
     /// Whether the given plan must keep the fault budgets of the profiles, as drawn faults do. Set for plans that a
     /// search made by mutation.
-    #[doc(hidden)]
     pub budgeted: bool,
 }
 
 /// The code locations that are found during a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Sites {
+pub enum SourceLines {
     #[default]
+    /// No line is looked for.
     None,
+    /// The lines that caused events.
     OfEvents,
     /// Also those at which the async tasks of unmodified programs wait, for the report of a hang.
     OfEventsAndWaits,
@@ -84,7 +82,7 @@ impl Default for SimConfig {
             time_limit: Duration::from_secs(86_400),
             plan: None,
             choices: Choices::default(),
-            manner: Manner::default(),
+            search: SearchOptions::default(),
         }
     }
 }

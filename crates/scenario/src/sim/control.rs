@@ -174,7 +174,7 @@ impl Sim {
     /// Checks the invariants that are due between two phases.
     pub(crate) fn boundary(&mut self) {
         let run = Rc::clone(&self.run);
-        run.outside_any_process(|| self.hub.boundary(false));
+        run.outside_any_process(|| self.hooks.boundary(false));
     }
 
     /// Ends the run: checks the invariants that are due at the end, and returns the report.
@@ -188,12 +188,12 @@ impl Sim {
         }
         if !self.run.failed.get() {
             let run = Rc::clone(&self.run);
-            run.outside_any_process(|| self.hub.boundary(true));
+            run.outside_any_process(|| self.hooks.boundary(true));
         }
         if let Some(failure) = self.run.failure() {
             return Err(failure);
         }
         let verdicts = (self.budget_excess(), self.liveness.excused.take());
-        Ok(Report::new(&self.run.world.borrow(), self.hub.checks.found(), self.outputs.take(), verdicts))
+        Ok(Report::new(&self.run.world.borrow(), self.hooks.checks.found(), self.outputs.take(), verdicts))
     }
 }

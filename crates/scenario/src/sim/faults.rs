@@ -110,20 +110,20 @@ impl Sim {
             Some(plan) => plan.iter().filter(|f| !f.id.starts_with([TRIGGER, INJECTED])).cloned().collect(),
             None => self.drawn_and_declared(),
         };
-        if self.config.manner.budgeted
+        if self.config.search.budgeted
             && let Err(error) = self.check_budgets(&chosen)
         {
             return self.run.fail(Cause::Setup { message: error.to_string() }, None);
         }
         let moments = self.moments(&chosen);
         self.arm(chosen, Time::ZERO);
-        self.hub.injector.borrow_mut().set_moments(moments);
+        self.hooks.injector.borrow_mut().set_moments(moments);
     }
 
     /// Draws the moments of drawn faults. The faults of a given plan occur at the times that it contains.
     fn moments(&self, faults: &[PlannedFault]) -> Vec<Option<Moment>> {
         let horizon = self.faults.profiles.iter().map(|(_, horizon)| *horizon).min();
-        let (style, is_drawn) = (&self.config.manner.style, |fault: &PlannedFault| fault.id.starts_with(DRAWN));
+        let (style, is_drawn) = (&self.config.search.style, |fault: &PlannedFault| fault.id.starts_with(DRAWN));
         match horizon.filter(|_| self.config.plan.is_none() && !style.is_exact()) {
             Some(horizon) if style.waits() => {
                 moments(faults, is_drawn, Time::ZERO + horizon, &self.run.world.borrow().key.child("plan"))
@@ -135,7 +135,7 @@ impl Sim {
 
     /// Replaces the drawn faults of the plan by those that occurred.
     pub(super) fn settle_plan(&mut self) {
-        for outcome in self.hub.injector.borrow().outcomes().iter().filter(|o| o.fault.id.starts_with(DRAWN)) {
+        for outcome in self.hooks.injector.borrow().outcomes().iter().filter(|o| o.fault.id.starts_with(DRAWN)) {
             self.faults.plan.replace(&outcome.fault);
         }
     }
@@ -168,7 +168,7 @@ impl Sim {
         for (n, (profile, horizon)) in self.faults.profiles.iter().enumerate() {
             let key = self.run.world.borrow().key.child("plan").numbered(n as u64);
             let profile = self.complete(profile);
-            let plan = match &self.config.manner.style {
+            let plan = match &self.config.search.style {
                 Style::Like(parent, how) if self.faults.profiles.len() == 1 => {
                     let drawn = parent.iter().filter(|f| f.id.starts_with(DRAWN)).cloned();
                     let parent = drawn.collect::<Vec<_>>().try_into().or_panic();
@@ -209,7 +209,7 @@ impl Sim {
                 return self.run.fail(Cause::Setup { message: error.to_string() }, None);
             }
         }
-        let result = self.hub.injector.borrow_mut().arm(&mut self.run.world.borrow_mut(), &armed);
+        let result = self.hooks.injector.borrow_mut().arm(&mut self.run.world.borrow_mut(), &armed);
         if let Err(error) = result {
             self.run.fail(Cause::Setup { message: error.to_string() }, None);
         }
@@ -217,13 +217,13 @@ impl Sim {
 
     /// Ends every active fault and cancels the pending ones.
     pub(crate) fn heal_faults(&mut self) {
-        self.hub.injector.borrow_mut().heal_all(&mut self.run.world.borrow_mut());
+        self.hooks.injector.borrow_mut().heal_all(&mut self.run.world.borrow_mut());
     }
 
     /// Returns the outcome of each fault.
     #[doc(hidden)]
     pub fn fault_outcomes(&self) -> Vec<Outcome> {
-        let mut injector = self.hub.injector.borrow_mut();
+        let mut injector = self.hooks.injector.borrow_mut();
         injector.settle(&mut self.run.world.borrow_mut());
         injector.outcomes().to_vec()
     }

@@ -8,6 +8,7 @@ pub(super) type Export = Box<dyn Fn() -> HistoryFile>;
 /// The operations of a history, for the files of a failing run and for its page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HistoryFile {
+    /// The name of the history.
     pub name: String,
     /// The operations as JSON lines.
     pub lines: String,
@@ -22,6 +23,8 @@ mod checks {
     use tumult_check::models::Recordable;
     use tumult_check::transactions::{Isolation, Level};
     use tumult_check::workloads::Workload;
+
+    use tumult_runtime::runtime::intern_str;
 
     use super::HistoryFile;
     use crate::history::{History, OfWorkload, Operations, Recorded, Transactional};
@@ -92,7 +95,7 @@ mod checks {
         /// Like [`isolation`](Self::isolation), also for the stronger forms of snapshot isolation.
         #[track_caller]
         pub fn provides<W: Transactional>(&mut self, history: &History<W>, isolation: Isolation) {
-            let title = intern::text(&format!("must be {isolation}"));
+            let title = intern_str(&format!("must be {isolation}"));
             self.check_history(history, title, move |operations| operations.provides(isolation));
         }
 
@@ -134,7 +137,7 @@ mod checks {
             let info = InvariantInfo { id: name, title, tags: &["data"], name, module: "", file, line };
             let observed = history.clone();
             let run = move || observed.read(&check);
-            self.hub.checks.add(history.id(), When::AtEnd, intern::invariant(info), Box::new(run));
+            self.hooks.checks.add(history.id(), When::AtEnd, intern::invariant(info), Box::new(run));
         }
     }
 }

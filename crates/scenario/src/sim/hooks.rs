@@ -1,4 +1,4 @@
-//! The [`Hub`]: receives the executor's cues and runs the invariant checks.
+//! [`RunHooks`]: receives the executor's cues and runs the invariant checks.
 
 use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};
@@ -10,23 +10,23 @@ use tumult_kernel::trace::NO_EVENT;
 use tumult_runtime::runtime::{Cause, ExecutorHooks, Run, current};
 
 /// Calls the handler of each cue, and runs the invariant checks.
-pub struct Hub {
+pub struct RunHooks {
     pub(crate) checks: Checks,
     pub(crate) injector: RefCell<Injector>,
     /// A reference to itself, for the handlers that it registers.
-    me: Weak<Self>,
+    this: Weak<Self>,
     cues: RefCell<Vec<Rc<dyn Fn()>>>,
     /// Whether violations are collected while the run goes on. By default the first violation fails the run.
     pub(crate) collects: Cell<bool>,
     reported: Cell<usize>,
 }
 
-impl Hub {
+impl RunHooks {
     pub(crate) fn new() -> Rc<Self> {
-        Rc::new_cyclic(|me| Self {
+        Rc::new_cyclic(|this| Self {
             checks: Checks::default(),
             injector: RefCell::default(),
-            me: me.clone(),
+            this: this.clone(),
             cues: RefCell::default(),
             collects: Cell::new(false),
             reported: Cell::new(0),
@@ -48,23 +48,23 @@ impl Hub {
         of: &Observed<T>,
         when: When,
     ) {
-        let hub = Rc::clone(self);
+        let hooks = Rc::clone(self);
         let check = self.checks.add(of.id(), when, invariant.info, {
             let observed = of.clone();
             Box::new(move || observed.read(invariant.check))
         });
         if when != When::AtEnd {
             of.on_change(run, invariant.check, move |verdict| {
-                if let Some(what) = check.failure(verdict) {
-                    hub.failed(&check, what);
+                if let Some(what) = check.evaluate(verdict) {
+                    hooks.check_failed(&check, what);
                 }
             });
         }
     }
 
     #[cold]
-    fn failed(&self, check: &Check, what: String) {
-        self.conclude(Vec::from_iter(self.checks.failed(now(), check, what, false)));
+    fn check_failed(&self, check: &Check, what: String) {
+        self.conclude(Vec::from_iter(self.checks.record_failure(now(), check, what, false)));
     }
 
     pub(crate) fn boundary(&self, end: bool) {
@@ -74,11 +74,11 @@ impl Hub {
     /// Registers cues for the deadlines of `eventually` checks, and reports new violations.
     fn conclude(&self, deadlines: Vec<Deadline>) {
         for Deadline { observed, at } in deadlines {
-            let hub = Weak::clone(&self.me);
+            let hooks = Weak::clone(&self.this);
             let cue = self.on_cue(move || {
-                if let Some(hub) = hub.upgrade() {
-                    hub.checks.deadline(now(), observed);
-                    hub.report();
+                if let Some(hooks) = hooks.upgrade() {
+                    hooks.checks.deadline(now(), observed);
+                    hooks.report();
                 }
             });
             current().world.borrow_mut().cue_at(at, cue);
@@ -108,7 +108,7 @@ impl Hub {
     }
 }
 
-impl ExecutorHooks for Hub {
+impl ExecutorHooks for RunHooks {
     fn quiet_since(&self) -> Option<Time> {
         self.injector.borrow().quiet_since()
     }

@@ -5,7 +5,7 @@ use tumult_runtime::runtime::isolation::{self, Alone};
 
 /// Controls the sharing of an operating system process between simulations.
 #[derive(Default)]
-pub(super) struct Isolating {
+pub(super) struct IsolationState {
     /// Whether the runner can repeat the run in a separate process.
     pub(super) offered: bool,
     /// Whether the simulation has requested a separate process, in which it runs again.
@@ -25,18 +25,18 @@ impl Sim {
         if isolation::isolated() {
             return;
         }
-        if self.isolating.offered {
-            self.isolating.wanted = true;
+        if self.isolation.offered {
+            self.isolation.wanted = true;
             // Does not call the panic hook, because nothing went wrong.
             std::panic::resume_unwind(Box::new(NeedsIsolation));
         }
-        self.isolating.alone.get_or_insert_with(isolation::alone);
+        self.isolation.alone.get_or_insert_with(isolation::alone);
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Surroundings, run_once};
+    use super::super::{RunServices, run_once};
     use super::*;
     use crate::sim::SimConfig;
 
@@ -47,9 +47,9 @@ mod tests {
             sim.isolate();
             sim.run();
         };
-        let offered = Surroundings { offers_isolation: true, ..Surroundings::default() };
+        let offered = RunServices { offers_isolation: true, ..RunServices::default() };
         assert!(run_once(SimConfig::default(), offered, &hosts).is_none());
-        let here = run_once(SimConfig::default(), Surroundings::default(), &hosts);
+        let here = run_once(SimConfig::default(), RunServices::default(), &hosts);
         assert!(here.is_some_and(|outcome| outcome.failure.is_none()));
     }
 

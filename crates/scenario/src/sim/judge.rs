@@ -4,7 +4,7 @@
 use super::Sim;
 use crate::fault::{Outcome, PlannedFault, Quorum};
 use crate::invariant::{Requirement, Window};
-use tumult_base::{ProcessId, ProcessSet, Time};
+use tumult_base::{ProcessId, ProcessSet, Time, sort};
 use tumult_kernel::process::{Exit, State};
 use tumult_runtime::runtime::{Cause, Stuck};
 use tumult_runtime::task::{Stop, Until, run_until};
@@ -13,7 +13,7 @@ use tumult_runtime::task::{Stop, Until, run_until};
 type Core = Vec<(ProcessId, String)>;
 
 /// A requirement that does not hold yet.
-struct Open {
+struct OpenRequirement {
     requirement: Requirement,
     window: Window,
     /// The activity until the middle of the window.
@@ -77,8 +77,8 @@ impl Sim {
     /// Runs until no fault is due to begin or end, and returns the time at which the system must begin to recover.
     fn end_of_faults(&mut self, core_is_healed: bool) -> Option<Time> {
         if !core_is_healed {
-            let hub = std::rc::Rc::clone(&self.hub);
-            let settled = &mut || hub.injector.borrow().settled_since().is_some();
+            let hooks = std::rc::Rc::clone(&self.hooks);
+            let settled = &mut || hooks.injector.borrow().settled_since().is_some();
             if !self.advance(Until::Condition(settled)) {
                 return None;
             }
@@ -89,16 +89,20 @@ impl Sim {
     /// Runs until all requirements hold. Returns those that are still open if another fault has begun, and `None` if the
     /// run is over.
     fn judge(&mut self, all: Vec<Requirement>, since: Time, core: Option<&Core>) -> Option<Vec<Requirement>> {
-        let settled = self.hub.injector.borrow().settled_since();
+        let settled = self.hooks.injector.borrow().settled_since();
         let trigger = self.fault_outcomes().iter().filter_map(|o| o.injected_at).min();
         let names: Option<Vec<String>> = core.map(|core| core.iter().map(|(_, name)| name.clone()).collect());
         let window = |within| Window { trigger, since, until: since + within, core: names.clone() };
-        let open = |requirement: Requirement| Open { window: window(requirement.within), requirement, activity: None };
-        let mut open: Vec<Open> = all.into_iter().map(open).collect();
-        let (run, hub) = (std::rc::Rc::clone(&self.run), std::rc::Rc::clone(&self.hub));
+        let open = |requirement: Requirement| OpenRequirement {
+            window: window(requirement.within),
+            requirement,
+            activity: None,
+        };
+        let mut open: Vec<OpenRequirement> = all.into_iter().map(open).collect();
+        let (run, hooks) = (std::rc::Rc::clone(&self.run), std::rc::Rc::clone(&self.hooks));
         while !open.is_empty() {
-            let next = open.iter().map(Open::due).min().expect("not empty");
-            let changed = || core.is_none() && hub.injector.borrow().settled_since() != settled;
+            let next = open.iter().map(OpenRequirement::due).min().expect("not empty");
+            let changed = || core.is_none() && hooks.injector.borrow().settled_since() != settled;
             let mut decided = || {
                 let now = run.world.borrow().now();
                 open.retain_mut(|open| !(open.requirement.holds)(&open.window, now));
@@ -121,7 +125,7 @@ impl Sim {
     }
 
     /// Fails the run, unless faults that never end break a declared quorum.
-    fn not_recovered(&mut self, open: &Open, core: Option<&Core>) {
+    fn not_recovered(&mut self, open: &OpenRequirement, core: Option<&Core>) {
         let active: Vec<PlannedFault> =
             self.fault_outcomes().into_iter().filter(Outcome::is_active).map(|o| o.fault).collect();
         if core.is_none()
@@ -139,7 +143,7 @@ impl Sim {
         let concerned = world.processes.iter().filter(|(_, p)| open.window.concerns(&p.name));
         let mut busy: Vec<(u64, &str)> = concerned.map(|(p, cell)| (polls(p), &*cell.name)).collect();
         busy.retain(|(polls, _)| *polls > 0);
-        busy.sort_by_key(|(polls, _)| std::cmp::Reverse(*polls));
+        sort::by_key(&mut busy, |(polls, _)| std::cmp::Reverse(*polls));
         let (stuck, why) = (open.requirement.why)(&open.window);
         let how = stuck.unwrap_or(if busy.is_empty() { Stuck::Deadlock } else { Stuck::Livelock });
         let ended = match core {
@@ -175,7 +179,7 @@ impl Sim {
         match self.choose_core() {
             Ok(core) => {
                 let members: ProcessSet = core.iter().map(|(p, _)| *p).collect();
-                self.hub.injector.borrow_mut().heal_core(&mut self.run.world.borrow_mut(), &members);
+                self.hooks.injector.borrow_mut().heal_core(&mut self.run.world.borrow_mut(), &members);
                 Some(core)
             }
             Err(lost) => {
@@ -204,7 +208,7 @@ impl Sim {
         let in_quorum = |name: &String| budget.quorums().iter().any(|quorum| quorum.members().contains(name));
         let others = self.processes().into_iter().map(|p| (p, self.name(p)));
         core.extend(others.filter(|(_, name)| !in_quorum(name)));
-        core.sort_unstable();
+        sort::ascending(&mut core);
         core.dedup();
         Ok(core)
     }
@@ -228,7 +232,7 @@ fn lost_for_good(quorum: &Quorum, lost: &[String]) -> String {
     format!("the quorum of {size} among {{{members}}} is lost for good: {}", lost.join(", "))
 }
 
-impl Open {
+impl OpenRequirement {
     /// Returns the next time at which the requirement must be looked at.
     fn due(&self) -> Time {
         if self.activity.is_none() { self.window.half() } else { self.window.until }

@@ -10,12 +10,12 @@ use tumult_runtime::runtime::Run;
 #[derive(Debug)]
 pub struct LinkSetter<'a> {
     run: &'a Run,
-    which: Which,
+    which: LinkSelection,
 }
 
 /// The links that a setter changes.
 #[derive(Debug)]
-pub(super) enum Which {
+pub(super) enum LinkSelection {
     /// All links that were not set individually.
     All,
     /// The links from the first to the second process of each pair.
@@ -25,7 +25,7 @@ pub(super) enum Which {
 }
 
 impl<'a> LinkSetter<'a> {
-    pub(super) fn new(run: &'a Run, which: Which) -> Self {
+    pub(super) fn new(run: &'a Run, which: LinkSelection) -> Self {
         Self { run, which }
     }
 
@@ -37,13 +37,17 @@ impl<'a> LinkSetter<'a> {
     fn change(self, change: impl Fn(&mut LinkConfig)) -> Self {
         let net = &mut self.run.world.borrow_mut().net;
         match &self.which {
-            Which::All => net.links.change_default(&change),
-            Which::Pairs(pairs) => pairs.iter().for_each(|(from, to)| {
+            LinkSelection::All => net.links.change_default(&change),
+            LinkSelection::Pairs(pairs) => pairs.iter().for_each(|(from, to)| {
                 let mut config = net.links.config(*from, *to);
                 change(&mut config);
                 net.links.set_config(*from, *to, config);
             }),
-            Which::Zones(pairs) => pairs.iter().for_each(|(from, to)| net.links.change_zones(*from, *to, &change)),
+            LinkSelection::Zones(pairs) => {
+                for (from, to) in pairs {
+                    net.links.change_zones(*from, *to, &change);
+                }
+            }
         }
         self
     }

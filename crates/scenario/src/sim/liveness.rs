@@ -52,7 +52,7 @@ impl Sim {
     /// ```
     #[track_caller]
     pub fn recovers(&mut self, within: Duration, condition: impl FnMut() -> bool + 'static) {
-        self.require(Requirement::condition(within, here(), condition));
+        self.require(Requirement::condition(within, caller_location(), condition));
     }
 
     /// Requires that `count` still grows after the faults have ended: in the second half of `within`. In the first half
@@ -63,7 +63,7 @@ impl Sim {
     /// leader after another makes none.
     #[track_caller]
     pub fn progresses(&mut self, within: Duration, count: impl FnMut() -> u64 + 'static) {
-        self.require(Requirement::progress(within, here(), count));
+        self.require(Requirement::progress(within, caller_location(), count));
     }
 
     /// Requires that the replicas are in the same state after the faults have ended: in the second half of `within`. Each
@@ -111,7 +111,7 @@ impl Sim {
         let (compared, explained) = (replicas.clone(), replicas.clone());
         self.require(Requirement {
             within,
-            site: here(),
+            site: caller_location(),
             holds: Box::new(move |window, now| now >= window.half() && compared.have_converged(window)),
             why: Box::new(move |window| explained.difference(window)),
         });
@@ -129,7 +129,7 @@ impl Sim {
         let (measured, explained) = (load.clone(), load.clone());
         self.require(Requirement {
             within,
-            site: here(),
+            site: caller_location(),
             holds: Box::new(move |window, now| measured.has_recovered(window, now)),
             why: Box::new(move |window| explained.degradation(window)),
         });
@@ -164,7 +164,7 @@ impl Sim {
 
 /// Returns the source location of the caller.
 #[track_caller]
-fn here() -> String {
+fn caller_location() -> String {
     let caller = Location::caller();
     format!("{}:{}", caller.file(), caller.line())
 }

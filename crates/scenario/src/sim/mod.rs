@@ -1,5 +1,6 @@
 //! [`Sim`]: declares processes, links, faults and invariants, runs them, and returns a [`Report`].
 
+mod aliases;
 mod budget;
 #[cfg(test)]
 mod choices_tests;
@@ -7,10 +8,9 @@ mod config;
 mod control;
 mod disks;
 mod faults;
-mod guesses;
 mod hints;
 mod histories;
-mod hub;
+mod hooks;
 mod isolation;
 mod judge;
 mod links;
@@ -48,16 +48,16 @@ use tumult_kernel::world::WorldConfig;
 use tumult_runtime::runtime::{Cause, Factory, Failure, Guard, Locator, Run};
 
 pub use config::SimConfig;
-pub use config::{Manner, Sites};
+pub use config::{SearchOptions, SourceLines};
 pub use histories::HistoryFile;
-pub(crate) use hub::Hub;
+pub(crate) use hooks::RunHooks;
 pub use links::LinkSetter;
 pub use machines::MachineSetter;
 pub use names::AliasSetter;
 pub use report::Report;
 pub use roles::Roles;
-pub use run_once::{RunOutcome, Surroundings, run_once};
-pub use workload::Drawing;
+pub use run_once::{RunOutcome, RunServices, run_once};
+pub use workload::DrawnWorkload;
 
 /// The outputs of the process functions, by process, each with the name of its type.
 type Outputs = Vec<(&'static str, Option<Box<dyn Any>>)>;
@@ -90,19 +90,19 @@ pub type Process = ProcessId;
 /// ```
 pub struct Sim {
     run: Rc<Run>,
-    hub: Rc<Hub>,
+    hooks: Rc<RunHooks>,
     config: SimConfig,
     outputs: Rc<RefCell<Outputs>>,
     observed: Vec<(&'static str, &'static str)>,
     faults: faults::Faults,
     liveness: liveness::Liveness,
     zones: zones::Zones,
-    evidence: stepwise::Left,
+    results: stepwise::ExperimentResults,
     started: bool,
     finished: bool,
-    isolating: isolation::Isolating,
+    isolation: isolation::IsolationState,
     /// The workloads drawn so far.
-    workloads: Vec<workload::Drawing>,
+    workloads: Vec<workload::DrawnWorkload>,
     /// The histories declared so far.
     histories: Vec<histories::Export>,
     symmetric: Vec<Vec<u32>>,
@@ -137,33 +137,33 @@ impl Sim {
             microstep_limit: config.microstep_limit,
         });
         run.world.borrow_mut().sites.buggify = config.buggify;
-        if config.manner.features {
+        if config.search.features {
             run.world.borrow_mut().collect_features();
         }
-        if config.record && config.manner.sites != Sites::None {
+        if config.record && config.search.lines != SourceLines::None {
             run.world.borrow_mut().core.trace.locate_by(Box::new(Locator::new()));
         }
-        run.finds_awaits.set(config.manner.sites == Sites::OfEventsAndWaits);
+        run.finds_awaits.set(config.search.lines == SourceLines::OfEventsAndWaits);
         let guard = run.enter();
         if let Some(filter) = config.log.clone().filter(|_| config.record) {
             run.listen(filter);
         }
-        let hub = Hub::new();
-        let attendant: Rc<dyn tumult_runtime::runtime::ExecutorHooks> = Rc::<Hub>::clone(&hub);
-        run.hooks.replace(Some(attendant));
+        let hooks = RunHooks::new();
+        let for_executor: Rc<dyn tumult_runtime::runtime::ExecutorHooks> = Rc::<RunHooks>::clone(&hooks);
+        run.hooks.replace(Some(for_executor));
         Self {
             run,
-            hub,
+            hooks,
             config,
             outputs: Rc::default(),
             observed: vec![],
             faults: faults::Faults::default(),
             liveness: liveness::Liveness::default(),
             zones: zones::Zones::default(),
-            evidence: stepwise::Left::default(),
+            results: stepwise::ExperimentResults::default(),
             started: false,
             finished: false,
-            isolating: isolation::Isolating::default(),
+            isolation: isolation::IsolationState::default(),
             workloads: vec![],
             histories: vec![],
             symmetric: vec![],
@@ -373,17 +373,17 @@ impl Sim {
 
     /// Requires that the invariant holds at all times. It is checked whenever the observed value has changed.
     pub fn always<T: Send + 'static>(&mut self, invariant: Invariant<T>, of: &Observed<T>) {
-        self.hub.check(&self.run, invariant, of, When::Always);
+        self.hooks.check(&self.run, invariant, of, When::Always);
     }
 
     /// Requires that the invariant holds when the run ends.
     pub fn at_end<T: Send + 'static>(&mut self, invariant: Invariant<T>, of: &Observed<T>) {
-        self.hub.check(&self.run, invariant, of, When::AtEnd);
+        self.hooks.check(&self.run, invariant, of, When::AtEnd);
     }
 
     /// Requires that the invariant, once violated, holds again after at most `within`.
     pub fn eventually<T: Send + 'static>(&mut self, invariant: Invariant<T>, of: &Observed<T>, within: Duration) {
-        self.hub.check(&self.run, invariant, of, When::Eventually(within));
+        self.hooks.check(&self.run, invariant, of, When::Eventually(within));
     }
 
     // ---- for the upper layers and their tests
@@ -394,8 +394,8 @@ impl Sim {
     }
 
     #[doc(hidden)]
-    pub fn hub(&self) -> &Rc<Hub> {
-        &self.hub
+    pub fn hooks(&self) -> &Rc<RunHooks> {
+        &self.hooks
     }
 
     /// Returns the current virtual time.
@@ -414,7 +414,7 @@ impl Sim {
 
     /// Returns the invariants that this simulation checks, sorted by ID.
     pub fn invariants(&self) -> Vec<&'static InvariantInfo> {
-        self.hub.checks.checked()
+        self.hooks.checks.checked()
     }
 }
 

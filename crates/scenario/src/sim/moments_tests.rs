@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Manner, Sim, SimConfig};
+use super::{SearchOptions, Sim, SimConfig};
 use crate::fault::{Fault, FaultKind, Plan, Profile, Style, What, When};
 use tumult_base::Seed;
 use tumult_runtime::disk;
@@ -66,8 +66,8 @@ fn plan_of_a_run_contains_the_times_at_which_its_faults_occurred() {
 fn drawn_descriptor_limits_let_a_program_start_again() {
     let mut limits = vec![];
     for (seed, style) in (0..30).zip([Style::AsIs, Style::Dense(2)].iter().cycle()) {
-        let manner = Manner { style: style.clone(), ..Manner::default() };
-        let mut sim = Sim::with_config(SimConfig { seed: Seed(seed), manner, ..SimConfig::default() });
+        let search = SearchOptions { style: style.clone(), ..SearchOptions::default() };
+        let mut sim = Sim::with_config(SimConfig { seed: Seed(seed), search, ..SimConfig::default() });
         let server = sim.process("server", || async {
             let sockets: Vec<_> = (1..=40).map(|port| net::UdpSocket::bind(("0.0.0.0", port))).collect();
             for socket in sockets {

@@ -2,24 +2,24 @@
 
 use std::rc::Rc;
 
-use super::links::Which;
+use super::links::LinkSelection;
 use super::{LinkSetter, Process, Sim};
 use tumult_runtime::net::{PacketAction, PacketView, make_rule};
 
 impl Sim {
     /// Returns a setter for the two links between `a` and `b`.
     pub fn link(&mut self, a: Process, b: Process) -> LinkSetter<'_> {
-        LinkSetter::new(&self.run, Which::Pairs(vec![(a, b), (b, a)]))
+        LinkSetter::new(&self.run, LinkSelection::Pairs(vec![(a, b), (b, a)]))
     }
 
     /// Returns a setter for the link from `from` to `to` alone. The opposite direction keeps its parameters.
     pub fn link_one_way(&mut self, from: Process, to: Process) -> LinkSetter<'_> {
-        LinkSetter::new(&self.run, Which::Pairs(vec![(from, to)]))
+        LinkSetter::new(&self.run, LinkSelection::Pairs(vec![(from, to)]))
     }
 
     /// Returns a setter for all links that were not set individually.
     pub fn links(&mut self) -> LinkSetter<'_> {
-        LinkSetter::new(&self.run, Which::All)
+        LinkSetter::new(&self.run, LinkSelection::All)
     }
 
     /// Sets the TCP parameters of all machines, from now on.

@@ -3,7 +3,7 @@
 use std::panic::AssertUnwindSafe;
 
 use super::roles::Roles;
-use super::workload::Drawing;
+use super::workload::DrawnWorkload;
 use super::{HistoryFile, RunFailed, Sim, SimConfig};
 use crate::fault::{Outcome, Plan};
 use crate::invariant::{SiteCounts, Violation};
@@ -15,10 +15,15 @@ use tumult_runtime::runtime::{Cause, Failure, take_panic};
 /// The outcome of one run. It is `Send`, because it leaves the run's thread.
 #[derive(Debug)]
 pub struct RunOutcome {
+    /// The seed of the run.
     pub seed: Seed,
     /// The failure, if the run failed.
     pub failure: Option<Failure>,
+    /// The signal that ended the run's operating system process, if one did.
+    pub killed_by: Option<i32>,
+    /// The hash of all events.
     pub trace: TraceHash,
+    /// The virtual time at which the run ended.
     pub ended_at: Time,
     /// In the order of declaration, for reports.
     pub process_names: Vec<String>,
@@ -33,7 +38,7 @@ pub struct RunOutcome {
     /// The kinds of events that occurred, if the search asked for them.
     pub features: Option<Box<Features>>,
     /// The workloads that were drawn.
-    pub workloads: Vec<Drawing>,
+    pub workloads: Vec<DrawnWorkload>,
     /// The operations that clients recorded, if [`SimConfig::record`] was set.
     pub histories: Vec<HistoryFile>,
     /// The journal of an experiment.
@@ -61,6 +66,7 @@ impl RunOutcome {
         Self {
             seed,
             failure: Some(Failure { cause, at, process: None }),
+            killed_by: None,
             trace: TraceHash::default(),
             ended_at: at,
             process_names: vec![],
@@ -83,33 +89,24 @@ impl RunOutcome {
 
 /// Services that the caller of a run provides.
 #[derive(Debug, Default)]
-pub struct Surroundings {
+pub struct RunServices {
     /// Whether the caller can repeat the run in a separate process if necessary.
     pub offers_isolation: bool,
     /// Receives each recorded event as it happens.
     pub echo: Option<Box<dyn Echo>>,
     /// Reserved memory for a recording. A run that has it allocates the same memory whether it is recorded or not. An
     /// unrecorded run does not free it, because unmapping it could not be undone.
-    pub room: Option<Recording>,
+    pub reserved: Option<Recording>,
 }
 
 /// Runs a test function once. Returns `None` if the run must be repeated in a separate process.
-pub fn run_once(config: SimConfig, surroundings: Surroundings, test: &dyn Fn(&mut Sim)) -> Option<RunOutcome> {
-    let (seed, has_unused_room) = (config.seed, surroundings.room.is_some() && !config.record);
+pub fn run_once(config: SimConfig, services: RunServices, test: &dyn Fn(&mut Sim)) -> Option<RunOutcome> {
+    let has_unused_reserve = services.reserved.is_some() && !config.record;
     let mut sim = Sim::with_config(config);
-    sim.run.quiet.set(true);
-    sim.isolating.offered = surroundings.offers_isolation;
-    if let Some(echo) = surroundings.echo {
-        sim.run.world.borrow_mut().core.trace.echo_to(echo);
-    }
-    if let Some(room) = surroundings.room {
-        let core = &mut sim.run.world.borrow_mut().core;
-        core.trace.replace_room(room);
-        core.tasks.reserve_causes();
-    }
+    sim.use_services(services);
     let result = std::panic::catch_unwind(AssertUnwindSafe(|| test(&mut sim)));
     let failure = match result {
-        _ if sim.isolating.wanted => return None,
+        _ if sim.isolation.wanted => return None,
         Err(payload) => {
             let caught = take_panic();
             Some(RunFailed::of(&*payload, sim.now(), caught.message, caught.site))
@@ -122,36 +119,59 @@ pub fn run_once(config: SimConfig, surroundings: Surroundings, test: &dyn Fn(&mu
         }),
         Ok(()) => None,
     };
-    let recording = sim.recording();
-    let histories = if recording.is_some() { sim.histories.iter().map(|export| export()).collect() } else { vec![] };
-    let left = std::mem::take(&mut sim.evidence);
-    sim.settle_plan();
-    let faults = sim.fault_outcomes();
-    let roles = sim.roles();
-    let budget = sim.budget_verdict();
-    let mut world = sim.run.world.borrow_mut();
-    if has_unused_room {
-        std::mem::forget(world.core.trace.replace_room(Recording::default()));
+    Some(sim.outcome(failure, has_unused_reserve))
+}
+
+impl Sim {
+    /// Prepares a run whose caller reports its failure and provides these services.
+    fn use_services(&mut self, RunServices { offers_isolation, echo, reserved }: RunServices) {
+        self.run.quiet.set(true);
+        self.isolation.offered = offers_isolation;
+        let core = &mut self.run.world.borrow_mut().core;
+        if let Some(echo) = echo {
+            core.trace.echo_to(echo);
+        }
+        if let Some(reserved) = reserved {
+            core.trace.replace_room(reserved);
+            core.tasks.reserve_causes();
+        }
     }
-    let features = world.core.trace.take_features();
-    Some(RunOutcome {
-        seed,
-        failure,
-        trace: world.core.trace.hash(),
-        ended_at: world.now(),
-        process_names: world.processes.iter().map(|(_, p)| p.name.to_string()).collect(),
-        violations: sim.hub.checks.found(),
-        plan: sim.plan().clone(),
-        faults,
-        fired: world.sites.fired.clone(),
-        features,
-        workloads: sim.workloads.clone(),
-        histories,
-        journal: left.journal,
-        recovery_from: left.recovery_from,
-        sites: SiteCounts::new(world.sites.counts()),
-        roles,
-        budget,
-        recording,
-    })
+
+    /// Collects the outcome after the test function has returned.
+    fn outcome(&mut self, failure: Option<Failure>, has_unused_reserve: bool) -> RunOutcome {
+        let recording = self.recording();
+        let histories =
+            if recording.is_some() { self.histories.iter().map(|export| export()).collect() } else { vec![] };
+        let results = std::mem::take(&mut self.results);
+        self.settle_plan();
+        let faults = self.fault_outcomes();
+        let roles = self.roles();
+        let budget = self.budget_verdict();
+        let mut world = self.run.world.borrow_mut();
+        if has_unused_reserve {
+            std::mem::forget(world.core.trace.replace_room(Recording::default()));
+        }
+        let features = world.core.trace.take_features();
+        RunOutcome {
+            seed: self.seed(),
+            failure,
+            killed_by: None,
+            trace: world.core.trace.hash(),
+            ended_at: world.now(),
+            process_names: world.processes.iter().map(|(_, p)| p.name.to_string()).collect(),
+            violations: self.hooks.checks.found(),
+            plan: self.plan().clone(),
+            faults,
+            fired: world.sites.fired.clone(),
+            features,
+            workloads: self.workloads.clone(),
+            histories,
+            journal: results.journal,
+            recovery_from: results.recovery_from,
+            sites: SiteCounts::new(world.sites.counts()),
+            roles,
+            budget,
+            recording,
+        }
+    }
 }

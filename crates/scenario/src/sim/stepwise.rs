@@ -17,7 +17,7 @@ impl Sim {
 
     /// Collects violations from now on, instead of failing the run at the first one.
     pub(crate) fn collect_violations(&self) {
-        self.hub.collects.set(true);
+        self.hooks.collects.set(true);
     }
 
     pub(crate) fn has_failed(&self) -> bool {
@@ -26,12 +26,12 @@ impl Sim {
 
     #[doc(hidden)]
     pub fn violations(&self) -> Vec<Violation> {
-        self.hub.checks.found()
+        self.hooks.checks.found()
     }
 
     /// Returns how often invariants were evaluated.
     pub(crate) fn checks_made(&self) -> u64 {
-        self.hub.checks.made()
+        self.hooks.checks.evaluations()
     }
 
     pub(crate) fn state(&self, process: ProcessId) -> State {
@@ -57,7 +57,7 @@ impl Sim {
 
     /// Checks the invariants that are due at the end of the run.
     pub(crate) fn check_end(&self) {
-        self.run.outside_any_process(|| self.hub.boundary(true));
+        self.run.outside_any_process(|| self.hooks.boundary(true));
     }
 
     /// Unwinds with `failure`: as a value in a search, otherwise as a panic with a message.
@@ -83,21 +83,21 @@ impl Sim {
     /// Returns whether the violation is new, see [`Violation::is_new`].
     #[doc(hidden)]
     pub fn is_new(&self, violation: &Violation) -> bool {
-        violation.is_new(self.evidence.recovery_from)
+        violation.is_new(self.results.recovery_from)
     }
 
     /// Marks the start of a recovery: later violations count as new.
     pub(crate) fn note_recovery(&mut self, from: Time) {
-        self.evidence.recovery_from = Some(from);
+        self.results.recovery_from = Some(from);
     }
 
     pub(crate) fn set_journal(&mut self, journal: Journal) {
-        self.evidence.journal = Some(Box::new(journal));
+        self.results.journal = Some(Box::new(journal));
     }
 
     #[doc(hidden)]
     pub fn take_journal(&mut self) -> Option<Journal> {
-        self.evidence.journal.take().map(|journal| *journal)
+        self.results.journal.take().map(|journal| *journal)
     }
 
     /// Ends the run. A failure unwinds to the caller of the run; collected violations do not.
@@ -111,7 +111,7 @@ impl Sim {
 
 /// Results of an experiment that are not in the [`Report`](super::Report).
 #[derive(Debug, Default)]
-pub(crate) struct Left {
+pub(crate) struct ExperimentResults {
     pub(crate) journal: Option<Box<Journal>>,
     pub(crate) recovery_from: Option<Time>,
 }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// The result of drawing one workload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Drawing {
+pub struct DrawnWorkload {
     /// Number of operations after shrinking.
     pub operations: usize,
     /// Number of operations before shrinking.
@@ -21,7 +21,7 @@ mod drawn {
     use proptest::strategy::{Strategy, ValueTree as _};
     use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 
-    use super::Drawing;
+    use super::DrawnWorkload;
     use crate::sim::Sim;
     use tumult_base::{Key, Step, Stream};
 
@@ -56,7 +56,7 @@ mod drawn {
                 };
             }
             let operations = tree.current();
-            self.workloads.push(Drawing { operations: operations.len(), drawn, stepped });
+            self.workloads.push(DrawnWorkload { operations: operations.len(), drawn, stepped });
             operations
         }
 

@@ -1,6 +1,6 @@
 //! Methods of [`Sim`] for zones: their processes, their links, and faults of whole zones.
 
-use super::links::Which;
+use super::links::LinkSelection;
 use super::{LinkSetter, Process, Sim};
 use crate::fault::{Fault, Profile};
 use tumult_base::ProcessId;
@@ -37,11 +37,11 @@ impl Sim {
     /// Puts a process into the next zone, in turn.
     pub(super) fn place_in_turn(&mut self, process: ProcessId) {
         if !self.zones.names.is_empty() {
-            self.put(process, process.0 % self.zones.names.len() as u32);
+            self.assign_zone(process, process.0 % self.zones.names.len() as u32);
         }
     }
 
-    fn put(&mut self, process: ProcessId, zone: u32) {
+    fn assign_zone(&mut self, process: ProcessId, zone: u32) {
         if self.zones.of.len() <= process.index() {
             self.zones.of.resize(process.index() + 1, 0);
         }
@@ -69,7 +69,7 @@ impl Sim {
     #[track_caller]
     pub fn place(&mut self, process: Process, zone: &str) {
         let zone = self.zone_number(zone);
-        self.put(process, zone);
+        self.assign_zone(process, zone);
     }
 
     /// Returns the processes of a zone that were declared so far.
@@ -94,7 +94,7 @@ impl Sim {
     #[track_caller]
     pub fn links_within(&mut self, zone: &str) -> LinkSetter<'_> {
         let zone = self.zone_number(zone);
-        LinkSetter::new(&self.run, Which::Zones(vec![(zone, zone)]))
+        LinkSetter::new(&self.run, LinkSelection::Zones(vec![(zone, zone)]))
     }
 
     /// Returns a setter for the links from one zone to another that were not set individually. The opposite direction
@@ -105,7 +105,7 @@ impl Sim {
     #[track_caller]
     pub fn links_between(&mut self, from: &str, to: &str) -> LinkSetter<'_> {
         let pair = (self.zone_number(from), self.zone_number(to));
-        LinkSetter::new(&self.run, Which::Zones(vec![pair]))
+        LinkSetter::new(&self.run, LinkSelection::Zones(vec![pair]))
     }
 
     /// Adds each zone to the profile as a failure domain.

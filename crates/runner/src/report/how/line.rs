@@ -1,6 +1,6 @@
 //! The lines that explain how a failure came about.
 
-use super::super::Scene;
+use super::super::RunView;
 use super::super::packet::Packet;
 use super::super::words::payload;
 use super::{POWER_LOST, SYNC, WRITE};
@@ -64,7 +64,7 @@ pub(super) fn render(lines: &[Line]) -> Vec<String> {
     lines.iter().map(text).collect()
 }
 
-impl Scene<'_> {
+impl RunView<'_> {
     /// Describes an event.
     pub(super) fn event_line(&self, event: usize) -> Line {
         let r = self.recording.get(event).expect("the index is within the recording");
@@ -87,13 +87,13 @@ impl Scene<'_> {
                 Line { what: what.to_owned(), outcome: format!("by {id}"), ..line }
             }
             Kind::Disk if r.b >> 63 == 0 => {
-                let (who, what) = self.words(event, &r);
+                let (who, what) = self.describe(event, &r);
                 let outcome =
                     if self.was_lost(event) { "not synced before the power loss".into() } else { line.outcome };
                 Line { what: format!("{who} {what}"), outcome, ..line }
             }
             _ => {
-                let (who, what) = self.words(event, &r);
+                let (who, what) = self.describe(event, &r);
                 let outcome = match self.recording.explanation(event) {
                     Some(more) if line.outcome.is_empty() => more.to_owned(),
                     Some(more) => format!("{}: {more}", line.outcome),
@@ -110,7 +110,7 @@ impl Scene<'_> {
         let sent = self.recording.cause(line.event).and_then(|n| Some((n, self.recording.get(n)?)));
         let sent = sent.filter(|(_, sent)| sent.kind == Kind::Send);
         let at = sent.as_ref().map_or(r.at, |(_, sent)| sent.at);
-        let contents = Packet::of(self.recording, line.event).map_or_else(|| payload(r.bytes), Packet::words);
+        let contents = Packet::of(self.recording, line.event).map_or_else(|| payload(r.bytes), Packet::describe);
         let from = match sent.and_then(|(n, _)| self.sender(n)) {
             Some(task) => format!("{} `{task}`", self.name(r.a_high())),
             None => self.name(r.a_high()).to_owned(),

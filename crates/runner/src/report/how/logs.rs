@@ -1,20 +1,20 @@
 //! Selects the `tracing` events of the task polls that led to a failure, and the panics that were caught.
 
-use super::Scene;
+use super::RunView;
 use super::line::Line;
 use super::slice::Slice;
-use crate::report::event::said;
+use crate::report::event::log_text;
 use tumult_kernel::trace::{Kind, Log};
 use tumult_runtime::runtime::within_packages;
 
 /// Maximum number of these lines. The last ones are kept, since they are the closest to the failure.
-const SAID_MAX: usize = 6;
+const LOGS_MAX: usize = 6;
 /// Maximum number of caught panics. The first ones are kept, since later ones are often their consequences.
 const CAUGHT_MAX: usize = 3;
 
-impl Scene<'_> {
+impl RunView<'_> {
     /// Returns the lines in chronological order. Each has the index of the event that precedes it.
-    pub(super) fn said_in(&self, slice: &Slice<'_>, end: usize) -> Vec<Line> {
+    pub(super) fn logs_in_slice(&self, slice: &Slice<'_>, end: usize) -> Vec<Line> {
         let in_slice = |log: &Log<'_>| {
             let kind = |n: usize| self.recording.get(n).map(|r| r.kind);
             let poll = (0..log.after).rev().find(|n| kind(*n) == Some(Kind::Poll));
@@ -22,8 +22,8 @@ impl Scene<'_> {
             poll.is_some_and(|(n, r)| slice.has(n) && Some(r.a_high()) == log.process && Some(r.a_low()) == log.task)
         };
         let is_near = |log: &Log<'_>| log.target != Log::PANIC && log.after <= end + 1 && in_slice(log);
-        let near = self.recording.logs().rev().filter(is_near).take(SAID_MAX);
-        let mut lines: Vec<Line> = near.map(|log| self.log_line(&log, &said(&log), "")).collect();
+        let near = self.recording.logs().rev().filter(is_near).take(LOGS_MAX);
+        let mut lines: Vec<Line> = near.map(|log| self.log_line(&log, &log_text(&log), "")).collect();
         lines.reverse();
         lines
     }

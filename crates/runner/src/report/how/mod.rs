@@ -1,15 +1,14 @@
 //! Explains how a failure came about: the events that led to it, in a few lines in chronological order.
 
 mod line;
-mod said;
+mod logs;
 mod slice;
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use super::Scene;
+use super::RunView;
 use super::packet::Packet;
 use line::Line;
 use slice::Slice;
+use tumult_base::{VecMap, collections::HashMap, sort};
 use tumult_kernel::trace::Kind;
 use tumult_runtime::net::DropReason;
 use tumult_scenario::fault::Step;
@@ -29,7 +28,7 @@ const CLOSED_MAX: usize = 2;
 /// Maximum number of blocked tasks that are explained.
 const BLOCKED_MAX: usize = 4;
 
-impl Scene<'_> {
+impl RunView<'_> {
     /// Explains how the failure of this run came about, one line for each event. Returns nothing if no event led to it.
     pub(crate) fn how(&self) -> Vec<String> {
         let roots = self.roots();
@@ -39,23 +38,27 @@ impl Scene<'_> {
         let slice = Slice::of(self.recording, &roots, 2 * LINES_MAX);
         let end = roots.iter().copied().max().unwrap_or(0);
         let by_faults = self.by_faults(&slice, end);
-        let mut chosen: BTreeSet<usize> = by_faults.keys().copied().collect();
+        let mut chosen: Vec<usize> = by_faults.entries().iter().map(|(event, _)| *event).collect();
         chosen.extend(self.lost_by_links());
         let closes = |n: &usize| Packet::of(self.recording, *n).is_some_and(Packet::closes);
         chosen.extend(slice.meaningful.iter().map(|(_, n)| *n).filter(closes).take(CLOSED_MAX));
+        sort::ascending(&mut chosen);
+        chosen.dedup();
         for (_, event) in &slice.meaningful {
             if chosen.len() >= LINES_MAX {
                 break;
             }
-            chosen.insert(*event);
+            if let Err(at) = chosen.binary_search(event) {
+                chosen.insert(at, *event);
+            }
         }
         let mut lines: Vec<Line> = chosen
             .into_iter()
             .map(|event| Line { more: by_faults.get(&event).copied().unwrap_or(0), ..self.event_line(event) })
             .collect();
-        lines.extend(self.said_in(&slice, end));
+        lines.extend(self.logs_in_slice(&slice, end));
         lines.extend(self.caught_panics());
-        lines.sort_by_key(|line| (line.at, line.event));
+        sort::by_key(&mut lines, |line| (line.at, line.event));
         line::render(&merged(lines))
     }
 
@@ -84,27 +87,30 @@ impl Scene<'_> {
         if let Some((end, _)) = all().next_back().filter(ends) {
             return vec![end];
         }
-        let mut last: BTreeMap<(u32, u32), usize> = BTreeMap::new();
+        // The last poll of each task that has not ended.
+        let mut last: HashMap<u64, u64> = HashMap::default();
         for (n, r) in all() {
             match r.kind {
-                Kind::Poll => drop(last.insert((r.a_high(), r.a_low()), n)),
-                Kind::End => drop(last.remove(&(r.a_high(), r.a_low()))),
+                Kind::Poll => drop(last.insert(r.a, n as u64)),
+                Kind::End => drop(last.swap_remove(&r.a)),
                 _ => {}
             }
         }
-        let mut roots: Vec<usize> = last.into_values().collect();
-        roots.sort_unstable_by(|a, b| b.cmp(a));
+        let mut roots: Vec<usize> = last.values().map(|n| *n as usize).collect();
+        sort::ascending(&mut roots);
+        roots.reverse();
         roots.truncate(BLOCKED_MAX);
         roots
     }
 
     /// Returns the effects of faults on the processes involved in the failure. Considers events of the slice, and
     /// messages that never arrived. The result maps the first event that shows an effect to the number of similar ones.
-    fn by_faults(&self, slice: &Slice<'_>, end: usize) -> BTreeMap<usize, usize> {
+    fn by_faults(&self, slice: &Slice<'_>, end: usize) -> VecMap<usize, usize> {
         let of = |n: &usize| self.recording.get(*n).map(|r| concerned(r.kind, r.a));
-        let concerned: BTreeSet<u32> = slice.meaningful.iter().filter_map(|(_, n)| of(n)).flatten().collect();
+        let concerned: Vec<u32> = slice.meaningful.iter().filter_map(|(_, n)| of(n)).flatten().collect();
         // Grouped by fault, and for lost messages also by sender and receiver.
-        let mut groups: BTreeMap<(u64, u64), Vec<usize>> = BTreeMap::new();
+        // The value is the first event of the group, and the number of its events.
+        let mut groups: VecMap<(u64, u64), (usize, usize)> = VecMap::new();
         for n in 0..=end {
             let Some(r) = self.recording.get(n) else { break };
             let touches = match r.kind {
@@ -115,18 +121,17 @@ impl Scene<'_> {
                 _ => false,
             };
             if touches && let Some(fault) = self.fault_of(n) {
-                let what = if r.kind == Kind::Drop { r.a } else { u64::MAX - n as u64 };
-                groups.entry((fault, what)).or_default().push(n);
+                let what = if r.kind == Kind::Drop { r.a } else { 1 << 63 | n as u64 };
+                groups.get_or_insert((fault, what), (n, 0)).1 += 1;
             }
         }
-        let shown: BTreeSet<u64> = groups.keys().map(|(fault, _)| *fault).collect();
-        let mut lines: BTreeMap<usize, usize> = BTreeMap::new();
-        for group in groups.values() {
-            lines.insert(group[0], group.len() - 1);
-        }
+        let is_shown = |fault: u64| groups.entries().binary_search_by_key(&fault, |((of, _), _)| *of).is_ok();
+        let mut effects: Vec<(usize, usize)> = groups.entries().iter().map(|(_, group)| *group).collect();
+        sort::ascending(&mut effects);
+        let mut lines = VecMap::new();
         // The latest effects are the closest to the failure.
-        while lines.len() > FAULT_LINES_MAX {
-            lines.pop_first();
+        for (first, count) in &effects[effects.len().saturating_sub(FAULT_LINES_MAX)..] {
+            lines.insert(*first, count - 1);
         }
         // A fault without a visible effect gets a line of its own. The few faults of a shrunk run all matter.
         let injections = self.recording.iter().filter(|r| r.kind == Kind::Fault && r.b == Step::Injected as u64);
@@ -134,10 +139,10 @@ impl Scene<'_> {
         for n in (0..=end).filter(|n| are_few || slice.has(*n)) {
             if let Some(r) = self.recording.get(n)
                 && r.kind == Kind::Fault
-                && !shown.contains(&r.a)
+                && !is_shown(r.a)
                 && let Some(injected) = self.injected(r.a)
                 && injected <= end
-                && lines.len() < FAULT_LINES_MAX
+                && lines.entries().len() < FAULT_LINES_MAX
             {
                 lines.insert(injected, 0);
             }

@@ -6,10 +6,11 @@
 //! earlier updates of the observed state that violated an invariant.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
+use std::collections::BinaryHeap;
 
 use super::super::packet::Packet;
 use super::{POWER_LOST, SYNC, WRITE};
+use tumult_base::VecMap;
 use tumult_kernel::trace::{Effects, Kind, Record, Recording};
 use tumult_runtime::net::DropReason;
 
@@ -36,22 +37,25 @@ pub(super) struct Slice<'a> {
     end: usize,
     /// The meaningful events that were found, with their distance.
     pub(super) meaningful: Vec<(u32, usize)>,
-    seen: BTreeSet<usize>,
+    /// Whether each event up to the failure belongs to the slice, and the number of those that do.
+    seen: Vec<bool>,
+    visited: usize,
     queue: BinaryHeap<Reverse<(u32, Reverse<usize>)>>,
     /// The updates of each observed state, in order.
-    updates: BTreeMap<u32, Vec<usize>>,
+    updates: VecMap<u32, Vec<usize>>,
 }
 
 impl<'a> Slice<'a> {
     /// Searches back from the events `roots`, until `wanted` meaningful events are found.
     pub(super) fn of(recording: &'a Recording, roots: &[usize], wanted: usize) -> Self {
-        let mut updates: BTreeMap<u32, Vec<usize>> = BTreeMap::new();
+        let mut updates: VecMap<u32, Vec<usize>> = VecMap::new();
         for (n, r) in recording.iter().enumerate().filter(|(_, r)| r.kind == Kind::Observe) {
-            updates.entry(r.a_high()).or_default().push(n);
+            updates.get_or_insert(r.a_high(), vec![]).push(n);
         }
         let end = roots.iter().copied().max().unwrap_or(0);
-        let (meaningful, seen, queue) = (vec![], BTreeSet::new(), BinaryHeap::new());
-        let mut slice = Self { recording, effects: recording.effects(), end, meaningful, seen, queue, updates };
+        let (meaningful, seen, queue) = (vec![], vec![false; end + 1], BinaryHeap::new());
+        let mut slice =
+            Self { recording, effects: recording.effects(), end, meaningful, seen, visited: 0, queue, updates };
         for root in roots {
             slice.reach(0, *root);
         }
@@ -61,7 +65,7 @@ impl<'a> Slice<'a> {
 
     /// Returns whether an event belongs to the slice.
     pub(super) fn has(&self, event: usize) -> bool {
-        self.seen.contains(&event)
+        self.seen.get(event) == Some(&true)
     }
 
     /// Returns the direct effects of an event, up to the failure.
@@ -74,22 +78,23 @@ impl<'a> Slice<'a> {
     }
 
     fn reach(&mut self, distance: u32, event: usize) {
-        if event <= self.end && !self.seen.contains(&event) {
+        if event <= self.end && !self.has(event) {
             self.queue.push(Reverse((distance, Reverse(event))));
         }
     }
 
     fn walk(&mut self, wanted: usize) {
-        let mut remembering = BTreeSet::new();
+        let mut remembering = vec![];
         loop {
             while let Some(Reverse((distance, Reverse(event)))) = self.queue.pop() {
-                if !self.seen.insert(event) {
+                if std::mem::replace(&mut self.seen[event], true) {
                     continue;
                 }
+                self.visited += 1;
                 if is_meaningful(self.recording, event) {
                     self.meaningful.push((distance, event));
                 }
-                if self.meaningful.len() >= wanted || self.seen.len() >= VISITED_MAX {
+                if self.meaningful.len() >= wanted || self.visited >= VISITED_MAX {
                     return;
                 }
                 self.visit(distance, event);
@@ -115,7 +120,7 @@ impl<'a> Slice<'a> {
                 }
             }
             Kind::Observe => {
-                let updates = &self.updates[&r.a_high()];
+                let updates = self.updates.get(&r.a_high()).expect("the event itself is an update");
                 let before = updates[..updates.partition_point(|u| *u < event)].last().copied();
                 if let Some(u) = before {
                     self.reach(distance + FORMER_UPDATE, u);
@@ -178,19 +183,19 @@ impl<'a> Slice<'a> {
 
     /// Adds earlier messages to the closest process, which it may have remembered. Returns false if there is no further
     /// process.
-    fn remember(&mut self, done: &mut BTreeSet<u32>) -> bool {
+    fn remember(&mut self, done: &mut Vec<u32>) -> bool {
         let poll = |r: &Record<'_>| r.kind == Kind::Poll && !done.contains(&r.a_high());
-        let Some(last) = self.seen.iter().rev().copied().find(|n| poll(&self.get(*n))) else { return false };
+        let Some(last) = (0..=self.end).rev().find(|n| self.has(*n) && poll(&self.get(*n))) else { return false };
         let process = self.get(last).a_high();
         if done.len() >= REMEMBERED {
             return false;
         }
-        done.insert(process);
+        done.push(process);
         let meaningful = |n: &usize| {
             let r = self.get(*n);
             r.kind == Kind::Poll
                 && r.a_high() == process
-                && !self.seen.contains(n)
+                && !self.has(*n)
                 && self.recording.causes(*n).any(|c| {
                     let cause = self.get(c);
                     cause.kind == Kind::Deliver && cause.a_high() != cause.a_low()

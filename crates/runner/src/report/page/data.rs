@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use super::columns::Columns;
 use super::probes::Experiment;
-use crate::report::event::Scene;
+use crate::report::event::RunView;
 use tumult_scenario::fault::{FaultKind, Outcome};
 use tumult_scenario::sim::{HistoryFile, RunOutcome};
 
@@ -88,7 +88,7 @@ impl RunData {
             invariant: f.invariant(),
         });
         let events =
-            run.recording.as_ref().map(|recording| Columns::of(Scene { recording, names }, SHOWN / many.max(1)));
+            run.recording.as_ref().map(|recording| Columns::of(RunView { recording, names }, SHOWN / many.max(1)));
         Self {
             label: label.into(),
             seed: run.seed.to_string(),

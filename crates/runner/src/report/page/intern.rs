@@ -7,21 +7,16 @@ use serde::{Serialize, Serializer};
 /// Distinct texts in the order of their first use; serialized as a list.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Texts {
-    numbers: BTreeMap<String, u32>,
-    count: u32,
+    numbers: BTreeMap<String, usize>,
 }
 
 impl Texts {
     /// Returns the index of a text, and adds the text if it is new.
     pub(super) fn number(&mut self, text: String) -> u32 {
-        let next = self.count;
-        let number = *self.numbers.entry(text).or_insert(next);
-        self.count += u32::from(number == next);
-        number
+        let next = self.numbers.len();
+        *self.numbers.entry(text).or_insert(next) as u32
     }
-}
 
-impl Texts {
     /// Returns the index of a known text, if it fits into a byte.
     pub(super) fn find(&self, text: &str) -> Option<u8> {
         self.numbers.get(text).and_then(|number| u8::try_from(*number).ok())
@@ -32,7 +27,7 @@ impl Serialize for Texts {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
         let mut list = vec![""; self.numbers.len()];
         for (text, number) in &self.numbers {
-            list[*number as usize] = text;
+            list[*number] = text;
         }
         to.collect_seq(list)
     }

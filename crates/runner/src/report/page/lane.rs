@@ -32,13 +32,13 @@ impl Lane {
 /// The state of a process after an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum Life {
+pub(super) enum ProcessState {
     Up,
     Down,
     Paused,
 }
 
-impl Life {
+impl ProcessState {
     /// Returns the state after a change, which is the second word of a `Kind::Process` event; `None` if the state stays
     /// the same.
     pub(super) fn after(change: u32) -> Option<Self> {
@@ -80,7 +80,16 @@ mod tests {
 
     #[test]
     fn process_state_changes_at_starts_ends_and_pauses() {
-        let after: Vec<_> = [0, 2, 5, 6, 7].map(Life::after).into();
-        assert_eq!(after, [Some(Life::Up), Some(Life::Down), Some(Life::Paused), Some(Life::Up), None]);
+        let after: Vec<_> = [0, 2, 5, 6, 7].map(ProcessState::after).into();
+        assert_eq!(
+            after,
+            [
+                Some(ProcessState::Up),
+                Some(ProcessState::Down),
+                Some(ProcessState::Paused),
+                Some(ProcessState::Up),
+                None
+            ]
+        );
     }
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::causes::recorded;
-use crate::report::Scene;
+use crate::report::RunView;
 use tumult_kernel::trace::Kind;
 
 fn names() -> Vec<String> {
@@ -15,7 +15,7 @@ fn names() -> Vec<String> {
 #[test]
 fn shiviz_log_has_consistent_vector_clocks() {
     let (recording, names) = (recorded(1), names());
-    let log = Scene { recording: &recording, names: &names }.shiviz();
+    let log = RunView { recording: &recording, names: &names }.shiviz();
     let mut lines = log.lines().skip(2);
     let mut last: BTreeMap<String, BTreeMap<String, u64>> = BTreeMap::new();
     let mut events = 0;
@@ -41,7 +41,7 @@ fn shiviz_log_has_consistent_vector_clocks() {
 #[test]
 fn perfetto_trace_has_complete_arrows_and_spans() {
     let (recording, names) = (recorded(1), names());
-    let text = Scene { recording: &recording, names: &names }.perfetto();
+    let text = RunView { recording: &recording, names: &names }.perfetto();
     let trace: Value = serde_json::from_str(&text).unwrap();
     let events = trace["traceEvents"].as_array().unwrap();
     let of = |phase: &'static str| events.iter().filter(move |e| e["ph"] == phase);

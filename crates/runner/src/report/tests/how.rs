@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::report::Scene;
+use crate::report::RunView;
 use tumult_base::Seed;
 use tumult_kernel::trace::Recording;
 use tumult_runtime::disk::File;
@@ -10,7 +10,7 @@ use tumult_runtime::net::{Latency, UdpSocket};
 use tumult_runtime::time;
 use tumult_scenario::fault::Fault;
 use tumult_scenario::invariant::{Invariant, InvariantInfo, Observed, Verdict};
-use tumult_scenario::sim::{Manner, Sim, SimConfig, Sites};
+use tumult_scenario::sim::{SearchOptions, Sim, SimConfig, SourceLines};
 use tumult_scenario::violated;
 
 const MS: Duration = Duration::from_millis(1);
@@ -47,7 +47,7 @@ fn sim() -> Sim {
     Sim::with_config(SimConfig {
         seed: Seed(7),
         record: true,
-        manner: Manner { sites: Sites::OfEvents, ..Manner::default() },
+        search: SearchOptions { lines: SourceLines::OfEvents, ..SearchOptions::default() },
         ..SimConfig::default()
     })
 }
@@ -61,7 +61,7 @@ fn how(mut sim: Sim, names: &[&str]) -> Vec<String> {
 
 fn explain(recording: &Recording, names: &[&str]) -> Vec<String> {
     let names: Vec<String> = names.iter().map(ToString::to_string).collect();
-    let lines = Scene { recording, names: &names }.how();
+    let lines = RunView { recording, names: &names }.how();
     println!("{}", lines.join("\n"));
     lines
 }
@@ -199,7 +199,7 @@ fn amnesia(seed: u64) -> Option<Recording> {
     let mut sim = Sim::with_config(SimConfig {
         seed: Seed(seed),
         record: true,
-        manner: Manner { sites: Sites::OfEvents, ..Manner::default() },
+        search: SearchOptions { lines: SourceLines::OfEvents, ..SearchOptions::default() },
         ..SimConfig::default()
     });
     let node = sim.client("node", || async {
@@ -221,10 +221,11 @@ fn amnesia(seed: u64) -> Option<Recording> {
 #[expect(clippy::disallowed_methods, reason = "these unmodified programs use std directly")]
 #[test]
 fn lost_update_of_unmodified_programs_is_explained() {
+    use std::net::UdpSocket;
+
     if !tumult_scenario::linux::IS_AVAILABLE {
         return;
     }
-    use std::net::UdpSocket;
 
     let mut sim = sim();
     let store = sim.observe("store", Store::default());

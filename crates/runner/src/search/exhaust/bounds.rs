@@ -17,7 +17,7 @@ pub(in crate::search) struct Bounds {
 
 /// The bounds of a search that is exhaustive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::search) struct Checked {
+pub(in crate::search) struct CompleteBounds {
     pub(super) faults: u32,
     pub(super) crashes: u32,
     /// Messages that are sent at this time or later are not lost.
@@ -51,7 +51,7 @@ impl Bounds {
     /// # Panics
     /// Panics if there is a bound other than the number of faults, but not this number.
     #[track_caller]
-    pub(in crate::search) fn checked(self) -> Option<Checked> {
+    pub(in crate::search) fn checked(self) -> Option<CompleteBounds> {
         let Some(faults) = self.faults else {
             assert!(
                 self == Self::default(),
@@ -60,7 +60,7 @@ impl Bounds {
             return None;
         };
         let losses_until = self.losses_until.map_or(Time::MAX, |until| Time::ZERO + until);
-        Some(Checked { faults, crashes: self.crashes.unwrap_or(faults), losses_until })
+        Some(CompleteBounds { faults, crashes: self.crashes.unwrap_or(faults), losses_until })
     }
 }
 

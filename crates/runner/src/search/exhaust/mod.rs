@@ -21,11 +21,11 @@ use std::time::{Duration, Instant};
 use super::builder::Search;
 use super::environment::Check;
 use super::found::Found;
-use super::hunt::Brief;
+use super::main_loop::RunDigest;
 use super::padding::Padding;
 use super::runner::Runner;
 use super::seeds::{Cases, Shard, seed_of};
-pub(super) use bounds::{Bounds, Checked};
+pub(super) use bounds::{Bounds, CompleteBounds};
 use progress::Progress;
 use step::{Step, extensions, plan, steps};
 use symmetry::{difference, is_least};
@@ -55,30 +55,30 @@ enum End {
 }
 
 /// Everything that the levels of a search have in common.
-struct Walk<'a> {
+struct ExhaustiveSearch<'a> {
     search: &'a Search,
     runner: &'a Runner<'a>,
-    bounds: Checked,
+    bounds: CompleteBounds,
     /// The settings of a run without further faults.
     config: SimConfig,
     /// The faults that the test declares itself.
     declared: Plan,
     /// The outcome of the first run.
     first: RunOutcome,
-    briefs: Vec<(u64, Brief)>,
+    digests: Vec<(u64, RunDigest)>,
     progress: Progress,
 }
 
 impl Search {
     /// Runs every plan within `bounds` until one fails.
     #[track_caller]
-    pub(super) fn exhaust(&self, bounds: Checked, runner: &Runner<'_>, begun: Instant) -> Found {
+    pub(super) fn exhaust(&self, bounds: CompleteBounds, runner: &Runner<'_>, begun: Instant) -> Found {
         let (seed, shard) = match &self.cases {
             Cases::Numbered { test, shard, .. } => (seed_of(test, 0), *shard),
             Cases::Given(seeds) => (seeds[0], Shard::WHOLE),
         };
         let config = SimConfig { choices: plain(), ..runner.config_of(seed) };
-        let first = runner.run_as(&config, true, Padding::NONE);
+        let first = runner.run_one(&config, true, Padding::NONE);
         // Faults that a profile draws would make the verdict depend on the seed.
         let mut declared = first.plan.clone();
         declared.retain(|fault| !fault.id.starts_with('g'));
@@ -87,7 +87,8 @@ impl Search {
         }
         let identity = format!("{} {seed} {} {bounds:?} {shard:?}", self.subject.id, config.schedule);
         let progress = Progress::new(self.folder.as_deref(), &identity, begun);
-        let mut walk = Walk { search: self, runner, bounds, config, declared, first, briefs: vec![], progress };
+        let mut walk =
+            ExhaustiveSearch { search: self, runner, bounds, config, declared, first, digests: vec![], progress };
         let mut level = Level { plans: vec![vec![]], next: vec![] };
         let (mut faults, mut tolerated) = (0, None);
         let end = loop {
@@ -113,7 +114,7 @@ impl Search {
     }
 }
 
-impl Walk<'_> {
+impl ExhaustiveSearch<'_> {
     /// Runs the plans of a level, up to the first one that fails.
     fn level(&mut self, faults: u32, level: &mut Level) -> End {
         let is_last = faults == self.bounds.faults;
@@ -122,7 +123,7 @@ impl Walk<'_> {
         let mut done = if is_last { self.progress.resume(faults, total) } else { 0 };
         while done < total {
             let until = total.min(done + BATCH);
-            let before = self.briefs.len() as u64;
+            let before = self.digests.len() as u64;
             let case = |n: u64| {
                 let plan = plan(&self.declared, &level.plans[n as usize], &self.first.process_names);
                 let config = SimConfig { plan: Some(plan), record: !is_last, ..self.config.clone() };
@@ -131,16 +132,16 @@ impl Walk<'_> {
             let keeps_all = self.search.check == Check::All;
             let keep = |config: &SimConfig, mut outcome: RunOutcome| {
                 let steps = outcome.recording.take().map(|recording| steps(&recording, &outcome.roles, &self.bounds));
-                let mut brief = Brief::of(outcome);
-                let kept = keeps_all || before < KEPT as u64 || brief.failure.is_some();
-                brief.config = kept.then(|| Box::new(SimConfig { record: false, ..config.clone() }));
-                (brief, steps)
+                let mut digest = RunDigest::of(outcome);
+                let kept = keeps_all || before < KEPT as u64 || digest.failure.is_some();
+                digest.config = kept.then(|| Box::new(SimConfig { record: false, ..config.clone() }));
+                (digest, steps)
             };
             let made = self.runner.run_each(done as u64..until as u64, &case, &keep);
             let complete = made.len() == until - done;
-            for (plan, (number, (brief, steps))) in level.plans[done..].iter().zip(made) {
-                let failed = brief.failure.is_some();
-                self.briefs.push((number, brief));
+            for (plan, (number, (digest, steps))) in level.plans[done..].iter().zip(made) {
+                let failed = digest.failure.is_some();
+                self.digests.push((number, digest));
                 if failed {
                     self.progress.clear();
                     return End::Failed;
@@ -161,8 +162,8 @@ impl Walk<'_> {
     }
 
     fn conclude(self, seed: Seed, tolerated: Option<u32>, end: End, begun: Instant) -> Found {
-        let Self { search, runner, bounds, briefs, .. } = self;
-        let runs = briefs.len();
+        let Self { search, runner, bounds, digests, .. } = self;
+        let runs = digests.len();
         let mut one = Search { cases: Cases::Given(vec![seed]), ..search.clone() };
         let note = match (end, tolerated) {
             (End::Failed, None) => "the run fails without any fault of the search".to_owned(),
@@ -187,7 +188,7 @@ impl Walk<'_> {
         } else if search.in_harness {
             eprintln!("note: {note}");
         }
-        let found = one.conclude(runner, &briefs, None, begun.elapsed());
+        let found = one.conclude(runner, &digests, None, begun.elapsed());
         // A run that passed may turn out to be nondeterministic. Then nothing is known.
         let sound = end == End::Failed || found.failure().is_none();
         Found { tolerated: tolerated.filter(|_| sound), ..found }

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use serde::{Deserialize, Serialize};
 
-use tumult_journal::store;
+use tumult_journal::atomic_file;
 
 /// Name of the file in the folder of the test's artifacts.
 const FILE: &str = "exhaustive.progress";
@@ -76,7 +76,7 @@ impl Progress {
         }
         if let Some(path) = self.path.as_ref().filter(|_| saves) {
             let saved = Saved { identity: self.identity.clone(), faults, passed };
-            let written = store::replace(path, &serde_json::to_vec(&saved).expect("the value is serializable"));
+            let written = atomic_file::replace(path, &serde_json::to_vec(&saved).expect("the value is serializable"));
             if let Err(error) = written {
                 eprintln!("note: {error}; an interrupted search will start from the beginning");
                 self.path = None;

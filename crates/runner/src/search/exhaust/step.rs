@@ -1,10 +1,9 @@
 //! [`Step`]: a fault of an exhaustive search, and the plans that follow from a run.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::bounds::Checked;
-use tumult_base::Time;
+use super::bounds::CompleteBounds;
+use tumult_base::{Time, VecMap, sort};
 use tumult_kernel::trace::{Kind, Recording};
 use tumult_scenario::fault::{Plan, PlannedFault, What, When};
 use tumult_scenario::sim::Roles;
@@ -52,16 +51,16 @@ impl Step {
 ///
 /// A process that crashes between two of its steps does the same as one that crashes just before the second step. So it
 /// crashes only at the times of its steps, and after the last one.
-pub(super) fn steps(recording: &Recording, roles: &Roles, bounds: &Checked) -> Vec<Step> {
-    let mut found = BTreeSet::new();
-    let mut sent = BTreeMap::new();
-    let mut last = BTreeMap::new();
+pub(super) fn steps(recording: &Recording, roles: &Roles, bounds: &CompleteBounds) -> Vec<Step> {
+    let mut found = vec![];
+    let mut sent = VecMap::new();
+    let mut last = VecMap::new();
     for record in recording.iter() {
         let (from, to, number) = (record.a_high(), record.a_low(), record.packet().1);
         match record.kind {
             Kind::Poll if bounds.crashes > 0 && roles.servers.contains(&from) => {
                 last.insert(from, record.at);
-                found.insert(Step { at: record.at, what: Act::Crash(from) });
+                found.push(Step { at: record.at, what: Act::Crash(from) });
             }
             Kind::Send if from != to && record.at < bounds.losses_until => {
                 sent.insert((from, to, number), record.at);
@@ -73,13 +72,15 @@ pub(super) fn steps(recording: &Recording, roles: &Roles, bounds: &Checked) -> V
             _ => {}
         }
     }
-    let running = last.into_iter().filter(|(process, _)| roles.running.contains(process));
+    let running = last.into_entries().into_iter().filter(|(process, _)| roles.running.contains(process));
     found.extend(running.map(|(p, at)| Step { at: at + Duration::from_nanos(1), what: Act::Crash(p) }));
-    found.into_iter().collect()
+    sort::ascending(&mut found);
+    found.dedup();
+    found
 }
 
 /// Returns the plans that extend `plan` by one of `steps`, the faults that can have an effect in its run.
-pub(super) fn extensions(plan: &[Step], steps: Vec<Step>, bounds: &Checked) -> impl Iterator<Item = Vec<Step>> {
+pub(super) fn extensions(plan: &[Step], steps: Vec<Step>, bounds: &CompleteBounds) -> impl Iterator<Item = Vec<Step>> {
     let is_crash = |step: &Step| matches!(step.what, Act::Crash(_));
     let may_crash = plan.iter().filter(|step| is_crash(step)).count() < bounds.crashes as usize;
     let later = steps.into_iter().filter(move |step| plan.last().is_none_or(|last| step > last));

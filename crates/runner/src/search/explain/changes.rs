@@ -1,7 +1,5 @@
 //! Describes and counts the decisions in which two runs of a seed differ.
 
-use std::collections::BTreeSet;
-
 use super::why::random_effect;
 use crate::search::shrink::Shrunk;
 use tumult_base::{Choices, Drawn};
@@ -25,8 +23,12 @@ impl Changes {
     /// decisions differ, and with other processes a run may pass only because a process is missing.
     pub(super) fn of(shrunk: &Shrunk, other: &SimConfig) -> Option<Self> {
         let this = &shrunk.config;
-        let absent = |config: &SimConfig| -> BTreeSet<String> { config.choices.absent.iter().cloned().collect() };
-        if this.seed != other.seed || this.schedule != other.schedule || absent(this) != absent(other) {
+        let is_subset = |a: &SimConfig, b: &SimConfig| a.choices.absent.iter().all(|p| b.choices.absent.contains(p));
+        if this.seed != other.seed
+            || this.schedule != other.schedule
+            || !is_subset(this, other)
+            || !is_subset(other, this)
+        {
             return None;
         }
         let mut changes = Self::default();

@@ -18,7 +18,8 @@ use std::time::{Duration, Instant};
 use super::padding::Padding;
 use super::runner::Runner;
 use super::shrink::Shrunk;
-use tumult_base::Branch;
+use super::threads::in_parallel;
+use tumult_base::{Branch, sort};
 use tumult_scenario::sim::SimConfig;
 
 pub(super) use near::Near;
@@ -34,14 +35,14 @@ pub(super) struct Explained {
 
 /// Explains a shrunk failing run. Starts no further measurement after `until`.
 pub(super) fn explain(runner: &Runner<'_>, shrunk: &Shrunk, signature: &str, until: Instant) -> Explained {
-    let ask = Ask { runner, signature, until, held: RefCell::new(shrunk.held.clone()) };
-    let (why, turn) = (why::why(&ask, shrunk), turn::turn(&ask, shrunk));
-    let near = near::near(&ask, shrunk);
+    let reruns = Rerunner { runner, signature, until, held: RefCell::new(shrunk.held.clone()) };
+    let (why, turn) = (why::why(&reruns, shrunk), turn::turn(&reruns, shrunk));
+    let near = near::near(&reruns, shrunk);
     Explained { why, turn, near }
 }
 
 /// Makes other runs and classifies their results.
-struct Ask<'a> {
+struct Rerunner<'a> {
     runner: &'a Runner<'a>,
     signature: &'a str,
     until: Instant,
@@ -49,7 +50,7 @@ struct Ask<'a> {
     held: RefCell<Vec<SimConfig>>,
 }
 
-impl Ask<'_> {
+impl Rerunner<'_> {
     /// Returns how many of these runs fail in the same way.
     fn failing(&self, configs: &[SimConfig]) -> usize {
         let (next, failing, held) = (AtomicUsize::new(0), AtomicUsize::new(0), Mutex::new(vec![]));
@@ -65,14 +66,9 @@ impl Ask<'_> {
                 }
             }
         };
-        std::thread::scope(|scope| {
-            for _ in 1..self.runner.jobs.min(configs.len()) {
-                scope.spawn(work);
-            }
-            work();
-        });
+        in_parallel(self.runner.jobs.min(configs.len()), &work);
         let mut held = held.into_inner().expect("runs catch their panics");
-        held.sort_unstable();
+        sort::ascending(&mut held);
         self.held.borrow_mut().extend(held.into_iter().map(|n| configs[n].clone()));
         failing.into_inner()
     }
@@ -86,7 +82,7 @@ impl Ask<'_> {
     }
 
     /// Returns whether the time limit has passed.
-    fn is_late(&self) -> bool {
+    fn is_out_of_time(&self) -> bool {
         Instant::now() >= self.until
     }
 
@@ -109,7 +105,7 @@ enum End {
 }
 
 fn end(runner: &Runner<'_>, config: &SimConfig, signature: &str) -> End {
-    match runner.run_as(config, false, Padding::NONE).failure {
+    match runner.run_one(config, false, Padding::NONE).failure {
         None => End::Held,
         Some(failure) if failure.signature() == signature => End::Same,
         Some(_) => End::Other,

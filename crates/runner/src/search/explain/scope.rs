@@ -1,14 +1,14 @@
 //! Counts the failing cases of a search by their signatures.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use crate::search::diagnose::as_data;
+use crate::search::diagnose::with_explicit_plan;
 use crate::search::padding::Padding;
 use crate::search::portfolio::Portfolio;
 use crate::search::runner::Runner;
 use crate::search::seeds::Cases;
+use tumult_base::{VecMap, sort};
 use tumult_kernel::trace::TraceHash;
 use tumult_runtime::runtime::Failure;
 use tumult_scenario::sim::{RunOutcome, SimConfig};
@@ -64,31 +64,31 @@ pub(in crate::search) fn scope(
     let keep = |config: &SimConfig, mut outcome: RunOutcome| {
         let failure = outcome.failure.take()?;
         let is_other = failure.signature() != signature;
-        Some(is_other.then(|| (failure, as_data(config, &outcome), outcome.trace)))
+        Some(is_other.then(|| (failure, with_explicit_plan(config, &outcome), outcome.trace)))
     };
     let ends = runner.run_each(position + 1..position + 1 + further, &case, &keep);
     let looked_at = position + 1 + ends.len() as u64;
-    let mut by_signature: BTreeMap<String, Other> = BTreeMap::new();
+    let mut by_signature: VecMap<String, Other> = VecMap::new();
     let mut alike = 1;
     for first in ends.into_iter().filter_map(|(_, end)| end) {
         let Some(first) = first else {
             alike += 1;
             continue;
         };
-        by_signature.entry(first.0.signature()).or_insert(Other { count: 0, first }).count += 1;
+        by_signature.get_or_insert(first.0.signature(), Other { count: 0, first }).count += 1;
     }
-    let failing = alike + by_signature.values().map(|other| other.count).sum::<u64>();
-    let kinds = 1 + by_signature.len();
+    let mut others: Vec<Other> = by_signature.into_entries().into_iter().map(|(_, other)| other).collect();
+    let failing = alike + others.iter().map(|other| other.count).sum::<u64>();
+    let kinds = 1 + others.len();
     let these =
         if kinds == 1 { "1 signature".to_owned() } else { format!("{kinds} signatures; {alike} with this one") };
     let line = format!("{failing} of {looked_at} seeds {} with {these}", if failing == 1 { "fails" } else { "fail" });
-    let mut others: Vec<_> = by_signature.into_values().collect();
-    others.sort_by_key(|other| Reverse(other.count));
+    sort::by_key(&mut others, |other| Reverse(other.count));
     others.truncate(NAMED);
     for Other { first: (_, config, trace), .. } in &mut others {
         // The plan that the portfolio drew is part of the settings now, which changes the trace.
         if config.plan != runner.config.plan {
-            *trace = runner.run_as(config, false, Padding::NONE).trace;
+            *trace = runner.run_one(config, false, Padding::NONE).trace;
         }
     }
     Scope { line, others }

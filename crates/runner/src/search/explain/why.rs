@@ -1,6 +1,6 @@
 //! Explains what a failing run needs: each fault, how often the run fails without it, and the least amount of it.
 
-use super::{Ask, branches};
+use super::{Rerunner, branches};
 use crate::search::shrink::{Shrunk, with};
 use tumult_base::{Choices, Drawn, Fired, MessageName};
 use tumult_kernel::trace::{Kind, Recording};
@@ -13,22 +13,22 @@ const RUNS: usize = 100;
 const HALVINGS: u32 = 8;
 
 /// Returns the lines of WHY: the size of the shrunk run, then what the failure needs.
-pub(super) fn why(ask: &Ask<'_>, shrunk: &Shrunk) -> Vec<String> {
+pub(super) fn why(reruns: &Rerunner<'_>, shrunk: &Shrunk) -> Vec<String> {
     let config = &shrunk.config;
     let faults: Vec<PlannedFault> = config.plan.iter().flatten().cloned().collect();
-    let one = shrunk.one();
+    let one = shrunk.time_per_run();
 
     let mut rows: Vec<(String, String)> = vec![];
     for fault in &faults {
         let others: Vec<PlannedFault> = faults.iter().filter(|f| f.id != fault.id).cloned().collect();
-        let n = ask.sample(RUNS, one, 2 * faults.len() as u32);
+        let n = reruns.sample(RUNS, one, 2 * faults.len() as u32);
         // This run itself, and others in which all random decisions differ.
         let without = with(config, &others);
         let mut runs = branches(&without, 0, n - 1);
         runs.push(without);
         let least =
-            least(ask, config, &faults, fault).map_or_else(String::new, |least| format!("; needs at least {least}"));
-        let said = format!("without it {} of {n} runs fail{least}", ask.failing(&runs));
+            least(reruns, config, &faults, fault).map_or_else(String::new, |least| format!("; needs at least {least}"));
+        let said = format!("without it {} of {n} runs fail{least}", reruns.failing(&runs));
         rows.push((fault.to_string(), said));
     }
     rows.extend(messages(shrunk));
@@ -36,9 +36,9 @@ pub(super) fn why(ask: &Ask<'_>, shrunk: &Shrunk) -> Vec<String> {
     let row = |(what, said): &(String, String)| format!("  {what:<width$}   {said}").trim_end().to_owned();
     let mut lines = vec![head(shrunk)];
     lines.extend(rows.iter().map(row));
-    if !faults.is_empty() && !ask.is_late() {
-        let n = ask.sample(RUNS, one, 2);
-        let all = ask.failing(&branches(config, 0, n));
+    if !faults.is_empty() && !reruns.is_out_of_time() {
+        let n = reruns.sample(RUNS, one, 2);
+        let all = reruns.failing(&branches(config, 0, n));
         let those = if faults.len() == 1 { "with it" } else { "with all of them" };
         lines.push(format!("  {those} {all} of {n} runs fail with other random decisions"));
     }
@@ -67,7 +67,7 @@ fn head(shrunk: &Shrunk) -> String {
 }
 
 /// Returns the least amount of a fault with which the run still fails, if that is less than the full amount.
-fn least(ask: &Ask<'_>, config: &SimConfig, faults: &[PlannedFault], fault: &PlannedFault) -> Option<String> {
+fn least(reruns: &Rerunner<'_>, config: &SimConfig, faults: &[PlannedFault], fault: &PlannedFault) -> Option<String> {
     let weakened = |share: f64| {
         let what = fault.what.weakened(share)?;
         Some(PlannedFault { what, ..fault.clone() })
@@ -76,7 +76,7 @@ fn least(ask: &Ask<'_>, config: &SimConfig, faults: &[PlannedFault], fault: &Pla
     let fails = |share: f64| {
         let Some(weak) = weakened(share) else { return false };
         let faults: Vec<_> = faults.iter().map(|f| if f.id == weak.id { weak.clone() } else { f.clone() }).collect();
-        !ask.is_late() && ask.fails(&with(config, &faults))
+        !reruns.is_out_of_time() && reruns.fails(&with(config, &faults))
     };
     let (mut low, mut high) = (0.0, 1.0);
     for _ in 0..HALVINGS {

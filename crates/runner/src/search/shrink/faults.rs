@@ -18,7 +18,7 @@ const MANY: usize = 4;
 /// Number of other seeds that are tried with two faults less; smaller, since there are more pairs than faults.
 const PAIR_SEEDS: u64 = 100;
 /// Maximum number of runs spent on other seeds. The rest is reserved for the later steps.
-const ELSEWHERE: u64 = REPLAYS / 4 * 3;
+const OTHER_SEEDS_REPLAYS: u64 = REPLAYS / 4 * 3;
 /// The start and end of a fault are found to a millisecond, or to this fraction of their range.
 const PARTS: u32 = 64;
 
@@ -55,9 +55,9 @@ impl Shrinker<'_> {
         if !merged(&faults, &names, Duration::MAX).is_empty() {
             self.tighten_faults();
             // A merged fault may exceed the fault budget of the system; such a run does not count.
-            self.best.manner.budgeted = true;
+            self.best.search.budgeted = true;
             self.while_one_fails(|faults| merged(faults, &names, longest));
-            self.best.manner.budgeted = false;
+            self.best.search.budgeted = false;
         }
     }
 
@@ -109,8 +109,8 @@ impl Shrinker<'_> {
         let mut runner = self.runner.without_stopping(until);
         runner.stops_at_failure = true;
         let mut from = 0;
-        while from < seeds * many && self.replays < ELSEWHERE && self.has_time() && Instant::now() < until {
-            let numbers = from..(seeds * many).min(from + ELSEWHERE - self.replays);
+        while from < seeds * many && self.replays < OTHER_SEEDS_REPLAYS && self.has_time() && Instant::now() < until {
+            let numbers = from..(seeds * many).min(from + OTHER_SEEDS_REPLAYS - self.replays);
             let ends = runner.run_each(numbers, &|n| (n, config(n)), &|_, outcome| outcome.failure);
             self.replays += ends.len() as u64;
             // The runner stops at a failure, so only the last run can have failed.

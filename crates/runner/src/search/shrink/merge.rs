@@ -8,9 +8,9 @@
 //! fault, or that cuts more links than the two did. Whether the system must survive that many faults at once is checked
 //! by the run, which knows its fault budget.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
+use tumult_base::sort;
 use tumult_scenario::fault::{PlannedFault, What, When};
 
 /// Returns variants of `faults` in which two of them are merged into one that is no longer than `longest`. `names` are
@@ -49,25 +49,29 @@ fn as_one(one: &What<String>, other: &What<String>, names: &[String]) -> Vec<Wha
     if ones.is_empty() || others.is_empty() {
         return vec![];
     }
-    let mut groups = BTreeSet::new();
+    let mut groups = vec![];
     for (side, more) in ones.iter().flat_map(|side| others.iter().map(move |more| (side, more))) {
-        let side: BTreeSet<&String> = side.union(more).copied().collect();
+        let mut side = [*side, *more].concat();
+        sort::ascending(&mut side);
+        side.dedup();
         let rest: Vec<String> = names.iter().filter(|name| !side.contains(name)).cloned().collect();
         if !rest.is_empty() {
-            groups.insert(vec![side.into_iter().cloned().collect(), rest]);
+            groups.push(vec![side, rest]);
         }
     }
+    sort::ascending(&mut groups);
+    groups.dedup();
     groups.into_iter().map(What::Partition).chain([one.clone(), other.clone()]).collect()
 }
 
 /// Returns the sets of processes that are cut off from all others: either side of a partition that includes every
 /// process.
-fn sides<'a>(what: &'a What<String>, names: &[String]) -> Vec<BTreeSet<&'a String>> {
+fn sides<'a>(what: &'a What<String>, names: &[String]) -> Vec<&'a [String]> {
     match what {
         What::Partition(groups) if groups.len() == 2 && groups.iter().map(Vec::len).sum::<usize>() == names.len() => {
-            groups.iter().map(|group| group.iter().collect()).collect()
+            groups.iter().map(Vec::as_slice).collect()
         }
-        What::Isolate(process) => vec![BTreeSet::from([process])],
+        What::Isolate(process) => vec![std::slice::from_ref(process)],
         _ => vec![],
     }
 }

@@ -20,13 +20,12 @@ mod processes;
 
 pub(in crate::search) use faults::with;
 
-use std::collections::BTreeMap;
 use std::io::{IsTerminal as _, Write as _};
 use std::time::{Duration, Instant};
 
 use super::padding::Padding;
 use super::runner::Runner;
-use tumult_base::Seed;
+use tumult_base::{Seed, VecMap};
 use tumult_runtime::runtime::Failure;
 use tumult_scenario::fault::Plan;
 use tumult_scenario::sim::{RunOutcome, SimConfig};
@@ -56,7 +55,7 @@ pub(super) struct Shrunk {
 
 impl Shrunk {
     /// Returns the approximate duration of one run.
-    pub(super) fn one(&self) -> Duration {
+    pub(super) fn time_per_run(&self) -> Duration {
         self.wall / u32::try_from(self.replays).unwrap_or(u32::MAX).max(1)
     }
 }
@@ -69,13 +68,13 @@ pub(super) struct Shrinker<'a> {
     until: Instant,
     replays: u64,
     /// Results of earlier runs.
-    known: BTreeMap<Vec<u8>, bool>,
+    known: VecMap<Vec<u8>, bool>,
     best: SimConfig,
     /// The names of all processes.
     names: Vec<String>,
     /// The duration of the longest original fault.
     longest: Duration,
-    spent: bool,
+    is_exhausted: bool,
     /// Tried runs that passed.
     held: Vec<SimConfig>,
 }
@@ -96,11 +95,11 @@ pub(super) fn shrink(
         begun,
         until: begun + budget,
         replays: 0,
-        known: BTreeMap::new(),
+        known: VecMap::new(),
         best: SimConfig { plan: Some(first.plan.clone()), ..config.clone() },
         names: first.process_names.clone(),
         longest: first.plan.iter().filter_map(|fault| fault.lasts).max().unwrap_or_default(),
-        spent: false,
+        is_exhausted: false,
         held: vec![],
     };
     // The plan, passed explicitly, must make the same run. Otherwise shrinking has no starting point.
@@ -123,7 +122,7 @@ pub(super) fn shrink(
 }
 
 /// Wraps a failing run without shrinking it, because it was shrunk before. `first` is the recorded outcome of that run.
-pub(super) fn as_it_is(
+pub(super) fn without_shrinking(
     runner: &Runner<'_>,
     config: &SimConfig,
     first: &RunOutcome,
@@ -131,7 +130,7 @@ pub(super) fn as_it_is(
 ) -> Option<Shrunk> {
     let begun = Instant::now();
     let config = SimConfig { plan: Some(first.plan.clone()), ..config.clone() };
-    let outcome = runner.run_as(&config, true, Padding::NONE);
+    let outcome = runner.run_one(&config, true, Padding::NONE);
     let same = outcome.failure.as_ref().is_some_and(|f| f.signature() == failure.signature());
     let (faults, operations) = (first.plan.len(), first.workloads.iter().map(|w| w.operations).sum());
     let wall = begun.elapsed();
@@ -155,8 +154,8 @@ impl Shrinker<'_> {
 
     /// Returns whether more runs may be made.
     fn has_time(&mut self) -> bool {
-        self.spent |= self.replays >= REPLAYS || Instant::now() >= self.until;
-        !self.spent
+        self.is_exhausted |= self.replays >= REPLAYS || Instant::now() >= self.until;
+        !self.is_exhausted
     }
 
     /// Makes a run, unless the limits allow no further one.
@@ -165,8 +164,8 @@ impl Shrinker<'_> {
             return None;
         }
         self.replays += 1;
-        self.show();
-        let outcome = self.runner.run_as(config, false, Padding::NONE);
+        self.show_progress();
+        let outcome = self.runner.run_one(config, false, Padding::NONE);
         if outcome.failure.is_none() {
             self.held.push(config.clone());
         }
@@ -200,13 +199,13 @@ impl Shrinker<'_> {
     /// Repeats the best run and records it.
     fn recorded(&mut self) -> RunOutcome {
         self.replays += 1;
-        self.runner.run_as(&self.best, true, Padding::NONE)
+        self.runner.run_one(&self.best, true, Padding::NONE)
     }
 
     fn finish(mut self, first: &RunOutcome) -> Option<Shrunk> {
         let outcome = self.recorded();
         let (faults, operations) = (first.plan.len(), first.workloads.iter().map(|w| w.operations).sum());
-        self.show_nothing();
+        self.clear_progress();
         self.is_same(&outcome).then(|| Shrunk {
             config: self.best,
             outcome,
@@ -215,14 +214,14 @@ impl Shrinker<'_> {
             operations,
             replays: self.replays,
             wall: self.begun.elapsed(),
-            cut_short: self.spent,
+            cut_short: self.is_exhausted,
             held: self.held,
         })
     }
 
     /// Shows the progress on a terminal, directly on standard error: the harness captures what tests print until they
     /// fail.
-    fn show(&self) {
+    fn show_progress(&self) {
         let mut err = std::io::stderr();
         if self.replays.is_multiple_of(16) && err.is_terminal() {
             let (faults, replays) = (self.plan().len(), self.replays);
@@ -232,7 +231,7 @@ impl Shrinker<'_> {
         }
     }
 
-    fn show_nothing(&self) {
+    fn clear_progress(&self) {
         let mut err = std::io::stderr();
         if self.replays >= 16 && err.is_terminal() {
             drop(write!(err, "\r{:60}\r", ""));

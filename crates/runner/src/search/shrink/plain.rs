@@ -1,10 +1,8 @@
 //! Removes operations and random decisions that the failure does not need.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use super::Shrinker;
 use super::ddmin::ddmin;
-use tumult_base::{Choices, Drawn, MessageName, Step, Time};
+use tumult_base::{Choices, Drawn, MessageName, Step, Time, collections::HashMap, sort};
 use tumult_kernel::trace::{Kind, Recording};
 use tumult_runtime::net::DropReason;
 use tumult_scenario::sim::RunOutcome;
@@ -100,9 +98,9 @@ impl Shrinker<'_> {
 
 /// Returns the messages that were randomly lost, duplicated, damaged or reordered in a run.
 fn affected(recording: &Recording, names: &[String]) -> Vec<MessageName> {
-    let mut found = BTreeSet::new();
-    let mut last: BTreeMap<u64, u64> = BTreeMap::new();
-    let mut arrived = BTreeSet::new();
+    let mut found = vec![];
+    // The highest number that has arrived on each link.
+    let mut last: HashMap<u64, u64> = HashMap::default();
     for r in recording.iter() {
         let (why, number) = r.packet();
         let by_chance = match r.kind {
@@ -110,17 +108,20 @@ fn affected(recording: &Recording, names: &[String]) -> Vec<MessageName> {
             Kind::Corrupt => true,
             // The message arrives after one that was sent later, or for the second time.
             Kind::Deliver => {
-                let last = last.entry(r.a).or_insert(number);
-                let behind = number < *last;
-                *last = number.max(*last);
-                behind || !arrived.insert((r.a, number))
+                let is_behind = last.get(&r.a).is_some_and(|last| number <= *last);
+                if !is_behind {
+                    last.insert(r.a, number);
+                }
+                is_behind
             }
             _ => false,
         };
         if by_chance {
-            found.insert((r.a, number));
+            found.push((r.a, number));
         }
     }
+    sort::ascending(&mut found);
+    found.dedup();
     let name = |index: u64| names.get(index as usize).cloned();
     let message = |(pair, number): (u64, u64)| {
         Some(MessageName { from: name(pair >> 32)?, to: name(pair & 0xffff_ffff)?, number })

@@ -86,7 +86,7 @@ fn small(sim: &mut Sim) {
 }
 
 fn run(config: &SimConfig) -> RunOutcome {
-    Runner::new(&small, config.clone(), 1).run_as(config, false, Padding::NONE)
+    Runner::new(&small, config.clone(), 1).run_one(config, false, Padding::NONE)
 }
 
 /// Makes a run that is random in every part that a token can encode. Returns its token and its failure, if any.

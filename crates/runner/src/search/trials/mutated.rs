@@ -3,8 +3,10 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+
 use super::{Dice, random, run, search_of, small};
-use crate::search::base64url;
 use crate::search::token::Token;
 use tumult_scenario::sim::SimConfig;
 
@@ -50,11 +52,11 @@ fn mutate(dice: &mut Dice, bytes: &[u8], other: &[u8]) -> Vec<u8> {
 
 /// Decodes the bytes of a token.
 fn bytes(token: &str) -> Vec<u8> {
-    base64url::decode(&token[4..]).unwrap_or_else(|_| panic!("{token} is one"))
+    URL_SAFE_NO_PAD.decode(&token[4..]).unwrap_or_else(|_| panic!("{token} is one"))
 }
 
 fn text(bytes: &[u8]) -> String {
-    format!("tm1:{}", base64url::encode(bytes))
+    format!("tm1:{}", URL_SAFE_NO_PAD.encode(bytes))
 }
 
 /// Returns the body of a token, without its length and its checksum.
@@ -86,6 +88,20 @@ fn parse(text: &str) -> Option<Token> {
             None
         }
         Err(panic) => panic!("it panics: {text}: {panic:?}"),
+    }
+}
+
+#[test]
+fn token_that_is_not_canonical_base64url_is_rejected_with_the_reason() {
+    for (text, reason) in [
+        ("tm1:Zm+v", "character 7 is `+`"),
+        ("tm1:Zg==", "character 7 is `=`"),
+        ("tm1:Zäm+", "character 6 is `ä`"),
+        ("tm1:Zm9vY", "it is cut off, or its last character was changed"),
+        ("tm1:Zh", "it is cut off, or its last character was changed"),
+    ] {
+        let message = text.parse::<Token>().unwrap_err().to_string();
+        assert!(message.contains(reason), "{message}");
     }
 }
 

@@ -25,13 +25,13 @@ pub(super) const SIZE: usize = NAMES.end + ENTRIES * ENTRY;
 
 /// Writes the events that it receives into the shared memory.
 #[derive(Debug)]
-pub(super) struct Last {
+pub(super) struct EventRing {
     memory: Shared,
     entries: u64,
     names: usize,
 }
 
-impl Last {
+impl EventRing {
     /// Creates a writer that replaces the previous contents.
     pub(super) fn new(memory: Shared) -> Self {
         clear(memory);
@@ -57,7 +57,7 @@ impl Last {
     }
 }
 
-impl Echo for Last {
+impl Echo for EventRing {
     fn process(&mut self, name: &str) {
         let len = name.len();
         if len > usize::from(u8::MAX) || self.names + 1 + len > NAMES.end {
@@ -91,7 +91,7 @@ pub(super) fn clear(memory: Shared) {
 
 /// The information about a run that survived its crash.
 #[derive(Debug, Default)]
-pub(super) struct Known {
+pub(super) struct SurvivingEvents {
     pub(super) names: Vec<String>,
     /// The last events.
     pub(super) recording: Recording,
@@ -99,9 +99,9 @@ pub(super) struct Known {
     pub(super) trace: TraceHash,
 }
 
-/// Reads what [`Last`] wrote.
-pub(super) fn read(memory: &[u8]) -> Known {
-    let mut known = Known::default();
+/// Reads what [`EventRing`] wrote.
+pub(super) fn read(memory: &[u8]) -> SurvivingEvents {
+    let mut known = SurvivingEvents::default();
     if memory.len() < SIZE {
         return known;
     }
@@ -147,7 +147,7 @@ mod tests {
         let memory = Shared::new(SIZE).unwrap();
         for events in [3_u64, 5_000] {
             let mut trace = Trace::new(true);
-            trace.echo_to(Box::new(Last::new(memory)));
+            trace.echo_to(Box::new(EventRing::new(memory)));
             trace.named("alpha");
             for n in 0..events {
                 trace.note(Time::from_nanos(n), Kind::Note, n, 7, format!("note {n}").as_bytes());

@@ -10,8 +10,8 @@ use std::process::{Child, Command, ExitStatus};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use super::wire::Order;
-use super::{Place, last, link, wire};
+use super::wire::RunRequest;
+use super::{SearchPosition, event_ring, link, wire};
 use crate::search::environment::CHILD;
 use tumult_base::Time;
 use tumult_interpose::fork::{self, Ending};
@@ -20,9 +20,9 @@ use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::sim::RunOutcome;
 
 /// Time limit for starting a large binary under load.
-pub(in crate::search) const START: Duration = Duration::from_secs(60);
+pub(in crate::search) const START_LIMIT: Duration = Duration::from_secs(60);
 /// Time limit for a worker to exit after its socket is closed.
-const END: Duration = Duration::from_secs(2);
+const EXIT_LIMIT: Duration = Duration::from_secs(2);
 
 /// A process that makes runs on request.
 #[derive(Debug)]
@@ -31,7 +31,7 @@ pub(in crate::search) struct Worker {
     link: UnixStream,
     answers: BufReader<link::Incoming>,
     /// The output of the process; an unlinked temporary file.
-    printed: File,
+    output: File,
 }
 
 impl Worker {
@@ -40,17 +40,17 @@ impl Worker {
     ///
     /// # Errors
     /// Returns why the worker could not be started, as the end of a sentence.
-    pub(in crate::search) fn start(place: &Place, forks: bool) -> Result<Self, String> {
-        let arguments = place.arguments()?;
-        let assignment = place.assignment().ok_or("the place of the search in its program is unknown")?;
+    pub(in crate::search) fn start(position: &SearchPosition, forks: bool) -> Result<Self, String> {
+        let arguments = position.arguments()?;
+        let assignment = position.assignment().ok_or("the place of the search in its program is unknown")?;
         let exe = std::env::current_exe().map_err(|e| format!("the path of the test binary is unknown: {e}"))?;
-        let printed = printed().map_err(|e| format!("{}: {e}", std::env::temp_dir().display()))?;
+        let output = output().map_err(|e| format!("{}: {e}", std::env::temp_dir().display()))?;
         let (link, theirs) = UnixStream::pair().map_err(|e| e.to_string())?;
-        let outputs = printed.try_clone().and_then(|out| Ok((out, printed.try_clone()?))).map_err(|e| e.to_string())?;
+        let outputs = output.try_clone().and_then(|out| Ok((out, output.try_clone()?))).map_err(|e| e.to_string())?;
         let mut command = Command::new(&exe);
         // The test harness reads the terminfo description of the terminal; its size would shift all later heap
         // addresses.
-        command.args(arguments).env(CHILD, parent(std::process::id())).env("TERM", "dumb");
+        command.args(arguments).env(CHILD, parent_marker(std::process::id())).env("TERM", "dumb");
         command.stdin(OwnedFd::from(theirs)).stdout(outputs.0).stderr(outputs.1);
         if forks {
             fork::fix_addresses(&mut command);
@@ -58,8 +58,8 @@ impl Worker {
         let process = command.spawn().map_err(|e| format!("{}: {e}", exe.display()))?;
         drop(command);
         let answers = BufReader::new(link::Incoming(link.try_clone().map_err(|e| e.to_string())?));
-        let mut worker = Self { process, link, answers, printed };
-        let fixed = worker.begin(&assignment).map_err(|e| worker.lost(&e, "before the search"))?;
+        let mut worker = Self { process, link, answers, output };
+        let fixed = worker.begin(&assignment).map_err(|e| worker.describe_failure(&e, "before the search"))?;
         if forks && !fixed {
             warn_of_addresses();
         }
@@ -67,34 +67,36 @@ impl Worker {
     }
 
     fn begin(&mut self, assignment: &super::Assignment) -> io::Result<bool> {
-        self.link.set_read_timeout(Some(START))?;
+        self.link.set_read_timeout(Some(START_LIMIT))?;
         link::send(&mut self.link, assignment)?;
         link::receive(&mut self.answers)?.ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
     }
 
-    /// Makes the worker run `order`, within `patience`. A run that crashed is repeated and recorded, so that the time
+    /// Makes the worker run `request`, within `patience`. A run that crashed is repeated and recorded, so that the time
     /// of the crash and the last events are known.
     ///
     /// # Errors
     /// Returns how the worker failed, as the end of a sentence. The worker cannot be used afterwards.
-    pub(in crate::search) fn ask(&mut self, order: &Order, patience: Duration) -> Result<RunOutcome, String> {
-        let mut once =
-            |order| self.exchange(order, patience).map_err(|e| self.lost(&e, &format!("at seed {}", order.seed)));
-        let outcome = once(order)?;
-        let Some(failure) = crash(&outcome).filter(|_| !order.record) else { return Ok(outcome) };
-        let again = once(&order.recorded())?;
+    pub(in crate::search) fn ask(&mut self, request: &RunRequest, patience: Duration) -> Result<RunOutcome, String> {
+        let mut once = |request| {
+            self.exchange(request, patience)
+                .map_err(|e| self.describe_failure(&e, &format!("at seed {}", request.seed)))
+        };
+        let outcome = once(request)?;
+        let Some(failure) = crash(&outcome).filter(|_| !request.record) else { return Ok(outcome) };
+        let again = once(&request.recorded())?;
         // A run that ends differently the second time is nondeterministic, which the determinism check reports.
         let same = crash(&again).is_some_and(|f| f.signature() == failure.signature());
         Ok(if same { RunOutcome { recording: None, ..again } } else { outcome })
     }
 
-    fn exchange(&mut self, order: &Order, patience: Duration) -> io::Result<RunOutcome> {
+    fn exchange(&mut self, request: &RunRequest, patience: Duration) -> io::Result<RunOutcome> {
         self.link.set_read_timeout(Some(patience))?;
-        let child = order.isolated.map_or(0, |patience| patience.as_millis() as u64);
-        let mut request = vec![];
-        link::write(&mut request, &child.to_le_bytes())?;
-        link::send(&mut request, order)?;
-        self.link.write_all(&request)?;
+        let child = request.isolated.map_or(0, |patience| patience.as_millis() as u64);
+        let mut bytes = vec![];
+        link::write(&mut bytes, &child.to_le_bytes())?;
+        link::send(&mut bytes, request)?;
+        self.link.write_all(&bytes)?;
         let (mut answer, mut piece) = (vec![], vec![]);
         loop {
             self.receive(&mut piece)?;
@@ -112,7 +114,7 @@ impl Worker {
                 wire::read(&answer)?.ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
             }
             Ending::Unmade(error) => Err(io::Error::from_raw_os_error(error)),
-            other => Ok(cut_short(order, other, said, &piece)),
+            other => Ok(cut_short(request, other, said, &piece)),
         }
     }
 
@@ -121,7 +123,7 @@ impl Worker {
     }
 
     /// Describes what happened to a worker that does not answer.
-    fn lost(&mut self, error: &io::Error, when: &str) -> String {
+    fn describe_failure(&mut self, error: &io::Error, when: &str) -> String {
         let how = match error.kind() {
             io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut => "did not answer in time".to_owned(),
             io::ErrorKind::UnexpectedEof | io::ErrorKind::BrokenPipe | io::ErrorKind::ConnectionReset => {
@@ -129,21 +131,21 @@ impl Worker {
             }
             _ => format!("failed: {error}"),
         };
-        format!("the worker {how} {when}; its last output: {}", tail(&self.said()))
+        format!("the worker {how} {when}; its last output: {}", tail(&self.last_output()))
     }
 
-    fn said(&self) -> String {
-        let len = self.printed.metadata().map_or(0, |m| m.len());
+    fn last_output(&self) -> String {
+        let len = self.output.metadata().map_or(0, |m| m.len());
         let from = len.saturating_sub(16 << 10);
         let mut bytes = vec![0; (len - from) as usize];
-        let read = self.printed.read_exact_at(&mut bytes, from);
+        let read = self.output.read_exact_at(&mut bytes, from);
         if read.is_ok() { String::from_utf8_lossy(&bytes).into_owned() } else { String::new() }
     }
 
-    /// Returns the exit status, if the process exits within `END`.
+    /// Returns the exit status, if the process exits within `EXIT_LIMIT`.
     fn wait(&mut self) -> Option<ExitStatus> {
         let begun = Instant::now();
-        while begun.elapsed() < END {
+        while begun.elapsed() < EXIT_LIMIT {
             match self.process.try_wait() {
                 Ok(Some(status)) => return Some(status),
                 Ok(None) => std::thread::sleep(Duration::from_millis(1)),
@@ -168,12 +170,12 @@ impl Drop for Worker {
 
 /// Returns the value of [`CHILD`] that marks a direct child of this process as a worker, but not that child's own
 /// children. The length is constant, because the size of the environment shifts the stack.
-pub(super) fn parent(id: u32) -> String {
+pub(super) fn parent_marker(id: u32) -> String {
     format!("{id:010}")
 }
 
 /// Creates a temporary file that is deleted when its last descriptor is closed.
-fn printed() -> io::Result<File> {
+fn output() -> io::Result<File> {
     static NEXT: AtomicU64 = AtomicU64::new(0);
     let name = format!("tumult-worker-{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed));
     let path = std::env::temp_dir().join(name);
@@ -195,12 +197,12 @@ fn warn_of_addresses() {
 }
 
 /// Returns the outcome of a run whose process ended early.
-fn cut_short(order: &Order, ending: Ending, said: String, memory: &[u8]) -> RunOutcome {
-    let known = last::read(memory);
+fn cut_short(request: &RunRequest, ending: Ending, said: String, memory: &[u8]) -> RunOutcome {
+    let known = event_ring::read(memory);
     let (cause, at) = match ending {
         // The real-time limit ended the run, so the event at which it stopped differs each time.
         Ending::Hung(seconds) => (Cause::Hung { patience: Duration::from_secs(seconds), said }, Time::ZERO),
-        Ending::Killed(signal) => (Cause::Crashed { how: killed(signal), said }, known.at),
+        Ending::Killed(signal) => (Cause::Crashed { how: killed_text(signal), said }, known.at),
         Ending::Exited(code) => {
             (Cause::Crashed { how: format!("exited with code {code} before the end of the run"), said }, known.at)
         }
@@ -209,10 +211,11 @@ fn cut_short(order: &Order, ending: Ending, said: String, memory: &[u8]) -> RunO
     let hung = matches!(cause, Cause::Hung { .. });
     RunOutcome {
         trace: if hung { TraceHash::default() } else { known.trace },
+        killed_by: if let Ending::Killed(signal) = ending { Some(signal) } else { None },
         ended_at: known.at,
         process_names: known.names,
-        recording: order.record.then_some(known.recording),
-        ..RunOutcome::failed(order.seed, cause, at)
+        recording: request.record.then_some(known.recording),
+        ..RunOutcome::failed(request.seed, cause, at)
     }
 }
 
@@ -242,13 +245,7 @@ fn decode((how, code): (u8, i32)) -> Ending {
     }
 }
 
-/// Returns whether the description of a crash names a signal of the simulator's own traps, or one that the system or
-/// another program sends: SIGTRAP, SIGKILL, SIGTERM or SIGSYS.
-pub(in crate::search) fn is_killed_from_outside(how: &str) -> bool {
-    [5, 9, 15, 31].into_iter().any(|signal| how == killed(signal))
-}
-
-fn killed(signal: i32) -> String {
+fn killed_text(signal: i32) -> String {
     format!("was killed by signal {signal}{}", signal_name(signal))
 }
 
@@ -303,7 +300,7 @@ mod tests {
 
     #[test]
     fn crash_description_names_the_signal() {
-        assert_eq!(killed(11), "was killed by signal 11 (segmentation fault)");
-        assert_eq!(killed(63), "was killed by signal 63");
+        assert_eq!(killed_text(11), "was killed by signal 11 (segmentation fault)");
+        assert_eq!(killed_text(63), "was killed by signal 63");
     }
 }

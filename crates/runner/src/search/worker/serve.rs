@@ -10,9 +10,9 @@ use std::os::unix::process::parent_id;
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use super::ask::{encode, parent};
-use super::last::{self, Last};
-use super::wire::Order;
+use super::event_ring::{self, EventRing};
+use super::parent::{encode, parent_marker};
+use super::wire::RunRequest;
 use super::{Assignment, link, wire};
 use crate::search::environment::CHILD;
 use crate::search::padding::Padding;
@@ -25,10 +25,10 @@ use tumult_kernel::trace::Recording;
 use tumult_runtime::runtime::{Cause, isolation};
 use tumult_scenario::linux::{self, undo};
 use tumult_scenario::process::program;
-use tumult_scenario::sim::{RunOutcome, Sim, SimConfig, Surroundings};
+use tumult_scenario::sim::{RunOutcome, RunServices, Sim, SimConfig};
 
-/// Initial capacity for an order; longer ones are rare.
-const ROOM: usize = 256 << 10;
+/// Initial capacity for a request; longer ones are rare.
+const BUFFER_BYTES: usize = 256 << 10;
 
 /// Returns the assignment of this process, if it is a worker.
 pub(in crate::search) fn assignment() -> Option<&'static Assignment> {
@@ -38,7 +38,7 @@ pub(in crate::search) fn assignment() -> Option<&'static Assignment> {
 
 /// Returns whether this process was started as a worker by its direct parent.
 pub(in crate::search) fn is_worker() -> bool {
-    std::env::var_os(CHILD).is_some_and(|value| value == *parent(parent_id()))
+    std::env::var_os(CHILD).is_some_and(|value| value == *parent_marker(parent_id()))
 }
 
 fn socket() -> io::Result<UnixStream> {
@@ -48,7 +48,7 @@ fn socket() -> io::Result<UnixStream> {
 /// Makes the requested runs until the parent closes the socket, then exits: if it returned, the harness would report
 /// the result of a test that did not run.
 pub(in crate::search) fn serve(runner: &Runner<'_>) -> ! {
-    let code = match socket().and_then(|link| obey(link, runner)) {
+    let code = match socket().and_then(|link| serve_requests(link, runner)) {
         Ok(()) => 0,
         Err(error) => {
             eprintln!("failed to serve runs: {error}");
@@ -58,39 +58,40 @@ pub(in crate::search) fn serve(runner: &Runner<'_>) -> ! {
     std::process::exit(code)
 }
 
-fn obey(mut link: UnixStream, runner: &Runner<'_>) -> io::Result<()> {
+fn serve_requests(mut link: UnixStream, runner: &Runner<'_>) -> io::Result<()> {
     link::send(&mut link, &fork::addresses_are_fixed())?;
-    let memory = Shared::new(last::SIZE)?;
-    let (mut head, mut order) = (Vec::with_capacity(8), Vec::with_capacity(ROOM));
+    let memory = Shared::new(event_ring::SIZE)?;
+    let (mut head, mut request) = (Vec::with_capacity(8), Vec::with_capacity(BUFFER_BYTES));
     let mut copy = vec![0; memory.len()];
     let mut said = Tail::new();
-    let mut orders = BufReader::with_capacity(ROOM, link::Incoming(link.try_clone()?));
-    let mut answers = BufWriter::with_capacity(ROOM, link.try_clone()?);
+    let mut requests = BufReader::with_capacity(BUFFER_BYTES, link::Incoming(link.try_clone()?));
+    let mut answers = BufWriter::with_capacity(BUFFER_BYTES, link.try_clone()?);
     let mut forking = None;
     io::stdout().flush()?;
-    while link::read(&mut orders, &mut head)? && link::read(&mut orders, &mut order)? {
+    while link::read(&mut requests, &mut head)? && link::read(&mut requests, &mut request)? {
         let patience = u64::from_le_bytes(head.as_slice().try_into().map_err(io::Error::other)?);
         let mut answered = patience == 0;
         let ending = if patience == 0 {
             let mut answer = vec![];
-            wire::write(&mut answer, perform(&order, runner, None, Extras::default()))?;
+            wire::write(&mut answer, run_request(&request, runner, None, ForkMemory::default()))?;
             link::write(&mut answers, &answer)?;
             Ending::Exited(0)
         } else {
-            let Forking { forks, code, room, received } = forking.get_or_insert_with(Forking::prepare);
+            let Forking { forks, code, reserved, received } = forking.get_or_insert_with(Forking::prepare);
             // Later runs hardly execute code that no earlier one has executed.
             let lasting = forks.lasting();
             let reports = code.as_ref().filter(|_| (lasting + 1).is_power_of_two());
             said.clear();
-            last::clear(memory);
+            event_ring::clear(memory);
             let run = |lane: Option<&Lane>, mut from: &mut dyn io::Read, mut to: &mut dyn io::Write| {
-                let mut order = received.take();
-                link::read(&mut from, &mut order).expect("failed to receive the order of the run");
-                let outcome = perform(&order, runner, lane, Extras { memory: Some(memory), room: room.take() });
+                let mut request = received.take();
+                link::read(&mut from, &mut request).expect("failed to receive the request of the run");
+                let outcome =
+                    run_request(&request, runner, lane, ForkMemory { memory: Some(memory), reserved: reserved.take() });
                 let can_be_undone = undo::can_be_undone() && outcome.recording.is_none();
                 wire::write(&mut to, outcome).expect("failed to send the outcome of the run");
                 // The buffer is kept, because `free` may return a large block to the kernel, which cannot be undone.
-                received.set(order);
+                received.set(request);
                 if let Some(code) = reports.filter(|_| !can_be_undone) {
                     // Without a report, the next runs take longer.
                     let _ = code.report();
@@ -105,7 +106,7 @@ fn obey(mut link: UnixStream, runner: &Runner<'_>) -> io::Result<()> {
                 }
             };
             let patience = Duration::from_millis(patience);
-            let send = |mut to: &mut dyn io::Write| link::write(&mut to, &order);
+            let send = |mut to: &mut dyn io::Write| link::write(&mut to, &request);
             let ending = forks.ask(link.as_fd(), &send, patience, &mut said, &mut answer, &run);
             if let Some(code) = reports.filter(|_| forks.lasting() > lasting) {
                 code.map(linux::prepare_image);
@@ -134,8 +135,8 @@ fn obey(mut link: UnixStream, runner: &Runner<'_>) -> io::Result<()> {
 struct Forking {
     forks: Forks,
     code: Option<Code>,
-    /// Memory for the children: for a recording, and for the order.
-    room: Cell<Option<Recording>>,
+    /// Memory for the children: for a recording, and for the request.
+    reserved: Cell<Option<Recording>>,
     received: Cell<Vec<u8>>,
 }
 
@@ -144,16 +145,16 @@ impl Forking {
         isolation::mark_isolated();
         let undoes = undo::is_possible();
         // Before the heap is prepared, so that these blocks do not use it up.
-        let mut room = Recording::default();
-        room.reserve();
+        let mut reserved = Recording::default();
+        reserved.reserve();
         fork::fix_heap(undoes);
         linux::prepare();
         warm_up();
         if undoes {
             undo::prepare();
         }
-        let (room, received) = (Cell::new(Some(room)), Cell::new(Vec::with_capacity(ROOM)));
-        Self { forks: Forks::new(undoes), code: Code::new().ok(), room, received }
+        let (reserved, received) = (Cell::new(Some(reserved)), Cell::new(Vec::with_capacity(BUFFER_BYTES)));
+        Self { forks: Forks::new(undoes), code: Code::new().ok(), reserved, received }
     }
 }
 
@@ -166,35 +167,35 @@ fn warm_up() {
     };
     if linux::IS_AVAILABLE {
         let config = SimConfig::default();
-        Runner::new(&test, config.clone(), 1).run_as(&config, false, Padding::NONE);
+        Runner::new(&test, config.clone(), 1).run_one(&config, false, Padding::NONE);
     }
 }
 
 /// The memory that only a run in a forked process has.
 #[derive(Default)]
-struct Extras {
+struct ForkMemory {
     /// Receives the last events.
     memory: Option<Shared>,
-    room: Option<Recording>,
+    reserved: Option<Recording>,
 }
 
 /// Makes the run in this process. On a lane, it is audited for changes that cannot be undone.
-fn perform(order: &[u8], runner: &Runner<'_>, lane: Option<&Lane>, mut extras: Extras) -> RunOutcome {
-    let order: Order = link::parse(order).expect("the parent process serialized the order");
-    let refused = |message: String| RunOutcome::failed(order.seed, Cause::Setup { message }, Time::ZERO);
-    let mut config = match order.settings(&runner.config) {
-        Ok(config) => Some(SimConfig { record: order.record, ..config }),
+fn run_request(request: &[u8], runner: &Runner<'_>, lane: Option<&Lane>, mut extras: ForkMemory) -> RunOutcome {
+    let request: RunRequest = link::parse(request).expect("the parent process serialized the request");
+    let refused = |message: String| RunOutcome::failed(request.seed, Cause::Setup { message }, Time::ZERO);
+    let mut config = match request.settings(&runner.config) {
+        Ok(config) => Some(SimConfig { record: request.record, ..config }),
         Err(error) => return refused(error.to_string()),
     };
     let mut outcome = None;
-    in_series(lane, order.seed, &mut || {
+    in_series(lane, request.seed, &mut || {
         if lane.is_some() {
             undo::audit();
         }
         // Created for unrecorded runs too, so that both find the same heap. It receives events only if the run is recorded.
-        let echo = extras.memory.map(|memory| Box::new(Last::new(memory)) as Box<_>);
-        let surroundings = Surroundings { offers_isolation: false, echo, room: extras.room.take() };
-        outcome = runner.here(config.take()?, order.padding, surroundings);
+        let echo = extras.memory.map(|memory| Box::new(EventRing::new(memory)) as Box<_>);
+        let services = RunServices { offers_isolation: false, echo, reserved: extras.reserved.take() };
+        outcome = runner.run_in_process(config.take()?, request.padding, services);
         None
     });
     outcome.unwrap_or_else(|| refused("the run requires its own process, which is not available here".into()))

@@ -42,7 +42,7 @@ macro_rules! table {
             $(weight: $weight:expr,)?
             $(needs: $needs:expr,)?
             draw: |$drawn:ident| $draw:expr,
-            effects: |$maker:ident| $effects:expr,
+            effects: |$builder:ident| $effects:expr,
             $(amount: $amount:expr,)?
             $(harm: $harm:expr,)?
             $($(#[$fn_doc:meta])* pub fn $($fn_name:ident)/+ ($($parameters:tt)*) $(=> $what:expr)?;)+
@@ -107,12 +107,12 @@ macro_rules! table {
             }
 
             /// Draws a fault of this kind.
-            pub(super) fn draw(self, drawn: &mut Drawn<'_>) -> What {
+            pub(super) fn draw(self, drawn: &mut FaultDraw<'_>) -> What {
                 match self { $($(Self::$kind)|+ => { let $drawn = drawn; $draw })* }
             }
 
             /// Parses the fields that follow the verb.
-            pub(super) fn parse_fields(self, tokens: &mut Tokens) -> Result<What, Wrong> {
+            pub(super) fn parse_fields(self, tokens: &mut Tokens) -> Result<What, ParseError> {
                 Ok(match self { $($(Self::$kind)|+ => What::$name($($form.parse(tokens)?),+),)* })
             }
         }
@@ -132,13 +132,8 @@ macro_rules! table {
             }
 
             /// Converts the process identifiers with `f`.
-            pub(crate) fn try_map<'a, Q, E>(
-                &'a self,
-                f: &mut dyn FnMut(&'a P) -> Result<Q, E>,
-            ) -> Result<What<Q>, E> {
-                Ok(match self {
-                    $(Self::$name($($field),+) => What::$name($(Field::<P, Q, _>::try_map($field, f)?),+),)*
-                })
+            pub(crate) fn map<'a, Q>(&'a self, f: &mut dyn FnMut(&'a P) -> Q) -> What<Q> {
+                match self { $(Self::$name($($field),+) => What::$name($(Field::<P, Q, _>::map($field, f)),+),)* }
             }
 
             /// Returns the message of the first `flaw` clause that applies.
@@ -146,7 +141,10 @@ macro_rules! table {
             where
                 P: PartialEq,
             {
-                match self { $(Self::$name($($field),+) => None$(.or_else(|| { let $lasts = lasts; $flaw }))*,)* }
+                match self { $(Self::$name($($field),+) => {
+                    $(if let flaw @ Some(_) = { let $lasts = lasts; $flaw } { return flaw; })*
+                })* }
+                None
             }
         }
 
@@ -174,8 +172,8 @@ macro_rules! table {
         #[allow(unused_variables, reason = "a clause need not use every field")]
         impl What<ProcessId> {
             /// Adds the effects that inject and heal the fault. Fails if it names an unknown rule or name.
-            pub(super) fn add_effects(&self, maker: &mut Maker<'_>) -> Result<(), Error> {
-                match self { $(Self::$name($($field),+) => { let $maker = maker; $effects; })* }
+            pub(super) fn add_effects(&self, builder: &mut EffectBuilder<'_>) -> Result<(), Error> {
+                match self { $(Self::$name($($field),+) => { let $builder = builder; $effects; })* }
                 Ok(())
             }
         }

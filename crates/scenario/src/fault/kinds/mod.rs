@@ -16,8 +16,8 @@
 //! | `flaw` | takes the duration and returns the error message if the fault is invalid; may be repeated | valid |
 //! | `weight` | the weight in the default profile; with 0, only profiles that ask for the kind draw it | 1 |
 //! | `needs` | the prerequisites of `draw`, as [`Needs`] | a process that is not spared |
-//! | `draw` | draws a fault with a [`Drawn`] | required |
-//! | `effects` | adds the effects that inject and heal the fault to a [`Maker`] | required |
+//! | `draw` | draws a fault with a [`FaultDraw`] | required |
+//! | `effects` | adds the effects that inject and heal the fault to an [`EffectBuilder`] | required |
 //! | `amount` | the field that is reduced to explain a failure, as an [`Amount`] | none |
 //! | `harm` | the [`Harm`] that budgets count | none |
 //!
@@ -31,15 +31,15 @@ use serde::{Deserialize, Serialize};
 
 use super::amount::Amount;
 use super::build::{Fault, checked};
-use super::compile::Maker;
-use super::draw::{Drawn, Needs, whole_ms};
+use super::compile::EffectBuilder;
+use super::draw::{FaultDraw, Needs, whole_ms};
 use super::harm::Harm;
 use super::kind::Category;
 use super::text::form::{
     BANDWIDTH, GROUP, GROUPS, LATENT, LINKS, NAME, NAME_FAILURE, OFFSET, PROBABILITY, PROCESS, RATE, RULE, SIGNAL,
     SIZE, ZONE, number, span,
 };
-use super::text::{Tokens, Wrong, serde_ns};
+use super::text::{ParseError, Tokens, serde_ns};
 use super::what::{Between, Field};
 use tumult_base::{
     Bandwidth, BurstLoss, Bytes, ClockChange, DiskChange, Effect, Error, Latent, LinkChange, NameChange, NameFailure,

@@ -5,7 +5,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use super::lex::name;
-use super::{Tokens, Wrong, span};
+use super::{ParseError, Tokens, duration};
 use crate::fault::{Between, FaultKind};
 use tumult_base::{Bandwidth, Bytes, Latent, NameFailure, Part, Probability, Signal, Zone, nanos};
 
@@ -18,7 +18,7 @@ pub(crate) struct Form<T> {
     print: fn(&T) -> String,
 }
 
-type Parse<T> = fn(&mut Tokens, &str) -> Result<T, Wrong>;
+type Parse<T> = fn(&mut Tokens, &str) -> Result<T, ParseError>;
 
 /// The text before a field.
 enum Lead {
@@ -51,7 +51,7 @@ impl<T> Form<T> {
         Self { lead: Lead::Hash, ..self }
     }
 
-    pub(crate) fn parse(&self, tokens: &mut Tokens) -> Result<T, Wrong> {
+    pub(crate) fn parse(&self, tokens: &mut Tokens) -> Result<T, ParseError> {
         match self.lead {
             Lead::Nothing | Lead::Space => {}
             Lead::Keyword(keyword, then) => tokens.keyword(keyword, then)?,
@@ -90,7 +90,7 @@ pub(crate) const SIZE: Form<Bytes> =
 pub(crate) const BANDWIDTH: Form<Bandwidth> =
     Form::new("a bandwidth, such as 10KiB/s", |t, e| t.word(e, bandwidth), Bandwidth::to_string);
 pub(crate) const OFFSET: Form<i64> =
-    Form::new("an offset, such as -800ms", |t, e| t.word(e, span::parse_signed), |ns| span::print_signed(*ns));
+    Form::new("an offset, such as -800ms", |t, e| t.word(e, duration::parse_signed), |ns| duration::print_signed(*ns));
 pub(crate) const RATE: Form<i64> =
     Form::new("a rate, such as +200ppm", |t, e| t.word(e, ppm), |ppm| format!("{ppm:+}ppm"));
 pub(crate) const SIGNAL: Form<Signal> =
@@ -110,7 +110,7 @@ pub(crate) const LATENT: Form<Latent> = Form {
 
 /// Returns the form of a duration. Error messages ask for `expected`.
 pub(crate) const fn span(expected: &'static str) -> Form<Duration> {
-    Form::new(expected, Tokens::span, |d| span::print(nanos(*d)))
+    Form::new(expected, Tokens::span, |d| duration::print(nanos(*d)))
 }
 
 /// Returns the form of a whole number.
@@ -118,7 +118,7 @@ pub(crate) const fn number<N: FromStr + ToString>() -> Form<N> {
     Form::new("a number, such as 64", |t, e| t.word(e, whole_number), N::to_string)
 }
 
-fn links(t: &mut Tokens, expected: &str) -> Result<Between, Wrong> {
+fn links(t: &mut Tokens, expected: &str) -> Result<Between, ParseError> {
     if t.accept_word("everyone") {
         return Ok(Between::Everyone);
     }
@@ -127,7 +127,7 @@ fn links(t: &mut Tokens, expected: &str) -> Result<Between, Wrong> {
     Ok(Between::Two(a, t.process()?))
 }
 
-fn groups(t: &mut Tokens) -> Result<Vec<Vec<String>>, Wrong> {
+fn groups(t: &mut Tokens) -> Result<Vec<Vec<String>>, ParseError> {
     let mut groups = vec![group(t)?];
     while t.accept_mark("|") {
         groups.push(group(t)?);
@@ -135,7 +135,7 @@ fn groups(t: &mut Tokens) -> Result<Vec<Vec<String>>, Wrong> {
     Ok(groups)
 }
 
-fn group(t: &mut Tokens) -> Result<Vec<String>, Wrong> {
+fn group(t: &mut Tokens) -> Result<Vec<String>, ParseError> {
     t.mark("{")?;
     let mut group = vec![];
     while !t.accept_mark("}") {
@@ -152,7 +152,7 @@ fn print_group(processes: &[String]) -> String {
     format!("{{{}}}", names.join(","))
 }
 
-fn zone(t: &mut Tokens) -> Result<Zone, Wrong> {
+fn zone(t: &mut Tokens) -> Result<Zone, ParseError> {
     let under = if t.accept_word("under") { Some(t.name("a path, such as /wal")?) } else { None };
     let part = if t.accept_word("part") { Some(part(t)?) } else { None };
     Ok(Zone { under, part })
@@ -163,7 +163,7 @@ fn print_zone(zone: &Zone) -> String {
     under.into_iter().chain(zone.part.map(|part| format!(" part {part}"))).collect()
 }
 
-fn part(t: &mut Tokens) -> Result<Part, Wrong> {
+fn part(t: &mut Tokens) -> Result<Part, ParseError> {
     let blocks = |word: &str| {
         let numbers = word.split_once('+').and_then(|(first, rest)| {
             let (count, of) = rest.split_once('/')?;

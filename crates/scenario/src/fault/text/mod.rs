@@ -9,11 +9,11 @@
 //! Empty lines and lines that begin with `#` are ignored. Names that contain characters other than letters, digits and
 //! `_.:/+-` must be in double quotes.
 
+mod duration;
 pub(super) mod form;
 mod lex;
 mod parse;
 mod print;
-mod span;
 
-pub(super) use parse::{Tokens, Wrong};
-pub(super) use span::{serde_ns, serde_time};
+pub(super) use duration::{serde_ns, serde_time};
+pub(super) use parse::{ParseError, Tokens};

@@ -3,8 +3,8 @@
 use std::str::FromStr;
 use std::time::Duration;
 
+use super::duration;
 use super::lex::{Token, lex};
-use super::span;
 use crate::fault::{Condition, FaultKind, Plan, PlannedFault, What, When};
 use tumult_base::{Error, Kind, Time};
 
@@ -18,7 +18,7 @@ impl FromStr for Plan {
             if line.is_empty() || line.starts_with('#') {
                 continue;
             }
-            let wrong = |(token, why): Wrong| {
+            let wrong = |(token, why): ParseError| {
                 Error::new(Kind::Plan, format!("parse the plan, line {number}, `{token}`: {why}"))
             };
             let fault = fault(line).map_err(wrong)?;
@@ -40,7 +40,7 @@ impl FromStr for PlannedFault {
 }
 
 /// The wrong token, and why it is wrong.
-pub(crate) type Wrong = (String, String);
+pub(crate) type ParseError = (String, String);
 
 /// The tokens of one line, and the position of the parser in them.
 pub(crate) struct Tokens {
@@ -50,7 +50,7 @@ pub(crate) struct Tokens {
     pub(super) kind: Option<FaultKind>,
 }
 
-fn fault(line: &str) -> Result<PlannedFault, Wrong> {
+fn fault(line: &str) -> Result<PlannedFault, ParseError> {
     let all = lex(line).map_err(|(token, why)| (token, why.to_owned()))?;
     let mut t = Tokens { all, at: 0, kind: None };
     let id = t.name("a fault ID, such as f1")?;
@@ -74,7 +74,7 @@ impl Tokens {
     }
 
     /// Returns the next token. At the end of the line, the error says what was `expected`.
-    fn next(&mut self, expected: &str) -> Result<Token, Wrong> {
+    fn next(&mut self, expected: &str) -> Result<Token, ParseError> {
         let token = self.peek().cloned().ok_or_else(|| ("end of line".into(), format!("expected {expected}")))?;
         self.at += 1;
         Ok(token)
@@ -92,7 +92,7 @@ impl Tokens {
         is
     }
 
-    pub(super) fn mark(&mut self, mark: &str) -> Result<(), Wrong> {
+    pub(super) fn mark(&mut self, mark: &str) -> Result<(), ParseError> {
         if self.accept_mark(mark) {
             return Ok(());
         }
@@ -101,7 +101,7 @@ impl Tokens {
         Err((token.shown(), format!("expected {expected}")))
     }
 
-    pub(super) fn name(&mut self, expected: &str) -> Result<String, Wrong> {
+    pub(super) fn name(&mut self, expected: &str) -> Result<String, ParseError> {
         match self.next(expected)? {
             Token::Word(name) | Token::Quoted(name) => Ok(name),
             mark @ Token::Mark(_) => Err((mark.shown(), format!("expected {expected}"))),
@@ -109,22 +109,27 @@ impl Tokens {
     }
 
     /// Parses the next word with `make`. The error contains the word.
-    pub(super) fn word<T>(&mut self, expected: &str, make: impl FnOnce(&str) -> Result<T, String>) -> Result<T, Wrong> {
+    pub(super) fn word<T>(&mut self, expected: &str, make: fn(&str) -> Result<T, String>) -> Result<T, ParseError> {
+        let word = self.bare_word(expected)?;
+        make(&word).map_err(|why| (word, why))
+    }
+
+    fn bare_word(&mut self, expected: &str) -> Result<String, ParseError> {
         match self.next(expected)? {
-            Token::Word(word) => make(&word).map_err(|why| (word, why)),
+            Token::Word(word) => Ok(word),
             other => Err((other.shown(), format!("expected {expected}"))),
         }
     }
 
-    pub(super) fn span(&mut self, expected: &str) -> Result<Duration, Wrong> {
-        self.word(expected, |w| span::parse(w).map(Duration::from_nanos))
+    pub(super) fn span(&mut self, expected: &str) -> Result<Duration, ParseError> {
+        self.word(expected, |w| duration::parse(w).map(Duration::from_nanos))
     }
 
-    pub(super) fn process(&mut self) -> Result<String, Wrong> {
+    pub(super) fn process(&mut self) -> Result<String, ParseError> {
         self.name("the name of a process")
     }
 
-    fn when(&mut self) -> Result<When, Wrong> {
+    fn when(&mut self) -> Result<When, ParseError> {
         const EXPECTED: &str = "`at` and a time, or `on` and a condition";
         let token = self.next(EXPECTED)?;
         match &token {
@@ -134,7 +139,7 @@ impl Tokens {
         }
     }
 
-    fn condition(&mut self) -> Result<Condition<String>, Wrong> {
+    fn condition(&mut self) -> Result<Condition<String>, ParseError> {
         const EXPECTED: &str = "`point` and the name of a point";
         if !self.accept_word("point") {
             return Err((self.next(EXPECTED)?.shown(), format!("expected {EXPECTED}")));
@@ -152,7 +157,7 @@ impl Tokens {
     }
 
     /// Consumes the keyword `word`. The error also mentions `then`, which must follow it.
-    pub(super) fn keyword(&mut self, word: &str, then: &str) -> Result<(), Wrong> {
+    pub(super) fn keyword(&mut self, word: &str, then: &str) -> Result<(), ParseError> {
         if self.accept_word(word) {
             return Ok(());
         }
@@ -160,7 +165,7 @@ impl Tokens {
         Err((self.next(&expected)?.shown(), format!("expected {expected}")))
     }
 
-    fn what(&mut self) -> Result<What, Wrong> {
+    fn what(&mut self) -> Result<What, ParseError> {
         let kind = self.word("a fault, such as `kill`", |verb| {
             FaultKind::of_verb(verb).ok_or_else(|| {
                 let verbs: Vec<&str> = FaultKind::ALL.iter().map(|k| k.verb()).collect();

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
+use super::duration::print;
 use super::lex::name;
-use super::span::print;
 use crate::fault::{Between, Condition, Plan, PlannedFault, What, When};
 use tumult_base::nanos;
 

@@ -5,15 +5,15 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::failure::FailureWire;
-use crate::search::found::{Failed, Found, Seen};
+use crate::search::found::{Failed, Found, PassedRun};
 use tumult_base::Seed;
-use tumult_scenario::invariant::{Coverage, intern};
+use tumult_runtime::runtime::{Failure, intern_str};
+use tumult_scenario::invariant::Coverage;
 
 /// A [`Found`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(in crate::search) struct FoundWire {
-    seen: Vec<SeenWire>,
+    passed: Vec<PassedRunWire>,
     coverage: Coverage,
     runs: u64,
     virtual_time: Duration,
@@ -22,9 +22,9 @@ pub(in crate::search) struct FoundWire {
     tolerated: Option<u32>,
 }
 
-/// A [`Seen`].
+/// A [`PassedRun`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct SeenWire {
+struct PassedRunWire {
     seed: Seed,
     met: bool,
     violated: Vec<String>,
@@ -37,7 +37,7 @@ struct SeenWire {
 struct FailedWire {
     case: u64,
     seed: Seed,
-    failure: FailureWire,
+    failure: Failure,
     token: String,
     report: String,
     page: Option<PathBuf>,
@@ -45,23 +45,23 @@ struct FailedWire {
 
 impl FoundWire {
     pub(in crate::search) fn of(found: &Found) -> Self {
-        let seen = |seen: &Seen| SeenWire {
-            seed: seen.seed,
-            met: seen.met,
-            violated: seen.violated.iter().map(|id| (*id).to_owned()).collect(),
-            newly_violated: seen.newly_violated,
-            score: seen.score,
+        let passed = |run: &PassedRun| PassedRunWire {
+            seed: run.seed,
+            met: run.met,
+            violated: run.violated.iter().map(|id| (*id).to_owned()).collect(),
+            newly_violated: run.newly_violated,
+            score: run.score,
         };
         let failed = |failed: &Failed| FailedWire {
             case: failed.case,
             seed: failed.seed,
-            failure: FailureWire::from(&failed.failure),
+            failure: failed.failure.clone(),
             token: failed.token.clone(),
             report: failed.report.clone(),
             page: failed.page.clone(),
         };
         Self {
-            seen: found.seen.iter().map(seen).collect(),
+            passed: found.passed.iter().map(passed).collect(),
             coverage: found.coverage.clone(),
             runs: found.runs,
             virtual_time: found.virtual_time,
@@ -72,20 +72,20 @@ impl FoundWire {
     }
 
     pub(in crate::search) fn into_found(self) -> Found {
-        let seen = |wire: SeenWire| Seen {
+        let passed = |wire: PassedRunWire| PassedRun {
             seed: wire.seed,
             met: wire.met,
-            violated: wire.violated.iter().map(|id| intern::text(id)).collect(),
+            violated: wire.violated.iter().map(|id| intern_str(id)).collect(),
             newly_violated: wire.newly_violated,
             score: wire.score,
             config: None,
         };
         let failed = |wire: FailedWire| {
             let FailedWire { case, seed, failure, token, report, page } = wire;
-            Box::new(Failed { case, seed, config: None, failure: failure.into(), token, report, page })
+            Box::new(Failed { case, seed, config: None, failure, token, report, page })
         };
         Found {
-            seen: self.seen.into_iter().map(seen).collect(),
+            passed: self.passed.into_iter().map(passed).collect(),
             coverage: self.coverage,
             runs: self.runs,
             virtual_time: self.virtual_time,
@@ -107,12 +107,12 @@ mod tests {
     fn search_result_round_trips() {
         let seed = Seed(u64::MAX);
         let (violated, score) = (vec!["INV_001"], Some(0.1));
-        let seen = Seen { seed, met: true, violated, newly_violated: true, score, config: None };
+        let passed = PassedRun { seed, met: true, violated, newly_violated: true, score, config: None };
         let failure = Failure { cause: Cause::Error { message: "full".into() }, at: Time::ZERO, process: None };
         let (token, report) = ("tm1:x".into(), "FOUND".into());
         let failed = Failed { case: 3, seed, config: None, failure, token, report, page: None };
         let found = Found {
-            seen: vec![seen],
+            passed: vec![passed],
             runs: 4,
             virtual_time: Duration::MAX,
             failed: Some(Box::new(failed)),

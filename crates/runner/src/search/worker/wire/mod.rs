@@ -1,11 +1,11 @@
-//! The messages between processes: orders, outcomes and search results.
+//! The messages between processes: requests, outcomes and search results.
 //!
-//! Outcomes and failures refer to statics of the program, so they have separate serializable types here. A new field
+//! Outcomes and results refer to statics of the program, so they have separate serializable types here. A new field
 //! there needs a field here too.
 
-mod failure;
 mod found;
 mod outcome;
+mod violation;
 
 use std::time::Duration;
 
@@ -14,29 +14,29 @@ use serde::{Deserialize, Serialize};
 use crate::search::padding::Padding;
 use tumult_base::{Choices, Error, Seed};
 use tumult_scenario::fault::Plan;
-use tumult_scenario::sim::{Manner, SimConfig};
+use tumult_scenario::sim::{SearchOptions, SimConfig};
 
 pub(in crate::search) use found::FoundWire;
 pub(super) use outcome::{read, write};
 
 /// A request for one run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(in crate::search) struct Order {
+pub(in crate::search) struct RunRequest {
     pub(in crate::search) seed: Seed,
     pub(in crate::search) record: bool,
     pub(in crate::search) padding: Padding,
     schedule: String,
     plan: Option<Plan>,
     choices: Choices,
-    manner: Manner,
+    search: SearchOptions,
     /// Filter for the `tracing` events that the recording keeps.
     log: Option<String>,
     /// Time limit for a run in a forked child; `None` for a run on a thread.
     pub(in crate::search) isolated: Option<Duration>,
 }
 
-impl Order {
-    /// Creates the order for a run with these settings.
+impl RunRequest {
+    /// Creates the request for a run with these settings.
     pub(in crate::search) fn new(
         config: &SimConfig,
         record: bool,
@@ -45,12 +45,12 @@ impl Order {
     ) -> Self {
         let schedule = config.schedule.to_string();
         let seed = config.seed;
-        let (plan, choices, manner) = (config.plan.clone(), config.choices.clone(), config.manner.clone());
+        let (plan, choices, search) = (config.plan.clone(), config.choices.clone(), config.search.clone());
         let log = config.log.as_ref().map(ToString::to_string);
-        Self { seed, record, padding, schedule, plan, choices, manner, log, isolated }
+        Self { seed, record, padding, schedule, plan, choices, search, log, isolated }
     }
 
-    /// Returns the same order, recorded.
+    /// Returns the same request, recorded.
     pub(super) fn recorded(&self) -> Self {
         Self { record: true, ..self.clone() }
     }
@@ -65,8 +65,54 @@ impl Order {
             schedule,
             plan: self.plan.clone(),
             choices: self.choices.clone(),
-            manner: self.manner.clone(),
+            search: self.search.clone(),
             ..config.clone()
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tumult_base::Time;
+    use tumult_runtime::runtime::{Cause, Failure, Stuck, TaskRow, ThreadRow};
+
+    use super::*;
+
+    #[test]
+    fn every_failure_round_trips() {
+        let row = |thread| TaskRow {
+            process: "a".into(),
+            name: "main",
+            site: "a.rs:1".into(),
+            wakes: 3,
+            ready: true,
+            thread,
+        };
+        let thread = ThreadRow { name: "t".into(), waits_for: "a lock".into(), backtrace: vec!["f".into()] };
+        let tasks = vec![row(None), row(Some(thread))];
+        let text = || String::from("text");
+        for cause in [
+            Cause::Violation { id: "INV_001", title: "title", what: text(), site: text() },
+            Cause::Unreachable { name: "never", site: text() },
+            Cause::Panic { message: text(), site: text() },
+            Cause::Error { message: text() },
+            Cause::Ended { how: text() },
+            Cause::Deadlock { tasks: tasks.clone() },
+            Cause::Stall { polls: 7, tasks: tasks.clone() },
+            Cause::TimeLimit { tasks },
+            Cause::NotRecovered { how: Stuck::Livelock, what: text(), site: text() },
+            Cause::Tainted { what: text() },
+            Cause::Nondeterminism { what: text() },
+            Cause::Crashed { how: text(), said: text() },
+            Cause::Hung { patience: Duration::from_millis(1_500), said: text() },
+            Cause::Undecided { what: text() },
+            Cause::Simulator { what: text() },
+            Cause::Setup { message: text() },
+        ] {
+            let failure = Failure { cause, at: Time::from_nanos(u64::MAX), process: Some("a".into()) };
+            let bytes = postcard::to_allocvec(&failure).unwrap();
+            let back: Failure = postcard::from_bytes(&bytes).unwrap();
+            assert_eq!(back, failure);
+        }
     }
 }

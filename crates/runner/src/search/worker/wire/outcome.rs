@@ -4,19 +4,21 @@ use std::io;
 
 use serde::{Deserialize, Serialize};
 
-use super::failure::{FailureWire, ViolationWire};
+use super::violation::ViolationWire;
 use crate::search::worker::link;
 use tumult_base::{Fired, Seed, Time};
+use tumult_journal::Journal;
 use tumult_kernel::trace::{Features, TraceHash};
+use tumult_runtime::runtime::Failure;
 use tumult_scenario::fault::{Outcome, Plan};
 use tumult_scenario::invariant::SiteCounts;
-use tumult_scenario::sim::{Drawing, HistoryFile, Roles, RunOutcome};
+use tumult_scenario::sim::{DrawnWorkload, HistoryFile, Roles, RunOutcome};
 
 /// A [`RunOutcome`] without its recording.
 #[derive(Debug, Serialize, Deserialize)]
 struct OutcomeWire {
     seed: Seed,
-    failure: Option<FailureWire>,
+    failure: Option<Failure>,
     trace: TraceHash,
     ended_at: Time,
     process_names: Vec<String>,
@@ -25,7 +27,7 @@ struct OutcomeWire {
     faults: Vec<Outcome>,
     fired: Vec<Fired>,
     features: Option<Box<Features>>,
-    workloads: Vec<Drawing>,
+    workloads: Vec<DrawnWorkload>,
     histories: Vec<HistoryFile>,
     /// As JSON: its types leave out empty fields, which a binary form does not support.
     journal: Option<String>,
@@ -41,9 +43,9 @@ pub(in crate::search::worker) fn write(to: &mut impl io::Write, outcome: RunOutc
     let RunOutcome { recovery_from, sites, recording, plan, fired, features, workloads, histories, roles, .. } =
         outcome;
     let RunOutcome { budget, .. } = outcome;
-    let failure = failure.as_ref().map(FailureWire::from);
+
     let violations = violations.iter().map(ViolationWire::from).collect();
-    let journal = journal.map(|journal| serde_json::to_string(&journal)).transpose()?;
+    let journal = journal.map(|journal| serde_json::to_string_pretty(&*journal)).transpose()?;
     #[rustfmt::skip]
     let wire = OutcomeWire {
         seed, failure, trace, ended_at, process_names, violations, plan, faults, fired, features, workloads, histories,
@@ -64,7 +66,7 @@ pub(in crate::search::worker) fn read(mut from: &[u8]) -> io::Result<Option<RunO
     let recording = if bytes.is_empty() { None } else { Some(link::parse(&bytes)?) };
     Ok(Some(RunOutcome {
         seed: wire.seed,
-        failure: wire.failure.map(Into::into),
+        failure: wire.failure,
         trace: wire.trace,
         ended_at: wire.ended_at,
         process_names: wire.process_names,
@@ -75,11 +77,16 @@ pub(in crate::search::worker) fn read(mut from: &[u8]) -> io::Result<Option<RunO
         features: wire.features,
         workloads: wire.workloads,
         histories: wire.histories,
-        journal: wire.journal.map(|text| serde_json::from_str(&text)).transpose()?,
+        journal: wire
+            .journal
+            .map(|text| Journal::from_json(&text).map(Box::new))
+            .transpose()
+            .map_err(io::Error::other)?,
         recovery_from: wire.recovery_from,
         sites: wire.sites,
         roles: wire.roles,
         budget: wire.budget,
+        killed_by: None,
         recording,
     }))
 }
@@ -87,7 +94,7 @@ pub(in crate::search::worker) fn read(mut from: &[u8]) -> io::Result<Option<RunO
 #[cfg(test)]
 mod tests {
     use super::*;
-    use tumult_scenario::sim::{Sim, SimConfig, Surroundings, run_once};
+    use tumult_scenario::sim::{RunServices, Sim, SimConfig, run_once};
 
     #[test]
     fn run_outcome_round_trips() {
@@ -99,7 +106,7 @@ mod tests {
         };
         for record in [false, true] {
             let config = SimConfig { record, ..SimConfig::default() };
-            let outcome = run_once(config, Surroundings::default(), &test).unwrap();
+            let outcome = run_once(config, RunServices::default(), &test).unwrap();
             let shown = format!("{outcome:?}");
             let recording = outcome.recording.clone();
             assert_eq!(recording.is_some(), record);
