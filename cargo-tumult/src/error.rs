@@ -20,8 +20,8 @@ impl fmt::Display for Error {
 
 impl std::error::Error for Error {}
 
-impl From<tumult_sim::Error> for Error {
-    fn from(error: tumult_sim::Error) -> Self {
+impl From<tumult_base::Error> for Error {
+    fn from(error: tumult_base::Error) -> Self {
         let text = error.to_string();
         Self(text.strip_prefix("failed to ").unwrap_or(&text).to_owned())
     }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::process::ExitCode;
 
-use tumult_sim::journal::{Journal, Status, Stored, history};
+use tumult_journal::{Journal, Status, Stored, history};
 
 use crate::error::Error;
 use crate::output::{print, say};

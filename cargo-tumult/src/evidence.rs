@@ -16,7 +16,7 @@ use std::process::ExitCode;
 use askama::Template as _;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
-use tumult_sim::journal::{History, Stored, history};
+use tumult_journal::{History, Stored, history};
 
 use crate::args::{Evidence, Format};
 use crate::error::Error;

@@ -8,8 +8,8 @@
 //! A run also counts for a listed requirement that its author names with `x.regulatory(…)`.
 
 use clap::ValueEnum;
-use tumult_sim::journal::{Journal, Status, Stored};
-use tumult_sim::search::TestKind;
+use tumult_journal::{Journal, Status, Stored};
+use tumult_runner::search::TestKind;
 
 use crate::record::Record;
 

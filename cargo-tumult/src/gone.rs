@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use tumult_sim::search::Summary;
+use tumult_runner::search::Summary;
 
 use crate::record::Record;
 use crate::workspace::{Package, Workspace};

@@ -1,6 +1,6 @@
 //! Formats numbers, durations and dates for reading.
 
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 /// Formats a duration with at most two units, rounded to the smaller one: `12 ms`, `0.4 s`, `5 min 3 s`, `3 h 12 min`,
 /// `30 d 4 h`.
@@ -26,20 +26,12 @@ pub(crate) fn duration(time: Duration) -> String {
 
 /// Formats nanoseconds since 1970 as `2026-11-22T14:05:09Z`.
 pub(crate) fn date(epoch_ns: i64) -> String {
-    let seconds = epoch_ns.div_euclid(1_000_000_000);
-    let (days, of_day) = (seconds.div_euclid(86_400), seconds.rem_euclid(86_400));
-    // Algorithm: Hinnant, "chrono-Compatible Low-Level Date Algorithms". Years begin in March, and an era has 400
-    // years.
-    let z = days + 719_468;
-    let (era, of_era) = (z.div_euclid(146_097), z.rem_euclid(146_097));
-    let year = (of_era - of_era / 1460 + of_era / 36_524 - of_era / 146_096) / 365;
-    let of_year = of_era - (365 * year + year / 4 - year / 100);
-    let march = (5 * of_year + 2) / 153;
-    let day = of_year - (153 * march + 2) / 5 + 1;
-    let month = if march < 10 { march + 3 } else { march - 9 };
-    let year = year + era * 400 + i64::from(month <= 2);
-    let (h, m, s) = (of_day / 3600, of_day / 60 % 60, of_day % 60);
-    format!("{year:04}-{month:02}-{day:02}T{h:02}:{m:02}:{s:02}Z")
+    // humantime formats no time before 1970. The calendar repeats after 400 years, and `epoch_ns` reaches back 292 years.
+    const CYCLE_S: i64 = 146_097 * 86_400;
+    let later = UNIX_EPOCH + Duration::from_secs((epoch_ns.div_euclid(1_000_000_000) + CYCLE_S) as u64);
+    let text = humantime::format_rfc3339_seconds(later).to_string();
+    let (year, rest) = text.split_at(4);
+    format!("{}{rest}", year.parse::<u32>().expect("a date begins with its year") - 400)
 }
 
 fn two(n: u128, base: u128, large: &str, small: &str) -> String {

@@ -5,7 +5,7 @@
 
 use std::process::ExitCode;
 
-use tumult_sim::search::Regressions;
+use tumult_runner::search::Regressions;
 
 use crate::args::{Features, Pin};
 use crate::error::Error;

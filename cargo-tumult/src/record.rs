@@ -6,7 +6,7 @@ use std::ops::Deref;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use tumult_sim::search::{Status, Summary};
+use tumult_runner::search::{Status, Summary};
 
 /// A test with more seeds than this cannot have run: it would take years at a million seeds a second.
 const MOST_SEEDS: u64 = 1 << 48;

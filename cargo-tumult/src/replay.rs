@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use std::str::FromStr;
 use std::{fs, io};
 
-use tumult_sim::search;
+use tumult_runner::search;
 
 use crate::args::{Features, Replay};
 use crate::cargo;
@@ -24,7 +24,7 @@ pub(crate) struct Token {
 }
 
 impl FromStr for Token {
-    type Err = tumult_sim::Error;
+    type Err = tumult_base::Error;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let says: search::Replay = text.parse()?;

@@ -9,7 +9,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use askama::Template as _;
-use tumult_sim::journal;
+use tumult_journal as journal;
 
 use crate::error::Error;
 use crate::gone;
@@ -174,7 +174,7 @@ impl Row {
 
 #[cfg(test)]
 mod tests {
-    use tumult_sim::search::{Status, Summary};
+    use tumult_runner::search::{Status, Summary};
 
     use super::*;
     use crate::table::tests::summary;

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-use tumult_sim::search::TestKind;
+use tumult_runner::search::TestKind;
 
 use crate::args::Run;
 use crate::bundle;

@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use tumult_sim::search::Summary;
+use tumult_runner::search::Summary;
 
 use crate::error::Error;
 use crate::record::{Record, is_failure, is_start};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use tumult_sim::search::TestKind;
+use tumult_runner::search::TestKind;
 
 use crate::human::{count, duration};
 use crate::record::Record;
@@ -151,7 +151,7 @@ fn columns(mut rows: Vec<Row>) -> String {
 
 #[cfg(test)]
 pub(crate) mod tests {
-    use tumult_sim::search::{Status, Summary};
+    use tumult_runner::search::{Status, Summary};
 
     use super::*;
 

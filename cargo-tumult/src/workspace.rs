@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use serde::Deserialize;
+use cargo_metadata::{Dependency, DependencyKind, Metadata, MetadataCommand, Target};
 
 use crate::cargo;
 use crate::error::Error;
@@ -10,33 +10,17 @@ use crate::error::Error;
 /// The library on which every package with simulation tests depends.
 const LIBRARY: &str = "tumult-sim";
 
-/// The parts of the output of `cargo metadata` that the command uses.
-#[derive(Debug, Deserialize)]
+/// The workspace, as `cargo metadata` describes it.
+#[derive(Debug)]
 pub(crate) struct Workspace {
+    /// The description without the packages.
+    metadata: Metadata,
     packages: Vec<Package>,
-    #[serde(default, rename = "workspace_default_members")]
-    default_members: Vec<String>,
-    #[serde(rename = "workspace_root")]
-    root: PathBuf,
-    target_directory: PathBuf,
-    /// The folder of intermediate build results, with the test binaries, if it is a separate one (`build.build-dir`).
-    #[serde(default)]
-    build_directory: Option<PathBuf>,
-    #[serde(default)]
-    metadata: Option<serde_json::Value>,
 }
 
 /// A package of the workspace.
-#[derive(Debug, Deserialize)]
-pub(crate) struct Package {
-    id: String,
-    name: String,
-    manifest_path: PathBuf,
-    dependencies: Vec<Dependency>,
-    targets: Vec<Target>,
-    #[serde(default)]
-    metadata: Option<serde_json::Value>,
-}
+#[derive(Debug)]
+pub(crate) struct Package(cargo_metadata::Package);
 
 /// A campaign: an example program that runs many simulations and prints its own results.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,25 +31,6 @@ pub(crate) struct Campaign<'a> {
     pub(crate) program: &'a str,
     /// Whether the word that names the campaign is also its first argument.
     pub(crate) takes_word: bool,
-}
-
-#[derive(Debug, Deserialize)]
-struct Dependency {
-    name: String,
-    /// `dev` or `build`; `None` for a normal dependency.
-    kind: Option<String>,
-    /// The name under which the package imports the dependency, if it is renamed.
-    #[serde(default)]
-    rename: Option<String>,
-}
-
-#[derive(Debug, Deserialize)]
-struct Target {
-    name: String,
-    kind: Vec<String>,
-    /// The root source file.
-    #[serde(default)]
-    src_path: PathBuf,
 }
 
 /// The prefixes of the names of campaigns.
@@ -98,16 +63,23 @@ impl Workspace {
     }
 
     fn read(json: &str) -> Result<Self, Error> {
-        serde_json::from_str(json).map_err(|e| {
+        let unreadable = |why: &dyn std::fmt::Display| {
             Error::new(format!(
-                "read the output of `cargo metadata`: {e}; use cargo 1.71 or later, or a later cargo-tumult"
+                "read the output of `cargo metadata`: {why}; use cargo 1.71 or later, or a later cargo-tumult"
             ))
-        })
+        };
+        let mut metadata = MetadataCommand::parse(json).map_err(|e| unreadable(&e))?;
+        if metadata.workspace_default_members.is_missing() {
+            return Err(unreadable(&"it lacks the default members"));
+        }
+        let packages = metadata.packages.drain(..).map(Package).collect();
+        Ok(Self { metadata, packages })
     }
 
     /// Returns the default folder of artifacts: the one to which `cargo test` writes, beside the test binaries.
     pub(crate) fn artifacts(&self) -> PathBuf {
-        self.build_directory.as_ref().unwrap_or(&self.target_directory).join("tumult")
+        let Metadata { build_directory, target_directory, .. } = &self.metadata;
+        build_directory.as_ref().unwrap_or(target_directory).join("tumult").into()
     }
 
     /// Returns the absolute path of the folder of artifacts: `TUMULT_OUT`, or the default folder.
@@ -125,19 +97,21 @@ impl Workspace {
         if !asked.is_empty() {
             return asked.iter().map(|name| self.member(name, "`--package`")).collect();
         }
-        let root = self.root.join("Cargo.toml");
+        let root = self.root_manifest();
         let named = if manifest == root { self.named()? } else { None };
         if let Some(named) = named {
             let place = format!("`[workspace.metadata.tumult] packages` in {}", root.display());
             return named.iter().map(|name| self.member(name, &place)).collect();
         }
-        let here = self.packages.iter().find(|p| p.manifest_path == manifest);
+        let here = self.packages.iter().find(|p| p.0.manifest_path == manifest);
         let candidates: Vec<&Package> = match here {
             Some(package) => vec![package],
-            None => self.packages.iter().filter(|p| self.default_members.contains(&p.id)).collect(),
+            None => {
+                self.packages.iter().filter(|p| self.metadata.workspace_default_members.contains(&p.0.id)).collect()
+            }
         };
-        let uses = |p: &&Package| p.name == LIBRARY || p.dependencies.iter().any(|d| d.name == LIBRARY);
-        let mut selected: Vec<String> = candidates.into_iter().filter(uses).map(|p| p.name.clone()).collect();
+        let uses = |p: &&Package| p.name() == LIBRARY || p.0.dependencies.iter().any(|d| d.name == LIBRARY);
+        let mut selected: Vec<String> = candidates.into_iter().filter(uses).map(|p| p.name().to_owned()).collect();
         selected.sort();
         if selected.is_empty() {
             return Err(Error::new(format!(
@@ -149,24 +123,27 @@ impl Workspace {
         Ok(selected)
     }
 
+    fn root_manifest(&self) -> PathBuf {
+        self.metadata.workspace_root.join("Cargo.toml").into()
+    }
+
     /// Returns the package names in the workspace's metadata.
     fn named(&self) -> Result<Option<Vec<String>>, Error> {
-        let Some(packages) = self.metadata.as_ref().and_then(|m| m.get("tumult")).and_then(|t| t.get("packages"))
-        else {
+        let Some(packages) = self.metadata.workspace_metadata.get("tumult").and_then(|t| t.get("packages")) else {
             return Ok(None);
         };
         serde_json::from_value(packages.clone()).map(Some).map_err(|_| {
             Error::new(format!(
                 "read `[workspace.metadata.tumult] packages` in {}: expected a list of names such as \
                  [\"failure-modes\"], found {packages}",
-                self.root.join("Cargo.toml").display()
+                self.root_manifest().display()
             ))
         })
     }
 
     fn member(&self, name: &str, place: &str) -> Result<String, Error> {
-        self.package(name).map(|p| p.name.clone()).ok_or_else(|| {
-            let names: Vec<&str> = self.packages.iter().map(|p| &*p.name).collect();
+        self.package(name).map(|p| p.name().to_owned()).ok_or_else(|| {
+            let names: Vec<&str> = self.packages.iter().map(Package::name).collect();
             Error::new(format!("find the package `{name}` given by {place}: this workspace has {}", names.join(", ")))
         })
     }
@@ -176,70 +153,67 @@ impl Workspace {
     /// to programs.
     pub(crate) fn campaign<'a>(&'a self, word: &'a str) -> Option<Campaign<'a>> {
         let has_prefix = CAMPAIGNS.iter().any(|prefix| word.starts_with(prefix));
-        let is_it = |t: &Target| t.name == word && t.kind.iter().any(|kind| kind == "example");
+        let is_it = |t: &Target| t.name == word && t.is_example();
         let of = |package: &'a Package| {
-            if has_prefix && package.targets.iter().any(is_it) {
-                return Some(Campaign { package: &package.name, program: word, takes_word: false });
+            if has_prefix && package.0.targets.iter().any(is_it) {
+                return Some(Campaign { package: package.name(), program: word, takes_word: false });
             }
-            let parts = package.metadata.as_ref()?.get("tumult")?.get("campaigns")?;
-            Some(Campaign { package: &package.name, program: parts.get(word)?.as_str()?, takes_word: true })
+            let parts = package.0.metadata.get("tumult")?.get("campaigns")?;
+            Some(Campaign { package: package.name(), program: parts.get(word)?.as_str()?, takes_word: true })
         };
         self.packages.iter().find_map(of)
     }
 
     /// Returns the package called `name`.
     pub(crate) fn package(&self, name: &str) -> Option<&Package> {
-        self.packages.iter().find(|p| p.name == name)
+        self.packages.iter().find(|p| p.name() == name)
     }
 }
 
 impl Package {
     /// Returns the package's folder.
     pub(crate) fn root(&self) -> &Path {
-        self.manifest_path.parent().unwrap_or(&self.manifest_path)
+        self.0.manifest_path.parent().unwrap_or(&self.0.manifest_path).as_std_path()
     }
 
     /// Returns the package's name.
     pub(crate) fn name(&self) -> &str {
-        &self.name
+        &self.0.name
     }
 
     /// Returns the dependency on the library. A normal dependency takes precedence over a dev-dependency.
     pub(crate) fn library(&self) -> Option<Library> {
-        let mut found: Vec<&Dependency> =
-            self.dependencies.iter().filter(|d| d.name == LIBRARY && d.kind.as_deref() != Some("build")).collect();
-        found.sort_by_key(|d| d.kind.is_some());
-        let first = found.first()?;
+        let of_kind = |kind| self.0.dependencies.iter().find(|d: &&Dependency| d.name == LIBRARY && d.kind == kind);
+        let first = of_kind(DependencyKind::Normal).or_else(|| of_kind(DependencyKind::Development))?;
         let krate = first.rename.as_ref().unwrap_or(&first.name).replace('-', "_");
-        Some(Library { krate, only_in_tests: first.kind.is_some() })
+        Some(Library { krate, only_in_tests: first.kind == DependencyKind::Development })
     }
 
     /// Returns the root source file of the library, or else of the first binary.
     pub(crate) fn crate_root(&self) -> Option<&Path> {
-        let is_library = |t: &&Target| t.kind.iter().any(|k| k.ends_with("lib"));
-        let is_program = |t: &&Target| t.kind.iter().any(|k| k == "bin");
-        let found = self.targets.iter().find(is_library).or_else(|| self.targets.iter().find(is_program))?;
-        Some(&found.src_path)
+        let is_library = |t: &&Target| t.is_lib() || t.is_rlib() || t.is_dylib() || t.is_cdylib() || t.is_staticlib();
+        let targets = &self.0.targets;
+        let found = targets.iter().find(is_library).or_else(|| targets.iter().find(|t| t.is_bin()))?;
+        Some(found.src_path.as_std_path())
     }
 
     /// Returns whether `file` is the root source file of a target.
     pub(crate) fn is_crate_root(&self, file: &Path) -> bool {
-        self.targets.iter().any(|t| t.src_path == file)
+        self.0.targets.iter().any(|t| t.src_path == file)
     }
 
     /// Returns the arguments with which `cargo test` runs only the target called `krate`. They are empty if several
     /// targets have this name; `None` if there is no such target.
     pub(crate) fn target_arguments(&self, krate: &str) -> Option<Vec<String>> {
         let is_it = |t: &&Target| t.name.replace('-', "_") == krate;
-        let mut found = self.targets.iter().filter(is_it).filter_map(|t| {
-            let kind = |k: &str| t.kind.iter().any(|have| have == k);
+        let mut found = self.0.targets.iter().filter(is_it).filter_map(|t| {
             let named = |option: &str| vec![option.to_owned(), t.name.clone()];
             match () {
-                () if kind("test") => Some(named("--test")),
-                () if kind("bin") => Some(named("--bin")),
-                () if kind("example") => Some(named("--example")),
-                () if kind("bench") => Some(named("--bench")),
-                () if kind("custom-build") => None,
+                () if t.is_test() => Some(named("--test")),
+                () if t.is_bin() => Some(named("--bin")),
+                () if t.is_example() => Some(named("--example")),
+                () if t.is_bench() => Some(named("--bench")),
+                () if t.is_custom_build() => None,
                 // `lib`, `rlib`, `cdylib`, `proc-macro`, …
                 () => Some(vec!["--lib".to_owned()]),
             }
@@ -251,43 +225,43 @@ impl Package {
 
 #[cfg(test)]
 pub(crate) mod tests {
+    use serde_json::{Value, json};
+
     use super::*;
 
     /// Returns a workspace with `kv`, which uses the library, `web`, which does not, and `old`, which is not a default
     /// member.
     pub(crate) fn workspace(metadata: &str) -> Workspace {
-        let package = |name: &str, dependency: &str| {
-            format!(
-                r#"{{ "id": "{name}#1", "name": "{name}", "manifest_path": "/w/{name}/Cargo.toml",
-                    "dependencies": [{{ "name": "{dependency}", "kind": "dev" }}],
-                    "targets": [{{ "name": "{name}", "kind": ["lib"] }}, {{ "name": "crash-deep", "kind": ["test"] }},
-                        {{ "name": "tool", "kind": ["bin"] }}, {{ "name": "tool", "kind": ["test"] }}] }}"#
-            )
-        };
-        let json = format!(
-            r#"{{ "packages": [{}, {}, {}], "workspace_default_members": ["kv#1", "web#1"], "workspace_root": "/w",
-                "target_directory": "/w/target", "metadata": {metadata} }}"#,
-            package("kv", "tumult-sim"),
-            package("web", "serde"),
-            package("old", "tumult-sim"),
-        );
-        Workspace::read(&json).unwrap()
+        described(&[package("kv", LIBRARY), package("web", "serde"), package("old", LIBRARY)], metadata)
     }
 
     /// Returns a workspace with these packages.
     pub(crate) fn workspace_of(names: &[&str]) -> Workspace {
-        let mut workspace = workspace("null");
-        let template = workspace.packages.remove(0);
-        let named = |name: &&str| Package {
-            name: (*name).to_owned(),
-            id: (*name).to_owned(),
-            manifest_path: template.manifest_path.clone(),
-            dependencies: vec![],
-            targets: vec![],
-            metadata: None,
-        };
-        workspace.packages = names.iter().map(named).collect();
-        workspace
+        described(&names.iter().map(|name| package(name, "serde")).collect::<Vec<_>>(), "null")
+    }
+
+    fn described(packages: &[Value], metadata: &str) -> Workspace {
+        let json = json!({
+            "version": 1, "packages": packages, "workspace_members": [], "workspace_default_members": ["kv#1", "web#1"],
+            "workspace_root": "/w", "target_directory": "/w/target", "metadata": metadata.parse::<Value>().unwrap(),
+        });
+        Workspace::read(&json.to_string()).unwrap()
+    }
+
+    fn package(name: &str, dependency: &str) -> Value {
+        json!({
+            "id": format!("{name}#1"), "name": name, "version": "1.0.0", "features": {},
+            "manifest_path": format!("/w/{name}/Cargo.toml"),
+            "dependencies": [{
+                "name": dependency, "kind": "dev", "req": "*", "optional": false, "uses_default_features": true,
+                "features": [],
+            }],
+            "targets": [target(name, "lib"), target("crash-deep", "test"), target("tool", "bin"), target("tool", "test")],
+        })
+    }
+
+    fn target(name: &str, kind: &str) -> Value {
+        json!({ "name": name, "kind": [kind], "src_path": "" })
     }
 
     fn select(metadata: &str, manifest: &str, asked: &[&str]) -> Result<Vec<String>, String> {
@@ -299,7 +273,7 @@ pub(crate) mod tests {
     fn artifacts_are_beside_the_test_binaries() {
         let mut workspace = workspace("null");
         assert_eq!(workspace.artifacts(), Path::new("/w/target/tumult"));
-        workspace.build_directory = Some("/cache/build".into());
+        workspace.metadata.build_directory = Some("/cache/build".into());
         assert_eq!(workspace.artifacts(), Path::new("/cache/build/tumult"));
     }
 
@@ -338,8 +312,8 @@ pub(crate) mod tests {
     #[test]
     fn only_examples_with_a_prefix_of_campaigns_are_campaigns() {
         let mut workspace = workspace("null");
-        let example = |name: &str| Target { name: name.into(), kind: vec!["example".into()], src_path: PathBuf::new() };
-        workspace.packages[0].targets.extend([example("campaign_kv"), example("soak_kv"), example("demo")]);
+        let example = |name: &str| serde_json::from_value::<Target>(target(name, "example")).unwrap();
+        workspace.packages[0].0.targets.extend([example("campaign_kv"), example("soak_kv"), example("demo")]);
         for program in ["campaign_kv", "soak_kv"] {
             assert_eq!(workspace.campaign(program), Some(Campaign { package: "kv", program, takes_word: false }));
         }
@@ -349,8 +323,7 @@ pub(crate) mod tests {
     #[test]
     fn part_of_a_campaign_is_found_by_the_metadata_of_its_package() {
         let mut workspace = workspace("null");
-        workspace.packages[0].metadata =
-            Some(serde_json::json!({ "tumult": { "campaigns": { "reads": "campaign_kv" } } }));
+        workspace.packages[0].0.metadata = json!({ "tumult": { "campaigns": { "reads": "campaign_kv" } } });
         let part = Campaign { package: "kv", program: "campaign_kv", takes_word: true };
         assert_eq!((workspace.campaign("reads"), workspace.campaign("writes")), (Some(part), None));
     }

@@ -2,7 +2,7 @@
 
 use opentelemetry_proto::tonic::common::v1::any_value::Value;
 use opentelemetry_proto::tonic::common::v1::{AnyValue, KeyValue};
-use tumult_sim::journal::{Attribute, AttributeValue};
+use tumult_journal::{Attribute, AttributeValue};
 
 /// The attribute that names the probe of a value.
 pub(crate) const PROBE: &str = "resilience.probe";

@@ -2,7 +2,7 @@
 //!
 //! *Must never* send data again that the collector has accepted or rejected, unless the user asks for it.
 
-use tumult_sim::journal::Stored;
+use tumult_journal::Stored;
 
 use crate::args::Args;
 use crate::error::Error;

@@ -1,6 +1,6 @@
 //! IDs of traces and spans. They are derived from the run, so that a run that is sent twice has the same trace ID.
 
-use tumult_sim::journal::{Journal, RunRecord};
+use tumult_journal::{Journal, RunRecord};
 
 /// Returns the trace ID of 16 bytes: the experiment's ID (from its seed and title) and the run's start time.
 pub(crate) fn trace(journal: &Journal, run: &RunRecord) -> Vec<u8> {

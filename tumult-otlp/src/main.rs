@@ -21,7 +21,7 @@ mod split;
 use std::io::{self, Write as _};
 use std::process::ExitCode;
 
-use tumult_sim::journal::history;
+use tumult_journal::history;
 
 use args::Args;
 use error::Error;

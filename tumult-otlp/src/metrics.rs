@@ -4,7 +4,7 @@ use opentelemetry_proto::tonic::collector::metrics::v1::ExportMetricsServiceRequ
 use opentelemetry_proto::tonic::metrics::v1::metric::Data;
 use opentelemetry_proto::tonic::metrics::v1::number_data_point::Value;
 use opentelemetry_proto::tonic::metrics::v1::{Gauge, Metric, NumberDataPoint, ResourceMetrics, ScopeMetrics};
-use tumult_sim::journal::{Phase, ProbeSamples, Stored};
+use tumult_journal::{Phase, ProbeSamples, Stored};
 
 use crate::attributes::{PROBE, text};
 use crate::resource;

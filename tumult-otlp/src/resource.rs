@@ -5,7 +5,7 @@ use std::ffi::OsString;
 
 use opentelemetry_proto::tonic::common::v1::InstrumentationScope;
 use opentelemetry_proto::tonic::resource::v1::Resource;
-use tumult_sim::journal::Stored;
+use tumult_journal::Stored;
 
 use crate::attributes::text;
 use crate::error::Error;

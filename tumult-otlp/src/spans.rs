@@ -7,7 +7,7 @@ use opentelemetry_proto::tonic::common::v1::any_value::Value;
 use opentelemetry_proto::tonic::trace::v1::span::{Event, SpanKind};
 use opentelemetry_proto::tonic::trace::v1::status::StatusCode;
 use opentelemetry_proto::tonic::trace::v1::{ResourceSpans, ScopeSpans, Span, Status as Said};
-use tumult_sim::journal::{Journal, Phase, Status, Stored};
+use tumult_journal::{Journal, Phase, Status, Stored};
 
 use crate::attributes::{self, PROBE, of, text};
 use crate::{ids, resource};

@@ -7,7 +7,7 @@ use datafusion::arrow::array::{
     ArrayRef, BooleanArray, Float64Array, Int64Array, RecordBatch, StringArray, TimestampMicrosecondArray,
 };
 use datafusion::arrow::datatypes::{DataType, Field, Schema, SchemaRef, TimeUnit};
-use tumult_sim::journal::{Journal, Outcome, RunRecord};
+use tumult_journal::{Journal, Outcome, RunRecord};
 
 /// A journal, its run record, and the file that they were read from.
 #[derive(Debug)]

@@ -10,7 +10,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use tumult_sim::collections::StableHasher;
+use tumult_base::collections::StableHasher;
 
 use crate::error::Error;
 use crate::shares::on_all_cores;

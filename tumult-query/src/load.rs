@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use datafusion::arrow::array::RecordBatch;
 use datafusion::arrow::datatypes::Date32Type;
 use datafusion::arrow::temporal_conversions::as_date;
-use tumult_sim::journal;
+use tumult_journal as journal;
 
 use crate::columns::{self, Source};
 use crate::dataset::DataSet;
@@ -122,7 +122,7 @@ fn convert_share(out: &Path, news: &[(&String, i64)]) -> Converted {
 /// Reads the journal at `path` and returns it with the day of its run, or returns an error message with its path.
 fn source(out: &Path, path: &str, stamp: i64) -> Result<(String, Source), String> {
     let folder = found::folder_of(out, path);
-    let read = |e: tumult_sim::Error| e.to_string();
+    let read = |e: tumult_base::Error| e.to_string();
     let (journal, run) = (journal::read(&folder).map_err(read)?, journal::read_run(&folder).map_err(read)?);
     if journal.experiment_id != run.experiment_id {
         return Err(format!(

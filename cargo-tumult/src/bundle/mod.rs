@@ -14,7 +14,7 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use askama::Template as _;
-use tumult_sim::failure_modes::UNWRITTEN;
+use tumult_runner::failure_modes::UNWRITTEN;
 
 use crate::args::New;
 use crate::error::Error;

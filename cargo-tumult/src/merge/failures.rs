@@ -7,7 +7,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use tumult_sim::search::Replay;
+use tumult_runner::search::Replay;
 
 use super::Machine;
 use crate::record::{Record, Share};
@@ -185,7 +185,7 @@ impl fmt::Display for Failure {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use tumult_sim::search::{Status, Summary};
+    use tumult_runner::search::{Status, Summary};
 
     use super::*;
     use crate::table::tests::summary;

@@ -39,7 +39,7 @@ fn of(shares: &[&Record]) -> Record {
 
 #[cfg(test)]
 mod tests {
-    use tumult_sim::search::{Status, Summary};
+    use tumult_runner::search::{Status, Summary};
 
     use super::*;
     use crate::table::tests::summary;

@@ -157,7 +157,7 @@ fn has_run_again(origin: &Origin, records: &[&Record]) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use tumult_sim::search::Summary;
+    use tumult_runner::search::Summary;
 
     use super::super::failures::tests::machine;
     use super::*;
@@ -207,7 +207,7 @@ mod tests {
             record
         };
         let mut killed = Record { is_unfinished: true, ..ended_after(0) };
-        killed.summary.status = tumult_sim::search::Status::Failed;
+        killed.summary.status = tumult_runner::search::Status::Failed;
         for (records, expected) in [
             (vec![share(2, 2)], Since::Gone),
             (vec![share(1, 2)], Since::Known),

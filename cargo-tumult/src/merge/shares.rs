@@ -96,7 +96,7 @@ fn first_of(tests: &[String]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use tumult_sim::search::Summary;
+    use tumult_runner::search::Summary;
 
     use super::*;
     use crate::table::tests::summary;

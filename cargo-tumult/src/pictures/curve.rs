@@ -1,7 +1,7 @@
 //! Draws the degradation curve of a probe: its samples in all phases, its thresholds and the events of the experiment.
 
 use plotters::prelude::*;
-use tumult_sim::journal::{Journal, Phase, ProbeSamples};
+use tumult_journal::{Journal, Phase, ProbeSamples};
 
 use super::{ACCENT, Area, Axes, BAD, Failed, MUTED, OK, Picture, letters, picture, short, span};
 use crate::error::Error;

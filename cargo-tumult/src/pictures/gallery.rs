@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use tumult_sim::journal::{Status, Stored};
+use tumult_journal::{Status, Stored};
 
 use super::{Picture, Point, calibration, charts, curves, recoveries, trend};
 use crate::error::Error;

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use serde_json::{Value, json};
-use tumult_sim::journal::{Journal, RunRecord};
+use tumult_journal::{Journal, RunRecord};
 
 /// Number of journals.
 pub(crate) const RUNS: usize = 205;

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::SystemTime;
 
-use tumult_sim::journal::Journal;
+use tumult_journal::Journal;
 
 use crate::answers::{assert_same, expected};
 use crate::command::{Folder, NAMES, said};
