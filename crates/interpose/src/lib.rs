@@ -36,7 +36,7 @@ pub use linux::image::{
 };
 #[cfg(answers_libc)]
 pub use linux::{
-    FloatEnvironment, Hosting, Real, Returns, RobustList, StartRoutine, ThreadEnd, audit, check_each, errno,
+    FloatEnvironment, Hosting, Real, ReturnAddresses, RobustList, StartRoutine, ThreadEnd, audit, check_each, errno,
     heap_is_from_glibc, hosting, pthread_create, reals as real,
 };
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
@@ -44,7 +44,7 @@ pub use mappings::{Mapping, for_each_mapping};
 
 pub use hook::{Guard, Hooks, enter, outside, refuse_sleep, take_panic};
 pub use hook::{is_hosting, take_has_called};
-pub use linux::Lane;
+pub use linux::ReusableThread;
 
 /// Stand-ins for platforms on which no libc function is defined.
 #[cfg(not(answers_libc))]
@@ -56,9 +56,9 @@ mod linux {
 
     /// Has no values, as each thread needs its own kernel thread.
     #[derive(Debug)]
-    pub enum Lane {}
+    pub enum ReusableThread {}
 
-    impl Lane {
+    impl ReusableThread {
         /// Returns `None`.
         pub const fn start() -> Option<Self> {
             None

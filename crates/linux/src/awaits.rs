@@ -12,7 +12,7 @@ use super::process::Process;
 use super::programs::Programs;
 use super::thread::{Thread, simulated};
 use tumult_base::{ProcessId, Time};
-use tumult_interpose::{self as interpose, Returns};
+use tumult_interpose::{self as interpose, ReturnAddresses};
 use tumult_runtime::runtime::{self, Locator, ThreadRow};
 
 /// The waiting tasks of all processes.
@@ -23,7 +23,7 @@ pub(super) struct Awaits {
     /// Number of waits so far.
     waits: u64,
     /// The stacks that have been seen, by their depth: the address of a variable. A program may wait a million times.
-    stacks: BTreeMap<usize, Vec<(Returns, Rc<Backtrace>)>>,
+    stacks: BTreeMap<usize, Vec<(ReturnAddresses, Rc<Backtrace>)>>,
 }
 
 #[derive(Debug)]
@@ -49,10 +49,10 @@ impl Awaits {
     fn add(&mut self, me: &Thread, task: usize) {
         let depth = (&raw const me).addr();
         let known = self.stacks.entry(depth).or_default();
-        let stack = known.iter().find(|(returns, _)| returns.are_there()).map(|(_, stack)| Rc::clone(stack));
+        let stack = known.iter().find(|(returns, _)| returns.are_unchanged()).map(|(_, stack)| Rc::clone(stack));
         let stack = stack.unwrap_or_else(|| {
             let stack = Rc::new(Backtrace::force_capture());
-            known.push((Returns::beyond(depth), Rc::clone(&stack)));
+            known.push((ReturnAddresses::beyond(depth), Rc::clone(&stack)));
             stack
         });
         self.waits += 1;

@@ -6,13 +6,13 @@
 
 use super::thread::spares;
 use super::{files, traps};
-use tumult_interpose::{self as interpose, Lane};
+use tumult_interpose::{self as interpose, ReusableThread};
 
 pub use traps::{audit, can_be_undone};
 
 /// Returns whether runs of this program can be undone. Other allocators than glibc's change their mappings at any time.
 pub fn is_possible() -> bool {
-    cfg!(target_arch = "x86_64") && Lane::is_supported() && interpose::heap_is_from_glibc()
+    cfg!(target_arch = "x86_64") && ReusableThread::is_supported() && interpose::heap_is_from_glibc()
 }
 
 /// Prepares this process, after it has run a minimal program.

@@ -212,7 +212,7 @@ pub fn check_threads() {
         let before_ms = turns.spent_ms.fetch_add(new_ms, Ordering::Relaxed);
         let passes = |s: u64| (before_ms + 1..=before_ms + new_ms).contains(&(s * 1_000));
         if passes(abort) {
-            fork::say(format_args!("tumult: {turns} has not yielded for {abort} s: aborting"));
+            fork::print_now(format_args!("tumult: {turns} has not yielded for {abort} s: aborting"));
             busy_thread::give_up(thread);
         }
         if passes(warn) {

@@ -6,7 +6,7 @@ use std::os::fd::AsRawFd as _;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::super::{Lane, boundary};
+use super::super::{ReusableThread, boundary};
 use super::Run;
 use super::snapshot::{Files, Snapshot, Store};
 
@@ -70,23 +70,23 @@ pub(super) fn set_up(parent: u32, nothing: &File, prints: &PipeWriter) {
 pub(super) fn serve_runs(orders: &PipeReader, answers: &File, store: Option<Store>, run: Run<'_>) -> ! {
     let is_measured = std::env::var_os(COVERAGE_VARIABLE).is_some();
     // Without a snapshot too, so that all runs find the same descriptors and addresses.
-    let (lane, files) = (Lane::start(), Files::open());
+    let (reusable, files) = (ReusableThread::start(), Files::open());
     let serve = |boundary| {
         let mut snapshot = store.filter(|_| !is_measured).and_then(|store| {
-            // SAFETY: the parent has one child at a time, and the only other thread is the idle lane.
-            unsafe { Snapshot::take(store, files.as_ref()?, [boundary, lane.as_ref()?.boundary()]) }
+            // SAFETY: the parent has one child at a time, and the only other thread is the idle reusable thread.
+            unsafe { Snapshot::take(store, files.as_ref()?, [boundary, reusable.as_ref()?.boundary()]) }
         });
         for runs in 1.. {
             let mut answer = Answer { to: answers, piece: [MORE_FOLLOWS; PIECE_LEN_MAX], len: 1 };
-            let is_clean = run(lane.as_ref(), &mut &*orders, &mut answer);
+            let is_clean = run(reusable.as_ref(), &mut &*orders, &mut answer);
             flush_output();
             let snapshot = snapshot.as_mut().filter(|_| is_clean && runs < RUNS_MAX);
             let Some(snapshot) = snapshot.and_then(|snapshot| snapshot.find_changes().then_some(snapshot)) else {
                 return answer.finish(if is_clean && store.is_none() { EXITS_CLEAN } else { EXITS_CHANGED });
             };
             answer.finish(AWAITS_ORDER);
-            // SAFETY: a clean run has changed no mapping and left no thread, and the lane is idle. The variables of this
-            // function refer to nothing that the run has allocated.
+            // SAFETY: a clean run has changed no mapping and left no thread, and the reusable thread is idle. The
+            // variables of this function refer to nothing that the run has allocated.
             unsafe { snapshot.restore() };
         }
     };

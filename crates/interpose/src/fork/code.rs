@@ -1,9 +1,9 @@
 //! Code that is mapped before a fork, so that the forked process need not do it.
 //!
 //! The kernel does not copy the page table of a program file at a fork, so that a forked process takes a page fault for
-//! each 64 KiB of code that it executes. It does copy the page table of a mapping with a page that differs from the file.
-//! So the parent process gives each mapping its own copy of one page, and maps the code that earlier forked processes
-//! have executed.
+//! each 64 KiB of code that it executes. It does copy the page table of a mapping with a page that differs from the
+//! file. So the parent process gives each mapping its own copy of one page, and maps the code that earlier forked
+//! processes have executed.
 
 use std::ffi::c_void;
 use std::fs::File;
@@ -11,7 +11,7 @@ use std::io;
 use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
 
-use super::Shared;
+use super::SharedMemory;
 use crate::{Mapping, for_each_mapping};
 
 /// Maximum number of reported addresses.
@@ -26,21 +26,21 @@ pub(super) const MADV_POPULATE_READ: i32 = 22;
 
 /// The code that forked processes have executed.
 #[derive(Debug)]
-pub struct Code {
+pub struct PremappedCode {
     /// The number of addresses, and the addresses.
-    reported: Shared,
+    reported: SharedMemory,
     /// The memory of this process. A write to it ignores the protection of code.
     memory: File,
 }
 
-impl Code {
+impl PremappedCode {
     /// Creates an empty list, which processes that are forked later share.
     ///
     /// # Errors
     /// Fails if `/proc/self/mem` cannot be opened, or the kernel refuses memory.
     pub fn new() -> io::Result<Self> {
         let memory = File::options().write(true).open("/proc/self/mem")?;
-        Ok(Self { reported: Shared::new((1 + ADDRESSES_MAX) * WORD)?, memory })
+        Ok(Self { reported: SharedMemory::new((1 + ADDRESSES_MAX) * WORD)?, memory })
     }
 
     /// Reports the code that this process has executed, to the process that has forked it.
@@ -127,7 +127,7 @@ mod tests {
 
     #[test]
     fn reported_code_is_mapped_and_keeps_its_contents() {
-        let code = Code::new().unwrap();
+        let code = PremappedCode::new().unwrap();
         code.report().unwrap();
         let here = reported_code_is_mapped_and_keeps_its_contents as *const u8;
         // SAFETY: code can be read.

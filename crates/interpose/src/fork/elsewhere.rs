@@ -10,7 +10,7 @@ use std::io;
 use std::process::Command;
 use std::time::Duration;
 
-use super::{Ending, Order, Run, Tail};
+use super::{Ending, Order, OutputTail, Run};
 
 pub fn fix_addresses(_: &mut Command) {}
 
@@ -33,27 +33,27 @@ impl Forks {
     pub fn new(_: bool) -> Self {
         Self
     }
-    pub fn lasting(&self) -> u64 {
+    pub fn lasting_runs(&self) -> u64 {
         0
     }
-    pub fn ask<P>(
+    pub fn run_in_child<P>(
         &mut self,
         _: P,
         _: Order<'_>,
         _: Duration,
-        _: &mut Tail,
+        _: &mut OutputTail,
         _: &mut dyn FnMut(&[u8]),
         _: Run<'_>,
     ) -> Ending {
-        Ending::Unmade(0)
+        Ending::ForkFailed(0)
     }
 }
 
 /// An empty piece of memory, which is not shared.
 #[derive(Clone, Copy, Debug)]
-pub struct Shared;
+pub struct SharedMemory;
 
-impl Shared {
+impl SharedMemory {
     pub fn new(_: usize) -> io::Result<Self> {
         Ok(Self)
     }
@@ -66,9 +66,9 @@ impl Shared {
 
 /// Nothing, as no process is forked.
 #[derive(Debug)]
-pub struct Code;
+pub struct PremappedCode;
 
-impl Code {
+impl PremappedCode {
     pub fn new() -> io::Result<Self> {
         Ok(Self)
     }

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use super::child::{self, AWAITS_ORDER, EXITS_CLEAN, MORE_FOLLOWS, PIECE_LEN_MAX};
 use super::patience::Patience;
 use super::snapshot::Store;
-use super::{Ending, Order, Run, Tail};
+use super::{Ending, Order, OutputTail, Run};
 
 /// Exit code of a child that gives up a run, because a computation does not end.
 pub(super) const GIVEN_UP: i32 = 102;
@@ -18,7 +18,8 @@ pub(super) const GIVEN_UP: i32 = 102;
 const GRACE_PERIOD: Duration = Duration::from_secs(10);
 /// Polling interval for the end of a child, on kernels without pidfd (before 5.3).
 const POLL_INTERVAL_MS: i32 = 5;
-/// Number of runs in a row that could have been undone, after which a child takes a snapshot. That costs as much as a fork.
+/// Number of runs in a row that could have been undone, after which a child takes a snapshot. That costs as much as a
+/// fork.
 const CLEAN_RUNS: u32 = 2;
 
 /// The source of processes for isolated runs.
@@ -28,7 +29,7 @@ pub struct Forks {
     store: Option<Store>,
     /// The child that has undone its last run.
     waiting: Option<Child>,
-    /// Number of runs since the last one with [lasting](Self::lasting) effects, and the number of those.
+    /// Number of runs since the last one with [lasting](Self::lasting_runs) effects, and the number of those.
     clean: u32,
     lasting: u64,
 }
@@ -52,21 +53,21 @@ impl Forks {
     }
 
     /// Returns the number of runs with lasting effects: no snapshot could have undone them.
-    pub fn lasting(&self) -> u64 {
+    pub fn lasting_runs(&self) -> u64 {
         self.lasting
     }
 
     /// Lets a child call `run`, which reads what `order` writes. The bytes that it writes are passed to
-    /// `answer`, piece by piece; the end of its printed output is kept in `output`. The child is killed when the run takes
-    /// longer than `patience`, or when the peer of `parent` hangs up.
+    /// `answer`, piece by piece; the end of its printed output is kept in `output`. The child is killed when the run
+    /// takes longer than `patience`, or when the peer of `parent` hangs up.
     ///
     /// In the child, the calling thread is the only one, and `run` is the function of the call that has forked it.
-    pub fn ask(
+    pub fn run_in_child(
         &mut self,
         parent: BorrowedFd<'_>,
         order: Order<'_>,
         patience: Duration,
-        output: &mut Tail,
+        output: &mut OutputTail,
         answer: &mut dyn FnMut(&[u8]),
         run: Run<'_>,
     ) -> Ending {
@@ -76,7 +77,7 @@ impl Forks {
         self.waiting.take_if(|child| child.reap(libc::WNOHANG).is_some());
         let mut child = match self.waiting.take().map_or_else(|| Child::fork(store, run), Ok) {
             Ok(child) => child,
-            Err(error) => return Ending::Unmade(error.raw_os_error().unwrap_or(0)),
+            Err(error) => return Ending::ForkFailed(error.raw_os_error().unwrap_or(0)),
         };
         // An error means that the child has ended, which is noticed next.
         let _ = order(&mut child.orders);
@@ -100,8 +101,8 @@ impl Child {
         let nothing = File::open("/dev/null")?;
         #[expect(clippy::disallowed_methods, reason = "the real ID: the child checks that this process is its parent")]
         let parent = std::process::id();
-        // SAFETY: the child has only this thread. It takes no lock that another thread could have held at the fork: glibc
-        // makes `malloc` usable, and the caller forks while no other thread runs code of its own.
+        // SAFETY: the child has only this thread. It takes no lock that another thread could have held at the fork:
+        // glibc makes `malloc` usable, and the caller forks while no other thread runs code of its own.
         match unsafe { libc::fork() } {
             -1 => Err(io::Error::last_os_error()),
             0 => {
@@ -118,7 +119,7 @@ impl Child {
         &mut self,
         parent: BorrowedFd<'_>,
         patience: Duration,
-        output: &mut Tail,
+        output: &mut OutputTail,
         answer: &mut dyn FnMut(&[u8]),
         mark: &mut u8,
     ) -> Ending {
@@ -157,7 +158,7 @@ impl Child {
                 open[1] = read_once(&mut self.output, &mut buffer, |bytes| output.push(bytes));
             }
             if gone {
-                return Ending::Unwanted;
+                return Ending::Abandoned;
             }
             // The end counts only when both pipes are empty, so that no output of the child is lost.
             if answers || prints {

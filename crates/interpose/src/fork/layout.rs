@@ -38,7 +38,8 @@ pub fn fix_addresses(command: &mut Command) {
     if !std::env::var_os(LIBRARY_PATH_VARIABLE).is_some_and(|folders| has_library_of(&folders)) {
         command.env_remove(LIBRARY_PATH_VARIABLE);
     }
-    // With restartable sequences, the kernel keeps state in the memory of each thread, which a snapshot would overwrite.
+    // With restartable sequences, the kernel keeps state in the memory of each thread, which a snapshot would
+    // overwrite.
     let mut tunables = std::env::var_os(TUNABLES_VARIABLE).unwrap_or_default();
     tunables.push(if tunables.is_empty() { "" } else { ":" });
     tunables.push("glibc.pthread.rseq=0");
@@ -78,8 +79,8 @@ pub(super) fn has_library_of(folders: &OsStr) -> bool {
     is_found
 }
 
-/// Makes the heap layout of this process and its children independent of the number of cores. If it `prepares` the heap,
-/// threads of a child can allocate some megabytes without a system call.
+/// Makes the heap layout of this process and its children independent of the number of cores. If it `prepares` the
+/// heap, threads of a child can allocate some megabytes without a system call.
 pub fn fix_heap(prepares: bool) {
     // SAFETY: the calls only change parameters of the allocator.
     unsafe {

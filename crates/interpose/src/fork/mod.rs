@@ -28,19 +28,21 @@ mod urgent;
 mod elsewhere;
 
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
-pub use code::Code;
+pub use code::PremappedCode;
 #[cfg(answers_libc)]
 pub(crate) use code::page_size;
 #[cfg(not(all(target_os = "linux", target_env = "gnu", not(miri))))]
-pub use elsewhere::{Code, Forks, Shared, addresses_are_fixed, fix_addresses, fix_heap, is_readable_within};
+pub use elsewhere::{
+    Forks, PremappedCode, SharedMemory, addresses_are_fixed, fix_addresses, fix_heap, is_readable_within,
+};
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
 pub use forks::{Forks, is_readable_within};
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
 pub use layout::{addresses_are_fixed, fix_addresses, fix_heap};
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
-pub use shared::Shared;
+pub use shared::SharedMemory;
 #[cfg(answers_libc)]
-pub use urgent::{give_up, is_overdue, say};
+pub use urgent::{exit_unfinished, is_overdue, print_now};
 
 /// Whether this system supports a process for each run.
 pub const FORKS: bool = cfg!(all(target_os = "linux", target_env = "gnu", not(miri)));
@@ -48,9 +50,10 @@ pub const FORKS: bool = cfg!(all(target_os = "linux", target_env = "gnu", not(mi
 /// On a busy machine, a run may take this many times its limit of real time.
 pub const SLOWDOWN_MAX: u32 = 10;
 
-/// Makes a run in a forked process, on the lane if there is one. It reads the order and writes the answer. Returns whether
-/// the run has changed nothing in the process but the contents of its memory.
-pub(crate) type Run<'a> = &'a dyn Fn(Option<&super::Lane>, &mut dyn std::io::Read, &mut dyn std::io::Write) -> bool;
+/// Makes a run in a forked process, on the reusable thread if there is one. It reads the order and writes the answer.
+/// Returns whether the run has changed nothing in the process but the contents of its memory.
+pub(crate) type Run<'a> =
+    &'a dyn Fn(Option<&super::ReusableThread>, &mut dyn std::io::Read, &mut dyn std::io::Write) -> bool;
 
 /// Sends the order of a run to a child.
 pub(crate) type Order<'a> = &'a dyn Fn(&mut dyn std::io::Write) -> std::io::Result<()>;
@@ -65,18 +68,18 @@ pub enum Ending {
     /// The process was ended, because it had not finished or not continued within this number of seconds.
     Hung(u64),
     /// The fork failed with this error number.
-    Unmade(i32),
+    ForkFailed(i32),
     /// The process was killed, because the client that had requested it has ended.
-    Unwanted,
+    Abandoned,
 }
 
 /// The last bytes of printed output, in a buffer of fixed size.
 #[derive(Debug)]
-pub struct Tail {
+pub struct OutputTail {
     bytes: Vec<u8>,
 }
 
-impl Tail {
+impl OutputTail {
     /// Minimum number of bytes that are kept of longer output.
     const KEPT: usize = 32 << 10;
 
@@ -114,13 +117,13 @@ mod tests {
 
     #[test]
     fn tail_keeps_the_last_bytes_without_growing() {
-        let mut tail = Tail::new();
+        let mut tail = OutputTail::new();
         let room = tail.bytes.capacity();
         let all: Vec<u8> = (0..100_000_u32).map(|n| (n % 251) as u8).collect();
         for piece in all.chunks(777) {
             tail.push(piece);
         }
-        assert!(all.ends_with(tail.bytes()) && tail.bytes().len() >= Tail::KEPT);
+        assert!(all.ends_with(tail.bytes()) && tail.bytes().len() >= OutputTail::KEPT);
         assert_eq!(tail.bytes.capacity(), room);
     }
 }

@@ -6,7 +6,8 @@ use super::SLOWDOWN_MAX;
 
 /// The interval at which the CPU time of the child is read.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// A child that gets less than this part of an interval as CPU time is blocked. Its watchdog alone needs about a hundredth.
+/// A child that gets less than this part of an interval as CPU time is blocked. Its watchdog alone needs about a
+/// hundredth.
 const BLOCKED_DIVISOR: u32 = 25;
 
 /// The time that is left for a run. While the child computes, only its CPU time counts.

@@ -5,11 +5,11 @@ use std::sync::atomic::{AtomicU8, Ordering};
 
 /// A block of shared memory.
 #[derive(Clone, Copy, Debug)]
-pub struct Shared {
+pub struct SharedMemory {
     bytes: &'static [AtomicU8],
 }
 
-impl Shared {
+impl SharedMemory {
     /// Maps `len` zeroed bytes. They are never unmapped.
     ///
     /// # Errors

@@ -12,7 +12,7 @@ use super::forks::GIVEN_UP;
 use super::layout::TEST_STDERR;
 
 /// Prints a line that cannot wait for the end of the run.
-pub fn say(text: fmt::Arguments<'_>) {
+pub fn print_now(text: fmt::Arguments<'_>) {
     eprintln!("{text}");
     if IS_CHILD.load(Ordering::Relaxed) {
         // SAFETY: `fix_addresses` has opened the descriptor, and nothing closes it. Without it, the write fails.
@@ -27,7 +27,7 @@ pub fn is_overdue() -> bool {
 }
 
 /// Ends this process, because a computation does not end.
-pub fn give_up() -> ! {
+pub fn exit_unfinished() -> ! {
     if !IS_CHILD.load(Ordering::Relaxed) {
         std::process::abort();
     }

@@ -41,9 +41,9 @@ pub(in super::super) fn frames(into: &mut Vec<usize>, limit: usize) {
 /// The return addresses on a stack, with their places. They show that the stack is still the same, in much less time than
 /// unwinding takes.
 #[derive(Debug)]
-pub struct Returns(Vec<(usize, usize)>);
+pub struct ReturnAddresses(Vec<(usize, usize)>);
 
-impl Returns {
+impl ReturnAddresses {
     /// Notes the return addresses on the calling thread's stack beyond `from`, an address in the frame of a caller.
     pub fn beyond(from: usize) -> Self {
         extern "C" fn visit(frame: *mut c_void, argument: *mut c_void) -> c_int {
@@ -64,7 +64,7 @@ impl Returns {
 
     /// Returns whether they are in the same places again. The caller must be on the same stack, at the same depth. On
     /// other processors than x86-64, the place of a return address varies, and the result is false.
-    pub fn are_there(&self) -> bool {
+    pub fn are_unchanged(&self) -> bool {
         // SAFETY: the words are on the stack of the caller.
         let is_there = |(at, value): &(usize, usize)| unsafe { (*at as *const usize).read() } == *value;
         cfg!(target_arch = "x86_64") && self.0.iter().all(is_there)

@@ -11,11 +11,11 @@ mod heap;
 pub mod hosting;
 pub(crate) mod image;
 mod interrupt;
-mod lane;
 mod objects;
 mod old_libc;
 mod pthread;
 mod real;
+mod reusable_thread;
 mod sleep;
 #[allow(clippy::many_single_char_names, reason = "the arguments of a system call have no names")]
 mod syscall;
@@ -34,18 +34,19 @@ pub mod reals {
     pub use super::objects::executable_object;
     pub use super::pthread::sigaction;
     pub use super::pthread::{
-        at_thread_exit, block_signals, futex_wait, futex_wake, pthread_create, pthread_join, state_of, tid, wake,
+        at_thread_exit, block_signals, cpu_time_and_state, futex_wait, futex_wake, pthread_create, pthread_join, tid,
+        wake,
     };
     pub use super::syscall::{address as syscall_address, answered as answered_syscall, real_syscall as syscall};
 }
-pub use frames::Returns;
+pub use frames::ReturnAddresses;
 pub(super) use frames::frames;
 pub use heap::heap_is_from_glibc;
 pub use hosting::Hosting;
 pub(crate) use hosting::hide_time;
-pub use lane::{FloatEnvironment, Lane, pthread_create};
 pub use pthread::StartRoutine;
 pub use real::Real;
+pub use reusable_thread::{FloatEnvironment, ReusableThread, pthread_create};
 pub use thread_end::{RobustList, ThreadEnd};
 
 pub(super) const ANSWERED: bool = true;
@@ -68,7 +69,7 @@ fn answers() -> [(&'static CStr, *const c_void); 14] {
         (c"clock_nanosleep", sleep::clock_nanosleep as *const c_void),
         (c"usleep", sleep::usleep as *const c_void),
         (c"sleep", sleep::sleep as *const c_void),
-        (c"pthread_create", lane::pthread_create as *const c_void),
+        (c"pthread_create", reusable_thread::pthread_create as *const c_void),
         (c"syscall", syscall::syscall as *const c_void),
     ]
 }

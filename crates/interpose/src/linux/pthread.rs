@@ -86,7 +86,7 @@ pub fn tid() -> c_int {
 
 /// Returns the CPU time of a kernel thread of this process in milliseconds, and whether it is waiting for an event.
 /// Allocates nothing.
-pub fn state_of(tid: c_int) -> (u64, bool) {
+pub fn cpu_time_and_state(tid: c_int) -> (u64, bool) {
     /// The bits that mark the clock of a thread's CPU time.
     const OF_THREAD: c_int = 6;
     let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };

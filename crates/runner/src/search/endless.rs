@@ -52,7 +52,7 @@ impl WatchedRun {
             let before_ms = all_ms;
             all_ms += spent.1;
             if all_ms >= abort * 1_000 {
-                fork::say(format_args!("tumult: seed {seed} has not awaited anything for {abort} s: aborting"));
+                fork::print_now(format_args!("tumult: seed {seed} has not awaited anything for {abort} s: aborting"));
                 busy_thread::give_up(thread);
             } else if before_ms < warn * 1_000 && all_ms >= warn * 1_000 {
                 busy_thread::warn(

@@ -19,7 +19,7 @@ use super::seeds::Cases;
 use super::threads::{in_parallel, in_series};
 use super::worker::SearchPosition;
 use tumult_base::{Seed, sort};
-use tumult_interpose::Lane;
+use tumult_interpose::ReusableThread;
 use tumult_scenario::sim::{RunOutcome, RunServices, Sim, SimConfig, run_once};
 
 /// Maximum number of threads that make runs, whatever the user asks for.
@@ -166,7 +166,7 @@ impl<'a> Runner<'a> {
             };
             let mut claimed = claim();
             if let Some(seed) = seed_in_process(&claimed) {
-                in_series(Lane::start().as_ref(), seed, &mut || {
+                in_series(ReusableThread::start().as_ref(), seed, &mut || {
                     let outcome = self.try_in_process(claimed.as_ref()?.config.clone(), Padding::NONE)?;
                     finish(claimed.take()?, outcome);
                     claimed = claim();

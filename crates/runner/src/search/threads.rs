@@ -1,4 +1,5 @@
-//! The threads of runs. Each run gets a new one, named after its seed, so that no run sees the thread-locals of another.
+//! The threads of runs. Each run gets a new one, named after its seed, so that no run sees the thread-locals of
+//! another.
 
 use std::panic::resume_unwind;
 use std::sync::{Condvar, Mutex, PoisonError};
@@ -8,11 +9,15 @@ use std::time::Duration;
 #[cfg(answers_libc)]
 use super::endless::WatchedRun;
 use tumult_base::Seed;
-use tumult_interpose::Lane;
+use tumult_interpose::ReusableThread;
 
-/// Calls `step` on a new thread for the seed `first`, and again for each seed that it returns. With a lane, these threads
-/// share its kernel thread.
-pub(super) fn in_series(lane: Option<&Lane>, first: Seed, step: &mut (dyn FnMut() -> Option<Seed> + Send)) {
+/// Calls `step` on a new thread for the seed `first`, and again for each seed that it returns. With a reusable thread,
+/// these threads share its kernel thread.
+pub(super) fn in_series(
+    reusable: Option<&ReusableThread>,
+    first: Seed,
+    step: &mut (dyn FnMut() -> Option<Seed> + Send),
+) {
     let name = |seed: Seed| format!("seed {seed}");
     let (watched, mut seed) = (WatchedRun::default(), first);
     let mut step = || {
@@ -21,8 +26,8 @@ pub(super) fn in_series(lane: Option<&Lane>, first: Seed, step: &mut (dyn FnMut(
         Some(name(seed))
     };
     let watch = |has_ended: &dyn Fn(Duration) -> bool| watched.until_end(has_ended);
-    if let Some(lane) = lane {
-        return lane.run(name(first), &mut step, &watch);
+    if let Some(reusable) = reusable {
+        return reusable.run(name(first), &mut step, &watch);
     }
     let mut next = Some(name(first));
     while let Some(name) = next {

@@ -48,7 +48,7 @@ pub fn this_thread() -> i32 {
 /// Returns the CPU time of a thread now, and the time that it has spent of the last `real_ms`: the CPU time since
 /// `before_ms`, because the machine may be busy with other programs, or all of it if the thread waits for something real.
 pub fn spent_ms(kernel_thread: i32, before_ms: u64, real_ms: u64) -> (u64, u64) {
-    let (cpu_ms, waits) = real::state_of(kernel_thread);
+    let (cpu_ms, waits) = real::cpu_time_and_state(kernel_thread);
     (cpu_ms, if waits { real_ms } else { cpu_ms.saturating_sub(before_ms).min(real_ms) })
 }
 
@@ -71,7 +71,7 @@ pub fn polls(kernel_thread: i32) -> Option<u64> {
 
 /// Warns of a run that makes no progress on the kernel thread, and prints its lines unless that could change it.
 pub fn warn(kernel_thread: i32, warning: fmt::Arguments<'_>) {
-    fork::say(warning);
+    fork::print_now(warning);
     if !isolated() {
         print_lines(kernel_thread, sample_outside_libc);
     }
@@ -83,7 +83,7 @@ pub fn give_up(kernel_thread: i32) -> ! {
     if isolated() && !print_lines(kernel_thread, sample_outside_libc) {
         print_lines(kernel_thread, |at| sample_calling_thread(at).is_some_and(store_sample));
     }
-    fork::give_up()
+    fork::exit_unfinished()
 }
 
 /// A process or one of its threads, and its stack.
@@ -112,7 +112,7 @@ fn print_lines(kernel_thread: i32, take: fn(Interrupted) -> bool) -> bool {
         }
     }
     for (name, lines) in busy.entries() {
-        fork::say(format_args!("{name} computes at\n    {}", lines[..lines.len().min(LINES)].join("\n    ")));
+        fork::print_now(format_args!("{name} computes at\n    {}", lines[..lines.len().min(LINES)].join("\n    ")));
     }
     !busy.entries().is_empty()
 }

@@ -6,7 +6,7 @@
 use std::io::Write as _;
 
 use tumult_base::{Site, Time};
-use tumult_interpose::fork::Shared;
+use tumult_interpose::fork::SharedMemory;
 use tumult_kernel::trace::{Echo, Kind, Place, Record, Recording, TraceHash};
 
 /// Range of the memory that contains the process names. The 16 bytes before it are two counters.
@@ -26,14 +26,14 @@ pub(super) const SIZE: usize = NAMES.end + ENTRIES * ENTRY;
 /// Writes the events that it receives into the shared memory.
 #[derive(Debug)]
 pub(super) struct EventRing {
-    memory: Shared,
+    memory: SharedMemory,
     entries: u64,
     names: usize,
 }
 
 impl EventRing {
     /// Creates a writer that replaces the previous contents.
-    pub(super) fn new(memory: Shared) -> Self {
+    pub(super) fn new(memory: SharedMemory) -> Self {
         clear(memory);
         Self { memory, entries: 0, names: NAMES.start }
     }
@@ -85,7 +85,7 @@ impl Echo for EventRing {
 }
 
 /// Erases everything known about a run.
-pub(super) fn clear(memory: Shared) {
+pub(super) fn clear(memory: SharedMemory) {
     memory.write(0, &[0; 16]);
 }
 
@@ -136,7 +136,7 @@ mod tests {
     use super::*;
     use tumult_kernel::trace::Trace;
 
-    fn bytes(memory: Shared) -> Vec<u8> {
+    fn bytes(memory: SharedMemory) -> Vec<u8> {
         let mut bytes = vec![0; memory.len()];
         memory.read(0, &mut bytes);
         bytes
@@ -144,7 +144,7 @@ mod tests {
 
     #[test]
     fn last_events_survive_in_shared_memory() {
-        let memory = Shared::new(SIZE).unwrap();
+        let memory = SharedMemory::new(SIZE).unwrap();
         for events in [3_u64, 5_000] {
             let mut trace = Trace::new(true);
             trace.echo_to(Box::new(EventRing::new(memory)));

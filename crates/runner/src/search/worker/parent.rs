@@ -113,7 +113,7 @@ impl Worker {
             Ending::Exited(0) if !answer.is_empty() => {
                 wire::read(&answer)?.ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
             }
-            Ending::Unmade(error) => Err(io::Error::from_raw_os_error(error)),
+            Ending::ForkFailed(error) => Err(io::Error::from_raw_os_error(error)),
             other => Ok(cut_short(request, other, said, &piece)),
         }
     }
@@ -206,7 +206,7 @@ fn cut_short(request: &RunRequest, ending: Ending, said: String, memory: &[u8]) 
         Ending::Exited(code) => {
             (Cause::Crashed { how: format!("exited with code {code} before the end of the run"), said }, known.at)
         }
-        Ending::Unmade(_) | Ending::Unwanted => (Cause::Crashed { how: "was not started".into(), said }, known.at),
+        Ending::ForkFailed(_) | Ending::Abandoned => (Cause::Crashed { how: "was not started".into(), said }, known.at),
     };
     let hung = matches!(cause, Cause::Hung { .. });
     RunOutcome {
@@ -230,8 +230,8 @@ pub(super) fn encode(ending: Ending) -> (u8, i32) {
         Ending::Exited(code) => (0, code),
         Ending::Killed(signal) => (1, signal),
         Ending::Hung(seconds) => (2, seconds as i32),
-        Ending::Unmade(error) => (3, error),
-        Ending::Unwanted => (4, 0),
+        Ending::ForkFailed(error) => (3, error),
+        Ending::Abandoned => (4, 0),
     }
 }
 
@@ -240,8 +240,8 @@ fn decode((how, code): (u8, i32)) -> Ending {
         0 => Ending::Exited(code),
         1 => Ending::Killed(code),
         2 => Ending::Hung(code as u64),
-        3 => Ending::Unmade(code),
-        _ => Ending::Unwanted,
+        3 => Ending::ForkFailed(code),
+        _ => Ending::Abandoned,
     }
 }
 
@@ -290,8 +290,8 @@ mod tests {
             Ending::Exited(3),
             Ending::Killed(11),
             Ending::Hung(120),
-            Ending::Unmade(12),
-            Ending::Unwanted,
+            Ending::ForkFailed(12),
+            Ending::Abandoned,
             Ending::Exited(0),
         ] {
             assert_eq!(decode(encode(ending)), ending);

@@ -19,8 +19,8 @@ use crate::search::padding::Padding;
 use crate::search::runner::Runner;
 use crate::search::threads::in_series;
 use tumult_base::Time;
-use tumult_interpose::Lane;
-use tumult_interpose::fork::{self, Code, Ending, Forks, Shared, Tail};
+use tumult_interpose::ReusableThread;
+use tumult_interpose::fork::{self, Ending, Forks, OutputTail, PremappedCode, SharedMemory};
 use tumult_kernel::trace::Recording;
 use tumult_runtime::runtime::{Cause, isolation};
 use tumult_scenario::linux::{self, undo};
@@ -60,10 +60,10 @@ pub(in crate::search) fn serve(runner: &Runner<'_>) -> ! {
 
 fn serve_requests(mut link: UnixStream, runner: &Runner<'_>) -> io::Result<()> {
     link::send(&mut link, &fork::addresses_are_fixed())?;
-    let memory = Shared::new(event_ring::SIZE)?;
+    let memory = SharedMemory::new(event_ring::SIZE)?;
     let (mut head, mut request) = (Vec::with_capacity(8), Vec::with_capacity(BUFFER_BYTES));
     let mut copy = vec![0; memory.len()];
-    let mut said = Tail::new();
+    let mut said = OutputTail::new();
     let mut requests = BufReader::with_capacity(BUFFER_BYTES, link::Incoming(link.try_clone()?));
     let mut answers = BufWriter::with_capacity(BUFFER_BYTES, link.try_clone()?);
     let mut forking = None;
@@ -79,15 +79,19 @@ fn serve_requests(mut link: UnixStream, runner: &Runner<'_>) -> io::Result<()> {
         } else {
             let Forking { forks, code, reserved, received } = forking.get_or_insert_with(Forking::prepare);
             // Later runs hardly execute code that no earlier one has executed.
-            let lasting = forks.lasting();
+            let lasting = forks.lasting_runs();
             let reports = code.as_ref().filter(|_| (lasting + 1).is_power_of_two());
             said.clear();
             event_ring::clear(memory);
-            let run = |lane: Option<&Lane>, mut from: &mut dyn io::Read, mut to: &mut dyn io::Write| {
+            let run = |reusable: Option<&ReusableThread>, mut from: &mut dyn io::Read, mut to: &mut dyn io::Write| {
                 let mut request = received.take();
                 link::read(&mut from, &mut request).expect("failed to receive the request of the run");
-                let outcome =
-                    run_request(&request, runner, lane, ForkMemory { memory: Some(memory), reserved: reserved.take() });
+                let outcome = run_request(
+                    &request,
+                    runner,
+                    reusable,
+                    ForkMemory { memory: Some(memory), reserved: reserved.take() },
+                );
                 let can_be_undone = undo::can_be_undone() && outcome.recording.is_none();
                 wire::write(&mut to, outcome).expect("failed to send the outcome of the run");
                 // The buffer is kept, because `free` may return a large block to the kernel, which cannot be undone.
@@ -107,13 +111,13 @@ fn serve_requests(mut link: UnixStream, runner: &Runner<'_>) -> io::Result<()> {
             };
             let patience = Duration::from_millis(patience);
             let send = |mut to: &mut dyn io::Write| link::write(&mut to, &request);
-            let ending = forks.ask(link.as_fd(), &send, patience, &mut said, &mut answer, &run);
-            if let Some(code) = reports.filter(|_| forks.lasting() > lasting) {
+            let ending = forks.run_in_child(link.as_fd(), &send, patience, &mut said, &mut answer, &run);
+            if let Some(code) = reports.filter(|_| forks.lasting_runs() > lasting) {
                 code.map(linux::prepare_image);
             }
             ending
         };
-        if ending == Ending::Unwanted {
+        if ending == Ending::Abandoned {
             return Ok(());
         }
         link::write(&mut answers, &[])?;
@@ -134,7 +138,7 @@ fn serve_requests(mut link: UnixStream, runner: &Runner<'_>) -> io::Result<()> {
 /// The state of a worker that forks.
 struct Forking {
     forks: Forks,
-    code: Option<Code>,
+    code: Option<PremappedCode>,
     /// Memory for the children: for a recording, and for the request.
     reserved: Cell<Option<Recording>>,
     received: Cell<Vec<u8>>,
@@ -154,7 +158,7 @@ impl Forking {
             undo::prepare();
         }
         let (reserved, received) = (Cell::new(Some(reserved)), Cell::new(Vec::with_capacity(BUFFER_BYTES)));
-        Self { forks: Forks::new(undoes), code: Code::new().ok(), reserved, received }
+        Self { forks: Forks::new(undoes), code: PremappedCode::new().ok(), reserved, received }
     }
 }
 
@@ -175,12 +179,17 @@ fn warm_up() {
 #[derive(Default)]
 struct ForkMemory {
     /// Receives the last events.
-    memory: Option<Shared>,
+    memory: Option<SharedMemory>,
     reserved: Option<Recording>,
 }
 
-/// Makes the run in this process. On a lane, it is audited for changes that cannot be undone.
-fn run_request(request: &[u8], runner: &Runner<'_>, lane: Option<&Lane>, mut extras: ForkMemory) -> RunOutcome {
+/// Makes the run in this process. On a reusable thread, it is audited for changes that cannot be undone.
+fn run_request(
+    request: &[u8],
+    runner: &Runner<'_>,
+    reusable: Option<&ReusableThread>,
+    mut extras: ForkMemory,
+) -> RunOutcome {
     let request: RunRequest = link::parse(request).expect("the parent process serialized the request");
     let refused = |message: String| RunOutcome::failed(request.seed, Cause::Setup { message }, Time::ZERO);
     let mut config = match request.settings(&runner.config) {
@@ -188,8 +197,8 @@ fn run_request(request: &[u8], runner: &Runner<'_>, lane: Option<&Lane>, mut ext
         Err(error) => return refused(error.to_string()),
     };
     let mut outcome = None;
-    in_series(lane, request.seed, &mut || {
-        if lane.is_some() {
+    in_series(reusable, request.seed, &mut || {
+        if reusable.is_some() {
             undo::audit();
         }
         // Created for unrecorded runs too, so that both find the same heap. It receives events only if the run is recorded.

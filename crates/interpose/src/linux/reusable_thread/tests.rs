@@ -1,4 +1,4 @@
-//! Tests: a thread on a lane is like one with its own kernel thread.
+//! Tests: a std thread on a reused kernel thread is like one that has its own.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -6,23 +6,24 @@ use std::sync::Mutex;
 
 use super::*;
 
-/// Calls `f` on `count` threads of one lane, and returns its results. Returns `None` if glibc is too old for lanes.
+/// Calls `f` on `count` threads of one reusable thread, and returns its results. Returns `None` if glibc is too old for
+/// reusable threads.
 fn on_threads<T: Send>(count: usize, f: impl Fn() -> T + Sync) -> Option<Vec<T>> {
     let mut results = vec![];
     let mut step = || {
         results.push(f());
         (results.len() < count).then(|| format!("thread {}", results.len()))
     };
-    Lane::start()?.run("thread 0".into(), &mut step, &|_| ());
+    ReusableThread::start()?.run("thread 0".into(), &mut step, &|_| ());
     Some(results)
 }
 
 #[test]
-fn lanes_are_supported_since_glibc_2_34() {
+fn reusable_threads_are_supported_since_glibc_2_34() {
     // SAFETY: glibc returns a static text.
     let version = unsafe { std::ffi::CStr::from_ptr(libc::gnu_get_libc_version()) }.to_str().unwrap();
     let minor: u32 = version.split('.').nth(1).unwrap().parse().unwrap();
-    assert_eq!(Lane::start().is_some(), minor >= 34, "{version}");
+    assert_eq!(ReusableThread::start().is_some(), minor >= 34, "{version}");
 }
 
 #[test]
@@ -109,19 +110,19 @@ fn robust_mutex_of_an_ended_thread_reports_its_death() {
 }
 
 #[test]
-fn panic_reaches_the_owner_and_the_lane_continues() {
-    let Some(lane) = Lane::start() else { return };
-    let run = |step: &mut Step<'_>| catch_unwind(AssertUnwindSafe(|| lane.run("any".into(), step, &|_| ())));
+fn panic_reaches_the_owner_and_the_kernel_thread_continues() {
+    let Some(reusable) = ReusableThread::start() else { return };
+    let run = |step: &mut Step<'_>| catch_unwind(AssertUnwindSafe(|| reusable.run("any".into(), step, &|_| ())));
     assert_eq!(run(&mut || panic!("planted")).unwrap_err().downcast_ref(), Some(&"planted"));
     assert!(run(&mut || None).is_ok());
 }
 
 #[test]
 fn owner_can_wait_for_a_limited_time() {
-    let Some(lane) = Lane::start() else { return };
+    let Some(reusable) = ReusableThread::start() else { return };
     let (tell, told) = std::sync::mpsc::channel();
     let mut step = move || told.recv().map(|()| None).unwrap();
-    lane.run("any".into(), &mut step, &|has_ended| {
+    reusable.run("any".into(), &mut step, &|has_ended| {
         let is_early = has_ended(Duration::from_millis(1));
         tell.send(()).unwrap();
         assert!(!is_early && has_ended(Duration::from_secs(600)));

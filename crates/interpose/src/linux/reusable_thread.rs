@@ -1,9 +1,9 @@
 //! A kernel thread that executes one std thread after another.
 //!
 //! Each seed needs a new thread, for fresh thread-locals, but a new kernel thread takes longer than a short run. So std
-//! creates the thread as usual, with its name, its ID and the captured output of the test, and [`pthread_create`] passes
-//! it to the lane instead of the kernel. Between two threads, the lane does what the end of a thread would do
-//! ([`ThreadEnd`]).
+//! creates the thread as usual, with its name, its ID and the captured output of the test, and [`pthread_create`]
+//! passes it to a [`ReusableThread`] instead of the kernel. Between two std threads, this module does what the end of a
+//! thread would do ([`ThreadEnd`]).
 
 mod settings;
 
@@ -27,7 +27,7 @@ use super::thread_end::{RobustList, ThreadEnd};
 use super::{audit, errno, reals as real};
 use crate::in_original;
 
-/// States of a lane.
+/// States of a reusable thread.
 const IDLE: u32 = 0;
 const BUSY: u32 = 1;
 const CLOSED: u32 = 2;
@@ -40,12 +40,12 @@ type Watch<'a> = dyn Fn(&dyn Fn(Duration) -> bool) + 'a;
 
 /// A kernel thread that waits for std threads. It ends when this value is dropped.
 #[derive(Debug)]
-pub struct Lane {
+pub struct ReusableThread {
     shared: Arc<Shared>,
     thread: Option<JoinHandle<()>>,
 }
 
-/// The state that a lane shares with its owner. It is the same whenever the lane is idle.
+/// The state that a reusable thread shares with its owner. It is the same whenever the thread is idle.
 #[derive(Debug, Default)]
 struct Shared {
     state: AtomicU32,
@@ -54,12 +54,12 @@ struct Shared {
     argument: AtomicUsize,
     /// The `pthread_t` of the kernel thread.
     handle: AtomicUsize,
-    /// See [`Lane::boundary`].
+    /// See [`ReusableThread::boundary`].
     boundary: AtomicUsize,
 }
 
 thread_local! {
-    /// The lane that takes the thread which this one is creating.
+    /// The reusable thread that takes the thread which this one is creating.
     static CREATING_FOR: Cell<*const Shared> = const { Cell::new(ptr::null()) };
 }
 
@@ -69,8 +69,8 @@ struct Series<'a> {
     result: thread::Result<()>,
 }
 
-impl Lane {
-    /// Returns whether this program can have lanes.
+impl ReusableThread {
+    /// Returns whether this program can have reusable threads.
     pub fn is_supported() -> bool {
         Self::thread_end().is_some()
     }
@@ -79,7 +79,7 @@ impl Lane {
         super::check().ok().and_then(|()| ThreadEnd::get())
     }
 
-    /// Starts a kernel thread. Returns `None` if that fails, or lanes are not supported.
+    /// Starts a kernel thread. Returns `None` if that fails, or reusable threads are not supported.
     pub fn start() -> Option<Self> {
         let end = Self::thread_end().filter(|_| hook::current().is_none())?;
         let shared = Arc::new(Shared { state: AtomicU32::new(BUSY), ..Shared::default() });
@@ -90,7 +90,8 @@ impl Lane {
         Some(Self { shared, thread: Some(thread) })
     }
 
-    /// Returns the address below which the lane uses its stack. While it is idle, it uses no other memory that changes.
+    /// Returns the address below which the reusable thread uses its stack. While it is idle, it uses no other memory
+    /// that changes.
     pub(crate) fn boundary(&self) -> usize {
         self.shared.boundary.load(Ordering::Relaxed)
     }
@@ -100,7 +101,7 @@ impl Lane {
     pub fn run(&self, name: String, step: &mut Step<'_>, watch: &Watch<'_>) {
         let shared = &*self.shared;
         let mut series = Series { step, result: Ok(()) };
-        // SAFETY: this function does not use the series or return before the lane is idle again.
+        // SAFETY: this function does not use the series or return before the reusable thread is idle again.
         unsafe { queue(shared, name, &raw mut series) };
         shared.set(BUSY);
         let watched = catch_unwind(AssertUnwindSafe(|| watch(&|time| shared.wait_while(BUSY, Some(time)) != BUSY)));
@@ -109,7 +110,7 @@ impl Lane {
     }
 }
 
-impl Drop for Lane {
+impl Drop for ReusableThread {
     fn drop(&mut self) {
         self.shared.set(CLOSED);
         // The kernel thread itself runs nothing that could panic.
@@ -137,10 +138,11 @@ impl Shared {
     }
 }
 
-/// Creates the next thread of a series, which starts when the lane is free.
+/// Creates the next thread of a series, which starts when the reusable thread is free.
 ///
 /// # Safety
-/// The series exists until the lane is idle, and only its threads use it. The lane is idle, or the caller runs on it.
+/// The series exists until the reusable thread is idle, and only its threads use it. It is idle now, or the caller runs
+/// on it.
 unsafe fn queue(shared: &Shared, name: String, series: *mut Series<'_>) {
     let address = series.expose_provenance();
     let body = move || {
@@ -152,14 +154,14 @@ unsafe fn queue(shared: &Shared, name: String, series: *mut Series<'_>) {
         }
     };
     CREATING_FOR.set(shared);
-    // SAFETY: the thread borrows only `shared` and the series, which both exist until the lane is idle.
+    // SAFETY: the thread borrows only `shared` and the series, which both exist until the reusable thread is idle.
     let created = unsafe { thread::Builder::new().name(name).spawn_unchecked(body) };
     CREATING_FOR.set(ptr::null());
     // Dropping the handle would detach the kernel thread.
-    created.expect("a lane takes every thread").into_pthread_t();
+    created.expect("`pthread_create` passes every thread on").into_pthread_t();
 }
 
-/// Executes threads until the lane is closed.
+/// Executes threads until the reusable thread is closed.
 fn serve(shared: &Shared, end: &ThreadEnd, boundary: usize) {
     let (robust, initial) = (RobustList::here(), Settings::here());
     // SAFETY: `pthread_self` only reads the thread pointer.
@@ -183,7 +185,8 @@ fn serve(shared: &Shared, end: &ThreadEnd, boundary: usize) {
     }
 }
 
-/// Creates a thread: a simulated one for an unmodified program, one on a lane for [`queue`], and otherwise a real one.
+/// Creates a thread: a simulated one for an unmodified program, one on a reusable thread for [`queue`], and otherwise a
+/// real one.
 ///
 /// # Safety
 /// Same as for libc's function.
@@ -199,17 +202,17 @@ pub unsafe extern "C" fn pthread_create(
             unsafe extern "C" fn(*mut pthread_t, *const pthread_attr_t, StartRoutine, *mut c_void) -> c_int
     );
     // SAFETY: `into` has room for a handle, and both other implementations have the contract of this function.
-    // `queue` keeps the lane while `CREATING_FOR` points to it.
+    // `queue` keeps the reusable thread while `CREATING_FOR` points to it.
     unsafe {
         if let Some(hosting) = hook::current().and_then(|hooks| hooks.hosting) {
             return (hosting.pthread_create)(into, attributes, start, argument);
         }
-        let Some(lane) = CREATING_FOR.get().as_ref() else {
+        let Some(reusable) = CREATING_FOR.get().as_ref() else {
             return real::pthread_create(into, attributes, start, argument);
         };
-        lane.start.store(start as usize, Ordering::Relaxed);
-        lane.argument.store(argument as usize, Ordering::Relaxed);
-        into.write(lane.handle.load(Ordering::Relaxed) as pthread_t);
+        reusable.start.store(start as usize, Ordering::Relaxed);
+        reusable.argument.store(argument as usize, Ordering::Relaxed);
+        into.write(reusable.handle.load(Ordering::Relaxed) as pthread_t);
     }
     0
 }

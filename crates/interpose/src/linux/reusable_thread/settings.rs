@@ -1,4 +1,4 @@
-//! Settings that belong to a kernel thread, and so would outlast a thread of a lane. Others than these do
+//! Settings that belong to a kernel thread, and so would outlast a std thread on a reused one. Others than these do
 //! outlast it, such as the priority, and the ID by which recursive mutexes know their owner.
 
 use std::ffi::c_int;
