@@ -23,7 +23,7 @@ pub(crate) fn command() -> Command {
 }
 
 /// Runs a cargo command in the current folder and returns its output.
-pub(crate) fn ask(args: &[&str]) -> Result<String, Error> {
+pub(crate) fn output_of(args: &[&str]) -> Result<String, Error> {
     let what = args.first().copied().unwrap_or_default();
     let output = command().args(args).stdin(Stdio::null()).output().map_err(|e| not_started(&e))?;
     if output.status.success() {
@@ -67,7 +67,7 @@ pub(crate) fn test(args: &[String], variables: &[(&str, PathBuf)]) -> Result<Tes
 pub(crate) fn selects_a_test(args: &[String]) -> Result<bool, Error> {
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
     // Other test runners read this list too, so its form is stable: `NAME: test` for each test.
-    let list = ask(&[&["test"], &args[..], &["--list"]].concat())?;
+    let list = output_of(&[&["test"], &args[..], &["--list"]].concat())?;
     Ok(list.lines().any(|line| line.ends_with(": test")))
 }
 

@@ -29,7 +29,7 @@ pub(crate) fn start(companion: Companion, args: &Passed) -> Result<ExitCode, Err
     let Companion { package, command: name } = companion;
     // A workspace is optional: with the artifacts' folder as an argument, the command works anywhere. Without one, it
     // reports that.
-    let here = Workspace::here().map(|(workspace, _)| workspace).ok();
+    let here = Workspace::of_current_folder().map(|(workspace, _)| workspace).ok();
     let mut command = command(companion, here.as_ref(), std::env::current_exe().ok().as_deref());
     if let Some(workspace) = here {
         command.env("TUMULT_OUT", workspace.out()?);

@@ -15,9 +15,9 @@ use crate::output::{print, say};
 use crate::workspace;
 
 /// The difference between mean confidence and hit rate above which a group counts as over-confident or under-confident.
-const OFF: f64 = 0.1;
+const TOLERANCE: f64 = 0.1;
 /// The number of estimates with a confidence below which a group gets no verdict on its confidence.
-const FEW: usize = 5;
+const ESTIMATES_MIN: usize = 5;
 /// Number of confidence ranges in the calibration table.
 const BINS: usize = 5;
 
@@ -27,7 +27,7 @@ pub(crate) struct Judged {
     /// Whether the estimated outcome was observed.
     pub(crate) hit: bool,
     /// Estimated rank minus observed rank: negative if the outcome was worse than estimated.
-    pub(crate) lean: i8,
+    pub(crate) rank_error: i8,
     /// The estimate's accuracy, from 0 to 1.
     pub(crate) accuracy: Option<f64>,
     /// Absolute error of the estimated recovery time, in seconds.
@@ -89,7 +89,7 @@ fn judge(journal: &Journal) -> Option<Judged> {
     }
     Some(Judged {
         hit: actual == estimate.expected_outcome,
-        lean: estimate.expected_outcome.rank() as i8 - actual.rank() as i8,
+        rank_error: estimate.expected_outcome.rank() as i8 - actual.rank() as i8,
         accuracy: analysis.estimate_accuracy,
         recovery_error_s: analysis.estimate_recovery_delta_s.map(f64::abs),
         recovery_s: estimate.expected_recovery_s.zip(analysis.actual_recovery_s),
@@ -169,24 +169,24 @@ pub(crate) struct Row {
     recovery_error_s: Option<f64>,
     pub(crate) confidence: Option<f64>,
     /// The same fraction among the estimates that have a confidence.
-    sure_hits: Option<f64>,
-    sure: usize,
-    lean: f64,
+    hits_with_confidence: Option<f64>,
+    with_confidence: usize,
+    rank_error: f64,
 }
 
 impl Row {
     pub(crate) fn of(all: &[&Judged]) -> Self {
         let known = |of: fn(&Judged) -> Option<f64>| mean(all.iter().filter_map(|j| of(j)));
-        let sure = || all.iter().filter(|j| j.confidence.is_some());
+        let with_confidence = || all.iter().filter(|j| j.confidence.is_some());
         Self {
             estimates: all.len(),
             hits: mean(all.iter().map(|j| f64::from(u8::from(j.hit)))).unwrap_or(0.0),
             accuracy: known(|j| j.accuracy),
             recovery_error_s: known(|j| j.recovery_error_s),
             confidence: known(|j| j.confidence),
-            sure_hits: mean(sure().map(|j| f64::from(u8::from(j.hit)))),
-            sure: sure().count(),
-            lean: mean(all.iter().map(|j| f64::from(j.lean))).unwrap_or(0.0),
+            hits_with_confidence: mean(with_confidence().map(|j| f64::from(u8::from(j.hit)))),
+            with_confidence: with_confidence().count(),
+            rank_error: mean(all.iter().map(|j| f64::from(j.rank_error))).unwrap_or(0.0),
         }
     }
 
@@ -194,16 +194,16 @@ impl Row {
     /// under-estimates resilience.
     fn verdict(&self) -> String {
         let mut words = vec![];
-        match self.confidence.zip(self.sure_hits) {
-            _ if self.sure < FEW => {}
-            Some((confidence, hits)) if confidence - hits > OFF => words.push("over-confident"),
-            Some((confidence, hits)) if hits - confidence > OFF => words.push("under-confident"),
+        match self.confidence.zip(self.hits_with_confidence) {
+            _ if self.with_confidence < ESTIMATES_MIN => {}
+            Some((confidence, hits)) if confidence - hits > TOLERANCE => words.push("over-confident"),
+            Some((confidence, hits)) if hits - confidence > TOLERANCE => words.push("under-confident"),
             Some(_) => words.push("calibrated"),
             None => {}
         }
-        if self.lean < -OFF {
+        if self.rank_error < -TOLERANCE {
             words.push("over-estimates resilience");
-        } else if self.lean > OFF {
+        } else if self.rank_error > TOLERANCE {
             words.push("under-estimates resilience");
         }
         words.join(", ")
@@ -223,8 +223,8 @@ fn percent(part: Option<f64>) -> String {
 mod tests {
     use super::*;
 
-    fn judged(hit: bool, lean: i8, confidence: f64) -> Judged {
-        Judged { hit, lean, confidence: Some(confidence), ..Judged::default() }
+    fn judged(hit: bool, rank_error: i8, confidence: f64) -> Judged {
+        Judged { hit, rank_error, confidence: Some(confidence), ..Judged::default() }
     }
 
     fn verdict(all: &[Judged]) -> String {
@@ -234,11 +234,11 @@ mod tests {
     #[test]
     fn over_and_under_confidence_are_flagged() {
         // 6 of 10 outcomes are as estimated.
-        let sure = |confidence| -> Vec<Judged> { (0..10).map(|n| judged(n < 6, 0, confidence)).collect() };
-        assert_eq!(verdict(&sure(0.9)), "over-confident");
-        assert_eq!(verdict(&sure(0.3)), "under-confident");
-        assert_eq!(verdict(&sure(0.55)), "calibrated");
-        assert_eq!(verdict(&sure(0.9)[..4]), "", "a small group gets no verdict");
+        let with_confidence = |confidence| -> Vec<Judged> { (0..10).map(|n| judged(n < 6, 0, confidence)).collect() };
+        assert_eq!(verdict(&with_confidence(0.9)), "over-confident");
+        assert_eq!(verdict(&with_confidence(0.3)), "under-confident");
+        assert_eq!(verdict(&with_confidence(0.55)), "calibrated");
+        assert_eq!(verdict(&with_confidence(0.9)[..4]), "", "a small group gets no verdict");
     }
 
     #[test]
@@ -253,9 +253,9 @@ mod tests {
         let one = Judged { accuracy: Some(0.8), recovery_error_s: Some(4.0), ..judged(true, 0, 0.6) };
         let other = Judged { confidence: None, ..judged(false, -1, 0.0) };
         let row = Row::of(&[&one, &other]);
-        assert_eq!((row.estimates, row.sure), (2, 1));
+        assert_eq!((row.estimates, row.with_confidence), (2, 1));
         assert_eq!((row.accuracy, row.recovery_error_s, row.confidence), (Some(0.8), Some(4.0), Some(0.6)));
-        assert!((row.hits - 0.5).abs() < 1e-12 && row.sure_hits == Some(1.0));
+        assert!((row.hits - 0.5).abs() < 1e-12 && row.hits_with_confidence == Some(1.0));
         assert_eq!(percent(None), "-");
     }
 }

@@ -15,13 +15,13 @@ pub(crate) fn duration(time: Duration) -> String {
     }
     let seconds = (ms + 500) / 1000;
     if seconds < 3600 {
-        return two(seconds, 60, "min", "s");
+        return two_units(seconds, 60, "min", "s");
     }
     let minutes = (seconds + 30) / 60;
     if minutes < 48 * 60 {
-        return two(minutes, 60, "h", "min");
+        return two_units(minutes, 60, "h", "min");
     }
-    two((minutes + 30) / 60, 24, "d", "h")
+    two_units((minutes + 30) / 60, 24, "d", "h")
 }
 
 /// Formats nanoseconds since 1970 as `2026-11-22T14:05:09Z`.
@@ -34,7 +34,7 @@ pub(crate) fn date(epoch_ns: i64) -> String {
     format!("{}{rest}", year.parse::<u32>().expect("a date begins with its year") - 400)
 }
 
-fn two(n: u128, base: u128, large: &str, small: &str) -> String {
+fn two_units(n: u128, base: u128, large: &str, small: &str) -> String {
     match n % base {
         0 => format!("{} {large}", n / base),
         rest => format!("{} {large} {rest} {small}", n / base),

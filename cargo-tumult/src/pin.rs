@@ -11,7 +11,7 @@ use crate::args::{Features, Pin};
 use crate::error::Error;
 use crate::output;
 use crate::replay::Token;
-use crate::run::below_here;
+use crate::run::relative_path;
 use crate::workspace::Workspace;
 
 /// Time limit for the explanation of the run, the same as in a test. `TUMULT_EXPLAIN` overrides it.
@@ -22,23 +22,23 @@ const LINES: usize = 20;
 /// Repeats the run and saves it if it fails.
 pub(crate) fn pin(args: &Pin) -> Result<ExitCode, Error> {
     let token = &args.token;
-    let (workspace, _) = Workspace::here()?;
+    let (workspace, _) = Workspace::of_current_folder()?;
     let mut pinned = regressions(token, &workspace)?;
-    let file = below_here(pinned.path());
+    let file = relative_path(pinned.path());
     if let Some(line) = pinned.line_of(&token.text) {
         output::line(format_args!("{}:{line} already contains this run", file.display()))?;
         return Ok(ExitCode::SUCCESS);
     }
     let report = report(token, &workspace, &args.features)?;
-    let line = pinned.pin(&token.text, &about(token, &report))?;
-    let (file, test) = (file.display(), &token.says.path);
+    let line = pinned.pin(&token.text, &comment_lines(token, &report))?;
+    let (file, test) = (file.display(), &token.contents.path);
     output::line(format_args!("pinned in {file}:{line}: {test} replays it before any seed; commit the file"))?;
     Ok(ExitCode::SUCCESS)
 }
 
 /// Reads the saved runs of the token's test.
 fn regressions(token: &Token, workspace: &Workspace) -> Result<Regressions, Error> {
-    let package = &token.says.package;
+    let package = &token.contents.package;
     let found = workspace.package(package).ok_or_else(|| {
         Error::new(format!(
             "pin: the token belongs to the package `{package}`, which is not in this workspace; run the command in the \
@@ -46,13 +46,13 @@ fn regressions(token: &Token, workspace: &Workspace) -> Result<Regressions, Erro
         ))
     })?;
     let set = std::env::var_os("TUMULT_REGRESSIONS");
-    Ok(Regressions::read(&Regressions::folder(found.root(), package, set.as_deref()), &token.says.test)?)
+    Ok(Regressions::read(&Regressions::folder(found.root(), package, set.as_deref()), &token.contents.test)?)
 }
 
 /// Repeats the run and returns its report. Fails if the run passes.
 fn report(token: &Token, workspace: &Workspace, features: &Features) -> Result<String, Error> {
     let explain = std::env::var_os("TUMULT_EXPLAIN").is_none().then(|| ("TUMULT_EXPLAIN", EXPLAIN.into()));
-    let path = &token.says.path;
+    let path = &token.contents.path;
     let replayed = token.run(workspace, features, explain.as_slice())?;
     if replayed.passes {
         return Err(Error::new(format!(
@@ -71,11 +71,11 @@ fn report(token: &Token, workspace: &Workspace, features: &Features) -> Result<S
 }
 
 /// Returns the comment lines that are written above the token.
-fn about(token: &Token, report: &str) -> Vec<String> {
-    let mut about = vec![format!("SEED    {}", token.says.seed)];
+fn comment_lines(token: &Token, report: &str) -> Vec<String> {
+    let mut about = vec![format!("SEED    {}", token.contents.seed)];
     about.extend(part(report, "WHAT"));
     about.extend(part(report, "WHY"));
-    match &token.says.plan {
+    match &token.contents.plan {
         Some(plan) if plan.trim().is_empty() => about.push("PLAN    no faults".to_owned()),
         Some(plan) => {
             let label = |n| if n == 0 { "PLAN" } else { "" };
@@ -119,7 +119,7 @@ mod tests {
     fn comment_above_a_token_has_the_failure_and_its_cause() {
         let text = "tm1:KgUwLjEuMBtrdjo6a3Y6OnRlc3RzOjpsaW5lYXJpemFibGU6H-1eAAAAAKqtjlA";
         let mut token: Token = text.parse().unwrap();
-        insta::assert_snapshot!(about(&token, REPORT).join("\n"), @r"
+        insta::assert_snapshot!(comment_lines(&token, REPORT).join("\n"), @r"
         SEED    0x5eed1f3a
         WHAT    INV_301 linearizable: WHY not
                 at 412s, by n1
@@ -127,11 +127,11 @@ mod tests {
                   f1 410.900s partition {n1} | {n2,n3}   without it 0 of 100 runs fail
         PLAN    f1 at 410.9s partition {n1} | {n2, n3}   injected, met
         ");
-        token.says.plan = Some("f1 at 1s kill a\nf2 at 2s kill b\n".into());
-        let plan = about(&token, REPORT).split_off(5);
+        token.contents.plan = Some("f1 at 1s kill a\nf2 at 2s kill b\n".into());
+        let plan = comment_lines(&token, REPORT).split_off(5);
         assert_eq!(plan, ["PLAN    f1 at 1s kill a", "        f2 at 2s kill b"]);
-        token.says.plan = Some(String::new());
-        assert_eq!(about(&token, REPORT).last().unwrap(), "PLAN    no faults");
+        token.contents.plan = Some(String::new());
+        assert_eq!(comment_lines(&token, REPORT).last().unwrap(), "PLAN    no faults");
     }
 
     #[test]

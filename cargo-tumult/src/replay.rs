@@ -20,22 +20,22 @@ use crate::workspace::Workspace;
 #[derive(Clone, Debug)]
 pub(crate) struct Token {
     pub(crate) text: String,
-    pub(crate) says: search::Replay,
+    pub(crate) contents: search::Replay,
 }
 
 impl FromStr for Token {
     type Err = tumult_base::Error;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let says: search::Replay = text.parse()?;
-        Ok(Self { text: says.token.clone(), says })
+        let contents: search::Replay = text.parse()?;
+        Ok(Self { text: contents.token.clone(), contents })
     }
 }
 
 impl Token {
     /// Returns the arguments with which `cargo test` runs the token's test.
     fn arguments(&self, workspace: &Workspace) -> Result<Vec<String>, Error> {
-        let search::Replay { package, target, path, .. } = &self.says;
+        let search::Replay { package, target, path, .. } = &self.contents;
         let Some(found) = workspace.package(package) else {
             return Err(Error::new(format!(
                 "replay: the token belongs to the package `{package}`, which is not in this workspace; run the command \
@@ -56,9 +56,9 @@ impl Token {
 
     /// Returns the shell command that replays the token with these features.
     pub(crate) fn command(&self, workspace: &Workspace, features: &Features) -> String {
-        let says = &self.says;
+        let contents = &self.contents;
         // If the test is not in this workspace, return a command for the workspace that contains it.
-        let elsewhere = |_| ["-p", &says.package, "--", "--exact", &says.path].map(str::to_owned).to_vec();
+        let elsewhere = |_| ["-p", &contents.package, "--", "--exact", &contents.path].map(str::to_owned).to_vec();
         let arguments = [features.options(), self.arguments(workspace).unwrap_or_else(elsewhere)].concat();
         format!("TUMULT_REPLAY={} cargo test {}", shell_words([&self.text]), shell_words(arguments))
     }
@@ -73,7 +73,7 @@ impl Token {
         features: &Features,
         variables: &[(&str, PathBuf)],
     ) -> Result<Replayed, Error> {
-        let search::Replay { package, path, warnings, .. } = &self.says;
+        let search::Replay { package, path, warnings, .. } = &self.contents;
         let arguments = [features.options(), self.arguments(workspace)?, vec!["--include-ignored".to_owned()]].concat();
         for warning in warnings {
             say(format_args!("note: {warning}"));
@@ -111,8 +111,8 @@ pub(crate) struct Replayed {
 
 /// Repeats the run and prints whether it passes.
 pub(crate) fn replay(args: &Replay) -> Result<ExitCode, Error> {
-    let (workspace, _) = Workspace::here()?;
-    let search::Replay { path, seed, .. } = &args.token.says;
+    let (workspace, _) = Workspace::of_current_folder()?;
+    let search::Replay { path, seed, .. } = &args.token.contents;
     let verdict = |passes| format!("{path} {} with seed {seed}", if passes { "passes" } else { "fails" });
     let passes = if args.trace {
         // The test writes the trace to a file, because its own output contains that of cargo and the harness.
@@ -149,19 +149,19 @@ mod tests {
             format!("TUMULT_REPLAY={text} cargo test -p kv --lib -- --exact tests::linearizable")
         );
         let elsewhere = Token {
-            says: {
-                let mut says = token.says.clone();
-                says.package = "gone".into();
-                says
+            contents: {
+                let mut contents = token.contents.clone();
+                contents.package = "gone".into();
+                contents
             },
             ..token.clone()
         };
         assert!(elsewhere.arguments(&workspace).unwrap_err().to_string().contains("`gone`, which is not in this"));
         let renamed = Token {
-            says: {
-                let mut says = token.says.clone();
-                says.target = "gone".into();
-                says
+            contents: {
+                let mut contents = token.contents.clone();
+                contents.target = "gone".into();
+                contents
             },
             ..token
         };

@@ -11,8 +11,8 @@ use std::time::Duration;
 use askama::Template as _;
 use tumult_journal as journal;
 
+use crate::deleted_tests;
 use crate::error::Error;
-use crate::gone;
 use crate::human::duration;
 use crate::output::{line, say};
 use crate::pictures::{Named, gallery};
@@ -76,8 +76,8 @@ pub(crate) fn report() -> Result<ExitCode, Error> {
     {
         say(format_args!("note: skipped {skipped}"));
     }
-    if let Ok((workspace, _)) = Workspace::here() {
-        for gone in gone::split(&mut summaries.read, &workspace) {
+    if let Ok((workspace, _)) = Workspace::of_current_folder() {
+        for gone in deleted_tests::split(&mut summaries.read, &workspace) {
             say(format_args!("note: left out {}: the source code no longer contains this test", gone.full_name()));
         }
     }

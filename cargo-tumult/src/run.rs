@@ -24,7 +24,7 @@ use crate::workspace::Workspace;
 /// Runs the tests.
 pub(crate) fn run(args: &Run) -> Result<ExitCode, Error> {
     let begun = Instant::now();
-    let (workspace, manifest) = Workspace::here()?;
+    let (workspace, manifest) = Workspace::of_current_folder()?;
     if let Some(name) = &args.filter
         && let Some(found) = workspace.campaign(name)
     {
@@ -69,7 +69,7 @@ pub(crate) fn run(args: &Run) -> Result<ExitCode, Error> {
         line(table::legend(&summaries.read))?;
     }
     if summaries.journals > 0 {
-        line(format_args!("journals in {}", below_here(&out).display()))?;
+        line(format_args!("journals in {}", relative_path(&out).display()))?;
     }
     Ok(if tested.success { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
@@ -152,7 +152,7 @@ fn closing(summaries: &Summaries, tested: &Tested, wall: Duration) -> String {
 }
 
 /// Returns the path relative to the current folder if it is inside, otherwise unchanged.
-pub(crate) fn below_here(path: &Path) -> PathBuf {
+pub(crate) fn relative_path(path: &Path) -> PathBuf {
     let here = std::env::current_dir().ok();
     here.and_then(|here| path.strip_prefix(here).ok()).unwrap_or(path).to_owned()
 }

@@ -50,15 +50,15 @@ pub(crate) struct Library {
 pub(crate) fn artifacts() -> Result<PathBuf, Error> {
     match std::env::var_os("TUMULT_OUT").filter(|out| !out.is_empty()) {
         Some(out) => Ok(PathBuf::from(out)),
-        None => Ok(Workspace::here()?.0.artifacts()),
+        None => Ok(Workspace::of_current_folder()?.0.artifacts()),
     }
 }
 
 impl Workspace {
     /// Returns the workspace of the current folder, and the path of the nearest manifest.
-    pub(crate) fn here() -> Result<(Self, PathBuf), Error> {
-        let manifest = cargo::ask(&["locate-project", "--message-format=plain"])?;
-        let json = cargo::ask(&["metadata", "--no-deps", "--format-version=1"])?;
+    pub(crate) fn of_current_folder() -> Result<(Self, PathBuf), Error> {
+        let manifest = cargo::output_of(&["locate-project", "--message-format=plain"])?;
+        let json = cargo::output_of(&["metadata", "--no-deps", "--format-version=1"])?;
         Ok((Self::read(&json)?, manifest.into()))
     }
 
@@ -98,7 +98,7 @@ impl Workspace {
             return asked.iter().map(|name| self.member(name, "`--package`")).collect();
         }
         let root = self.root_manifest();
-        let named = if manifest == root { self.named()? } else { None };
+        let named = if manifest == root { self.packages_in_metadata()? } else { None };
         if let Some(named) = named {
             let place = format!("`[workspace.metadata.tumult] packages` in {}", root.display());
             return named.iter().map(|name| self.member(name, &place)).collect();
@@ -128,7 +128,7 @@ impl Workspace {
     }
 
     /// Returns the package names in the workspace's metadata.
-    fn named(&self) -> Result<Option<Vec<String>>, Error> {
+    fn packages_in_metadata(&self) -> Result<Option<Vec<String>>, Error> {
         let Some(packages) = self.metadata.workspace_metadata.get("tumult").and_then(|t| t.get("packages")) else {
             return Ok(None);
         };

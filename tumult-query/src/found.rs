@@ -19,7 +19,7 @@ use crate::shares::on_all_cores;
 pub(crate) const JOURNAL: &str = "journal.json";
 const RUN: &str = "run.json";
 /// Maximum depth of the search. It bounds the search if folders form a loop.
-const DEEPEST: usize = 32;
+const DEPTH_MAX: usize = 32;
 
 /// Returns the journals below the folder `below`: their relative paths (with `/` as the separator) and the stamps of
 /// their files. The second value is a message if some folders were too deep to be searched.
@@ -38,11 +38,11 @@ pub(crate) fn journals(below: &Path, except: &Path) -> Result<(BTreeMap<String, 
         Err(e) => return Err(Error::at("read the folder", below, e)),
     }
     let mut level = vec![(below.to_owned(), String::new())];
-    for _ in 0..DEEPEST {
+    for _ in 0..DEPTH_MAX {
         let parts = on_all_cores(&level, |folders| {
             let mut part = Part::default();
             for (folder, path) in folders {
-                part.look_into(folder, path, except);
+                part.search_folder(folder, path, except);
             }
             part
         });
@@ -54,7 +54,7 @@ pub(crate) fn journals(below: &Path, except: &Path) -> Result<(BTreeMap<String, 
     }
     let deeper = level.first().map(|(folder, _)| {
         format!(
-            "{}: it is more than {DEEPEST} folders deep; name a folder above it with `--journals`",
+            "{}: it is more than {DEPTH_MAX} folders deep; name a folder above it with `--journals`",
             folder.display()
         )
     });
@@ -71,7 +71,7 @@ struct Part {
 }
 
 impl Part {
-    fn look_into(&mut self, folder: &Path, path: &str, except: &Path) {
+    fn search_folder(&mut self, folder: &Path, path: &str, except: &Path) {
         let mut file = folder.join(JOURNAL);
         if let Some(journal) = about(&file) {
             file.set_file_name(RUN);
@@ -146,7 +146,7 @@ mod tests {
     #[test]
     fn folders_that_are_too_deep_are_reported() {
         let out = std::env::temp_dir().join(format!("tumult-deep-{}", std::process::id()));
-        let last = (0..DEEPEST).fold(out.clone(), |folder, _| folder.join("a"));
+        let last = (0..DEPTH_MAX).fold(out.clone(), |folder, _| folder.join("a"));
         fs::create_dir_all(last.join("run")).unwrap();
         fs::write(last.join("run").join(JOURNAL), "{}").unwrap();
         let (found, deeper) = journals(&out, &out.join("x")).unwrap();

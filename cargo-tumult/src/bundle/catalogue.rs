@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use super::number::Number;
 use crate::error::Error;
-use crate::run::below_here;
+use crate::run::relative_path;
 use crate::workspace::Package;
 
 /// The failure modes of a package.
@@ -45,7 +45,7 @@ impl Catalogue {
         if !is_root && ["Cargo.toml", "CACHEDIR.TAG"].iter().any(|name| folder.join(name).exists()) {
             return Ok(());
         }
-        let failed = |e| Error::new(format!("look for failure modes in {}: {e}", below_here(folder).display()));
+        let failed = |e| Error::new(format!("look for failure modes in {}: {e}", relative_path(folder).display()));
         for entry in fs::read_dir(folder).map_err(failed)? {
             let path = entry.map_err(failed)?.path();
             let is_hidden = path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.'));
@@ -72,11 +72,11 @@ impl Catalogue {
     }
 
     /// Checks that a new failure mode can have this ID: it must be the next free one of its group.
-    pub(super) fn accepts(&self, number: Number) -> Result<(), Error> {
-        let last = self.declared.keys().rev().find(|n| n.is_beside(number));
+    pub(super) fn check_is_next(&self, number: Number) -> Result<(), Error> {
+        let last = self.declared.keys().rev().find(|n| n.is_in_group_of(number));
         let next = last.map_or(number.first(), |last| last.next());
         if let Some(there) = self.declared.get(&number) {
-            let there = below_here(there);
+            let there = relative_path(there);
             let message =
                 format!("create {number}: it already exists in {}; the next free ID is {next}", there.display());
             return Err(Error::new(message));
@@ -140,7 +140,7 @@ mod tests {
     }
 
     fn refused(catalogue: &Catalogue, number: &str) -> Option<String> {
-        catalogue.accepts(number.parse().unwrap()).err().map(|e| e.to_string())
+        catalogue.check_is_next(number.parse().unwrap()).err().map(|e| e.to_string())
     }
 
     #[test]

@@ -19,7 +19,7 @@ use tumult_runner::failure_modes::UNWRITTEN;
 use crate::args::New;
 use crate::error::Error;
 use crate::output::line;
-use crate::run::below_here;
+use crate::run::relative_path;
 use crate::workspace::{Package, Workspace};
 use catalogue::Catalogue;
 use registration::register;
@@ -56,9 +56,9 @@ pub(crate) fn modes<'a>(packages: impl Iterator<Item = &'a Package>) -> Vec<(Str
 
 /// Creates the failure mode.
 pub(crate) fn new(args: &New) -> Result<ExitCode, Error> {
-    let (workspace, manifest) = Workspace::here()?;
-    let (package, catalogue) = home(&workspace, &manifest, args.package.as_deref())?;
-    catalogue.accepts(args.id)?;
+    let (workspace, manifest) = Workspace::of_current_folder()?;
+    let (package, catalogue) = choose_package(&workspace, &manifest, args.package.as_deref())?;
+    catalogue.check_is_next(args.id)?;
     let library = package.library().ok_or_else(|| {
         Error::new(format!(
             "create {}: the package `{}` does not depend on tumult-sim; add it with `cargo add --dev tumult-sim`",
@@ -69,7 +69,7 @@ pub(crate) fn new(args: &New) -> Result<ExitCode, Error> {
     let module = format!("{}_{}", args.id.to_string().to_lowercase(), args.name.identifier());
     let parent = catalogue.parent_of(args.id, package)?;
     let folder = parent.folder.join(&module);
-    is_free(&folder)?;
+    check_unused(&folder)?;
 
     let before = fs::read_to_string(&parent.file).map_err(|e| failed("read", &parent.file, &e))?;
     let (after, declaration) = register(&before, &module, library.only_in_tests, parent.is_library);
@@ -91,16 +91,20 @@ pub(crate) fn new(args: &New) -> Result<ExitCode, Error> {
     write(&folder, &files, &parent.file, &after)?;
 
     for (name, _) in &files {
-        line(format_args!("wrote {}", below_here(&folder.join(name)).display()))?;
+        line(format_args!("wrote {}", relative_path(&folder.join(name)).display()))?;
     }
-    line(format_args!("added `{declaration}` to {}", below_here(&parent.file).display()))?;
+    line(format_args!("added `{declaration}` to {}", relative_path(&parent.file).display()))?;
     line(format_args!("`cargo tumult run {id}` fails and lists the missing parts until the failure mode is written"))?;
     Ok(ExitCode::SUCCESS)
 }
 
 /// Returns the package for the new failure mode: the one that `asked` names or the current one, else the only one that
 /// has failure modes.
-fn home<'a>(workspace: &'a Workspace, manifest: &Path, asked: Option<&str>) -> Result<(&'a Package, Catalogue), Error> {
+fn choose_package<'a>(
+    workspace: &'a Workspace,
+    manifest: &Path,
+    asked: Option<&str>,
+) -> Result<(&'a Package, Catalogue), Error> {
     let asked: Vec<String> = asked.map(str::to_owned).into_iter().collect();
     let names = workspace.select(manifest, &asked)?;
     let packages = names.iter().filter_map(|name| workspace.package(name));
@@ -125,13 +129,13 @@ fn home<'a>(workspace: &'a Workspace, manifest: &Path, asked: Option<&str>) -> R
 }
 
 /// Checks that neither a folder nor a file has the module's name.
-fn is_free(folder: &Path) -> Result<(), Error> {
+fn check_unused(folder: &Path) -> Result<(), Error> {
     let there =
         [folder.to_owned(), folder.with_extension("rs")].into_iter().find(|path| path.symlink_metadata().is_ok());
     there.map_or(Ok(()), |path| {
         Err(Error::new(format!(
             "write {}: it already exists; move it, or choose another name",
-            below_here(&path).display()
+            relative_path(&path).display()
         )))
     })
 }
@@ -171,5 +175,5 @@ fn replace(file: &Path, text: &str) -> Result<(), Error> {
 }
 
 fn failed(what: &str, path: &Path, error: &io::Error) -> Error {
-    Error::new(format!("{what} {}: {error}", below_here(path).display()))
+    Error::new(format!("{what} {}: {error}", relative_path(path).display()))
 }

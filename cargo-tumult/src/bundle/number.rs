@@ -20,7 +20,7 @@ impl Number {
     }
 
     /// Returns whether both IDs belong to the same group.
-    pub(super) fn is_beside(self, other: Self) -> bool {
+    pub(super) fn is_in_group_of(self, other: Self) -> bool {
         self.0 / 100 == other.0 / 100
     }
 

@@ -7,7 +7,7 @@ use super::Machine;
 use crate::record::{Record, Share};
 
 /// Maximum number of shares that are looked for, so that a damaged file does not cause a long search.
-const MOST: u64 = 10_000;
+const SHARES_MAX: u64 = 10_000;
 
 /// Returns the records of each test, by package and test.
 pub(super) fn by_test(machines: &[Machine]) -> BTreeMap<(&str, &str), Vec<&Record>> {
@@ -22,7 +22,7 @@ pub(super) fn by_test(machines: &[Machine]) -> BTreeMap<(&str, &str), Vec<&Recor
 pub(super) fn lacking(records: &[&Record]) -> Vec<Share> {
     let present: BTreeSet<Share> = records.iter().filter_map(|record| record.share).collect();
     let counts: BTreeSet<u64> = present.iter().map(|share| share.count).collect();
-    let all = counts.into_iter().flat_map(|count| (1..=count.min(MOST)).map(move |index| Share { count, index }));
+    let all = counts.into_iter().flat_map(|count| (1..=count.min(SHARES_MAX)).map(move |index| Share { count, index }));
     all.filter(|share| !present.contains(share)).collect()
 }
 

@@ -41,7 +41,7 @@ pub(crate) fn gallery(runs: &[Stored], out: &Path) -> Result<Vec<Named>, Error> 
         }
     }
     all.extend(charts(out)?);
-    apart(&mut all);
+    number_duplicates(&mut all);
     Ok(all)
 }
 
@@ -88,7 +88,7 @@ pub(super) fn word(text: &str) -> String {
 }
 
 /// Appends a number to duplicate file names.
-fn apart(pictures: &mut [Named]) {
+fn number_duplicates(pictures: &mut [Named]) {
     let mut taken = BTreeSet::new();
     for named in pictures {
         let stem = named.file.trim_end_matches(".svg").to_owned();
@@ -114,7 +114,7 @@ mod tests {
     fn duplicate_file_names_get_a_number() {
         let picture = Picture { title: String::new(), svg: String::new() };
         let mut all = vec![Named { file: "a.svg".into(), picture: picture.clone() }; 3];
-        apart(&mut all);
+        number_duplicates(&mut all);
         let names: Vec<&str> = all.iter().map(|named| &*named.file).collect();
         assert_eq!(names, ["a.svg", "a-2.svg", "a-3.svg"]);
     }

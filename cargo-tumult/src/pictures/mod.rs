@@ -68,7 +68,7 @@ fn picture(
     let drawn = draw(&area).and_then(|()| area.present());
     drawn.map_err(|e| Error::new(format!("draw the picture of {title}: {e}")))?;
     drop(area);
-    Ok(Picture { svg: dressed(&svg, &title), title })
+    Ok(Picture { svg: with_title_and_style(&svg, &title), title })
 }
 
 /// The axes of a chart.
@@ -112,7 +112,7 @@ impl Axes<'_> {
 
 /// Adds the title, for screen readers, and the style sheet to an SVG. Text has an outline in the background colour,
 /// which keeps it readable where lines cross it.
-fn dressed(svg: &str, title: &str) -> String {
+fn with_title_and_style(svg: &str, title: &str) -> String {
     let rules = IN_THE_DARK.map(|(RGBColor(r, g, b), dark)| {
         let light = format!("#{r:02X}{g:02X}{b:02X}");
         format!(".tumult [fill=\"{light}\"]{{fill:{dark}}}.tumult [stroke=\"{light}\"]{{stroke:{dark}}}")

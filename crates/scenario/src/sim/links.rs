@@ -31,13 +31,13 @@ impl<'a> LinkSetter<'a> {
 
     /// Replaces all parameters at once.
     pub fn set(self, config: LinkConfig) -> Self {
-        self.change(|c| *c = config)
+        self.change(&|c| *c = config)
     }
 
-    fn change(self, change: impl Fn(&mut LinkConfig)) -> Self {
+    fn change(self, change: &dyn Fn(&mut LinkConfig)) -> Self {
         let net = &mut self.run.world.borrow_mut().net;
         match &self.which {
-            LinkSelection::All => net.links.change_default(&change),
+            LinkSelection::All => net.links.change_default(change),
             LinkSelection::Pairs(pairs) => pairs.iter().for_each(|(from, to)| {
                 let mut config = net.links.config(*from, *to);
                 change(&mut config);
@@ -45,7 +45,7 @@ impl<'a> LinkSetter<'a> {
             }),
             LinkSelection::Zones(pairs) => {
                 for (from, to) in pairs {
-                    net.links.change_zones(*from, *to, &change);
+                    net.links.change_zones(*from, *to, change);
                 }
             }
         }
@@ -54,7 +54,7 @@ impl<'a> LinkSetter<'a> {
 
     /// Sets the time that a packet takes.
     pub fn latency(self, latency: Latency) -> Self {
-        self.change(|c| c.latency = latency)
+        self.change(&|c| c.latency = latency)
     }
 
     /// Sets the same latency for every packet.
@@ -64,7 +64,7 @@ impl<'a> LinkSetter<'a> {
 
     /// Adds a uniform random time between 0 and `most` to the latency of each packet. Packets still arrive in order.
     pub fn jitter(self, most: Duration) -> Self {
-        self.change(|c| c.jitter = most)
+        self.change(&|c| c.jitter = most)
     }
 
     /// Limits the bytes per second, headers included. Each packet takes time to send, and waits for those before it.
@@ -74,17 +74,17 @@ impl<'a> LinkSetter<'a> {
     #[track_caller]
     pub fn bandwidth(self, bandwidth: Bandwidth) -> Self {
         assert!(bandwidth.get() > 0, "failed to set a bandwidth of 0: nothing would pass; cut the link instead");
-        self.change(|c| c.bandwidth = Some(bandwidth))
+        self.change(&|c| c.bandwidth = Some(bandwidth))
     }
 
     /// Sets how many bytes may wait for the bandwidth. Packets beyond that are lost. Default: 256 KiB.
     pub fn queue(self, queue: Bytes) -> Self {
-        self.change(|c| c.queue = queue)
+        self.change(&|c| c.queue = queue)
     }
 
     /// Adds losses in bursts to those of [`loss`](Self::loss).
     pub fn burst_loss(self, burst: BurstLoss) -> Self {
-        self.change(|c| c.burst_loss = Some(burst))
+        self.change(&|c| c.burst_loss = Some(burst))
     }
 
     /// Sets the probability that one to three bits of a packet's payload flip. The checksum of a TCP segment detects
@@ -95,7 +95,7 @@ impl<'a> LinkSetter<'a> {
     #[track_caller]
     pub fn corrupt(self, p: impl TryInto<Probability, Error: std::fmt::Display>) -> Self {
         let p = p.try_into().or_panic();
-        self.change(|c| c.corrupt = p)
+        self.change(&|c| c.corrupt = p)
     }
 
     /// Sets the probability that a packet's header is damaged. Its checksum detects this, so the packet is lost; one
@@ -106,7 +106,7 @@ impl<'a> LinkSetter<'a> {
     #[track_caller]
     pub fn corrupt_header(self, p: impl TryInto<Probability, Error: std::fmt::Display>) -> Self {
         let p = p.try_into().or_panic();
-        self.change(|c| c.corrupt_header = p)
+        self.change(&|c| c.corrupt_header = p)
     }
 
     /// Sets the probability that a packet is lost.
@@ -116,7 +116,7 @@ impl<'a> LinkSetter<'a> {
     #[track_caller]
     pub fn loss(self, p: impl TryInto<Probability, Error: std::fmt::Display>) -> Self {
         let p = p.try_into().or_panic();
-        self.change(|c| c.loss = p)
+        self.change(&|c| c.loss = p)
     }
 
     /// Sets the probability that a packet arrives twice.
@@ -126,7 +126,7 @@ impl<'a> LinkSetter<'a> {
     #[track_caller]
     pub fn duplicate(self, p: impl TryInto<Probability, Error: std::fmt::Display>) -> Self {
         let p = p.try_into().or_panic();
-        self.change(|c| c.duplicate = p)
+        self.change(&|c| c.duplicate = p)
     }
 
     /// Sets the probability that a packet arrives after later ones. By default a link keeps the order of its packets.
@@ -136,6 +136,6 @@ impl<'a> LinkSetter<'a> {
     #[track_caller]
     pub fn reorder(self, p: impl TryInto<Probability, Error: std::fmt::Display>) -> Self {
         let p = p.try_into().or_panic();
-        self.change(|c| c.reorder = p)
+        self.change(&|c| c.reorder = p)
     }
 }
