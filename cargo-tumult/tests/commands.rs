@@ -40,9 +40,12 @@ impl Folder {
         let _ = fs::remove_dir_all(&path);
         fs::create_dir_all(path.join("src")).unwrap();
         let metadata = format!(
-            r#"{{ "packages": [{{ "id": "kv#1", "name": "kv", "manifest_path": "{0}/Cargo.toml",
-                "dependencies": [{{ "name": "tumult-sim", "kind": "dev" }}], "targets": [{{ "name": "kv", "kind": ["lib"], "src_path": "{0}/src/lib.rs" }}] }}],
-                "workspace_default_members": ["kv#1"], "workspace_root": "{0}", "target_directory": "{0}/target" }}"#,
+            r#"{{ "packages": [{{ "id": "kv#1", "name": "kv", "version": "1.0.0", "manifest_path": "{0}/Cargo.toml",
+                "dependencies": [{{ "name": "tumult-sim", "kind": "dev", "req": "*", "optional": false,
+                    "uses_default_features": true, "features": [] }}],
+                "features": {{}}, "targets": [{{ "name": "kv", "kind": ["lib"], "src_path": "{0}/src/lib.rs" }}] }}],
+                "workspace_members": ["kv#1"], "workspace_default_members": ["kv#1"], "workspace_root": "{0}",
+                "target_directory": "{0}/target", "version": 1 }}"#,
             path.display()
         );
         let count = tests.lines().count();
