@@ -34,6 +34,7 @@ mod signals;
 mod statics;
 mod stdio;
 mod strict;
+mod table;
 mod tcp;
 mod threads;
 mod timers;

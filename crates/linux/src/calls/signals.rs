@@ -146,7 +146,9 @@ pub(super) fn sigaltstack(me: &Thread, to: Ptr<stack_t>, before: Ptr<stack_t>) -
         Some(to) => me.alternate_stack.replace(Some(to)),
         None => me.alternate_stack.get(),
     };
-    before.write_optional(me, was.filter(is_enabled).unwrap_or(stack_t { ss_flags: libc::SS_DISABLE, ..zeroed() }))
+    // The structure is written as words, so that its padding is zero.
+    let words = |stack: stack_t| [stack.ss_sp as usize, stack.ss_flags.cast_unsigned() as usize, stack.ss_size];
+    before.cast().write_optional(me, was.filter(is_enabled).map_or([0, libc::SS_DISABLE as usize, 0], words))
 }
 
 /// Returns `signal` if it exists and libc does not reserve it; otherwise fails with EINVAL.

@@ -77,6 +77,8 @@ impl<T: Plain> Ptr<T> {
         if self.is_null() { Ok(None) } else { self.read(me).map(Some) }
     }
 
+    /// Writes a value with its padding. A structure literal leaves data of the simulator there, which differs between
+    /// runs, so start from [`zeroed`](super::zeroed) and assign the fields.
     #[inline]
     pub(crate) fn write(self, me: &Thread, value: T) -> Result<(), Errno> {
         Memory::of(me).write(self, &[value])

@@ -55,14 +55,20 @@ fn local_fields(me: &Thread, at: Ptr<time_t>, call: &str) -> Result<tm, Errno> {
     if convert(&at.read(me)?, &mut fields).is_null() {
         return Err(Errno(libc::EOVERFLOW));
     }
-    Ok(if is_utc { tm { tm_zone: UTC.as_ptr(), ..fields } } else { fields })
+    if is_utc {
+        fields.tm_zone = UTC.as_ptr();
+    }
+    Ok(fields)
 }
 
 /// Converts a local time back, and normalises its fields.
 pub(super) fn mktime(me: &Thread, at: Ptr<tm>) -> Result<time_t, Errno> {
     let (is_utc, mut fields) = (select_zone(me, "`mktime`"), at.read(me)?);
     let time = if is_utc { time_in_utc(&mut fields) } else { time_in_zone(&mut fields) };
-    at.write(me, if is_utc { tm { tm_zone: UTC.as_ptr(), ..fields } } else { fields }).map(|()| time)
+    if is_utc {
+        fields.tm_zone = UTC.as_ptr();
+    }
+    at.write(me, fields).map(|()| time)
 }
 
 /// Formats a time of the process's time zone.

@@ -1,31 +1,41 @@
 //! libc's functions for signals. They use its own structures, and keep two signals for libc.
 
 use std::ffi::c_int;
+use std::mem::offset_of;
 
 use libc::{pid_t, pthread_t, sighandler_t, siginfo_t, timespec};
 
 use crate::calls::entry::counted;
 use crate::calls::signals::{self, SET_SIZE, SignalSet, exchange_action, send_to_thread, usable};
 use crate::errno::Errno;
-use crate::memory::{Ptr, zeroed};
+use crate::memory::Ptr;
 use crate::signals::Action;
 use crate::thread::Thread;
+
+/// libc's `sigaction` as words, so that its padding is written as zeros too.
+type ActionWords = [u64; size_of::<libc::sigaction>() / 8];
+
+/// The words of the fields.
+const HANDLER: usize = offset_of!(libc::sigaction, sa_sigaction) / 8;
+const MASK: usize = offset_of!(libc::sigaction, sa_mask) / 8;
+const FLAGS: usize = offset_of!(libc::sigaction, sa_flags) / 8;
 
 /// Sets the action for a signal, and returns the previous one.
 pub(super) fn sigaction(
     me: &Thread,
     signal: c_int,
-    to: Ptr<libc::sigaction>,
-    before: Ptr<libc::sigaction>,
+    to: Ptr<ActionWords>,
+    before: Ptr<ActionWords>,
 ) -> Result<(), Errno> {
-    let mask_of = |action: Ptr<_>| action.cast::<u8>().add(std::mem::offset_of!(libc::sigaction, sa_mask)).cast();
-    let action = match to.read_optional(me)? {
-        Some(new) => Some(Action { handler: new.sa_sigaction, flags: new.sa_flags, mask: mask_of(to).read(me)? }),
-        None => None,
+    let action = |words: ActionWords| Action {
+        handler: words[HANDLER] as usize,
+        flags: words[FLAGS] as c_int,
+        mask: words[MASK],
     };
-    let was = exchange_action(me, usable(signal)?, action)?;
-    before.write_optional(me, libc::sigaction { sa_sigaction: was.handler, sa_flags: was.flags, ..zeroed() })?;
-    mask_of(before).write_optional(me, was.mask)
+    let was = exchange_action(me, usable(signal)?, to.read_optional(me)?.map(action))?;
+    let mut words = ActionWords::default();
+    (words[HANDLER], words[FLAGS], words[MASK]) = (was.handler as u64, was.flags.cast_unsigned().into(), was.mask);
+    before.write_optional(me, words)
 }
 
 /// Behaves like `sigaction` with `SA_RESTART`.

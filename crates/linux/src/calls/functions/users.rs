@@ -8,7 +8,7 @@ use libc::{gid_t, group, passwd, uid_t};
 
 use crate::errno::Errno;
 use crate::identity::USER;
-use crate::memory::{Plain, Ptr};
+use crate::memory::{Plain, Ptr, zeroed};
 use crate::thread::Thread;
 
 const NAME: &CStr = c"user";
@@ -77,7 +77,10 @@ fn user_entry() -> passwd {
 fn group_entry() -> group {
     /// An empty list: only the null pointer at its end.
     static NO_MEMBERS: usize = 0;
-    group { gr_name: constant(NAME), gr_passwd: constant(c"x"), gr_gid: USER, gr_mem: &raw const NO_MEMBERS as _ }
+    let mut entry: group = zeroed();
+    (entry.gr_name, entry.gr_passwd) = (constant(NAME), constant(c"x"));
+    (entry.gr_gid, entry.gr_mem) = (USER, &raw const NO_MEMBERS as _);
+    entry
 }
 
 fn constant(text: &'static CStr) -> *mut c_char {
