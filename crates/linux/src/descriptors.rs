@@ -190,7 +190,7 @@ impl Process {
 
     /// Returns the network stream at a number if it is nonblocking: the fast path for the reads and writes of async
     /// runtimes.
-    #[inline(always)]
+    #[inline]
     pub(super) fn stream_at(&self, fd: c_int) -> Option<StreamId> {
         let descriptors = self.descriptors.borrow();
         descriptors.own(fd).filter(|open| open.wait_mode().nonblocking)?.stream()

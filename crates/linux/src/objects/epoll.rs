@@ -252,7 +252,7 @@ impl Epoll {
     }
 
     /// Behaves like [`take`](Self::take), but makes the task wait if there are no events.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn take_or_wait(&self, into: &mut [epoll_event], task: TaskId) -> usize {
         // A task usually waits after it has handled all events. One check of the queue is then enough.
         if with(|interests| interests.wait_if_empty(self.set, task)) {
