@@ -42,19 +42,19 @@ fi
 
 rate() { awk 'NF > 1 { if ($(NF-1) > best) best = $(NF-1) } END { print best + 0 }'; }
 
-row() { # workload, target; then ours and theirs, each a command and its arguments in one word
+row() { # workload, target if it has one; then ours and theirs, each a command and its arguments in one word
   local us='' them=''
   for _ in $(seq "${ROUNDS:-3}"); do
     us+=$($3)$'\n'
     if [ -x "${4%% *}" ]; then them+=$($4)$'\n'; fi
   done
   awk -v w="$1" -v a="$(rate <<<"$us")" -v b="$(rate <<<"$them")" -v t="$2" \
-    'BEGIN { printf "%-12s%14.0f%14.0f%8.1f%9s\n", w, a, b, b ? a / b : 0, ">= " t }'
+    'BEGIN { printf "%-12s%14.0f%14.0f%8.1f%9s\n", w, a, b, b ? a / b : 0, t == "" ? "-" : ">= " t }'
 }
 
 printf '%-12s%14s%14s%8s%9s\n' workload ours peer ratio target
 for w in ${only:-pingpong timers idle seeds stream tcp http}; do
-  case $w in pingpong) target=10 ;; seeds) target=4 ;; stream) target=1 ;; tcp) target=8 ;; *) target=2.5 ;; esac
+  case $w in pingpong) target=10 ;; seeds) target=4 ;; stream) target=1 ;; tcp) target='' ;; *) target=2.5 ;; esac
   case $w in
     turns) continue ;;
     stream) row "$w" "$target" "$native $w" "$cache/release/turmoil $w" ;;

@@ -5,7 +5,7 @@ const LINE: usize = 64;
 const BYTES_MAX: usize = 20 * LINE;
 
 /// Starts to load a value into the cache, without waiting for it. Does nothing on other processors than x86-64.
-#[inline(always)]
+#[inline]
 pub fn prefetch<T: ?Sized>(value: &T) {
     let first = std::ptr::from_ref(value).cast::<i8>();
     let before = first.addr() % LINE;
@@ -15,7 +15,7 @@ pub fn prefetch<T: ?Sized>(value: &T) {
 }
 
 #[cfg(target_arch = "x86_64")]
-#[inline(always)]
+#[inline]
 fn load(at: *const i8) {
     use std::arch::x86_64::{_MM_HINT_T0, _mm_prefetch};
     // SAFETY: a prefetch accesses no memory, so any address is valid.

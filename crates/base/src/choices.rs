@@ -12,14 +12,17 @@ use super::Time;
 /// The period in which the seed makes the decisions of one kind.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Drawn {
+    /// The whole run.
     #[default]
     Always,
+    /// No time.
     Never,
     /// From the first time (inclusive) to the second (exclusive).
     Within(Time, Time),
 }
 
 impl Drawn {
+    /// Returns whether the seed makes the decisions at `now`.
     #[inline]
     pub fn at(self, now: Time) -> bool {
         match self {
@@ -33,17 +36,22 @@ impl Drawn {
 /// Identifies message `number` of the link from one process to another.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct MessageName {
+    /// The name of the sender.
     pub from: String,
+    /// The name of the receiver.
     pub to: String,
+    /// The number of the message on its link, counted from 0.
     pub number: u64,
 }
 
 /// The `hit`th visit of a process to a `buggify!` site, at which the site fired.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Fired {
+    /// The name of the site.
     pub site: String,
     /// Empty for code outside any process.
     pub process: String,
+    /// The number of the visit.
     pub hit: u64,
 }
 
@@ -71,7 +79,9 @@ impl Fired {
 /// From event `event` of the trace on, every decision is drawn with other keys, which `salt` selects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Branch {
+    /// The number of the trace event at which the run branches.
     pub event: u64,
+    /// The value from which the new keys are derived.
     pub salt: u64,
 }
 

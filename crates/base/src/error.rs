@@ -15,12 +15,19 @@ struct Inner {
 /// The subject of an error. Users see it through the `is_…` predicates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
+    /// See [`Error::is_seed`].
     Seed,
+    /// See [`Error::is_token`].
     Token,
+    /// See [`Error::is_plan`].
     Plan,
+    /// See [`Error::is_config`].
     Config,
+    /// See [`Error::is_environment`].
     Environment,
+    /// See [`Error::is_journal`].
     Journal,
+    /// See [`Error::is_io`].
     Io,
 }
 
@@ -76,6 +83,7 @@ impl std::error::Error for Error {}
 
 /// Lets setters panic with the message of an error, at the line of their caller.
 pub trait OrPanic<T> {
+    /// Returns the value, or panics with the message of the error.
     fn or_panic(self) -> T;
 }
 

@@ -13,7 +13,7 @@ pub const fn mix(a: u64, b: u64) -> u64 {
 }
 
 /// Folds `bytes` and their length into `state`.
-#[inline(always)]
+#[inline]
 pub fn fold_bytes(state: u64, bytes: &[u8]) -> u64 {
     match bytes.as_chunks::<8>() {
         // A single number, as many messages of models are.
@@ -22,19 +22,19 @@ pub fn fold_bytes(state: u64, bytes: &[u8]) -> u64 {
     }
 }
 
-#[inline(always)]
+#[inline]
 const fn fold_word(state: u64, word: [u8; 8]) -> u64 {
     mix(state ^ u64::from_le_bytes(word), P0)
 }
 
 /// Folds the bytes after the last whole word, and `len`, the number of all bytes.
-#[inline(always)]
+#[inline]
 const fn fold_end(state: u64, tail: u64, len: usize) -> u64 {
     mix(state ^ tail ^ P1, P1 ^ len as u64)
 }
 
 /// Folds the bytes after the last whole block, and `len`, the number of all bytes.
-#[inline(always)]
+#[inline]
 fn fold_rest(state: u64, bytes: &[u8], len: usize) -> u64 {
     let (words, rest) = bytes.as_chunks::<8>();
     // The rest has at most seven bytes, and usually none. A loop avoids the function call for a copy of variable

@@ -92,7 +92,7 @@ impl Counter {
     }
 
     /// Returns 64 uniformly random bits for slot `slot` of number `number`.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub const fn draw(self, number: u64, slot: u64) -> u64 {
         let (t, y) = self.four_rounds(number, slot);
         let x = t.rotate_left(32);
@@ -100,7 +100,7 @@ impl Counter {
     }
 
     /// Returns a draw if its upper 53 bits are less than `bound`. For a low bound, this is faster than the draw.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     #[doc(hidden)]
     pub fn draw_less_than(self, bound: u64, number: u64, slot: u64) -> Option<u64> {
         // The fifth round changes only the lower 32 bits, which are 21 of the 53.
@@ -111,7 +111,7 @@ impl Counter {
     }
 
     /// Returns the result of the fourth round, and the term that the fifth one adds.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     const fn four_rounds(self, number: u64, slot: u64) -> (u64, u64) {
         debug_assert!(slot < Self::SLOTS);
         let key = self.0;

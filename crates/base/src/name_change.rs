@@ -1,6 +1,6 @@
 //! Changes that faults make to name resolution.
 
-use std::fmt;
+use std::{fmt, io};
 
 use serde::{Deserialize, Serialize};
 
@@ -26,6 +26,17 @@ pub enum NameFailure {
 impl NameFailure {
     /// All kinds of failures.
     pub const ALL: [Self; 3] = [Self::NotFound, Self::Temporary, Self::Timeout];
+
+    /// Returns the error of a lookup of `name` that fails in this way.
+    #[doc(hidden)]
+    pub fn error(self, name: &str) -> io::Error {
+        let (kind, reason) = match self {
+            Self::NotFound => (io::ErrorKind::NotFound, "the name server has no such name"),
+            Self::Temporary => (io::ErrorKind::Other, "temporary failure in name resolution"),
+            Self::Timeout => (io::ErrorKind::TimedOut, "the name server did not answer"),
+        };
+        io::Error::new(kind, format!("failed to look up `{name}`: {reason}"))
+    }
 
     /// Returns the word for this failure in the text of a plan.
     pub const fn word(self) -> &'static str {

@@ -51,7 +51,6 @@ pub fn is_hosting() -> bool {
 }
 
 /// Returns whether the calling thread has called a libc function that is defined here since the last query.
-#[cfg_attr(not(target_arch = "x86_64"), allow(dead_code, reason = "used for single steps"))]
 pub fn take_has_called() -> bool {
     HAS_CALLED.replace(false)
 }

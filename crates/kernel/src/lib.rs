@@ -4,6 +4,7 @@
 //! This crate is a part of [tumult-sim](https://docs.rs/tumult-sim), and has no stable interface of its own.
 
 #![forbid(unsafe_code)]
+#![expect(clippy::missing_errors_doc, reason = "most errors are those that Linux returns for the same call")]
 
 pub mod core;
 pub mod disk;

@@ -39,7 +39,7 @@ pub(super) struct Programs {
 impl Programs {
     /// Returns the state of a run; creates it at the first call.
     pub(super) fn of(run: &Run) -> Rc<Self> {
-        let mut programs = run.guests.borrow_mut();
+        let mut programs = run.programs.borrow_mut();
         let programs = programs.get_or_insert_with(|| {
             let awaits = run.finds_awaits.get().then(|| RefCell::new(Awaits::begin()));
             Rc::new(Self { awaits, ..Self::default() })
@@ -100,7 +100,7 @@ impl Programs {
     }
 }
 
-impl runtime::Guests for Programs {
+impl runtime::UnmodifiedPrograms for Programs {
     fn thread(&self, task: TaskId, finds_lines: bool) -> Option<ThreadRow> {
         let thread = self.threads().into_iter().find(|t| t.is_task(task))?;
         let (name, mut waits_for, mut backtrace) = (name_in_reports(&thread), self.waits_for(&thread), vec![]);

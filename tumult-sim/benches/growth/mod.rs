@@ -1,5 +1,5 @@
-//! The cost of one unit in small and in large runs: `cargo bench -p tumult-sim --bench speed growth`. It should depend
-//! little on the size, so both lines of a benchmark should show a similar throughput.
+//! The cost of one unit in small and in large runs: `cargo bench -p tumult-sim --bench speed growth`. Both lines of a
+//! benchmark show a similar throughput, unless the large run no longer fits into the processor's cache.
 
 use std::time::Duration;
 

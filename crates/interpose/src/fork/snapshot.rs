@@ -1,4 +1,5 @@
 //! Restores the memory of a forked process, so that it can make another run as if it had just been forked.
+//! This exists only for speed: with a fork for each run, a short run takes 2 ms instead of 0.35 ms.
 //!
 //! A fork, the page faults after it and the exit take much longer than copying back the pages that a short run has
 //! changed. The process shares all other pages with its parent, and `/proc/self/pagemap` tells the two kinds apart. The

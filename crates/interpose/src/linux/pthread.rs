@@ -65,17 +65,18 @@ pub fn futex_wait(word: &AtomicU32, value: u32, time: Option<Duration>) -> c_lon
 
 /// Wakes one real waiter at a futex of this process.
 pub fn futex_wake(word: &AtomicU32) {
-    let operation = (libc::FUTEX_WAKE | libc::FUTEX_PRIVATE_FLAG) as usize;
-    // SAFETY: the kernel uses the address only as a key.
-    unsafe { real_syscall(libc::SYS_futex, [word.as_ptr().addr(), operation, 1, 0, 0, 0]) };
+    wake_at(word.as_ptr().addr(), 1);
 }
 
-/// Wakes up to `limit` real waiters at an address.
+/// Wakes up to `limit` real waiters at an address for a simulated thread, which keeps its `errno`.
 pub fn wake(word: usize, limit: usize) {
-    let operation = libc::FUTEX_WAKE | libc::FUTEX_PRIVATE_FLAG;
+    super::errno::preserved(|| super::audit::untrapped(|| wake_at(word, limit)));
+}
+
+fn wake_at(address: usize, limit: usize) {
+    let operation = (libc::FUTEX_WAKE | libc::FUTEX_PRIVATE_FLAG) as usize;
     // SAFETY: the kernel uses the address only as a key.
-    let wake = || unsafe { real_syscall(libc::SYS_futex, [word, operation as usize, limit, 0, 0, 0]) };
-    super::errno::preserved(|| super::audit::untrapped(wake));
+    unsafe { real_syscall(libc::SYS_futex, [address, operation, limit, 0, 0, 0]) };
 }
 
 /// Returns the kernel's ID of the calling kernel thread.

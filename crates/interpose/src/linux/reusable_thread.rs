@@ -1,4 +1,5 @@
-//! A kernel thread that executes one std thread after another.
+//! A kernel thread that executes one std thread after another. It exists only for speed: without it, the runs of the
+//! benchmark `seeds` take five times as long.
 //!
 //! Each seed needs a new thread, for fresh thread-locals, but a new kernel thread takes longer than a short run. So std
 //! creates the thread as usual, with its name, its ID and the captured output of the test, and [`pthread_create`]

@@ -50,14 +50,12 @@ pub(super) unsafe extern "C" fn syscall(
 ///
 /// # Safety
 /// Same as for the system call.
-#[cfg_attr(not(target_arch = "x86_64"), allow(dead_code, reason = "used for trapped system calls"))]
 pub unsafe fn answered(number: c_long, [a, b, c, d, e, f]: [usize; 6]) -> c_long {
     // SAFETY: the arguments keep the contract of the system call, which is all that `syscall` requires.
     unsafe { syscall(number, a, b, c, d, e, f) }
 }
 
 /// Returns the address of the real function.
-#[cfg_attr(not(target_arch = "x86_64"), allow(dead_code, reason = "used for trapped system calls"))]
 pub fn address() -> Option<usize> {
     SYSCALL.get().map(|real| real as *const () as usize)
 }

@@ -1,14 +1,18 @@
 //! The reasons why the executor cannot simply poll the next task.
 
-/// The bits of the observed state that changed last, which hold its number plus one.
+/// The bits that hold the number of the observed state that changed last, plus one. They are 0 if no state has changed.
 const LAST: u64 = u32::MAX as u64;
-/// Other observed states have changed before.
+/// Set if other observed states have changed before the last one.
 const EARLIER: u64 = 1 << 32;
+/// Set if the kernel has deferred work.
 const DEFERRED: u64 = 1 << 33;
+/// Set while the run waits for the event at which it branches.
 const BRANCH: u64 = 1 << 34;
-const LOAD: u64 = 1 << 35;
+/// Set if the futures of some tasks should be loaded into the cache.
+const PREFETCH: u64 = 1 << 35;
 
-/// The steps that precede the next poll. They are one word, so that one test tells that there is none, or only a check.
+/// The steps that precede the next poll. The steps are the bits of one word, so that the executor finds an empty agenda
+/// with one comparison.
 #[derive(Debug, Default)]
 pub struct Agenda {
     word: u64,
@@ -17,7 +21,7 @@ pub struct Agenda {
 }
 
 impl Agenda {
-    #[inline(always)]
+    #[inline]
     pub(crate) const fn is_empty(&self) -> bool {
         self.word == 0
     }
@@ -43,19 +47,19 @@ impl Agenda {
     }
 
     /// Notes that the futures of some tasks should be loaded into the cache.
-    pub(crate) const fn load(&mut self) {
-        self.word |= LOAD;
+    pub(crate) const fn request_prefetch(&mut self) {
+        self.word |= PREFETCH;
     }
 
-    /// Returns whether they should, and removes the note.
-    pub(crate) const fn take_load(&mut self) -> bool {
-        let is_noted = self.word & LOAD != 0;
-        self.word &= !LOAD;
+    /// Returns whether futures should be loaded into the cache, and removes the request.
+    pub(crate) const fn take_prefetch_request(&mut self) -> bool {
+        let is_noted = self.word & PREFETCH != 0;
+        self.word &= !PREFETCH;
         is_noted
     }
 
     /// Notes that an observed state has changed, so that its invariants must be checked.
-    #[inline(always)]
+    #[inline]
     pub fn changed(&mut self, state: u32) {
         if self.is_empty() { self.word = u64::from(state) + 1 } else { self.changed_too(state) }
     }
@@ -69,9 +73,10 @@ impl Agenda {
         self.set_last(Some(state));
     }
 
-    /// Takes the changed state if the agenda, which is not empty, has nothing else.
-    #[inline(always)]
+    /// Takes the changed state if the agenda has no other step. The agenda must not be empty.
+    #[inline]
     pub(crate) fn take_only_change(&mut self) -> Option<u32> {
+        debug_assert!(!self.is_empty());
         (self.word <= LAST).then(|| std::mem::take(&mut self.word) as u32 - 1)
     }
 

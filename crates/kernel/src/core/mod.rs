@@ -32,7 +32,7 @@ pub struct Deferred {
 
 impl Deferred {
     /// Wakes a task of the run immediately. A foreign waker is stored and called later.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn wake(&mut self, tasks: &mut Tasks, waiter: Waiter) {
         match waiter {
             Waiter::Task(id) => tasks.wake(id),
@@ -47,11 +47,17 @@ impl Deferred {
 /// The state that all parts of the kernel share.
 #[derive(Debug)]
 pub struct Core {
+    /// The current virtual time.
     pub now: Time,
+    /// The future events.
     pub queue: EventQueue,
+    /// The pending timers.
     pub timers: Timers,
+    /// The state of all tasks.
     pub tasks: Tasks,
+    /// The hash and the recording of past events.
     pub trace: Trace,
+    /// The work that waits for the executor.
     pub deferred: Deferred,
 }
 
@@ -88,7 +94,7 @@ impl Core {
 
     /// Adds an event to the trace that `cause` has caused, and that is the cause of everything that happens from now on.
     /// Then `cause` is this event. Only a recording needs causes, so other runs skip that.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn record_caused_by(&mut self, cause: &mut u32, (kind, a, b): (Kind, u64, u64), bytes: &[u8]) {
         if self.trace.keeps() {
             self.set_cause_to_next_event();
@@ -109,41 +115,38 @@ impl Core {
 
     /// Packs two ids into one word of the trace.
     #[inline]
-    #[expect(clippy::unused_self, reason = "reads as the trace's own packing where it is used")]
     pub const fn pair(&self, high: u32, low: u32) -> u64 {
         (high as u64) << 32 | low as u64
     }
 
     /// Sets a timer that wakes `waiter` at `at`. Without a waiter, the world looks up its number when it fires.
-    #[inline(always)]
+    #[inline]
     pub fn set_timer(&mut self, at: Time, waiter: Option<Waiter>) -> TimerKey {
         self.timers.set(&mut self.queue, at, waiter, self.trace.current_cause())
     }
 
     /// Takes the next event, if it is due at `limit` or before.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn take_due(&mut self, limit: Time) -> Option<Entry> {
         self.queue.take(&mut self.timers, limit)
     }
 
+    /// Wakes a task of the run immediately. A foreign waker is deferred.
     pub fn wake(&mut self, waiter: Waiter) {
         self.deferred.wake(&mut self.tasks, waiter);
     }
 
     /// Adds a waiter to `waiters`. If an equal one is there already, it is dropped where user code may run.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn register(&mut self, waiters: &mut Waiters, waiter: Waiter) {
         if let Some(unused @ Waiter::Foreign(_)) = waiters.add(waiter) {
             self.discard(vec![unused]);
         }
     }
 
-    #[inline(always)]
+    #[inline]
     pub(crate) fn wake_all(&mut self, waiters: &mut Waiters) {
-        waiters.wake(
-            #[inline(always)]
-            |waiter| self.deferred.wake(&mut self.tasks, waiter),
-        );
+        waiters.wake(|waiter| self.deferred.wake(&mut self.tasks, waiter));
     }
 
     pub(crate) fn discard(&mut self, waiters: Vec<Waiter>) {

@@ -15,6 +15,7 @@ use super::op::{At, Class, Fd};
 /// An attribute that a program can set.
 #[derive(Clone, Copy, Debug)]
 pub enum Attribute {
+    /// The permission bits.
     Mode(u16),
     /// The access and modification times, in nanoseconds since the Unix epoch.
     Times(i64, i64),
@@ -23,7 +24,9 @@ pub enum Attribute {
 /// The target of a change: an open file, or a path.
 #[derive(Clone, Copy, Debug)]
 pub enum Of<'a> {
+    /// An open file.
     File(Fd),
+    /// A path.
     Path(&'a str),
 }
 

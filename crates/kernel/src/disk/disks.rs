@@ -37,6 +37,7 @@ impl Disks {
         self.0.iter_mut().for_each(|slot| slot.disk.branch(salt));
     }
 
+    /// Sets the configuration of a process's disk.
     pub fn configure(&mut self, id: ProcessId, config: DiskConfig) {
         self.0[id.index()].disk.configure(config);
     }

@@ -111,6 +111,7 @@ impl Disk {
         self.at(path, last, "open", |d, path| d.open(path, options, now))
     }
 
+    /// Closes a descriptor.
     pub fn close(&mut self, fd: Fd) -> Result<(), DiskError> {
         self.on(fd, "close", |d| d.close(fd))
     }
@@ -126,14 +127,17 @@ impl Disk {
         self.on(fd, "write to", |d| d.write_at(fd, offset, data, now))
     }
 
+    /// Truncates a file, or extends it with zeros.
     pub fn set_len(&mut self, fd: Fd, len: u64, now: Time) -> Result<(), DiskError> {
         self.on(fd, "set the length of", |d| d.set_len(fd, len, now))
     }
 
+    /// Returns the length of an open file.
     pub fn len(&mut self, fd: Fd) -> Result<u64, DiskError> {
         self.on(fd, "get the length of", |d| d.len(fd))
     }
 
+    /// Returns the metadata of an open file.
     pub fn metadata_of(&mut self, fd: Fd) -> Result<Metadata, DiskError> {
         self.on(fd, "get metadata of", |d| d.metadata_of(fd))
     }
@@ -159,6 +163,7 @@ impl Disk {
         self.on(fd, "sync the data of", |d| d.sync(fd))
     }
 
+    /// Returns the metadata of the file or directory at `path`.
     pub fn metadata(&mut self, path: &str) -> Result<Metadata, DiskError> {
         self.metadata_as(path, Last::Followed)
     }
@@ -168,6 +173,7 @@ impl Disk {
         self.at(path, last, "get metadata of", |d, path| d.metadata(path))
     }
 
+    /// Creates a directory, whose parent must exist.
     pub fn create_dir(&mut self, path: &str, now: Time) -> Result<(), DiskError> {
         self.at(path, Last::Entry, "create the directory", |d, path| d.create_dir(path, now))
     }

@@ -99,9 +99,13 @@ impl Metadata {
 /// outcome of writes, and operations on one file do not change those on others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Class {
+    /// Reads of data.
     Read,
+    /// Changes of data, names or attributes.
     Write,
+    /// Syncs of files and directories.
     Sync,
+    /// Lookups of names and metadata.
     Look,
 }
 
@@ -120,25 +124,43 @@ pub enum At<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u32)]
 pub enum Action {
+    /// A file is opened.
     Open = 0,
+    /// Data is read.
     Read = 1,
+    /// Data is written.
     Write = 2,
+    /// A file is truncated or extended.
     SetLen = 3,
+    /// A file is made durable.
     Sync = 4,
+    /// Metadata is read.
     Metadata = 5,
+    /// A directory is created.
     CreateDir = 6,
+    /// A directory is listed.
     ReadDir = 7,
+    /// The entries of a directory are made durable.
     SyncDir = 8,
+    /// A file or directory is renamed.
     Rename = 9,
+    /// A name of a file is removed.
     RemoveFile = 10,
+    /// A directory is removed.
     RemoveDir = 11,
     /// A fault was applied or ended.
     Change = 12,
+    /// A file gets a further name.
     HardLink = 13,
+    /// The disk is copied.
     Snapshot = 14,
+    /// The disk is replaced by a copy.
     Restore = 15,
+    /// Permissions or times are set.
     SetAttributes = 16,
+    /// Space is allocated for a file.
     Allocate = 17,
+    /// A symbolic link or another special file is created.
     CreateSpecial = 18,
 }
 

@@ -63,6 +63,7 @@ impl Pages {
         }
         let removed = self.pages.split_off(&len.div_ceil(PAGE));
         self.stored -= removed.values().map(|bytes| bytes.len() as u64).sum::<u64>();
+        debug_assert!(self.stored <= len, "no byte is stored beyond the end");
         removed
     }
 

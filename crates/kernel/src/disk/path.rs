@@ -3,7 +3,7 @@
 use super::error::Cause;
 
 /// Returns the components of a path from the root. `.`, `//` and `..` are resolved textually. That is correct because
-/// symbolic links are resolved before, and because [`passed`] returns the directories that must exist.
+/// symbolic links are resolved before, and because [`skipped_directories`] returns the directories that must exist.
 pub(super) fn names(path: &str) -> Result<Vec<&str>, Cause> {
     if path.is_empty() {
         return Err(Cause::NotFound);
@@ -24,7 +24,7 @@ pub(super) fn names(path: &str) -> Result<Vec<&str>, Cause> {
 
 /// Returns the directories before `.` and `..` components, which [`names`] omits. They must exist for the path to be
 /// valid.
-pub(super) fn passed(path: &str) -> Vec<Vec<&str>> {
+pub(super) fn skipped_directories(path: &str) -> Vec<Vec<&str>> {
     let mut passed = vec![];
     if path.contains("/.") {
         for (at, _) in path.match_indices("/.") {
@@ -54,9 +54,9 @@ mod tests {
 
     #[test]
     fn dot_components_require_existing_directories() {
-        assert_eq!(passed("/a/b/../c"), [["a", "b"]]);
-        assert_eq!(passed("/a/./b/.c/..d"), [["a"]]);
-        assert!(passed("/a/b/c").is_empty());
+        assert_eq!(skipped_directories("/a/b/../c"), [["a", "b"]]);
+        assert_eq!(skipped_directories("/a/./b/.c/..d"), [["a"]]);
+        assert!(skipped_directories("/a/b/c").is_empty());
         assert!(is_of_directory("/a/") && is_of_directory("/a/.") && !is_of_directory("/a/b"));
     }
 

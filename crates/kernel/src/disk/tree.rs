@@ -9,7 +9,7 @@ use super::memory::Memory;
 use super::name_log::{CHANGES_MAX, NameChange, Place, survivors};
 use super::nodes::{Dir, Kind, NodeId};
 use super::op::{Class, Metadata};
-use super::path::{ends_with_dots, is_of_directory, names, passed};
+use super::path::{ends_with_dots, is_of_directory, names, skipped_directories};
 
 /// An entry of a directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -132,7 +132,7 @@ impl Memory {
     /// # Errors
     /// Fails if a parent in the path is missing or is not a directory.
     pub(super) fn find(&self, path: &str) -> Result<Option<NodeId>, Cause> {
-        for names in passed(path) {
+        for names in skipped_directories(path) {
             self.dir(self.walk(&names)?)?;
         }
         let found = match names(path)?.split_last() {

@@ -50,7 +50,8 @@ impl LocalAddress {
         }
     }
 
-    #[inline(always)]
+    /// Returns this address of `process` as an IP address.
+    #[inline]
     pub fn ip(self, process: ProcessId) -> IpAddr {
         match self {
             Self::EXTERNAL => address_of(process).into(),
@@ -74,6 +75,7 @@ pub enum Scope {
     /// All IPv4 addresses (`0.0.0.0`).
     #[default]
     AnyV4,
+    /// A single address.
     One(LocalAddress),
 }
 

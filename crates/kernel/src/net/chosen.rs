@@ -20,7 +20,7 @@ pub(crate) struct DrawSelection {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct EnabledDraws {
     /// Whether it may be lost, duplicated, corrupted or reordered at random.
-    pub(super) odds: bool,
+    pub(super) random_events: bool,
     /// Whether its latency is drawn. Otherwise the middle of the distribution is used.
     pub(super) latency: bool,
     /// Whether its latency is drawn from the ends of the range.
@@ -28,7 +28,7 @@ pub(crate) struct EnabledDraws {
 }
 
 impl EnabledDraws {
-    pub(super) const DRAWN: Self = Self { odds: true, latency: true, edges: false };
+    pub(super) const ALL: Self = Self { random_events: true, latency: true, edges: false };
 
     /// Returns the random number from which the latency is sampled.
     #[inline]
@@ -44,7 +44,7 @@ impl EnabledDraws {
     /// may.
     #[inline]
     pub(super) fn allows(self, bound: u64) -> bool {
-        self.odds || bound >= Probability::ALWAYS.bound()
+        self.random_events || bound >= Probability::ALWAYS.bound()
     }
 }
 
@@ -56,7 +56,7 @@ const fn edge(draw: u64) -> u64 {
 
 impl DrawSelection {
     pub(super) fn draws(&self, now: Time, from: ProcessId, to: ProcessId, number: u64) -> EnabledDraws {
-        let odds = self.messages.as_ref().is_none_or(|those| those.contains(&(from, to, number)));
-        EnabledDraws { odds, latency: self.latency.at(now), edges: self.edges }
+        let random_events = self.messages.as_ref().is_none_or(|those| those.contains(&(from, to, number)));
+        EnabledDraws { random_events, latency: self.latency.at(now), edges: self.edges }
     }
 }

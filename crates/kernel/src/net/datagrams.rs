@@ -40,27 +40,23 @@ impl UdpConfig {
 
 impl Net {
     /// Sends a datagram to a process, which may be the sender itself.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn send(&mut self, core: &mut Core, from: (ProcessId, u16), to: (ProcessId, u16), bytes: &[u8]) {
-        let why = match to.0 {
-            there if !self.links.has(there) => DropReason::Unreachable,
-            there if bytes.len() > self.udp.longest && from.0 != there => DropReason::TooLong,
-            _ => {
-                return self.offer(
-                    core,
-                    #[inline(always)]
-                    |packets| packets.put(from, to, bytes),
-                );
-            }
-        };
-        self.reject(core, core.pair(from.0.0, to.0.0), why, bytes);
+        if !self.links.has(to.0) {
+            self.reject(core, from.0, to.0, DropReason::Unreachable, bytes);
+        } else if bytes.len() > self.udp.longest && from.0 != to.0 {
+            self.reject(core, from.0, to.0, DropReason::TooLong, bytes);
+        } else {
+            let (slot, _) = self.packets.put(from, to, bytes);
+            self.send_packet(core, slot);
+        }
     }
 
     /// Drops a datagram that no link carries.
     #[cold]
-    fn reject(&mut self, core: &mut Core, pair: u64, why: DropReason, bytes: &[u8]) {
+    fn reject(&mut self, core: &mut Core, from: ProcessId, to: ProcessId, reason: DropReason, bytes: &[u8]) {
         self.sent += 1;
-        core.trace.note(core.now, Kind::Drop, pair, (why as u64) << 56, bytes);
+        core.trace.note(core.now, Kind::Drop, core.pair(from.0, to.0), (reason as u64) << 56, bytes);
     }
 
     /// Sends a datagram between two loopback addresses of a process.
@@ -71,11 +67,9 @@ impl Net {
         [from, to]: [(LocalAddress, u16); 2],
         bytes: &[u8],
     ) {
-        self.offer(core, |packets| {
-            let (slot, p) = packets.put((process, from.1), (process, to.1), bytes);
-            p.at = [from.0, to.0];
-            (slot, p)
-        });
+        let (slot, packet) = self.packets.put((process, from.1), (process, to.1), bytes);
+        packet.at = [from.0, to.0];
+        self.send_packet(core, slot);
     }
 
     /// Handles a packet that no socket received: sends a "port unreachable" reply if the sender expects one. The reply
@@ -101,7 +95,7 @@ impl Net {
             if key.draw(REFUSALS, REFUSAL_LOSS) >> 11 < back.config.loss.bound() {
                 return self.packets.remove(slot);
             }
-            let takes = back.latency.sample(key.draw(REFUSALS, REFUSAL_LATENCY));
+            let takes = back.conditions.latency.sample(key.draw(REFUSALS, REFUSAL_LATENCY));
             at = Time::from_nanos(core.now.as_nanos().saturating_add(takes));
         }
         // The cause of the reply is that no socket received the packet.

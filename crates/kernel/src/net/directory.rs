@@ -22,7 +22,7 @@ struct Entry {
     answers: Vec<ProcessId>,
     /// The answer before the last change of `answers`.
     former: Vec<ProcessId>,
-    takes: Sampler,
+    latency: Sampler,
     key: Counter,
     lookups: u64,
     // ---- set by faults
@@ -59,18 +59,28 @@ impl Directory {
         }
         let id = self.entries.len() as u32;
         self.by_name.insert(name.into(), id);
-        let (takes, key) = (Latency::Constant(Duration::ZERO).compile(), self.key.child(name).counter());
-        let (answers, former, lookups, failure, stale, instead, hit_count) = Default::default();
-        let name = name.into();
-        self.entries.push(Entry { name, answers, former, takes, key, lookups, failure, stale, instead, hit_count });
+        self.entries.push(Entry {
+            name: name.into(),
+            answers: vec![],
+            former: vec![],
+            latency: Latency::Constant(Duration::ZERO).compile(),
+            key: self.key.child(name).counter(),
+            lookups: 0,
+            failure: None,
+            stale: false,
+            instead: None,
+            hit_count: Default::default(),
+        });
         NameId(id)
     }
 
+    /// Returns the ID of a declared name.
     pub fn named(&self, name: &str) -> Option<NameId> {
         // Most runs declare no names; this check keeps their messages fast.
         if self.entries.is_empty() { None } else { self.by_name.get(name).map(|id| NameId(*id)) }
     }
 
+    /// Returns all declared names.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.entries.iter().map(|e| &*e.name)
     }
@@ -97,15 +107,15 @@ impl Directory {
     }
 
     /// Sets the latency of lookups of this name.
-    pub fn set_latency(&mut self, id: NameId, takes: Latency) {
-        self.entry(id).takes = takes.compile();
+    pub fn set_latency(&mut self, id: NameId, latency: Latency) {
+        self.entry(id).latency = latency.compile();
     }
 
     /// Starts a lookup and returns its latency.
     pub fn ask(&mut self, id: NameId) -> Duration {
         let entry = self.entry(id);
         entry.lookups += 1;
-        Duration::from_nanos(entry.takes.sample(entry.key.draw(entry.lookups, 0)))
+        Duration::from_nanos(entry.latency.sample(entry.key.draw(entry.lookups, 0)))
     }
 
     /// Returns the current answer, and counts the lookup for the kind of fault that changed it, if any.

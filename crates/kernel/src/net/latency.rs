@@ -92,7 +92,7 @@ pub(super) enum Sampler {
 impl Sampler {
     /// Maps a uniform 64-bit random number to a latency in nanoseconds, by the inverse of the distribution. So each
     /// sample needs only one random number.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(super) fn sample(&self, draw: u64) -> u64 {
         match *self {
             Self::Uniform { low, span } => low + scale(draw, span),

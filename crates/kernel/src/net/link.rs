@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::Latency;
-use super::latency::Sampler;
+use super::passage::LinkConditions;
 use tumult_base::{Bandwidth, BurstLoss, Bytes, Counter, Probability, ProcessId, Time, prefetch, stable_hash};
 
 /// The settings of a link: latency, bandwidth, and random faults of packets.
@@ -81,38 +81,31 @@ pub struct Links {
 #[derive(Debug)]
 pub(super) struct Settings {
     pub(super) config: LinkConfig,
-    pub(super) latency: Sampler,
-    /// The probabilities of the configuration by [`RandomEvent`](super::overlay::RandomEvent), as bounds on 53 uniform bits.
-    pub(super) chances: [u64; 5],
-    /// Whether rare settings are in use, so that the terms of each packet differ.
+    /// The conditions for a packet that no impairment affects.
+    pub(super) conditions: LinkConditions,
+    /// Whether the configuration itself has impairments: jitter, burst losses, a bandwidth or corruption.
     pub(super) is_impaired: bool,
-    /// The chance of a loss and the range of latencies, if the link does nothing else to packets.
-    pub(super) plain: Option<[u64; 3]>,
     /// Whether these settings were set explicitly for individual links. Otherwise they are the defaults of all links or
     /// of those between two zones. Only explicit settings are shared when a link is configured.
-    own: bool,
+    is_explicit: bool,
 }
 
 impl Settings {
-    fn new(config: LinkConfig, own: bool) -> Self {
+    fn new(config: LinkConfig, is_explicit: bool) -> Self {
         let is_impaired = !config.jitter.is_zero()
             || config.burst_loss.is_some()
             || config.bandwidth.is_some()
             || config.corrupt.possible()
             || config.corrupt_header.possible();
         let chances = [config.loss, config.duplicate, config.reorder, config.corrupt, config.corrupt_header];
-        let (chances, latency) = (chances.map(Probability::bound), config.latency.compile());
-        let plain = match (chances, latency) {
-            ([loss, 0, 0, 0, 0], Sampler::Uniform { low, span }) if !is_impaired => Some([loss, low, span]),
-            _ => None,
-        };
-        Self { config, latency, chances, is_impaired, plain, own }
+        let conditions = LinkConditions::unimpaired(chances.map(Probability::bound), config.latency.compile());
+        Self { config, conditions, is_impaired, is_explicit }
     }
 
     fn change(&mut self, change: impl Fn(&mut LinkConfig)) {
         let mut config = self.config;
         change(&mut config);
-        *self = Self::new(config, self.own);
+        *self = Self::new(config, self.is_explicit);
     }
 }
 
@@ -154,13 +147,13 @@ impl Default for Links {
 
 impl Row {
     /// Returns the position for a number. Process ids are consecutive, so they serve as their own hash.
-    #[inline(always)]
+    #[inline]
     fn home(&self, number: usize) -> usize {
         number & self.table.len().wrapping_sub(1)
     }
 
     /// Returns the position of the link to `to`, or the one at which it would be inserted.
-    fn place(&self, to: u32) -> Option<usize> {
+    fn position(&self, to: u32) -> Option<usize> {
         let mut i = self.home(to as usize);
         // This loop ends, because at least an eighth of the table is empty.
         loop {
@@ -172,7 +165,7 @@ impl Row {
         }
     }
 
-    fn make(&mut self, link: Link) -> usize {
+    fn insert(&mut self, link: Link) -> usize {
         if (self.len + 1) * 8 > self.table.len() * 7 {
             let bigger = vec![EMPTY; (self.table.len() * 2).max(2)];
             for link in std::mem::replace(&mut self.table, bigger).into_iter().filter(|l| l.to != NO_RECEIVER) {
@@ -184,7 +177,8 @@ impl Row {
     }
 
     fn put(&mut self, link: Link) -> usize {
-        let place = self.place(link.to).expect("the table has room");
+        let place = self.position(link.to).expect("the table has room");
+        debug_assert_eq!(self.table[place].to, NO_RECEIVER, "a link is inserted once");
         self.table[place] = link;
         place
     }
@@ -211,7 +205,7 @@ impl Links {
     }
 
     /// Returns the link from one process to another, and its settings.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(super) fn between(&mut self, from: ProcessId, to: ProcessId) -> (&mut Link, &Settings) {
         let row = &mut self.rows[from.index()];
         let home = row.home(to.0 as usize);
@@ -225,18 +219,18 @@ impl Links {
     }
 
     /// Starts to load a link into the cache.
-    pub(super) fn load(&self, from: ProcessId, to: ProcessId) {
+    pub(super) fn prefetch(&self, from: ProcessId, to: ProcessId) {
         self.rows.get(from.index()).and_then(|row| row.table.get(row.home(to.index()))).map(prefetch);
     }
 
     /// Returns a link that is not at its home position, and creates it at its first use.
     #[inline(never)]
     fn find<'a>(rows: &'a mut [Row], zones: &Zones, from: ProcessId, to: ProcessId) -> &'a mut Link {
-        let known = rows[from.index()].place(to.0).filter(|place| rows[from.index()].table[*place].to == to.0);
+        let known = rows[from.index()].position(to.0).filter(|place| rows[from.index()].table[*place].to == to.0);
         let place = known.unwrap_or_else(|| {
             let (config, name) = (zones.settings(from, to), rows[to.index()].name);
             let row = &mut rows[from.index()];
-            row.make(Link { to: to.0, config, key: row.key.below(name), ..EMPTY })
+            row.insert(Link { to: to.0, config, key: row.key.below(name), ..EMPTY })
         });
         &mut rows[from.index()].table[place]
     }
@@ -247,7 +241,7 @@ impl Links {
 
     /// Sets explicit settings for one link.
     pub fn set_config(&mut self, from: ProcessId, to: ProcessId, config: LinkConfig) {
-        let place = self.configs.iter().position(|c| c.own && c.config == config).unwrap_or_else(|| {
+        let place = self.configs.iter().position(|c| c.is_explicit && c.config == config).unwrap_or_else(|| {
             self.configs.push(Settings::new(config, true));
             self.configs.len() - 1
         });
@@ -256,7 +250,7 @@ impl Links {
 
     /// Changes the settings of all links without explicit settings, in zones or not.
     pub fn change_default(&mut self, change: impl Fn(&mut LinkConfig)) {
-        self.configs.iter_mut().filter(|s| !s.own).for_each(|settings| settings.change(&change));
+        self.configs.iter_mut().filter(|s| !s.is_explicit).for_each(|settings| settings.change(&change));
     }
 
     /// Changes the settings of the links from one zone to another that have no explicit settings.
@@ -269,7 +263,7 @@ impl Links {
         self.configs[place as usize].change(change);
         if known.is_none() {
             self.zones.settings.insert((from, to), place);
-            self.settle();
+            self.update_settings();
         }
     }
 
@@ -279,13 +273,15 @@ impl Links {
             self.zones.of.resize(process.index() + 1, None);
         }
         self.zones.of[process.index()] = Some(zone);
-        self.settle();
+        self.update_settings();
     }
 
     /// Updates the settings of existing links that have no explicit settings.
-    fn settle(&mut self) {
+    fn update_settings(&mut self) {
         for (from, row) in (0..).map(ProcessId).zip(&mut self.rows) {
-            for link in row.table.iter_mut().filter(|l| l.to != NO_RECEIVER && !self.configs[l.config as usize].own) {
+            for link in
+                row.table.iter_mut().filter(|l| l.to != NO_RECEIVER && !self.configs[l.config as usize].is_explicit)
+            {
                 link.config = self.zones.settings(from, ProcessId(link.to));
             }
         }

@@ -30,13 +30,13 @@ impl Writes {
     const OVERHEAD: usize = 320;
     /// Maximum number of bytes of a part that are not in pages.
     const IN_BUFFER: usize = Self::PAGE - Self::OVERHEAD;
-    const LONGEST: usize = Self::IN_BUFFER + 8 * Self::PAGE;
+    const PART_LEN_MAX: usize = Self::IN_BUFFER + 8 * Self::PAGE;
 
     /// Adds as much of a write as is accepted without waiting, and returns its length.
     pub(super) fn add(&mut self, len: usize) -> usize {
         let mut added = 0;
         while added < len && self.charged < BUFFER {
-            let part = (len - added).min(Self::LONGEST);
+            let part = (len - added).min(Self::PART_LEN_MAX);
             let memory = Self::memory(part);
             self.parts.push_back((part, memory));
             self.charged += memory;
@@ -63,6 +63,7 @@ impl Writes {
                 self.parts.pop_front();
             }
         }
+        debug_assert_eq!(self.parts.is_empty(), self.charged == 0, "only unread parts are charged");
     }
 
     /// Returns the memory that is left.

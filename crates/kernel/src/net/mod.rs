@@ -4,15 +4,17 @@
 //! | file | content |
 //! |---|---|
 //! | `transit.rs` | the path of a packet: it is sent, and then delivered or dropped |
-//! | `passage.rs` | what a link does to a packet |
+//! | `passage.rs`, `corruption.rs` | what a link does to a packet |
 //! | `link.rs`, `latency.rs` | the links and their settings |
-//! | `impairments.rs`, `overlay.rs`, `chosen.rs` | rare settings of links, link faults, and selected random decisions |
+//! | `impairments.rs`, `overlay.rs`, `chosen.rs` | bandwidth, jitter and burst losses, link faults, and selected random decisions |
 //! | `udp_sockets.rs`, `datagrams.rs` | datagram sockets |
 //! | `streams.rs`, `tcp/` | streams |
+//! | `prefetch.rs` | cache hints for the next arrivals |
 //! | `slab.rs` | the table for sockets, connections, listeners and pipes |
 
 mod addr;
 pub(crate) mod chosen;
+mod corruption;
 mod datagrams;
 mod directory;
 mod ephemeral;
@@ -24,6 +26,7 @@ mod overlay;
 mod packet;
 mod passage;
 mod pipe;
+mod prefetch;
 mod rule;
 mod slab;
 mod streams;
@@ -54,21 +57,27 @@ use crate::task::{Waiter, Waiters};
 use crate::time::Pending;
 use crate::trace::Kind;
 use impairments::Impairments;
+pub(crate) use prefetch::Endpoint;
 use tcp::Tcp;
 use tumult_base::{Key, LinkChange, OverlayId, ProcessId, ProcessSet, Reach, RuleId};
 
 /// The network of a run.
 #[derive(Debug)]
 pub struct Net {
+    /// The links between processes.
     pub links: Links,
+    /// The datagram sockets.
     pub udp_sockets: UdpSockets,
+    /// The packets in flight and in the buffers of sockets.
     pub packets: Packets,
+    /// The TCP connections and listeners.
     pub tcp: Tcp,
+    /// The pipes and Unix streams.
     pub pipes: Pipes,
+    /// The declared DNS names.
     pub directory: Directory,
     impairments: Impairments,
-    /// Whether no rule, fault or selected decision affects any packet.
-    is_empty: bool,
+
     key: Key,
     /// The number of sent packets.
     pub sent: u64,
@@ -77,6 +86,7 @@ pub struct Net {
     /// Whether packets must wait for the verdict of rules: there is an unnamed rule, or a fault enables a named one.
     pub has_rules: bool,
     unnamed_rules: usize,
+    /// The packet rules that faults can enable.
     pub rules: NamedRules,
 }
 
@@ -90,7 +100,7 @@ impl Net {
             pipes: Pipes::default(),
             directory: Directory::new(key),
             impairments: Impairments::default(),
-            is_empty: true,
+
             key: key.child("net"),
             sent: 0,
             udp: UdpConfig::default(),
@@ -119,24 +129,18 @@ impl Net {
         let begins = core.trace.next_event();
         core.trace.note(core.now, Kind::Overlay, u64::from(id.0), 1, &[]);
         self.impairments.overlays.add((id, begins), reach, change, core.now);
-        self.is_empty = false;
     }
 
     /// Selects the random decisions about messages that take effect; `None` if all do.
     pub(crate) fn choose(&mut self, chosen: Option<chosen::DrawSelection>) {
         self.impairments.chosen = chosen;
-        self.settle();
-    }
-
-    fn settle(&mut self) {
-        self.is_empty = !self.has_rules && self.impairments.chosen.is_none() && self.impairments.overlays.is_empty();
     }
 
     /// Ends an overlay. The packets that it held arrive now, in order. Returns `false` if there is no overlay with this
     /// id.
     pub(crate) fn lift(&mut self, core: &mut Core, id: OverlayId) -> bool {
         let Some(held) = self.impairments.overlays.lift(id) else { return false };
-        self.settle();
+
         let ends = core.trace.next_event();
         core.trace.note(core.now, Kind::Overlay, u64::from(id.0), 0, &[]);
         for packet in held {
@@ -165,7 +169,6 @@ impl Net {
     pub fn set_unnamed_rules(&mut self, n: usize) {
         self.unnamed_rules = n;
         self.has_rules = n > 0 || self.rules.any_on();
-        self.settle();
     }
 
     /// Enables a named rule for a fault, or withdraws that.
@@ -192,7 +195,7 @@ impl Net {
 }
 
 /// Registers a waiter, if there is one, and returns the result of a call that cannot proceed.
-#[inline(always)]
+#[inline]
 #[expect(clippy::unnecessary_wraps, reason = "the callers return the result as it is")]
 fn wait<T>(core: &mut Core, waiters: &mut Waiters, waiter: impl Into<Option<Waiter>>) -> std::io::Result<Option<T>> {
     if let Some(waiter) = waiter.into() {

@@ -7,6 +7,7 @@ use std::time::Duration;
 use super::DropReason;
 use super::impairments::{Chain, Sent};
 use crate::trace::Trace;
+use tumult_base::collections::HashMap;
 use tumult_base::{Bandwidth, LinkChange, OverlayId, Probability, ProcessId, ProcessSet, Reach, Time, nanos};
 
 #[derive(Debug)]
@@ -14,7 +15,7 @@ struct Overlay {
     change: LinkChange,
     since: Time,
     /// The burst loss chains by link, and the loss probability that they give the current packet.
-    chains: BTreeMap<(ProcessId, ProcessId), Chain>,
+    chains: HashMap<(ProcessId, ProcessId), Chain>,
     burst: Probability,
     /// Packets that a hold keeps back, in order of arrival.
     held: Vec<u32>,
@@ -88,7 +89,7 @@ struct Reaches {
     /// Number of changes of the fields above.
     changes: u64,
     /// For each link that was looked up, the overlays that affect it, and the number of changes at that time.
-    known: BTreeMap<(ProcessId, ProcessId), (u64, Vec<OverlayId>)>,
+    known: HashMap<(ProcessId, ProcessId), (u64, Vec<OverlayId>)>,
 }
 
 impl Reaches {
@@ -129,7 +130,7 @@ impl Overlays {
 
     /// Adds an overlay. `began` is the trace event with which it begins.
     pub(super) fn add(&mut self, (id, began): (OverlayId, u32), reach: Reach, change: LinkChange, since: Time) {
-        let (chains, burst) = (BTreeMap::new(), Probability::NEVER);
+        let (chains, burst) = (HashMap::default(), Probability::NEVER);
         self.all.insert(id, Overlay { change, since, chains, burst, held: vec![], hits: 0, began });
         self.reaches.all.push((id, reach));
         self.reaches.changes += 1;
@@ -157,9 +158,9 @@ impl Overlays {
     }
 
     /// Records in the trace that the overlays that affected the current packet are causes of `event`.
-    #[cold]
+    #[inline]
     pub(super) fn record_causes(&mut self, trace: &mut Trace, event: u32) {
-        for began in self.touched.drain(..) {
+        while let Some(began) = self.touched.pop() {
             trace.add_cause_of(event, began);
         }
     }
@@ -191,21 +192,17 @@ impl Overlays {
     /// Returns the combined effect of the overlays on a packet that is sent now, or the reason that they drop it.
     /// `bandwidth` is that of its link.
     #[cold]
-    pub(super) fn conditions(
-        &mut self,
-        sent: &Sent,
-        bandwidth: Option<Bandwidth>,
-    ) -> Result<OverlayEffects, DropReason> {
-        let (mut w, mut dropped) = (OverlayEffects { bandwidth, ..OverlayEffects::default() }, None);
+    pub(super) fn effects(&mut self, sent: &Sent, bandwidth: Option<Bandwidth>) -> Result<OverlayEffects, DropReason> {
+        let (mut effects, mut dropped) = (OverlayEffects { bandwidth, ..OverlayEffects::default() }, None);
         for id in self.reaches.on(sent.from, sent.to) {
             let Some(o) = self.all.get_mut(id) else { continue };
             let cuts = o.cuts(sent.at) || o.change == LinkChange::BlackHole && sent.uses_stream;
             let loses = o.change == LinkChange::LoseMessage(sent.number);
             let mut slows = true;
             match o.change {
-                LinkChange::Delay(d) => w.delay = w.delay.saturating_add(d),
-                LinkChange::Throttle(limit) if w.bandwidth.is_none_or(|lowest| limit < lowest) => {
-                    w.bandwidth = Some(limit);
+                LinkChange::Delay(d) => effects.delay = effects.delay.saturating_add(d),
+                LinkChange::Throttle(limit) if effects.bandwidth.is_none_or(|lowest| limit < lowest) => {
+                    effects.bandwidth = Some(limit);
                 }
                 _ => slows = false,
             }
@@ -215,15 +212,15 @@ impl Overlays {
             }
             if let LinkChange::BurstLoss(burst) = o.change {
                 o.burst = o.chains.entry((sent.from, sent.to)).or_default().loss(&burst, sent.key, sent.number);
-                if !sent.draws.odds {
+                if !sent.draws.random_events {
                     continue;
                 }
             }
             if let Some((of, p)) = o.chance() {
-                w.chances[of as usize] = add(w.chances[of as usize], p);
+                effects.chances[of as usize] = add(effects.chances[of as usize], p);
             }
         }
-        dropped.map_or(Ok(w), Err)
+        dropped.map_or(Ok(effects), Err)
     }
 
     /// Decides what happens to a packet that is due to arrive now.
@@ -282,8 +279,8 @@ mod tests {
         all.add((OverlayId(2), 0), reach(true), LinkChange::Delay(Duration::from_millis(5)), Time::ZERO);
         all.add((OverlayId(3), 0), reach(true), LinkChange::Delay(Duration::from_millis(2)), Time::ZERO);
         let mut conditions = |from, to| {
-            let (at, key, draws) = (Time::ZERO, Counter::ZERO, EnabledDraws::DRAWN);
-            all.conditions(&Sent { from, to, at, key, number: 0, draws, uses_stream: false }, None)
+            let (at, key, draws) = (Time::ZERO, Counter::ZERO, EnabledDraws::ALL);
+            all.effects(&Sent { from, to, at, key, number: 0, draws, uses_stream: false }, None)
         };
         assert!(conditions(a, b) == Err(DropReason::Cut) && conditions(a, c).is_ok());
         assert_eq!(conditions(b, a).unwrap().delay, Duration::from_millis(7));

@@ -20,6 +20,7 @@ pub struct Packet {
     pub cause: u32,
     /// The number of the packet on its link, counted from 0.
     pub(crate) number: u64,
+    /// The payload.
     pub bytes: Vec<u8>,
     /// The addresses of the sender and of the receiver.
     pub at: [LocalAddress; 2],
@@ -32,7 +33,7 @@ pub struct Packet {
 
 impl Packet {
     /// Returns the address of the sender.
-    #[inline(always)]
+    #[inline]
     pub fn sender(&self) -> SocketAddr {
         (self.at[0].ip(self.from), self.from_port).into()
     }
@@ -48,7 +49,7 @@ impl Packet {
     }
 
     /// Links its slot to the free ones, and returns the packet that followed it. A small buffer is kept for reuse.
-    #[inline(always)]
+    #[inline]
     fn release(&mut self, free: u32) -> u32 {
         if self.bytes.capacity() > KEEP_BYTES {
             self.bytes = vec![];
@@ -151,15 +152,14 @@ pub struct Packets {
 
 impl Packets {
     /// Stores a datagram, and returns it with its slot. `bytes` are copied into a reused buffer if there is one.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn put(&mut self, from: (ProcessId, u16), to: (ProcessId, u16), bytes: &[u8]) -> (u32, &mut Packet) {
         let slot = self.free;
         let p = if (slot as usize) < self.slots.len() { &mut self.slots[slot as usize] } else { grow(&mut self.slots) };
-        match (<&mut [u8; 8]>::try_from(&mut p.bytes[..]), bytes.try_into()) {
-            // One word needs no call of `memcpy`.
-            (Ok(old), Ok(new)) => *old = new,
-            _ if bytes.is_empty() => p.bytes.clear(),
-            _ => bytes.clone_into(&mut p.bytes),
+        if p.bytes.len() == bytes.len() {
+            copy(bytes, &mut p.bytes);
+        } else {
+            bytes.clone_into(&mut p.bytes);
         }
         self.free = std::mem::replace(&mut p.next, NONE);
         ((p.from, p.from_port), (p.to, p.to_port)) = (from, to);
@@ -175,21 +175,22 @@ impl Packets {
         copy
     }
 
-    #[inline(always)]
+    #[inline]
     #[doc(hidden)]
     pub fn get(&self, slot: u32) -> &Packet {
         &self.slots[slot as usize]
     }
 
-    #[inline(always)]
+    #[inline]
     #[doc(hidden)]
     pub fn get_mut(&mut self, slot: u32) -> &mut Packet {
         &mut self.slots[slot as usize]
     }
 
     /// Appends a packet to a list.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn push(&mut self, list: &mut PacketList, slot: u32) {
+        debug_assert_eq!(self.get(slot).next, NONE, "the packet is in no other list");
         if list.first == NONE {
             list.first = slot;
         } else {
@@ -199,7 +200,7 @@ impl Packets {
     }
 
     /// Removes the first packet of a list, after `read` has seen it.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn pop<R>(&mut self, list: &mut PacketList, read: impl FnOnce(&Packet) -> R) -> Option<R> {
         let slot = list.first;
         let p = self.slots.get_mut(slot as usize)?;
@@ -209,8 +210,9 @@ impl Packets {
     }
 
     /// Removes a packet that is in no list.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn remove(&mut self, slot: u32) {
+        debug_assert_eq!(self.get(slot).next, NONE, "the packet is in no list, and its slot is not free");
         self.slots[slot as usize].release(std::mem::replace(&mut self.free, slot));
     }
 
@@ -231,9 +233,9 @@ fn grow(slots: &mut Vec<Packet>) -> &mut Packet {
 }
 
 /// Copies as many bytes as fit, and returns their number.
-#[inline(always)]
+#[inline]
 pub fn copy(bytes: &[u8], into: &mut [u8]) -> usize {
-    // One word needs no call of `memcpy`.
+    // Many messages of models are one number, for which a call of `memcpy` takes longer than the copy.
     if let Ok(word) = <&[u8; 8]>::try_from(bytes)
         && let Some(into) = into.first_chunk_mut()
     {

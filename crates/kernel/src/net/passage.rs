@@ -5,26 +5,46 @@
 
 use std::time::Duration;
 
+use tumult_base::{Counter, Time, scale_draw};
+
 use super::chosen::EnabledDraws;
+use super::corruption::corrupt;
 use super::impairments::Impairments;
 use super::latency::Sampler;
 use super::link::{Link, Settings};
-use super::overlay::RandomEvent;
+use super::overlay::{Overlays, RandomEvent};
 use super::packet::Packet;
 use super::{DropReason, RuleOutcome};
 use crate::core::Core;
-use tumult_base::{Counter, Time, scale_draw};
 
 /// The draw slots of a message's number, one for each kind of decision.
 pub(super) mod slot {
-    pub(in super::super) const LOSS: u64 = 0;
+    pub(in crate::net) const LOSS: u64 = 0;
     pub(super) const LATENCY: u64 = 1;
     pub(super) const DUPLICATE: u64 = 2;
     pub(super) const REORDER: u64 = 3;
     pub(super) const REORDER_BY: u64 = 4;
     pub(super) const COPY_LATENCY: u64 = 5;
-    pub(in super::super) const CORRUPT: u64 = 6;
-    // `Counter::below` uses slot 7. Rare decisions have slots in the counter below.
+    pub(in crate::net) const CORRUPT: u64 = 6;
+    // `Counter::below` uses slot 7.
+}
+
+/// The draw slots for rare decisions, in the counter below the message's number.
+pub(super) mod rare_slot {
+    pub(in crate::net) const BURST: u64 = 0;
+    pub(in crate::net) const JITTER: u64 = 1;
+    pub(in crate::net) const HEADER: u64 = 2;
+    pub(in crate::net) const BIT_COUNT: u64 = 3;
+    pub(in crate::net) const FIRST_BIT: u64 = 4;
+    pub(in crate::net) const MISDIRECTED: u64 = 5;
+    pub(in crate::net) const PORT_BIT: u64 = 6;
+    /// Only segments are split, and only datagrams are misdirected, so both share a slot.
+    pub(in crate::net) const SPLIT_AT: u64 = 6;
+}
+
+/// Returns the draw for a rare decision about the message `number`, whose own slots are all in use.
+pub(super) fn rare_draw(key: Counter, number: u64, slot: u64) -> u64 {
+    key.below(number).draw(0, slot)
 }
 
 /// A reordered packet is delayed by up to this many times its latency.
@@ -35,22 +55,14 @@ pub(super) const LOOPBACK: Duration = Duration::from_micros(20);
 /// The conditions under which a link carries a packet.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct LinkConditions {
-    /// The probabilities of random events by [`RandomEvent`], on the link alone and with all faults, as bounds on 53 uniform
-    /// bits.
-    pub(super) own: [u64; 5],
-    pub(super) all: [u64; 5],
+    /// The probability of each [`RandomEvent`] on the link alone, as a bound on 53 uniform bits.
+    pub(super) own_chances: [u64; 5],
+    /// The same with all faults.
+    pub(super) chances: [u64; 5],
     /// The delay in addition to the latency.
     pub(super) delay_ns: u64,
     pub(super) draws: EnabledDraws,
     pub(super) latency: Sampler,
-}
-
-impl LinkConditions {
-    /// Returns the terms of a link without faults, bandwidth limits and other rare settings.
-    #[inline(always)]
-    pub(super) const fn of(chances: [u64; 5], latency: Sampler) -> Self {
-        Self { own: chances, all: chances, delay_ns: 0, draws: EnabledDraws::DRAWN, latency }
-    }
 }
 
 /// When a packet arrives, and how many copies of it arrive at another time.
@@ -61,66 +73,82 @@ pub(super) struct Passage {
     pub(super) copies_at: Time,
 }
 
-impl Impairments {
-    /// Decides whether and when a packet arrives. Its terms are `known` if neither a rare setting nor a fault applies
-    /// to it; the compiler then removes the steps for these.
-    #[inline(always)]
-    pub(super) fn pass(
-        &mut self,
-        core: &mut Core,
-        (link, settings): (&mut Link, &Settings),
-        packet: &mut Packet,
-        (fate, known, is_loopback): (RuleOutcome, Option<LinkConditions>, bool),
-    ) -> Result<Passage, DropReason> {
-        if fate.dropped {
-            return Err(DropReason::Rule);
-        }
-        if is_loopback {
-            core.tasks.expect_wake();
-            return Ok(Passage { at: core.now + LOOPBACK, copies: 0, copies_at: Time::MAX });
-        }
-        let (key, number) = (link.key, packet.number);
-        let terms = if let Some(terms) = known { terms } else { self.terms(core.now, key, settings, packet)? };
-        if self.happens(packet, RandomEvent::Loss, &terms, (key, number, slot::LOSS)) {
-            return Err(DropReason::Lost);
-        }
-        if known.is_none() {
-            self.damage(core, key, packet, &terms)?;
-        }
-        let sent = core.now.as_nanos().saturating_add(fate.delay_ns).saturating_add(terms.delay_ns);
-        let latency = |slot| terms.latency.sample(terms.draws.latency(key.draw(number, slot)));
-        let takes = latency(slot::LATENCY);
-        let mut at = Time::from_nanos(sent.saturating_add(takes));
-        if self.happens(packet, RandomEvent::Reorder, &terms, (key, number, slot::REORDER)) {
-            at += Duration::from_nanos(scale_draw(
-                key.draw(number, slot::REORDER_BY),
-                takes.saturating_mul(REORDER_SPAN),
-            ));
-        } else {
-            at = at.max(link.last_arrival);
-            link.last_arrival = at;
-        }
-        let twice = self.happens(packet, RandomEvent::Duplicate, &terms, (key, number, slot::DUPLICATE));
-        let copies = fate.copies + u32::from(twice);
-        let copies_take = if copies > 0 { latency(slot::COPY_LATENCY) } else { 0 };
-        Ok(Passage { at, copies, copies_at: Time::from_nanos(sent.saturating_add(copies_take)) })
+/// Decides whether and when a packet arrives, and may corrupt it.
+#[cfg_attr(not(debug_assertions), inline(always))]
+pub(super) fn decide(
+    core: &mut Core,
+    link: &mut Link,
+    settings: &Settings,
+    impairments: &mut Impairments,
+    packet: &mut Packet,
+    rules: RuleOutcome,
+) -> Result<Passage, DropReason> {
+    if rules.dropped {
+        return Err(DropReason::Rule);
+    }
+    if packet.from == packet.to {
+        core.tasks.expect_wake();
+        return Ok(Passage { at: core.now + LOOPBACK, copies: 0, copies_at: Time::MAX });
+    }
+    let (key, number) = (link.key, packet.number);
+    let is_impaired = impairments.affect(settings, packet);
+    let conditions =
+        if is_impaired { &impairments.conditions(core.now, key, settings, packet)? } else { &settings.conditions };
+    let overlays = &mut impairments.overlays;
+
+    if conditions.happens(RandomEvent::Loss, (key, number, slot::LOSS), packet, overlays) {
+        return Err(DropReason::Lost);
+    }
+    if is_impaired {
+        corrupt(core, key, packet, conditions, overlays)?;
     }
 
-    /// Returns whether a random event happens to a packet, by the given draw. If it would not have happened without the
-    /// faults, it is attributed to one of them.
-    #[inline(always)]
+    let sent_ns = core.now.as_nanos().saturating_add(rules.delay_ns).saturating_add(conditions.delay_ns);
+    let latency_ns = conditions.latency_ns(key.draw(number, slot::LATENCY));
+    let mut at = Time::from_nanos(sent_ns.saturating_add(latency_ns));
+    if conditions.happens(RandomEvent::Reorder, (key, number, slot::REORDER), packet, overlays) {
+        let span_ns = latency_ns.saturating_mul(REORDER_SPAN);
+        at += Duration::from_nanos(scale_draw(key.draw(number, slot::REORDER_BY), span_ns));
+    } else {
+        at = at.max(link.last_arrival);
+        link.last_arrival = at;
+    }
+
+    let is_duplicated = conditions.happens(RandomEvent::Duplicate, (key, number, slot::DUPLICATE), packet, overlays);
+    let copies = rules.copies + u32::from(is_duplicated);
+    let copy_latency_ns = if copies > 0 { conditions.latency_ns(key.draw(number, slot::COPY_LATENCY)) } else { 0 };
+    Ok(Passage { at, copies, copies_at: Time::from_nanos(sent_ns.saturating_add(copy_latency_ns)) })
+}
+
+impl LinkConditions {
+    /// Returns the conditions of a link that nothing impairs.
+    pub(super) const fn unimpaired(chances: [u64; 5], latency: Sampler) -> Self {
+        Self { own_chances: chances, chances, delay_ns: 0, draws: EnabledDraws::ALL, latency }
+    }
+
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    fn latency_ns(&self, draw: u64) -> u64 {
+        self.latency.sample(self.draws.latency(draw))
+    }
+
+    /// Draws whether `event` happens to a packet. If the link alone would not have caused the event, it is attributed
+    /// to one of the `overlays`.
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(super) fn happens(
-        &mut self,
-        packet: &Packet,
-        of: RandomEvent,
-        terms: &LinkConditions,
+        &self,
+        event: RandomEvent,
         (key, number, slot): (Counter, u64, u64),
+        packet: &Packet,
+        overlays: &mut Overlays,
     ) -> bool {
-        let (own, all) = (terms.own[of as usize], terms.all[of as usize]);
-        let draw = if all > 0 { key.draw_less_than(all, number, slot) } else { None };
-        if let Some(draw) = draw.filter(|_| all != own) {
-            self.overlays.blame(packet.from, packet.to, of, own, draw);
+        let (own_chance, chance) = (self.own_chances[event as usize], self.chances[event as usize]);
+        if chance == 0 {
+            return false;
         }
-        draw.is_some()
+        let Some(draw) = key.draw_less_than(chance, number, slot) else { return false };
+        if chance != own_chance {
+            overlays.blame(packet.from, packet.to, event, own_chance, draw);
+        }
+        true
     }
 }

@@ -28,7 +28,9 @@ pub struct PipeId(Id);
 /// An end of a pipe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PipeEnd {
+    /// The reading end.
     Reader,
+    /// The writing end.
     Writer,
 }
 
@@ -36,13 +38,15 @@ pub enum PipeEnd {
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PipeReadiness {
-    /// The number of unread bytes, and the free space.
+    /// The number of unread bytes.
     pub unread: usize,
+    /// The free space in bytes.
     pub room: usize,
     /// Whether `poll` reports the writing end as writable.
     pub writable: bool,
-    /// Whether the reading end and the writing end are open.
+    /// Whether the reading end is open.
     pub reader: bool,
+    /// Whether the writing end is open.
     pub writer: bool,
     /// Whether a read fails after the remaining bytes.
     pub failed: bool,
@@ -80,18 +84,16 @@ pub struct Pipes(Slab<Pipe>);
 impl Pipes {
     /// Opens a pipe for a process, with both ends open. It is `atomic`, or one direction of a Unix socket.
     pub fn open(&mut self, process: ProcessId, atomic: bool) -> PipeId {
-        let (bytes, error, readers, writers) = Default::default();
-        let (writes, reader, writer) = ((!atomic).then(Writes::default), true, true);
         PipeId(self.0.insert(Pipe {
             process,
-            writes,
-            bytes,
+            writes: (!atomic).then(Writes::default),
+            bytes: VecDeque::new(),
             written: NO_EVENT,
-            reader,
-            writer,
-            error,
-            readers,
-            writers,
+            reader: true,
+            writer: true,
+            error: None,
+            readers: Waiters::default(),
+            writers: Waiters::default(),
         }))
     }
 

@@ -63,6 +63,7 @@ impl NamedRules {
         Some(RuleId(self.0.len() as u32 - 1))
     }
 
+    /// Returns the names of all rules, by ID.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.0.iter().map(|r| &*r.name)
     }
@@ -77,6 +78,7 @@ impl NamedRules {
         }
     }
 
+    /// Returns whether an active fault enables the rule.
     pub fn is_on(&self, rule: RuleId) -> bool {
         self.0.get(rule.0 as usize).is_some_and(|r| r.on > 0)
     }
@@ -103,6 +105,7 @@ impl NamedRules {
 pub struct RuleOutcome {
     pub(crate) dropped: bool,
     pub(crate) delay_ns: u64,
+    /// The number of additional copies of the packet.
     pub copies: u32,
 }
 

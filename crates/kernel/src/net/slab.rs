@@ -25,6 +25,10 @@ impl<T> Default for Slab<T> {
 impl<T> Slab<T> {
     /// Stores a value in the slot that became free last.
     pub(super) fn insert(&mut self, value: T) -> Id {
+        debug_assert!(
+            self.free.last().is_none_or(|slot| self.id(*slot).is_none()),
+            "the free list has only free slots"
+        );
         let slot = self.free.pop().unwrap_or(self.slots.len() as u32);
         match self.slots.get_mut(slot as usize) {
             Some(old) => *old = (old.0 + 1, value),
@@ -41,18 +45,19 @@ impl<T> Slab<T> {
 
     /// Frees a slot that is in use. Its value stays until the slot is reused, so the caller must empty it.
     pub(super) fn remove(&mut self, slot: u32) -> &mut T {
+        debug_assert!(self.id(slot).is_some(), "the slot is in use");
         self.free.push(slot);
         let (generation, value) = &mut self.slots[slot as usize];
         *generation += 1;
         value
     }
 
-    #[inline(always)]
+    #[inline]
     pub(super) fn get(&self, id: Id) -> Option<&T> {
         self.slots.get(id.slot as usize).filter(|s| s.0 == id.generation).map(|s| &s.1)
     }
 
-    #[inline(always)]
+    #[inline]
     pub(super) fn get_mut(&mut self, id: Id) -> Option<&mut T> {
         self.slots.get_mut(id.slot as usize).filter(|s| s.0 == id.generation).map(|s| &mut s.1)
     }
@@ -71,14 +76,14 @@ impl<T> Slab<T> {
 impl<T> Index<u32> for Slab<T> {
     type Output = T;
 
-    #[inline(always)]
+    #[inline]
     fn index(&self, slot: u32) -> &T {
         &self.slots[slot as usize].1
     }
 }
 
 impl<T> IndexMut<u32> for Slab<T> {
-    #[inline(always)]
+    #[inline]
     fn index_mut(&mut self, slot: u32) -> &mut T {
         &mut self.slots[slot as usize].1
     }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::packet::Content;
-use super::passage::slot;
+use super::passage::{rare_draw, rare_slot, slot};
 use super::tcp::{ACK, FIN, PROBE, RST, SYN, Side, StreamId, Tcp};
 use super::{DropReason, Net, Packet, PacketView};
 use crate::core::Core;
@@ -11,14 +11,12 @@ use crate::time::Pending;
 use crate::trace::Kind;
 use tumult_base::{Counter, ProcessId, Time, scale_draw};
 
-/// The draw slot for the position at which a segment is split, in the counter below the message's number.
-const SPLIT_AT: u64 = 6;
 /// The delay between the two pieces of a split segment.
 const SPLIT_BY: Duration = Duration::from_micros(50);
 
 impl Net {
     /// Calls TCP, and then sends the segments that it has queued.
-    #[inline(always)]
+    #[inline]
     pub fn streams<R>(&mut self, core: &mut Core, call: impl FnOnce(&mut Tcp, &mut Core) -> R) -> R {
         let result = call(&mut self.tcp, core);
         self.flush(core);
@@ -26,14 +24,14 @@ impl Net {
     }
 
     /// Makes a call on one stream. Returns `None` if the program no longer holds the stream.
-    #[inline(always)]
+    #[inline]
     pub fn stream<R>(&mut self, core: &mut Core, id: StreamId, call: impl FnOnce(&mut Side<'_>) -> R) -> Option<R> {
         let result = self.tcp.visit_owned(core, id, call);
         self.flush(core);
         result
     }
 
-    #[inline(always)]
+    #[inline]
     fn flush(&mut self, core: &mut Core) {
         if !self.tcp.common.outgoing.is_empty() {
             self.send_segments(core);
@@ -42,14 +40,12 @@ impl Net {
 
     #[inline(never)]
     fn send_segments(&mut self, core: &mut Core) {
-        // This iterates by index because `offer` borrows all of `self`. It queues nothing new.
+        // This iterates by index because `send_packet` borrows all of `self`. It queues nothing new.
         for n in 0..self.tcp.common.outgoing.len() {
             let o = self.tcp.common.outgoing[n];
-            self.offer(core, |packets| {
-                let (slot, p) = packets.put(o.from, o.to, &[]);
-                p.content = Content::Segment(o.segment);
-                (slot, p)
-            });
+            let (slot, packet) = self.packets.put(o.from, o.to, &[]);
+            packet.content = Content::Segment(o.segment);
+            self.send_packet(core, slot);
         }
         self.tcp.common.outgoing.clear();
     }
@@ -102,18 +98,18 @@ impl Net {
 impl Tcp {
     /// Records in the trace that a segment is sent, and decides whether and where it is split. The decision uses the
     /// lower half of the draw for the loss, which needs only the upper half.
-    #[inline(always)]
-    pub(super) fn sent(&self, core: &mut Core, p: &mut Packet, link: Counter, is_drawn: bool) {
+    #[inline]
+    pub(super) fn record_segment(&self, core: &mut Core, p: &mut Packet, link: Counter, may_split: bool) {
         let (Content::Segment(s), split) = (&mut p.content, self.common.config.split) else { return };
         let ports = u64::from(p.from_port) << 16 | u64::from(p.to_port);
         core.trace.note(core.now, Kind::Segment, ports, core.pair(s.flags.into(), s.len.into()), &[]);
-        if is_drawn && s.len > 1 && split.possible() && split.hit(link.draw(p.number, slot::LOSS) << 32) {
-            s.split = 1 + scale_draw(link.below(p.number).draw(0, SPLIT_AT), u64::from(s.len) - 1) as u16;
+        if may_split && s.len > 1 && split.possible() && split.hit(link.draw(p.number, slot::LOSS) << 32) {
+            s.split = 1 + scale_draw(rare_draw(link, p.number, rare_slot::SPLIT_AT), u64::from(s.len) - 1) as u16;
         }
     }
 
     /// Returns the payload of a packet. It is empty for a segment whose bytes have been received and released.
-    #[inline(always)]
+    #[inline]
     pub(super) fn payload<'a>(&'a self, p: &'a Packet) -> &'a [u8] {
         match &p.content {
             Content::Segment(segment) if p.bytes.is_empty() => self.bytes_of(segment),

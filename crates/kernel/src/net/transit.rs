@@ -1,91 +1,64 @@
-//! The path of a packet: it is sent, treated by its link, and delivered or dropped.
+//! The path of every packet. [`Net::send_packet`] lets the packet rules decide, [`Net::put_on_link`] schedules the
+//! arrival, and [`Net::deliver`] passes the packet to its socket or stream.
 
-use super::latency::Sampler;
+use tumult_base::{ProcessId, Time};
+
 use super::overlay::Arrival;
 use super::packet::Content;
-use super::passage::LinkConditions;
-use super::{DropReason, Net, Packet, Packets, RuleOutcome};
+use super::{DropReason, Net, RuleOutcome, passage};
 use crate::core::Core;
-use crate::task::Waiters;
 use crate::time::Pending;
 use crate::trace::Kind;
-use tumult_base::{ProcessId, Time, prefetch};
 
 impl Net {
-    /// Sends the packet that `put` stores immediately, or queues it for the rules.
-    #[inline(always)]
-    pub(super) fn offer(&mut self, core: &mut Core, put: impl FnOnce(&mut Packets) -> (u32, &mut Packet)) {
-        self.put_on_link::<true>(core, put, RuleOutcome::default());
-    }
-
-    /// Sends a packet that the calm path does not apply to.
-    #[inline(never)]
-    fn detour(&mut self, core: &mut Core, slot: u32) {
+    /// Sends the packet in `slot`. If there are packet rules, the executor applies them first, and then puts the packet
+    /// on its link.
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    pub(super) fn send_packet(&mut self, core: &mut Core, slot: u32) {
         if self.has_rules {
             core.deferred.packets_for_rules.push(slot);
             core.deferred.agenda.defer();
         } else {
-            self.launch(core, slot, RuleOutcome::default());
+            self.put_on_link(core, slot, RuleOutcome::default());
         }
     }
 
-    /// Sends a packet that rules, faults or rare settings of its link may affect. `fate` is the decision of the rules.
-    #[inline(never)]
-    pub fn launch(&mut self, core: &mut Core, slot: u32, fate: RuleOutcome) {
-        self.put_on_link::<false>(core, |packets| (slot, packets.get_mut(slot)), fate);
-    }
-
-    /// Puts a packet on its link, which decides whether and when it arrives. The `CALM` instance handles only plain
-    /// links while no fault is active, so the compiler removes all other steps from it.
-    #[inline(always)]
-    fn put_on_link<const CALM: bool>(
-        &mut self,
-        core: &mut Core,
-        packet: impl FnOnce(&mut Packets) -> (u32, &mut Packet),
-        fate: RuleOutcome,
-    ) {
-        let (slot, p) = packet(&mut self.packets);
-        let (from, to, is_segment) = (p.from, p.to, matches!(p.content, Content::Segment(_)));
-        let (link, settings) = self.links.between(from, to);
-        let known = match settings.plain {
-            Some([loss, low, span]) if CALM && self.is_empty => {
-                Some(([loss, 0, 0, 0, 0], Sampler::Uniform { low, span }))
-            }
-            _ if CALM => return self.detour(core, slot),
-            _ if settings.is_impaired || (from != to && self.impairments.affects(p)) => None,
-            _ => Some((settings.chances, settings.latency)),
-        };
-        let known = known.map(|(chances, latency)| LinkConditions::of(chances, latency));
-        let number = link.sent;
-        (p.number, link.sent) = (number, number + 1);
+    /// Numbers a packet on its link, records it in the trace, and schedules its arrival or drops it.
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    pub fn put_on_link(&mut self, core: &mut Core, slot: u32, rules: RuleOutcome) {
+        let packet = self.packets.get_mut(slot);
+        let (link, settings) = self.links.between(packet.from, packet.to);
+        packet.number = link.sent;
+        link.sent += 1;
         self.sent += 1;
-        let payload = if is_segment {
-            let is_drawn = CALM || self.impairments.draws(core.now, p).latency;
-            self.tcp.sent(core, p, link.key, is_drawn);
-            self.tcp.payload(p)
+        let payload = if let Content::Segment(_) = packet.content {
+            let may_split = self.impairments.draws(core.now, packet).latency;
+            self.tcp.record_segment(core, packet, link.key, may_split);
+            self.tcp.payload(packet)
         } else {
-            &p.bytes
+            &packet.bytes
         };
         let mut event = core.trace.next_event();
-        core.trace.note(core.now, Kind::Send, core.pair(from.0, to.0), number, payload);
-        p.cause = event;
-        match self.impairments.pass(core, (link, settings), p, (fate, known, from == to)) {
+        let pair = core.pair(packet.from.0, packet.to.0);
+        core.trace.note(core.now, Kind::Send, pair, packet.number, payload);
+        packet.cause = event;
+
+        match passage::decide(core, link, settings, &mut self.impairments, packet, rules) {
             Ok(passage) => {
+                debug_assert!(passage.at >= core.now, "a packet arrives after it was sent");
                 core.queue.push(passage.at, Pending::Deliver(slot));
                 if passage.copies > 0 {
                     self.duplicate(core, slot, passage.copies, passage.copies_at);
                 }
             }
-            Err(why) => event = self.drop_packet(core, slot, why),
+            Err(reason) => event = self.drop_packet(core, slot, reason),
         }
-        if !CALM {
-            self.impairments.overlays.record_causes(&mut core.trace, event);
-        }
+        self.impairments.overlays.record_causes(&mut core.trace, event);
     }
 
-    /// Handles a packet that is due at its destination. `up` returns whether the destination machine is running.
-    #[inline(always)]
-    pub(crate) fn deliver(&mut self, core: &mut Core, slot: u32, up: impl FnOnce(ProcessId) -> bool) {
+    /// Handles a packet that is due at its destination. `is_up` returns whether the destination machine is running.
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    pub(crate) fn deliver(&mut self, core: &mut Core, slot: u32, is_up: impl FnOnce(ProcessId) -> bool) {
         let p = self.packets.get_mut(slot);
         let arrival = if self.impairments.overlays.is_empty() || p.from == p.to {
             Arrival::Free
@@ -103,45 +76,29 @@ impl Net {
                     );
                     return socket.receive(slot, &mut self.packets, core);
                 }
-                Err(why) => refused = why,
+                Err(reason) => refused = reason,
             }
         }
         core.set_cause_to_next_event();
-        let why = match (arrival, &p.content) {
+        let reason = match (arrival, &p.content) {
             (Arrival::Held, _) => return self.impairments.overlays.record_causes(&mut core.trace, p.cause),
             (Arrival::Cut, _) => DropReason::Cut,
-            (Arrival::Free, _) if !up(p.to) => DropReason::Unreachable,
+            (Arrival::Free, _) if !is_up(p.to) => DropReason::Unreachable,
             (Arrival::Free, Content::Datagram) => refused,
             (Arrival::Free, Content::Segment(_)) => return self.deliver_segment(core, slot),
             (Arrival::Free, Content::Refusal) => return self.deliver_refusal(core, slot),
         };
-        let event = self.drop_packet(core, slot, why);
+        let event = self.drop_packet(core, slot, reason);
         self.impairments.overlays.record_causes(&mut core.trace, event);
-    }
-
-    /// Starts to load the payload of a packet, the way to its socket, and the link of a reply into the cache.
-    pub(crate) fn load_path(&self, p: &Packet) {
-        prefetch(&*p.bytes);
-        self.links.load(p.to, p.from);
-        if let Content::Segment(s) = &p.content { self.tcp.load(s.to.end) } else { self.udp_sockets.load(p.to) }
-    }
-
-    /// Returns the waiters that the arrival of a packet probably wakes, and starts to load their socket.
-    pub(crate) fn readers(&self, p: &Packet) -> Option<&Waiters> {
-        if let Content::Segment(s) = &p.content {
-            Some(self.tcp.readers(s.to.end))
-        } else {
-            self.udp_sockets.readers(p)
-        }
     }
 
     /// Drops a packet, and returns the trace event of that.
     #[cold]
-    fn drop_packet(&mut self, core: &mut Core, slot: u32, why: DropReason) -> u32 {
+    fn drop_packet(&mut self, core: &mut Core, slot: u32, reason: DropReason) -> u32 {
         let (p, event) = (self.packets.get(slot), core.trace.next_event());
-        let dropped = (Kind::Drop, core.pair(p.from.0, p.to.0), (why as u64) << 56 | p.number);
+        let dropped = (Kind::Drop, core.pair(p.from.0, p.to.0), (reason as u64) << 56 | p.number);
         core.trace.note_after(p.cause, core.now, dropped, &[]);
-        match why {
+        match reason {
             DropReason::NoListener => self.refuse(core, slot),
             _ => self.packets.remove(slot),
         }

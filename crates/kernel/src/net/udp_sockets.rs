@@ -24,8 +24,9 @@ pub(super) struct Socket {
     peer: Option<Peer>,
     /// An error that is reported once to the program.
     error: Option<io::ErrorKind>,
-    /// Whether it filters the packets at its port, or may have an error. Otherwise the fast path applies.
-    picky: bool,
+
+    /// Whether it rejects some of the IPv4 packets at its port, because it is connected or bound to one address.
+    is_selective: bool,
     queue: PacketList,
     /// The memory of all packets that it holds.
     queued_bytes: usize,
@@ -40,13 +41,17 @@ pub(super) struct Socket {
 /// The peer of a connected socket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Peer {
+    /// The process of the peer.
     pub process: ProcessId,
+    /// The port of the peer.
     pub port: u16,
+    /// The address of the peer within its process.
     pub at: LocalAddress,
 }
 
 impl Socket {
     /// Returns whether this socket receives a packet that was sent to its port.
+    #[inline]
     fn takes(&self, p: &Packet) -> bool {
         let from = Peer { process: p.from, port: p.from_port, at: p.at[0] };
         self.scope.takes(p.at[1]) && self.peer.is_none_or(|peer| peer == from)
@@ -59,7 +64,7 @@ impl Socket {
 
     /// Charges it for the memory of a packet, unless its buffer is full. As on Linux, the last datagram may exceed the
     /// buffer.
-    #[inline(always)]
+    #[inline]
     fn charge(&mut self, p: &mut Packet) -> Result<(), DropReason> {
         if self.queued_bytes > memory::BUFFER {
             return Err(DropReason::BufferFull);
@@ -70,23 +75,19 @@ impl Socket {
     }
 
     /// Queues a packet that it has [admitted](UdpSockets::admit).
-    #[inline(always)]
+    #[inline]
     pub(super) fn receive(&mut self, packet: u32, packets: &mut Packets, core: &mut Core) {
         packets.push(&mut self.queue, packet);
         core.wake_all(&mut self.readers);
     }
 
     /// Removes the first of its datagrams, or of the `refused` ones, after `read` has seen it.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn take<R>(&mut self, refused: bool, packets: &mut Packets, read: impl FnOnce(&Packet) -> R) -> Option<R> {
-        packets.pop(
-            if refused { &mut self.refused } else { &mut self.queue },
-            #[inline(always)]
-            |p| {
-                self.queued_bytes -= p.memory as usize;
-                read(p)
-            },
-        )
+        packets.pop(if refused { &mut self.refused } else { &mut self.queue }, |p| {
+            self.queued_bytes -= p.memory as usize;
+            read(p)
+        })
     }
 }
 
@@ -95,17 +96,6 @@ impl Socket {
 struct Ports {
     bound: Vec<(u16, u32)>,
     ephemeral: Ephemeral,
-}
-
-impl Ports {
-    /// Returns one of the sockets at a port.
-    #[inline(always)]
-    fn at(&self, port: u16) -> Option<u32> {
-        match self.bound[..] {
-            [(first, socket), ..] if first == port => Some(socket),
-            _ => Some(self.bound[self.bound.binary_search_by_key(&port, |b| b.0).ok()?].1),
-        }
-    }
 }
 
 /// The sockets of all processes.
@@ -132,13 +122,14 @@ impl UdpSockets {
         if same.any(|b| self.sockets[b.1].scope.overlaps(scope)) {
             return Err(io::Error::from(io::ErrorKind::AddrInUse));
         }
-        let picky = matches!(scope, Scope::One(_));
-        let id = self.sockets.insert(Socket { process: process.0, port, scope, picky, ..Socket::default() });
+
+        let is_selective = matches!(scope, Scope::One(_));
+        let id = self.sockets.insert(Socket { process: process.0, port, scope, is_selective, ..Socket::default() });
         ports.bound.insert(place, (port, id.slot));
         Ok((SocketId(id), port))
     }
 
-    #[inline(always)]
+    #[inline]
     fn socket(&mut self, id: SocketId) -> Option<&mut Socket> {
         self.sockets.get_mut(id.0)
     }
@@ -151,6 +142,7 @@ impl UdpSockets {
     fn shut(&mut self, index: u32, packets: &mut Packets) -> Vec<Waiter> {
         let s = self.sockets.remove(index);
         while s.take(false, packets, |_| ()).or_else(|| s.take(true, packets, |_| ())).is_some() {}
+        debug_assert_eq!(s.queued_bytes, 0, "a socket is charged only for the packets that it holds");
         self.ports[s.process as usize].bound.retain(|b| *b != (s.port, index));
         self.members.retain(|m| m.2 != index);
         let mut waiters = s.readers.take();
@@ -164,42 +156,57 @@ impl UdpSockets {
         bound.into_iter().flat_map(|(_, index)| self.shut(index, packets)).collect()
     }
 
-    /// Returns the socket at the port of a packet, which is charged for it, or the reason that the packet is dropped.
-    #[inline(always)]
+    /// Returns the socket that receives a packet and is charged for it, or the reason that the packet is dropped.
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(super) fn admit(&mut self, p: &mut Packet) -> Result<&mut Socket, DropReason> {
-        let index = self.ports.get(p.to.index()).and_then(|ports| ports.at(p.to_port)).ok_or(DropReason::NoListener)?;
-        let s = if p.at[1].is_v6() || self.sockets[index].picky {
-            let chosen = self.choose(p).ok_or(DropReason::NoListener)?;
-            &mut self.sockets[chosen]
-        } else {
-            &mut self.sockets[index]
-        };
-        s.charge(p).map(|()| s)
+        let index = self.receiver(p).ok_or(DropReason::NoListener)?;
+        let socket = &mut self.sockets[index];
+        socket.charge(p).map(|()| socket)
     }
 
-    pub(super) fn load(&self, process: ProcessId) {
+    /// Starts to load the table of a process's ports into the cache.
+    pub(super) fn prefetch_ports(&self, process: ProcessId) {
         self.ports.get(process.index()).and_then(|ports| ports.bound.first()).map(prefetch);
     }
 
-    pub(super) fn readers(&self, p: &Packet) -> Option<&Waiters> {
-        let socket = &self.sockets[self.ports.get(p.to.index())?.at(p.to_port)?];
-        prefetch(socket);
-        Some(&socket.readers)
+    /// Starts to load a socket into the cache.
+    pub(super) fn prefetch(&self, index: u32) {
+        prefetch(&self.sockets[index]);
+    }
+
+    pub(super) fn readers(&self, index: u32) -> &Waiters {
+        &self.sockets[index].readers
+    }
+
+    /// Returns the sockets that are bound to a port.
+    #[inline]
+    pub(super) fn at_port(&self, process: ProcessId, port: u16) -> impl Iterator<Item = u32> {
+        let bound = self.ports.get(process.index()).map_or(&[][..], |ports| &ports.bound);
+        bound[bound.partition_point(|b| b.0 < port)..].iter().take_while(move |b| b.0 == port).map(|b| b.1)
     }
 
     /// Returns the socket that receives this packet, if there is one.
-    #[cold]
-    fn choose(&self, packet: &Packet) -> Option<u32> {
-        let bound = &self.ports.get(packet.to.index())?.bound;
-        let first = bound.partition_point(|b| b.0 < packet.to_port);
-        let mut same = bound[first..].iter().take_while(|b| b.0 == packet.to_port);
-        same.find(|b| self.sockets[b.1].takes(packet)).map(|b| b.1)
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    fn receiver(&self, packet: &Packet) -> Option<u32> {
+        // Most processes have one socket, which takes everything at its port.
+        let &(port, first) = self.ports.get(packet.to.index())?.bound.first()?;
+        if port == packet.to_port && !self.sockets[first].is_selective && !packet.at[1].is_v6() {
+            debug_assert!(self.sockets[first].takes(packet));
+            return Some(first);
+        }
+        self.search_receiver(packet)
+    }
+
+    #[inline(never)]
+    fn search_receiver(&self, packet: &Packet) -> Option<u32> {
+        self.at_port(packet.to, packet.to_port).find(|index| self.sockets[*index].takes(packet))
     }
 
     /// Connects a socket, so that it receives only from `peer`. Without a peer, it receives from any sender again.
     pub fn connect(&mut self, id: SocketId, peer: Option<Peer>) -> io::Result<()> {
         let s = self.socket(id).ok_or(io::ErrorKind::NotConnected)?;
-        (s.peer, s.picky) = (peer, s.picky || peer.is_some());
+        s.peer = peer;
+        s.is_selective |= peer.is_some();
         Ok(())
     }
 
@@ -209,11 +216,25 @@ impl UdpSockets {
     }
 
     /// Reports the pending error of a socket, such as a refused datagram, and clears it.
+    #[inline]
     pub fn error(&mut self, id: SocketId) -> io::Result<()> {
-        let s = self.socket(id).ok_or(io::ErrorKind::NotConnected)?;
-        s.error.take().map_or(Ok(()), |error| Err(error.into()))
+        self.usable(id).map(drop)
     }
 
+    /// Returns a socket that is open and has no pending error. Otherwise reports the error, and clears it.
+    #[inline]
+    fn usable(&mut self, id: SocketId) -> io::Result<&mut Socket> {
+        #[cold]
+        fn take_error(socket: Option<&mut Socket>) -> io::Error {
+            socket.and_then(|socket| socket.error.take()).unwrap_or(io::ErrorKind::NotConnected).into()
+        }
+        match self.socket(id) {
+            Some(socket) if socket.error.is_none() => Ok(socket),
+            other => Err(take_error(other)),
+        }
+    }
+
+    /// Returns whether a socket has a pending error, or keeps a refused datagram.
     pub fn has_error(&mut self, id: SocketId) -> bool {
         self.socket(id).is_some_and(|s| s.error.is_some() || s.refused.first().is_some())
     }
@@ -254,9 +275,7 @@ impl UdpSockets {
 
     /// Returns the scopes of the sockets at a port.
     pub(super) fn scopes(&self, process: ProcessId, port: u16) -> impl Iterator<Item = Scope> {
-        let bound = self.ports.get(process.index()).map_or(&[][..], |ports| &ports.bound);
-        let same = bound[bound.partition_point(|b| b.0 < port)..].iter().take_while(move |b| b.0 == port);
-        same.map(|b| self.sockets[b.1].scope)
+        self.at_port(process, port).map(|index| self.sockets[index].scope)
     }
 
     // ---- refused datagrams
@@ -266,7 +285,7 @@ impl UdpSockets {
     pub fn keep_refused(&mut self, id: SocketId, keeps: [bool; 2], packets: &mut Packets) {
         let Some(s) = self.socket(id) else { return };
         s.keeps_refused = keeps;
-        s.picky |= keeps != [false; 2];
+
         while keeps == [false; 2] && s.take(true, packets, |_| ()).is_some() {}
     }
 
@@ -274,7 +293,7 @@ impl UdpSockets {
     /// those that keep refused datagrams.
     pub(super) fn notified(&self, reply: &Packet) -> Option<u32> {
         let is_notified = |s: &Socket| s.peer.is_some() || s.keeps(reply);
-        self.choose(reply).filter(|index| is_notified(&self.sockets[*index]))
+        self.receiver(reply).filter(|index| is_notified(&self.sockets[*index]))
     }
 
     /// Handles a "port unreachable" reply: its socket gets the error `ConnectionRefused`, and may keep the reply, which
@@ -338,24 +357,19 @@ impl UdpSockets {
         Ok(packet)
     }
 
-    /// Removes the next packet of a socket, after `read` has seen it. If there is none, `wait` may add a waiter.
-    #[inline(always)]
+    /// Removes the next packet of a socket, after `read` has seen it. If there is none, `waiter` is registered.
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn take<R>(
         &mut self,
         id: SocketId,
         packets: &mut Packets,
-        wait: impl FnOnce(&mut Waiters),
+        waiter: impl FnOnce() -> Waiter,
         read: impl FnOnce(&Packet) -> R,
     ) -> io::Result<Option<R>> {
-        let Some(s) = self.socket(id) else { return Err(io::ErrorKind::NotConnected.into()) };
-        if s.picky
-            && let Some(error) = s.error.take()
-        {
-            return Err(error.into());
-        }
+        let s = self.usable(id)?;
         let result = s.take(false, packets, read);
         if result.is_none() {
-            wait(&mut s.readers);
+            s.readers.add(waiter());
         }
         Ok(result)
     }
@@ -363,48 +377,56 @@ impl UdpSockets {
 
 #[cfg(test)]
 mod tests {
+    use tumult_base::{Key, Seed};
+
     use super::*;
+    use crate::task::{Schedule, TaskId};
 
     const P: ProcessId = ProcessId(0);
 
+    fn reader() -> Waiter {
+        Waiter::Task(TaskId::from_bits(0))
+    }
+
     #[test]
     fn port_can_be_bound_once_and_is_free_after_close() {
-        let (mut stacks, mut packets) = (UdpSockets::default(), Packets::default());
-        let (a, port) = stacks.bind_at(P, 9, Scope::Any).unwrap();
+        let (mut sockets, mut packets) = (UdpSockets::default(), Packets::default());
+        let (a, port) = sockets.bind_at(P, 9, Scope::Any).unwrap();
         assert_eq!(port, 9);
-        assert_eq!(stacks.bind_at(P, 9, Scope::Any).unwrap_err().kind(), io::ErrorKind::AddrInUse);
-        stacks.close(a, &mut packets);
-        let (b, _) = stacks.bind_at(P, 9, Scope::Any).unwrap();
-        assert!(stacks.take(a, &mut packets, |_| (), |_| ()).is_err(), "the old id is invalid");
-        assert!(stacks.take(b, &mut packets, |_| (), |_| ()).unwrap().is_none());
+        assert_eq!(sockets.bind_at(P, 9, Scope::Any).unwrap_err().kind(), io::ErrorKind::AddrInUse);
+        sockets.close(a, &mut packets);
+        let (b, _) = sockets.bind_at(P, 9, Scope::Any).unwrap();
+        assert!(sockets.take(a, &mut packets, reader, |_| ()).is_err(), "the old id is invalid");
+        assert!(sockets.take(b, &mut packets, reader, |_| ()).unwrap().is_none());
     }
 
     #[test]
     fn ephemeral_ports_are_unique_until_they_run_out() {
-        let mut stacks = UdpSockets::default();
-        let first = stacks.bind_at(P, 0, Scope::Any).unwrap().1;
-        let second = stacks.bind_at(P, 0, Scope::Any).unwrap().1;
+        let mut sockets = UdpSockets::default();
+        let first = sockets.bind_at(P, 0, Scope::Any).unwrap().1;
+        let second = sockets.bind_at(P, 0, Scope::Any).unwrap().1;
         assert_eq!((first, second), (32_768, 32_769));
         for _ in 2..28_232 {
-            stacks.bind_at(P, 0, Scope::Any).unwrap();
+            sockets.bind_at(P, 0, Scope::Any).unwrap();
         }
-        assert_eq!(stacks.bind_at(P, 0, Scope::Any).unwrap_err().kind(), io::ErrorKind::AddrInUse);
+        assert_eq!(sockets.bind_at(P, 0, Scope::Any).unwrap_err().kind(), io::ErrorKind::AddrInUse);
     }
 
     #[test]
     fn full_socket_buffer_drops_datagrams() {
-        let (mut stacks, mut packets) = (UdpSockets::default(), Packets::default());
-        let (id, _) = stacks.bind_at(P, 9, Scope::Any).unwrap();
+        let (mut sockets, mut packets) = (UdpSockets::default(), Packets::default());
+        let (id, _) = sockets.bind_at(P, 9, Scope::Any).unwrap();
+        let mut core = Core::new(Schedule::Fifo, &Key::root(Seed(1)), false);
         let mut arrived = 0;
         loop {
             let (slot, p) = packets.put((P, 1), (P, 9), &[0; 1000]);
-            match stacks.admit(p) {
-                Ok(socket) => packets.push(&mut socket.queue, slot),
+            match sockets.admit(p) {
+                Ok(socket) => socket.receive(slot, &mut packets, &mut core),
                 Err(why) => break assert_eq!(why, DropReason::BufferFull),
             }
             arrived += 1;
         }
         assert_eq!(arrived, 93);
-        assert!(stacks.take(id, &mut packets, |_| unreachable!(), |_| ()).unwrap().is_some());
+        assert!(sockets.take(id, &mut packets, || unreachable!(), |_| ()).unwrap().is_some());
     }
 }

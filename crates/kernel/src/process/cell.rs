@@ -34,17 +34,24 @@ pub enum Exit {
 pub enum State {
     /// Declared; it starts when the run begins.
     Declared,
+    /// Its tasks are polled.
     Running,
+    /// A fault has paused it.
     Paused,
+    /// Its last incarnation has ended.
     Ended(Exit),
 }
 
 /// The time span of one incarnation of a process, and how it ended. `end` is `None` while the process is alive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct IncarnationSpan {
+    /// The process.
     pub process: ProcessId,
+    /// The number of the incarnation.
     pub incarnation: Incarnation,
+    /// The start time.
     pub from: Time,
+    /// The time and the kind of the end.
     pub end: Option<(Time, Exit)>,
 }
 
@@ -52,13 +59,17 @@ pub struct IncarnationSpan {
 #[derive(Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Process {
+    /// The name, which is unique in the run.
     pub name: Box<str>,
+    /// The place at which it was declared.
     pub site: Site,
     /// Whether this is a client process: the run ends when all client processes have finished.
     pub is_client: bool,
     /// Whether a panic ends only this process, and not the run.
     pub survives_panic: bool,
+    /// Its current state.
     pub state: State,
+    /// The number of its current or last incarnation.
     pub incarnation: Incarnation,
     /// The start time of the current incarnation.
     pub(crate) since: Time,
@@ -68,7 +79,9 @@ pub struct Process {
     pub main: Option<TaskId>,
     /// Head of the list of its tasks.
     pub tasks: u32,
+    /// The clock of its machine.
     pub clock: Clock,
+    /// The count and the limit of its open files and sockets.
     pub descriptors: Descriptors,
     /// Number of times that its tasks were polled.
     pub polls: u64,
@@ -78,6 +91,7 @@ pub struct Process {
     entropy: Option<Box<Stream>>,
     /// Whether it was asked to terminate.
     pub asked_to_end: bool,
+    /// The waiters for a shutdown request or a signal.
     pub waits_for_end: Vec<Waiter>,
     /// Waits of an unmodified program for a calendar time. They are woken when its wall clock is stepped.
     pub waits_for_step: Vec<Waiter>,
@@ -95,13 +109,14 @@ pub struct Process {
 }
 
 impl Process {
+    /// Returns whether the process is running or paused.
     #[inline]
     pub fn is_alive(&self) -> bool {
         matches!(self.state, State::Running | State::Paused)
     }
 
     /// Starts to load what a poll needs into the cache.
-    pub(crate) fn load(&self) {
+    pub(crate) fn prefetch(&self) {
         prefetch(&self.polls);
         prefetch(&self.clock);
     }
@@ -136,6 +151,7 @@ impl Process {
 
     /// Begins the next incarnation: clears the state that belonged to the last one.
     pub(crate) fn next_incarnation(&mut self) {
+        debug_assert!(!self.is_alive(), "incarnations do not overlap");
         self.incarnation.0 += 1;
         self.main = None;
         self.random = None;
@@ -225,10 +241,12 @@ impl Processes {
         all
     }
 
+    /// Returns the process that has this name.
     pub fn named(&self, name: &str) -> Option<ProcessId> {
         self.by_name.get(name).copied()
     }
 
+    /// Returns a process, which must exist.
     #[inline]
     pub fn get(&self, id: ProcessId) -> &Process {
         &self.cells[id.index()]
@@ -240,16 +258,24 @@ impl Processes {
         self.cells.get(id.index())
     }
 
+    /// Returns a process, which must exist, for changes.
     #[inline]
     pub fn get_mut(&mut self, id: ProcessId) -> &mut Process {
         &mut self.cells[id.index()]
     }
 
+    /// Returns all processes with their IDs.
     pub fn iter(&self) -> impl Iterator<Item = (ProcessId, &Process)> {
         (0..).map(ProcessId).zip(&self.cells)
     }
 
+    /// Returns the number of processes.
     pub fn len(&self) -> usize {
         self.cells.len()
+    }
+
+    /// Returns whether no process is declared.
+    pub fn is_empty(&self) -> bool {
+        self.cells.is_empty()
     }
 }

@@ -106,6 +106,8 @@ impl Cpu {
 
     /// Updates the service to `now`. Must be called before every change of the load or the theft.
     fn advance(&mut self, now: Time) {
+        debug_assert!(now >= self.at, "virtual time never goes back");
+        debug_assert!(self.due.len() <= self.jobs.len(), "each running job exists");
         (self.service, self.at) = (self.service_at(now), now);
     }
 

@@ -21,10 +21,15 @@ const NONE: u32 = u32::MAX;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum ResourceEvent {
+    /// A job begins, or memory is reserved.
     Begin = 0,
+    /// A job completes, or memory is released.
     Done = 1,
+    /// A job is cancelled.
     GivenUp = 2,
+    /// A fault changes the share that it takes.
     Changed = 3,
+    /// A reservation does not fit.
     Refused = 4,
 }
 

@@ -11,13 +11,20 @@ use tumult_base::{Counter, Key, ProcessId, Site, prefetch};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum EndReason {
+    /// Its future returned.
     Finished = 0,
+    /// It was aborted.
     Aborted = 1,
+    /// Its future panicked.
     Panicked = 2,
+    /// Its process ended.
     ProcessEnded = 3,
 }
 
 const NONE: u32 = u32::MAX;
+
+/// The number of tasks from which on their state no longer fits into the cache.
+const TASKS_IN_CACHE: usize = 4096;
 
 /// The task is in the ready set, or due to enter it when its process resumes.
 const QUEUED: u64 = 1;
@@ -26,7 +33,7 @@ const FROZEN: u64 = 2;
 const ENDED: u64 = 4;
 
 /// Returns the state of a task with these flags.
-#[inline(always)]
+#[inline]
 const fn state(id: TaskId, flags: u64) -> u64 {
     id.bits() << 3 | flags
 }
@@ -66,7 +73,7 @@ impl Cell {
 }
 
 /// Returns the priority of a ready task.
-#[inline(always)]
+#[inline]
 fn priority(cells: &[Cell], policy: &mut Policy, id: TaskId) -> u64 {
     let cell = &cells[id.index() as usize];
     policy.priority(cell.key, cell.wakes - 1, cell.pct)
@@ -75,11 +82,17 @@ fn priority(cells: &[Cell], policy: &mut Policy, id: TaskId) -> u64 {
 /// One row of the task table in stall and deadlock reports.
 #[derive(Clone, Copy, Debug)]
 pub struct Row {
+    /// The task.
     pub id: TaskId,
+    /// The process of the task.
     pub process: ProcessId,
+    /// The name of the task.
     pub name: &'static str,
+    /// The place at which the task was spawned.
     pub site: Site,
+    /// The number of times that the task was woken.
     pub wakes: u64,
+    /// Whether the task is ready, or would be if its process were not paused.
     pub ready: bool,
 }
 
@@ -93,15 +106,18 @@ pub struct Tasks {
     ready: Ready,
     policy: Policy,
     causes: Wakes,
+    /// The registrations of `epoll` sets, which are woken like tasks.
     pub interests: Interests,
-    /// Whether the running task has woken another one, and whether it soon will, since it was polled or since the last
-    /// query.
-    stirred: [bool; 2],
+    /// Whether the running task has woken another one, since it was polled or since the last query.
+    has_woken: bool,
+    /// Whether it will soon wake another one.
+    will_wake: bool,
 }
 
 /// The effect of a running task on other tasks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WakeEffect {
+    /// The task has woken no other task.
     Nothing,
     /// The task has made another task ready.
     Now,
@@ -119,7 +135,8 @@ impl Tasks {
             policy: Policy::new(schedule, key),
             causes: Wakes::new(),
             interests: Interests::default(),
-            stirred: [false; 2],
+            has_woken: false,
+            will_wake: false,
         }
     }
 
@@ -170,6 +187,7 @@ impl Tasks {
         self.cells.get_mut(id.index() as usize).filter(|c| c.is_alive(id))
     }
 
+    /// Returns whether a task exists and has not ended.
     pub fn is_alive(&self, id: TaskId) -> bool {
         self.cells.get(id.index() as usize).is_some_and(|c| c.is_alive(id))
     }
@@ -192,31 +210,31 @@ impl Tasks {
     }
 
     /// Makes a task ready. Has no effect if the task is ready already or has ended.
-    #[inline(always)]
+    #[inline]
     pub fn wake(&mut self, id: TaskId) {
         if self.queue(id, 0) { self.ready.push(id) } else { self.wake_other(id) }
     }
 
     /// Marks a task as queued if it waits and has these flags. Returns whether it did.
-    #[inline(always)]
+    #[inline]
     fn queue(&mut self, id: TaskId, flags: u64) -> bool {
         let waits = |cell: &&mut Cell| cell.state == state(id, flags);
         let Some(cell) = self.cells.get_mut(id.index() as usize).filter(waits) else { return false };
         cell.state |= QUEUED;
         cell.woken_by = self.causes.by;
         cell.wakes += 1;
-        self.stirred[0] = true;
+        self.has_woken = true;
         true
     }
 
     /// Returns whether so many tasks have existed at once that their state does not fit into the cache.
-    #[inline(always)]
+    #[inline]
     pub(crate) const fn exceed_cache(&self) -> bool {
-        self.cells.len() >= 4096
+        self.cells.len() >= TASKS_IN_CACHE
     }
 
     /// Starts to load the state of tasks into the cache.
-    pub(crate) fn load(&self, tasks: &[TaskId]) {
+    pub(crate) fn prefetch(&self, tasks: &[TaskId]) {
         tasks.iter().filter_map(|id| self.cells.get(id.index() as usize)).for_each(prefetch);
     }
 
@@ -228,14 +246,14 @@ impl Tasks {
     /// Notes that the running task soon makes another one ready.
     #[inline]
     pub(crate) fn expect_wake(&mut self) {
-        self.stirred[1] = true;
+        self.will_wake = true;
     }
 
     /// Returns the effect of the running task on others since the last call.
     pub fn take_wake_effect(&mut self) -> WakeEffect {
-        match std::mem::take(&mut self.stirred) {
-            [_, true] => WakeEffect::Soon,
-            [true, _] => WakeEffect::Now,
+        match (std::mem::take(&mut self.has_woken), std::mem::take(&mut self.will_wake)) {
+            (_, true) => WakeEffect::Soon,
+            (true, _) => WakeEffect::Now,
             _ => WakeEffect::Nothing,
         }
     }
@@ -280,7 +298,7 @@ impl Tasks {
     }
 
     /// Takes the task that runs next. Returns its id, its process, and the number of its earlier wakes.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn next_ready(&mut self) -> Option<(TaskId, ProcessId, u64)> {
         loop {
             let next = self.ready.pop(|id| priority(&self.cells, &mut self.policy, id))?;
@@ -296,14 +314,14 @@ impl Tasks {
         self.take(id)
     }
 
-    #[inline(always)]
+    #[inline]
     fn take(&mut self, id: TaskId) -> Option<(TaskId, ProcessId, u64)> {
         let cell = &mut self.cells[id.index() as usize];
         if cell.state != state(id, QUEUED) {
             return None;
         }
         cell.state &= !QUEUED;
-        self.stirred = [false; 2];
+        (self.has_woken, self.will_wake) = (false, false);
         Some((id, ProcessId(cell.process), cell.wakes - 1))
     }
 
@@ -337,6 +355,7 @@ impl Tasks {
         cell.state = state(id, ENDED);
         let (prev, next) = (cell.prev, cell.next);
         while self.causes.take(id.index()).is_some() {}
+        debug_assert_eq!(prev == NONE, *list == id.index(), "only the head of the list has no predecessor");
         if prev == NONE {
             *list = next;
         } else {
@@ -351,6 +370,7 @@ impl Tasks {
     /// Releases the slot of an ended task, whose future has been dropped. The slot is reused unless its generations are
     /// used up.
     pub fn release(&mut self, id: TaskId) {
+        debug_assert_eq!(self.cells[id.index() as usize].state, state(id, ENDED), "only an ended task is released");
         if id.generation() < TaskId::LAST_GENERATION {
             self.free.push(id.index());
         }
@@ -391,10 +411,12 @@ impl Tasks {
         self.of(list).filter(|id| self.cells[id.index() as usize].is_queued())
     }
 
+    /// Returns the process of a task whose slot has not been reused.
     pub fn process_of(&self, id: TaskId) -> ProcessId {
         ProcessId(self.cells[id.index() as usize].process)
     }
 
+    /// Describes a task for reports.
     pub fn row(&self, id: TaskId) -> Row {
         let (c, name) = (&self.cells[id.index() as usize], self.names[id.index() as usize]);
         Row { id, process: ProcessId(c.process), name, site: c.site, wakes: c.wakes, ready: c.is_queued() }

@@ -32,14 +32,17 @@ impl TaskId {
     pub(crate) const fn interest_generation(self) -> Option<u32> {
         if self.0 & Self::INTEREST == 0 { None } else { Some(self.generation() & Self::LAST_GENERATION) }
     }
+    /// Returns the ID that [`bits`](Self::bits) has packed. Higher bits are ignored.
     #[inline]
     pub const fn from_bits(bits: u64) -> Self {
         Self(bits & ((1 << (2 * Self::BITS)) - 1))
     }
+    /// Returns the generation and the index as one number.
     #[inline]
     pub const fn bits(self) -> u64 {
         self.0
     }
+    /// Returns the slot of the task.
     #[inline]
     pub const fn index(self) -> u32 {
         (self.0 & Self::MASK) as u32
@@ -54,7 +57,9 @@ impl TaskId {
 /// combinator.
 #[derive(Debug)]
 pub enum Waiter {
+    /// A task of this run.
     Task(TaskId),
+    /// Any other waker, which may run user code.
     Foreign(Waker),
 }
 

@@ -42,6 +42,7 @@ pub struct Interests {
 }
 
 impl Interests {
+    /// Creates an empty set.
     pub fn open(&mut self) -> SetId {
         if let Some(set) = self.free_sets.pop() {
             return SetId(set);

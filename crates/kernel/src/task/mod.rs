@@ -6,7 +6,7 @@ mod id;
 mod interests;
 mod ready;
 mod schedule;
-mod sort;
+
 #[cfg(test)]
 mod tests;
 mod waiters;

@@ -4,7 +4,9 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use super::id::TaskId;
-use super::sort::{Ranked, Sorter};
+
+/// A ready task as one number: its priority in the upper half, and its ID.
+type Ranked = Reverse<u128>;
 
 /// The ready tasks. Mostly only one is ready, which needs no priority. So a task gets its priority only when another
 /// one is ready too, and only when the next task is chosen.
@@ -17,7 +19,6 @@ pub(super) struct Ready {
     sorted: Vec<Ranked>,
     /// The tasks that were added while `sorted` was not empty.
     heap: BinaryHeap<Ranked>,
-    sorter: Sorter,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -35,10 +36,13 @@ const fn task(Reverse(ranked): Ranked) -> TaskId {
 }
 
 impl Ready {
-    #[inline(always)]
+    #[inline]
     pub(super) fn push(&mut self, id: TaskId) {
         match self.count {
-            Count::None => self.count = Count::One(id),
+            Count::None => {
+                debug_assert!(self.new.is_empty() && self.sorted.is_empty() && self.heap.is_empty());
+                self.count = Count::One(id);
+            }
             _ => self.push_another(id),
         }
     }
@@ -49,7 +53,7 @@ impl Ready {
         self.new.push(id);
     }
 
-    #[inline(always)]
+    #[inline]
     fn list_the_only_one(&mut self) {
         if let Count::One(only) = self.count {
             self.count = Count::Many;
@@ -63,7 +67,7 @@ impl Ready {
     }
 
     /// Takes the task with the lowest priority. `priority` is called once for each task, in the order of their wakes.
-    #[inline(always)]
+    #[inline]
     pub(super) fn pop(&mut self, priority: impl FnMut(TaskId) -> u64) -> Option<TaskId> {
         match self.count {
             Count::None => None,
@@ -96,7 +100,7 @@ impl Ready {
         let ranked = self.new.iter().map(|id| Reverse(u128::from(priority(*id)) << 64 | u128::from(id.bits())));
         if self.sorted.is_empty() {
             self.sorted.extend(ranked);
-            self.sorter.sort(&mut self.sorted);
+            self.sorted.sort_unstable();
         } else {
             self.heap.extend(ranked);
         }

@@ -79,7 +79,7 @@ impl Policy {
     }
 
     /// Returns the priority of a task that becomes ready for the `wakes`th time.
-    #[inline(always)]
+    #[inline]
     pub(super) fn priority(&mut self, key: Counter, wakes: u64, pct: u64) -> u64 {
         match self.schedule {
             Schedule::Random => key.draw(wakes, 0),

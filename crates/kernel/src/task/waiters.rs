@@ -20,19 +20,16 @@ enum Waiting {
 
 impl Waiters {
     /// Adds a waiter. If an equal one is registered already, `waiter` is returned.
-    #[inline(always)]
+    #[inline]
     pub fn add(&mut self, waiter: Waiter) -> Option<Waiter> {
-        if matches!(waiter, Waiter::Task(task) if self.add_first(task)) { None } else { self.add_another(waiter) }
-    }
-
-    /// Adds a task if no task waits, and returns whether it did.
-    #[inline(always)]
-    pub fn add_first(&mut self, task: TaskId) -> bool {
-        let is_first = matches!(self.waiting, Waiting::Nobody);
-        if is_first {
-            self.waiting = Waiting::Only(task);
+        match (self.waiting, &waiter) {
+            (Waiting::Nobody, &Waiter::Task(task)) => {
+                debug_assert!(self.listed.is_empty());
+                self.waiting = Waiting::Only(task);
+                None
+            }
+            _ => self.add_another(waiter),
         }
-        is_first
     }
 
     /// Returns the task that waits, if there is no other waiter.
@@ -56,7 +53,7 @@ impl Waiters {
     }
 
     /// Removes all waiters and calls `wake` with each, in order.
-    #[inline(always)]
+    #[inline]
     pub fn wake(&mut self, mut wake: impl FnMut(Waiter)) {
         if let Waiting::Only(task) = self.waiting {
             self.waiting = Waiting::Nobody;

@@ -1,4 +1,5 @@
-//! The next arrivals of packets, in order.
+//! The next arrivals of packets, in order. This ring exists only for speed: with the heap alone, a message of the
+//! benchmark `pingpong` takes 230 instructions more, about a quarter.
 
 use super::{Entry, Pending};
 use tumult_base::Time;
@@ -38,7 +39,7 @@ impl Default for Arrivals {
 
 impl Arrivals {
     /// Adds an arrival whose sequence number is greater than all others. Returns `false` if the ring is full.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(super) fn push(&mut self, at: Time, seq: u64, packet: u32) -> bool {
         let mut place = self.added;
         if place - self.removed == CAPACITY {
@@ -58,13 +59,13 @@ impl Arrivals {
         true
     }
 
-    #[inline(always)]
+    #[inline]
     fn write(&mut self, place: usize, at: Time, seq: u64, packet: u32) {
         (self.at[place % CAPACITY], self.seq[place % CAPACITY], self.packet[place % CAPACITY]) = (at, seq, packet);
     }
 
     /// Returns the earliest arrival.
-    #[inline(always)]
+    #[inline]
     pub(super) fn first(&self) -> Option<Entry> {
         let place = self.removed % CAPACITY;
         let what = Pending::Deliver(self.packet[place]);
@@ -72,14 +73,15 @@ impl Arrivals {
     }
 
     /// Returns the time of the earliest arrival, or the end of time if there is none.
-    #[inline(always)]
+    #[inline]
     pub(super) fn not_before(&self) -> Time {
         self.at[self.removed % CAPACITY]
     }
 
     /// Removes the earliest arrival, which must exist, and returns its packet.
-    #[inline(always)]
+    #[inline]
     pub(super) fn remove_first(&mut self) -> u32 {
+        debug_assert!(self.removed < self.added);
         let place = self.removed % CAPACITY;
         self.at[place] = Time::MAX;
         self.removed += 1;

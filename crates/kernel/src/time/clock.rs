@@ -73,7 +73,7 @@ impl Clock {
         }
     }
 
-    #[inline(always)]
+    #[inline]
     fn mono_at(&self, now: Time) -> u64 {
         let passed = now.as_nanos().saturating_sub(self.base.as_nanos());
         self.mono_ns.saturating_add(if self.drift_ppb == 0 { passed } else { self.drifted(passed) })
@@ -163,7 +163,7 @@ impl Clock {
     }
 
     /// Returns the virtual time at which `local_ns` have passed on this clock, and the reading of the monotonic clock then.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn after(&self, now: Time, local_ns: u64) -> (Time, u64) {
         if self.drift_ppb != 0 {
             return self.after_with_drift(now, Duration::from_nanos(local_ns));
@@ -174,12 +174,6 @@ impl Clock {
     #[cold]
     fn after_with_drift(&self, now: Time, local: Duration) -> (Time, u64) {
         (now + self.to_virtual_with_drift(local), self.deadline_ns(now, local))
-    }
-
-    /// Returns whether the clock does not drift, and the monotonic clock has reached `deadline_ns`.
-    #[inline(always)]
-    pub(crate) fn has_surely_reached(&self, now: Time, deadline_ns: u64) -> bool {
-        self.drift_ppb == 0 && self.mono_at(now) >= deadline_ns
     }
 
     /// Returns the virtual time until the monotonic clock shows `deadline_ns`, or `None` if that time has been reached.
@@ -231,6 +225,7 @@ impl Clock {
         self.wall_reads
     }
 
+    /// Returns how much faster than virtual time the clock runs, in parts per billion.
     pub fn drift(&self) -> i64 {
         self.drift_ppb
     }

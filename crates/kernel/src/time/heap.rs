@@ -82,7 +82,7 @@ impl Heap {
     }
 
     /// Adds one of the earliest entries.
-    #[inline(always)]
+    #[inline]
     fn insert(&mut self, entry: Entry) {
         if self.near.len() == self.near.capacity() && self.next * 2 > self.near.len() {
             self.compact();
@@ -106,8 +106,9 @@ impl Heap {
     }
 
     /// Adds a later entry to its bucket.
-    #[inline(always)]
+    #[inline]
     fn postpone(&mut self, entry: Entry) {
+        debug_assert!(entry.at.as_nanos() > self.base, "the buckets have only later entries");
         let at = entry.at.as_nanos();
         let place = (at ^ self.base).ilog2() / DIGIT_BITS;
         let digit = (at >> (place * DIGIT_BITS)) as usize % VALUES;
@@ -129,7 +130,7 @@ impl Heap {
 
     /// Returns the earliest entry if it is due at `until` or before. New entries should not be due before both, because
     /// they would be slow to add.
-    #[inline(always)]
+    #[inline]
     pub(super) fn first(&mut self, until: Time) -> Option<&Entry> {
         if until < self.not_before || (self.next == self.near.len() && !self.find_first(until)) {
             return None;
@@ -153,14 +154,15 @@ impl Heap {
     }
 
     /// Returns a time before which no entry is due.
-    #[inline(always)]
+    #[inline]
     pub(super) const fn not_before(&self) -> Time {
         self.not_before
     }
 
     /// Removes the entry that [`first`](Self::first) returned, which is due at `at`.
-    #[inline(always)]
+    #[inline]
     pub(super) fn remove_first(&mut self, at: Time) {
+        debug_assert_eq!(self.near[self.next].at, at);
         self.next += 1;
         self.len -= 1;
         // All entries of an instant are in order together.
@@ -172,6 +174,7 @@ impl Heap {
     fn find_first(&mut self, until: Time) -> bool {
         self.near.clear();
         self.next = 0;
+        debug_assert_eq!(self.places == 0, self.len == 0, "all remaining entries are in buckets");
         while self.near.is_empty() {
             let place = self.places.trailing_zeros();
             let Some(filled) = self.filled.get_mut(place as usize) else {

@@ -11,7 +11,7 @@ use tumult_base::Time;
 pub(crate) enum Pending {
     /// The timer in this slot fires, unless it was cancelled.
     Timer(u32),
-    /// The held timers are reviewed, unless a later number has replaced this one.
+    /// The parked timers are reviewed, unless a later number has replaced this one.
     Review(u32),
     /// The packet in this slot arrives.
     Deliver(u32),
@@ -54,7 +54,7 @@ pub struct EventQueue {
 
 impl EventQueue {
     /// Adds an entry.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn push(&mut self, at: Time, what: Pending) {
         let seq = self.next_seq();
         if !matches!(what, Pending::Deliver(packet) if self.arrivals.push(at, seq, packet)) {
@@ -81,20 +81,20 @@ impl EventQueue {
 
     /// Takes the next event if it is known to be the arrival of a packet, at `limit` or before. Most events are, and this
     /// is faster than [`take`](Self::take).
-    #[inline(always)]
+    #[inline]
     pub(crate) fn take_arrival(&mut self, limit: Time) -> Option<(Time, u32)> {
         let at = self.arrivals.not_before();
         (at < self.heap.not_before() && at <= limit).then(|| (at, self.arrivals.remove_first()))
     }
 
     /// Returns whether an event may be due at `at`, the time of the last one.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn may_be_due(&self, at: Time) -> bool {
         self.heap.not_before() <= at || self.arrivals.not_before() <= at
     }
 
     /// Takes the next event, if it is due at `limit` or before.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn take(&mut self, timers: &mut Timers, limit: Time) -> Option<Entry> {
         let until = self.arrivals.not_before().min(limit);
         while let Some(&first) = self.heap.first(until)

@@ -1,8 +1,9 @@
 //! Timers, which wake a waiter at a given time.
 //!
 //! Most time-outs are cancelled long before they are due. So after a cancellation, the next timers in the same slot are
-//! *held*: they do not enter the event queue, but wait for a common review when the first of them is due. Only those
-//! that are still pending then get entries of their own.
+//! *parked*: they do not enter the event queue, but wait for a common review when the first of them is due. Only those
+//! that are still pending then get entries of their own. Parking exists only for speed: without it, a message of the
+//! benchmark `pingpong` takes 140 instructions more, about a seventh.
 //!
 //! Cancelling a timer that has an entry leaves this in the queue, which is swept when most of its entries are stale.
 
@@ -34,8 +35,8 @@ struct Slot {
     seq: u64,
     /// The time at which the timer fires.
     at: Time,
-    /// Whether its timers are held.
-    is_held: bool,
+    /// Whether its timers are parked.
+    is_parked: bool,
     waiter: Option<Waiter>,
     /// The trace event in which the timer was set.
     cause: u32,
@@ -44,13 +45,13 @@ struct Slot {
 }
 
 impl Slot {
-    #[inline(always)]
+    #[inline]
     const fn task(&self) -> Option<TaskId> {
         if let Some(Waiter::Task(task)) = self.waiter { Some(task) } else { None }
     }
 
     /// Makes this slot, which has the number `index`, the first `free` one. Returns its waiter.
-    #[inline(always)]
+    #[inline]
     const fn release(&mut self, free: &mut u32, index: u32) -> Option<Waiter> {
         (self.seq, self.next) = (0, std::mem::replace(free, index));
         self.waiter.take()
@@ -65,8 +66,8 @@ pub struct Timers {
     free: u32,
     /// Number of queue entries that have no effect.
     stale: usize,
-    /// The slots whose timers are held.
-    held: Vec<u32>,
+    /// The slots whose timers are parked.
+    parked: Vec<u32>,
     /// The last time before the next review; the end of time if none is planned.
     unreviewed_until: Time,
     /// The number of that review. Entries of reviews with other numbers are stale.
@@ -79,8 +80,8 @@ pub struct Timers {
 
 impl Default for Timers {
     fn default() -> Self {
-        let (slots, held, released) = (vec![], vec![], vec![]);
-        Self { slots, free: 0, stale: 0, held, unreviewed_until: Time::MAX, review: 0, reviewed: 0, released }
+        let (slots, parked, released) = (vec![], vec![], vec![]);
+        Self { slots, free: 0, stale: 0, parked, unreviewed_until: Time::MAX, review: 0, reviewed: 0, released }
     }
 }
 
@@ -94,13 +95,17 @@ impl Timers {
     }
 
     /// Sets a timer in the trace event `cause`. If it has no waiter, the world looks up its number when it fires.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn set(&mut self, queue: &mut EventQueue, at: Time, waiter: Option<Waiter>, cause: u32) -> TimerKey {
         if self.free as usize == self.slots.len() {
             self.grow();
         }
-        let key = self.occupy(queue, at, waiter, cause);
-        if !self.slots[key.slot as usize].is_held {
+        let key = TimerKey { slot: self.free, seq: queue.next_seq() };
+        let slot = &mut self.slots[key.slot as usize];
+        debug_assert!(slot.seq == 0 && slot.waiter.is_none(), "the free list has only free slots");
+        (slot.seq, slot.at, slot.cause, self.free) = (key.seq, at, cause, slot.next);
+        slot.waiter = waiter;
+        if !slot.is_parked {
             queue.heap.push(at, key.seq, Pending::Timer(key.slot));
         } else if at <= self.unreviewed_until {
             self.plan_review(&mut queue.heap, at);
@@ -108,29 +113,11 @@ impl Timers {
         key
     }
 
-    /// Sets a timer like [`set`](Self::set) if that does not change the queue, as for most time-outs.
-    #[inline(always)]
-    pub fn set_held(&mut self, queue: &mut EventQueue, at: Time, task: TaskId, cause: u32) -> Option<TimerKey> {
-        let is_held = self.slots.get(self.free as usize).is_some_and(|slot| slot.is_held);
-        (is_held && at > self.unreviewed_until).then(|| self.occupy(queue, at, Some(Waiter::Task(task)), cause))
-    }
-
-    /// Puts a timer into the first free slot.
-    #[inline(always)]
-    fn occupy(&mut self, queue: &mut EventQueue, at: Time, waiter: Option<Waiter>, cause: u32) -> TimerKey {
-        let (index, slot) = (self.free, &mut self.slots[self.free as usize]);
-        let seq = queue.next_seq();
-        (slot.seq, slot.at, slot.cause, self.free) = (seq, at, cause, slot.next);
-        // A free slot has no waiter.
-        std::mem::forget(std::mem::replace(&mut slot.waiter, waiter));
-        TimerKey { slot: index, seq }
-    }
-
     /// Adds a free slot.
     #[cold]
     fn grow(&mut self) {
         let next = self.free.checked_add(1).expect("fewer than 2^32 timers");
-        self.slots.push(Slot { seq: 0, at: Time::ZERO, is_held: false, waiter: None, cause: 0, next });
+        self.slots.push(Slot { seq: 0, at: Time::ZERO, is_parked: false, waiter: None, cause: 0, next });
     }
 
     /// Plans the next review, which replaces the one that is planned.
@@ -144,22 +131,23 @@ impl Timers {
         self.sweep(heap);
     }
 
-    /// Gives entries to the held timers that are due now, and to those that the former review has seen. So each timer is
-    /// seen at most twice. A slot that is free, or whose timer gets an entry, is no longer held.
+    /// Gives entries to the parked timers that are due now, and to those that the former review has seen. So each timer is
+    /// seen at most twice. A slot that is free, or whose timer gets an entry, is no longer parked.
     #[inline(never)]
     fn review(&mut self, heap: &mut Heap, now: Time) {
+        debug_assert!(self.parked.iter().all(|index| self.slots[*index as usize].is_parked));
         self.unreviewed_until = Time::MAX;
         let (slots, reviewed, mut first) = (&mut self.slots, self.reviewed, None::<Time>);
-        self.held.retain(|&index| {
+        self.parked.retain(|&index| {
             let slot = &mut slots[index as usize];
-            slot.is_held = slot.seq > reviewed && slot.at > now;
-            if slot.is_held {
+            slot.is_parked = slot.seq > reviewed && slot.at > now;
+            if slot.is_parked {
                 self.reviewed = self.reviewed.max(slot.seq);
                 first = Some(first.map_or(slot.at, |first| first.min(slot.at)));
             } else if slot.seq != 0 {
                 self.released.push(Entry { at: slot.at, seq: slot.seq, what: Pending::Timer(index) });
             }
-            slot.is_held
+            slot.is_parked
         });
         heap.extend(self.released.drain(..));
         if let Some(first) = first {
@@ -176,22 +164,14 @@ impl Timers {
     }
 
     /// Cancels a timer. Returns its waiter, which must be dropped where user code may run.
+    #[inline]
     pub fn cancel(&mut self, key: TimerKey) -> Option<Waiter> {
         let slot = self.slots.get_mut(key.slot as usize).filter(|slot| slot.seq == key.seq)?;
-        if !std::mem::replace(&mut slot.is_held, true) {
-            self.held.push(key.slot);
+        if !std::mem::replace(&mut slot.is_parked, true) {
+            self.parked.push(key.slot);
             self.stale += 1;
         }
         slot.release(&mut self.free, key.slot)
-    }
-
-    /// Cancels a timer if it is held and a task waits for it, as for most time-outs. Returns whether it did.
-    #[inline(always)]
-    pub fn cancel_held(&mut self, key: TimerKey) -> bool {
-        let is_usual = |slot: &&mut Slot| slot.seq == key.seq && slot.is_held && slot.task().is_some();
-        let Some(slot) = self.slots.get_mut(key.slot as usize).filter(is_usual) else { return false };
-        std::mem::forget(slot.release(&mut self.free, key.slot));
-        true
     }
 
     /// Returns the task that waits for the timer in a slot.
@@ -202,11 +182,11 @@ impl Timers {
     /// Returns whether a timer is pending, or `heap` has another entry with an effect.
     pub(super) fn any_event(&self, heap: &Heap) -> bool {
         heap.len() > self.stale + usize::from(self.unreviewed_until != Time::MAX)
-            || self.held.iter().any(|index| self.slots[*index as usize].seq != 0)
+            || self.parked.iter().any(|index| self.slots[*index as usize].seq != 0)
     }
 
     /// Returns whether an entry has no effect any more.
-    #[inline(always)]
+    #[inline]
     fn is_stale(&self, entry: &Entry) -> bool {
         match entry.what {
             Pending::Timer(index) => self.slots[index as usize].seq != entry.seq,
@@ -224,7 +204,7 @@ impl Timers {
     }
 
     /// Returns whether an entry that was taken from the heap is an event of the run. Otherwise it is handled here.
-    #[inline(always)]
+    #[inline]
     pub(super) fn confirm(&mut self, heap: &mut Heap, entry: &Entry) -> bool {
         if self.is_stale(entry) {
             self.stale -= 1;
@@ -239,9 +219,10 @@ impl Timers {
 
     /// Fires the timer whose entry [`confirm`](Self::confirm) confirmed. Returns its waiter, if it has one, and
     /// the trace event in which it was set.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn fire(&mut self, index: u32) -> (Option<Waiter>, u32) {
         let slot = &mut self.slots[index as usize];
+        debug_assert!(slot.seq != 0 && !slot.is_parked, "only a pending timer with an entry fires");
         (slot.release(&mut self.free, index), slot.cause)
     }
 }
@@ -277,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn held_timers_keep_their_order() {
+    fn parked_timers_keep_their_order() {
         let (mut q, mut t) = (EventQueue::default(), Timers::default());
         let early = t.set(&mut q, Time::from_nanos(10), waiter(1), 0);
         t.cancel(early);
@@ -291,10 +272,10 @@ mod tests {
     }
 
     #[test]
-    fn many_held_timers_of_one_instant_fire_in_order_with_the_others() {
+    fn many_parked_timers_of_one_instant_fire_in_order_with_the_others() {
         let (mut q, mut t, at) = (EventQueue::default(), Timers::default(), Time::from_nanos(1_000_000));
         let mut keys: Vec<TimerKey> = (0..100).map(|_| t.set(&mut q, Time::MAX, waiter(0), 0)).collect();
-        // The slots are held in one order and used in the opposite one, each followed by a timer in a new slot.
+        // The slots are parked in one order and used in the opposite one, each followed by a timer in a new slot.
         for key in &mut keys {
             t.cancel(*key);
             *key = t.set(&mut q, Time::MAX, waiter(0), 0);
@@ -328,7 +309,7 @@ mod tests {
         for now in 1..=10_000 {
             assert_eq!(q.take(&mut t, Time::from_nanos(now)), None);
             let key = &mut keys[now as usize % 8];
-            assert!(now <= 8 || t.cancel_held(*key), "at {now}");
+            assert!(now <= 8 || t.slots[key.slot as usize].is_parked, "at {now}");
             t.cancel(*key);
             *key = set(&mut q, &mut t, now);
         }
@@ -363,18 +344,15 @@ mod tests {
             for (n, (delay, what)) in (0..).zip(script) {
                 let at = Time::from_nanos(now.as_nanos() + ((delay * delay) << shift) / 8);
                 match what {
-                    0..3 => {
-                        let held = (what > 0).then(|| t.set_held(&mut q, at, TaskId::from_bits(n), 0)).flatten();
-                        model.push((at, n, Some(held.unwrap_or_else(|| t.set(&mut q, at, waiter(n), 0)))));
-                    }
+                    0..3 => model.push((at, n, Some(t.set(&mut q, at, waiter(n), 0)))),
                     3..5 => {
                         q.push(at, Pending::Deliver(n as u32));
                         model.push((at, n, None));
                     }
                     5 => if let Some(timer) = model.iter().rposition(|event| event.2.is_some()) {
                         let key = model.remove(timer).2.unwrap();
-                        assert!((delay % 2 == 0 && t.cancel_held(key)) || t.cancel(key).is_some());
-                        assert!(!t.cancel_held(key) && t.cancel(key).is_none());
+                        assert!(t.cancel(key).is_some());
+                        assert!( t.cancel(key).is_none());
                     },
                     _ => {
                         let first = model.iter().map(|event| (event.0, event.1)).min().filter(|first| first.0 <= at);

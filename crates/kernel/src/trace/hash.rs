@@ -18,7 +18,7 @@ use tumult_base::fold::{P0, P1, fold_bytes, mix};
 pub struct TraceHash(u64);
 
 impl TraceHash {
-    #[inline(always)]
+    #[inline]
     pub(super) fn fold(&mut self, kind: Kind, a: u64, b: u64, bytes: &[u8]) {
         let state = mix(self.0 ^ a ^ ((kind as u64) << 56), P0 ^ b);
         self.0 = if bytes.is_empty() { state } else { fold_bytes(state, bytes) };

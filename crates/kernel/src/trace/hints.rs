@@ -18,16 +18,33 @@ const HINTS_MAX: usize = 8;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Hint {
     /// A call failed with `errno`, because it used something that is not simulated.
-    Refused { what: Cow<'static, str>, errno: i32 },
+    Refused {
+        /// The feature that the call used.
+        what: Cow<'static, str>,
+        /// The error that the call returned.
+        errno: i32,
+    },
     /// A read returned only the first piece of a split TCP segment.
     ShortRead,
     /// Nagle's algorithm held back a write.
     HeldWrite,
     /// A connection or a datagram for the external address of `server` was refused, because its socket is bound to the
     /// loopback address `bound`.
-    BoundToLoopback { server: u32, bound: IpAddr, port: u16 },
+    BoundToLoopback {
+        /// The number of the process that has the socket.
+        server: u32,
+        /// The address of the socket.
+        bound: IpAddr,
+        /// The port of the socket.
+        port: u16,
+    },
     /// A connection to the loopback was refused, and `server`, which is another process, listens at that port.
-    ListensElsewhere { server: u32, port: u16 },
+    ListensElsewhere {
+        /// The number of the process that listens.
+        server: u32,
+        /// The port at which it listens.
+        port: u16,
+    },
 }
 
 /// A hint with its last occurrence.

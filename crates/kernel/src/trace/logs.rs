@@ -9,6 +9,7 @@ use tumult_base::Time;
 /// Whether a [`Log`] is an event or a boundary of a span.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Mark {
+    /// An event.
     #[default]
     Event,
     /// The span with this number begins. The text is its name, followed by its fields in braces: `request{id=7}`.

@@ -80,19 +80,19 @@ impl Trace {
     }
 
     /// Adds an event. [`Kind`] defines the meaning of `a` and `b`; `bytes` is the payload, which is hashed completely.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn note(&mut self, now: Time, kind: Kind, a: u64, b: u64, bytes: &[u8]) {
         self.note_after(self.cause, now, (kind, a, b), bytes);
     }
 
     /// Adds an event that is caused by `cause` instead of the current event.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn note_after(&mut self, cause: u32, now: Time, (kind, a, b): (Kind, u64, u64), bytes: &[u8]) {
         if self.keeps { self.keep(cause, now, kind, (a, b), bytes) } else { self.count(kind, (a, b), bytes) }
     }
 
     /// Adds an event to the hash alone, which suffices unless the trace [keeps](Self::keeps) events.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn count(&mut self, kind: Kind, (a, b): (u64, u64), bytes: &[u8]) {
         self.events += 1;
         self.hash.fold(kind, a, b, bytes);

@@ -87,7 +87,9 @@ struct Label {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(into = "String", from = "String")]
 pub enum Place {
+    /// A site of this executable.
     Here(Site),
+    /// The text of a site from another process.
     There(String),
 }
 

@@ -8,7 +8,9 @@ use tumult_base::ProcessId;
 /// The current process and, if one is being polled, the current task.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Actor {
+    /// The current process.
     pub process: ProcessId,
+    /// The task that is being polled.
     pub task: Option<TaskId>,
 }
 
@@ -30,12 +32,12 @@ impl Acting {
     pub(super) const NOBODY: Self = Self { process: NONE, living: NONE, task: None };
 
     /// Makes a task the current one. Only tasks of living processes are polled.
-    #[inline(always)]
+    #[inline]
     pub(super) const fn poll(&mut self, process: ProcessId, task: TaskId) {
         *self = Self { process, living: process, task: Some(task) };
     }
 
-    #[inline(always)]
+    #[inline]
     pub(super) const fn end(&mut self) {
         (self.process, self.living) = (NONE, NONE);
     }
@@ -49,7 +51,8 @@ impl Acting {
 }
 
 impl World {
-    #[inline(always)]
+    /// Returns the current process and task; `None` outside any process.
+    #[inline]
     pub fn actor(&self) -> Option<Actor> {
         let Acting { process, task, .. } = self.acting;
         (process != NONE).then_some(Actor { process, task })
@@ -67,13 +70,13 @@ impl World {
     }
 
     /// Returns the number of the current process as the trace records it: `u32::MAX` outside any process.
-    #[inline(always)]
+    #[inline]
     pub const fn acting_number(&self) -> u32 {
         self.acting.process.0
     }
 
     /// Returns the state of the current process.
-    #[inline(always)]
+    #[inline]
     pub(super) fn acting_process(&self) -> Option<&Process> {
         self.processes.find(self.acting.process)
     }
@@ -85,13 +88,13 @@ impl World {
     }
 
     /// Returns the current process, if it is alive.
-    #[inline(always)]
+    #[inline]
     pub fn living_actor(&self) -> Option<ProcessId> {
         Some(self.acting.living).filter(|process| *process != NONE)
     }
 
     /// Returns whether `process` is the current process, and alive.
-    #[inline(always)]
+    #[inline]
     pub fn is_living_actor(&self, process: ProcessId) -> bool {
         self.acting.living == process
     }

@@ -20,7 +20,7 @@ pub enum Advance {
 
 impl World {
     /// Advances to the next instant that has events, but not beyond `limit`, and processes all events of that instant.
-    #[inline(always)]
+    #[inline]
     pub fn advance(&mut self, limit: Time) -> Advance {
         let limit = limit.min(Time::LAST);
         self.acting.end();
@@ -41,7 +41,7 @@ impl World {
         }
     }
 
-    #[inline(always)]
+    #[inline]
     fn move_to(&mut self, at: Time) {
         if at > self.core.now {
             self.core.now = at;
@@ -55,9 +55,10 @@ impl World {
     fn apply_next_instant(&mut self, limit: Time) -> bool {
         let (mut until, mut moved) = (limit, false);
         while let Some(entry) = self.core.take_due(until) {
+            debug_assert!(entry.at <= until, "events are taken in the order of their times");
             (until, moved) = (entry.at, true);
             if self.core.tasks.exceed_cache() {
-                self.load_events();
+                self.prefetch_events();
             }
             self.move_to(entry.at);
             match entry.what {
@@ -71,14 +72,14 @@ impl World {
         moved
     }
 
-    #[inline(always)]
+    #[inline]
     fn deliver(&mut self, packet: u32) {
         let processes = &self.processes;
         self.net.deliver(&mut self.core, packet, move |p| is_up(processes.get(p)));
     }
 
     /// Fires the timer with this number.
-    #[inline(always)]
+    #[inline]
     fn fire(&mut self, slot: u32, number: u64) {
         let (waiter, mut cause) = self.core.timers.fire(slot);
         if let Some(waiter) = waiter {

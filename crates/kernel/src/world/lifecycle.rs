@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::World;
 use crate::process::{Exit, Process, State};
-use crate::task::{EndReason, TaskId};
+use crate::task::{EndReason, NO_TASKS, TaskId};
 use crate::time::{Clock, Pending};
 use crate::trace::Kind;
 use tumult_base::{ProcessId, Signal, Site};
@@ -80,6 +80,7 @@ impl World {
         for task in tasks {
             self.end_task(task, EndReason::ProcessEnded);
         }
+        debug_assert_eq!(self.processes.get(id).tasks, NO_TASKS, "an ended process has no tasks");
         self.note_change(
             id,
             match exit {

@@ -30,8 +30,11 @@ pub use polls::Next;
 /// Parameters of a world.
 #[derive(Clone, Copy, Debug)]
 pub struct WorldConfig {
+    /// The seed of all random decisions.
     pub seed: Seed,
+    /// The policy that orders ready tasks.
     pub schedule: Schedule,
+    /// Whether the trace keeps all events.
     pub record: bool,
     /// The initial wall-clock time, in nanoseconds since the Unix epoch.
     pub epoch_ns: i64,
@@ -42,18 +45,27 @@ pub struct WorldConfig {
 /// The complete state of a run, except for the futures of its tasks.
 #[derive(Debug)]
 pub struct World {
+    /// The state that all parts share.
     pub core: Core,
+    /// The declared processes.
     pub processes: Processes,
+    /// The network.
     pub net: Net,
+    /// The disk of each process.
     pub disks: Disks,
+    /// The cores and the memory of machines.
     pub machines: Machines,
+    /// The counts and decisions of code sites.
     pub sites: Sites,
     acting: actor::Acting,
-    ahead: prefetch::Ahead,
+    prefetched: prefetch::Prefetched,
+    /// The root of all random keys.
     pub key: Key,
     /// Randomness and entropy of code that runs outside any process, such as the test function itself.
     pub(crate) setup: Stream,
+    /// The number of client processes that have not finished.
     pub clients_left: usize,
+    /// The number of polls so far.
     pub polls: u64,
     /// Number of further polls at this instant before the run counts as stalled.
     polls_left: u64,
@@ -81,6 +93,7 @@ struct Watch {
 }
 
 impl World {
+    /// Creates a world without processes, at time zero.
     pub fn new(config: WorldConfig) -> Self {
         let key = Key::root(config.seed);
         let mut world = Self {
@@ -91,7 +104,7 @@ impl World {
             machines: Machines::default(),
             sites: Sites::new(&key),
             acting: actor::Acting::NOBODY,
-            ahead: prefetch::Ahead::default(),
+            prefetched: prefetch::Prefetched::default(),
             setup: key.child("setup").stream(),
             key,
             clients_left: 0,
@@ -109,11 +122,13 @@ impl World {
         world
     }
 
+    /// Returns the current virtual time.
     #[inline]
     pub fn now(&self) -> Time {
         self.core.now
     }
 
+    /// Returns the parameters with which the world was created.
     pub fn config(&self) -> &WorldConfig {
         &self.config
     }
@@ -149,7 +164,7 @@ impl World {
         );
         self.core.trace.note(self.core.now, Kind::Spawn, child, parent, &[]);
         self.core.trace.label(id.index(), name, site);
-        self.update_observes_polls();
+        self.observes_polls |= self.core.tasks.exceed_cache();
         id
     }
 
@@ -213,21 +228,16 @@ impl World {
 
     /// Returns the virtual time after `local` has passed on the clock of the current process, and the reading of its
     /// monotonic clock then; 0 outside any process.
-    #[inline(always)]
+    #[inline]
     pub fn after(&self, local: Duration) -> (Time, u64) {
         let now = self.core.now;
         let Some(process) = self.acting_process() else { return (now + local, 0) };
         process.clock.after(now, nanos(local))
     }
 
-    /// Returns whether the monotonic clock of the current process shows `deadline_ns`, if that is quick to find out.
-    #[inline(always)]
-    pub fn has_surely_reached(&self, deadline_ns: u64) -> bool {
-        self.acting_process().is_some_and(|p| p.clock.has_surely_reached(self.core.now, deadline_ns))
-    }
-
     /// Returns the virtual time until the monotonic clock of the current process shows `deadline_ns`, or `None` if that
     /// time has been reached.
+    #[inline]
     pub fn left_until(&self, deadline_ns: u64) -> Option<Duration> {
         self.acting_process()?.clock.left_until(self.core.now, deadline_ns)
     }

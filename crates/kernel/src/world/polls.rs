@@ -9,13 +9,14 @@ use tumult_base::{ProcessId, ProcessSet, Time, scale_draw};
 /// The next step of the executor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Next {
+    /// This task must be polled.
     Poll(TaskId),
     /// The kernel has deferred work that must run where user code may run.
     RunDeferred,
     /// This observed state has changed: its invariants must be checked.
     Check(u32),
-    /// The futures of [`World::tasks_ahead`] should be loaded into the cache.
-    Load,
+    /// The futures of [`World::prefetched_tasks`] should be loaded into the cache.
+    Prefetch,
     /// No task is ready.
     Idle,
     /// The number of polls at this instant exceeds the limit. The next poll would be one of this process.
@@ -32,8 +33,8 @@ pub(super) struct Awaited {
 
 impl World {
     /// Returns the next step at the current instant.
-    #[inline(always)]
-    pub fn next(&mut self) -> Next {
+    #[inline]
+    pub fn next_step(&mut self) -> Next {
         if !self.core.deferred.agenda.is_empty() {
             if let Some(observed) = self.core.deferred.agenda.take_only_change() {
                 return Next::Check(observed);
@@ -76,11 +77,11 @@ impl World {
         if self.core.trace.events() >= self.branch.event {
             self.take_branch();
         }
-        self.core.deferred.agenda.take_load().then_some(Next::Load)
+        self.core.deferred.agenda.take_prefetch_request().then_some(Next::Prefetch)
     }
 
     /// Begins the poll of a task that has been woken `wakes` times before.
-    #[inline(always)]
+    #[inline]
     fn begin_poll(&mut self, (task, process, wakes): (TaskId, ProcessId, u64)) {
         self.polls += 1;
         let p = self.processes.get_mut(process);
@@ -106,7 +107,7 @@ impl World {
             self.count_awaited_poll(process);
         }
         if self.core.tasks.exceed_cache() {
-            self.load_ready_tasks();
+            self.prefetch_ready_tasks();
         }
     }
 
@@ -130,7 +131,7 @@ impl World {
     }
 
     /// Takes another ready task of the current process while the current one is suspended; `draw` selects it.
-    pub fn next_beside(&mut self, current: Actor, draw: u64) -> Option<TaskId> {
+    pub fn next_nested(&mut self, current: Actor, draw: u64) -> Option<TaskId> {
         let list = self.processes.get(current.process).tasks;
         let ready: Vec<TaskId> = self.core.tasks.queued(list).filter(|id| Some(*id) != current.task).collect();
         let id = *ready.get(scale_draw(draw, ready.len() as u64) as usize)?;

@@ -102,7 +102,7 @@ impl UdpSocket {
         w.core.trace.add_cause(p.cause);
         let received = self.copy(p, into);
         if !peek {
-            let taken = w.net.udp_sockets.take(id, &mut w.net.packets, |_| unreachable!("it is there"), |_| ());
+            let taken = w.net.udp_sockets.take(id, &mut w.net.packets, || unreachable!("it is there"), |_| ());
             debug_assert!(matches!(taken, Ok(Some(()))));
         }
         received
@@ -260,7 +260,9 @@ impl Socket for UdpSocket {
         };
         let id = self.port()?;
         let broadcasts = self.settings.is_on(SOL_SOCKET, libc::SO_BROADCAST);
-        let sender = Sender { id, process: self.process, local: self.local.get(), broadcasts };
+        let local = self.local.get();
+        let sender =
+            Sender { id, process: self.process, ip: local.ip(), port: local.port(), broadcasts: broadcasts.into() };
         let set = usize::try_from(self.settings.int(SOL_UDP, libc::UDP_SEGMENT)).unwrap_or(0);
         let segment = what.segment.unwrap_or(set);
         let send = |datagram: &[u8]| {

@@ -21,7 +21,7 @@ use crate::thread::{Thread, me};
 use tumult_base::{Counter, SUSPENSION, scale_draw};
 use tumult_interpose::{self as interpose, errno};
 use tumult_kernel::task::Schedule;
-use tumult_runtime::runtime::{self, Preempts};
+use tumult_runtime::runtime::{self, PreemptionPoints};
 use tumult_runtime::task::run_others;
 
 /// Of this many threads, two are suspended after one of their libc calls, and two at the start of their function, where a
@@ -179,7 +179,7 @@ fn suspend(me: &Thread) -> Option<Until> {
     }
     while_suspended(|| {
         runtime::with(|w| w.point(SUSPENSION));
-        let preempts = run.preempts.replace(Preempts { at_atomics: false, ..run.preempts.get() });
+        let preempts = run.preempts.replace(PreemptionPoints { at_atomics: false, ..run.preempts.get() });
         me.while_others_run(|| run_others(run, me.choices.below(0)));
         run.preempts.set(preempts);
         me.count_turn();

@@ -26,7 +26,7 @@ fn ended() -> io::Error {
 }
 
 /// Returns the path as text, as the kernel expects it.
-pub(super) fn text(path: &Path) -> io::Result<&str> {
+pub(super) fn path_as_str(path: &Path) -> io::Result<&str> {
     path.to_str().ok_or_else(|| {
         let message = format!("invalid path `{}`: names on a simulated disk must be UTF-8", path.display());
         io::Error::new(io::ErrorKind::InvalidInput, message)

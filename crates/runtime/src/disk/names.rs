@@ -4,7 +4,7 @@ use std::io;
 use std::path::{Component, Path, PathBuf};
 
 use super::File;
-use super::gate::{owner, perform, text};
+use super::gate::{owner, path_as_str, perform};
 use tumult_base::Time;
 use tumult_kernel::disk::{self as kernel, Action, At, Disk, DiskError, Last};
 
@@ -69,7 +69,7 @@ async fn on<R>(
     action: Action,
     f: impl FnOnce(&mut Disk, &str, Time) -> Result<R, DiskError>,
 ) -> io::Result<R> {
-    let (process, path) = (owner()?, text(path)?);
+    let (process, path) = (owner()?, path_as_str(path)?);
     perform(process, At::Entry(path), action, path.as_bytes(), |disk, now| f(disk, path, now)).await
 }
 
@@ -153,7 +153,7 @@ pub async fn try_exists(path: impl AsRef<Path>) -> io::Result<bool> {
 /// # Errors
 /// Same as [`std::fs::rename`]; EIO by a fault.
 pub async fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<()> {
-    let (process, from, to) = (owner()?, text(from.as_ref())?, text(to.as_ref())?);
+    let (process, from, to) = (owner()?, path_as_str(from.as_ref())?, path_as_str(to.as_ref())?);
     let what = [from, to].join("\0");
     let rename = |disk: &mut Disk, now| disk.rename(from, to, now);
     perform(process, At::Entry(to), Action::Rename, what.as_bytes(), rename).await
@@ -164,7 +164,7 @@ pub async fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<
 /// # Errors
 /// Same as [`std::fs::hard_link`]; EIO by a fault.
 pub async fn hard_link(file: impl AsRef<Path>, name: impl AsRef<Path>) -> io::Result<()> {
-    let (process, file, name) = (owner()?, text(file.as_ref())?, text(name.as_ref())?);
+    let (process, file, name) = (owner()?, path_as_str(file.as_ref())?, path_as_str(name.as_ref())?);
     let what = [file, name].join("\0");
     let link = |disk: &mut Disk, now| disk.hard_link(file, name, now);
     perform(process, At::Entry(name), Action::HardLink, what.as_bytes(), link).await
@@ -250,6 +250,6 @@ pub async fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
 /// # Errors
 /// `NotFound`, `NotADirectory`; EIO by a fault.
 pub async fn sync_dir(path: impl AsRef<Path>) -> io::Result<()> {
-    let (process, path) = (owner()?, text(path.as_ref())?);
+    let (process, path) = (owner()?, path_as_str(path.as_ref())?);
     perform(process, At::Dir(path), Action::SyncDir, path.as_bytes(), |disk, _| disk.sync_dir(path)).await
 }

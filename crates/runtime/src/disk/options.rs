@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 
 use super::File;
-use super::gate::{owner, perform, text};
+use super::gate::{owner, path_as_str, perform};
 use crate::current_process::Descriptor;
 use crate::runtime::with;
 use tumult_kernel::disk::{Action, At, Disks, OpenOptions as Options};
@@ -65,7 +65,7 @@ impl OpenOptions {
     /// # Panics
     /// Panics outside of a process.
     pub async fn open(&self, path: impl AsRef<Path>) -> io::Result<File> {
-        let (process, path, options) = (owner()?, text(path.as_ref())?, self.0);
+        let (process, path, options) = (owner()?, path_as_str(path.as_ref())?, self.0);
         let place = with(|w| {
             let World { core, processes, .. } = w;
             Descriptor::open(processes, process).ok_or_else(|| io::Error::from(Disks::refuse_open(core, process, path)))

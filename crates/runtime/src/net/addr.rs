@@ -4,7 +4,7 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use crate::runtime::with;
-use tumult_base::{NameFailure, NameId, ProcessId};
+use tumult_base::{NameId, ProcessId};
 use tumult_kernel::net::{address_of, process_at};
 use tumult_kernel::world::World;
 
@@ -47,14 +47,7 @@ impl Names<'_> {
         match self.0.net.directory.answer(id) {
             Ok([]) => Err(unknown(name, "the name stands for no process")),
             Ok(answer) => Ok(answer),
-            Err(NameFailure::NotFound) => Err(unknown(name, "the name server has no such name")),
-            Err(NameFailure::Timeout) => Err(io::Error::new(
-                io::ErrorKind::TimedOut,
-                format!("failed to look up `{name}`: the name server did not answer"),
-            )),
-            Err(_) => {
-                Err(io::Error::other(format!("failed to look up `{name}`: temporary failure in name resolution")))
-            }
+            Err(failure) => Err(failure.error(name)),
         }
     }
 }
@@ -204,7 +197,6 @@ pub fn address(process: ProcessId) -> Ipv4Addr {
 }
 
 /// Returns the process at an address from the view of `me`: loopback and unspecified addresses refer to `me`.
-#[inline]
 pub fn process_for(me: ProcessId, ip: IpAddr) -> Option<ProcessId> {
     match ip.to_canonical() {
         IpAddr::V4(ip) => match process_at(ip) {
@@ -216,6 +208,7 @@ pub fn process_for(me: ProcessId, ip: IpAddr) -> Option<ProcessId> {
 }
 
 /// Returns whether packets to this address stay on the loopback. The unspecified address counts as loopback.
+#[inline]
 pub const fn is_own(ip: IpAddr) -> bool {
     let ip = ip.to_canonical();
     ip.is_loopback() || ip.is_unspecified()

@@ -13,6 +13,7 @@ mod packets;
 mod pipe;
 pub mod rpc;
 mod rule;
+mod sender;
 mod stub;
 mod tcp;
 mod topology;
@@ -39,12 +40,12 @@ pub use tumult_base::{
 };
 // The former name. A deprecated type alias would break `use Drop::Lost`.
 #[doc(hidden)]
+pub use sender::Sender;
+#[doc(hidden)]
 pub use tumult_kernel::net::DropReason as Drop;
 pub use tumult_kernel::net::{
     DropReason, Latency, LinkConfig, PacketAction, PacketView, TcpConfig, TcpFlags, UdpConfig,
 };
-#[doc(hidden)]
-pub use udp::Sender;
 pub use udp::UdpSocket;
 pub use wire::{decode, encode};
 

@@ -184,7 +184,7 @@ impl Stub {
         loop {
             // An error affects one connection only, or the process is at its descriptor limit for the moment.
             match listener.accept().await {
-                Ok((stream, _)) => drop(spawn(self.clone().converse(stream))),
+                Ok((stream, _)) => drop(spawn(self.clone().serve_connection(stream))),
                 Err(_) => sleep(Duration::from_millis(10)).await,
             }
         }
@@ -195,7 +195,7 @@ impl Stub {
     }
 
     /// Answers the requests of one connection in order, until it ends.
-    async fn converse(self, mut stream: TcpStream) {
+    async fn serve_connection(self, mut stream: TcpStream) {
         let (mut unread, mut buffer) = (vec![], [0; 4096]);
         loop {
             while let Some(request) = self.framing.take(&mut unread) {
@@ -219,7 +219,7 @@ impl fmt::Debug for Stub {
 
 impl Answer {
     /// Waits for the delays of the answer and returns the answer without them.
-    async fn ripe(mut self) -> Self {
+    async fn after_delays(mut self) -> Self {
         while let Self::After(wait, answer) = self {
             sleep(wait).await;
             self = *answer;
@@ -229,7 +229,7 @@ impl Answer {
 
     /// Returns the bytes to send in reply to a datagram, if any.
     async fn datagram(self) -> Option<Vec<u8>> {
-        match self.ripe().await {
+        match self.after_delays().await {
             Self::Bytes(bytes) => Some(bytes),
             Self::Garbage(len) => Some(garbage(len)),
             _ => None,
@@ -238,7 +238,7 @@ impl Answer {
 
     /// Applies the answer to a stream. Returns false when the stream has ended.
     async fn stream(self, stream: &mut TcpStream, framing: Framing) -> bool {
-        match self.ripe().await {
+        match self.after_delays().await {
             Self::Bytes(bytes) => stream.write_all(&framing.wrap(&bytes)).await.is_ok(),
             // Garbage is not framed, as a valid length would make it well-formed.
             Self::Garbage(len) => stream.write_all(&garbage(len)).await.is_ok(),

@@ -36,7 +36,7 @@ impl Topology {
     /// Panics when `names` is empty or has duplicates.
     #[track_caller]
     pub fn zones<S: Into<String>>(names: impl IntoIterator<Item = S>) -> Self {
-        Self::matrix(names, |from, to| if from == to { WITHIN } else { NEAR })
+        Self::matrix(names, |from, to| if from == to { WITHIN_ZONE } else { BETWEEN_ZONES })
     }
 
     /// Creates one zone for each region. The latencies between them are measured values, see [`Region`].
@@ -47,7 +47,7 @@ impl Topology {
     pub fn regions(regions: impl IntoIterator<Item = Region>) -> Self {
         let regions: Vec<Region> = regions.into_iter().collect();
         let names: Vec<&str> = regions.iter().map(|r| r.name()).collect();
-        Self::matrix(names, |from, to| if from == to { NEAR } else { regions[from].latency_to(regions[to]) })
+        Self::matrix(names, |from, to| if from == to { BETWEEN_ZONES } else { regions[from].latency_to(regions[to]) })
     }
 
     /// Creates zones with an individual latency for each pair: `latency(m, n)` returns the latency from zone `m` to
@@ -101,9 +101,9 @@ impl Topology {
 }
 
 /// Latency within a zone.
-const WITHIN: Latency = Latency::Uniform(Duration::from_micros(100), Duration::from_micros(300));
+const WITHIN_ZONE: Latency = Latency::Uniform(Duration::from_micros(100), Duration::from_micros(300));
 /// Latency between zones of one region.
-const NEAR: Latency = Latency::Uniform(Duration::from_micros(300), Duration::from_micros(1200));
+const BETWEEN_ZONES: Latency = Latency::Uniform(Duration::from_micros(300), Duration::from_micros(1200));
 
 /// A region of a public cloud. The latency between two regions is half of the measured round trip, to the millisecond,
 /// plus up to 10 %. The round trips are averages between AWS regions of 2017

@@ -2,76 +2,23 @@
 
 use std::future::{Future, poll_fn};
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{Ipv4Addr, SocketAddr};
+
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 
 use super::addr::{Names, Target, bindable, is_own, process_for};
 use super::bytes::now_or_never;
-use super::current_process;
+use super::sender::fail;
+use super::{Sender, current_process};
 use crate::current_process::{Descriptor, EMFILE};
-use crate::runtime::{apply_rules, current, try_current, waiter};
-use tumult_base::ProcessId;
-use tumult_kernel::net::{DATAGRAM_LEN_MAX, LocalAddress, Peer, Scope, SocketId, address_of, copy, process_at};
-use tumult_kernel::world::World;
+use crate::runtime::{Run, apply_rules, current, try_current, waiter};
 
-/// EDESTADDRREQ and EMSGSIZE, as Linux numbers them. std has no error kind for them, so programs compare the numbers.
+use tumult_kernel::net::{LocalAddress, Peer, Scope, address_of, copy};
+
+/// The error as Linux numbers it. std has no error kind for it, so programs compare the number.
 const EDESTADDRREQ: i32 = 89;
-const EMSGSIZE: i32 = 90;
-
-/// The properties of a socket that matter for sending.
-#[derive(Clone, Copy, Debug)]
-pub struct Sender {
-    pub id: SocketId,
-    pub process: ProcessId,
-    /// The address that the socket is bound to.
-    pub local: SocketAddr,
-    /// Whether the socket may send to the broadcast address.
-    pub broadcasts: bool,
-}
-
-impl Sender {
-    /// Sends a datagram to one process, to the members of a multicast group, or to all processes.
-    pub fn send(self, world: &mut World, bytes: &[u8], to: SocketAddr) -> io::Result<()> {
-        let (net, core, port) = (&mut world.net, &mut world.core, self.local.port());
-        net.udp_sockets.error(self.id)?;
-        if bytes.len() > DATAGRAM_LEN_MAX {
-            return Err(io::Error::from_raw_os_error(EMSGSIZE));
-        }
-        if to.port() == 0 {
-            return Err(io::ErrorKind::InvalidInput.into());
-        }
-        if is_own(to.ip()) {
-            let at = LocalAddress::of(to.ip());
-            let ends = [(at.source(self.local.ip()), port), (at, to.port())];
-            net.send_within(core, self.process, ends, bytes);
-            return Ok(());
-        }
-        if self.local.ip().is_loopback() {
-            // A socket that is bound to the loopback sends only to the loopback.
-            return Err(io::ErrorKind::InvalidInput.into());
-        }
-        let processes = match to.ip() {
-            IpAddr::V4(ip) if ip.is_multicast() => net.udp_sockets.members(ip),
-            IpAddr::V4(ip) if ip.is_broadcast() => {
-                if !self.broadcasts {
-                    return Err(io::ErrorKind::PermissionDenied.into());
-                }
-                (0..world.processes.len() as u32).map(ProcessId).collect()
-            }
-            ip => {
-                let process = process_for(self.process, ip).ok_or(io::ErrorKind::NetworkUnreachable)?;
-                net.send(core, (self.process, port), (process, to.port()), bytes);
-                return Ok(());
-            }
-        };
-        for process in processes {
-            net.send(core, (self.process, port), (process, to.port()), bytes);
-        }
-        Ok(())
-    }
-}
 
 /// A UDP socket with tokio's API. It is closed when it is dropped and when its process ends.
 ///
@@ -83,15 +30,8 @@ impl Sender {
 /// group. One to 255.255.255.255 goes to all processes, if [`set_broadcast`](Self::set_broadcast) allows it.
 #[derive(Debug)]
 pub struct UdpSocket {
-    id: SocketId,
-    process: ProcessId,
-    ip: IpAddr,
-    port: u16,
-    /// True for a socket that is connected or bound to the loopback. Details are looked up only then, as such sockets
-    /// are rare.
-    special: AtomicBool,
-    broadcasts: AtomicBool,
-    _place: Descriptor,
+    sender: Sender,
+    _descriptor: Descriptor,
 }
 
 impl UdpSocket {
@@ -114,13 +54,14 @@ impl UdpSocket {
         }
         let scope = if ip.is_multicast() { Scope::Any } else { Scope::of(ip) };
         let (id, port) = world.net.udp_sockets.bind_at(process, address.port(), scope)?;
-        let Some(place) = Descriptor::open(&mut world.processes, process) else {
+        let Some(descriptor) = Descriptor::open(&mut world.processes, process) else {
             // A new socket has no waiters.
             let _ = world.net.close(id);
             return Err(io::Error::from_raw_os_error(EMFILE));
         };
-        let special = AtomicBool::new(ip.is_loopback());
-        Ok(Self { id, process, ip, port, special, broadcasts: AtomicBool::new(false), _place: place })
+
+        let sender = Sender { id, process, ip, port, broadcasts: AtomicBool::new(false) };
+        Ok(Self { sender, _descriptor: descriptor })
     }
 
     /// Returns the address that the socket is bound to; for a connected socket, the address that its peer sees.
@@ -129,15 +70,15 @@ impl UdpSocket {
     /// Never fails: the signature matches tokio's.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         let ip = match self.peer() {
-            Some(peer) if self.ip.is_unspecified() => peer.at.source(self.ip).ip(self.process),
-            _ => self.ip,
+            Some(peer) if self.sender.ip.is_unspecified() => peer.at.source(self.sender.ip).ip(self.sender.process),
+            _ => self.sender.ip,
         };
-        Ok(SocketAddr::new(ip, self.port))
+        Ok(SocketAddr::new(ip, self.sender.port))
     }
 
     /// Returns the address at which other processes reach this socket.
     pub(super) fn address(&self) -> SocketAddr {
-        (address_of(self.process), self.port).into()
+        (address_of(self.sender.process), self.sender.port).into()
     }
 
     // ---- connecting
@@ -151,23 +92,20 @@ impl UdpSocket {
     pub async fn connect(&self, to: impl Target) -> io::Result<()> {
         let world = &mut *current().world.borrow_mut();
         let address = to.resolve(&Names(world))?;
-        let process = process_for(self.process, address.ip()).ok_or(io::ErrorKind::NetworkUnreachable)?;
-        if self.ip.is_loopback() && !is_own(address.ip()) {
+        let process = process_for(self.sender.process, address.ip()).ok_or(io::ErrorKind::NetworkUnreachable)?;
+        if self.sender.ip.is_loopback() && !is_own(address.ip()) {
             return Err(io::ErrorKind::InvalidInput.into());
         }
-        world
-            .net
-            .udp_sockets
-            .connect(self.id, Some(Peer { process, port: address.port(), at: LocalAddress::of(address.ip()) }))?;
-        self.special.store(true, Ordering::Relaxed);
+        world.net.udp_sockets.connect(
+            self.sender.id,
+            Some(Peer { process, port: address.port(), at: LocalAddress::of(address.ip()) }),
+        )?;
+
         Ok(())
     }
 
     fn peer(&self) -> Option<Peer> {
-        if !self.special.load(Ordering::Relaxed) {
-            return None;
-        }
-        current().world.borrow_mut().net.udp_sockets.peer(self.id)
+        try_current()?.world.borrow_mut().net.udp_sockets.peer(self.sender.id)
     }
 
     /// Returns the address of the peer.
@@ -190,60 +128,32 @@ impl UdpSocket {
     /// destination.
     #[inline]
     pub fn send_to(&self, bytes: &[u8], to: impl Target) -> impl Future<Output = io::Result<usize>> {
-        // No `async` block, here and below: its state would be checked at each poll of the calling future.
-        Inlined(
-            #[inline(always)]
-            move |_: &mut Context<'_>| Poll::Ready(self.try_send_to(bytes, &to)),
-        )
+        poll_fn(move |_| Poll::Ready(self.try_send_to(bytes, &to)))
     }
 
     /// Sends like [`send_to`](Self::send_to), as a plain function: sending a datagram never waits.
     ///
     /// # Errors
     /// Same as [`send_to`](Self::send_to).
-    #[inline(always)]
+    #[inline]
     pub fn try_send_to(&self, bytes: &[u8], to: impl Target) -> io::Result<usize> {
         let run = current();
+        let to = to.resolve(&Names(&run.world.borrow()))?;
+        self.send_to_address(run, bytes, to)?;
+        Ok(bytes.len())
+    }
+
+    fn send_to_address(&self, run: &Run, bytes: &[u8], to: SocketAddr) -> io::Result<()> {
         let mut world = run.world.borrow_mut();
-        let address = to.resolve(&Names(&world))?;
-        if run.is_inert() {
-            return Err(io::ErrorKind::NotConnected.into());
+        if run.is_inert() || !world.is_living_actor(self.sender.process) {
+            return fail(io::ErrorKind::NotConnected.into());
         }
-        match address {
-            SocketAddr::V4(to) => self.send_to_process(&mut world, bytes, *to.ip(), to.port()),
-            SocketAddr::V6(to) => self.send_elsewhere(&mut world, bytes, (*to.ip()).into(), to.port()),
-        }?;
+        self.sender.send(&mut world, bytes, to)?;
         if world.net.has_rules {
             drop(world);
             apply_rules(run);
         }
-        Ok(bytes.len())
-    }
-
-    /// Handles the usual case: a datagram from an ordinary socket to another process.
-    #[inline(never)]
-    fn send_to_process(&self, world: &mut World, bytes: &[u8], ip: Ipv4Addr, port: u16) -> io::Result<()> {
-        if let Some(process) = process_at(ip)
-            && world.is_living_actor(self.process)
-            && process != self.process
-            && bytes.len() <= DATAGRAM_LEN_MAX
-            && port > 0
-            && !self.special.load(Ordering::Relaxed)
-        {
-            world.net.send(&mut world.core, (self.process, self.port), (process, port), bytes);
-            return Ok(());
-        }
-        self.send_elsewhere(world, bytes, ip.into(), port)
-    }
-
-    /// Sends any datagram, including broadcasts and those of connected sockets, and reports all errors.
-    #[cold]
-    fn send_elsewhere(&self, world: &mut World, bytes: &[u8], ip: IpAddr, port: u16) -> io::Result<()> {
-        if !world.is_living_actor(self.process) {
-            return Err(io::ErrorKind::NotConnected.into());
-        }
-        let (local, broadcasts) = ((self.ip, self.port).into(), self.broadcasts.load(Ordering::Relaxed));
-        Sender { id: self.id, process: self.process, local, broadcasts }.send(world, bytes, (ip, port).into())
+        Ok(())
     }
 
     /// Sends one datagram to the peer.
@@ -284,7 +194,7 @@ impl UdpSocket {
     /// # Errors
     /// Never fails: the signature matches tokio's.
     pub fn set_broadcast(&self, on: bool) -> io::Result<()> {
-        self.broadcasts.store(on, Ordering::Relaxed);
+        self.sender.broadcasts.store(on, Ordering::Relaxed);
         Ok(())
     }
 
@@ -310,7 +220,7 @@ impl UdpSocket {
         if !group.is_multicast() {
             return Err(io::ErrorKind::InvalidInput.into());
         }
-        let changed = current().world.borrow_mut().net.udp_sockets.join(self.id, group, join)?;
+        let changed = current().world.borrow_mut().net.udp_sockets.join(self.sender.id, group, join)?;
         if changed { Ok(()) } else { Err(otherwise.into()) }
     }
 
@@ -323,10 +233,7 @@ impl UdpSocket {
     /// Fails when the process of the socket has ended; `ConnectionRefused` as for [`send_to`](Self::send_to).
     #[inline]
     pub fn recv_from(&self, buffer: &mut [u8]) -> impl Future<Output = io::Result<(usize, SocketAddr)>> {
-        Inlined(
-            #[inline(always)]
-            move |cx: &mut Context<'_>| self.poll_take(cx, |bytes, from| (copy(bytes, buffer), from)),
-        )
+        RecvFrom { socket: self, buffer }
     }
 
     /// Receives like [`recv_from`](Self::recv_from), without returning the sender.
@@ -376,10 +283,10 @@ impl UdpSocket {
     pub fn readable(&self) -> impl Future<Output = io::Result<()>> {
         poll_fn(|cx| {
             let net = &mut current().world.borrow_mut().net;
-            if net.udp_sockets.has_error(self.id) {
+            if net.udp_sockets.has_error(self.sender.id) {
                 return Poll::Ready(Ok(()));
             }
-            match net.udp_sockets.peek(self.id, || waiter(cx.waker())) {
+            match net.udp_sockets.peek(self.sender.id, || waiter(cx.waker())) {
                 Ok(None) => Poll::Pending,
                 other => Poll::Ready(other.map(drop)),
             }
@@ -403,16 +310,14 @@ impl UdpSocket {
         poll_fn(|cx| self.poll_take(cx, |bytes, from| (bytes.to_vec(), from)))
     }
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn poll_take<R>(&self, cx: &mut Context<'_>, take: impl FnOnce(&[u8], SocketAddr) -> R) -> Poll<io::Result<R>> {
         let run = current();
         let world = &mut *run.world.borrow_mut();
         let taken = world.net.udp_sockets.take(
-            self.id,
+            self.sender.id,
             &mut world.net.packets,
-            #[inline(always)]
-            |readers| run.register(readers, cx.waker()),
-            #[inline(always)]
+            || run.waiter(cx.waker()),
             |p| {
                 world.core.trace.add_cause(p.cause);
                 take(&p.bytes, p.sender())
@@ -421,41 +326,40 @@ impl UdpSocket {
         taken.transpose().map_or(Poll::Pending, Poll::Ready)
     }
 
-    fn poll_first<R>(&self, cx: &mut Context<'_>, look: impl FnOnce(&[u8], SocketAddr) -> R) -> Poll<io::Result<R>> {
+    fn poll_first<R>(&self, cx: &mut Context<'_>, read: impl FnOnce(&[u8], SocketAddr) -> R) -> Poll<io::Result<R>> {
         let world = &mut *current().world.borrow_mut();
         let net = &mut world.net;
-        match net.udp_sockets.peek(self.id, || waiter(cx.waker())) {
+        match net.udp_sockets.peek(self.sender.id, || waiter(cx.waker())) {
             Err(e) => Poll::Ready(Err(e)),
             Ok(None) => Poll::Pending,
             Ok(Some(slot)) => {
                 let p = net.packets.get(slot);
                 world.core.trace.add_cause(p.cause);
-                Poll::Ready(Ok(look(&p.bytes, p.sender())))
+                Poll::Ready(Ok(read(&p.bytes, p.sender())))
             }
         }
     }
 }
 
-/// Like the future of `poll_fn`, but a part of the future that awaits it. Otherwise its arguments and its result would be
-/// copied, which takes as long as the call itself.
-struct Inlined<F>(F);
+/// The future of [`UdpSocket::recv_from`].
+struct RecvFrom<'a, 'b> {
+    socket: &'a UdpSocket,
+    buffer: &'b mut [u8],
+}
 
-// The function is never pinned.
-impl<F> Unpin for Inlined<F> {}
+impl Future for RecvFrom<'_, '_> {
+    type Output = io::Result<(usize, SocketAddr)>;
 
-impl<T, F: FnMut(&mut Context<'_>) -> Poll<T>> Future for Inlined<F> {
-    type Output = T;
-
-    #[inline(always)]
-    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<T> {
-        self.0(cx)
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
+        self.socket.poll_take(cx, |bytes, from| (copy(bytes, self.buffer), from))
     }
 }
 
 impl Drop for UdpSocket {
     fn drop(&mut self) {
         if let Some(run) = try_current() {
-            let waiters = run.world.borrow_mut().net.close(self.id);
+            let waiters = run.world.borrow_mut().net.close(self.sender.id);
             drop(waiters);
         }
     }

@@ -93,8 +93,8 @@ impl Shown {
     }
 
     fn text(kind: &str, json: &str) -> String {
-        const CHARACTERS: usize = 48;
-        match json.char_indices().nth(CHARACTERS) {
+        const CHARACTERS_MAX: usize = 48;
+        match json.char_indices().nth(CHARACTERS_MAX) {
             Some((end, _)) => format!("{kind} {}…", &json[..end]),
             None => format!("{kind} {json}"),
         }

@@ -8,8 +8,8 @@ use tumult_kernel::world::World;
 
 /// The answers for native processes. Threads of unmodified programs use some of them.
 pub const ANSWERS: Hooks = Hooks {
-    monotonic_ns: || ask(|w| read_clock(w, Clock::read_monotonic)).unwrap_or(0),
-    realtime_ns: || ask(|w| read_clock(w, Clock::read_wall)).unwrap_or(0),
+    monotonic_ns: || try_with_world(|w| read_clock(w, Clock::read_monotonic)).unwrap_or(0),
+    realtime_ns: || try_with_world(|w| read_clock(w, Clock::read_wall)).unwrap_or(0),
     fill: |bytes| {
         if let Some(run) = try_current().filter(|run| run.seeding.get()) {
             return run.world.borrow().key.child("map keys").stream().fill(bytes);
@@ -18,7 +18,7 @@ pub const ANSWERS: Hooks = Hooks {
             // A destructor of a process that has ended: it must not draw from a random stream.
             return bytes.fill(0x5a);
         }
-        if ask(|w| w.fill_entropy(bytes)).is_none() {
+        if try_with_world(|w| w.fill_entropy(bytes)).is_none() {
             bytes.fill(0x5a);
         }
     },
@@ -40,6 +40,6 @@ pub fn read_clock<R>(world: &mut World, read: impl FnOnce(&mut Clock, Time) -> R
 
 /// Returns `None` outside a run, and while the world is borrowed. The kernel itself never reads a clock or draws entropy,
 /// but it allocates, and the program's allocator may do so: jemalloc and mimalloc.
-fn ask<R>(f: impl FnOnce(&mut World) -> R) -> Option<R> {
+fn try_with_world<R>(f: impl FnOnce(&mut World) -> R) -> Option<R> {
     try_current()?.world.try_borrow_mut().ok().map(|mut world| f(&mut world))
 }

@@ -59,7 +59,7 @@ pub fn polls(kernel_thread: i32) -> Option<u64> {
     static POLLS: AtomicU64 = AtomicU64::new(NONE);
     // Allocates nothing, because the run continues.
     let store_polls = |_| {
-        let is_native = |run: &&Run| run.guests.try_borrow().is_ok_and(|guests| guests.is_none());
+        let is_native = |run: &&Run| run.programs.try_borrow().is_ok_and(|programs| programs.is_none());
         let run = try_current().filter(|run| run.is_here() && run.executes.get()).filter(is_native);
         let world = run.and_then(|run| run.world.try_borrow().ok()).filter(|world| world.actor().is_some());
         POLLS.store(world.map_or(NONE, |world| world.polls), Ordering::Relaxed);
@@ -131,11 +131,11 @@ fn sample_calling_thread(at: Interrupted) -> Option<Sample> {
     let world = run.world.try_borrow().ok()?;
     let actor = world.actor()?;
     let process = format!("process `{}`", world.processes.get(actor.process).name);
-    let guests = run.guests.try_borrow().ok()?;
-    let name = match guests.as_ref().and_then(|guests| guests.calling_thread()) {
+    let programs = run.programs.try_borrow().ok()?;
+    let name = match programs.as_ref().and_then(|programs| programs.calling_thread()) {
         Some(thread) => at.in_program.then(|| format!("{thread} of {process}"))?,
         // The stack cannot be unwound during the switch to a thread.
-        None if guests.as_ref().zip(actor.task).is_some_and(|(guests, task)| guests.may_be_thread(task)) => {
+        None if programs.as_ref().zip(actor.task).is_some_and(|(programs, task)| programs.may_be_thread(task)) => {
             return None;
         }
         None => run.is_here().then_some(process)?,

@@ -276,13 +276,13 @@ impl Failure {
 /// Replaces every number by `#`: sequences of digits, and words of hexadecimal digits such as addresses and hashes.
 fn normalised(text: &str) -> String {
     /// Minimum length of a hexadecimal word. Shorter ones may be names, such as `b12`.
-    const HEX: usize = 6;
+    const HEX_WORD_LEN_MIN: usize = 6;
     let mut out = String::with_capacity(text.len());
     for word in text.split_inclusive(|c: char| !c.is_ascii_alphanumeric()) {
         let digits = word.trim_end_matches(|c: char| !c.is_ascii_alphanumeric());
         let hex = digits.strip_prefix("0x").unwrap_or(digits);
         let is_hex = hex.bytes().all(|b| b.is_ascii_hexdigit()) && hex.bytes().any(|b| b.is_ascii_digit());
-        let rest = if is_hex && (hex.len() >= HEX || hex.len() < digits.len()) {
+        let rest = if is_hex && (hex.len() >= HEX_WORD_LEN_MIN || hex.len() < digits.len()) {
             out.push('#');
             &word[digits.len()..]
         } else {

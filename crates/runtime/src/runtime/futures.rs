@@ -14,12 +14,12 @@ use tumult_kernel::world::Actor;
 impl Run {
     /// Polls a task. Returns `None` if it panics; [`panics::take`] then returns the message. A task that has ended itself
     /// has no future, and counts as waiting.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn poll(&self, id: TaskId) -> Option<Poll<()>> {
         self.poll_with(id, self.wakers.make(id))
     }
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn poll_with(&self, id: TaskId, waker: Waker) -> Option<Poll<()>> {
         // The waker owns nothing, and dropping it would be an indirect call.
         let waker = ManuallyDrop::new(waker);
@@ -37,7 +37,7 @@ impl Run {
 
     /// Starts to load the futures of tasks into the cache, so that the processor waits for many of them at once.
     #[inline(never)]
-    pub(crate) fn load_ahead(&self, tasks: &[TaskId]) {
+    pub(crate) fn prefetch_futures(&self, tasks: &[TaskId]) {
         let futures = self.futures.borrow();
         let slots = tasks.iter().filter_map(|id| futures.get(id.index() as usize));
         slots.clone().for_each(prefetch);
@@ -47,7 +47,7 @@ impl Run {
     /// Notes the stack of the caller, who starts to wait, unless an earlier wait has done that.
     #[inline(never)]
     pub(super) fn note_stack(&self) {
-        self.seen.borrow_mut().get_or_insert_with(|| interpose::outside(Backtrace::force_capture));
+        self.wait_stack.borrow_mut().get_or_insert_with(|| interpose::outside(Backtrace::force_capture));
     }
 
     /// Returns the stack of a task that waits. The task is polled once more, without effects: a future may be polled at
@@ -60,7 +60,7 @@ impl Run {
             panics::take();
         }
         self.world.borrow_mut().act(before);
-        self.seen.take()
+        self.wait_stack.take()
     }
 
     /// Stores the future of a task in its slot.
@@ -82,7 +82,7 @@ pub(crate) fn catch<R>(f: impl FnOnce() -> R) -> Result<R, panics::Caught> {
 }
 
 /// Catches a panic of user code, whose message [`panics::take`] then returns.
-#[inline(always)]
+#[cfg_attr(not(debug_assertions), inline(always))]
 fn unless_panic<R>(f: impl FnOnce() -> R) -> Option<R> {
     let result = std::panic::catch_unwind(std::panic::AssertUnwindSafe(f)).ok();
     // A rejected libc call cannot unwind from where it was made, so its panic is raised here.

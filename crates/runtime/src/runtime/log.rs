@@ -26,15 +26,15 @@ use tumult_interpose as interpose;
 use tumult_kernel::trace::{Log, LogFilter, Mark, Trace};
 
 /// Maximum number of characters recorded per event.
-const CHARS: usize = 4096;
+const EVENT_CHARS_MAX: usize = 4096;
 /// Maximum number of open spans; further spans are not recorded.
-const SPANS: usize = 1 << 12;
+const OPEN_SPANS_MAX: usize = 1 << 12;
 
 /// The first ID of spans that no other subscriber knows. Those of other subscribers are lower.
-const OWN: u64 = u64::MAX << 32;
+const OWN_SPAN_IDS_FROM: u64 = u64::MAX << 32;
 
 fn is_own(span: &Id) -> bool {
-    span.into_u64() >= OWN
+    span.into_u64() >= OWN_SPAN_IDS_FROM
 }
 
 /// Makes each `tracing` macro ask the subscriber of its own thread.
@@ -59,7 +59,7 @@ impl Listening {
     /// [joins](Run::listen_here).
     pub(super) fn begin(run: u16, filter: LogFilter) -> Self {
         let outer = dispatcher::get_default(Dispatch::clone);
-        let spans = Mutex::new(Vec::with_capacity(SPANS));
+        let spans = Mutex::new(Vec::with_capacity(OPEN_SPANS_MAX));
         let dispatch = Dispatch::new(Listener { run, filter, outer, spans });
         Self { _default: dispatcher::set_default(&dispatch), dispatch }
     }
@@ -101,8 +101,8 @@ struct OpenSpan {
 impl Listener {
     /// Returns the subscriber that the process has installed for itself, or that of the test.
     fn outer(&self) -> Dispatch {
-        let guests = try_current().filter(|_| interpose::is_hosting()).and_then(|run| run.guests.borrow().clone());
-        guests.and_then(|guests| guests.subscriber()).unwrap_or_else(|| self.outer.clone())
+        let programs = try_current().filter(|_| interpose::is_hosting()).and_then(|run| run.programs.borrow().clone());
+        programs.and_then(|programs| programs.subscriber()).unwrap_or_else(|| self.outer.clone())
     }
 
     /// Returns whether there is no other subscriber. Then spans get IDs of this one. Otherwise they have the IDs of the
@@ -202,12 +202,12 @@ impl Subscriber for Listener {
 
     fn new_span(&self, span: &Attributes<'_>) -> Id {
         let about = span.metadata();
-        let keeps = self.filter.keeps(about.target(), *about.level()) && self.spans.lock().len() < SPANS;
+        let keeps = self.filter.keeps(about.target(), *about.level()) && self.spans.lock().len() < OPEN_SPANS_MAX;
         let number = || self.keep(about, |said| span.record(said), Trace::span_begins);
         let number = keeps.then(number).flatten();
         // Numbers of recorded spans are unique. A span that is not recorded has no end in the recording.
         let id = if self.is_alone() {
-            Id::from_u64(number.map_or(u64::MAX, |n| OWN + u64::from(n)))
+            Id::from_u64(number.map_or(u64::MAX, |n| OWN_SPAN_IDS_FROM + u64::from(n)))
         } else {
             self.outer().new_span(span)
         };
@@ -307,7 +307,7 @@ impl EventText {
         } else {
             self.text.push_str(&self.fields);
         }
-        if let Some((end, _)) = self.text.char_indices().nth(CHARS) {
+        if let Some((end, _)) = self.text.char_indices().nth(EVENT_CHARS_MAX) {
             self.text.truncate(end);
             self.text.push('…');
         }

@@ -30,8 +30,8 @@ pub use locate::{Locator, within_packages};
 pub use panics::{Caught, message as panic_message, repeat as repeat_panic, take as take_panic};
 pub(crate) use rules::apply_rules;
 pub use run::{
-    BoxFuture, ExecutorHooks, Factory, Guard, Guests, NumberedRule, Preempts, Rule, Run, Unpreempted, adopt, current,
-    try_current, with,
+    BoxFuture, ExecutorHooks, Factory, Guard, NumberedRule, PreemptionPoints, Rule, Run, UnmodifiedPrograms,
+    Unpreempted, adopt, current, try_current, with,
 };
 pub use stack_frames::{StackFrame, stack_frames};
 pub use waker::{stored, waiter};

@@ -23,7 +23,7 @@ thread_local! {
 }
 
 /// The place at which a run executes, once it has begun: `None` is the thread that has created it.
-pub(super) type Place = OnceCell<Option<OwnThread>>;
+pub(super) type ExecutingThread = OnceCell<Option<OwnThread>>;
 
 /// A thread that serves one run. It ends when this value is dropped.
 pub(super) struct OwnThread {
@@ -43,25 +43,25 @@ unsafe impl Send for Job {}
 impl Run {
     /// Calls `f` on the thread on which the run executes its processes.
     pub(crate) fn on_its_thread<R>(&self, f: impl FnOnce() -> R) -> R {
-        self.place.get_or_init(|| {
+        self.thread.get_or_init(|| {
             IS_USED.replace(true).then(|| {
                 let own = OwnThread::start();
                 own.call(self, || self.draw_map_keys());
                 own
             })
         });
-        self.where_it_ran(f)
+        self.on_its_thread_if_started(f)
     }
 
     /// Returns whether the run executes its processes on the calling thread.
     #[cfg(answers_libc)]
     pub(super) fn is_here(&self) -> bool {
-        matches!(self.place.get(), Some(own) if own.as_ref().is_none_or(|own| own.id == thread::current().id()))
+        matches!(self.thread.get(), Some(own) if own.as_ref().is_none_or(|own| own.id == thread::current().id()))
     }
 
     /// Calls `f` on the thread on which the run has executed its processes, or on this one if it has not begun.
-    pub(super) fn where_it_ran<R>(&self, f: impl FnOnce() -> R) -> R {
-        match self.place.get() {
+    pub(super) fn on_its_thread_if_started<R>(&self, f: impl FnOnce() -> R) -> R {
+        match self.thread.get() {
             Some(Some(own)) if own.id != thread::current().id() => own.call(self, f),
             _ => f(),
         }
@@ -95,7 +95,7 @@ impl OwnThread {
                 f.take().map(|f| span.in_scope(f))
             }));
             result = Some(called.map_err(|payload| (payload, panics::take())));
-            // SAFETY: no run.
+            // SAFETY: a null pointer takes the thread out of the run, and refers to nothing that could be dropped.
             unsafe { adopt(std::ptr::null()) };
         };
         let job: *mut (dyn FnMut() + '_) = &raw mut job;

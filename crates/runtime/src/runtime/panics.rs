@@ -12,12 +12,14 @@ use tumult_kernel::trace::{Log, Mark};
 /// The message and the location of a caught panic.
 #[derive(Clone, Debug)]
 pub struct Caught {
+    /// The message of the panic.
     pub message: String,
+    /// The place at which it was raised.
     pub site: String,
 }
 
 /// The end of a panic message that comes from `unwrap` on the payload of a panicked thread.
-const OF_THREAD: &str = "Any { .. }";
+const THREAD_PAYLOAD: &str = "Any { .. }";
 
 /// The part that is common to the panic messages with which tokio rejects calls outside its runtime.
 const NO_TOKIO: &str = "must be called from the context of a Tokio";
@@ -70,10 +72,10 @@ fn log(run: &Run, text: &str, site: &str) {
 /// Stores the message of a panic for the code that catches it.
 fn note(run: &Run, mut message: String, site: String) {
     let process = run.world.try_borrow().ok().and_then(|world| world.actor().map(|actor| actor.process));
-    if !message.ends_with(OF_THREAD) {
+    if !message.ends_with(THREAD_PAYLOAD) {
         let said = if site.is_empty() { message.clone() } else { format!("{message} ({site})") };
-        run.said.replace(Some((process, said)));
-    } else if let Some((by, said)) = &*run.said.borrow()
+        run.last_panic.replace(Some((process, said)));
+    } else if let Some((by, said)) = &*run.last_panic.borrow()
         && *by == process
     {
         // The payload of a panicked thread does not print its message, so the stored message is added.

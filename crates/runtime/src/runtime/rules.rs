@@ -18,7 +18,7 @@ pub(crate) fn apply_rules(run: &Run) {
             if let Some(bytes) = rewritten {
                 world.net.packets.get_mut(packet).bytes = bytes;
             }
-            world.net.launch(&mut world.core, packet, fate);
+            world.net.put_on_link(&mut world.core, packet, fate);
         }
     }
 }

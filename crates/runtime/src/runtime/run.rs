@@ -19,6 +19,7 @@ use tumult_kernel::task::TaskId;
 use tumult_kernel::trace::LogFilter;
 use tumult_kernel::world::{World, WorldConfig};
 
+/// The future of a task.
 pub type BoxFuture = Pin<Box<dyn Future<Output = ()>>>;
 /// Calls a process function, once per incarnation.
 pub type Factory = Rc<dyn Fn() -> BoxFuture>;
@@ -46,7 +47,7 @@ pub trait ExecutorHooks {
 }
 
 /// The unmodified programs of a run, which are above the executor too.
-pub trait Guests: Any {
+pub trait UnmodifiedPrograms: Any {
     /// Returns the thread that corresponds to a task, for reports, with the lines that it executes if requested.
     fn thread(&self, task: TaskId, finds_lines: bool) -> Option<ThreadRow>;
     /// Returns the name of the calling thread in reports, if it belongs to a program.
@@ -73,18 +74,21 @@ pub trait Guests: Any {
 
 /// The places at which a thread of an unmodified program may be preempted without a libc call; by default none.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Preempts {
+pub struct PreemptionPoints {
     /// The probability that it yields at an allocation.
     pub at_allocations: Option<Probability>,
+    /// Whether it may be suspended at an atomic operation.
     pub at_atomics: bool,
 }
 
 /// One run. Only one thread at a time uses it; the world in it is `Send`.
 pub struct Run {
+    /// The number by which wakers and observed states recognize their run.
     pub id: u16,
-    pub(super) place: own_thread::Place,
+    pub(super) thread: own_thread::ExecutingThread,
     mark: taint::Mark,
     pub(super) wakers: waker::Wakers,
+    /// The state of the kernel. User code must not run while it is borrowed.
     pub world: RefCell<World>,
     /// By task slot.
     pub(crate) futures: RefCell<Vec<Option<BoxFuture>>>,
@@ -92,15 +96,16 @@ pub struct Run {
     pub factories: RefCell<Vec<Option<Factory>>>,
     /// Rules on packets, by number, oldest first.
     pub(crate) rules: RefCell<Vec<NumberedRule>>,
+    /// The upper layer.
     pub hooks: RefCell<Option<Rc<dyn ExecutorHooks>>>,
     /// By observed value.
     on_change: RefCell<Vec<Option<OnChange>>>,
     /// The unmodified programs of the run.
-    pub guests: RefCell<Option<Rc<dyn Guests>>>,
+    pub programs: RefCell<Option<Rc<dyn UnmodifiedPrograms>>>,
     /// Whether panics print nothing, because the caller of the run reports them.
     pub quiet: Cell<bool>,
     /// Where threads of unmodified programs are preempted, in addition to libc calls.
-    pub preempts: Cell<Preempts>,
+    pub preempts: Cell<PreemptionPoints>,
     /// Number of existing values of [`Unpreempted`].
     pub unpreempted: Cell<u32>,
     /// Whether reports name the lines at which the tasks of the programs' own async runtimes wait.
@@ -110,9 +115,10 @@ pub struct Run {
     /// A buffer for the text of the current event.
     pub(super) event_text: Cell<EventText>,
     /// The message of the last panic, and its process.
-    pub(super) said: RefCell<Option<(Option<ProcessId>, String)>>,
+    pub(super) last_panic: RefCell<Option<(Option<ProcessId>, String)>>,
     /// The first failure; the run stops at it.
     failure: RefCell<Option<Failure>>,
+    /// Whether the run has a failure.
     pub failed: Cell<bool>,
     /// Whether std is drawing the hash keys for the run's hash maps.
     pub(super) seeding: Cell<bool>,
@@ -121,7 +127,7 @@ pub struct Run {
     /// Whether the executor is running.
     pub(crate) executes: Cell<bool>,
     /// The stack of a wait that a report looks for.
-    pub(super) seen: RefCell<Option<Backtrace>>,
+    pub(super) wait_stack: RefCell<Option<Backtrace>>,
 }
 
 thread_local! {
@@ -160,19 +166,20 @@ pub fn current() -> &'static Run {
 }
 
 /// Borrows the world for `f`, which must not run user code.
-#[inline(always)]
+#[inline]
 #[track_caller]
 pub fn with<R>(f: impl FnOnce(&mut World) -> R) -> R {
     f(&mut current().world.borrow_mut())
 }
 
 impl Run {
+    /// Creates a run without processes.
     pub fn new(config: WorldConfig) -> Rc<Self> {
         log::separate_threads();
         let id = taint::new_run();
         Rc::new(Self {
             id,
-            place: own_thread::Place::new(),
+            thread: own_thread::ExecutingThread::new(),
             mark: taint::Mark::of(id),
             wakers: waker::Wakers::of(id),
             world: RefCell::new(World::new(config)),
@@ -181,20 +188,20 @@ impl Run {
             rules: RefCell::default(),
             hooks: RefCell::default(),
             on_change: RefCell::default(),
-            guests: RefCell::default(),
+            programs: RefCell::default(),
             quiet: Cell::new(false),
-            preempts: Cell::new(Preempts { at_allocations: None, at_atomics: true }),
+            preempts: Cell::new(PreemptionPoints { at_allocations: None, at_atomics: true }),
             unpreempted: Cell::new(0),
             finds_awaits: Cell::new(false),
             listening: RefCell::default(),
             event_text: Cell::default(),
-            said: RefCell::default(),
+            last_panic: RefCell::default(),
             failure: RefCell::default(),
             failed: Cell::new(false),
             seeding: Cell::new(false),
             inert: Cell::new(false),
             executes: Cell::new(false),
-            seen: RefCell::default(),
+            wait_stack: RefCell::default(),
         })
     }
 
@@ -236,11 +243,13 @@ impl Run {
         }
     }
 
-    #[inline(always)]
+    /// Returns the waker of a task.
+    #[inline]
     pub fn waker(&self, id: TaskId) -> Waker {
         self.wakers.make(id)
     }
 
+    /// Returns whether the running code must have no effects, as the destructors of an ended process.
     #[inline]
     pub fn is_inert(&self) -> bool {
         self.inert.get()
@@ -252,13 +261,13 @@ impl Run {
     }
 
     /// Returns where threads of unmodified programs may be preempted now, in addition to libc calls.
-    pub fn preempts_now(&self) -> Preempts {
-        if self.unpreempted.get() == 0 { self.preempts.get() } else { Preempts::default() }
+    pub fn preempts_now(&self) -> PreemptionPoints {
+        if self.unpreempted.get() == 0 { self.preempts.get() } else { PreemptionPoints::default() }
     }
 
     /// Lets threads switch only at libc calls until the returned value is dropped, because the simulation or the test is
     /// in a state that the other threads must not find.
-    #[inline(always)]
+    #[inline]
     pub fn unpreempted(&self) -> Unpreempted<'_> {
         self.unpreempted.set(self.unpreempted.get() + 1);
         Unpreempted(&self.unpreempted)
@@ -280,7 +289,7 @@ impl Run {
     }
 
     /// Checks the invariants of an observed value that has changed.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn check(&self, observed: u32) {
         if let Some(Some(check)) = self.on_change.borrow_mut().get(observed as usize) {
             check();
@@ -306,6 +315,7 @@ impl Run {
         result
     }
 
+    /// Returns the first failure of the run.
     pub fn failure(&self) -> Option<Failure> {
         self.failure.borrow().clone()
     }
@@ -347,7 +357,7 @@ impl Run {
 /// effects.
 impl Drop for Guard {
     fn drop(&mut self) {
-        self.run.where_it_ran(|| {
+        self.run.on_its_thread_if_started(|| {
             let _inert = self.run.inert();
             let futures = std::mem::take(&mut *self.run.futures.borrow_mut());
             for future in futures.into_iter().flatten() {
@@ -389,7 +399,7 @@ impl Drop for Inert<'_> {
 pub struct Unpreempted<'a>(&'a Cell<u32>);
 
 impl Drop for Unpreempted<'_> {
-    #[inline(always)]
+    #[inline]
     fn drop(&mut self) {
         self.0.set(self.0.get() - 1);
     }

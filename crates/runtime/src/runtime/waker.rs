@@ -4,7 +4,7 @@ use std::task::{RawWaker, RawWakerVTable, Waker};
 
 use super::{Run, taint, try_current};
 use tumult_interpose as interpose;
-use tumult_kernel::task::{TaskId, Waiter, Waiters};
+use tumult_kernel::task::{TaskId, Waiter};
 
 #[cfg(not(target_pointer_width = "64"))]
 compile_error!("tumult-sim packs a waker into one 64-bit word: 64-bit targets only");
@@ -45,7 +45,7 @@ impl Wakers {
     }
 
     /// Returns the waker of a task.
-    #[inline(always)]
+    #[inline]
     pub(super) fn make(&self, id: TaskId) -> Waker {
         self.with(id, self.functions)
     }
@@ -55,7 +55,7 @@ impl Wakers {
         self.with(id, &NOTING)
     }
 
-    #[inline(always)]
+    #[inline]
     fn with(&self, id: TaskId, functions: &'static RawWakerVTable) -> Waker {
         let data = std::ptr::without_provenance::<()>((self.run | id.bits()) as usize);
         // SAFETY: the vtable's functions treat the data as a number; they are thread-safe (a wake from another thread
@@ -72,26 +72,14 @@ pub fn waiter(waker: &Waker) -> Waiter {
 
 impl Run {
     /// Converts a waker into the kernel's representation. The calling thread is in this run.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn waiter(&self, waker: &Waker) -> Waiter {
         self.task_of(waker).map_or_else(|| Waiter::Foreign(stored(waker)), Waiter::Task)
     }
 
-    /// Adds a waker to `waiters`, unless it is one of them.
-    #[inline(always)]
-    pub(crate) fn register(&self, waiters: &mut Waiters, waker: &Waker) {
-        #[inline(never)]
-        fn add(run: &Run, waiters: &mut Waiters, waker: &Waker) {
-            waiters.add(run.waiter(waker));
-        }
-        if !self.task_of(waker).is_some_and(|task| waiters.add_first(task)) {
-            add(self, waiters, waker);
-        }
-    }
-
     /// Returns the task that a waker wakes, if that is one of this run.
-    #[inline(always)]
-    pub(crate) fn task_of(&self, waker: &Waker) -> Option<TaskId> {
+    #[inline]
+    fn task_of(&self, waker: &Waker) -> Option<TaskId> {
         let bits = waker.data() as usize as u64 ^ self.wakers.run;
         (std::ptr::eq(waker.vtable(), self.wakers.functions) && bits >> RUN_SHIFT == 0).then(|| TaskId::from_bits(bits))
     }
@@ -112,8 +100,8 @@ pub fn stored(waker: &Waker) -> Waker {
 
 #[cold]
 fn of_program(waker: &Waker) -> Waker {
-    let guests = try_current().and_then(|run| run.guests.borrow().clone());
-    guests.map_or_else(|| waker.clone(), |guests| guests.waker(waker))
+    let programs = try_current().and_then(|run| run.programs.borrow().clone());
+    programs.map_or_else(|| waker.clone(), |programs| programs.waker(waker))
 }
 
 fn wake(data: *const ()) {

@@ -38,14 +38,14 @@ pub enum Until<'a> {
 /// Runs until `limit` or the end that `until` describes.
 pub fn run_until(run: &Run, limit: Time, until: Until<'_>) -> Stop {
     run.on_its_thread(|| {
-        let _occupied = Occupied::begin(run);
-        steps(run, limit, until)
+        let _occupied = ProcessOccupation::begin(run);
+        run_steps(run, limit, until)
     })
 }
 
 /// Keeps the operating system process as the unmodified programs of the run need it. Between two calls of [`run_until`]
 /// and after the run, the test finds its process as it was.
-struct Occupied<'a> {
+struct ProcessOccupation<'a> {
     run: &'a Run,
     /// Whether an outer value undoes the changes.
     is_inner: bool,
@@ -53,27 +53,27 @@ struct Occupied<'a> {
     executed: bool,
 }
 
-impl<'a> Occupied<'a> {
+impl<'a> ProcessOccupation<'a> {
     fn begin(run: &'a Run) -> Self {
-        let guests = run.guests.borrow().clone();
+        let programs = run.programs.borrow().clone();
         let executed = run.executes.replace(true);
-        Self { run, is_inner: guests.is_some_and(|guests| !guests.occupy()), executed }
+        Self { run, is_inner: programs.is_some_and(|programs| !programs.occupy()), executed }
     }
 }
 
-impl Drop for Occupied<'_> {
+impl Drop for ProcessOccupation<'_> {
     fn drop(&mut self) {
         self.run.executes.set(self.executed);
         // The first program of the run may have started since `begin`.
-        let guests = self.run.guests.borrow().clone();
-        if let Some(guests) = guests.filter(|_| !self.is_inner) {
-            guests.vacate();
+        let programs = self.run.programs.borrow().clone();
+        if let Some(programs) = programs.filter(|_| !self.is_inner) {
+            programs.vacate();
         }
     }
 }
 
-fn steps(run: &Run, limit: Time, mut until: Until<'_>) -> Stop {
-    // While at least this many clients have not finished, only the limit ends the steps.
+fn run_steps(run: &Run, limit: Time, mut until: Until<'_>) -> Stop {
+    // The end of the run is tested for only when fewer clients than this have not finished.
     let clients_left_min = match until {
         Until::Limit => 0,
         Until::Clients => 1,
@@ -81,7 +81,7 @@ fn steps(run: &Run, limit: Time, mut until: Until<'_>) -> Stop {
     };
     let mut world = run.world.borrow_mut();
     loop {
-        match world.next() {
+        match world.next_step() {
             Next::Poll(task) => {
                 drop(world);
                 poll(run, task);
@@ -94,8 +94,8 @@ fn steps(run: &Run, limit: Time, mut until: Until<'_>) -> Stop {
                 drop(world);
                 run_deferred(run);
             }
-            Next::Load => {
-                run.load_ahead(world.tasks_ahead());
+            Next::Prefetch => {
+                run.prefetch_futures(world.prefetched_tasks());
                 continue;
             }
             Next::Stall(process) => {
@@ -132,22 +132,22 @@ fn steps(run: &Run, limit: Time, mut until: Until<'_>) -> Stop {
 }
 
 /// Polls one task once.
-#[inline(always)]
+#[cfg_attr(not(debug_assertions), inline(always))]
 fn poll(run: &Run, id: TaskId) {
     // A task that waits may have ended itself during the poll. Then its future is dropped later, like any other.
     let polled = run.poll(id);
     if polled != Some(Poll::Pending) {
-        ended(run, id, polled.is_none());
+        handle_end(run, id, polled.is_none());
     }
 }
 
 #[inline(never)]
-fn ended(run: &Run, id: TaskId, has_panicked: bool) {
+fn handle_end(run: &Run, id: TaskId, has_panicked: bool) {
     if has_panicked {
         let process = run.world.borrow().core.tasks.process_of(id);
-        panicked(run, process, id, take_panic());
+        handle_panic(run, process, id, take_panic());
     } else {
-        finished(run, id);
+        handle_finish(run, id);
     }
 }
 
@@ -163,7 +163,7 @@ pub fn run_others(run: &Run, draws: Counter) {
         run.world.borrow_mut().core.wake(Waiter::Task(task));
     }
     for n in 0..NESTED_POLLS_MAX {
-        let next = run.world.borrow_mut().next_beside(current, draws.draw(n, 0));
+        let next = run.world.borrow_mut().next_nested(current, draws.draw(n, 0));
         let Some(next) = next else { break };
         poll(run, next);
         if run.failed.get() {
@@ -174,7 +174,7 @@ pub fn run_others(run: &Run, draws: Counter) {
 }
 
 /// Handles a task that has returned its output.
-fn finished(run: &Run, id: TaskId) {
+fn handle_finish(run: &Run, id: TaskId) {
     let future = run.futures.borrow_mut()[id.index() as usize].take();
     // The destructors of a finished task still have effects, because the task ended by itself.
     let dropped = catch(|| drop(future));
@@ -182,7 +182,7 @@ fn finished(run: &Run, id: TaskId) {
     let process = world.core.tasks.process_of(id);
     if let Err(caught) = dropped {
         drop(world);
-        return panicked(run, process, id, caught);
+        return handle_panic(run, process, id, caught);
     }
     // The task may have ended itself during its last poll.
     let is_main = world.processes.get(process).main == Some(id);
@@ -193,7 +193,7 @@ fn finished(run: &Run, id: TaskId) {
 
 /// Handles the panic of a task: the run fails, unless the process is declared to survive panics.
 #[cold]
-fn panicked(run: &Run, process: ProcessId, id: TaskId, caught: Caught) {
+fn handle_panic(run: &Run, process: ProcessId, id: TaskId, caught: Caught) {
     let (survives, incarnation) = {
         let mut world = run.world.borrow_mut();
         let (now, word) = (world.now(), world.core.pair(process.0, id.index()));
@@ -312,15 +312,15 @@ pub fn table(run: &Run) -> Vec<TaskRow> {
 
 fn rows(run: &Run) -> Vec<TaskRow> {
     // Threads are resumed to capture their backtraces.
-    let _occupied = Occupied::begin(run);
-    let guests = run.guests.borrow().clone();
+    let _occupied = ProcessOccupation::begin(run);
+    let programs = run.programs.borrow().clone();
     // A search needs the lines of one run only. To find them takes longer than most runs.
     let finds_lines = !run.quiet.get() || run.world.borrow().core.trace.locates();
     let mut threads: Vec<_> = {
         let ids: Vec<TaskId> = run.world.borrow().core.tasks.rows().map(|r| r.id).collect();
-        ids.into_iter().map(|id| guests.as_ref().and_then(|g| g.thread(id, finds_lines))).rev().collect()
+        ids.into_iter().map(|id| programs.as_ref().and_then(|g| g.thread(id, finds_lines))).rev().collect()
     };
-    let tasks = guests.map_or_else(Vec::new, |guests| guests.tasks());
+    let tasks = programs.map_or_else(Vec::new, |programs| programs.tasks());
     let world = run.world.borrow();
     let name = |p: ProcessId| world.processes.get(p).name.to_string();
     let mut row = |r: tumult_kernel::task::Row| TaskRow {
@@ -371,8 +371,8 @@ fn add_awaits(run: &Run, rows: &mut [TaskRow], tasks: &[(TaskId, ProcessId)]) {
 /// Reports a deadlock: client processes have not finished and no event is left. If there are native tasks, waits a moment
 /// first, because a thread outside the run may be about to wake one; the report then names that thread.
 pub fn deadlock(run: &Run) {
-    let guests = run.guests.borrow().clone();
-    let is_native = |id| guests.as_ref().is_none_or(|guests| guests.thread(id, false).is_none());
+    let programs = run.programs.borrow().clone();
+    let is_native = |id| programs.as_ref().is_none_or(|programs| programs.thread(id, false).is_none());
     let tasks: Vec<TaskId> = run.world.borrow().core.tasks.rows().map(|row| row.id).collect();
     let rounds = if tasks.into_iter().any(is_native) { 20 } else { 0 };
     for _ in 0..rounds {

@@ -90,7 +90,7 @@ impl<F: Future> Task<F> {
     fn parts(self: Pin<&mut Self>) -> Ending<'_, F> {
         // SAFETY: `future` is pinned with the task: no function moves it, including the destructor.
         let Self { future, shared } = unsafe { self.get_unchecked_mut() };
-        // SAFETY: as above.
+        // SAFETY: `future` is a field of the pinned task, and stays in place until it is dropped.
         Ending { future: unsafe { Pin::new_unchecked(future) }, shared }
     }
 }

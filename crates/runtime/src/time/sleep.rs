@@ -2,13 +2,13 @@
 
 use std::future::Future;
 use std::pin::Pin;
-use std::task::{Context, Poll, Waker};
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use super::Instant;
-use crate::runtime::{Run, current, try_current, with};
+use crate::runtime::{current, try_current, with};
 use tumult_base::Time;
-use tumult_kernel::task::Waiter;
+
 use tumult_kernel::time::TimerKey;
 use tumult_kernel::world::World;
 
@@ -19,7 +19,7 @@ use tumult_kernel::world::World;
 ///
 /// # Panics
 /// Panics outside a simulation.
-#[inline(always)]
+#[inline]
 #[track_caller]
 pub fn sleep(duration: Duration) -> Sleep {
     let (until, deadline_ns) = with(|w| w.after(duration));
@@ -57,74 +57,39 @@ impl Sleep {
         with(|w| w.now() >= self.until && w.left_until(self.deadline_ns).is_none())
     }
 
-    /// Polls the deadline of a time-out. Usually that sets a timer which needs no entry in the event queue.
-    #[inline(always)]
-    pub(super) fn poll_deadline(&mut self, cx: &mut Context<'_>) -> Poll<()> {
-        let run = current();
-        if self.timer.is_none()
-            && let Some(task) = run.task_of(cx.waker())
-            && let core = &mut run.world.borrow_mut().core
-            && core.now < self.until
-            && let Some(timer) = core.timers.set_held(&mut core.queue, self.until, task, core.trace.current_cause())
-        {
-            self.timer = Some(timer);
-            return Poll::Pending;
+    /// Returns whether the wait has ended. If the timer has fired but the clock of the process has slowed down, this
+    /// moves `until`.
+    #[inline]
+    fn update_deadline(&mut self, world: &World) -> bool {
+        if world.now() < self.until {
+            return false;
         }
-        if self.ends(run, cx.waker()) { Poll::Ready(()) } else { Poll::Pending }
-    }
-
-    /// Returns whether the wait has ended. Otherwise makes the timer wake `waker`.
-    #[inline(never)]
-    fn ends(&mut self, run: &Run, waker: &Waker) -> bool {
-        let mut world = run.world.borrow_mut();
-        if world.now() >= self.until {
-            // The timer has fired, or was never set.
-            self.timer = None;
-            if world.has_surely_reached(self.deadline_ns) || self.has_ended_by_clock(&world) {
-                return true;
-            }
-        }
-        if self.timer.is_none()
-            && let Some(task) = run.task_of(waker)
-        {
-            self.timer = Some(world.core.set_timer(self.until, Some(Waiter::Task(task))));
-        } else {
-            drop(world);
-            self.wait_with_any(run, waker);
-        }
-        false
-    }
-
-    /// Returns whether the clock of the process has reached the deadline. If it has slowed down, `until` is moved.
-    #[cold]
-    fn has_ended_by_clock(&mut self, world: &World) -> bool {
+        // The timer has fired, or was never set.
+        self.timer = None;
         let Some(left) = world.left_until(self.deadline_ns) else { return true };
         self.until = world.now() + left;
         false
-    }
-
-    /// Makes the timer, which may be set already, wake a waker of any kind.
-    #[inline(never)]
-    fn wait_with_any(&mut self, run: &Run, waker: &Waker) {
-        // Wakers are cloned and dropped only while the world is released, because they may run user code.
-        let waiter = run.waiter(waker);
-        let mut world = run.world.borrow_mut();
-        if let Some(timer) = self.timer {
-            let unused = world.core.timers.replace_waiter(timer, waiter);
-            drop(world);
-            drop(unused);
-        } else {
-            self.timer = Some(world.core.set_timer(self.until, Some(waiter)));
-        }
     }
 }
 
 impl Future for Sleep {
     type Output = ();
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
-        if self.ends(current(), cx.waker()) { Poll::Ready(()) } else { Poll::Pending }
+        let run = current();
+        if self.update_deadline(&run.world.borrow()) {
+            return Poll::Ready(());
+        }
+        // Wakers are cloned and dropped only while the world is released, because they may run user code.
+        let waiter = run.waiter(cx.waker());
+        if let Some(timer) = self.timer {
+            let unused = run.world.borrow_mut().core.timers.replace_waiter(timer, waiter);
+            drop(unused);
+        } else {
+            self.timer = Some(run.world.borrow_mut().core.set_timer(self.until, Some(waiter)));
+        }
+        Poll::Pending
     }
 }
 
@@ -137,16 +102,9 @@ impl Drop for Sleep {
     }
 }
 
-#[inline(never)]
 fn cancel(timer: TimerKey) {
     let Some(run) = try_current() else { return };
-    if !run.world.borrow_mut().core.timers.cancel_held(timer) {
-        cancel_any(run, timer);
-    }
-}
-
-#[inline(never)]
-fn cancel_any(run: &Run, timer: TimerKey) {
+    // The waiter is dropped after the world is released.
     let waiter = run.world.borrow_mut().core.timers.cancel(timer);
     drop(waiter);
 }

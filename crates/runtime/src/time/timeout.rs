@@ -23,7 +23,7 @@ use super::{Sleep, sleep};
 ///
 /// # Panics
 /// Panics outside a simulation.
-#[inline(always)]
+#[inline]
 #[track_caller]
 pub fn timeout<F: Future>(duration: Duration, future: F) -> Timeout<F> {
     Timeout { future, deadline: sleep(duration) }
@@ -40,7 +40,7 @@ pub struct Timeout<F> {
 impl<F: Future> Future for Timeout<F> {
     type Output = Result<F::Output, Elapsed>;
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
         // SAFETY: `future` is pinned with `self`: it is never moved out, and `Timeout` has no `Drop` and no
         // `Unpin` of its own. `deadline` is `Unpin` and is not treated as pinned.
@@ -51,7 +51,7 @@ impl<F: Future> Future for Timeout<F> {
         if let Poll::Ready(output) = future.poll(cx) {
             return Poll::Ready(Ok(output));
         }
-        deadline.poll_deadline(cx).map(|()| Err(Elapsed(())))
+        Pin::new(deadline).poll(cx).map(|()| Err(Elapsed(())))
     }
 }
 

@@ -42,7 +42,7 @@ impl Simulator for CurrentRun {
         let waited_for = run.world.borrow_mut().point(name);
         if waited_for && interpose::is_hosting() {
             // A runtime such as tokio's would continue with this task before the executor can handle the fault.
-            let yields = run.guests.borrow().as_ref().map(|guests| guests.yields());
+            let yields = run.programs.borrow().as_ref().map(|guests| guests.yields());
             if let Some(yields) = yields {
                 yields();
             }

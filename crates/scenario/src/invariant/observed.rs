@@ -68,8 +68,8 @@ impl<T: Send + 'static> Observed<T> {
         self.cell.borrowed.get()
     }
 
-    /// Begins an access. Until it ends, threads of a program switch only at libc calls, because another one could access
-    /// the state too.
+    /// Begins an access. During the access, threads of a program switch only at libc calls, because another thread could
+    /// access the state too.
     #[inline]
     #[track_caller]
     fn access<'a>(&'a self, run: Option<&'a Run>) -> (Borrow<'a>, Unpreempted<'a>) {
@@ -77,8 +77,8 @@ impl<T: Send + 'static> Observed<T> {
         (self.cell.borrow(), unpreempted)
     }
 
-    /// Has the executor of `run`, which is never preempted, call `check` after each change. Its argument reads the state
-    /// with `read`.
+    /// Registers `check`, which the executor of `run` calls after each change; the executor is never preempted. The
+    /// argument of `check` is a function that applies `read` to the state.
     #[track_caller]
     pub(crate) fn on_change<R: 'static>(&self, run: &Run, read: fn(&T) -> R, check: impl Fn(&dyn Fn() -> R) + 'static) {
         let cell = Arc::clone(&self.cell);

@@ -53,8 +53,10 @@ impl Sim {
             return self.run.fail(Cause::Setup { message }, None);
         }
         for id in self.processes() {
-            if !self.config.choices.absent.iter().any(|absent| *absent == self.name(id)) {
-                self.run.world.borrow_mut().start(id);
+            let mut world = self.run.world.borrow_mut();
+            let name = &*world.processes.get(id).name;
+            if !self.config.choices.absent.iter().any(|absent| absent == name) {
+                world.start(id);
             }
         }
         self.arm_faults();

@@ -3,7 +3,7 @@
 use super::Sim;
 use crate::linux;
 use tumult_base::{Error, Kind, OrPanic as _, Probability};
-use tumult_runtime::runtime::Preempts;
+use tumult_runtime::runtime::PreemptionPoints;
 
 impl Sim {
     /// Lets other threads of an unmodified program run first at each allocation, with this probability. This finds
@@ -34,7 +34,7 @@ impl Sim {
         };
         in_use.or_panic();
         let at_allocations = probability.possible().then_some(probability);
-        self.run.preempts.set(Preempts { at_allocations, ..self.run.preempts.get() });
+        self.run.preempts.set(PreemptionPoints { at_allocations, ..self.run.preempts.get() });
     }
 
     /// Sets the probability that a thread of an unmodified program returns from a wait on a condition variable or a

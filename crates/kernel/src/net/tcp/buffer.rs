@@ -21,14 +21,15 @@ pub(super) struct Buffer {
 
 impl Buffer {
     /// Returns the position after the last written byte.
-    #[inline(always)]
+    #[inline]
     pub(super) const fn end(&self) -> u64 {
         self.base + self.bytes.len() as u64
     }
 
     /// Appends bytes. The caller must limit how many are stored.
-    #[inline(always)]
+    #[inline]
     pub(super) fn write(&mut self, data: &[u8]) {
+        debug_assert!(self.base <= self.start && self.start <= self.end());
         let (released, kept) = ((self.start - self.base) as usize, (self.end() - self.start) as usize);
         // No more bytes move than were released, so the cost of a byte is constant.
         if released >= kept {
@@ -43,14 +44,14 @@ impl Buffer {
     }
 
     /// Returns the bytes from `at` to `end`, or nothing if some were released already.
-    #[inline(always)]
+    #[inline]
     pub(super) fn get(&self, at: u64, end: u64) -> &[u8] {
         if at < self.start { &[] } else { &self.bytes[(at - self.base) as usize..(end - self.base) as usize] }
     }
 
     /// Returns the number of positions from `at` to the next boundary that no segment crosses. The boundaries are those
     /// of a ring buffer that doubles when it is full. Other boundaries would move trace hashes.
-    #[inline(always)]
+    #[inline]
     pub(super) fn left_in_block(&self, at: u64) -> u64 {
         let block = self.most.max(SMALLEST_BLOCK).next_power_of_two() as u64;
         block - (at & (block - 1))
@@ -62,7 +63,7 @@ impl Buffer {
     }
 
     /// Releases the bytes before `at`.
-    #[inline(always)]
+    #[inline]
     pub(super) fn release(&mut self, at: u64) {
         self.start = self.start.max(at.min(self.end()));
     }

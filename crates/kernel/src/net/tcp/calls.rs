@@ -10,7 +10,7 @@ use super::{ACK, Address, Side, StreamOptions};
 use crate::net::{copy, wait};
 use crate::task::Waiter;
 use crate::trace::Hint;
-use tumult_base::{Time, prefetch};
+use tumult_base::Time;
 
 impl Side<'_> {
     /// Returns the addresses of this end and of its peer.
@@ -19,7 +19,7 @@ impl Side<'_> {
     }
 
     /// Reports the pending error, and clears it.
-    #[inline(always)]
+    #[inline]
     pub fn take_error(&mut self) -> Result<(), io::ErrorKind> {
         self.end.error.take().map_or(Ok(()), Err)
     }
@@ -44,7 +44,7 @@ impl Side<'_> {
     // ---- reading
 
     /// Reads up to `buffer.len()` bytes. Returns `Some(0)` at the end of the stream.
-    #[inline(always)]
+    #[inline]
     pub fn read<W: Into<Option<Waiter>>>(
         &mut self,
         buffer: &mut [u8],
@@ -64,7 +64,7 @@ impl Side<'_> {
     }
 
     /// Reads as [`read`](Self::read) does, but leaves the data in the buffer.
-    #[inline(always)]
+    #[inline]
     pub fn peek<W: Into<Option<Waiter>>>(
         &mut self,
         buffer: &mut [u8],
@@ -95,17 +95,12 @@ impl Side<'_> {
     // ---- writing
 
     /// Writes as many bytes as fit into the send buffer.
-    #[inline(always)]
+    #[inline]
     pub fn write<W: Into<Option<Waiter>>>(
         &mut self,
         data: &[u8],
         waiter: impl FnOnce() -> W,
     ) -> io::Result<Option<usize>> {
-        if self.core.tasks.exceed_cache() {
-            prefetch(&*self.end);
-            prefetch(&*self.peer);
-            self.core.tasks.load(self.peer.readers.only().as_slice());
-        }
         self.take_error()?;
         let end = &mut *self.end;
         if !end.takes_data() {
@@ -180,6 +175,7 @@ impl Side<'_> {
 
     // ---- options
 
+    /// Returns the options that the program has set.
     pub const fn options(&self) -> StreamOptions {
         self.end.options
     }

@@ -31,14 +31,18 @@ pub(super) enum State {
 /// The keepalive settings: when and how often a silent peer is probed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Keepalive {
+    /// The silence after which the first probe is sent.
     pub idle: Duration,
+    /// The time between probes.
     pub interval: Duration,
+    /// The number of unanswered probes after which the connection fails.
     pub count: u32,
 }
 
 /// The options that a program can set on a stream.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct StreamOptions {
+    /// The keepalive settings; `None` if no probes are sent.
     pub keepalive: Option<Keepalive>,
     /// Whether closing resets the connection (`SO_LINGER` with a time of zero).
     pub abortive: bool,
@@ -154,6 +158,15 @@ impl End {
         }
     }
 
+    /// Asserts the order of the positions in both directions.
+    pub(super) fn assert_invariants(&self) {
+        debug_assert!(self.acked <= self.next && self.next <= self.sent, "only sent bytes are acknowledged");
+        debug_assert!(self.sent <= self.buffer.end() + u64::from(self.ending), "only written bytes and a FIN are sent");
+        debug_assert!(self.read <= self.received, "only received bytes are read");
+        debug_assert!(self.ahead.first().is_none_or(|range| range.0 > self.received), "a gap precedes stored ranges");
+        debug_assert!(self.armed[0] <= self.armed[1] && self.armed[1] <= self.armed[2], "timer events are sorted");
+    }
+
     pub(super) const fn process(&self) -> ProcessId {
         ProcessId(self.process)
     }
@@ -232,7 +245,7 @@ impl End {
     }
 
     /// Returns the length of the next segment that the windows allow, if there is one. A FIN alone has the length 0.
-    #[inline(always)]
+    #[inline]
     pub(super) fn sendable(&self, config: &TcpConfig) -> Option<u64> {
         if self.next >= self.buffer.end() {
             return (self.ending && self.next == self.buffer.end()).then_some(0);
@@ -244,7 +257,7 @@ impl End {
     }
 
     /// Handles an acknowledgement of new data. Returns whether it is partial: the next segment was lost too.
-    #[inline(always)]
+    #[inline]
     pub(super) fn handle_ack(&mut self, ack: u64, now: Time, config: &TcpConfig) -> bool {
         let newly = ack - self.acked;
         (self.acked, self.next) = (ack, self.next.max(ack));
@@ -261,7 +274,7 @@ impl End {
     }
 
     /// Releases the bytes that were both acknowledged and read by `peer`.
-    #[inline(always)]
+    #[inline]
     pub(super) fn release(&mut self, peer: &Self) {
         let sent = if self.is_live() { self.acked } else { u64::MAX };
         self.buffer.release(sent.min(if peer.is_over() { u64::MAX } else { peer.read }));
@@ -335,7 +348,7 @@ impl End {
 
     /// Returns the time of the next timer event if that must be added to the queue, because it is due before all
     /// others.
-    #[inline(always)]
+    #[inline]
     pub(super) fn arm(&mut self) -> Option<Time> {
         let (due, [first, second, last]) = (self.rto_at.min(self.ack_at).min(self.alive_at), self.armed);
         if due >= first {

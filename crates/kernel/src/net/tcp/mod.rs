@@ -91,13 +91,16 @@ impl StreamId {
 #[derive(Debug, Default)]
 pub struct Tcp {
     connections: Slab<[End; 2]>,
+    /// The state that belongs to no single connection.
     pub common: Common,
 }
 
 /// The state that belongs to no single connection.
 #[derive(Debug, Default)]
 pub struct Common {
+    /// The configuration of all machines.
     pub config: TcpConfig,
+    /// The ports of all machines.
     pub ports: Ports,
     listeners: Slab<Listener>,
     /// The segments of the current call. The network sends them when the call has ended.
@@ -116,11 +119,14 @@ pub struct Side<'a> {
 impl Tcp {
     /// Calls `act` with an end, and then frees the connection if neither a program nor a peer needs it any more.
     /// Returns `None` if the connection no longer exists.
-    #[inline(always)]
+    #[inline]
     fn visit<R>(&mut self, core: &mut Core, id: StreamId, act: impl FnOnce(&mut Side<'_>) -> R) -> Option<R> {
         let [a, b] = self.connections.get_mut(id.connection())?;
         let (end, peer) = if id.side() == 0 { (a, b) } else { (b, a) };
         let result = act(&mut Side { id, end, peer, common: &mut self.common, core });
+        if cfg!(debug_assertions) {
+            end.assert_invariants();
+        }
         if end.is_over() && peer.is_over() {
             self.forget(id);
         }
@@ -128,7 +134,7 @@ impl Tcp {
     }
 
     /// Starts to load the connection of an end into the cache.
-    pub(crate) fn load(&self, end: u32) {
+    pub(crate) fn prefetch(&self, end: u32) {
         prefetch(&self.connections[end >> 1]);
     }
 
@@ -144,19 +150,14 @@ impl Tcp {
     }
 
     /// Calls `act` with an end. Returns `None` if no program holds it.
-    #[inline(always)]
+    #[inline]
     pub(super) fn visit_owned<R>(
         &mut self,
         core: &mut Core,
         id: StreamId,
         act: impl FnOnce(&mut Side<'_>) -> R,
     ) -> Option<R> {
-        self.visit(
-            core,
-            id,
-            #[inline(always)]
-            |side| if side.end.owned { Some(act(side)) } else { None },
-        )?
+        self.visit(core, id, |side| if side.end.owned { Some(act(side)) } else { None })?
     }
 
     /// Calls `act` with both ends of each connection of which an end matches `which`. Returns whether there was any.
@@ -169,7 +170,7 @@ impl Tcp {
     }
 
     /// Returns the payload of a segment, or nothing if it has been received and released.
-    #[inline(always)]
+    #[inline]
     pub(super) fn bytes_of(&self, s: &Segment) -> &[u8] {
         let ends = self.connections.get(s.to.connection()).filter(|_| s.len > 0);
         ends.map_or(&[], |ends| ends[s.to.peer().side()].buffer.get(s.seq, s.end()))

@@ -79,6 +79,7 @@ impl Side<'_> {
         }
     }
 
+    /// Returns whether `TCP_NODELAY` is set.
     pub const fn nodelay(&self) -> bool {
         self.end.nagle.nodelay
     }

@@ -184,8 +184,9 @@ impl Ports {
 
     pub(super) fn release(&mut self, p: ProcessId, claim: Claim) {
         let used = &mut self.machine(p).used;
-        if let Some(n @ 2..) = used.remove(&claim) {
-            used.insert(claim, n - 1);
+        match used.get_mut(&claim) {
+            Some(count @ 2..) => *count -= 1,
+            _ => _ = used.remove(&claim),
         }
     }
 

@@ -25,7 +25,8 @@ pub struct Readiness {
 }
 
 impl Side<'_> {
-    #[inline(always)]
+    /// Returns the state of this end. If its send buffer is nearly full, free space wakes its watchers from now on.
+    #[inline]
     pub fn readiness(&mut self) -> Readiness {
         let (writable, end) = (self.end.is_writable(), &mut *self.end);
         // A caller that finds little space must be woken when there is more.
@@ -43,7 +44,7 @@ impl Side<'_> {
 
     /// Registers `waiter` to be woken at the next change, whatever the current state: when data arrives, when the
     /// connection ends or fails, and, if it waits for `space`, when a nearly full send buffer has space again.
-    #[inline(always)]
+    #[inline]
     pub fn watch(&mut self, waiter: Waiter, space: bool) {
         self.core.register(if space { &mut self.end.watchers } else { &mut self.end.readers }, waiter);
     }
@@ -54,13 +55,13 @@ impl Side<'_> {
         self.wake_writers();
     }
 
-    #[inline(always)]
+    #[inline]
     pub(super) fn wake_readers(&mut self) {
         self.core.wake_all(&mut self.end.readers);
         self.core.wake_all(&mut self.end.watchers);
     }
 
-    #[inline(always)]
+    #[inline]
     pub(super) fn wake_writers(&mut self) {
         self.core.wake_all(&mut self.end.writers);
         if std::mem::take(&mut self.end.starved) {

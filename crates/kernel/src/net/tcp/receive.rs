@@ -15,14 +15,14 @@ const ACKNOWLEDGE_EVERY: u32 = 2;
 impl Tcp {
     /// Handles a received segment. `changed` is empty, or begins with the payload that a rule has replaced. Returns
     /// `false` if the connection no longer exists.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn arrive(&mut self, core: &mut Core, s: &Segment, changed: &[u8]) -> bool {
         self.visit(core, s.to, |side| side.arrive(s, changed)).is_some()
     }
 }
 
 impl Side<'_> {
-    #[inline(always)]
+    #[inline]
     fn arrive(&mut self, s: &Segment, changed: &[u8]) {
         if self.end.state == State::Accepting && !s.has(SYN | RST) {
             self.queue_for_accept();
@@ -62,7 +62,7 @@ impl Side<'_> {
         }
     }
 
-    #[inline(always)]
+    #[inline]
     fn arrive_open(&mut self, s: &Segment, changed: &[u8]) {
         if self.end.options.keepalive.is_some() {
             self.end.keep_alive(self.core.now);
@@ -95,7 +95,7 @@ impl Side<'_> {
     }
 
     /// Accepts the bytes of a segment that are new and fit into the receive window.
-    #[inline(always)]
+    #[inline]
     fn accept_data(&mut self, s: &Segment, changed: &[u8]) {
         let (end, config) = (&mut *self.end, &self.common.config);
         let (start, upto) = (s.seq.max(end.received), s.end().min(end.window_end(config)));

@@ -42,7 +42,7 @@ impl Tcp {
 
 impl Side<'_> {
     /// Queues a segment for the network. All segments except a SYN acknowledge received data.
-    #[inline(always)]
+    #[inline]
     fn queue_segment(&mut self, flags: u8, seq: u64, len: u64) {
         let end = &mut *self.end;
         let (ack, edge) = (end.ack_number(), end.window_end(&self.common.config));
@@ -73,7 +73,7 @@ impl Side<'_> {
     }
 
     /// Sends up to `len` bytes from `seq` as one segment, with a FIN if they end the stream.
-    #[inline(always)]
+    #[inline]
     pub(super) fn transmit(&mut self, seq: u64, len: u64) {
         let len = len.min(self.end.buffer.left_in_block(seq));
         let last = self.end.ending && seq + len == self.end.buffer.end();
@@ -93,7 +93,7 @@ impl Side<'_> {
     }
 
     /// Sends the data that the windows allow. The end must be open.
-    #[inline(always)]
+    #[inline]
     pub(super) fn output(&mut self) {
         let was_idle = !self.end.in_flight();
         if self.common.config.nagle {
@@ -113,7 +113,7 @@ impl Side<'_> {
     }
 
     /// Adds an event to the queue for the time at which the end next needs to act.
-    #[inline(always)]
+    #[inline]
     pub(super) fn arm(&mut self) {
         if let Some(due) = self.end.arm() {
             self.core.trace.record_stream_timer(self.id.end);
@@ -122,7 +122,7 @@ impl Side<'_> {
     }
 
     /// Handles the acknowledgement and the window update of a received segment.
-    #[inline(always)]
+    #[inline]
     pub(super) fn handle_ack(&mut self, s: &Segment) {
         let (end, config, now) = (&mut *self.end, &self.common.config, self.core.now);
         if s.ack > end.sent {

@@ -58,7 +58,7 @@ impl Wire {
     /// Sends a packet about which a rule has decided.
     fn launch(&mut self, from: ProcessId, to: ProcessId, bytes: &[u8], fate: RuleOutcome) {
         let packet = self.net.packets.put((from, 9), (to, 9), bytes).0;
-        self.net.launch(&mut self.core, packet, fate);
+        self.net.put_on_link(&mut self.core, packet, fate);
     }
 
     fn add(&mut self, id: u32, from: &[ProcessId], to: &[ProcessId], change: LinkChange) {
@@ -88,7 +88,7 @@ impl Wire {
     fn read_all(&mut self) {
         for id in &self.sockets {
             while self.net.udp_sockets.first(*id).is_some() {
-                self.net.udp_sockets.take(*id, &mut self.net.packets, |_| unreachable!(), |_| ()).unwrap().unwrap();
+                self.net.udp_sockets.take(*id, &mut self.net.packets, || unreachable!(), |_| ()).unwrap().unwrap();
             }
         }
     }

@@ -168,7 +168,7 @@ impl Calls {
         Poll::Pending
     }
 
-    fn take_in(&self, bytes: &[u8], from: SocketAddr) {
+    fn handle_reply(&self, bytes: &[u8], from: SocketAddr) {
         let (call, body) = match split(bytes) {
             Some((REPLY, call, body)) if from == self.server => (call, body),
             _ => return self.undecodable.count("rpc client", bytes, from),
@@ -212,7 +212,7 @@ impl Drop for Registered<'_> {
 /// Receives all replies in one task, so that a reply wakes only the call that it belongs to.
 async fn receive(calls: Rc<Calls>) {
     while let Ok((bytes, from)) = calls.socket.recv_datagram().await {
-        calls.take_in(&bytes, from);
+        calls.handle_reply(&bytes, from);
     }
     calls.close();
 }

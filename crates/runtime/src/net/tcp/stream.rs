@@ -38,7 +38,7 @@ impl TcpStream {
     }
 
     /// Makes a call on the stream. It fails when the process of the stream has ended.
-    #[inline(always)]
+    #[inline]
     fn call<R>(&self, call: impl FnOnce(&mut Side<'_>) -> io::Result<R>) -> io::Result<R> {
         let world = &mut *current().world.borrow_mut();
         world.net.stream(&mut world.core, self.id, call).unwrap_or_else(|| Err(io::ErrorKind::NotConnected.into()))
