@@ -21,6 +21,16 @@ impl<K, V> VecMap<K, V> {
         &self.0
     }
 
+    /// Returns whether the map has no entries.
+    pub const fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Returns the values, in the order of their keys.
+    pub fn values(&self) -> impl Iterator<Item = &V> {
+        self.0.iter().map(|(_, value)| value)
+    }
+
     /// Converts the map into its entries, sorted by key.
     pub fn into_entries(self) -> Vec<(K, V)> {
         self.0
@@ -58,6 +68,12 @@ impl<K: Ord, V> VecMap<K, V> {
             Ok(at) => self.0[at].1 = value,
             Err(at) => self.0.insert(at, (key, value)),
         }
+    }
+
+    /// Returns the value of a key for changes.
+    pub fn get_mut(&mut self, key: &K) -> Option<&mut V> {
+        let at = self.search(key).ok()?;
+        Some(&mut self.0[at].1)
     }
 
     /// Returns the value of `key`, after inserting `value` if there is none.
@@ -114,26 +130,28 @@ mod tests {
     use super::VecMap;
 
     proptest! {
-        #[test]
-        fn map_behaves_like_a_btree_map(steps in prop::collection::vec((0..4_u8, 0..12_u8, any::<u8>()), 0..100)) {
-            let (mut map, mut model) = (VecMap::new(), BTreeMap::new());
-            for (step, key, value) in steps {
-                match step {
-                    0 => {
-                        map.insert(key, value);
-                        model.insert(key, value);
+            #[test]
+            fn map_behaves_like_a_btree_map(steps in prop::collection::vec((0..4_u8, 0..12_u8, any::<u8>()), 0..100)) {
+                let (mut map, mut model) = (VecMap::new(), BTreeMap::new());
+                for (step, key, value) in steps {
+                    match step {
+                        0 => {
+                            map.insert(key, value);
+                            model.insert(key, value);
+                        }
+                        1 => prop_assert_eq!(map.get_or_insert(key, value), model.entry(key).or_insert(value)),
+                        2 => prop_assert_eq!(map.remove(&key), model.remove(&key)),
+                        _ => {
+                            map.retain(|other| *other != key);
+                            model.retain(|other, _| *other != key);
+                        }
                     }
-                    1 => prop_assert_eq!(map.get_or_insert(key, value), model.entry(key).or_insert(value)),
-                    2 => prop_assert_eq!(map.remove(&key), model.remove(&key)),
-                    _ => {
-                        map.retain(|other| *other != key);
-                        model.retain(|other, _| *other != key);
-                    }
+                    prop_assert_eq!((map.get(&key), map.contains_key(&key)), (model.get(&key), model.contains_key(&key)));
+                    prop_assert_eq!((map.is_empty(), map.get_mut(&key)), (model.is_empty(), model.get_mut(&key)));
+    prop_assert!(map.values().eq(model.values()));
+    prop_assert_eq!(format!("{map:?}"), format!("{model:?}"));
                 }
-                prop_assert_eq!((map.get(&key), map.contains_key(&key)), (model.get(&key), model.contains_key(&key)));
-                prop_assert_eq!(format!("{map:?}"), format!("{model:?}"));
+                prop_assert_eq!(map.into_entries(), Vec::from_iter(model));
             }
-            prop_assert_eq!(map.into_entries(), Vec::from_iter(model));
         }
-    }
 }

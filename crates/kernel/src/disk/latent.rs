@@ -14,10 +14,11 @@
 //! Each kind of fault is drawn for each operation, from the file's key, the number of the operation and a slot of its
 //! own.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::{Deref, DerefMut, Range};
 
-use tumult_base::{Counter, DiskChange, Latent, Probability, Time, Zone, scale_draw};
+use tumult_base::collections::HashSet;
+use tumult_base::{Counter, DiskChange, Latent, Probability, Time, VecMap, Zone, scale_draw, sort};
 
 use super::content::SECTOR;
 use super::error::Cause;
@@ -40,7 +41,7 @@ pub(crate) struct LatentLayer {
     /// Damaged sectors that were written again, but not synced: a power loss may undo the repair.
     repaired_unsynced: BTreeSet<(u64, u64)>,
     /// The content of sectors before the last write, kept while stale reads are possible.
-    former: BTreeMap<(u64, u64), Vec<u8>>,
+    former: VecMap<(u64, u64), Vec<u8>>,
 }
 
 /// A sector of a file whose content may be wrong. The fault may also have affected only bytes that were lost anyway.
@@ -79,7 +80,7 @@ impl LatentLayer {
             hit_count: [0; 6],
             damaged: BTreeSet::new(),
             repaired_unsynced: BTreeSet::new(),
-            former: BTreeMap::new(),
+            former: VecMap::new(),
         }
     }
 
@@ -102,7 +103,7 @@ impl LatentLayer {
             let sectors = self.damaged.range((ino, 0)..=(ino, u64::MAX)).map(|(_, sector)| sector * SECTOR);
             found.extend(sectors.filter(|at| *at < len).map(|offset| Damage { path: path.clone(), offset }));
         }
-        found.sort();
+        sort::ascending(&mut found);
         found
     }
 
@@ -147,7 +148,7 @@ impl LatentLayer {
         let faults = [LostWrite, MisdirectedWrite, StaleRead].into_iter().any(|latent| self.possible(latent));
         if !faults && self.damaged.is_empty() {
             // Sectors that were kept for stale reads are now older than the last write.
-            self.former.clear();
+            self.former = VecMap::new();
             return self.below.write_at(fd, offset, data, now);
         }
         let (draws, id) = (self.draws(fd, Class::Write)?, self.node_of(fd)?);
@@ -155,20 +156,21 @@ impl LatentLayer {
         let ino = self.at(id).ino;
         self.keep_former_sectors(id, offset, data.len());
         let mut written = data.to_vec();
+        // The lost sectors, as inode number and sector number.
         let mut lost = BTreeSet::new();
         let all_lost = self.draw_hit(LostWrite, draws).is_some();
         if all_lost {
-            lost.extend(self.pieces_in(LostWrite, fd, offset, data.len()).into_iter().map(|piece| piece.0));
+            lost.extend(self.pieces_in(LostWrite, fd, offset, data.len()).into_iter().map(|piece| (ino, piece.0)));
         }
         let goes = self
             .piece(MisdirectedWrite, draws, fd, offset, data.len())
-            .filter(|((sector, ..), _)| !lost.contains(sector));
+            .filter(|((sector, ..), _)| !lost.contains(&(ino, *sector)));
         if let Some(((sector, start, range), draw)) = goes {
             let zone = self.settings[MisdirectedWrite as usize].1.clone();
             if let Some((other, at)) = self.other_sector((id, offset + range.start as u64), &zone, draw) {
                 self.below.corrupt(other, at / SECTOR * SECTOR + start as u64, &data[range]);
                 self.damaged.insert((self.at(other).ino, at / SECTOR));
-                lost.insert(sector);
+                lost.insert((ino, sector));
                 self.count_hit(MisdirectedWrite);
             }
         }
@@ -176,7 +178,7 @@ impl LatentLayer {
         // to the file system and not to the drive.
         let mut differs = false;
         for (sector, start, range) in pieces(offset, data.len(), SECTOR) {
-            if lost.contains(&sector) {
+            if lost.contains(&(ino, sector)) {
                 written[range.clone()].fill(0);
                 self.content(id)?.read_at(sector * SECTOR + start as u64, &mut written[range]);
             }
@@ -267,8 +269,9 @@ impl LatentLayer {
     fn other_sector(&self, here: (NodeId, u64), zone: &Zone, draw: u64) -> Option<(NodeId, u64)> {
         let mut files: Vec<(String, NodeId)> = self.entries();
         files.retain(|(path, id)| matches!(self.at(*id).kind, Kind::File(_)) && zone.has_path(path));
-        let mut seen = BTreeSet::new();
-        files.retain(|(_, id)| seen.insert(*id));
+        // A file with several names counts once.
+        let mut seen = HashSet::default();
+        files.retain(|(_, id)| seen.insert(self.at(*id).ino));
         let sectors = files.iter().flat_map(|(_, id)| {
             let sectors = self.metadata_at(*id).len.div_ceil(SECTOR);
             (0..sectors).map(|sector| (*id, sector * SECTOR))
@@ -290,7 +293,7 @@ impl LatentLayer {
     /// Stores the sectors that a write is about to replace, for stale reads.
     fn keep_former_sectors(&mut self, id: NodeId, offset: u64, len: usize) {
         if !self.possible(Latent::StaleRead) {
-            self.former.clear();
+            self.former = VecMap::new();
             return;
         }
         let ino = self.at(id).ino;
@@ -299,7 +302,7 @@ impl LatentLayer {
             if let Ok(content) = self.content(id) {
                 content.read_at(sector * SECTOR, &mut bytes);
             }
-            if self.former.len() < FORMER_MAX || self.former.contains_key(&(ino, sector)) {
+            if self.former.entries().len() < FORMER_MAX || self.former.contains_key(&(ino, sector)) {
                 self.former.insert((ino, sector), bytes);
             }
         }

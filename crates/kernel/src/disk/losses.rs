@@ -1,10 +1,10 @@
 //! The difference that a power loss makes to the files of a disk, as text for reports.
 
-use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use super::memory::Memory;
 use super::nodes::Kind;
+use tumult_base::VecMap;
 
 /// Number of files that a report names.
 const NAMED_FILES_MAX: usize = 3;
@@ -13,7 +13,7 @@ const COMPARED_BYTES_MAX: u64 = 1 << 20;
 
 /// The files of a disk, by path.
 #[derive(Debug)]
-pub(crate) struct Files(BTreeMap<String, File>);
+pub(crate) struct Files(VecMap<String, File>);
 
 #[derive(Debug)]
 struct File {
@@ -26,15 +26,14 @@ struct File {
 
 impl Memory {
     pub(crate) fn files(&self) -> Files {
-        let file = |(path, id)| match &self.at(id).kind {
-            Kind::Dir(_) => None,
-            Kind::File(content) => {
-                let mut bytes = vec![0; content.len().min(COMPARED_BYTES_MAX) as usize];
-                content.read_at(0, &mut bytes);
-                Some((path, File { ino: self.at(id).ino, len: content.len(), bytes }))
-            }
-        };
-        Files(self.entries().into_iter().filter_map(file).collect())
+        let mut files = VecMap::new();
+        for (path, id) in self.entries() {
+            let Kind::File(content) = &self.at(id).kind else { continue };
+            let mut bytes = vec![0; content.len().min(COMPARED_BYTES_MAX) as usize];
+            content.read_at(0, &mut bytes);
+            files.insert(path, File { ino: self.at(id).ino, len: content.len(), bytes });
+        }
+        Files(files)
     }
 }
 
@@ -43,9 +42,9 @@ impl Files {
     pub(crate) fn losses(&self, after: &Self) -> String {
         // Many temporary files may be gone. A file with other contents is more likely to be the reason of a failure.
         let (mut all, mut others) = (vec![], vec![]);
-        let is_back = |(path, file): &(&String, &File)| self.0.get(*path).is_none_or(|other| other.ino != file.ino);
-        let mut back: Vec<_> = after.0.iter().filter(is_back).collect();
-        for (path, before) in &self.0 {
+        let is_back = |(path, file): &&(String, File)| self.0.get(path).is_none_or(|other| other.ino != file.ino);
+        let mut back: Vec<_> = after.0.entries().iter().filter(is_back).collect();
+        for (path, before) in self.0.entries() {
             let former_name = back.iter().position(|(_, file)| file.ino == before.ino);
             match (after.0.get(path), former_name) {
                 (Some(file), _) if file.ino == before.ino => all.extend(before.loss(file, path)),
@@ -58,7 +57,7 @@ impl Files {
                 (None, None) => others.push(format!("{path} is gone")),
             }
         }
-        back.retain(|(path, _)| !self.0.contains_key(*path));
+        back.retain(|(path, _)| !self.0.contains_key(path));
         all.extend(others.into_iter().chain(back.iter().map(|(path, _)| format!("{path} is back"))));
         let more = all.len().saturating_sub(NAMED_FILES_MAX);
         all.truncate(NAMED_FILES_MAX);

@@ -1,6 +1,6 @@
 //! The content of a whole disk as a value, for backups or to start a process with the data of another one.
 
-use tumult_base::{Bytes, Time};
+use tumult_base::{Bytes, Time, sort};
 
 use super::content::Content;
 use super::error::Cause;
@@ -56,7 +56,7 @@ impl Snapshot {
 impl Memory {
     pub(super) fn snapshot(&self) -> Snapshot {
         let mut all = self.entries();
-        all.sort();
+        sort::ascending(&mut all);
         let mut entries: Vec<(Box<str>, Saved)> = vec![];
         let mut first: Vec<(NodeId, Box<str>)> = vec![];
         for (path, id) in all {

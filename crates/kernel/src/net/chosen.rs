@@ -1,8 +1,7 @@
 //! Selects which random decisions about messages take effect. Shrinking uses it to switch off decisions that a failure
 //! does not need.
 
-use std::collections::BTreeSet;
-
+use tumult_base::collections::HashSet;
 use tumult_base::{Counter, Drawn, Probability, ProcessId, Time};
 
 /// The selection for all messages of a run.
@@ -10,7 +9,7 @@ use tumult_base::{Counter, Drawn, Probability, ProcessId, Time};
 pub(crate) struct DrawSelection {
     /// The messages that may be lost, duplicated, corrupted or reordered at random, as sender, receiver and number.
     /// `None` allows all.
-    pub(crate) messages: Option<BTreeSet<(ProcessId, ProcessId, u64)>>,
+    pub(crate) messages: Option<HashSet<(ProcessId, ProcessId, u64)>>,
     pub(crate) latency: Drawn,
     /// Whether latencies are drawn from the ends of their range.
     pub(crate) edges: bool,

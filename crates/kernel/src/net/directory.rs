@@ -4,11 +4,11 @@
 //! must never return a process that does not exist, or affect existing connections or other names.
 
 use std::cell::Cell;
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::Latency;
 use super::latency::Sampler;
+use tumult_base::collections::HashMap;
 use tumult_base::{Counter, Key, NameChange, NameFailure, NameId, ProcessId};
 
 /// The timeout of one attempt of a resolver: the default of `resolv.conf`.
@@ -37,13 +37,13 @@ struct Entry {
 #[derive(Debug)]
 pub struct Directory {
     entries: Vec<Entry>,
-    by_name: BTreeMap<Box<str>, u32>,
+    by_name: HashMap<Box<str>, u32>,
     key: Key,
 }
 
 impl Directory {
     pub(crate) fn new(key: &Key) -> Self {
-        Self { entries: vec![], by_name: BTreeMap::new(), key: key.child("names") }
+        Self { entries: vec![], by_name: HashMap::default(), key: key.child("names") }
     }
 
     /// Derives new random keys from the current ones; later draws use them.

@@ -1,11 +1,10 @@
 //! Directed links between processes. Each has a small record, which is created when it is first used.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::Latency;
 use super::passage::LinkConditions;
-use tumult_base::{Bandwidth, BurstLoss, Bytes, Counter, Probability, ProcessId, Time, prefetch, stable_hash};
+use tumult_base::{Bandwidth, BurstLoss, Bytes, Counter, Probability, ProcessId, Time, VecMap, prefetch, stable_hash};
 
 /// The settings of a link: latency, bandwidth, and random faults of packets.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -113,7 +112,7 @@ impl Settings {
 #[derive(Debug, Default)]
 struct Zones {
     of: Vec<Option<u32>>,
-    settings: BTreeMap<(u32, u32), u32>,
+    settings: VecMap<(u32, u32), u32>,
 }
 
 impl Zones {

@@ -1,14 +1,13 @@
 //! Overlays: temporary changes that faults make to links, such as cuts, holds, extra loss, duplication, delay,
 //! corruption and bandwidth limits.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::DropReason;
 use super::impairments::{Chain, Sent};
 use crate::trace::Trace;
 use tumult_base::collections::HashMap;
-use tumult_base::{Bandwidth, LinkChange, OverlayId, Probability, ProcessId, ProcessSet, Reach, Time, nanos};
+use tumult_base::{Bandwidth, LinkChange, OverlayId, Probability, ProcessId, ProcessSet, Reach, Time, VecMap, nanos};
 
 #[derive(Debug)]
 struct Overlay {
@@ -110,7 +109,7 @@ impl Reaches {
 /// All active overlays.
 #[derive(Debug, Default)]
 pub(super) struct Overlays {
-    all: BTreeMap<OverlayId, Overlay>,
+    all: VecMap<OverlayId, Overlay>,
     reaches: Reaches,
     /// The start events of the overlays that affected the current packet.
     touched: Vec<u32>,

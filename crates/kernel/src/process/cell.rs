@@ -1,12 +1,11 @@
 //! The state of one process, and the table of all processes.
 
-use std::collections::BTreeMap;
-
 use super::Descriptors;
 use crate::task::{NO_TASKS, TaskId, Waiter};
 use crate::time::Clock;
 use crate::trace::NO_EVENT;
-use tumult_base::{Incarnation, Key, ProcessId, Site, Stream, Time, prefetch};
+use tumult_base::collections::HashMap;
+use tumult_base::{Incarnation, Key, ProcessId, Site, Stream, Time, prefetch, sort};
 
 /// The way in which an incarnation of a process ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -169,7 +168,7 @@ impl Process {
 #[derive(Debug, Default)]
 pub struct Processes {
     cells: Vec<Process>,
-    by_name: BTreeMap<Box<str>, ProcessId>,
+    by_name: HashMap<Box<str>, u32>,
     /// Completed incarnations, in the order in which they ended. Only faults restart processes, so the fault plan
     /// bounds their number.
     past: Vec<IncarnationSpan>,
@@ -185,11 +184,11 @@ impl Processes {
         key: &Key,
         clock: Clock,
     ) -> Result<ProcessId, ProcessId> {
-        if let Some(id) = self.by_name.get(name) {
-            return Err(*id);
+        if let Some(id) = self.named(name) {
+            return Err(id);
         }
         let id = ProcessId(self.cells.len() as u32);
-        self.by_name.insert(name.into(), id);
+        self.by_name.insert(name.into(), id.0);
         self.cells.push(Process {
             name: name.into(),
             site,
@@ -237,13 +236,13 @@ impl Processes {
         let now =
             alive.map(|(id, p)| IncarnationSpan { process: id, incarnation: p.incarnation, from: p.since, end: None });
         let mut all: Vec<IncarnationSpan> = self.past.iter().copied().chain(now).collect();
-        all.sort_by_key(|span| (span.process, span.incarnation));
+        sort::by_key(&mut all, |span| (span.process, span.incarnation));
         all
     }
 
     /// Returns the process that has this name.
     pub fn named(&self, name: &str) -> Option<ProcessId> {
-        self.by_name.get(name).copied()
+        self.by_name.get(name).copied().map(ProcessId)
     }
 
     /// Returns a process, which must exist.

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::task::Waiter;
-use tumult_base::{ProcessId, Time, nanos};
+use tumult_base::{ProcessId, Time, VecMap, nanos};
 
 /// The id of a job, unique on its machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -45,7 +45,7 @@ impl Job {
 pub struct Cpu {
     cores: u32,
     /// The share of each core that faults take, in parts in a million, by the process that the fault targets.
-    thefts: BTreeMap<ProcessId, u32>,
+    thefts: VecMap<ProcessId, u32>,
     /// The service that a job would have had if it had run all the time.
     service: u128,
     /// The time at which `service` was computed.
@@ -55,7 +55,7 @@ pub struct Cpu {
     due: BTreeSet<(u128, JobId)>,
     next: u64,
     /// The service that completed and cancelled jobs have used, by process.
-    used: BTreeMap<ProcessId, u128>,
+    used: VecMap<ProcessId, u128>,
     /// Number of times that a theft affected a job.
     hit_count: u64,
 }
@@ -65,13 +65,13 @@ impl Cpu {
         assert!(cores > 0, "invalid number of cores `0`: a machine needs at least 1");
         Self {
             cores,
-            thefts: BTreeMap::new(),
+            thefts: VecMap::new(),
             service: 0,
             at: Time::ZERO,
             jobs: BTreeMap::new(),
             due: BTreeSet::new(),
             next: 0,
-            used: BTreeMap::new(),
+            used: VecMap::new(),
             hit_count: 0,
         }
     }
@@ -172,7 +172,7 @@ impl Cpu {
     fn remove(&mut self, id: JobId) -> Option<Job> {
         let job = self.jobs.remove(&id)?;
         let left = job.left(self.service);
-        *self.used.entry(job.process).or_default() += job.asked - left;
+        *self.used.get_or_insert(job.process, 0) += job.asked - left;
         if !job.frozen {
             self.due.remove(&(job.due, id));
         }

@@ -1,6 +1,5 @@
 //! All machines of a run, their processes, and the timer for the next job that completes.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::{Cpu, JobId, Memory};
@@ -8,6 +7,7 @@ use crate::core::Core;
 use crate::task::Waiter;
 use crate::time::TimerKey;
 use crate::trace::Kind;
+use tumult_base::collections::HashMap;
 use tumult_base::{Bytes, ProcessId, Time};
 
 /// Number of cores of a machine that was not configured.
@@ -55,7 +55,7 @@ pub struct Machines {
     of: Vec<u32>,
     all: Vec<Machine>,
     /// The machine of each timer, by the number of the timer.
-    timers: BTreeMap<u64, u32>,
+    timers: HashMap<u64, u32>,
 }
 
 impl Machines {
@@ -160,7 +160,7 @@ impl Machines {
     /// Handles a timer without a waiter: completes the jobs that are due on its machine.
     #[cold]
     pub(crate) fn fired(&mut self, core: &mut Core, timer: u64) {
-        let Some(index) = self.timers.remove(&timer) else { return };
+        let Some(index) = self.timers.swap_remove(&timer) else { return };
         let machine = &mut self.all[index as usize];
         machine.timer = None;
         for (p, waiter) in machine.cpu.finish(core.now) {
@@ -211,7 +211,7 @@ impl Machines {
                 machine.timer = Some(timer);
                 return;
             }
-            self.timers.remove(&timer.number());
+            self.timers.swap_remove(&timer.number());
             core.timers.cancel(timer);
         }
         if let Some(at) = at {

@@ -4,9 +4,7 @@
 //! can have its own, like that of a container, and is killed when it exceeds that. The machine has a total, and when
 //! that is exceeded, the process that holds the most memory is killed, whichever process made the request.
 
-use std::collections::BTreeMap;
-
-use tumult_base::{Bytes, ProcessId};
+use tumult_base::{Bytes, ProcessId, VecMap};
 
 const MILLION: u128 = 1_000_000;
 
@@ -35,15 +33,15 @@ pub(crate) enum Room {
 pub struct Memory {
     total: u64,
     /// The memory that faults take, in parts in a million, by the process that the fault targets.
-    pressure: BTreeMap<ProcessId, u32>,
-    accounts: BTreeMap<ProcessId, Account>,
+    pressure: VecMap<ProcessId, u32>,
+    accounts: VecMap<ProcessId, Account>,
     /// Number of times that the pressure of a fault affected a process.
     hit_count: u64,
 }
 
 impl Memory {
     pub(crate) fn new(total: Bytes) -> Self {
-        Self { total: total.0, pressure: BTreeMap::new(), accounts: BTreeMap::new(), hit_count: 0 }
+        Self { total: total.0, pressure: VecMap::new(), accounts: VecMap::new(), hit_count: 0 }
     }
 
     /// Sets the total memory of the machine.
@@ -56,7 +54,7 @@ impl Memory {
     }
 
     fn account_mut(&mut self, p: ProcessId) -> &mut Account {
-        self.accounts.entry(p).or_default()
+        self.accounts.get_or_insert(p, Account::default())
     }
 
     /// Sets the limit of one process, which applies besides that of the machine.
@@ -166,7 +164,7 @@ impl Memory {
             return None;
         }
         let holds = |p: ProcessId, a: &Account| a.used.saturating_add(more.filter(|m| m.0 == p).map_or(0, |m| m.1));
-        let most = self.accounts.iter().map(|(p, a)| (holds(*p, a), *p)).filter(|h| h.0 > 0);
+        let most = self.accounts.entries().iter().map(|(p, a)| (holds(*p, a), *p)).filter(|h| h.0 > 0);
         let victim = most.max_by_key(|(bytes, p)| (*bytes, std::cmp::Reverse(*p))).map(|h| h.1);
         let hit_count = victim.is_some() && !excess(0);
         self.hit_count += u64::from(hit_count);

@@ -56,9 +56,9 @@ impl Causes {
 
     /// Returns the effects of each event.
     pub(super) fn reversed(&self) -> Effects {
+        // In the order of events, so that the effects of each cause are sorted.
         let all = || {
-            let main = (0..self.back.len()).filter_map(|e| self.main(e).map(|cause| (cause, e)));
-            main.chain(self.more.iter().map(|(e, cause)| (*cause as usize, *e as usize)))
+            (0..self.back.len()).flat_map(|e| self.main(e).into_iter().chain(self.more(e)).map(move |cause| (cause, e)))
         };
         let mut starts = vec![0_u32; self.back.len() + 1];
         all().for_each(|(cause, _)| starts[cause + 1] += 1);
@@ -70,9 +70,6 @@ impl Causes {
         for (cause, event) in all() {
             events[next[cause] as usize] = event as u32;
             next[cause] += 1;
-        }
-        for pair in starts.windows(2) {
-            events[pair[0] as usize..pair[1] as usize].sort_unstable();
         }
         Effects { starts, events }
     }

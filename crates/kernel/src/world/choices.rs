@@ -1,12 +1,11 @@
 //! Decisions that override those of the seed: explicitly chosen ones, and a branch that continues a run with other
 //! random keys.
 
-use std::collections::BTreeSet;
-
 use super::World;
 use crate::net::chosen::DrawSelection;
+use crate::process::Process;
 use crate::time::Pending;
-use tumult_base::{Branch, Choices, Drawn, ProcessId};
+use tumult_base::{Branch, Choices, Drawn};
 
 /// A branch that is never taken: no run has `u64::MAX` events.
 pub(super) const NO_BRANCH: Branch = Branch { event: u64::MAX, salt: 0 };
@@ -38,9 +37,9 @@ impl World {
         }
         self.branch = choices.branch.unwrap_or(NO_BRANCH);
         self.core.deferred.agenda.await_branch(choices.branch.is_some());
-        // The run does not wait for absent client processes. The set removes duplicate names.
-        let absent: BTreeSet<ProcessId> = choices.absent.iter().map(|name| id(name)).collect();
-        self.clients_left -= absent.into_iter().filter(|p| self.processes.get(*p).is_client).count();
+        // The run does not wait for absent client processes.
+        let is_absent = |process: &Process| choices.absent.iter().any(|name| *name == *process.name);
+        self.clients_left -= self.processes.iter().filter(|(_, p)| p.is_client && is_absent(p)).count();
         Ok(())
     }
 

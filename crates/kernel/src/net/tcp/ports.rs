@@ -8,7 +8,7 @@ use super::Address;
 use crate::net::ephemeral::Ephemeral;
 use crate::net::{LocalAddress, Scope};
 use crate::trace::Hint;
-use tumult_base::{ProcessId, Time};
+use tumult_base::{ProcessId, Time, VecMap};
 
 /// The time after which a connection on the loopback can take the port of a closed one (Linux: `tcp_tw_reuse`).
 const LOOPBACK_REUSE: Duration = Duration::from_secs(1);
@@ -53,7 +53,7 @@ struct Machine {
     listeners: Vec<(u16, Scope, u32)>,
     reserved: Vec<Reserved>,
     /// The number of connection ends that have each claim.
-    used: BTreeMap<Claim, u32>,
+    used: VecMap<Claim, u32>,
     /// Ports in `TIME_WAIT`, each with the peer of its connection.
     time_waits: BTreeMap<(u16, Address), TimeWait>,
     /// The length of `time_waits` at which it is swept next.
@@ -64,8 +64,11 @@ struct Machine {
 impl Machine {
     /// Returns the claims of the connections that use a port.
     fn users(&self, port: u16) -> impl Iterator<Item = &Claim> {
-        let lowest = Claim { port, local: LocalAddress::EXTERNAL, reuse: false };
-        self.used.range(lowest..).map(|(claim, _)| claim).take_while(move |claim| claim.port == port)
+        let used = self.used.entries();
+        used[used.partition_point(|(claim, _)| claim.port < port)..]
+            .iter()
+            .map(|(claim, _)| claim)
+            .take_while(move |claim| claim.port == port)
     }
 
     /// Returns the claims of the connections that hold a port in `TIME_WAIT`.
@@ -179,7 +182,7 @@ impl Ports {
     }
 
     pub(super) fn take(&mut self, p: ProcessId, claim: Claim) {
-        *self.machine(p).used.entry(claim).or_default() += 1;
+        *self.machine(p).used.get_or_insert(claim, 0) += 1;
     }
 
     pub(super) fn release(&mut self, p: ProcessId, claim: Claim) {
