@@ -1,5 +1,5 @@
 //! The next arrivals of packets, in order. This ring exists only for speed: with the heap alone, a message of the
-//! benchmark `pingpong` takes 230 instructions more, about a quarter.
+//! benchmark `pingpong` takes 230 instructions more, about a fifth.
 
 use super::{Entry, Pending};
 use tumult_base::Time;
