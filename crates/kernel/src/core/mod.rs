@@ -50,7 +50,7 @@ pub struct Core {
     /// The current virtual time.
     pub now: Time,
     /// The future events.
-    pub queue: EventQueue,
+    pub(crate) queue: EventQueue,
     /// The pending timers.
     pub timers: Timers,
     /// The state of all tasks.

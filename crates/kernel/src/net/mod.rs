@@ -77,7 +77,6 @@ pub struct Net {
     /// The declared DNS names.
     pub directory: Directory,
     impairments: Impairments,
-
     key: Key,
     /// The number of sent packets.
     pub sent: u64,
@@ -100,7 +99,6 @@ impl Net {
             pipes: Pipes::default(),
             directory: Directory::new(key),
             impairments: Impairments::default(),
-
             key: key.child("net"),
             sent: 0,
             udp: UdpConfig::default(),
@@ -140,7 +138,6 @@ impl Net {
     /// id.
     pub(crate) fn lift(&mut self, core: &mut Core, id: OverlayId) -> bool {
         let Some(held) = self.impairments.overlays.lift(id) else { return false };
-
         let ends = core.trace.next_event();
         core.trace.note(core.now, Kind::Overlay, u64::from(id.0), 0, &[]);
         for packet in held {

@@ -24,7 +24,6 @@ pub(super) struct Socket {
     peer: Option<Peer>,
     /// An error that is reported once to the program.
     error: Option<io::ErrorKind>,
-
     /// Whether it rejects some of the IPv4 packets at its port, because it is connected or bound to one address.
     is_selective: bool,
     queue: PacketList,
@@ -122,7 +121,6 @@ impl UdpSockets {
         if same.any(|b| self.sockets[b.1].scope.overlaps(scope)) {
             return Err(io::Error::from(io::ErrorKind::AddrInUse));
         }
-
         let is_selective = matches!(scope, Scope::One(_));
         let id = self.sockets.insert(Socket { process: process.0, port, scope, is_selective, ..Socket::default() });
         ports.bound.insert(place, (port, id.slot));
@@ -285,7 +283,6 @@ impl UdpSockets {
     pub fn keep_refused(&mut self, id: SocketId, keeps: [bool; 2], packets: &mut Packets) {
         let Some(s) = self.socket(id) else { return };
         s.keeps_refused = keeps;
-
         while keeps == [false; 2] && s.take(true, packets, |_| ()).is_some() {}
     }
 

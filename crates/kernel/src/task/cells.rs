@@ -429,4 +429,4 @@ impl Tasks {
 }
 
 /// The task list of a process without tasks.
-pub const NO_TASKS: u32 = NONE;
+pub(crate) const NO_TASKS: u32 = NONE;

@@ -11,7 +11,8 @@ mod schedule;
 mod tests;
 mod waiters;
 
-pub use cells::{EndReason, NO_TASKS, Row, Tasks, WakeEffect};
+pub(crate) use cells::NO_TASKS;
+pub use cells::{EndReason, Row, Tasks, WakeEffect};
 pub use id::{TaskId, Waiter};
 pub use interests::{Interests, SetId};
 pub use schedule::Schedule;

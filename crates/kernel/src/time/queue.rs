@@ -45,7 +45,7 @@ impl Entry {
 
 /// The queue of all future events.
 #[derive(Debug, Default)]
-pub struct EventQueue {
+pub(crate) struct EventQueue {
     arrivals: Arrivals,
     /// All other events, and the arrivals for which there is no room.
     pub(super) heap: Heap,

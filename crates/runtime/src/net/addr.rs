@@ -215,6 +215,9 @@ pub const fn is_own(ip: IpAddr) -> bool {
 }
 
 /// Checks that a socket of `me` may be bound to `address`.
+///
+/// # Errors
+/// `AddrNotAvailable` if the address belongs to another process or to none.
 pub fn bindable(me: ProcessId, address: SocketAddr) -> io::Result<()> {
     if process_for(me, address.ip()) == Some(me) {
         return Ok(());

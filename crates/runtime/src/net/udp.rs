@@ -3,7 +3,6 @@
 use std::future::{Future, poll_fn};
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
-
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
@@ -59,7 +58,6 @@ impl UdpSocket {
             let _ = world.net.close(id);
             return Err(io::Error::from_raw_os_error(EMFILE));
         };
-
         let sender = Sender { id, process, ip, port, broadcasts: AtomicBool::new(false) };
         Ok(Self { sender, _descriptor: descriptor })
     }
@@ -100,7 +98,6 @@ impl UdpSocket {
             self.sender.id,
             Some(Peer { process, port: address.port(), at: LocalAddress::of(address.ip()) }),
         )?;
-
         Ok(())
     }
 
@@ -341,7 +338,8 @@ impl UdpSocket {
     }
 }
 
-/// The future of [`UdpSocket::recv_from`].
+/// The future of [`UdpSocket::recv_from`]. Unlike that of `poll_fn`, it is inlined into the future that awaits it, which
+/// saves about a tenth of the instructions of a `pingpong` message.
 struct RecvFrom<'a, 'b> {
     socket: &'a UdpSocket,
     buffer: &'b mut [u8],

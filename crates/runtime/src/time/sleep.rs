@@ -8,7 +8,6 @@ use std::time::Duration;
 use super::Instant;
 use crate::runtime::{current, try_current, with};
 use tumult_base::Time;
-
 use tumult_kernel::time::TimerKey;
 use tumult_kernel::world::World;
 
