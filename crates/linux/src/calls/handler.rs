@@ -15,7 +15,7 @@ pub(super) struct Handler {
     pub(super) convention: Convention,
 }
 
-/// How a handler is called, and how libc's function reports its errors.
+/// The way in which a handler is called, and in which libc's function reports its errors.
 #[derive(Clone, Copy)]
 pub(super) struct Convention {
     pub(super) failure: Failure,
