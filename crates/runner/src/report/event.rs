@@ -390,9 +390,9 @@ mod tests {
         }
         let (recording, names) = (trace.take_recording().unwrap(), ["a".to_owned()]);
         let lines = view(&recording, &names).last(100, Time::MAX);
-        let logs_after: Vec<&str> = lines.iter().map(|l| l.trim_start().trim_start_matches("0.000s  a  ")).collect();
+        let logged: Vec<&str> = lines.iter().map(|l| l.trim_start().trim_start_matches("0.000s  a  ")).collect();
         assert_eq!(
-            logs_after,
+            logged,
             [
                 "starts 1.5ms of CPU work",
                 "has 5 % of its cores left",

@@ -1,9 +1,9 @@
 //! Runs seeds in parallel, each on a fresh thread or in its own process.
 //!
-//! A fresh thread has fresh thread-locals, so no run sees what another one left there. While they run, the workers share two
-//! atomic integers and no lock: the number of the next case and the lowest case that has failed. Workers claim cases in order,
-//! so every case below a failing one was claimed before it and runs to its end. The first failure therefore does not
-//! depend on the number or the speed of the workers.
+//! A fresh thread has fresh thread-locals, so no run sees what another one left there. While they run, the workers
+//! share two atomic integers and no lock: the number of the next case and the lowest case that has failed. Workers claim
+//! cases in order, so every case below a failing one was claimed before it and runs to its end. The first failure
+//! therefore does not depend on the number or the speed of the workers.
 
 use std::any::Any;
 use std::ops::Range;

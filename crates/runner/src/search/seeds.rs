@@ -80,16 +80,16 @@ mod tests {
     fn shards_partition_the_cases() {
         for total in [1, 2, 7, 64, 100] {
             for count in [1, 2, 3, 8, 101] {
-                let mut passed = vec![];
+                let mut seen = vec![];
                 for index in 1..=count {
                     let cases = Cases::Numbered { test: "a::b".into(), total, shard: Shard { index, count } };
                     let own: Vec<_> = (0..cases.len()).map(|n| cases.get(n)).collect();
                     assert!(own.is_sorted_by_key(|c| c.0));
-                    passed.extend(own);
+                    seen.extend(own);
                 }
-                passed.sort_unstable();
+                seen.sort_unstable();
                 let all: Vec<_> = (0..total).map(|i| (i, seed_of("a::b", i))).collect();
-                assert_eq!(passed, all, "{total} cases, {count} shards");
+                assert_eq!(seen, all, "{total} cases, {count} shards");
             }
         }
         let most = Cases::Numbered { test: "a::b".into(), total: u64::MAX, shard: Shard { index: 1, count: 2 } };

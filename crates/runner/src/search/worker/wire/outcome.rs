@@ -45,6 +45,7 @@ pub(in crate::search::worker) fn write(to: &mut impl io::Write, outcome: RunOutc
     let RunOutcome { budget, .. } = outcome;
 
     let violations = violations.iter().map(ViolationWire::from).collect();
+    // Indented like the file of a journal, so that the compiler generates one serializer for both.
     let journal = journal.map(|journal| serde_json::to_string_pretty(&*journal)).transpose()?;
     #[rustfmt::skip]
     let wire = OutcomeWire {
