@@ -186,7 +186,7 @@ fn serve(shared: &Shared, end: &ThreadEnd, boundary: usize) {
     }
 }
 
-/// Creates a thread: a simulated one for an unmodified program, one on a reusable thread for [`queue`], and otherwise a
+/// Creates a thread: a simulated one for an unmodified program, one on a reusable thread for `queue`, and otherwise a
 /// real one.
 ///
 /// # Safety

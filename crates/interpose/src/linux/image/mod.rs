@@ -7,7 +7,7 @@
 //!
 //! - A function runs in an image when it is [called](Image::call) there, or when code of the image calls it by name. A
 //!   pointer to a function leads to the image in which it was created.
-//! - The simulator's own statics are in the original. Definitions of libc's functions begin with [`in_original!`].
+//! - The simulator's own statics are in the original. Definitions of libc's functions begin with [`in_original!`](crate::in_original).
 //! - Panics and backtraces cross the border between two images ([`unwind`]).
 //!
 //! - [`executable`]: the contents of an image, and the words that depend on its address

@@ -1,7 +1,7 @@
 //! Name lookups: `getaddrinfo`, `getnameinfo` and related calls.
 //!
 //! The name of a process is found without delay. For a name that the simulation declares, the delay and the failures
-//! are those of [`lookup_host`](tumult_runtime::net::lookup_host). Addresses are IPv4. A program that asks only for IPv6 gets
+//! are those of [`lookup_host`]. Addresses are IPv4. A program that asks only for IPv6 gets
 //! the IPv6 loopback address, and IPv4-mapped addresses if it asks for them.
 
 use std::ffi::c_int;
