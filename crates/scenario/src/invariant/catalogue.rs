@@ -1,12 +1,11 @@
 //! All sites of the linked program, and the committed list of them.
 
-use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
 use std::sync::OnceLock;
 
-use tumult_base::{Error, Kind};
+use tumult_base::{Error, Kind, sort};
 use tumult_marks::site::{CATALOGUE, SiteInfo};
 
 /// The sites of the linked program: every [`sometimes!`](crate::sometimes), [`reachable!`](crate::reachable),
@@ -42,7 +41,7 @@ impl Catalogue {
 
     fn of_sites(sites: impl Iterator<Item = &'static SiteInfo>) -> Result<Self, Error> {
         let mut sites: Vec<_> = sites.collect();
-        sites.sort_by_key(|s| (s.name(), s.file(), s.line()));
+        sort::by_key(&mut sites, |s| (s.name(), s.file(), s.line()));
         let mut message = String::new();
         for pair in sites.windows(2).filter(|pair| pair[0].name() == pair[1].name()) {
             let [a, b] = [pair[0], pair[1]];
@@ -120,16 +119,12 @@ impl Catalogue {
 
     /// Returns the differences between the linked sites and a committed list; `None` if they are equal.
     fn difference(&self, committed: &str) -> Option<String> {
-        let linked: BTreeSet<_> = self.lines().collect();
-        let listed: BTreeSet<_> = committed
-            .lines()
-            .map(str::trim)
-            .filter(|l| !l.is_empty() && !l.starts_with('#'))
-            .map(str::to_owned)
-            .collect();
+        let linked: Vec<String> = self.lines().collect();
+        let is_entry = |line: &&str| !line.is_empty() && !line.starts_with('#');
+        let listed: Vec<String> = committed.lines().map(str::trim).filter(is_entry).map(str::to_owned).collect();
         let mut what = String::new();
-        for (word, lines) in [("vanished", listed.difference(&linked)), ("new", linked.difference(&listed))] {
-            for line in lines {
+        for (word, lines, others) in [("vanished", &listed, &linked), ("new", &linked, &listed)] {
+            for line in lines.iter().filter(|line| !others.contains(line)) {
                 let _ = write!(what, "\n  {word:<8}  {line}");
             }
         }
