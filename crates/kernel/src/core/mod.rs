@@ -120,7 +120,7 @@ impl Core {
     }
 
     /// Sets a timer that wakes `waiter` at `at`. Without a waiter, the world looks up its number when it fires.
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn set_timer(&mut self, at: Time, waiter: Option<Waiter>) -> TimerKey {
         self.timers.set(&mut self.queue, at, waiter, self.trace.current_cause())
     }

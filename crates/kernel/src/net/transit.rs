@@ -27,6 +27,7 @@ impl Net {
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn put_on_link(&mut self, core: &mut Core, slot: u32, rules: RuleOutcome) {
         let packet = self.packets.get_mut(slot);
+        let pair = core.pair(packet.from.0, packet.to.0);
         let (link, settings) = self.links.between(packet.from, packet.to);
         packet.number = link.sent;
         link.sent += 1;
@@ -39,7 +40,6 @@ impl Net {
             &packet.bytes
         };
         let mut event = core.trace.next_event();
-        let pair = core.pair(packet.from.0, packet.to.0);
         core.trace.note(core.now, Kind::Send, pair, packet.number, payload);
         packet.cause = event;
 

@@ -95,7 +95,7 @@ impl Timers {
     }
 
     /// Sets a timer in the trace event `cause`. If it has no waiter, the world looks up its number when it fires.
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn set(&mut self, queue: &mut EventQueue, at: Time, waiter: Option<Waiter>, cause: u32) -> TimerKey {
         if self.free as usize == self.slots.len() {
             self.grow();
