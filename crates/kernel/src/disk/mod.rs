@@ -69,7 +69,7 @@ use memory::Memory;
 
 /// The disk of a process. Until it is used, it consists of a key and a configuration.
 ///
-/// An operation takes effect when its method is called. The layer above first lets the time [`Disk::cost`] pass, then
+/// An operation takes effect when its method is called. The layer above first lets the time `cost` pass, then
 /// waits while the disk is [stalled](Disk::stalled), and then calls the method. So if the process is killed meanwhile,
 /// the operation never happened.
 #[derive(Debug)]
