@@ -35,6 +35,7 @@
 //! This crate is a part of [tumult-sim](https://docs.rs/tumult-sim), and has no stable interface of its own.
 
 #![cfg(answers_libc)]
+#![allow(rustdoc::private_intra_doc_links, reason = "only contributors read these pages, with private items")]
 #![allow(clippy::many_single_char_names, reason = "parameters of system calls keep their conventional names")]
 
 mod address;

@@ -2,7 +2,7 @@
 //! end and never report the problem itself. If the thread spins, it is made to yield ([`traps`]).
 //!
 //! After 5 s of computing, a message on standard error names the thread, its process and its last libc call; after
-//! 60 s the program is aborted. The runtime's [`look::warn`] adds the lines that the thread executes.
+//! 60 s the program is aborted. The runtime's `busy_thread` adds the lines that the thread executes.
 //! `TUMULT_WATCHDOG=SECONDS,SECONDS` sets other times. `TUMULT_WATCHDOG=off` disables the watchdog, so that a thread that
 //! spins never yields. Otherwise the variable does not affect the result of a run.
 

@@ -51,10 +51,8 @@ pub trait UnmodifiedPrograms: Any {
     /// Returns the thread that corresponds to a task, for reports, with the lines that it executes if requested.
     fn thread(&self, task: TaskId, finds_lines: bool) -> Option<ThreadRow>;
     /// Returns the name of the calling thread in reports, if it belongs to a program.
-    #[cfg_attr(not(answers_libc), expect(dead_code, reason = "no thread can be interrupted"))]
     fn calling_thread(&self) -> Option<String>;
     /// Returns whether a task is a thread of a program, or the list of threads is being changed.
-    #[cfg_attr(not(answers_libc), expect(dead_code, reason = "no thread can be interrupted"))]
     fn may_be_thread(&self, task: TaskId) -> bool;
     /// Returns the waiting tasks of the programs' own async runtimes, for reports, if the run finds their lines.
     fn tasks(&self) -> Vec<(ProcessId, ThreadRow)>;
