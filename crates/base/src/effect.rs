@@ -1,4 +1,4 @@
-//! The effects that can be applied to a world. `fault/` compiles plans to these, and `kernel/world/` applies them.
+//! The effects that can be applied to a world. Fault plans compile to these, and the kernel applies them.
 
 use std::time::Duration;
 

@@ -63,7 +63,7 @@ unsafe impl GlobalAlloc for Preempting {
     }
 }
 
-/// PreemptionPoints only code of the user. The simulator may have borrowed the world, and libc allocates internally.
+/// Preempts only code of the user. The simulator may have borrowed the world, and libc allocates internally.
 #[inline]
 fn preempt() {
     match simulated() {
