@@ -64,6 +64,6 @@ cp --recursive --dereference --preserve=timestamps "${libraries[@]}" "$target/li
 cd "$target/libraries"
 sed -i '/^\[dev-dependencies\]/,/^\[/{/^\[dev-dependencies\]/d;/^\[/!d}; /^\[\[bench\]\]/,/^$/d' {tumult-*,crates/*}/Cargo.toml
 RUSTC_BOOTSTRAP=1 cargo update --quiet -Z direct-minimal-versions
-features=check,tokio,futures-io,proptest,regex,toon
+features=check,executables,tokio,futures-io,proptest,regex,toon
 RUSTC=$rustc CARGO_TARGET_DIR=$target "$(dirname "$rustc")/cargo" check --quiet --workspace --features "tumult-sim/${features//,/,tumult-sim/}"
 echo "The libraries compile with $("$rustc" --version) and their oldest dependencies."

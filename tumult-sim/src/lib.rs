@@ -96,6 +96,7 @@
 //! |---|---|
 //! | `host` (default) | on Linux with glibc, simulates libc's time and entropy: `Instant::now()`, `rand`, `HashMap` |
 //! | `hosting` | runs unmodified programs: [`process::program`] |
+//! | `executables` | includes `hosting`, and runs Linux executables: `process::command` |
 //! | `tokio` | includes `hosting`, adds `process::tokio`, and implements tokio's I/O traits for streams |
 //! | `futures-io` | implements the I/O traits of futures-io for streams |
 //! | `check` | records histories of clients, and checks them for linearizability and transaction isolation |

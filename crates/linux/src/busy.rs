@@ -118,7 +118,7 @@ pub(super) fn count_call(me: &Thread) {
         work.add_time(1);
         // With shared statics, the caller may hold a lock that the test needs, such as that of the allocator or of the
         // standard output. Such a thread is suspended only where threads switch anyway.
-        if me.process.statics().is_some() {
+        if !me.process.shares_statics() {
             throttle_calls(me);
         }
     }
@@ -195,7 +195,6 @@ pub(super) fn poll<T>(me: &Thread, mut found: impl FnMut() -> Option<T>) -> Opti
 
 /// Suspends a thread that has waited for `waited_us` in a loop without calls, until `is_due` returns true or another
 /// thread of the process has worked: that one may expect the loop to do its work. Returns the new duration of the wait.
-#[cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "spins are found on x86-64 only"))]
 pub(super) fn spin(me: &Thread, mut waited_us: u64, is_due: impl Fn() -> bool) -> u64 {
     let spins = &me.process.work.spins;
     let working_turns = || me.process.turns.get().wrapping_sub(spins.get());

@@ -199,7 +199,7 @@ impl Process {
     /// Handles a number that is not in the table: it may be a socket pair from a static, or belong to another process.
     #[cold]
     fn not_open(&self, fd: c_int) -> Result<Rc<Open>, Errno> {
-        if self.statics().is_some() {
+        if !self.shares_statics() {
             return Err(Errno(libc::EBADF));
         }
         if fd >= PAIRS {
@@ -268,7 +268,7 @@ impl Process {
     /// EBADF when `fd` is not open or `to` is outside of the process's range, EMFILE at the descriptor limit.
     pub(super) fn duplicate_to(&self, fd: c_int, to: c_int, close_on_exec: bool) -> Result<c_int, Errno> {
         let open = self.open_at(fd)?;
-        let is_pair = to >= PAIRS && self.statics().is_none();
+        let is_pair = to >= PAIRS && self.shares_statics();
         let is_own = self.descriptors.borrow().is_in_range(to) && self.is_below_limit(to);
         if !(0..LOWEST).contains(&to) && !is_pair && !is_own {
             return Err(Errno(libc::EBADF));

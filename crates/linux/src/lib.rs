@@ -28,6 +28,7 @@
 //! - [`watchdog`]: detects a thread that never yields
 //! - [`allocator`]: preemption at allocations
 //! - [`calls`]: the table of system calls, their handlers, and the other functions of libc
+//! - [`remote`]: programs in another address space, whose calls are made by proxy threads
 //! - [`memory`]: typed addresses, through which handlers reach the memory of the caller
 //!
 //! `docs/reference/linux.md` lists the functions.
@@ -57,6 +58,7 @@ mod objects;
 mod pairs;
 mod process;
 mod programs;
+pub mod remote;
 mod signals;
 mod sockets;
 mod statics;
@@ -72,6 +74,7 @@ mod watchdog;
 pub use allocator::Preempting;
 pub use allocator::is_in_use;
 pub use calls::check;
+pub use files::copy_to_disk;
 pub use statics::{Main, prepare, prepare_image};
 pub use thread::start_main;
 pub use watchdog::check_threads;

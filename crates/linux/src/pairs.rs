@@ -46,7 +46,7 @@ impl Process {
             self.give_back();
             return Err(error);
         }
-        if self.statics().is_some() {
+        if !self.shares_statics() {
             return Ok(ends.map(|end| self.install_reserved(end, flags)));
         }
         let first = NEXT.fetch_add(2, Ordering::Relaxed);

@@ -12,6 +12,7 @@ use super::descriptors::Descriptors;
 use super::files::Files;
 use super::identity::Identity;
 use super::programs::Programs;
+use super::remote::Remote;
 use super::signals::Signals;
 use super::sockets::unix::Names;
 use super::statics::Statics;
@@ -39,6 +40,8 @@ pub(crate) struct Process {
     run: *const Run,
     /// The statics of the process; null if it shares those of the test.
     statics: *const Statics,
+    /// The address space of the program, if it is not that of the simulator. The threads are then proxies.
+    pub(super) remote: Option<Rc<dyn Remote>>,
     /// The difference between the monotonic clock that the program reads and that of its process.
     booted_ns: u64,
     /// The source of random numbers for the choices of its threads.
@@ -51,7 +54,7 @@ pub(crate) struct Process {
     pub(super) descriptors: RefCell<Descriptors>,
     pub(super) signals: Signals,
     pub(super) files: Files,
-    /// Shared by all hosted processes of the run, since the address of a futex may be in a static.
+    /// Shared by all processes in the address space of the simulator, since the address of a futex may be in a static.
     pub(super) futexes: Rc<RefCell<Futexes>>,
     /// Whether the global allocator is not libc's, and so may lock mutexes.
     pub(super) locks_in_allocator: bool,
@@ -85,7 +88,7 @@ pub(super) fn since_boot(ns: u64) -> u64 {
 }
 
 impl Process {
-    /// Begins an incarnation of the process `id`, which shares the statics of the test or gets its own.
+    /// Begins an incarnation of the process `id`, which shares the statics of the test, gets its own, or is `remote`.
     ///
     /// # Errors
     /// Says why the process cannot have its own statics.
@@ -93,10 +96,12 @@ impl Process {
         id: ProcessId,
         environment: &[(String, String)],
         shares_statics: bool,
+        remote: Option<Rc<dyn Remote>>,
     ) -> Result<Rc<Self>, Error> {
         let run = runtime::current();
         let programs = Programs::of(run);
-        let statics = if shares_statics { std::ptr::null() } else { programs.statics_of(id)? };
+        let is_remote = remote.is_some();
+        let statics = if shares_statics || is_remote { std::ptr::null() } else { programs.statics_of(id)? };
         let (incarnation, choices, key) = {
             let mut world = run.world.borrow_mut();
             let process = world.processes.get_mut(id);
@@ -118,6 +123,7 @@ impl Process {
             incarnation,
             run,
             statics,
+            remote,
             booted_ns: UPTIME_NS + if shares_statics { 0 } else { drawn_ns },
             choices,
             threads: RefCell::default(),
@@ -126,8 +132,8 @@ impl Process {
             descriptors: RefCell::new(descriptors),
             signals: Signals::default(),
             files: Files::new(id),
-            futexes: Rc::clone(&programs.futexes),
-            locks_in_allocator: !interpose::heap_is_from_glibc(),
+            futexes: if is_remote { Rc::default() } else { Rc::clone(&programs.futexes) },
+            locks_in_allocator: !is_remote && !interpose::heap_is_from_glibc(),
             has_locked: Cell::new(false),
             clocks: RefCell::default(),
             barriers: RefCell::default(),
@@ -149,6 +155,12 @@ impl Process {
     pub(super) fn statics(&self) -> Option<&Statics> {
         // SAFETY: the run owns the statics, and its threads run only while it exists.
         unsafe { self.statics.as_ref() }
+    }
+
+    /// Returns whether the program uses the statics of the test.
+    #[inline]
+    pub(super) fn shares_statics(&self) -> bool {
+        self.statics.is_null() && self.remote.is_none()
     }
 
     /// Records that the program locks a mutex of libc. C libraries keep such mutexes in statics.
@@ -173,6 +185,10 @@ impl Process {
     pub(super) fn tid(&self, number: u32) -> i32 {
         // A million times a greater number would not fit.
         const ROUND: u32 = 2000;
+        if self.remote.is_some() {
+            // musl keeps the ID in 30 bits of a lock. No other process sees this lock.
+            return self.pid() + number as i32;
+        }
         self.pid() + (number % ROUND * 1_000_000 + number / ROUND) as i32
     }
 

@@ -104,7 +104,9 @@ impl runtime::UnmodifiedPrograms for Programs {
     fn thread(&self, task: TaskId, finds_lines: bool) -> Option<ThreadRow> {
         let thread = self.threads().into_iter().find(|t| t.is_task(task))?;
         let (name, mut waits_for, mut backtrace) = (name_in_reports(&thread), self.waits_for(&thread), vec![]);
-        if let Some(stack) = Some(&thread).filter(|_| finds_lines).and_then(|thread| thread.backtrace()) {
+        if let Some(stack) =
+            Some(&thread).filter(|t| finds_lines && t.process.remote.is_none()).and_then(|thread| thread.backtrace())
+        {
             let locator = Locator::new();
             backtrace = locator.program_frames(&stack);
             if let Some(called) = locator.called(&stack) {

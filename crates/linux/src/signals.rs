@@ -4,6 +4,9 @@
 //! thread next waits or is resumed. A signal that a thread sends to itself is delivered before the call returns. The
 //! handler runs as ordinary code of the program. As on Linux, an interrupted wait continues or fails with EINTR; sleeps
 //! and locks always continue.
+//!
+//! The handler of a remote process cannot be called. Its signal is *caught*: that ends the wait of the thread, and the
+//! proxy starts the handler when the call has returned.
 
 use std::cell::{Cell, RefCell};
 use std::ffi::{c_int, c_void};
@@ -41,7 +44,7 @@ pub(super) struct Action {
     pub(super) mask: u64,
 }
 
-const DEFAULT: Action = Action { handler: libc::SIG_DFL, flags: 0, mask: 0 };
+pub(super) const DEFAULT: Action = Action { handler: libc::SIG_DFL, flags: 0, mask: 0 };
 
 /// The signal state of one incarnation.
 #[derive(Debug)]
@@ -83,6 +86,10 @@ pub(super) struct ThreadSignals {
     /// Number of handlers that have run on this thread, and of those among them without `SA_RESTART`.
     handled: Cell<u64>,
     interrupting: Cell<u64>,
+    /// The signal whose handler the proxy must start, with its action.
+    pub(super) caught: Cell<Option<(c_int, Action)>>,
+    /// Whether that signal has interrupted a call that `SA_RESTART` repeats.
+    pub(super) is_restartable: Cell<bool>,
 }
 
 impl ThreadSignals {
@@ -193,13 +200,22 @@ pub(super) fn on_resume(me: &Thread) {
     }
 }
 
+/// Returns whether the thread of a remote process has caught a signal, so that it must stop waiting.
+#[inline]
+pub(super) fn has_caught(me: &Thread) -> bool {
+    me.process.remote.is_some() && {
+        deliver(me);
+        me.signals.caught.get().is_some()
+    }
+}
+
 #[cold]
 fn deliver(me: &Thread) {
     // The loop is bounded: each round removes one signal. A handler that sends more signals is a loop of the program
     // itself.
     loop {
         let due = pending(me) & !me.signals.mask.get() & !me.signals.awaited.get();
-        if due == 0 {
+        if due == 0 || me.signals.caught.get().is_some() {
             return;
         }
         let signal = due.trailing_zeros() as c_int + 1;
@@ -246,10 +262,14 @@ fn perform_action(me: &Thread, signal: c_int) {
         libc::SIG_DFL if bit(signal) & STOPPING != 0 => {
             super::calls::refuse(me, &format!("default action at {}, which stops a process", name(signal)))
         }
-        libc::SIG_DFL => match me.process.signals.sent_by.get() {
-            "" => termination::killed(me),
-            by => termination::abort(me, &format!("{by}({})", name(signal))),
-        },
+        libc::SIG_DFL => {
+            me.process.remote.iter().for_each(|remote| remote.record_end(signal));
+            match me.process.signals.sent_by.get() {
+                "" => termination::killed(me),
+                by => termination::abort(me, &format!("{by}({})", name(signal))),
+            }
+        }
+        _ if me.process.remote.is_some() => me.signals.caught.set(Some((signal, action))),
         _ => handle(me, signal, action),
     }
 }

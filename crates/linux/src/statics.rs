@@ -4,6 +4,7 @@
 //! statics as at program start. The run keeps the image for the next incarnation.
 
 use std::cell::{RefCell, UnsafeCell};
+use std::ffi::CString;
 use std::io::Write as _;
 use std::sync::OnceLock;
 
@@ -24,13 +25,16 @@ pub(super) struct Statics {
     image: Image,
     /// Keys of thread-locals that the incarnation has created.
     keys: RefCell<Vec<pthread_key_t>>,
+    /// The arguments after the path, and the list of all their addresses, to which the incarnation keeps pointers.
+    pub(super) arguments: RefCell<Vec<CString>>,
+    argument_list: RefCell<Vec<usize>>,
 }
 
 impl Statics {
     /// Creates the statics of the first incarnation.
     pub(super) fn new() -> Result<Self, Error> {
         let image = interpose::outside(|| Image::new().inspect(Image::observe_wakers))?;
-        Ok(Self { image, keys: RefCell::default() })
+        Ok(Self { image, keys: RefCell::default(), arguments: RefCell::default(), argument_list: RefCell::default() })
     }
 
     /// Resets all statics, for a new incarnation.
@@ -47,7 +51,9 @@ impl Statics {
 
     /// Prepares the image on the main thread, before the main function runs.
     pub(super) fn begin(&self) {
-        self.image.construct();
+        let arguments = self.arguments.take();
+        self.argument_list.replace(self.image.construct(&arguments));
+        self.arguments.replace(arguments);
         self.image.call(|| {
             // std numbers the threads of each image. Its locks need numbers that are unique within the image.
             drop(std::thread::current());

@@ -8,6 +8,7 @@ use std::time::Duration;
 use super::busy;
 use super::errno::Errno;
 use super::object::WaitMode;
+use super::signals;
 use super::thread::{Thread, me};
 use tumult_base::EARLY_WAKE;
 use tumult_kernel::task::{Schedule, Waiter, WakeEffect};
@@ -77,6 +78,10 @@ pub(super) fn interruptible<T>(
         {
             return Ok(None);
         }
+        if interrupts != Interrupts::Nothing && signals::has_caught(me) {
+            me.signals.is_restartable.set(interrupts == Interrupts::WithoutRestart);
+            return Err(Errno(libc::EINTR));
+        }
         me.has_read_pair.set(false);
         me.polling.take();
         me.give_turn(why);
@@ -102,7 +107,8 @@ impl Deadline {
         Self::Monotonic(me.process.uptime_ns().saturating_add(i64::try_from(span.as_nanos()).unwrap_or(i64::MAX)))
     }
 
-    fn left(self, me: &Thread) -> Duration {
+    /// Returns the time until the limit.
+    pub(super) fn left(self, me: &Thread) -> Duration {
         let ns = match self {
             Self::Monotonic(until) => until.saturating_sub(me.process.uptime_ns()),
             Self::Wall(until) => until.saturating_sub(me.process.wall_ns()),

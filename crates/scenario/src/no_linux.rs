@@ -22,8 +22,23 @@ pub fn check() -> Result<(), Error> {
 ///
 /// # Errors
 /// Always returns the error of [`check`].
-pub fn start_main(_: Box<dyn FnOnce()>, _: &[(String, String)], _: bool) -> Result<Ready<()>, Error> {
+pub fn start_main(
+    _: Box<dyn FnOnce()>,
+    _: &[std::ffi::CString],
+    _: &[(String, String)],
+    _: bool,
+) -> Result<Ready<()>, Error> {
     check().map(|()| std::future::ready(()))
+}
+
+/// Never called, because [`check`] fails first.
+pub fn copy_to_disk(
+    _: &mut tumult_kernel::world::World,
+    _: tumult_base::ProcessId,
+    _: &str,
+    _: Option<&std::path::Path>,
+) -> Result<(), Error> {
+    check()
 }
 
 /// The main function of a process. It is never called.

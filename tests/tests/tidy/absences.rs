@@ -45,6 +45,7 @@ const ABSENCES: &[Absence] = &[
             "crates/runtime/src/runtime/",
             "crates/interpose/src/",
             "crates/linux/src/",
+            "crates/executables/src/",
             "crates/scenario/src/invariant/observed.rs",
             "crates/scenario/src/no_linux.rs",
             "crates/runtime/src/task/spawn.rs",

@@ -9,6 +9,7 @@ pub(crate) const LIBRARY: &[&[&str]] = &[
     &["tumult-kernel", "tumult-interpose", "tumult-journal", "tumult-marks"],
     &["tumult-runtime"],
     &["tumult-linux"],
+    &["tumult-executables"],
     &["tumult-scenario"],
     &["tumult-runner"],
     &["tumult-sim"],
@@ -29,6 +30,7 @@ pub(crate) const OTHERS: &[&[&str]] = &[
         "tumult-browser",
         "tumult-statics",
         "tumult-programs",
+        "tumult-executable-tests",
     ],
     &["cargo-tumult", "tumult-query", "tumult-otlp"],
 ];

@@ -204,7 +204,7 @@ fn in_simulator(me: &Thread, body: impl FnOnce() -> Result<usize, Errno>) -> Res
 
 /// Fails the run because a handler has panicked. The thread does not continue.
 #[cold]
-fn panicked(me: &Thread) -> ! {
+pub(crate) fn panicked(me: &Thread) -> ! {
     let caught = take_panic();
     let what = format!("it panicked in a call of libc: {}   {}", caught.message, caught.site);
     interpose::outside(|| {

@@ -16,6 +16,7 @@ use super::time::nanoseconds;
 use crate::descriptors::fail_for_shared_statics;
 use crate::errno::Errno;
 use crate::memory::Ptr;
+use crate::signals;
 use crate::thread::Thread;
 use crate::wait::{self, Deadline};
 
@@ -163,10 +164,12 @@ fn wait_at(me: &Thread, word: Ptr<u32>, expected: u32, bits: u32, limit: Option<
 /// waiter is then removed.
 pub(super) fn wait_for(me: &Thread, number: u64, address: usize, what: &'static str, limit: Option<Deadline>) -> bool {
     me.waits_at.set(address);
-    let woken = |me: &Thread| (!me.process.futexes.borrow().is_waiting(number)).then_some(());
+    // A caught signal is a spurious wake-up.
+    let is_woken = |me: &Thread| !me.process.futexes.borrow().is_waiting(number);
+    let woken = |me: &Thread| (is_woken(me) || signals::has_caught(me)).then_some(());
     let woken = wait::until_time(me, what, limit, woken).is_some();
     me.waits_at.set(0);
-    if !woken {
+    if !woken || me.process.remote.is_some() {
         me.process.futexes.borrow_mut().give_up(number);
     }
     woken

@@ -27,6 +27,7 @@ mod pipe;
 mod poll;
 mod process;
 pub(super) mod processors;
+pub(super) mod remote;
 mod scheduling;
 mod signals;
 mod sockets;
@@ -43,7 +44,7 @@ use super::process::since_boot;
 use super::thread::{Thread, me};
 use super::wait::{self, Deadline};
 
-pub(super) use entry::counted;
+pub(super) use entry::{counted, panicked};
 pub(super) use functions::stdio;
 
 /// Answers to libc calls on simulated threads, as far as the calls of native processes are answered too.
@@ -84,8 +85,9 @@ static HOSTING: Hosting = Hosting {
 
 /// Fails the run because the simulation does not support a call. The thread does not continue.
 pub(super) fn refuse(me: &Thread, call: &str) -> ! {
+    let of = if me.process.remote.is_some() { "" } else { "libc's " };
     let message = format!(
-        "the program called libc's {call}, which the simulation does not support; docs/reference/linux.md lists the \
+        "the program called {of}{call}, which the simulation does not support; docs/reference/linux.md lists the \
          supported functions"
     );
     runtime::current().fail(Cause::Error { message }, Some(me.process.id));

@@ -18,6 +18,9 @@ pub(super) type SignalSet = u64;
 /// The size of a set, which system calls take as an argument and libc's functions do not.
 pub(super) const SET_SIZE: usize = size_of::<SignalSet>();
 
+/// The signals with which glibc cancels threads and changes their user.
+const RESERVED: [c_int; 2] = [32, 33];
+
 /// The flag for the code to which a handler returns. The simulation calls handlers as functions, and does not store it.
 const SA_RESTORER: c_int = 0x0400_0000;
 
@@ -102,7 +105,9 @@ pub(super) fn tgkill(me: &Thread, pid: pid_t, tid: pid_t, signal: c_int) -> Resu
 /// Sends a signal to a thread, unless the signal is 0. `call` names the sender in reports.
 pub(super) fn send_to_thread(me: &Thread, to: &Thread, signal: c_int, call: &'static str) -> Result<(), Errno> {
     if signal != 0 {
-        signals::send_to(me, to, usable(signal)?, call);
+        // The libc of a remote process sends the signals that it reserves through this call too.
+        let is_of_libc = me.process.remote.is_some() && RESERVED.contains(&signal);
+        signals::send_to(me, to, if is_of_libc { signal } else { usable(signal)? }, call);
     }
     Ok(())
 }
@@ -133,9 +138,11 @@ pub(super) fn rt_sigtimedwait(
 }
 
 fn accept(me: &Thread, set: SignalSet, limit: Option<Duration>) -> Result<c_int, Errno> {
-    let signal = wait::until(me, "a signal (sigwait)", limit, |me| signals::accept(me, set));
+    let interrupted = |me: &Thread| signals::has_caught(me).then_some(Err(Errno(libc::EINTR)));
+    let signal =
+        wait::until(me, "a signal (sigwait)", limit, |me| signals::accept(me, set).map(Ok).or_else(|| interrupted(me)));
     signals::stop_accepting(me);
-    signal.ok_or(Errno(libc::EAGAIN))
+    signal.unwrap_or(Err(Errno(libc::EAGAIN)))
 }
 
 /// Stores the alternate signal stack, but does not use it: handlers run on the stack of their thread.
@@ -153,7 +160,7 @@ pub(super) fn sigaltstack(me: &Thread, to: Ptr<stack_t>, before: Ptr<stack_t>) -
 
 /// Returns `signal` if it exists and libc does not reserve it; otherwise fails with EINVAL.
 pub(super) fn usable(signal: c_int) -> Result<c_int, Errno> {
-    if (1..=LAST).contains(&signal) && ![32, 33].contains(&signal) { Ok(signal) } else { Err(Errno(libc::EINVAL)) }
+    if (1..=LAST).contains(&signal) && !RESERVED.contains(&signal) { Ok(signal) } else { Err(Errno(libc::EINVAL)) }
 }
 
 /// Reads the signal mask for a wait, or returns `None` if the address is null.

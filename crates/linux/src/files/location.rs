@@ -1,5 +1,6 @@
 //! Resolution of paths: to the disk of the process, to a device, to `/proc` or `/sys`, or to a listed real file.
 
+use std::borrow::Cow;
 use std::ffi::c_int;
 
 use super::device::Device;
@@ -28,7 +29,7 @@ pub(crate) enum Location {
     /// A directory or a generated file in `/proc` or `/sys`, with its path.
     System(String, Node),
     /// A file with a fixed text, which exists until the program writes its own: the path and the text.
-    Text(&'static str, &'static str),
+    Text(&'static str, Cow<'static, str>),
     /// A path that exists only on a real system. Here there is no file.
     Nothing,
 }
@@ -109,6 +110,7 @@ fn resolve_step(me: &Thread, path: String, last: Last) -> Result<Step, Errno> {
         }
         Some("proc" | "sys") => return in_system(me, &plain, last),
         _ if real::is_listed(&plain) => Location::Real(plain),
+        _ if me.process.remote.as_ref().is_some_and(|remote| remote.is_real(&plain)) => Location::Real(plain),
         Some("etc") => fixed_text(me, &plain).map_or(Location::Disk(path), |(path, text)| Location::Text(path, text)),
         _ => Location::Disk(path),
     }))
@@ -156,14 +158,16 @@ macro_rules! utc_block {
 }
 
 /// Returns the path and the text of a file of the machine that programs read themselves, unless the disk has it.
-fn fixed_text(me: &Thread, path: &str) -> Option<(&'static str, &'static str)> {
+fn fixed_text(me: &Thread, path: &str) -> Option<(&'static str, Cow<'static, str>)> {
     const TEXTS: [(&str, &str); 4] = [
         ("/etc/hosts", "127.0.0.1 localhost\n"),
         ("/etc/resolv.conf", "nameserver 127.0.0.1\n"),
         ("/etc/timezone", "Etc/UTC\n"),
         ("/etc/localtime", concat!(utc_block!(), utc_block!(), "\nUTC0\n")),
     ];
-    TEXTS.into_iter().find(|(name, _)| *name == path && with_disk(me, |d| d.metadata_as(name, Last::Kept)).is_err())
+    let fixed = || TEXTS.into_iter().find(|(name, _)| *name == path).map(|(name, text)| (name, text.into()));
+    let found = me.process.remote.as_ref().and_then(|_| crate::remote::resolver_file(path)).or_else(fixed);
+    found.filter(|(name, _)| with_disk(me, |d| d.metadata_as(name, Last::Kept)).is_err())
 }
 
 /// Removes `.`, `..` and duplicate `/` from a path whose symbolic links are resolved.

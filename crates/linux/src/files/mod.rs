@@ -5,6 +5,7 @@
 //! |---|---|
 //! | `location.rs` | resolution of paths |
 //! | `real.rs` | the list of real paths, and reading them |
+//! | `copy.rs` | copies of real files on the disk |
 //! | `system/` | `/proc` and `/sys` |
 //! | `fifo.rs` | named pipes |
 //! | `device.rs` | `/dev/null`, `/dev/zero`, `/dev/urandom` and other devices |
@@ -18,6 +19,7 @@
 //!
 //! Must never: write to the real file system, or read a path of it that is not on the list.
 
+mod copy;
 mod device;
 mod fifo;
 mod file;
@@ -41,6 +43,7 @@ use tumult_base::{ProcessId, Time};
 use tumult_kernel::disk::{Disk, DiskError, Fd};
 use tumult_runtime::runtime;
 
+pub use copy::copy_to_disk;
 pub(super) use device::Device;
 pub(super) use fifo::{Fifos, OpenFifo};
 pub(crate) use file::{OpenFile, perform_at_path, seek_target, with_disk};

@@ -88,7 +88,8 @@ impl RealFile {
     /// The error of the operating system.
     pub(crate) fn open(path: &str) -> Result<Self, Errno> {
         if path == MAPS {
-            return Self::of_text(&maps()?);
+            let remote = me().and_then(|me| me.process.remote.as_ref());
+            return Self::of_text(&remote.map_or_else(maps, |remote| remote.mappings())?);
         }
         Ok(Self::new(Source::Real(File::open(path)?)))
     }
@@ -202,7 +203,7 @@ impl RealDirectory {
 
     /// Returns whether the directory belongs to `/proc` or `/sys`.
     pub(super) fn is_of_system(&self) -> bool {
-        !is_listed(&self.path)
+        matches!(self.path.split('/').nth(1), Some("" | "proc" | "sys") | None)
     }
 
     pub(super) fn path(&self) -> &str {

@@ -57,6 +57,7 @@ impl FileStatus {
                 Self::Disk(perform_at_path(me, &path, Action::Metadata, |d, _| d.metadata_as(&path, last))?)
             }
             Location::Device(device) => Self::Device(device),
+            Location::Real(path) if path == real::MAPS => Self::System(Node::Maps),
             Location::Real(path) => Self::Real(real::stat(&path, last == Last::Followed)?),
             Location::Link(to) => Self::Link(to.len()),
             Location::Descriptor(fd) => Self::of(&*me.process.open_at(fd).map_err(|_| Errno(libc::ENOENT))?)?,
@@ -106,7 +107,11 @@ impl FileStatus {
             (stat.st_uid, stat.st_gid) = (USER, USER);
         }
         match self {
-            Self::Real(stat) => return stat,
+            // The time of the last access would show the real clock.
+            Self::Real(mut stat) => {
+                (stat.st_atime, stat.st_atime_nsec) = (stat.st_mtime, stat.st_mtime_nsec);
+                return stat;
+            }
             Self::Disk(metadata) => {
                 let times = Times::of(&metadata);
                 stat.st_dev = disk_number();

@@ -8,48 +8,57 @@ mod buffers;
 mod pages;
 mod plain;
 mod ptr;
+mod remote;
 
 use std::borrow::Cow;
 use std::slice;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use crate::errno::Errno;
+use crate::remote::Remote;
 use crate::thread::Thread;
 
 pub(crate) use buffers::{Buffers, IoVec};
-pub(crate) use pages::Pages;
+pub use pages::Pages;
 pub(crate) use plain::{Plain, zeroed};
 pub(crate) use ptr::Ptr;
 
 /// Linux never maps the addresses below this one: a null pointer, and the fields of a structure there.
 const LOWEST_ADDRESS: usize = 4096;
 
-/// The address space of a program, which is that of the simulator.
+/// The address space of a program: that of the simulator, or that of a [`Remote`] process, from and to which all data
+/// is copied.
 ///
 /// Its operations are safe functions because each [`Ptr`] comes from the arguments of a call, and the entry of a call
 /// is `unsafe`: there the program promises that its pointers are valid for what the call does. Null pointers and
-/// impossible lengths fail with EFAULT. Other invalid pointers crash the program, as they do in libc's own functions.
-#[derive(Clone, Copy, Debug)]
-struct Memory;
+/// impossible lengths fail with EFAULT. Other invalid pointers crash the program, as they do in libc's own functions;
+/// in a remote process they fail with EFAULT too.
+#[derive(Clone, Copy)]
+struct Memory<'t>(Option<&'t dyn Remote>);
 
-#[expect(clippy::unused_self, reason = "all programs have the same address space")]
-impl Memory {
+impl<'t> Memory<'t> {
     /// Returns the memory of the thread's process.
     #[inline]
-    const fn of(_: &Thread) -> Self {
-        Self
+    fn of(me: &'t Thread) -> Self {
+        Self(me.process.remote.as_deref())
     }
 
     /// Copies a value out of the program.
     #[inline]
     fn read<T: Plain>(self, from: Ptr<T>) -> Result<T, Errno> {
         check(from.address(), 1, size_of::<T>())?;
+        if let Some(remote) = self.0 {
+            return remote::read(remote, from);
+        }
         // SAFETY: the program has passed this address for a `T`, of which all bit patterns are valid.
         Ok(unsafe { from.as_raw().read_unaligned() })
     }
 
     /// Reads a word that real threads may change at the same time.
     fn load(self, from: Ptr<u32>) -> Result<u32, Errno> {
+        if self.0.is_some() {
+            return self.read(from);
+        }
         check(from.address(), 1, size_of::<u32>())?;
         assert!(from.as_raw().is_aligned(), "the handler has checked the alignment");
         // SAFETY: the word is aligned, and the program accesses the word of a futex only atomically.
@@ -61,6 +70,9 @@ impl Memory {
     fn write<T: Plain>(self, into: Ptr<T>, values: &[T]) -> Result<(), Errno> {
         if !values.is_empty() {
             check(into.address(), values.len(), size_of::<T>())?;
+            if let Some(remote) = self.0 {
+                return remote::write(remote, into, values);
+            }
             // SAFETY: the program has passed this address for results. The copy needs no alignment, and allows that
             // `values` are borrowed from the same place.
             unsafe { into.as_raw().cast::<u8>().copy_from(values.as_ptr().cast(), size_of_val(values)) };
@@ -75,6 +87,9 @@ impl Memory {
             return Ok(Cow::Borrowed(&[]));
         }
         check(from.address(), count, size_of::<T>())?;
+        if let Some(remote) = self.0 {
+            return remote::read_slice(remote, from, count).map(Cow::Owned);
+        }
         if !from.as_raw().is_aligned() {
             let mut copy = Vec::new();
             for n in 0..count {
@@ -95,16 +110,25 @@ impl Memory {
         count: usize,
         produce: impl FnOnce(&mut [T]) -> Result<usize, Errno>,
     ) -> Result<usize, Errno> {
-        produce(self.room(into, count)?)
+        let mut copy = None;
+        let written = produce(self.room(into, count, &mut copy)?)?;
+        match copy.zip(self.0) {
+            None => Ok(written),
+            Some((copy, remote)) => remote::write(remote, into, &copy[..written]).map(|()| written),
+        }
     }
 
-    /// The part of [`fill`](Self::fill) that does not depend on its closure.
+    /// The part of [`fill`](Self::fill) that does not depend on its closure. For a remote process, the room is a new
+    /// `copy`.
     #[inline]
-    fn room<'a, T: Plain>(self, into: Ptr<T>, count: usize) -> Result<&'a mut [T], Errno> {
+    fn room<T: Plain>(self, into: Ptr<T>, count: usize, copy: &mut Option<Vec<T>>) -> Result<&mut [T], Errno> {
         if count == 0 {
             return Ok(&mut []);
         }
         check(into.address(), count, size_of::<T>())?;
+        if self.0.is_some() {
+            return Ok(copy.insert(remote::buffer(count)));
+        }
         if !into.as_raw().is_aligned() {
             return Err(Errno(libc::EFAULT));
         }
@@ -115,6 +139,9 @@ impl Memory {
     /// Returns the bytes before the first zero, at most `len_max`.
     fn string<'a>(self, from: Ptr<u8>, len_max: usize) -> Result<Cow<'a, [u8]>, Errno> {
         check(from.address(), 1, 1)?;
+        if let Some(remote) = self.0 {
+            return remote::string(remote, from, len_max).map(Cow::Owned);
+        }
         // SAFETY: the program has passed a string that ends with a zero, or has `len_max` bytes.
         self.view(from, unsafe { libc::strnlen(from.as_raw().cast(), len_max) })
     }

@@ -12,44 +12,61 @@ use crate::thread::Thread;
 
 /// A range of addresses of the calling program, as `mmap` and related calls take it.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Pages {
-    pub(crate) address: usize,
-    pub(crate) len: usize,
+pub struct Pages {
+    /// The first address.
+    pub address: usize,
+    /// The length in bytes.
+    pub len: usize,
 }
 
 impl Pages {
     /// Maps a real file from an offset, or anonymous memory. Returns the address that the kernel has chosen.
     pub(crate) fn map(
         self,
-        _: &Thread,
+        me: &Thread,
         protection: c_int,
         flags: c_int,
         file: Option<(RawFd, u64)>,
     ) -> Result<usize, Errno> {
         let flags = if file.is_some() { flags } else { flags | libc::MAP_ANONYMOUS };
+        if let Some(remote) = &me.process.remote {
+            return remote.map(self, protection, flags, file).map_err(Errno::from);
+        }
         let (fd, offset) = file.unwrap_or((-1, 0));
         // SAFETY: the memory is new, or replaces a range that the program has given up by `MAP_FIXED`.
         mapped(unsafe { libc::mmap(self.start(), self.len, protection, flags, fd, offset.cast_signed()) })
     }
 
     /// Resizes the mapping to the length of `new`, whose address counts only with `MREMAP_FIXED`. Returns its address.
-    pub(crate) fn remap(self, _: &Thread, new: Self, flags: c_int) -> Result<usize, Errno> {
+    pub(crate) fn remap(self, me: &Thread, new: Self, flags: c_int) -> Result<usize, Errno> {
+        if let Some(remote) = &me.process.remote {
+            return remote.remap(self, new, flags).map_err(Errno::from);
+        }
         // SAFETY: both ranges and the permission to move are arguments of the program's own `mremap`.
         mapped(unsafe { libc::mremap(self.start(), self.len, new.len, flags, new.start()) })
     }
 
-    pub(crate) fn unmap(self, _: &Thread) -> Result<(), Errno> {
+    pub(crate) fn unmap(self, me: &Thread) -> Result<(), Errno> {
+        if let Some(remote) = &me.process.remote {
+            return remote.unmap(self).map_err(Errno::from);
+        }
         // SAFETY: the program gives up this range by its `munmap`.
         succeeded(unsafe { libc::munmap(self.start(), self.len) })
     }
 
-    pub(crate) fn protect(self, _: &Thread, protection: c_int) -> Result<(), Errno> {
+    pub(crate) fn protect(self, me: &Thread, protection: c_int) -> Result<(), Errno> {
+        if let Some(remote) = &me.process.remote {
+            return remote.protect(self, protection).map_err(Errno::from);
+        }
         // SAFETY: the pages were mapped for the program, and the simulator keeps no reference into them.
         succeeded(unsafe { libc::mprotect(self.start(), self.len, protection) })
     }
 
     /// Calls the real `msync`, which also checks that the pages are mapped.
-    pub(crate) fn sync(self, _: &Thread, flags: c_int) -> Result<(), Errno> {
+    pub(crate) fn sync(self, me: &Thread, flags: c_int) -> Result<(), Errno> {
+        if let Some(remote) = &me.process.remote {
+            return remote.sync(self, flags).map_err(Errno::from);
+        }
         // SAFETY: the kernel checks the range, and changes no contents.
         succeeded(unsafe { libc::msync(self.start(), self.len, flags) })
     }

@@ -35,7 +35,7 @@ fn method() -> Method {
 }
 
 /// Returns whether every hosted thread runs on its own kernel thread, so that each of them must be prepared.
-pub(super) fn is_by_futex() -> bool {
+pub(crate) fn is_by_futex() -> bool {
     method() == Method::Futex
 }
 

@@ -37,8 +37,10 @@ use tumult_kernel::task::{TaskId, Waiter};
 use tumult_runtime::runtime::{self, Caught, Run};
 use tumult_runtime::task::spawn_in;
 
+pub(crate) use handover::is_by_futex;
 pub(crate) use stacks::GUARD;
 pub use turn::start_main;
+pub(crate) use turn::start_process;
 
 /// The function that a thread runs.
 pub(crate) type Entry = Box<dyn FnOnce() -> *mut c_void>;

@@ -1,5 +1,6 @@
 //! The future of a hosted thread: polling it runs the thread until it waits.
 
+use std::ffi::CString;
 use std::future::Future;
 use std::panic::resume_unwind;
 use std::pin::Pin;
@@ -10,6 +11,7 @@ use super::pthread::run_main;
 use super::{State, Thread};
 use crate::busy;
 use crate::process::Process;
+use crate::remote::Remote;
 use tumult_base::{Error, Kind};
 use tumult_kernel::task::Waiter;
 use tumult_runtime::runtime::{self, waiter};
@@ -73,7 +75,6 @@ impl Future for Turn {
 
 impl Thread {
     /// Calls `run`, which runs other threads while this one is suspended in its own code.
-    #[cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "threads are suspended there on x86-64 only"))]
     pub(crate) fn while_others_run(&self, run: impl FnOnce()) {
         let turns = self.watched.get();
         turns.inspect(|turns| turns.end());
@@ -83,17 +84,33 @@ impl Thread {
 }
 
 /// Starts the main thread of a new incarnation of the current process, and returns it as the future of the main task.
+/// Only a process with its own statics gets the `arguments`.
 ///
 /// # Errors
 /// The system allows no more threads, or the process cannot have its own statics.
 pub fn start_main(
     body: Box<dyn FnOnce()>,
+    arguments: &[CString],
     environment: &[(String, String)],
     shares_statics: bool,
 ) -> Result<impl Future<Output = ()> + use<>, Error> {
+    start_process(body, arguments, environment, shares_statics, None)
+}
+
+/// Behaves like [`start_main`], also for a `remote` process.
+pub(crate) fn start_process(
+    body: Box<dyn FnOnce()>,
+    arguments: &[CString],
+    environment: &[(String, String)],
+    shares_statics: bool,
+    remote: Option<Rc<dyn Remote>>,
+) -> Result<impl Future<Output = ()> + use<>, Error> {
     let actor = runtime::with(|w| w.actor()).expect("a process function is started for its process");
     crate::footprint::occupy();
-    let process = Process::begin(actor.process, environment, shares_statics)?;
+    let process = Process::begin(actor.process, environment, shares_statics, remote)?;
+    if let Some(statics) = process.statics() {
+        statics.arguments.replace(arguments.to_vec());
+    }
     let thread = Thread::new(&process, Box::new(move || run_main(body)));
     thread.begin(std::ptr::null()).map_err(|number| {
         let error = std::io::Error::from_raw_os_error(number);

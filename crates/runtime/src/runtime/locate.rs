@@ -165,7 +165,8 @@ const CALLER: &str = "src/task/executor.rs";
 const FOLDER: &str = env!("CARGO_MANIFEST_DIR");
 /// The crates of the simulator. In a checkout, in a registry and among vendored packages, their folders differ only in
 /// these words.
-const CRATES: [&str; 8] = ["base", "interpose", "journal", "kernel", "linux", "runner", "runtime", "scenario"];
+const CRATES: [&str; 9] =
+    ["base", "executables", "interpose", "journal", "kernel", "linux", "runner", "runtime", "scenario"];
 
 /// Parts of the paths of std, of packages from a registry, and of libc.
 const LIBRARIES: [&str; 8] =

@@ -1,10 +1,14 @@
 //! [`ProcessFunction`]: the trait of everything that a process can run, and native process functions.
 
+use std::path::PathBuf;
 use std::pin::Pin;
 use std::rc::Rc;
 
 use super::program::ErrorOf;
 use tumult_runtime::runtime::{BoxFuture, Factory};
+
+/// A simulated path, and the real file or folder that is copied there. Without one, it is an empty directory.
+pub(crate) type InitialFile = (String, Option<PathBuf>);
 
 /// Marks process functions that can be called again after a restart: closures and [`Program`](super::Program)s.
 #[derive(Debug)]
@@ -36,6 +40,12 @@ pub trait ProcessFunction<T, Kind = Restarts>: 'static {
     #[doc(hidden)]
     fn error_of(&self) -> Option<ErrorOf> {
         None
+    }
+
+    /// Returns the files and directories with which the disk of the process begins.
+    #[doc(hidden)]
+    fn files(&self) -> &[InitialFile] {
+        &[]
     }
 
     /// Returns the function that starts an incarnation. `finished` receives the output of each incarnation.

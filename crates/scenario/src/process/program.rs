@@ -1,11 +1,13 @@
 //! Process functions that run unmodified programs, on real threads.
 
 use std::any::Any;
+use std::ffi::CString;
 use std::fmt::Debug;
+use std::path::PathBuf;
 use std::pin::Pin;
 use std::rc::Rc;
 
-use super::{ProcessFunction, error_of};
+use super::{InitialFile, ProcessFunction, error_of};
 use crate::linux;
 use tumult_base::OrPanic as _;
 use tumult_runtime::runtime::BoxFuture;
@@ -40,7 +42,14 @@ where
     T: Debug + 'static,
 {
     let error_of: ErrorOf = |output| output.downcast_ref::<T>().and_then(error_of);
-    Program { main, environment: Vec::new(), shares_statics: false, error_of: Some(error_of) }
+    Program {
+        main,
+        arguments: Vec::new(),
+        environment: Vec::new(),
+        files: Vec::new(),
+        shares_statics: false,
+        error_of: Some(error_of),
+    }
 }
 
 /// Returns the text of the error if an output is an `Err`.
@@ -50,7 +59,9 @@ pub(crate) type ErrorOf = fn(&dyn Any) -> Option<String>;
 #[derive(Clone, Debug)]
 pub struct Program<F> {
     main: F,
+    arguments: Vec<CString>,
     environment: Vec<(String, String)>,
+    files: Vec<InitialFile>,
     shares_statics: bool,
     error_of: Option<ErrorOf>,
 }
@@ -59,13 +70,47 @@ impl<F> Program<F> {
     /// Creates a program that shares the statics of the test, and whose output need not implement `Debug`.
     #[doc(hidden)]
     pub const fn sharing(main: F) -> Self {
-        Self { main, environment: Vec::new(), shares_statics: true, error_of: None }
+        Self {
+            main,
+            arguments: Vec::new(),
+            environment: Vec::new(),
+            files: Vec::new(),
+            shares_statics: true,
+            error_of: None,
+        }
+    }
+
+    /// Adds an argument, which `std::env::args` returns after the path of the test program. The process must have its own
+    /// statics.
+    ///
+    /// # Panics
+    /// Panics if the argument contains a zero byte.
+    #[track_caller]
+    pub fn arg(mut self, argument: impl Into<String>) -> Self {
+        let argument = argument.into();
+        let Ok(text) = CString::new(&*argument) else {
+            panic!("invalid argument {argument:?}: it contains a zero byte; remove it");
+        };
+        self.arguments.push(text);
+        self
+    }
+
+    /// Adds several arguments, like [`arg`](Self::arg).
+    pub fn args(self, arguments: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        arguments.into_iter().fold(self, Self::arg)
     }
 
     /// Sets an environment variable of the process. Its environment has a few fixed variables and these, and none of
     /// the real environment.
     pub fn env(mut self, name: impl Into<String>, value: impl Into<String>) -> Self {
         self.environment.push((name.into(), value.into()));
+        self
+    }
+
+    /// Copies the real file or folder `real` to the absolute path `simulated` on the disk of the process, once, when the
+    /// process is declared. The declaration panics if that fails.
+    pub fn file(mut self, simulated: impl Into<String>, real: impl Into<PathBuf>) -> Self {
+        self.files.push((simulated.into(), Some(real.into())));
         self
     }
 
@@ -96,9 +141,17 @@ where
         self.error_of
     }
 
+    fn files(&self) -> &[InitialFile] {
+        &self.files
+    }
+
     fn into_factory(self, finished: impl Fn(T) + 'static) -> Rc<dyn Fn() -> Pin<Box<dyn Future<Output = ()>>>> {
         linux::check().or_panic();
-        let Self { main, environment, shares_statics, .. } = self;
+        let Self { main, arguments, environment, shares_statics, .. } = self;
+        assert!(
+            arguments.is_empty() || !shares_statics,
+            "failed to pass arguments to a program: std keeps them in a static; remove `.shares_statics()`"
+        );
         let body = Rc::new((linux::Main::new(main), finished));
         Rc::new(move || -> BoxFuture {
             let body = Rc::clone(&body);
@@ -106,7 +159,7 @@ where
                 let output = body.0.call();
                 body.1(output);
             };
-            Box::pin(linux::start_main(Box::new(main), &environment, shares_statics).or_panic())
+            Box::pin(linux::start_main(Box::new(main), &arguments, &environment, shares_statics).or_panic())
         })
     }
 }

@@ -1,7 +1,8 @@
 //! Methods of [`Sim`] for disks and descriptor limits.
 
 use super::{Process, Sim};
-use tumult_base::Effect;
+use crate::process::InitialFile;
+use tumult_base::{Effect, OrPanic as _};
 use tumult_runtime::disk::{Damage, DiskConfig, Snapshot};
 
 impl Sim {
@@ -37,6 +38,16 @@ impl Sim {
         let mut world = self.run.world.borrow_mut();
         let now = world.now();
         world.disks.get_mut(process).restore(snapshot, now);
+    }
+
+    /// Puts the initial files of a new process on its disk.
+    #[track_caller]
+    pub(super) fn copy_files(&self, process: Process, files: &[InitialFile]) {
+        for (simulated, real) in files {
+            let copied =
+                crate::linux::copy_to_disk(&mut self.run.world.borrow_mut(), process, simulated, real.as_deref());
+            copied.or_panic();
+        }
     }
 
     /// Returns the sectors of a process's disk that silent faults have changed since the process wrote them.

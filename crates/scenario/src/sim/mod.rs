@@ -214,6 +214,7 @@ impl Sim {
             self.isolate();
         }
         let id = self.reserve(name, primary, std::any::type_name::<T>());
+        self.copy_files(id, function.files());
         let outputs = Rc::clone(&self.outputs);
         let own_error_of = function.error_of();
         let finished = move |output| {

@@ -22,7 +22,7 @@ mod original;
 mod unwind;
 mod wakers;
 
-use std::ffi::{c_char, c_int};
+use std::ffi::{CString, c_char, c_int};
 
 use area::Area;
 pub use original::{original_function, original_static};
@@ -69,21 +69,25 @@ impl Image {
         unsafe { self.area.reset(self.slot) }.map_err(|reason| Error::new(Kind::Io, format!("reset statics: {reason}")))
     }
 
-    /// Runs the functions that precede `main`, such as those of the crate `ctor`. The only argument of the program is
-    /// its path.
-    pub fn construct(&self) {
+    /// Runs the functions that precede `main`, such as those of the crate `ctor`. The arguments of the program are its
+    /// path and `others`. The program keeps pointers to `others` and to the result, so both must outlive it.
+    #[must_use]
+    pub fn construct(&self, others: &[CString]) -> Vec<usize> {
         unsafe extern "C" {
             static environ: *const *const c_char;
         }
-        let arguments = self.area.arguments.as_ptr();
+        let [path, end] = self.area.arguments;
+        let arguments: Vec<_> =
+            [path].into_iter().chain(others.iter().map(|text| text.as_ptr() as usize)).chain([end]).collect();
         for constructor in &self.area.executable.constructors {
             let constructor = constructor.wrapping_add(self.distance);
             // SAFETY: these are functions of the image, and the dynamic linker passes them the same arguments.
             unsafe {
                 let call: extern "C" fn(c_int, *const usize, *const *const c_char) = std::mem::transmute(constructor);
-                call(1, arguments, environ);
+                call(1 + others.len() as c_int, arguments.as_ptr(), environ);
             }
         }
+        arguments
     }
 
     /// Makes the thread-locals of the calling thread, which no code has used yet, refer to this image.

@@ -41,7 +41,9 @@ const MACHINE: [(&str, Text); 14] = [
 /// The files in the directory of the process and in those of its threads, by name.
 const TASK: [(&str, Text); 9] = [
     ("auxv", |_, _| process::auxiliary_vector()),
-    ("cmdline", |_, _| format!("{}\0", executable()).into()),
+    ("cmdline", |me, _| {
+        me.process.remote.as_ref().map_or_else(|| format!("{}\0", executable()).into(), |remote| remote.command_line())
+    }),
     ("comm", |_, task| format!("{}\n", task.display_name()).into()),
     ("environ", |me, _| me.process.identity.borrow().environment.block()),
     ("limits", |me, _| process::limits(me).into()),
@@ -100,7 +102,7 @@ impl Link {
                 .get()
                 .map_or(Some("/".into()), |fd| with_disk(me, |d| d.name_of(fd)))
                 .unwrap_or_else(removed),
-            Self::Executable => executable().into(),
+            Self::Executable => me.process.remote.as_ref().map_or(executable(), |remote| remote.executable()).into(),
             Self::To(target) => target.into(),
             Self::Descriptor(fd) => me.process.open_at(fd).map_or_else(
                 |_| removed(),

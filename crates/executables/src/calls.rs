@@ -1,0 +1,183 @@
+//! The system calls that only executables make: in other programs, libc does this work in the simulator's address space.
+
+use std::ffi::{c_int, c_long};
+use std::io;
+use std::rc::Rc;
+
+use syscalls::Sysno;
+
+use crate::thread::Thread;
+
+/// The result of a call, or its error number.
+pub(crate) type Answer = Result<usize, c_int>;
+
+/// The flags of `clone` that create a thread, and those that a thread may have besides.
+const THREAD: c_int = libc::CLONE_VM | libc::CLONE_FS | libc::CLONE_FILES | libc::CLONE_SIGHAND | libc::CLONE_THREAD;
+const THREAD_OPTIONS: c_int = libc::CLONE_SYSVSEM
+    | libc::CLONE_SETTLS
+    | libc::CLONE_PARENT_SETTID
+    | libc::CLONE_CHILD_SETTID
+    | libc::CLONE_CHILD_CLEARTID
+    | libc::CLONE_DETACHED;
+
+/// Operations of `arch_prctl`.
+const ARCH_SET_GS: usize = 0x1001;
+const ARCH_SET_FS: usize = 0x1002;
+const ARCH_GET_FS: usize = 0x1003;
+const ARCH_GET_GS: usize = 0x1004;
+
+impl Thread {
+    /// Executes a system call of the thread.
+    #[expect(clippy::many_single_char_names, reason = "the meaning of each register depends on the call")]
+    pub(crate) fn system_call(&self, number: c_long, arguments: [usize; 6]) -> Answer {
+        let [a, b, c, d, e, _] = arguments;
+        let name =
+            Sysno::new(number as usize).unwrap_or_else(|| self.refuse(&format!("the unknown system call {number}")));
+        match name {
+            Sysno::clone => self.clone_thread(a as c_int, b, [c, d], e),
+            Sysno::exit => {
+                self.exit_thread(a as c_int);
+                Ok(0)
+            }
+            Sysno::exit_group => self.proxy.exit(a as c_int),
+            Sysno::set_tid_address => {
+                self.end_word.set(a);
+                Ok(self.proxy.tid() as usize)
+            }
+            Sysno::arch_prctl => self.arch_prctl(a, b),
+            Sysno::rt_sigreturn => Ok(self.return_from_handler()),
+            Sysno::tkill => self.shared_call(Sysno::tgkill, [self.proxy.pid() as usize, a, b, 0, 0, 0]),
+            Sysno::brk => Ok(self.process.space.borrow_mut().move_heap_end(&self.process.tracee, a)),
+            Sysno::madvise => self.madvise(a, b, c as c_int),
+            // The simulated machine never swaps.
+            Sysno::mlock | Sysno::mlock2 | Sysno::munlock | Sysno::mlockall | Sysno::munlockall => Ok(0),
+            // Programs stop timers that they have never started.
+            Sysno::alarm if a == 0 => Ok(0),
+            Sysno::setitimer if matches!(self.process.tracee.read_words(b), Ok([_, _, 0, 0])) => {
+                self.store(c, &[0; 32])
+            }
+            // C libraries try these at each start or new thread, and work without them.
+            Sysno::clone3 | Sysno::rseq | Sysno::set_robust_list => Err(libc::ENOSYS),
+            // Programs expect kernels that lack these.
+            Sysno::membarrier
+            | Sysno::io_uring_setup
+            | Sysno::io_setup
+            | Sysno::pidfd_open
+            | Sysno::fchmodat2
+            | Sysno::pkey_alloc
+            | Sysno::get_mempolicy
+            | Sysno::userfaultfd
+            | Sysno::perf_event_open
+            | Sysno::capget
+            | Sysno::bpf
+            | Sysno::kcmp => {
+                self.proxy.note_missing(name.to_string());
+                Err(libc::ENOSYS)
+            }
+            _ => self.shared_call(name, arguments),
+        }
+    }
+
+    /// Passes a call to the handlers that all programs share.
+    fn shared_call(&self, name: Sysno, arguments: [usize; 6]) -> Answer {
+        let answer = self.proxy.system_call(name.id().into(), arguments);
+        let answer = answer.unwrap_or_else(|| self.refuse(&format!("the system call `{name}`")));
+        if answer == Err(libc::EPIPE) {
+            let flags = match name {
+                Sysno::sendto | Sysno::sendmmsg => arguments[3] as c_int,
+                Sysno::sendmsg => arguments[2] as c_int,
+                _ => 0,
+            };
+            if flags & libc::MSG_NOSIGNAL == 0 {
+                self.proxy.raise(libc::SIGPIPE, name.name());
+            }
+        }
+        answer
+    }
+
+    /// Starts a thread that returns from the same call with 0. `parent_word` and `child_word` may get its ID.
+    fn clone_thread(&self, flags: c_int, stack: usize, [parent_word, child_word]: [usize; 2], tls: usize) -> Answer {
+        if flags & !THREAD_OPTIONS != THREAD {
+            self.refuse("the system call `clone` for a new process (`fork`)");
+        }
+        let only_with = |flag, word| if flags & flag == 0 { 0 } else { word };
+        let context = self.process.tracee.copy_context(&self.context).unwrap_or_else(|error| self.lose_control(&error));
+        let mut registers = context.registers.get();
+        registers.rax = 0;
+        if stack != 0 {
+            registers.rsp = stack as u64;
+        }
+        if flags & libc::CLONE_SETTLS != 0 {
+            registers.fs_base = tls as u64;
+        }
+        context.registers.set(registers);
+        let (process, end_word) = (Rc::clone(&self.process), only_with(libc::CLONE_CHILD_CLEARTID, child_word));
+        let tid = self.proxy.spawn(Box::new(move |proxy| {
+            let thread = Self::new(process, proxy, context);
+            thread.end_word.set(end_word);
+            thread.run();
+        }))?;
+        for word in [only_with(libc::CLONE_PARENT_SETTID, parent_word), only_with(libc::CLONE_CHILD_SETTID, child_word)]
+        {
+            // Linux ignores an invalid address here.
+            _ = self.store(word, &tid.to_ne_bytes());
+        }
+        self.proxy.interleave();
+        Ok(tid as usize)
+    }
+
+    /// Ends the thread, and wakes the one that joins it. After the main thread, the process ends with its last thread.
+    fn exit_thread(&self, status: c_int) {
+        // Its stack may be gone, so no handler can run any more.
+        self.proxy.set_mask(u64::MAX);
+        let word = self.end_word.get();
+        if word != 0 && self.store(word, &0_i32.to_ne_bytes()).is_ok() {
+            _ = self.shared_call(Sysno::futex, [word, libc::FUTEX_WAKE as usize, 1, 0, 0, 0]);
+        }
+        if self.proxy.tid() == self.proxy.pid() {
+            self.proxy.wait_for_other_threads();
+            self.proxy.exit(status);
+        }
+        self.has_ended.set(true);
+    }
+
+    /// Sets or returns the address of the thread-locals.
+    fn arch_prctl(&self, operation: usize, address: usize) -> Answer {
+        let registers = self.context.registers.get();
+        match operation {
+            ARCH_SET_FS | ARCH_SET_GS if address >= crate::space::ADDRESS_END => return Err(libc::EPERM),
+            ARCH_SET_FS => self.update(|registers| registers.fs_base = address as u64),
+            ARCH_SET_GS => self.update(|registers| registers.gs_base = address as u64),
+            ARCH_GET_FS => return self.store(address, &registers.fs_base.to_ne_bytes()),
+            ARCH_GET_GS => return self.store(address, &registers.gs_base.to_ne_bytes()),
+            _ => return Err(libc::EINVAL),
+        }
+        Ok(0)
+    }
+
+    /// Discards pages, and ignores advice that changes no contents.
+    fn madvise(&self, address: usize, len: usize, advice: c_int) -> Answer {
+        match advice {
+            // After a real `MADV_FREE`, the contents would depend on the free memory of the real machine.
+            libc::MADV_DONTNEED | libc::MADV_FREE => {
+                let discarded =
+                    self.process.tracee.call(libc::SYS_madvise, &[address, len, libc::MADV_DONTNEED as usize]);
+                discarded.map_err(|error| number_of(&error))
+            }
+            libc::MADV_NORMAL..=libc::MADV_WILLNEED | libc::MADV_DONTFORK..=libc::MADV_PAGEOUT => Ok(0),
+            _ => Err(libc::EINVAL),
+        }
+    }
+
+    /// Writes a result, unless its address is null.
+    fn store(&self, address: usize, bytes: &[u8]) -> Answer {
+        if address != 0 {
+            self.process.tracee.write(address, bytes).map_err(|error| number_of(&error))?;
+        }
+        Ok(0)
+    }
+}
+
+fn number_of(error: &io::Error) -> c_int {
+    error.raw_os_error().unwrap_or(libc::EIO)
+}

@@ -1,0 +1,124 @@
+//! Starts a real process that has no memory but two pages of the simulator, and cannot reach the real system.
+//!
+//! May: change the protection of its own memory.
+//!
+//! Must never: execute another system call of the program, read the time-stamp counter, or outlive the simulation's thread.
+
+use std::io;
+use std::os::unix::process::{CommandExt as _, parent_id};
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use libc::{BPF_ABS, BPF_JEQ, BPF_JMP, BPF_K, BPF_LD, BPF_RET, BPF_W};
+
+use crate::space::{self, OWN_PAGES, PAGE};
+use crate::tracee::{CALL_AND_TRAP, Tracee};
+
+/// The address of the code to which signal handlers return.
+pub(crate) const SIGNAL_RETURN: usize = OWN_PAGES + 16;
+/// The instructions `mov rax, 15` and `syscall`. Unwinders recognise a signal frame by exactly these bytes.
+const SIGNAL_RETURN_CODE: [u8; 9] = [0x48, 0xc7, 0xc0, 0x0f, 0, 0, 0, 0x0f, 0x05];
+/// The address of a page for the arguments of the simulator's calls.
+pub(crate) const SCRATCH: usize = OWN_PAGES + PAGE;
+
+/// The CPU time after which a process stops, whatever it does.
+pub(crate) const TICK: Duration = Duration::from_millis(10);
+
+/// The error with which the child reports that it cannot be traced. `execve` never returns this one.
+const TRACING_DENIED: i32 = libc::ECHILD;
+const HOW_TO_ALLOW: &str = "allow `ptrace`, `process_vm_readv`, `process_vm_writev` and seccomp filters in the container, \
+    set kernel.yama.ptrace_scope to 0 or 1, and use no tracer that follows child processes, such as `strace -f`";
+
+/// Starts the executable at `path`, and stops it before its first instruction.
+pub(crate) fn start(path: &str) -> Result<Tracee, String> {
+    let mut command = Command::new(path);
+    command.env_clear().current_dir("/").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    #[expect(clippy::disallowed_methods, reason = "the real ID, for a real child")]
+    let parent = std::process::id();
+    // SAFETY: the function makes only system calls, and allocates nothing.
+    unsafe { command.pre_exec(move || prepare_child(parent)) };
+    let child = command.spawn().map_err(|error| match error.raw_os_error() {
+        Some(TRACING_DENIED) => format!("this system forbids tracing it; {HOW_TO_ALLOW}"),
+        _ => format!("{error}; check that it runs outside of the simulation"),
+    })?;
+    let confined = Tracee::adopt(child.id().cast_signed()).and_then(|tracee| confine(&tracee).map(|()| tracee));
+    confined.map_err(|error| format!("cannot control its process: {error}; mount /proc, {HOW_TO_ALLOW}"))
+}
+
+/// Runs in the child, before `execve`.
+fn prepare_child(parent: u32) -> io::Result<()> {
+    // SAFETY: zeros are the empty set of signals, and the other calls take only numbers.
+    let is_traced = unsafe {
+        let no_signals = std::mem::zeroed();
+        libc::sigprocmask(libc::SIG_SETMASK, &raw const no_signals, std::ptr::null_mut());
+        // This ends the child with its parent until the tracer has set its options.
+        libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL as libc::c_ulong);
+        libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1_u64, 0_u64, 0_u64, 0_u64);
+        // A signal of the terminal would stop the child for a tracer that still waits for `execve`.
+        libc::setsid();
+        parent_id() == parent && libc::ptrace(libc::PTRACE_TRACEME, 0, 0_usize, 0_usize) == 0
+    };
+    if is_traced { Ok(()) } else { Err(io::Error::from_raw_os_error(TRACING_DENIED)) }
+}
+
+fn confine(tracee: &Tracee) -> io::Result<()> {
+    let mappings = space::real_mappings(tracee)?;
+    let (writable, flags) =
+        (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED);
+    tracee.call(libc::SYS_mmap, &[OWN_PAGES, 2 * PAGE, writable as usize, flags as usize, usize::MAX])?;
+    tracee.write(OWN_PAGES, &CALL_AND_TRAP)?;
+    tracee.write(SIGNAL_RETURN, &SIGNAL_RETURN_CODE)?;
+    tracee.call(libc::SYS_mprotect, &[OWN_PAGES, PAGE, (libc::PROT_READ | libc::PROT_EXEC) as usize])?;
+    tracee.call_address.set(OWN_PAGES);
+
+    // The kernel has chosen these addresses at random. It may refuse to remove its own pages, but the program never learns
+    // where they are.
+    for mapping in mappings {
+        let removed = tracee.call(libc::SYS_munmap, &[mapping.addresses.start, mapping.addresses.len()]);
+        if !mapping.is_of_kernel() {
+            removed?;
+        }
+    }
+
+    tracee.call(libc::SYS_prctl, &[libc::PR_SET_TSC as usize, libc::PR_TSC_SIGSEGV as usize])?;
+    let tick_us = TICK.as_micros() as u64;
+    tracee.write_words(SCRATCH, &[0, tick_us, 0, tick_us])?;
+    tracee.call(libc::SYS_setitimer, &[libc::ITIMER_PROF as usize, SCRATCH])?;
+
+    // A `sock_fprog` has the length and the address of the instructions, which follow it here.
+    let filter = filter();
+    tracee.write_words(SCRATCH, &[&[filter.len() as u64, SCRATCH as u64 + 16], &filter[..]].concat())?;
+    tracee.call(libc::SYS_prctl, &[libc::PR_SET_SECCOMP as usize, libc::SECCOMP_MODE_FILTER as usize, SCRATCH])?;
+    Ok(())
+}
+
+/// Returns the seccomp filter. It allows `mprotect` and the simulator's own calls, raises SIGSYS for a call of the 32-bit
+/// interface, and stops the process for the tracer at any other call. Without a tracer, that call fails.
+fn filter() -> [u64; 11] {
+    const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
+    // Offsets in `seccomp_data`.
+    const NUMBER: u32 = 0;
+    const ARCHITECTURE: u32 = 4;
+    const ADDRESS: u32 = 8;
+    let instruction = |code: u32, equal: u64, other: u64, value: u32| {
+        u64::from(code) | equal << 16 | other << 24 | u64::from(value) << 32
+    };
+    let load = |offset| instruction(BPF_LD | BPF_W | BPF_ABS, 0, 0, offset);
+    // Skips one number of instructions if the loaded word equals the value, and another one otherwise.
+    let compare = |value, equal, other| instruction(BPF_JMP | BPF_JEQ | BPF_K, equal, other, value);
+    let answer = |action| instruction(BPF_RET | BPF_K, 0, 0, action);
+    let after_own_call = OWN_PAGES + 2;
+    [
+        load(ARCHITECTURE),
+        compare(AUDIT_ARCH_X86_64, 0, 8),
+        load(NUMBER),
+        compare(libc::SYS_mprotect as u32, 4, 0),
+        load(ADDRESS),
+        compare(after_own_call as u32, 0, 3),
+        load(ADDRESS + 4),
+        compare((after_own_call >> 32) as u32, 0, 1),
+        answer(libc::SECCOMP_RET_ALLOW),
+        answer(libc::SECCOMP_RET_TRACE),
+        answer(libc::SECCOMP_RET_TRAP),
+    ]
+}

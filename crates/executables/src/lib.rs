@@ -1,0 +1,66 @@
+//! Linux executables as processes of a simulation.
+//!
+//! Each incarnation is one real process under ptrace, whose seccomp filter stops it at each system call. The call is never
+//! executed: a proxy thread passes it to the handlers of `tumult_linux`. Only one thread of a simulation runs at a time, so
+//! the real process has a single real thread, and a thread of the program is a set of saved registers.
+//!
+//! - `executable`: finds an executable and its libraries, and starts incarnations; `elf` reads its headers
+//! - `tracee`: the real process: its registers, its memory, and the calls that the simulator makes in it
+//! - `confinement`: its start, and the filter that keeps it from the real system
+//! - `process`: an incarnation, as the handlers see it
+//! - `space`, `ranges`: its address space, in which the simulator chooses every address
+//! - `loader`: maps the executable and builds its stack, in place of the kernel
+//! - `thread`: the loop of a proxy
+//! - `calls`: the system calls that only executables make
+//! - `spins`: loops that wait for another thread without a call
+//! - `frames`: the stack frames of signal handlers
+//!
+//! This crate is a part of [tumult-sim](https://docs.rs/tumult-sim), and has no stable interface of its own.
+
+use std::ffi::OsString;
+use std::path::PathBuf;
+
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod calls;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod confinement;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod elf;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod executable;
+#[cfg(not(all(answers_libc, target_arch = "x86_64")))]
+#[path = "unsupported.rs"]
+mod executable;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod frames;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod loader;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod process;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod ranges;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod space;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod spins;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod thread;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod tracee;
+
+pub use executable::Executable;
+
+/// An executable and its inputs, as a test declares them.
+#[derive(Clone, Debug, Default)]
+pub struct Invocation {
+    /// A real path, or a name to look for in the real `PATH`. It is also the first argument.
+    pub program: OsString,
+    /// The other arguments.
+    pub arguments: Vec<OsString>,
+    /// The variables that the process has besides the fixed ones.
+    pub environment: Vec<(String, String)>,
+    /// The working directory on the simulated disk.
+    pub directory: Option<String>,
+    /// Real files and folders that the process can read, besides its libraries.
+    pub read_only: Vec<PathBuf>,
+}

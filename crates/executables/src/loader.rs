@@ -1,0 +1,113 @@
+//! Does the work of `execve` in an empty address space: maps the executable and its dynamic linker, and builds the stack.
+
+use std::fs::File;
+use std::io;
+use std::os::fd::AsRawFd as _;
+use std::rc::Rc;
+
+use libc::{MAP_ANONYMOUS, MAP_FIXED, MAP_PRIVATE, PROT_READ, PROT_WRITE};
+use tumult_linux::remote::{Pages, Proxy, Remote as _};
+
+use crate::elf::{Elf, Segment};
+use crate::process::Process;
+use crate::space::{PAGE, STACK_END};
+use crate::tracee::Context;
+
+/// The size of the main thread's stack, which is also its resource limit.
+pub(crate) const STACK_LEN: usize = 8 << 20;
+
+/// Loads the program, and returns the context of its main thread.
+pub(crate) fn load(process: &Process, proxy: &Proxy) -> io::Result<Rc<Context>> {
+    let (program, tracee) = (&process.program, &process.tracee);
+    let base = map_file(process, &program.elf)?;
+    let linker_base = program.linker.as_ref().map_or(Ok(0), |linker| map_file(process, linker))?;
+    let entry = base.wrapping_add(program.elf.entry);
+
+    let pages = Pages { address: STACK_END - STACK_LEN, len: STACK_LEN };
+    process.map(pages, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, None)?;
+    let mut top = STACK_END;
+    let mut push = |bytes: &[u8]| {
+        top -= bytes.len();
+        tracee.write(top, bytes).map(|()| top)
+    };
+    if let Some(directory) = &program.invocation.directory {
+        let path = push(format!("{directory}\0").as_bytes())?;
+        // The program can remove its directory, and a fault can make the disk fail. A shell would end here too.
+        if !matches!(proxy.system_call(libc::SYS_chdir, [path, 0, 0, 0, 0, 0]), Some(Ok(_))) {
+            proxy.exit(1);
+        }
+    }
+    let name = push(format!("{}\0", program.path).as_bytes())?;
+    // Programs that change their title expect the environment right after the arguments.
+    let (arguments, environment) = (process.command_line(), proxy.environment());
+    let environment = pointers(push(&environment)?, &environment);
+    let arguments = pointers(push(&arguments)?, &arguments);
+    let user = proxy.uid() as usize;
+    // Without `AT_SYSINFO_EHDR` there is no vDSO, so the program reads its clocks by system calls.
+    let auxiliary = [
+        (libc::AT_PHDR, base.wrapping_add(program.elf.headers.0)),
+        (libc::AT_PHENT, size_of::<libc::Elf64_Phdr>()),
+        (libc::AT_PHNUM, program.elf.headers.1),
+        (libc::AT_PAGESZ, PAGE),
+        (libc::AT_BASE, linker_base),
+        (libc::AT_ENTRY, entry),
+        (libc::AT_UID, user),
+        (libc::AT_EUID, user),
+        (libc::AT_GID, user),
+        (libc::AT_EGID, user),
+        (libc::AT_SECURE, 0),
+        (libc::AT_CLKTCK, 100),
+        (libc::AT_EXECFN, name),
+        (libc::AT_PLATFORM, push(b"x86_64\0")?),
+        (libc::AT_RANDOM, push(&proxy.random_bytes())?),
+        (libc::AT_NULL, 0),
+    ];
+    let auxiliary = auxiliary.map(|(key, value)| [key, value as u64]);
+    let words =
+        [&[arguments.len() as u64][..], &arguments, &[0], &environment, &[0], auxiliary.as_flattened()].concat();
+    let stack = (top - size_of_val(&*words)) & !15;
+    tracee.write_words(stack, &words)?;
+    tracee.first_context(program.linker.as_ref().map_or(entry, |linker| linker_base.wrapping_add(linker.entry)), stack)
+}
+
+/// Returns the address of each C string in `strings`, which begin at `start`.
+fn pointers(start: usize, strings: &[u8]) -> Vec<u64> {
+    let lens = strings.split_inclusive(|byte| *byte == 0).map(<[u8]>::len);
+    lens.scan(start, |next, len| Some(std::mem::replace(next, *next + len) as u64)).collect()
+}
+
+/// Maps all segments of a file, and returns the number that was added to their addresses.
+fn map_file(process: &Process, elf: &Elf) -> io::Result<usize> {
+    let file = File::open(&elf.path)?;
+    let mut base = 0;
+    if elf.is_position_independent {
+        let len = elf.segments.iter().map(|segment| segment.address + segment.len).max().unwrap_or(0);
+        base = process.map(Pages { address: 0, len }, libc::PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, None)?;
+    }
+    for segment in &elf.segments {
+        map_segment(process, &file, segment, base + segment.address)?;
+    }
+    Ok(base)
+}
+
+fn map_segment(process: &Process, file: &File, segment: &Segment, address: usize) -> io::Result<()> {
+    let (mut next, file_end, end) = (address - address % PAGE, address + segment.file_len, address + segment.len);
+    if segment.file_len > 0 {
+        let from = (file.as_raw_fd(), (segment.offset - address % PAGE) as u64);
+        process.map(
+            Pages { address: next, len: file_end - next },
+            segment.protection,
+            MAP_PRIVATE | MAP_FIXED,
+            Some(from),
+        )?;
+        next = file_end.next_multiple_of(PAGE);
+        if end > file_end && segment.protection & PROT_WRITE != 0 {
+            process.tracee.write(file_end, &[0; PAGE][..next - file_end])?;
+        }
+    }
+    if end > next {
+        let flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED;
+        process.map(Pages { address: next, len: end - next }, segment.protection, flags, None)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,183 @@
+//! The address space of an executable. The simulator chooses every address, so that they are the same in each run without
+//! `personality`, which containers forbid.
+
+use std::ffi::c_int;
+use std::io;
+use std::ops::Range;
+use std::os::fd::RawFd;
+
+use libc::{MAP_FIXED, MAP_FIXED_NOREPLACE, MREMAP_FIXED, MREMAP_MAYMOVE};
+use tumult_linux::remote::Pages;
+
+use crate::confinement::SCRATCH;
+use crate::ranges::Ranges;
+use crate::tracee::Tracee;
+
+pub(crate) const PAGE: usize = 4096;
+
+/// The two pages of the simulator. The kernel puts nothing here at `execve`.
+pub(crate) const OWN_PAGES: usize = 0x1000_0000_0000;
+/// The addresses for `brk`.
+const HEAP: Range<usize> = 0x2000_0000_0000..0x2100_0000_0000;
+/// The addresses for mappings, which are placed from the top, as by Linux.
+const MAPPINGS: Range<usize> = HEAP.end..0x6000_0000_0000;
+/// The same for `MAP_32BIT`.
+const LOW_MAPPINGS: Range<usize> = 1 << 30..1 << 31;
+/// The end of the main thread's stack.
+pub(crate) const STACK_END: usize = 0x6100_0000_0000;
+/// The end of the addresses that a program can ask for. Pages of the kernel may remain above it.
+pub(crate) const ADDRESS_END: usize = 0x7000_0000_0000;
+/// The lowest address that any Linux lets a program map.
+const ADDRESS_START: usize = 1 << 16;
+
+/// The flags of `mmap` that reach the kernel. The effect of the others would depend on the real machine.
+const REAL_FLAGS: c_int = libc::MAP_TYPE | libc::MAP_ANONYMOUS | libc::MAP_NORESERVE;
+
+#[derive(Debug)]
+pub(crate) struct Space {
+    mapped: Ranges,
+    heap_end: usize,
+}
+
+impl Space {
+    pub(crate) fn new() -> Self {
+        let mut mapped = Ranges::default();
+        mapped.insert(OWN_PAGES..SCRATCH + PAGE);
+        Self { mapped, heap_end: HEAP.start }
+    }
+
+    /// Behaves like `mmap`. `file` is a descriptor of the simulator, and an offset.
+    pub(crate) fn map(
+        &mut self,
+        tracee: &Tracee,
+        pages: Pages,
+        protection: c_int,
+        flags: c_int,
+        file: Option<(RawFd, u64)>,
+    ) -> io::Result<usize> {
+        let address = self.place(pages, flags)?;
+        let mut arguments = [address, pages.len, protection as usize, (flags & REAL_FLAGS | MAP_FIXED) as usize, 0, 0];
+        if let Some((fd, offset)) = file {
+            (arguments[4], arguments[5]) = (lend(tracee, fd)?, offset as usize);
+        }
+        let mapped = tracee.call(libc::SYS_mmap, &arguments);
+        if file.is_some() {
+            tracee.call(libc::SYS_close, &[arguments[4]])?;
+        }
+        mapped.inspect(|_| self.mapped.insert(extent(Pages { address, ..pages })))
+    }
+
+    /// Returns the address for a new mapping.
+    fn place(&self, pages: Pages, flags: c_int) -> io::Result<usize> {
+        let wanted = extent(pages);
+        let is_possible = wanted.start >= ADDRESS_START && wanted.end <= ADDRESS_END;
+        let is_free = is_possible && !self.mapped.overlaps(&wanted);
+        let found = if flags & libc::MAP_HUGETLB != 0 {
+            None
+        } else if flags & MAP_FIXED_NOREPLACE != 0 && is_possible && !is_free {
+            return Err(io::Error::from_raw_os_error(libc::EEXIST));
+        } else if flags & (MAP_FIXED | MAP_FIXED_NOREPLACE) != 0 {
+            is_possible.then_some(pages.address)
+        } else if is_free && pages.address.is_multiple_of(PAGE) {
+            Some(pages.address)
+        } else {
+            let within = if flags & libc::MAP_32BIT == 0 { MAPPINGS } else { LOW_MAPPINGS };
+            self.mapped.highest_gap(extent(Pages { address: 0, ..pages }).end, &within)
+        };
+        found.ok_or_else(|| io::Error::from_raw_os_error(libc::ENOMEM))
+    }
+
+    /// Behaves like `mremap`.
+    pub(crate) fn remap(&mut self, tracee: &Tracee, old: Pages, new: Pages, flags: c_int) -> io::Result<usize> {
+        let call =
+            |flags: c_int, to| tracee.call(libc::SYS_mremap, &[old.address, old.len, new.len, flags as usize, to]);
+        let moved = || call(flags | MREMAP_FIXED, self.place(Pages { address: 0, ..new }, 0)?);
+        let address = match flags {
+            MREMAP_MAYMOVE => call(0, 0).or_else(|_| moved())?,
+            _ if flags & (MREMAP_MAYMOVE | MREMAP_FIXED) == MREMAP_MAYMOVE => moved()?,
+            _ => call(flags, new.address)?,
+        };
+        if flags & libc::MREMAP_DONTUNMAP == 0 {
+            self.mapped.remove(extent(old));
+        }
+        self.mapped.insert(extent(Pages { address, ..new }));
+        Ok(address)
+    }
+
+    /// Behaves like `munmap`.
+    pub(crate) fn unmap(&mut self, tracee: &Tracee, pages: Pages) -> io::Result<()> {
+        tracee.call(libc::SYS_munmap, &[pages.address, pages.len])?;
+        self.mapped.remove(extent(pages));
+        Ok(())
+    }
+
+    /// Behaves like the system call `brk`: returns the new end of the heap, or the old one if it cannot be moved.
+    pub(crate) fn move_heap_end(&mut self, tracee: &Tracee, end: usize) -> usize {
+        if HEAP.contains(&end) {
+            let [old, new] = [self.heap_end, end].map(|end| end.next_multiple_of(PAGE));
+            let pages = Pages { address: old.min(new), len: old.abs_diff(new) };
+            let flags = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | MAP_FIXED_NOREPLACE;
+            let is_moved = match new.cmp(&old) {
+                std::cmp::Ordering::Less => self.unmap(tracee, pages).is_ok(),
+                std::cmp::Ordering::Equal => true,
+                std::cmp::Ordering::Greater => {
+                    self.map(tracee, pages, libc::PROT_READ | libc::PROT_WRITE, flags, None).is_ok()
+                }
+            };
+            if is_moved {
+                self.heap_end = end;
+            }
+        }
+        self.heap_end
+    }
+}
+
+/// Returns the addresses of whole pages.
+fn extent(pages: Pages) -> Range<usize> {
+    pages.address..pages.address.saturating_add(pages.len.checked_next_multiple_of(PAGE).unwrap_or(usize::MAX))
+}
+
+/// Opens a file of the simulator in the process, and returns the descriptor there. It has the same access mode, so that
+/// `mprotect` cannot make a shared mapping of a real file writable.
+fn lend(tracee: &Tracee, fd: RawFd) -> io::Result<usize> {
+    // SAFETY: the call accesses no memory.
+    let status = unsafe { libc::fcntl(fd, libc::F_GETFL) };
+    let mode = if status & libc::O_ACCMODE == libc::O_RDWR { libc::O_RDWR } else { libc::O_RDONLY };
+    #[expect(clippy::disallowed_methods, reason = "the real ID, for a real path")]
+    tracee.write(SCRATCH, format!("/proc/{}/fd/{fd}\0", std::process::id()).as_bytes())?;
+    let lent = tracee.call(libc::SYS_open, &[SCRATCH, mode as usize]);
+    // The program can read this page, and must not find real numbers there.
+    tracee.write(SCRATCH, &[0; 64])?;
+    lent
+}
+
+/// A line of the real `/proc/PID/maps`.
+pub(crate) struct Mapping {
+    pub(crate) addresses: Range<usize>,
+    /// The permissions and the offset.
+    pub(crate) attributes: String,
+    /// A path, a name in brackets, or nothing.
+    pub(crate) name: String,
+}
+
+impl Mapping {
+    /// Returns whether it is the vDSO, its data, or the page of `vsyscall`.
+    pub(crate) fn is_of_kernel(&self) -> bool {
+        self.name.starts_with("[v") || self.name == "[uprobes]"
+    }
+
+    fn parse(line: &str) -> Option<Self> {
+        let fields: Vec<_> = line.splitn(6, ' ').collect();
+        let (start, end) = fields.first()?.split_once('-')?;
+        Some(Self {
+            addresses: usize::from_str_radix(start, 16).ok()?..usize::from_str_radix(end, 16).ok()?,
+            attributes: fields.get(1..3)?.join(" "),
+            name: fields.get(5).map_or("", |name| name.trim()).to_owned(),
+        })
+    }
+}
+
+pub(crate) fn real_mappings(tracee: &Tracee) -> io::Result<Vec<Mapping>> {
+    let text = std::fs::read(format!("/proc/{}/maps", tracee.pid()?))?;
+    Ok(String::from_utf8_lossy(&text).lines().filter_map(Mapping::parse).collect())
+}

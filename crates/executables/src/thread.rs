@@ -1,0 +1,154 @@
+//! The loop of a proxy: it lets its thread of the executable run, and handles each stop.
+
+use std::cell::Cell;
+use std::ffi::{c_int, c_long};
+use std::io;
+use std::rc::Rc;
+use std::time::Duration;
+
+use tumult_interpose::fork;
+use tumult_linux::remote::Proxy;
+use tumult_runtime::runtime::busy_thread;
+
+use crate::confinement::TICK;
+use crate::frames::Origin;
+use crate::process::Process;
+use crate::tracee::{Context, Registers, Stop};
+
+/// The length of the instruction `syscall`.
+const SYSCALL_LEN: u64 = 2;
+
+/// One thread of an executable.
+pub(crate) struct Thread {
+    pub(crate) process: Rc<Process>,
+    pub(crate) proxy: Proxy,
+    pub(crate) context: Rc<Context>,
+    /// The address of the word that is cleared when the thread ends, or 0.
+    pub(crate) end_word: Cell<usize>,
+    pub(crate) has_ended: Cell<bool>,
+}
+
+impl Thread {
+    pub(crate) const fn new(process: Rc<Process>, proxy: Proxy, context: Rc<Context>) -> Self {
+        Self { process, proxy, context, end_word: Cell::new(0), has_ended: Cell::new(false) }
+    }
+
+    /// Runs the thread until it ends. If the whole process ends, this never returns.
+    pub(crate) fn run(&self) {
+        let mut last_call = None;
+        while !self.has_ended.get() {
+            self.start_handlers(last_call);
+            let number = self.run_until_call().unwrap_or_else(|error| self.lose_control(&error));
+            let Registers { rdi, rsi, rdx, r10, r8, r9, .. } = self.context.registers.get();
+            let result = self.system_call(number, [rdi, rsi, rdx, r10, r8, r9].map(|argument| argument as usize));
+            self.update(|registers| registers.rax = result.unwrap_or_else(|error| -error as usize) as u64);
+            self.proxy.finish_call();
+            last_call = Some(number);
+        }
+    }
+
+    /// Changes the registers with which the thread continues.
+    pub(crate) fn update(&self, change: impl FnOnce(&mut Registers)) {
+        let mut registers = self.context.registers.get();
+        change(&mut registers);
+        self.context.registers.set(registers);
+    }
+
+    /// Fails the run, because the real process no longer obeys.
+    pub(crate) fn lose_control(&self, error: &io::Error) -> ! {
+        self.proxy.fail(format!("failed to run `{}`: {error}", self.process.program.path))
+    }
+
+    /// Makes the thread continue in the handlers of its pending signals. `last_call` is the call that has just returned.
+    fn start_handlers(&self, last_call: Option<c_long>) {
+        while let Some(caught) = self.proxy.take_caught() {
+            let is_interrupted = self.context.registers.get().rax.cast_signed() == -i64::from(libc::EINTR);
+            if let Some(number) = last_call.filter(|_| caught.restarts && is_interrupted) {
+                self.update(|registers| (registers.rip, registers.rax) = (registers.rip - SYSCALL_LEN, number as u64));
+            }
+            self.enter_handler(&caught, Origin::Sent);
+        }
+    }
+
+    /// Lets the thread compute, and returns the number of its next system call.
+    fn run_until_call(&self) -> io::Result<c_long> {
+        // The first tick can come at once, so it counts for nothing.
+        let (mut ticks, mut waited_us) = (0, 0);
+        loop {
+            match self.proxy.while_remote_runs(|| self.process.tracee.run(&self.context))? {
+                Stop::Call(number) => return Ok(number),
+                Stop::Fault { signal, code, address } => self.on_fault(signal, code, address),
+                Stop::Tick if self.proxy.while_remote_runs(|| self.is_spinning(ticks as usize))? => {
+                    (ticks, waited_us) = (0, self.proxy.spin(waited_us));
+                    self.start_handlers(None);
+                }
+                Stop::Tick => {
+                    self.check_limits(TICK * ticks);
+                    ticks += 1;
+                }
+            }
+        }
+    }
+
+    /// Warns of a thread that has `computed` without a call for long, and fails the run at the limit of the watchdog.
+    fn check_limits(&self, computed: Duration) {
+        let Some((warn, abort)) = busy_thread::limits() else { return };
+        let describe = |seconds| {
+            format!(
+                "a thread of `{}` has made no system call for {seconds} s of CPU time, and is at {}; a loop that \
+                 counts while it waits for another thread must yield or sleep (TUMULT_WATCHDOG sets the limit)",
+                self.process.program.path,
+                self.place()
+            )
+        };
+        if computed >= Duration::from_secs(abort).max(TICK) {
+            self.proxy.fail(describe(abort));
+        }
+        if computed == Duration::from_secs(warn).max(TICK) {
+            fork::print_now(format_args!("tumult: {}", describe(warn)));
+        }
+    }
+
+    fn on_fault(&self, signal: c_int, code: c_int, address: usize) {
+        if signal == libc::SIGSYS {
+            self.refuse("a system call of the 32-bit interface");
+        }
+        if !(signal == libc::SIGSEGV && code == libc::SI_KERNEL && self.emulate_counter_read()) {
+            let caught = self.proxy.catch_fault(signal, || format!("at {}", self.place()));
+            self.enter_handler(&caught, Origin::Fault { code, address });
+        }
+    }
+
+    /// Executes the next instruction if it is `rdtsc` or `rdtscp`, and returns whether it is.
+    fn emulate_counter_read(&self) -> bool {
+        let rip = self.context.registers.get().rip as usize;
+        let is_next = |code: &&[u8]| {
+            let mut found = [0; 3];
+            self.process.tracee.read(rip, &mut found[..code.len()]).is_ok() && found.starts_with(code)
+        };
+        let (rdtsc, rdtscp): (&[u8], &[u8]) = (&[0x0f, 0x31], &[0x0f, 0x01, 0xf9]);
+        let Some(code) = [rdtsc, rdtscp].into_iter().find(is_next) else { return false };
+        let count = self.proxy.read_counter();
+        self.update(|registers| {
+            (registers.rax, registers.rdx) = (count & 0xffff_ffff, count >> 32);
+            if code == rdtscp {
+                registers.rcx = 0;
+            }
+            registers.rip += code.len() as u64;
+        });
+        true
+    }
+
+    /// Describes the next instruction for reports.
+    pub(crate) fn place(&self) -> String {
+        self.process.locate(self.context.registers.get().rip as usize)
+    }
+
+    /// Fails the run, because the thread has used `what`.
+    pub(crate) fn refuse(&self, what: &str) -> ! {
+        self.proxy.fail(format!(
+            "`{}` used {what}, which the simulation does not support; docs/testing-executables.md lists the limits",
+            self.process.program.path
+        ))
+    }
+}

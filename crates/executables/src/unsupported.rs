@@ -1,0 +1,35 @@
+//! The stand-in for platforms on which executables cannot run.
+
+use std::process::ExitStatus;
+use std::rc::Rc;
+
+use tumult_base::{Error, Kind};
+use tumult_runtime::runtime::BoxFuture;
+
+use crate::Invocation;
+
+/// Has no values, as no executable can run.
+#[derive(Debug)]
+pub enum Executable {}
+
+impl Executable {
+    /// Always fails.
+    ///
+    /// # Errors
+    /// The message names the platform that supports executables.
+    #[expect(clippy::needless_pass_by_value, reason = "the real function keeps the argument")]
+    pub fn find(invocation: Invocation) -> Result<Self, Error> {
+        let message = format!(
+            "run `{}`: executables need a test for x86-64 Linux with glibc, linked dynamically and without a \
+             sanitizer; run the test there, or exclude it with `#[cfg]`",
+            invocation.program.display()
+        );
+        Err(Error::new(Kind::Config, message))
+    }
+
+    /// Cannot be called, as the type has no values.
+    #[expect(clippy::missing_errors_doc, reason = "it never returns")]
+    pub fn start(&self, _: Rc<dyn Fn(ExitStatus)>) -> Result<BoxFuture, Error> {
+        match *self {}
+    }
+}

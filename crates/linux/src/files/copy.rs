@@ -1,0 +1,72 @@
+//! Copies real files and folders to a simulated disk.
+
+use std::io;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
+
+use tumult_base::{Error, Kind, ProcessId, Time};
+use tumult_kernel::disk::{Disk, Of, OpenOptions};
+use tumult_kernel::world::World;
+
+use super::create_standard_directories;
+use super::location::{canonical, parent_and_name};
+
+/// Copies the file or folder `real` to the path `simulated` on the disk of a process, or creates an empty directory there.
+/// The result is durable. Missing parents are created, and symbolic links are followed.
+///
+/// # Errors
+/// Names the path that is invalid, or that cannot be read or written.
+pub fn copy_to_disk(world: &mut World, process: ProcessId, simulated: &str, real: Option<&Path>) -> Result<(), Error> {
+    if !simulated.starts_with('/') {
+        let message = format!("create `{simulated}` on a simulated disk: the path is relative; begin it with `/`");
+        return Err(Error::new(Kind::Config, message));
+    }
+    let (now, path) = (world.wall_clock_of(process), canonical(simulated));
+    let disk = world.disks.get_mut(process);
+    let copied = tumult_interpose::outside(|| -> io::Result<()> {
+        create_standard_directories(disk, now)?;
+        disk.create_dir_all(&parent_and_name(&path).0, now)?;
+        match real {
+            Some(real) => copy(disk, now, &path, real)?,
+            None => disk.create_dir_all(&path, now)?,
+        }
+        Ok(disk.sync_disk()?)
+    });
+    copied.map_err(|error| Error::new(Kind::Io, format!("create `{simulated}` on a simulated disk: {error}")))
+}
+
+/// Copies recursively. The kernel's limit of links in a path ends a cycle.
+fn copy(disk: &mut Disk, now: Time, path: &str, real: &Path) -> io::Result<()> {
+    let unreadable = |reason: &dyn std::fmt::Display| {
+        let fix = "name a file or a folder, by an absolute path or relative to the package";
+        io::Error::other(format!("cannot read `{}`: {reason}; {fix}", real.display()))
+    };
+    let metadata = real.metadata().map_err(|error| unreadable(&error))?;
+    if metadata.is_dir() {
+        disk.create_dir_all(path, now)?;
+        let entries = real.read_dir().and_then(|entries| entries.map(|entry| Ok(entry?.file_name())).collect());
+        let mut names: Vec<_> = entries.map_err(|error| unreadable(&error))?;
+        // The order decides the numbers of the files.
+        names.sort();
+        for name in names {
+            let name = name.to_str().ok_or_else(|| unreadable(&"it contains a name that is not UTF-8"))?;
+            copy(disk, now, &format!("{}/{name}", path.trim_end_matches('/')), &real.join(name))?;
+        }
+        return Ok(());
+    }
+    if !metadata.is_file() {
+        return Err(unreadable(&"it is not a regular file"));
+    }
+    let content = std::fs::read(real).map_err(|error| unreadable(&error))?;
+    let fd =
+        disk.open(path, OpenOptions { write: true, create: true, truncate: true, ..OpenOptions::default() }, now)?;
+    let mut written = 0;
+    while written < content.len() {
+        written += disk.write_at(fd, written as u64, &content[written..], now)?;
+    }
+    // The other permissions depend on the machine on which the file was checked out.
+    if metadata.permissions().mode() & 0o100 != 0 {
+        disk.set_new_mode(Of::File(fd), 0o755);
+    }
+    Ok(disk.close(fd)?)
+}

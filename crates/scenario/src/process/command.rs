@@ -1,0 +1,111 @@
+//! Process functions that run Linux executables.
+
+use std::ffi::OsStr;
+use std::path::PathBuf;
+use std::process::ExitStatus;
+use std::rc::Rc;
+
+use super::{InitialFile, ProcessFunction};
+use crate::linux;
+use tumult_base::OrPanic as _;
+use tumult_executables::{Executable, Invocation};
+use tumult_runtime::runtime::Factory;
+
+/// Runs an executable as a process, with the simulated network, disk and clocks. Like [`std::process::Command::new`], it
+/// looks for a `program` without a `/` in the real `PATH`.
+///
+/// The lines that the executable prints go into the trace. The output of the process is its [`ExitStatus`], and a client
+/// fails the run unless it exits with 0. `docs/testing-executables.md` lists the limits.
+///
+/// ```
+/// # #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))] {
+/// use std::process::ExitStatus;
+/// use tumult_sim::{Sim, process};
+///
+/// let mut sim = Sim::new(1);
+/// let sleeper = sim.client("sleeper", process::command("sleep").arg("3600"));
+/// let report = sim.run();
+/// assert!(report.output::<ExitStatus>(sleeper).unwrap().success());
+/// assert!(report.ended_at().as_secs_f64() >= 3600.0);
+/// # }
+/// ```
+///
+/// Requires the feature `executables`, on x86-64 Linux with glibc. Elsewhere, or if the executable is missing, the
+/// declaration of the process panics with an explanation.
+pub fn command(program: impl AsRef<OsStr>) -> Command {
+    Command { invocation: Invocation { program: program.as_ref().into(), ..Invocation::default() }, files: vec![] }
+}
+
+/// A process function created by [`command`].
+#[derive(Clone, Debug)]
+pub struct Command {
+    invocation: Invocation,
+    files: Vec<InitialFile>,
+}
+
+impl Command {
+    /// Adds an argument.
+    pub fn arg(mut self, argument: impl AsRef<OsStr>) -> Self {
+        self.invocation.arguments.push(argument.as_ref().into());
+        self
+    }
+
+    /// Adds several arguments.
+    pub fn args(self, arguments: impl IntoIterator<Item = impl AsRef<OsStr>>) -> Self {
+        arguments.into_iter().fold(self, Self::arg)
+    }
+
+    /// Sets an environment variable of the process. Its environment has a few fixed variables and these, and none of
+    /// the real environment.
+    pub fn env(mut self, name: impl Into<String>, value: impl Into<String>) -> Self {
+        self.invocation.environment.push((name.into(), value.into()));
+        self
+    }
+
+    /// Sets several environment variables.
+    pub fn envs(self, variables: impl IntoIterator<Item = (impl Into<String>, impl Into<String>)>) -> Self {
+        variables.into_iter().fold(self, |command, (name, value)| command.env(name, value))
+    }
+
+    /// Sets the working directory, an absolute path on the simulated disk, and creates it there. Default: `/`.
+    pub fn current_dir(mut self, directory: impl Into<String>) -> Self {
+        let directory = directory.into();
+        self.files.push((directory.clone(), None));
+        self.invocation.directory = Some(directory);
+        self
+    }
+
+    /// Copies the real file or folder `real` to the absolute path `simulated` on the disk of the process, once, when the
+    /// process is declared. The declaration panics if that fails.
+    pub fn file(mut self, simulated: impl Into<String>, real: impl Into<PathBuf>) -> Self {
+        self.files.push((simulated.into(), Some(real.into())));
+        self
+    }
+
+    /// Lets the process read a real file or folder at its own absolute path, such as a folder of libraries. Nothing is
+    /// copied, the process cannot change it, and the faults of the disk do not affect it.
+    pub fn read_only(mut self, real: impl Into<PathBuf>) -> Self {
+        self.invocation.read_only.push(real.into());
+        self
+    }
+}
+
+impl ProcessFunction<ExitStatus> for Command {
+    fn is_hosted(&self) -> bool {
+        true
+    }
+
+    fn files(&self) -> &[InitialFile] {
+        &self.files
+    }
+
+    fn into_factory(self, finished: impl Fn(ExitStatus) + 'static) -> Factory {
+        factory(self.invocation, Rc::new(finished))
+    }
+}
+
+fn factory(invocation: Invocation, finished: Rc<dyn Fn(ExitStatus)>) -> Factory {
+    let executable = Executable::find(invocation).or_panic();
+    linux::check().or_panic();
+    Rc::new(move || executable.start(Rc::clone(&finished)).or_panic())
+}

@@ -1,0 +1,60 @@
+//! The seed decides everything that an executable sees.
+
+use tumult_sim::process::command;
+
+use super::*;
+
+/// Returns the trace hashes of programs that print their clocks, random numbers and addresses, and of runs with faults.
+pub(crate) fn hashes() -> String {
+    let hash = |seed| {
+        let mut sim = Sim::new(seed);
+        sim.client("rust", probe("entropy"));
+        for linking in 0..LINKINGS.len() {
+            sim.client(&format!("c{linking}"), command(c_program(linking)).arg("entropy"));
+        }
+        let first = sim.run().trace();
+        let mut faulty = Sim::new(seed);
+        faults::orders(&mut faulty, &[]);
+        format!("{first} {} ", faulty.run().trace())
+    };
+    (1..=2).map(hash).collect()
+}
+
+#[test]
+#[ignore = "another test runs it in a child process"]
+fn prints_hashes() {
+    println!("{}", hashes());
+}
+
+#[test]
+fn same_seed_gives_the_same_hash_in_another_process_with_another_environment() {
+    let here = hashes();
+    let (passed, there) =
+        child::run("determinism::prints_hashes", &[("PADDING", &"x".repeat(5000)), ("TZ", "Asia/Tokyo")]);
+    assert!(passed);
+    assert_contains(&there, &[&here]);
+}
+
+#[test]
+fn other_seed_gives_other_random_numbers_and_another_order_of_threads() {
+    let [first, second] = [1, 2].map(|seed| printed(seed, probe("entropy")));
+    assert_ne!(first[0], second[0], "the order of a `HashSet`");
+    assert_ne!(first[3], second[3], "the order of threads");
+    assert_contains(&first[1], &["tv_sec: 1767225600"]);
+    let [first, second] = [1, 2].map(|seed| printed(seed, c_probe("entropy")));
+    assert_ne!(first[0], second[0], "`AT_RANDOM`");
+    assert_eq!(first[2], second[2], "the addresses");
+}
+
+#[test]
+fn loop_that_waits_without_calls_lets_other_threads_run_at_the_same_place_each_time() {
+    let run = || {
+        let mut sim = recorded(1);
+        sim.client("client", c_probe("loops"));
+        (sim.run().trace(), output_of(&mut sim))
+    };
+    let first = run();
+    assert_eq!(first.1, ["counted", "waited"]);
+    assert_eq!([run(), run()], [first.clone(), first]);
+    assert_contains(&failure(c_probe("wait")), &["time limit", "a spinning thread"]);
+}
