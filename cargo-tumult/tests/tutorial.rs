@@ -7,6 +7,7 @@
 #[path = "../../tests/tests/common/built.rs"]
 mod built;
 
+use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -129,16 +130,30 @@ impl Reader {
     }
 }
 
+/// Returns the name and the folder of tumult-sim and of each package that it can depend on.
+fn libraries() -> Vec<(String, PathBuf)> {
+    let parts = fs::read_dir(built::checkout().join("crates")).unwrap().map(|entry| entry.unwrap().path());
+    let named = |folder: PathBuf| (format!("tumult-{}", folder.file_name().unwrap().display()), folder);
+    let others = ["tumult-macros", "tumult-marks", "tumult-check", "tumult-sim"].map(at_top_level);
+    parts.filter(|path| path.is_dir()).map(named).chain(others).collect()
+}
+
+fn at_top_level(name: &str) -> (String, PathBuf) {
+    (name.to_owned(), built::checkout().join(name))
+}
+
 /// Creates the packages as `cargo publish` does, and returns a folder with the contents of each.
 fn packages(folder: &Path) -> PathBuf {
-    let all = ["tumult-macros", "tumult-check", "tumult-sim", "cargo-tumult", "tumult-query", "tumult-otlp"];
+    let mut all = libraries();
+    all.extend(["cargo-tumult", "tumult-query", "tumult-otlp"].map(at_top_level));
     let mut cargo = built::command("cargo", built::checkout());
-    cargo.args(["package", "--quiet", "--no-verify", "--allow-dirty"]).args(all.iter().flat_map(|name| ["-p", name]));
+    cargo.args(["package", "--quiet", "--no-verify", "--allow-dirty"]);
+    cargo.args(all.iter().flat_map(|(name, _)| ["-p", name]));
     let made = cargo.env("CARGO_TARGET_DIR", folder.join("packaged")).output().unwrap();
     assert!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr));
     let contents = folder.join("contents");
     let _ = fs::remove_dir_all(&contents);
-    for name in all {
+    for (name, source) in &all {
         let to = contents.join(name);
         fs::create_dir_all(&to).unwrap();
         let file = folder.join(format!("packaged/package/{name}-{}.crate", env!("CARGO_PKG_VERSION")));
@@ -149,8 +164,7 @@ fn packages(folder: &Path) -> PathBuf {
         }
         assert!(!to.join("tests").exists(), "the package {name} contains tests that need the repository");
         let mut git = Command::new("git");
-        git.args(["ls-files", ":!tests", ":!benches", ":!examples", ":!clippy.toml"])
-            .current_dir(built::checkout().join(name));
+        git.args(["ls-files", ":!tests", ":!benches", ":!examples", ":!clippy.toml"]).current_dir(source);
         let files = String::from_utf8(git.output().unwrap().stdout).unwrap();
         let missing: Vec<&str> = files.lines().filter(|file| !to.join(file).is_file()).collect();
         assert!(files.contains("src/") && missing.is_empty(), "the package {name} lacks {missing:?}");
@@ -188,12 +202,15 @@ fn tutorial_commands_and_output_match() {
     let _ = fs::remove_dir_all(folder.join("payments"));
     let packages = packages(&folder);
     // The packages depend on each other by version, as if they came from crates.io.
-    let patches = ["tumult-macros", "tumult-check"].map(|name| format!("{name} = {{ path = \"tumult/{name}\" }}\n"));
-    fs::create_dir_all(folder.join(".cargo")).unwrap();
-    fs::write(folder.join(".cargo/config.toml"), format!("[patch.crates-io]\n{}", patches.concat())).unwrap();
-    for name in ["tumult-sim", "tumult-macros", "tumult-check"] {
-        update(&packages.join(name), &folder.join("tumult").join(name));
+    let mut config = String::from("[patch.crates-io]\n");
+    for (name, _) in libraries() {
+        update(&packages.join(&name), &folder.join("tumult").join(&name));
+        if name != "tumult-sim" {
+            writeln!(config, "{name} = {{ path = \"tumult/{name}\" }}").unwrap();
+        }
     }
+    fs::create_dir_all(folder.join(".cargo")).unwrap();
+    fs::write(folder.join(".cargo/config.toml"), config).unwrap();
     let example = "examples/tests/double_charge";
     update(&checkout.join(example), &folder.join("tumult").join(example));
 

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
 
-/// Maximum number of crates that `tumult-sim` with its default features depends on, itself excluded.
+/// Maximum number of crates of other projects that `tumult-sim` with its default features depends on.
 const LIMIT: usize = 40;
 
 /// Returns the crates that a package is built from, each with the features that it is built with.
@@ -39,7 +39,7 @@ fn built_twice(
 fn default_features_stay_within_the_dependency_limit() {
     let crates = |features: &[&str]| {
         let mut all = built("tumult-sim", "normal,build", features);
-        all.retain(|name, _| !name.starts_with("tumult-sim "));
+        all.retain(|name, _| !name.starts_with("tumult-"));
         all
     };
     let all = crates(&[]);
@@ -56,10 +56,10 @@ fn default_features_stay_within_the_dependency_limit() {
 fn first_run_builds_no_crate_twice() {
     let command = built("cargo-tumult", "normal,build", &[]);
     let catalogue = built("tumult-failure-modes", "normal,build,dev", &[]);
-    assert!(command.keys().any(|c| c.starts_with("tumult-sim ") && catalogue.contains_key(c)), "{command:?}");
+    assert!(command.keys().any(|c| c.starts_with("tumult-runner ") && catalogue.contains_key(c)), "{command:?}");
     let twice = built_twice(&command, &catalogue);
     assert!(twice.is_empty(), "give these crates the same features in both packages: {twice:?}");
 
     let other = built("tumult-sim", "normal,build", &["tokio"]);
-    assert!(built_twice(&command, &other).iter().any(|c| c.starts_with("tumult-sim ")), "a difference is found");
+    assert!(built_twice(&command, &other).iter().any(|c| c.starts_with("tumult-scenario ")), "a difference is found");
 }

@@ -33,7 +33,7 @@ pub use recorded::{ListAppend, OfWorkload, ReadWriteRegister, Recorded, Transact
 
 /// Records the operations of clients on one object or service. Clones record into the same history.
 ///
-/// `W` is the model of the object, such as [`KeyValue`](crate::check::models::KeyValue), or a kind of transactions, such
+/// `W` is the model of the object, such as [`KeyValue`](tumult_check::models::KeyValue), or a kind of transactions, such
 /// as [`ListAppend`].
 ///
 /// Native processes, unmodified programs and their threads can record. Each step is a note in the trace. Operations of

@@ -55,7 +55,7 @@ impl<W: Recorded> Operations<W> {
         self.name
     }
 
-    /// Returns the operations in the order of their invocation, for the functions of [`check`](crate::check).
+    /// Returns the operations in the order of their invocation, for the functions of [`check`](tumult_check).
     ///
     /// Their times are nanoseconds of virtual time. Steps at one instant are a nanosecond apart.
     pub fn history(&self) -> &History<W::Input, W::Output> {

@@ -14,7 +14,7 @@ use tumult_check::transactions::{
 };
 use tumult_check::workloads::Workload;
 
-/// The types of the operations in a history: a [model](crate::check::models), [`ListAppend`], [`ReadWriteRegister`] or
+/// The types of the operations in a history: a [model](tumult_check::models), [`ListAppend`], [`ReadWriteRegister`] or
 /// [`OfWorkload`].
 pub trait Recorded: 'static {
     /// A requested operation with its arguments.
@@ -47,7 +47,7 @@ where
     }
 }
 
-/// The operations of a [workload](crate::check::workloads), which [`Sim::satisfies`](crate::sim::Sim::satisfies) checks.
+/// The operations of a [workload](tumult_check::workloads), which [`Sim::satisfies`](crate::sim::Sim::satisfies) checks.
 #[derive(Debug)]
 pub struct OfWorkload<W>(PhantomData<W>);
 

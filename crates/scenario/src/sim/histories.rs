@@ -33,7 +33,7 @@ mod checks {
 
     impl Sim {
         /// Declares a history, in which clients record their operations. `W` is a
-        /// [model](crate::check::models) or a kind of transactions, such as
+        /// [model](tumult_check::models) or a kind of transactions, such as
         /// [`ListAppend`](crate::history::ListAppend).
         ///
         /// ```
@@ -99,7 +99,7 @@ mod checks {
             self.check_history(history, title, move |operations| operations.provides(isolation));
         }
 
-        /// Requires that the operations of a history have the property of a [workload](crate::check::workloads), such as
+        /// Requires that the operations of a history have the property of a [workload](tumult_check::workloads), such as
         /// the constant total of a bank. Checked at the end of the run.
         ///
         /// A violation has the history's name as its ID. A history that shows too little fails the run as undecided.
