@@ -13,7 +13,7 @@ use std::os::fd::RawFd;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 
-use tumult_base::{Error, Kind, Site};
+use tumult_base::{Error, Kind, Site, scale_draw};
 use tumult_interpose as interpose;
 use tumult_kernel::net::address_of;
 use tumult_runtime::runtime::{self, Cause};
@@ -24,6 +24,10 @@ use crate::thread::{self, Thread, me};
 use crate::{busy, calls, termination, wait};
 
 pub use crate::memory::Pages;
+
+/// Maximum duration of the start of a program. It is drawn, because programs seed their generators with the time: nodes of
+/// etcd that start at the same instant choose the same time-outs, and never elect a leader.
+const START_NS_MAX: u64 = 1_000_000;
 
 /// The parts of a process that are outside the simulation. Errors carry the numbers that the program gets.
 ///
@@ -73,6 +77,7 @@ pub fn start(
     }
     let main = Box::new(|proxy: Proxy| {
         proxy.0.process.signals.set(libc::SIGPIPE, signals::DEFAULT);
+        wait::sleep_ns(scale_draw(proxy.0.draw(), START_NS_MAX), "the start of its program");
         main(proxy);
     });
     thread::start_process(Box::new(|| run_proxy(main)), &[], environment, false, Some(remote))

@@ -14,6 +14,7 @@ fn main() -> io::Result<()> {
             println!("{:?}", env::vars().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>());
             eprintln!("{}", env::current_exe()?.display());
         }
+        ["time"] => println!("{:?}", SystemTime::now()),
         ["entropy"] => entropy(),
         ["read", ref paths @ ..] => {
             for path in paths {

@@ -36,6 +36,16 @@ fn same_seed_gives_the_same_hash_in_another_process_with_another_environment() {
 }
 
 #[test]
+fn executables_that_start_together_read_different_times() {
+    let mut sim = recorded(1);
+    sim.client("a", probe("time"));
+    sim.client("b", probe("time"));
+    sim.run();
+    let times = output_of(&mut sim);
+    assert_ne!(times[0], times[1]);
+}
+
+#[test]
 fn other_seed_gives_other_random_numbers_and_another_order_of_threads() {
     let [first, second] = [1, 2].map(|seed| printed(seed, probe("entropy")));
     assert_ne!(first[0], second[0], "the order of a `HashSet`");
