@@ -1,5 +1,6 @@
 //! The stand-in for platforms on which executables cannot run.
 
+use std::convert::Infallible;
 use std::process::ExitStatus;
 use std::rc::Rc;
 
@@ -8,9 +9,9 @@ use tumult_runtime::runtime::BoxFuture;
 
 use crate::Invocation;
 
-/// Has no values, as no executable can run.
+/// Has no values, as no executable can run. The private field hides that from the lints of callers.
 #[derive(Debug)]
-pub enum Executable {}
+pub struct Executable(Infallible);
 
 impl Executable {
     /// Always fails.
@@ -30,6 +31,6 @@ impl Executable {
     /// Cannot be called, as the type has no values.
     #[expect(clippy::missing_errors_doc, reason = "it never returns")]
     pub fn start(&self, _: Rc<dyn Fn(ExitStatus)>) -> Result<BoxFuture, Error> {
-        match *self {}
+        match self.0 {}
     }
 }

@@ -31,7 +31,10 @@ pub fn start_main(
     check().map(|()| std::future::ready(()))
 }
 
-/// Never called, because [`check`] fails first.
+/// Always fails.
+///
+/// # Errors
+/// Those of [`check`].
 pub fn copy_to_disk(
     _: &mut tumult_kernel::world::World,
     _: tumult_base::ProcessId,
