@@ -39,7 +39,7 @@ impl<T> Slab<T> {
 
     /// Stores a value in the lowest free slot.
     pub(super) fn insert_lowest(&mut self, value: T) -> Id {
-        tumult_base::sort::by(&mut self.free, |a, b| b.cmp(a));
+        self.free.sort_by(|a, b| b.cmp(a));
         self.insert(value)
     }
 

@@ -73,7 +73,7 @@ impl Policy {
         if let Schedule::Pct(depth) = schedule {
             let mut stream: Stream = key.child("pct").stream();
             changes.extend((1..depth.min(PCT_DEPTH_MAX)).map(|_| libm::pow(PCT_POLLS, stream.unit()) as u64));
-            tumult_base::sort::by(&mut changes, |a, b| b.cmp(a));
+            changes.sort_unstable_by(|a, b| b.cmp(a));
         }
         Self { own: schedule, schedule, woken: 0, changes, polls: 0, fallen: 0 }
     }
