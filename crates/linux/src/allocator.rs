@@ -17,7 +17,7 @@ use tumult_runtime::runtime;
 /// `Sim::preempt_at_allocations` enables this. Otherwise it costs one branch.
 ///
 /// ```
-/// # mod tumult_sim { pub use tumult_linux as process; }
+/// # mod tumult_sim { pub mod process { pub use tumult_linux::Preempting; } }
 /// #[global_allocator]
 /// static ALLOCATOR: tumult_sim::process::Preempting = tumult_sim::process::Preempting;
 /// ```

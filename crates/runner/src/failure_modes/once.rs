@@ -56,7 +56,7 @@ pub fn once(seed: u64, part: Part, scenario: impl FnOnce(&mut Experiment<'_>)) -
 ///
 /// ```
 /// use std::time::Duration;
-/// use tumult_sim::{Fault, lab, time::sleep};
+/// use tumult_sim::{Fault, failure_modes, time::sleep};
 ///
 /// let (journal, ticks) = failure_modes::journal(1, "a worker is paused", |x| {
 ///     let ticks = x.observe("ticks", 0);
