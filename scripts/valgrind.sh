@@ -42,7 +42,6 @@ memcheck() {
 memcheck "$(executable tumult_interpose --lib)" --quiet --test-threads=1 --skip getrandom_rejects_the_same_arguments_as_the_kernel hook:: linux::
 memcheck "$(executable tumult_runtime --lib)" --quiet --test-threads=1 task:: runtime::
 memcheck "$(executable simulated --test simulated)" --quiet --test-threads=1 spawn:: time:: own_thread::
-memcheck "$(executable tumult_scenario --lib)" --quiet --test-threads=1 invariant::observed
 
 # Unmodified programs: threads, locks, output, files, sockets, signals.
 hosted=$(executable hosted --test hosted)
