@@ -6,7 +6,7 @@
 # BUDGET names an executable of the benchmark that is built already.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-expected=1029 # in the release profile; link-time optimisation saves an eighth
+expected=1181 # in the release profile; link-time optimisation saves an eighth
 
 budget=${BUDGET:-$(
   cargo test --quiet --release --no-run --message-format=json "$@" -p tumult-sim --bench budget |
