@@ -13,8 +13,9 @@ use tumult_base::VecMap;
 use tumult_interpose as interpose;
 use tumult_kernel::trace::Locate;
 
-/// Maximum number of frames that identify a stack: those of the simulator, of std, of libraries and of user code.
-const FRAMES_MAX: usize = 48;
+/// Maximum number of frames that identify a stack: those of the simulator, of std, of libraries and of user code. It must
+/// reach the user code in a debug build, or events of different places get the same line.
+const FRAMES_MAX: usize = 80;
 /// Maximum number of distinct stacks, because each takes about a millisecond to resolve. Later events have no line.
 const STACKS_MAX: usize = 300;
 
