@@ -1,0 +1,67 @@
+#!/usr/bin/env bash
+# Installs the servers and tools that the tests of executables run, and prints the folder with links to their programs.
+#
+#   PATH=$(scripts/servers.sh):$PATH                  all of them
+#   PATH=$(scripts/servers.sh postgres redis):$PATH   only these
+#
+# Everything goes into target/servers, or into the folder that SERVERS_FOLDER names. Packages of Debian are only unpacked
+# there, so no service starts. Python, Node and Java are installed only if the system has none.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+
+ALL=(postgres redis etcd nats nginx go python node java)
+folder=$(realpath --canonicalize-missing "${SERVERS_FOLDER:-target/servers}")
+mkdir -p "$folder/bin"
+
+# from_conda PACKAGE VERSION PROGRAM...
+from_conda() {
+  local programs program
+  programs=$(CONDA_FOLDER=$folder scripts/conda.sh "$1" "$2")
+  for program in "${@:3}"; do ln -sf "$programs/$program" "$folder/bin/"; done
+}
+
+# from_debian PACKAGE PATH_OF_THE_PROGRAM
+from_debian() {
+  local root=$folder/$1
+  if ! [ -f "$root/installed" ]; then
+    if ! command -v apt-get >/dev/null; then
+      echo "error: cannot install $1 without apt-get: install it yourself, and name the other servers as arguments" >&2
+      exit 1
+    fi
+    rm -rf "$root" && mkdir "$root"
+    (cd "$root" && { apt-get download -qq "$1" 2>/dev/null || { apt-get update -qq && apt-get download -qq "$1"; }; }) >&2
+    dpkg-deb --extract "$root"/*.deb "$root"
+    rm "$root"/*.deb
+    touch "$root/installed"
+  fi
+  ln -sf "$root$2" "$folder/bin/"
+}
+
+# unless_in_system PROGRAM PACKAGE VERSION PROGRAM...
+unless_in_system() {
+  if [ -x "/usr/bin/$1" ]; then
+    # Version managers put shell scripts before the system's programs.
+    for program in "$1" "${@:4}"; do [ ! -x "/usr/bin/$program" ] || ln -sf "/usr/bin/$program" "$folder/bin/"; done
+  else
+    from_conda "$2" "$3" "$1" "${@:4}"
+  fi
+}
+
+for name in "${@:-${ALL[@]}}"; do
+  case $name in
+    postgres) from_conda postgresql 17.10 postgres initdb psql pg_ctl pg_isready pg_basebackup ;;
+    redis) from_conda redis-server 7.2.11 redis-server redis-cli ;;
+    etcd) from_debian etcd-server /usr/bin/etcd ;;
+    nats) from_debian nats-server /usr/sbin/nats-server ;;
+    nginx) from_debian nginx /usr/sbin/nginx ;;
+    go) from_conda go-nocgo 1.26.3 go ;;
+    python) unless_in_system python3 python 3.11 ;;
+    node) unless_in_system node nodejs 20 ;;
+    java) unless_in_system java openjdk 17 javac ;;
+    *)
+      echo "error: there is no server or tool \`$name\`: choose from ${ALL[*]}" >&2
+      exit 2
+      ;;
+  esac
+done
+echo "$folder/bin"
