@@ -71,6 +71,11 @@ impl Content {
         Self { modified: now, ..Self::default() }
     }
 
+    /// Returns durable content that refers to `bytes` until they are overwritten.
+    pub(super) fn borrowing(bytes: &'static [u8], now: Time) -> Self {
+        Self { pages: Pages::borrowing(bytes), len: bytes.len() as u64, ..Self::new(now) }
+    }
+
     pub(super) const fn len(&self) -> u64 {
         self.len
     }

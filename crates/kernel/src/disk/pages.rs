@@ -1,5 +1,6 @@
 //! The bytes of a file, stored by page, with holes.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -7,15 +8,20 @@ use std::ops::Range;
 pub(super) const PAGE: u64 = 4096;
 
 /// The bytes of a file by page. A page stores only the bytes up to the last written one, and the rest reads as zeros.
-/// So a small file needs only its length, and a hole needs nothing.
+/// So a small file needs only its length, and a hole needs nothing. A borrowed page is copied at its first change.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Pages {
-    pages: BTreeMap<u64, Vec<u8>>,
+    pages: BTreeMap<u64, Cow<'static, [u8]>>,
     /// The number of stored bytes.
     stored: u64,
 }
 
 impl Pages {
+    /// Returns pages that refer to `bytes`, without reading them.
+    pub(super) fn borrowing(bytes: &'static [u8]) -> Self {
+        Self { pages: (0..).zip(bytes.chunks(PAGE as usize).map(Cow::Borrowed)).collect(), stored: bytes.len() as u64 }
+    }
+
     pub(super) fn read(&self, offset: u64, buf: &mut [u8]) {
         for (page, start, range) in pieces(offset, buf.len(), PAGE) {
             let bytes = self.pages.get(&page).map_or(&[][..], |p| p.get(start..).unwrap_or_default());
@@ -29,7 +35,7 @@ impl Pages {
     pub(super) fn write(&mut self, offset: u64, data: &[u8]) {
         for (page, start, range) in pieces(offset, data.len(), PAGE) {
             let piece = &data[range];
-            let bytes = self.pages.entry(page).or_default();
+            let bytes = self.pages.entry(page).or_default().to_mut();
             self.stored += (start + piece.len()).saturating_sub(bytes.len()) as u64;
             if start == bytes.len() {
                 bytes.extend_from_slice(piece);
@@ -49,7 +55,7 @@ impl Pages {
             let (start, end) = ((from % PAGE) as usize, ((to - 1) % PAGE) as usize + 1);
             let end = end.min(bytes.len());
             if start < end {
-                bytes[start..end].fill(0);
+                bytes.to_mut()[start..end].fill(0);
             }
         }
     }
@@ -58,23 +64,23 @@ impl Pages {
     pub(super) fn cut(&mut self, len: u64) -> BTreeMap<u64, Vec<u8>> {
         if let Some(bytes) = self.pages.get_mut(&(len / PAGE)) {
             let before = bytes.len();
-            bytes.truncate((len % PAGE) as usize);
+            bytes.to_mut().truncate((len % PAGE) as usize);
             self.stored -= (before - bytes.len()) as u64;
         }
         let removed = self.pages.split_off(&len.div_ceil(PAGE));
         self.stored -= removed.values().map(|bytes| bytes.len() as u64).sum::<u64>();
         debug_assert!(self.stored <= len, "no byte is stored beyond the end");
-        removed
+        removed.into_iter().map(|(page, bytes)| (page, bytes.into_owned())).collect()
     }
 
     /// Returns a copy of one page, which is empty for a hole.
     pub(super) fn copy(&self, page: u64) -> Vec<u8> {
-        self.pages.get(&page).cloned().unwrap_or_default()
+        self.pages.get(&page).map_or_else(Vec::new, |bytes| bytes.to_vec())
     }
 
     pub(super) fn put(&mut self, page: u64, bytes: Vec<u8>) {
         self.stored += bytes.len() as u64;
-        let before = if bytes.is_empty() { self.pages.remove(&page) } else { self.pages.insert(page, bytes) };
+        let before = if bytes.is_empty() { self.pages.remove(&page) } else { self.pages.insert(page, bytes.into()) };
         self.stored -= before.map_or(0, |before| before.len() as u64);
     }
 
@@ -91,7 +97,7 @@ impl Pages {
     /// Returns the number of bytes, up to `len`, that can be written at `offset` if `free` further bytes may be stored.
     pub(super) fn fits(&self, offset: u64, len: usize, mut free: u64) -> usize {
         for (page, start, range) in pieces(offset, len, PAGE) {
-            let stored = self.pages.get(&page).map_or(0, Vec::len);
+            let stored = self.pages.get(&page).map_or(0, |bytes| bytes.len());
             let more = (start + range.len()).saturating_sub(stored) as u64;
             if more > free {
                 return range.start + (stored + free as usize).saturating_sub(start);

@@ -1,5 +1,8 @@
 //! The content of a whole disk as a value, for backups or to start a process with the data of another one.
 
+use std::borrow::Cow;
+
+use serde::{Deserialize, Serialize};
 use tumult_base::{Bytes, Time, sort};
 
 use super::content::Content;
@@ -9,17 +12,19 @@ use super::nodes::{Dir, Kind, NodeId};
 
 /// The files and directories of a disk at one time, as programs saw them, including unsynced changes.
 ///
-/// After a restore, everything is durable. Hard links, symbolic links and named pipes are preserved.
+/// After a restore, everything is durable. Permissions, hard links, symbolic links and named pipes are preserved.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Snapshot {
     /// The entries by path. A directory comes before its content.
     entries: Vec<(Box<str>, Saved)>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum Saved {
-    Dir,
-    File(Vec<u8>),
+    /// A directory and its mode.
+    Dir(u16),
+    /// A regular file: its mode and its bytes, which are stored apart from the other fields.
+    File(u16, #[serde(skip)] Cow<'static, [u8]>),
     /// Another name of the file with this path.
     Link(Box<str>),
     /// A special file: its mode, and the target of a symbolic link.
@@ -31,7 +36,7 @@ impl Snapshot {
     pub fn files(&self) -> impl Iterator<Item = &str> {
         let is_regular = |(path, saved): &&(Box<str>, Saved)| match saved {
             Saved::Link(_) => self.read(path).is_some(),
-            saved => matches!(saved, Saved::File(_)),
+            saved => matches!(saved, Saved::File(..)),
         };
         self.entries.iter().filter(is_regular).map(|(path, _)| &**path)
     }
@@ -40,16 +45,43 @@ impl Snapshot {
     pub fn read(&self, path: &str) -> Option<&[u8]> {
         let path = format!("/{}", super::path::names(path).ok()?.join("/"));
         match &self.entries.iter().find(|(p, _)| **p == *path)?.1 {
-            Saved::Dir | Saved::Special(..) => None,
-            Saved::File(bytes) => Some(bytes),
+            Saved::Dir(_) | Saved::Special(..) => None,
+            Saved::File(_, bytes) => Some(bytes),
             Saved::Link(first) => self.read(first),
         }
     }
 
     /// Returns the total size of the files.
     pub fn size(&self) -> Bytes {
-        let len = |saved: &Saved| if let Saved::File(bytes) = saved { bytes.len() as u64 } else { 0 };
-        Bytes(self.entries.iter().map(|(_, saved)| len(saved)).sum())
+        Bytes(self.contents().map(|bytes| bytes.len() as u64).sum())
+    }
+
+    fn contents(&self) -> impl Iterator<Item = &[u8]> {
+        self.entries
+            .iter()
+            .filter_map(|(_, saved)| if let Saved::File(_, bytes) = saved { Some(&**bytes) } else { None })
+    }
+
+    /// Returns the stored form, in pieces: the entries with the lengths of the files, and then the bytes of each file.
+    #[doc(hidden)]
+    pub fn encode(&self) -> impl Iterator<Item = Cow<'_, [u8]>> {
+        let lens: Vec<usize> = self.contents().map(<[u8]>::len).collect();
+        let index = postcard::to_allocvec(&(&self.entries, lens)).expect("lists and strings can be serialized");
+        std::iter::once(index.into()).chain(self.contents().map(Cow::Borrowed))
+    }
+
+    /// Returns the snapshot that [`encode`](Self::encode) has stored. It refers to `stored`, and so do the disks that
+    /// restore it, so the bytes of the files are neither read nor copied.
+    #[doc(hidden)]
+    pub fn decode(stored: &'static [u8]) -> Option<Self> {
+        let ((entries, lens), mut rest): ((_, Vec<usize>), _) = postcard::take_from_bytes(stored).ok()?;
+        let (mut snapshot, mut lens) = (Self { entries }, lens.into_iter());
+        for (_, saved) in &mut snapshot.entries {
+            if let Saved::File(_, bytes) = saved {
+                *bytes = Cow::Borrowed(rest.split_off(..lens.next()?)?);
+            }
+        }
+        rest.is_empty().then_some(snapshot)
     }
 }
 
@@ -62,7 +94,7 @@ impl Memory {
         for (path, id) in all {
             let path: Box<str> = path.into();
             let saved = match (&self.at(id).kind, first.iter().find(|(other, _)| *other == id)) {
-                (Kind::Dir(_), _) => Saved::Dir,
+                (Kind::Dir(_), _) => Saved::Dir(self.at(id).mode),
                 (Kind::File(_), Some((_, path))) => Saved::Link(path.clone()),
                 (Kind::File(content), None) => {
                     let node = self.at(id);
@@ -72,7 +104,7 @@ impl Memory {
                     let mut bytes = vec![0; content.len() as usize];
                     content.read_at(0, &mut bytes);
                     match self.metadata_at(id).special() {
-                        0 => Saved::File(bytes),
+                        0 => Saved::File(node.mode, bytes.into()),
                         _ => Saved::Special(node.mode, node.target.clone()),
                     }
                 }
@@ -95,18 +127,24 @@ impl Memory {
     }
 
     fn put(&mut self, path: &str, saved: &Saved, now: Time) -> Result<(), Cause> {
-        match saved {
-            Saved::Dir => self.make(path, Kind::Dir(Dir { modified: now, ..Dir::default() }), now).map(drop),
-            Saved::Link(first) => self.hard_link(first, path, now),
-            Saved::Special(mode, target) => self.create_special(path, *mode, target.as_deref(), now),
-            Saved::File(bytes) => {
+        let (id, mode) = match saved {
+            Saved::Link(first) => return self.hard_link(first, path, now),
+            Saved::Special(mode, target) => return self.create_special(path, *mode, target.as_deref(), now),
+            Saved::Dir(mode) => (self.make(path, Kind::Dir(Dir { modified: now, ..Dir::default() }), now)?, mode),
+            Saved::File(mode, bytes) => {
                 let id = self.make(path, Kind::File(Content::new(now)), now)?;
-                self.change_content(id, |content| {
-                    content.write_at(0, 0, bytes, now, Bytes(u64::MAX));
-                    content.sync();
-                })
+                self.change_content(id, |content| match bytes {
+                    Cow::Borrowed(bytes) => *content = Content::borrowing(bytes, now),
+                    Cow::Owned(bytes) => {
+                        content.write_at(0, 0, bytes, now, Bytes(u64::MAX));
+                        content.sync();
+                    }
+                })?;
+                (id, mode)
             }
-        }
+        };
+        self.at_mut(id).mode = *mode;
+        Ok(())
     }
 }
 

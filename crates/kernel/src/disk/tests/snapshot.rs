@@ -72,3 +72,30 @@ fn each_restore_draws_new_crash_outcomes() {
     assert!(lost(1) == lost(1));
     assert!(lost(1) != lost(2));
 }
+
+#[test]
+fn disks_from_one_stored_snapshot_keep_modes_and_change_independently() {
+    let mut disk = furnished(1);
+    let fd = disk.open("/long", CREATE, NOW).unwrap();
+    disk.write_at(fd, 0, &[7; 10_000], NOW).unwrap();
+    disk.set_new_mode(super::super::Of::Path("/d"), 0o700);
+    let saved = disk.snapshot();
+    let stored: &[u8] = saved.encode().collect::<Vec<_>>().concat().leak();
+    let decoded = Snapshot::decode(stored).unwrap();
+    assert_eq!((&decoded, Snapshot::decode(&stored[..stored.len() - 1])), (&saved, None));
+    assert!(stored.as_ptr_range().contains(&decoded.read("/long").unwrap().as_ptr()), "the bytes are not copied");
+
+    let changed = |snapshot| {
+        let mut disk = furnished(2);
+        disk.restore(snapshot, NOW);
+        assert_eq!((&disk.snapshot(), disk.metadata("/d").unwrap().mode), (&saved, 0o700));
+        let fd = disk.open("/long", CREATE, NOW).unwrap();
+        disk.write_at(fd, 3_000, &[8; 2_000], NOW).unwrap();
+        disk.set_len(fd, 6_000, NOW).unwrap();
+        let before = disk.snapshot();
+        disk.power_loss();
+        (before, disk.snapshot(), disk.room())
+    };
+    assert!(changed(&decoded) == changed(&saved));
+    assert_eq!(decoded, saved);
+}
