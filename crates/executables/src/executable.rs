@@ -54,6 +54,11 @@ impl Executable {
             .map_err(|why| Error::new(Kind::Config, format!("run `{name}`: {why}")))
     }
 
+    /// Returns the real path of the executable.
+    pub fn path(&self) -> &str {
+        &self.0.path
+    }
+
     /// Starts an incarnation of the current process, and returns the future of its main task. Dropping the future kills the
     /// real process. `finished` gets the exit status, unless a fault kills the incarnation.
     ///
@@ -61,6 +66,7 @@ impl Executable {
     /// Says why the real process cannot be started or traced.
     pub fn start(&self, finished: Rc<dyn Fn(ExitStatus)>) -> Result<BoxFuture, Error> {
         let program = Rc::clone(&self.0);
+        crate::real_files::note_use(&program.path);
         let tracee = outside(|| confinement::start(&program.path));
         let tracee = tracee.map_err(|why| Error::new(Kind::Environment, format!("run `{}`: {why}", program.path)))?;
         let process = Rc::new(Process::new(program, tracee, finished));

@@ -13,6 +13,7 @@
 //! - `thread`: the loop of a proxy
 //! - `calls`: the system calls that only executables make
 //! - `spins`: loops that wait for another thread without a call
+//! - `real_files`: the real files that a preparation has used, for its cache
 //! - `frames`: the stack frames of signal handlers
 //!
 //! This crate is a part of [tumult-sim](https://docs.rs/tumult-sim), and has no stable interface of its own.
@@ -39,6 +40,7 @@ mod loader;
 mod process;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod ranges;
+pub mod real_files;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod space;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]

@@ -93,7 +93,11 @@ unsafe impl Remote for Process {
     }
 
     fn is_real(&self, path: &str) -> bool {
-        self.program.readable.iter().any(|readable| Path::new(path).starts_with(readable))
+        let is_real = self.program.readable.iter().any(|readable| Path::new(path).starts_with(readable));
+        if is_real {
+            crate::real_files::note_use(path);
+        }
+        is_real
     }
 
     fn record_end(&self, status: c_int) {

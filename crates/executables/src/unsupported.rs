@@ -29,6 +29,11 @@ impl Executable {
     }
 
     /// Cannot be called, as the type has no values.
+    pub fn path(&self) -> &str {
+        match self.0 {}
+    }
+
+    /// Cannot be called, as the type has no values.
     #[expect(clippy::missing_errors_doc, reason = "it never returns")]
     pub fn start(&self, _: Rc<dyn Fn(ExitStatus)>) -> Result<BoxFuture, Error> {
         match self.0 {}

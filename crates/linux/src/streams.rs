@@ -9,7 +9,6 @@ use super::object::{Events, Object, WaitMode};
 use super::process::Process;
 use super::thread::Thread;
 use tumult_base::ProcessId;
-use tumult_kernel::trace::Kind;
 use tumult_runtime::runtime;
 
 /// Maximum length of a line. Longer ones are split, so that the buffer is bounded.
@@ -56,10 +55,7 @@ struct Output {
 
 impl Output {
     fn note(&self, line: &[u8]) {
-        runtime::with(|w| {
-            let (now, word) = (w.now(), w.core.pair(self.process.0, 0));
-            w.core.trace.note(now, Kind::Output, word, self.stream, line);
-        });
+        runtime::with(|w| w.print(self.process, self.stream, line));
     }
 
     /// Writes the unfinished line to the trace.

@@ -1,6 +1,6 @@
 //! The state of one process, and the table of all processes.
 
-use super::Descriptors;
+use super::{Descriptors, OutputWatch};
 use crate::task::{NO_TASKS, TaskId, Waiter};
 use crate::time::Clock;
 use crate::trace::NO_EVENT;
@@ -103,6 +103,8 @@ pub struct Process {
     pub awaits_signals: u64,
     /// Whether locks of its program stay locked if it is killed, because they are in statics that it shares.
     pub leaves_locks: bool,
+    /// Receives the lines that it prints, until it is ready.
+    pub output: Option<Box<OutputWatch>>,
     /// The end of the grace period of the last shutdown request.
     pub(crate) grace_until: Option<Time>,
 }
@@ -213,6 +215,7 @@ impl Processes {
             takes_signals: 0,
             leaves_locks: false,
             awaits_signals: 0,
+            output: None,
             grace_until: None,
         });
         Ok(id)

@@ -2,7 +2,9 @@
 
 mod cell;
 mod descriptors;
+mod output;
 
 pub use cell::Exit;
 pub use cell::{IncarnationSpan, Process, Processes, State};
 pub(crate) use descriptors::Descriptors;
+pub use output::OutputWatch;

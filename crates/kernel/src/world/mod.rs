@@ -242,6 +242,17 @@ impl World {
         self.acting_process()?.clock.left_until(self.core.now, deadline_ns)
     }
 
+    // ---- output
+
+    /// Records a line that a process prints to the standard stream with this number.
+    pub fn print(&mut self, process: ProcessId, stream: u64, line: &[u8]) {
+        let word = self.core.pair(process.0, 0);
+        self.core.trace.note(self.core.now, Kind::Output, word, stream, line);
+        if let Some(watch) = &mut self.processes.get_mut(process).output {
+            watch.add(line);
+        }
+    }
+
     // ---- points
 
     /// Schedules a cue for the `nth` time from now that `process`, or any process if `None`, reaches the point `name`.

@@ -7,11 +7,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::subject::Subject;
-use super::summary::{Summary, default_out};
+use super::summary::Summary;
 use crate::report::{PageData, RunData, RunView, page};
 use tumult_base::{Error, Seed, sort};
 use tumult_journal::atomic_file;
-use tumult_scenario::sim::{RunOutcome, SimConfig};
+use tumult_scenario::sim::{RunOutcome, SimConfig, output_folder};
 
 /// Number of failing seeds for which a test keeps pages. The page of a long run has some megabytes.
 const KEPT: usize = 8;
@@ -28,7 +28,7 @@ const EXPORTED: usize = 200_000;
 /// Returns the folder of a test's artifacts, below `out` or, without it, below the target folder.
 pub(super) fn folder(subject: &Subject, out: Option<&Path>) -> PathBuf {
     let exe = std::env::current_exe().ok();
-    let out = out.map_or_else(|| default_out(exe.as_deref(), &subject.manifest_dir), Path::to_path_buf);
+    let out = out.map_or_else(|| output_folder(exe.as_deref(), &subject.manifest_dir), Path::to_path_buf);
     Summary::path(&out, &subject.package, &subject.path).parent().expect("the path has a file name").to_owned()
 }
 

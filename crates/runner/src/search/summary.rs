@@ -106,19 +106,11 @@ impl Summary {
     }
 }
 
-/// Returns the default artifacts folder: `tumult` in the target folder in which the test binary was built.
-pub(crate) fn default_out(exe: Option<&Path>, manifest_dir: &Path) -> PathBuf {
-    let above = || exe.into_iter().flat_map(Path::ancestors);
-    // Cargo marks its target folder with this file.
-    let marked = above().skip(1).find(|folder| folder.join("CACHEDIR.TAG").is_file());
-    let deps = || above().find(|folder| folder.file_name().is_some_and(|n| n == "deps"));
-    let target = marked.or_else(|| deps()?.parent()?.parent());
-    target.map_or_else(|| manifest_dir.join("target"), Path::to_path_buf).join("tumult")
-}
-
 #[cfg(test)]
 mod tests {
     use std::fs;
+
+    use tumult_scenario::sim::output_folder;
 
     use super::*;
 
@@ -176,13 +168,13 @@ mod tests {
 
     #[test]
     fn artifacts_default_to_the_target_folder_of_the_build() {
-        let out = |exe: &str| default_out(Some(Path::new(exe)), Path::new("/kv"));
+        let out = |exe: &str| output_folder(Some(Path::new(exe)), Path::new("/kv"));
         assert_eq!(out("/nowhere/target/debug/deps/kv-0123"), Path::new("/nowhere/target/tumult"));
         assert_eq!(out("/nowhere/kv"), Path::new("/kv/target/tumult"));
-        assert_eq!(default_out(None, Path::new("/kv")), Path::new("/kv/target/tumult"));
+        assert_eq!(output_folder(None, Path::new("/kv")), Path::new("/kv/target/tumult"));
         let marked = Folder::new("marked");
         fs::write(marked.0.join("CACHEDIR.TAG"), "").unwrap();
         let exe = marked.0.join("some-triple/debug/deps/kv-0123");
-        assert_eq!(default_out(Some(&exe), Path::new("/kv")), marked.0.join("tumult"));
+        assert_eq!(output_folder(Some(&exe), Path::new("/kv")), marked.0.join("tumult"));
     }
 }

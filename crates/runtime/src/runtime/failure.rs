@@ -126,6 +126,13 @@ pub enum Cause {
         /// The error, and how to fix it.
         message: String,
     },
+    /// A process did not become ready during the start-up.
+    NotReady {
+        /// The conditions that do not hold, and the reason.
+        what: String,
+        /// The last output of the process; may be empty.
+        said: String,
+    },
 }
 
 /// The behaviour of a system that does not recover.
@@ -229,6 +236,7 @@ impl Failure {
             Cause::Hung { .. } => ("hung", ""),
             Cause::Simulator { what } => ("simulator", what),
             Cause::Setup { message } => ("setup", message),
+            Cause::NotReady { what, .. } => ("not ready", what),
         };
         format!("{kind} {}", normalised(text)).trim_end().to_owned()
     }
@@ -382,6 +390,10 @@ impl fmt::Display for Failure {
             }
             Cause::Simulator { what } => write!(f, "the simulator has failed, not the tested code: {what}"),
             Cause::Setup { message } => f.write_str(message),
+            Cause::NotReady { what, said } => {
+                f.write_str(what)?;
+                last_output(f, said, 12)
+            }
         }
     }
 }

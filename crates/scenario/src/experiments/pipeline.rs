@@ -125,7 +125,7 @@ impl Pipeline<'_, '_> {
     fn baseline(&mut self) {
         let declared = &self.x.declared;
         let slowest = declared.probes.iter().map(|s| s.probe.interval()).max().unwrap_or_default();
-        let warm = Time::ZERO + slowest * declared.warmup;
+        let warm = self.x.ready_at() + slowest * declared.warmup;
         let end = warm + declared.baseline;
         self.sample_until(end);
         self.check_hypotheses(ProbeMode::Before);
@@ -192,9 +192,10 @@ impl Pipeline<'_, '_> {
 
     /// Advances the time to `until` and samples each probe at its interval. Returns `false` if the run has failed.
     fn sample_until(&mut self, until: Time) -> bool {
+        let ready_at = self.x.ready_at();
         loop {
             let due = |s: &super::experiment::Sampled| {
-                let last = s.series.last_at().unwrap_or(Time::ZERO);
+                let last = s.series.last_at().unwrap_or(ready_at);
                 last + s.probe.interval()
             };
             let next = self.x.declared.probes.iter().map(due).min().filter(|at| *at <= until);

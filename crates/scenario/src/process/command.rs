@@ -4,8 +4,9 @@ use std::ffi::OsStr;
 use std::path::PathBuf;
 use std::process::ExitStatus;
 use std::rc::Rc;
+use std::time::Duration;
 
-use super::{InitialFile, ProcessFunction};
+use super::{FileSource, InitialFile, ProcessFunction, Readiness};
 use crate::linux;
 use tumult_base::OrPanic as _;
 use tumult_executables::{Executable, Invocation};
@@ -33,14 +34,17 @@ use tumult_runtime::runtime::Factory;
 /// Requires the feature `executables`, on x86-64 Linux with glibc. Elsewhere, or if the executable is missing, the
 /// declaration of the process panics with an explanation.
 pub fn command(program: impl AsRef<OsStr>) -> Command {
-    Command { invocation: Invocation { program: program.as_ref().into(), ..Invocation::default() }, files: vec![] }
+    let invocation = Invocation { program: program.as_ref().into(), ..Invocation::default() };
+    Command { invocation, files: vec![], readiness: None, preparation: vec![] }
 }
 
 /// A process function created by [`command`].
 #[derive(Clone, Debug)]
 pub struct Command {
-    invocation: Invocation,
+    pub(crate) invocation: Invocation,
     files: Vec<InitialFile>,
+    readiness: Option<Box<Readiness>>,
+    preparation: Vec<Self>,
 }
 
 impl Command {
@@ -70,7 +74,7 @@ impl Command {
     /// Sets the working directory, an absolute path on the simulated disk, and creates it there. Default: `/`.
     pub fn current_dir(mut self, directory: impl Into<String>) -> Self {
         let directory = directory.into();
-        self.files.push((directory.clone(), None));
+        self.files.push((directory.clone(), FileSource::Directory));
         self.invocation.directory = Some(directory);
         self
     }
@@ -78,7 +82,13 @@ impl Command {
     /// Copies the real file or folder `real` to the absolute path `simulated` on the disk of the process, once, when the
     /// process is declared. The declaration panics if that fails.
     pub fn file(mut self, simulated: impl Into<String>, real: impl Into<PathBuf>) -> Self {
-        self.files.push((simulated.into(), Some(real.into())));
+        self.files.push((simulated.into(), FileSource::Real(real.into())));
+        self
+    }
+
+    /// Creates a file with these contents at the absolute path `simulated`, as [`file`](Self::file) does.
+    pub fn file_with(mut self, simulated: impl Into<String>, contents: impl Into<Vec<u8>>) -> Self {
+        self.files.push((simulated.into(), FileSource::Bytes(contents.into())));
         self
     }
 
@@ -86,6 +96,48 @@ impl Command {
     /// copied, the process cannot change it, and the faults of the disk do not affect it.
     pub fn read_only(mut self, real: impl Into<PathBuf>) -> Self {
         self.invocation.read_only.push(real.into());
+        self
+    }
+
+    /// Makes the process ready once it listens at this TCP port. Clients and faults wait for that, and so do the
+    /// processes that are declared later; see [`Sim::ready_on_port`](crate::sim::Sim::ready_on_port).
+    #[track_caller]
+    pub fn ready_on_port(mut self, port: u16) -> Self {
+        self.readiness.get_or_insert_default().add_port(port);
+        self
+    }
+
+    /// Makes the process ready once it has printed a line that contains `text`, to either stream. If there are several
+    /// conditions, all must hold.
+    #[track_caller]
+    pub fn ready_on_output(mut self, text: impl Into<String>) -> Self {
+        self.readiness.get_or_insert_default().add_text(text.into());
+        self
+    }
+
+    /// Sets the virtual time within which the process must become ready after its start. Default: 60 s.
+    pub fn ready_within(mut self, limit: Duration) -> Self {
+        self.readiness.get_or_insert_default().limit = Some(limit);
+        self
+    }
+
+    /// Adds a step that prepares the disk of the process, such as `initdb`. The steps run in order, each alone on a
+    /// simulated machine, and must exit with 0. A step inherits only the disk; the files of this command are added after
+    /// the last one.
+    ///
+    /// A step runs only once: its disk is cached in the target folder until one of its inputs changes.
+    /// `docs/start-up.md` has the details.
+    ///
+    /// # Panics
+    /// Panics if `step` has a preparation or a readiness condition of its own.
+    #[track_caller]
+    pub fn prepare(mut self, step: Self) -> Self {
+        assert!(
+            step.preparation.is_empty() && step.readiness.is_none(),
+            "invalid step `{}` of a preparation: it has `prepare` or `ready_…` itself; call these on the server",
+            step.invocation.program.display()
+        );
+        self.preparation.push(step);
         self
     }
 }
@@ -97,6 +149,14 @@ impl ProcessFunction<ExitStatus> for Command {
 
     fn files(&self) -> &[InitialFile] {
         &self.files
+    }
+
+    fn preparation(&self) -> &[Self] {
+        &self.preparation
+    }
+
+    fn readiness(&self) -> Option<&Readiness> {
+        self.readiness.as_deref()
     }
 
     fn into_factory(self, finished: impl Fn(ExitStatus) + 'static) -> Factory {

@@ -4,11 +4,23 @@ use std::path::PathBuf;
 use std::pin::Pin;
 use std::rc::Rc;
 
+use super::Readiness;
 use super::program::ErrorOf;
 use tumult_runtime::runtime::{BoxFuture, Factory};
 
-/// A simulated path, and the real file or folder that is copied there. Without one, it is an empty directory.
-pub(crate) type InitialFile = (String, Option<PathBuf>);
+/// A simulated path, and the source of the file or folder that is created there.
+pub(crate) type InitialFile = (String, FileSource);
+
+/// The content with which a file or folder of a simulated disk begins.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum FileSource {
+    /// An empty directory.
+    Directory,
+    /// A real file or folder.
+    Real(PathBuf),
+    /// A file with these bytes.
+    Bytes(Vec<u8>),
+}
 
 /// Marks process functions that can be called again after a restart: closures and [`Program`](super::Program)s.
 #[derive(Debug)]
@@ -46,6 +58,19 @@ pub trait ProcessFunction<T, Kind = Restarts>: 'static {
     #[doc(hidden)]
     fn files(&self) -> &[InitialFile] {
         &[]
+    }
+
+    /// Returns the commands that prepare the disk of the process.
+    #[cfg(feature = "executables")]
+    #[doc(hidden)]
+    fn preparation(&self) -> &[super::Command] {
+        &[]
+    }
+
+    /// Returns the conditions with which the process says that it is ready.
+    #[doc(hidden)]
+    fn readiness(&self) -> Option<&Readiness> {
+        None
     }
 
     /// Returns the function that starts an incarnation. `finished` receives the output of each incarnation.

@@ -20,12 +20,15 @@ mod command;
 mod error;
 mod function;
 mod once;
+#[cfg(feature = "executables")]
+pub(crate) mod preparation;
 mod program;
+mod readiness;
 
 #[cfg(feature = "executables")]
 pub use command::{Command, command};
 pub(crate) use error::{error_of, error_of_any};
-pub(crate) use function::InitialFile;
+pub(crate) use function::{FileSource, InitialFile};
 pub use function::{ProcessFunction, Restarts, RunsOnce};
 pub use once::once;
 #[cfg(feature = "tokio")]
@@ -34,6 +37,7 @@ pub use program::tokio_sharing;
 pub use program::{Program, program};
 #[cfg(feature = "tokio")]
 pub use program::{tokio, tokio_once};
+pub(crate) use readiness::Readiness;
 
 pub use crate::linux::Preempting;
 pub use tumult_base::{Incarnation, ProcessSet};

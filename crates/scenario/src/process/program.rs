@@ -6,8 +6,9 @@ use std::fmt::Debug;
 use std::path::PathBuf;
 use std::pin::Pin;
 use std::rc::Rc;
+use std::time::Duration;
 
-use super::{InitialFile, ProcessFunction, error_of};
+use super::{FileSource, InitialFile, ProcessFunction, Readiness, error_of};
 use crate::linux;
 use tumult_base::OrPanic as _;
 use tumult_runtime::runtime::BoxFuture;
@@ -47,6 +48,7 @@ where
         arguments: Vec::new(),
         environment: Vec::new(),
         files: Vec::new(),
+        readiness: None,
         shares_statics: false,
         error_of: Some(error_of),
     }
@@ -62,6 +64,7 @@ pub struct Program<F> {
     arguments: Vec<CString>,
     environment: Vec<(String, String)>,
     files: Vec<InitialFile>,
+    readiness: Option<Box<Readiness>>,
     shares_statics: bool,
     error_of: Option<ErrorOf>,
 }
@@ -75,6 +78,7 @@ impl<F> Program<F> {
             arguments: Vec::new(),
             environment: Vec::new(),
             files: Vec::new(),
+            readiness: None,
             shares_statics: true,
             error_of: None,
         }
@@ -110,7 +114,35 @@ impl<F> Program<F> {
     /// Copies the real file or folder `real` to the absolute path `simulated` on the disk of the process, once, when the
     /// process is declared. The declaration panics if that fails.
     pub fn file(mut self, simulated: impl Into<String>, real: impl Into<PathBuf>) -> Self {
-        self.files.push((simulated.into(), Some(real.into())));
+        self.files.push((simulated.into(), FileSource::Real(real.into())));
+        self
+    }
+
+    /// Creates a file with these contents at the absolute path `simulated`, as [`file`](Self::file) does.
+    pub fn file_with(mut self, simulated: impl Into<String>, contents: impl Into<Vec<u8>>) -> Self {
+        self.files.push((simulated.into(), FileSource::Bytes(contents.into())));
+        self
+    }
+
+    /// Makes the process ready once it listens at this TCP port. Clients and faults wait for that, and so do the
+    /// processes that are declared later; see [`Sim::ready_on_port`](crate::sim::Sim::ready_on_port).
+    #[track_caller]
+    pub fn ready_on_port(mut self, port: u16) -> Self {
+        self.readiness.get_or_insert_default().add_port(port);
+        self
+    }
+
+    /// Makes the process ready once it has printed a line that contains `text`, to either stream. If there are several
+    /// conditions, all must hold.
+    #[track_caller]
+    pub fn ready_on_output(mut self, text: impl Into<String>) -> Self {
+        self.readiness.get_or_insert_default().add_text(text.into());
+        self
+    }
+
+    /// Sets the virtual time within which the process must become ready after its start. Default: 60 s.
+    pub fn ready_within(mut self, limit: Duration) -> Self {
+        self.readiness.get_or_insert_default().limit = Some(limit);
         self
     }
 
@@ -143,6 +175,10 @@ where
 
     fn files(&self) -> &[InitialFile] {
         &self.files
+    }
+
+    fn readiness(&self) -> Option<&Readiness> {
+        self.readiness.as_deref()
     }
 
     fn into_factory(self, finished: impl Fn(T) + 'static) -> Rc<dyn Fn() -> Pin<Box<dyn Future<Output = ()>>>> {

@@ -38,7 +38,7 @@ impl Sim {
         self.finish()
     }
 
-    /// Starts all declared processes.
+    /// Starts all declared processes, and runs the start-up.
     pub(crate) fn start(&mut self) {
         if std::mem::replace(&mut self.started, true) {
             return;
@@ -52,12 +52,8 @@ impl Sim {
             );
             return self.run.fail(Cause::Setup { message }, None);
         }
-        for id in self.processes() {
-            let mut world = self.run.world.borrow_mut();
-            let name = &*world.processes.get(id).name;
-            if !self.config.choices.absent.iter().any(|absent| absent == name) {
-                world.start(id);
-            }
+        if !self.start_processes() {
+            return;
         }
         self.arm_faults();
         self.boundary();
@@ -124,6 +120,8 @@ impl Sim {
     /// assert_eq!(ticks.read(|ticks| *ticks), 3);
     /// ```
     ///
+    /// The first call runs the [start-up](Self::ready_on_port) before `duration` begins.
+    ///
     /// Invariants that are declared with [`at_end`](Self::at_end) are checked by [`run`](Self::run), and at the end of a
     /// test under `#[tumult_sim::test]`.
     ///
@@ -132,6 +130,7 @@ impl Sim {
     #[track_caller]
     pub fn run_for(&mut self, duration: Duration) {
         self.refuse_second_run();
+        self.start();
         let until = self.now() + duration;
         if !self.advance_to(until) {
             self.raise_failure();

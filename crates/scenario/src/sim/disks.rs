@@ -1,8 +1,11 @@
 //! Methods of [`Sim`] for disks and descriptor limits.
 
 use super::{Process, Sim};
-use crate::process::InitialFile;
-use tumult_base::{Effect, OrPanic as _};
+use crate::linux::copy_to_disk;
+use crate::process::{FileSource, InitialFile};
+use tumult_base::{Effect, Error, Kind, OrPanic as _};
+use tumult_kernel::disk::OpenOptions;
+use tumult_kernel::world::World;
 use tumult_runtime::disk::{Damage, DiskConfig, Snapshot};
 
 impl Sim {
@@ -43,10 +46,14 @@ impl Sim {
     /// Puts the initial files of a new process on its disk.
     #[track_caller]
     pub(super) fn copy_files(&self, process: Process, files: &[InitialFile]) {
-        for (simulated, real) in files {
-            let copied =
-                crate::linux::copy_to_disk(&mut self.run.world.borrow_mut(), process, simulated, real.as_deref());
-            copied.or_panic();
+        let world = &mut *self.run.world.borrow_mut();
+        for (path, source) in files {
+            match source {
+                FileSource::Directory => copy_to_disk(world, process, path, None),
+                FileSource::Real(real) => copy_to_disk(world, process, path, Some(real)),
+                FileSource::Bytes(bytes) => write_file(world, process, path, bytes),
+            }
+            .or_panic();
         }
     }
 
@@ -60,4 +67,20 @@ impl Sim {
     pub fn descriptor_limit(&mut self, process: Process, descriptors: u32) {
         self.run.world.borrow_mut().apply(&Effect::Descriptors(process, descriptors));
     }
+}
+
+/// Creates a durable file and its missing parents.
+fn write_file(world: &mut World, process: Process, path: &str, bytes: &[u8]) -> Result<(), Error> {
+    // `copy_to_disk` reports a relative path.
+    let parent = path.rfind('/').filter(|_| path.starts_with('/')).map_or(path, |slash| &path[..=slash]);
+    copy_to_disk(world, process, parent, None)?;
+    let now = world.wall_clock_of(process);
+    let disk = world.disks.get_mut(process);
+    let options = OpenOptions { write: true, create: true, truncate: true, ..OpenOptions::default() };
+    let written = disk.open(path, options, now).and_then(|fd| {
+        disk.write_at(fd, 0, bytes, now)?;
+        disk.close(fd)?;
+        disk.sync_disk()
+    });
+    written.map_err(|error| Error::new(Kind::Io, format!("create `{path}` on a simulated disk: {error}")))
 }

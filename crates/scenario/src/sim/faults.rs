@@ -2,7 +2,8 @@
 //!
 //! The first letter of a fault's ID tells its origin: `f1` was declared, `g1` was drawn from a profile, `t1` is a
 //! trigger of an experiment, `e1` was added by an exhaustive search. The times of triggers count from the start of phase
-//! DURING.
+//! DURING. Other faults are declared and drawn with times that count from the end of the start-up, but their plan has the
+//! times of the trace.
 
 use std::time::Duration;
 
@@ -82,7 +83,8 @@ impl Sim {
         self.arm(chosen.into_iter().collect(), Time::ZERO);
     }
 
-    /// Draws faults from the seed according to `profile`, for the time from the start of the run until `horizon`.
+    /// Draws faults from the seed according to `profile`, for the time from the start of the run until `horizon`. If the
+    /// run has a [start-up](Self::ready_on_port), this time begins at its end.
     ///
     /// Most of them begin just after an affected process has acted, such as between a write and its sync.
     ///
@@ -126,7 +128,7 @@ impl Sim {
         let (style, is_drawn) = (&self.config.search.style, |fault: &PlannedFault| fault.id.starts_with(DRAWN));
         match horizon.filter(|_| self.config.plan.is_none() && !style.is_exact()) {
             Some(horizon) if style.waits() => {
-                moments(faults, is_drawn, Time::ZERO + horizon, &self.run.world.borrow().key.child("plan"))
+                moments(faults, is_drawn, self.ready_at() + horizon, &self.run.world.borrow().key.child("plan"))
             }
             Some(_) => faults.iter().map(|fault| is_drawn(fault).then_some(Moment::Now)).collect(),
             None => vec![],
@@ -163,6 +165,7 @@ impl Sim {
     fn drawn_and_declared(&self) -> Vec<PlannedFault> {
         let names = self.process_names();
         let mut all: Vec<PlannedFault> = self.faults.declared.iter().cloned().collect();
+        let startup = self.ready_at().since_start();
         let budget = self.complete_budget();
         let mut drawn = 0;
         for (n, (profile, horizon)) in self.faults.profiles.iter().enumerate() {
@@ -170,7 +173,8 @@ impl Sim {
             let profile = self.complete(profile);
             let plan = match &self.config.search.style {
                 Style::Like(parent, how) if self.faults.profiles.len() == 1 => {
-                    let drawn = parent.iter().filter(|f| f.id.starts_with(DRAWN)).cloned();
+                    let drawn = parent.iter().filter(|f| f.id.starts_with(DRAWN));
+                    let drawn = drawn.map(|f| moved(f, |at| Time::ZERO + at.saturating_since(self.ready_at())));
                     let parent = drawn.collect::<Vec<_>>().try_into().or_panic();
                     profile.draw_like(&parent, &key.numbered(*how), &names, *horizon)
                 }
@@ -185,7 +189,7 @@ impl Sim {
                 }
             }
         }
-        all
+        all.iter().map(|fault| moved(fault, |at| at + startup)).collect()
     }
 
     /// Arms the triggers of an experiment, or those of the given plan instead. Their times count from now.
@@ -200,11 +204,7 @@ impl Sim {
     fn arm(&mut self, faults: Vec<PlannedFault>, from: Time) {
         let mut armed = Plan::new();
         for fault in faults {
-            let when = match fault.when {
-                When::At(at) => When::At(at + from.since_start()),
-                When::On(_) => fault.when.clone(),
-            };
-            let shifted = PlannedFault { when, ..fault.clone() };
+            let shifted = moved(&fault, |at| at + from.since_start());
             if let Err(error) = self.faults.plan.push(fault).and_then(|()| armed.push(shifted)) {
                 return self.run.fail(Cause::Setup { message: error.to_string() }, None);
             }
@@ -226,5 +226,13 @@ impl Sim {
         let mut injector = self.hooks.injector.borrow_mut();
         injector.settle(&mut self.run.world.borrow_mut());
         injector.outcomes().to_vec()
+    }
+}
+
+/// Returns the fault at another time, unless it waits for a condition.
+fn moved(fault: &PlannedFault, to: impl Fn(Time) -> Time) -> PlannedFault {
+    match fault.when {
+        When::At(at) => PlannedFault { when: When::At(to(at)), ..fault.clone() },
+        When::On(_) => fault.clone(),
     }
 }

@@ -32,6 +32,16 @@ impl Sim {
         }
         self.isolation.alone.get_or_insert_with(isolation::alone);
     }
+
+    /// Abandons a run that has its own operating system process, so that the search repeats it in a new one. The run has
+    /// done work that later runs do not repeat, and unmodified programs depend on the addresses of their heap.
+    #[cfg(feature = "executables")]
+    pub(super) fn repeat_in_clean_process(&mut self) {
+        if isolation::isolated() && self.run.quiet.get() {
+            self.isolation.wanted = true;
+            std::panic::resume_unwind(Box::new(NeedsIsolation));
+        }
+    }
 }
 
 #[cfg(test)]

@@ -25,12 +25,18 @@ mod moments_tests;
 mod names;
 mod network;
 mod preempt;
+#[cfg(feature = "executables")]
+mod prepared;
 mod report;
 mod roles;
 mod run_once;
+mod startup;
+#[cfg(test)]
+mod startup_tests;
 mod states;
 mod stepwise;
 mod stub;
+mod target_folder;
 mod workload;
 mod zones;
 
@@ -57,6 +63,7 @@ pub use names::AliasSetter;
 pub use report::Report;
 pub use roles::Roles;
 pub use run_once::{RunOutcome, RunServices, run_once};
+pub use target_folder::output_folder;
 pub use workload::DrawnWorkload;
 
 /// The outputs of the process functions, by process, each with the name of its type.
@@ -97,6 +104,7 @@ pub struct Sim {
     faults: faults::Faults,
     liveness: liveness::Liveness,
     zones: zones::Zones,
+    startup: startup::Startup,
     results: stepwise::ExperimentResults,
     started: bool,
     finished: bool,
@@ -160,6 +168,7 @@ impl Sim {
             faults: faults::Faults::default(),
             liveness: liveness::Liveness::default(),
             zones: zones::Zones::default(),
+            startup: startup::Startup::default(),
             results: stepwise::ExperimentResults::default(),
             started: false,
             finished: false,
@@ -214,7 +223,10 @@ impl Sim {
             self.isolate();
         }
         let id = self.reserve(name, primary, std::any::type_name::<T>());
+        #[cfg(feature = "executables")]
+        self.prepare_disk(id, function.preparation());
         self.copy_files(id, function.files());
+        self.declare_readiness(id, function.readiness());
         let outputs = Rc::clone(&self.outputs);
         let own_error_of = function.error_of();
         let finished = move |output| {

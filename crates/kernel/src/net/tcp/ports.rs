@@ -105,6 +105,11 @@ impl Ports {
         listeners.iter().find(|l| l.0 == port && l.1.takes(at)).map(|l| l.2)
     }
 
+    /// Returns the ports at which a machine listens, at any of its addresses.
+    pub fn listening(&self, p: ProcessId) -> impl Iterator<Item = u16> {
+        self.machines.get(p.index()).into_iter().flat_map(|machine| &machine.listeners).map(|listener| listener.0)
+    }
+
     /// Explains why no listener accepts connections to an address, if the reason is that each process has its own
     /// loopback.
     pub(super) fn loopback_hint(&self, (p, at, port): Address) -> Option<Hint> {

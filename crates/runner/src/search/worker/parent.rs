@@ -23,6 +23,11 @@ use tumult_scenario::sim::RunOutcome;
 pub(in crate::search) const START_LIMIT: Duration = Duration::from_secs(60);
 /// Time limit for a worker to exit after its socket is closed.
 const EXIT_LIMIT: Duration = Duration::from_secs(2);
+/// The failure with which a run asks to be repeated in a new process, because it has filled the cache of prepared disks.
+pub(super) const REPEAT: &str = "failed to reuse a prepared disk: its inputs differ each time that the test declares it; \
+                                 pass the same arguments and files to `prepare` in each run of a seed";
+/// Maximum number of these repetitions of one run. Each follows the preparation of one disk.
+const REPETITIONS_MAX: usize = 32;
 
 /// A process that makes runs on request.
 #[derive(Debug)]
@@ -82,7 +87,13 @@ impl Worker {
             self.exchange(request, patience)
                 .map_err(|e| self.describe_failure(&e, &format!("at seed {}", request.seed)))
         };
-        let outcome = once(request)?;
+        let mut outcome = once(request)?;
+        for _ in 0..REPETITIONS_MAX {
+            match outcome.failure.as_ref().map(|failure| &failure.cause) {
+                Some(Cause::Setup { message }) if message == REPEAT => outcome = once(request)?,
+                _ => break,
+            }
+        }
         let Some(failure) = crash(&outcome).filter(|_| !request.record) else { return Ok(outcome) };
         let again = once(&request.recorded())?;
         // A run that ends differently the second time is nondeterministic, which the determinism check reports.

@@ -11,7 +11,7 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use super::event_ring::{self, EventRing};
-use super::parent::{encode, parent_marker};
+use super::parent::{REPEAT, encode, parent_marker};
 use super::wire::RunRequest;
 use super::{Assignment, link, wire};
 use crate::search::environment::CHILD;
@@ -207,5 +207,5 @@ fn run_request(
         outcome = runner.run_in_process(config.take()?, request.padding, services);
         None
     });
-    outcome.unwrap_or_else(|| refused("the run requires its own process, which is not available here".into()))
+    outcome.unwrap_or_else(|| refused(REPEAT.into()))
 }

@@ -1,0 +1,30 @@
+//! The output of a process that is starting: the texts that it has yet to print, and its last lines.
+
+use std::collections::VecDeque;
+
+/// Number of lines that are kept for a report.
+const LINES_MAX: usize = 12;
+
+/// Watches the lines that a process prints.
+#[derive(Debug, Default)]
+pub struct OutputWatch {
+    /// The texts that no line has contained so far.
+    pub missing: Vec<String>,
+    last_lines: VecDeque<String>,
+}
+
+impl OutputWatch {
+    pub(crate) fn add(&mut self, line: &[u8]) {
+        let line = String::from_utf8_lossy(line);
+        self.missing.retain(|text| !line.contains(text));
+        if self.last_lines.len() == LINES_MAX {
+            self.last_lines.pop_front();
+        }
+        self.last_lines.push_back(line.into_owned());
+    }
+
+    /// Returns the last lines as one text.
+    pub fn last_lines(&self) -> String {
+        self.last_lines.iter().flat_map(|line| [line, "\n"]).collect()
+    }
+}

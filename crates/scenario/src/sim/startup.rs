@@ -1,0 +1,225 @@
+//! The start-up of a run: processes start in order and become ready, before clients and faults begin.
+
+mod conditions;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::{Process, Sim};
+use crate::process::Readiness;
+use conditions::Conditions;
+use tumult_base::Time;
+use tumult_runtime::runtime::Cause;
+use tumult_runtime::task::{Stop, Until, run_until};
+
+/// The declarations for the start-up, and its end.
+#[derive(Default)]
+pub(super) struct Startup {
+    /// The conditions of the processes that are not ready yet.
+    conditions: BTreeMap<Process, Conditions>,
+    /// The arguments of [`Sim::start_after`].
+    order: BTreeMap<Process, Vec<Process>>,
+    ended_at: Time,
+}
+
+impl Sim {
+    /// Makes a process ready once it listens at this TCP port. If a process has several conditions, all must hold.
+    ///
+    /// A run with such conditions begins with a start-up, which ends when all processes are ready:
+    ///
+    /// - A process starts when those that were declared before it are ready, and a client without a condition at the end
+    ///   of the start-up. [`start_after`](Self::start_after) changes this order.
+    /// - No fault occurs during the start-up. The times of faults count from its end.
+    /// - The run fails if a process ends before it is ready, or is not ready [in time](Self::ready_within).
+    ///
+    /// The conditions apply to the first start of a process, and not to restarts.
+    ///
+    /// ```
+    /// use std::time::Duration;
+    /// use tumult_sim::{Sim, net::{TcpListener, TcpStream}, time::sleep};
+    ///
+    /// let mut sim = Sim::new(1);
+    /// let server = sim.process("server", || async {
+    ///     sleep(Duration::from_secs(3)).await; // reads its log
+    ///     let _listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
+    ///     std::future::pending::<()>().await;
+    /// });
+    /// sim.ready_on_port(server, 80);
+    /// sim.client("client", || async { TcpStream::connect("server:80").await.map(drop) });
+    /// sim.run();
+    /// ```
+    ///
+    /// # Panics
+    /// Panics if the simulation has started, or if `port` is 0.
+    #[track_caller]
+    pub fn ready_on_port(&mut self, process: Process, port: u16) {
+        self.conditions_of(process).declared.add_port(port);
+    }
+
+    /// Makes a process ready once `condition` is true; see [`ready_on_port`](Self::ready_on_port). The condition is
+    /// evaluated between two instants of virtual time. It can read observed state.
+    ///
+    /// # Panics
+    /// Panics if the simulation has started.
+    #[track_caller]
+    pub fn ready_when(&mut self, process: Process, condition: impl FnMut() -> bool + 'static) {
+        self.conditions_of(process).functions.push(Box::new(condition));
+    }
+
+    /// Sets the virtual time within which a process must become ready after its start. Default: 60 s.
+    ///
+    /// # Panics
+    /// Panics if the simulation has started.
+    #[track_caller]
+    pub fn ready_within(&mut self, process: Process, limit: Duration) {
+        self.conditions_of(process).declared.limit = Some(limit);
+    }
+
+    /// Starts `process` when `others` are ready, instead of in the order of the declarations. A process without a
+    /// condition is ready when it has started. Further calls add to `others`.
+    ///
+    /// Members of a cluster that need each other to become ready must start together: pass an empty list for each.
+    ///
+    /// # Panics
+    /// Panics if the simulation has started.
+    #[track_caller]
+    pub fn start_after(&mut self, process: Process, others: impl IntoIterator<Item = Process>) {
+        assert!(!self.started, "failed to order the start-up: the simulation has started; call `start_after` before");
+        self.startup.order.entry(process).or_default().extend(others);
+    }
+
+    /// Adopts the conditions of a process function.
+    #[track_caller]
+    pub(super) fn declare_readiness(&mut self, process: Process, readiness: Option<&Readiness>) {
+        if let Some(readiness) = readiness {
+            self.conditions_of(process).declared = readiness.clone();
+        }
+    }
+
+    #[track_caller]
+    fn conditions_of(&mut self, process: Process) -> &mut Conditions {
+        assert!(
+            !self.started,
+            "failed to declare when `{}` is ready: the start-up is over; declare it before the run, or wait with \
+             `run_until`",
+            self.name(process)
+        );
+        self.startup.conditions.entry(process).or_default()
+    }
+
+    /// Returns the end of the start-up, which is 0 for a run without one.
+    pub(crate) fn ready_at(&self) -> Time {
+        self.startup.ended_at
+    }
+
+    /// Starts the declared processes, each in its turn. Returns false if the run has failed.
+    pub(super) fn start_processes(&mut self) -> bool {
+        let mut present = self.processes();
+        let is_present = |p: &Process| !self.config.choices.absent.contains(&self.name(*p));
+        if !self.config.choices.absent.is_empty() {
+            present.retain(is_present);
+        }
+        self.startup.conditions.retain(|process, _| present.contains(process));
+        let mut last = present;
+        if !self.startup.conditions.is_empty() || !self.startup.order.is_empty() {
+            let first;
+            (last, first) = last.into_iter().partition(|p| self.starts_last(*p));
+            if !self.start_up(first) {
+                return false;
+            }
+        }
+        last.into_iter().for_each(|process| self.run.world.borrow_mut().start(process));
+        true
+    }
+
+    /// Returns whether a process waits for the end of the start-up.
+    fn starts_last(&self, process: Process) -> bool {
+        let Startup { conditions, order, .. } = &self.startup;
+        let is_ordered = order.iter().any(|(p, others)| *p == process || others.contains(&process));
+        self.run.world.borrow().processes.get(process).is_client && !conditions.contains_key(&process) && !is_ordered
+    }
+
+    /// Returns a process that `process` still waits for. `unstarted` is sorted.
+    fn awaited_by(&self, process: Process, unstarted: &[Process]) -> Option<Process> {
+        let Startup { conditions, order, .. } = &self.startup;
+        if let Some(others) = order.get(&process) {
+            return others.iter().copied().find(|p| conditions.contains_key(p) || unstarted.binary_search(p).is_ok());
+        }
+        // A process that an earlier one needs takes its place in the order.
+        let place =
+            order.iter().find(|(_, others)| others.contains(&process)).map_or(process, |(p, _)| process.min(*p));
+        conditions.keys().next().copied().filter(|first| *first < place)
+    }
+
+    /// Runs until these processes have started and are ready. Returns false if the run has failed.
+    fn start_up(&mut self, mut unstarted: Vec<Process>) -> bool {
+        if let Some((process, _)) = self.startup.conditions.iter().find(|(_, conditions)| conditions.is_empty()) {
+            let name = self.name(*process);
+            return self
+                .refuse(format!("`{name}` has `ready_within`, but no condition; add one, such as `ready_on_port`"));
+        }
+        // Each round makes a process ready, or fails the run.
+        loop {
+            while let Some(n) = unstarted.iter().position(|p| self.awaited_by(*p, &unstarted).is_none()) {
+                let process = unstarted.remove(n);
+                self.run.world.borrow_mut().start(process);
+                if let Some(conditions) = self.startup.conditions.get_mut(&process) {
+                    conditions.begin(&self.run, process);
+                }
+            }
+            let Some(deadline) = self.startup.conditions.values().filter_map(|c| c.deadline).min() else { break };
+            if !self.await_one(deadline, &unstarted) {
+                return false;
+            }
+        }
+        if !unstarted.is_empty() {
+            let waits = self.describe_waits(&unstarted);
+            return self.refuse(format!("{waits}; remove one of these waits with `start_after`"));
+        }
+        // People read and edit plans, so their times are whole milliseconds.
+        self.startup.ended_at = Time::from_nanos(self.now().as_nanos().next_multiple_of(1_000_000));
+        self.advance_to(self.startup.ended_at)
+    }
+
+    /// Runs until at least one more process is ready. Returns false if the run has failed.
+    fn await_one(&mut self, deadline: Time, unstarted: &[Process]) -> bool {
+        let (run, conditions) = (&self.run, &mut self.startup.conditions);
+        let has_ended = |process: Process| !run.world.borrow().processes.get(process).is_alive();
+        let count = conditions.len();
+        let mut ended = None;
+        let mut has_changed = || {
+            conditions.retain(|process, conditions| conditions.deadline.is_none() || !conditions.hold(run, *process));
+            ended = conditions.iter().find(|(p, c)| c.deadline.is_some() && has_ended(**p)).map(|(p, _)| *p);
+            ended.is_some() || conditions.len() < count
+        };
+        let failed = match run_until(run, deadline, Until::Condition(&mut has_changed)) {
+            Stop::Failed => return false,
+            Stop::Done => ended,
+            Stop::Reached | Stop::Empty => {
+                run.world.borrow_mut().idle_until(deadline);
+                conditions.iter().find(|(_, conditions)| conditions.deadline == Some(deadline)).map(|(p, _)| *p)
+            }
+        };
+        let Some(process) = failed else { return true };
+        let mut what = conditions[&process].describe(run, process);
+        if ended.is_none() && !unstarted.is_empty() {
+            let waits = self.describe_waits(unstarted);
+            what = format!("{what} ({waits}; processes that need each other start together with `start_after(p, [])`)");
+        }
+        let said = self.run.world.borrow().processes.get(process).output.as_ref().map(|watch| watch.last_lines());
+        self.run.fail(Cause::NotReady { what, said: said.unwrap_or_default() }, Some(process));
+        false
+    }
+
+    fn describe_waits(&self, unstarted: &[Process]) -> String {
+        let describe =
+            |p: &Process| Some(format!("{} waits for {}", self.name(*p), self.name(self.awaited_by(*p, unstarted)?)));
+        unstarted.iter().filter_map(describe).collect::<Vec<_>>().join(", ")
+    }
+
+    /// Fails the run because of its declarations, and returns false.
+    fn refuse(&self, reason: impl std::fmt::Display) -> bool {
+        self.run.fail(Cause::Setup { message: format!("failed to start the processes: {reason}") }, None);
+        false
+    }
+}

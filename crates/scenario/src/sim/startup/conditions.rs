@@ -1,0 +1,83 @@
+//! [`Conditions`]: decides whether one process is ready, and says why it is not.
+
+use std::time::Duration;
+
+use crate::process::Readiness;
+use crate::sim::Process;
+use tumult_base::Time;
+use tumult_kernel::process::{Exit, OutputWatch, State};
+use tumult_kernel::trace::Kind;
+use tumult_runtime::runtime::Run;
+
+/// The default of the time within which a process must become ready.
+const LIMIT: Duration = Duration::from_secs(60);
+
+/// The conditions of one process.
+#[derive(Default)]
+pub(super) struct Conditions {
+    pub(super) declared: Readiness,
+    /// The functions of the test that have not returned true yet.
+    pub(super) functions: Vec<Box<dyn FnMut() -> bool>>,
+    /// `None` until the process has started.
+    pub(super) deadline: Option<Time>,
+}
+
+impl Conditions {
+    pub(super) fn is_empty(&self) -> bool {
+        self.declared.is_empty() && self.functions.is_empty()
+    }
+
+    fn limit(&self) -> Duration {
+        self.declared.limit.unwrap_or(LIMIT)
+    }
+
+    /// Begins to watch a process that has just started.
+    pub(super) fn begin(&mut self, run: &Run, process: Process) {
+        let mut world = run.world.borrow_mut();
+        self.deadline = Some(world.now() + self.limit());
+        let watch: &mut OutputWatch = world.processes.get_mut(process).output.insert(Box::default());
+        watch.missing.clone_from(&self.declared.texts);
+    }
+
+    /// Returns whether each condition has held by now. Then the trace notes that the process is ready.
+    pub(super) fn hold(&mut self, run: &Run, process: Process) -> bool {
+        self.functions.retain_mut(|condition| !condition());
+        {
+            let world = run.world.borrow();
+            self.declared.ports.retain(|port| world.net.tcp.common.ports.listening(process).all(|open| open != *port));
+            let output = &world.processes.get(process).output;
+            self.declared.texts.retain(|text| output.as_ref().is_some_and(|watch| watch.missing.contains(text)));
+        }
+        if !self.is_empty() {
+            return false;
+        }
+        let mut world = run.world.borrow_mut();
+        world.processes.get_mut(process).output = None;
+        let (now, word) = (world.now(), world.core.pair(process.0, 0));
+        world.core.trace.note(now, Kind::Note, word, 0, b"ready");
+        true
+    }
+
+    /// Says why the process is not ready.
+    pub(super) fn describe(&self, run: &Run, process: Process) -> String {
+        let world = run.world.borrow();
+        let open: Vec<String> = world.net.tcp.common.ports.listening(process).map(|port| port.to_string()).collect();
+        let instead = if open.is_empty() { String::new() } else { format!(" (only at {})", open.join(", ")) };
+        let ports = self.declared.ports.iter().map(|port| format!("it has not listened at port {port}{instead}"));
+        let texts = self.declared.texts.iter().map(|text| format!("it has not printed {text:?}"));
+        let functions = self.functions.first().map(|_| "the condition of `ready_when` is false".to_owned());
+        let unmet = ports.chain(texts).chain(functions).collect::<Vec<_>>().join(", and ");
+        let process = world.processes.get(process);
+        let how = match process.state {
+            State::Ended(Exit::Finished) => "finished".to_owned(),
+            State::Ended(Exit::Exited(status)) => format!("exited with {status}"),
+            State::Ended(Exit::Panicked) => "panicked".to_owned(),
+            State::Ended(Exit::OutOfMemory) => "ran out of memory".to_owned(),
+            State::Ended(Exit::Aborted | Exit::Killed | Exit::PowerLost) => "was ended by a signal".to_owned(),
+            State::Declared | State::Running | State::Paused => {
+                return format!("{} is not ready after {:?} (`ready_within`): {unmet}", process.name, self.limit());
+            }
+        };
+        format!("{} {how} before it was ready: {unmet}", process.name)
+    }
+}

@@ -1,0 +1,60 @@
+//! Executables and programs that say when they are ready.
+
+use std::net::{TcpListener, TcpStream};
+
+use tumult_sim::Cause;
+use tumult_sim::process::{Command, command, program};
+
+use super::*;
+
+fn store() -> Command {
+    command(env!("CARGO_BIN_EXE_store"))
+}
+
+/// Runs a client that connects only once. Returns the failure.
+fn connect_once(server: Command) -> Option<String> {
+    let mut sim = Sim::new(1);
+    sim.process("store", server);
+    sim.client("client", program(|| TcpStream::connect("store:7000").map(drop)));
+    sim.try_run().err().map(|failure| failure.to_string())
+}
+
+#[test]
+fn client_needs_no_retries_if_the_server_says_when_it_is_ready() {
+    assert_contains(&connect_once(store()).expect("the client is too early"), &["refused"]);
+    assert_eq!(connect_once(store().ready_on_port(7000)), None);
+    assert_eq!(connect_once(store().ready_on_output("listen")), None);
+}
+
+#[test]
+fn server_that_is_never_ready_fails_with_the_unmet_conditions_and_its_output() {
+    let server = store().ready_on_port(7000).ready_on_output("accepting").ready_within(5 * SECOND);
+    let expected = "store is not ready after 5s (`ready_within`): it has not printed \"accepting\"; its last output:\n  \
+                    listening";
+    assert_eq!(connect_once(server).unwrap(), expected);
+}
+
+#[test]
+fn server_that_exits_fails_at_once_with_its_output() {
+    let mut sim = Sim::new(1);
+    sim.process("store", command("cat").arg("/etc/store.toml").ready_on_port(7000));
+    let failure = sim.try_run().unwrap_err();
+    assert!(matches!(failure.cause, Cause::NotReady { .. }) && failure.at.since_start() < SECOND);
+    assert_contains(
+        &failure.to_string(),
+        &["store exited with 1 before it was ready", "/etc/store.toml: No such file"],
+    );
+}
+
+#[tumult_sim::test(seeds = 3)]
+fn program_waits_for_its_database_and_the_client_for_both(sim: &mut Sim) {
+    sim.process("store", store().ready_on_port(7000));
+    let shop = || {
+        let _store = TcpStream::connect("store:7000").unwrap();
+        std::thread::sleep(SECOND);
+        TcpListener::bind("0.0.0.0:80").unwrap().incoming().for_each(drop);
+    };
+    sim.process("shop", program(shop).ready_on_port(80));
+    sim.client("customer", program(|| TcpStream::connect("shop:80").map(drop)));
+    sim.run();
+}
