@@ -2,23 +2,14 @@
 
 use std::ffi::{c_int, c_long};
 use std::io;
-use std::rc::Rc;
 
 use syscalls::Sysno;
 
+use crate::children::{FORK, VFORK};
 use crate::thread::Thread;
 
 /// The result of a call, or its error number.
 pub(crate) type Answer = Result<usize, c_int>;
-
-/// The flags of `clone` that create a thread, and those that a thread may have besides.
-const THREAD: c_int = libc::CLONE_VM | libc::CLONE_FS | libc::CLONE_FILES | libc::CLONE_SIGHAND | libc::CLONE_THREAD;
-const THREAD_OPTIONS: c_int = libc::CLONE_SYSVSEM
-    | libc::CLONE_SETTLS
-    | libc::CLONE_PARENT_SETTID
-    | libc::CLONE_CHILD_SETTID
-    | libc::CLONE_CHILD_CLEARTID
-    | libc::CLONE_DETACHED;
 
 /// Operations of `arch_prctl`.
 const ARCH_SET_GS: usize = 0x1001;
@@ -34,12 +25,19 @@ impl Thread {
         let name =
             Sysno::new(number as usize).unwrap_or_else(|| self.refuse(&format!("the unknown system call {number}")));
         match name {
-            Sysno::clone => self.clone_thread(a as c_int, b, [c, d], e),
+            Sysno::clone => self.clone(a as c_int, b, [c, d], e),
+            Sysno::fork => self.clone(FORK, 0, [0; 2], 0),
+            Sysno::vfork => self.clone(VFORK, 0, [0; 2], 0),
+            Sysno::execve => self.execve(libc::AT_FDCWD, a, b, c),
+            Sysno::execveat => self.execve(a as c_int, b, c, d),
             Sysno::exit => {
                 self.exit_thread(a as c_int);
                 Ok(0)
             }
-            Sysno::exit_group => self.proxy.exit(a as c_int),
+            Sysno::exit_group => {
+                self.proxy.exit(a as c_int);
+                Ok(0)
+            }
             Sysno::set_tid_address => {
                 self.end_word.set(a);
                 Ok(self.proxy.tid() as usize)
@@ -47,15 +45,10 @@ impl Thread {
             Sysno::arch_prctl => self.arch_prctl(a, b),
             Sysno::rt_sigreturn => Ok(self.return_from_handler()),
             Sysno::tkill => self.shared_call(Sysno::tgkill, [self.proxy.pid() as usize, a, b, 0, 0, 0]),
-            Sysno::brk => Ok(self.process.space.borrow_mut().move_heap_end(&self.process.tracee, a)),
+            Sysno::brk => Ok(self.process.image().space.borrow_mut().move_heap_end(&self.process.image().tracee, a)),
             Sysno::madvise => self.madvise(a, b, c as c_int),
             // The simulated machine never swaps.
             Sysno::mlock | Sysno::mlock2 | Sysno::munlock | Sysno::mlockall | Sysno::munlockall => Ok(0),
-            // Programs stop timers that they have never started.
-            Sysno::alarm if a == 0 => Ok(0),
-            Sysno::setitimer if matches!(self.process.tracee.read_words(b), Ok([_, _, 0, 0])) => {
-                self.store(c, &[0; 32])
-            }
             // C libraries try these at each start or new thread, and work without them.
             Sysno::clone3 | Sysno::rseq | Sysno::set_robust_list => Err(libc::ENOSYS),
             // Programs expect kernels that lack these.
@@ -95,50 +88,13 @@ impl Thread {
         answer
     }
 
-    /// Starts a thread that returns from the same call with 0. `parent_word` and `child_word` may get its ID.
-    fn clone_thread(&self, flags: c_int, stack: usize, [parent_word, child_word]: [usize; 2], tls: usize) -> Answer {
-        if flags & !THREAD_OPTIONS != THREAD {
-            self.refuse("the system call `clone` for a new process (`fork`)");
-        }
-        let only_with = |flag, word| if flags & flag == 0 { 0 } else { word };
-        let context = self.process.tracee.copy_context(&self.context).unwrap_or_else(|error| self.lose_control(&error));
-        let mut registers = context.registers.get();
-        registers.rax = 0;
-        if stack != 0 {
-            registers.rsp = stack as u64;
-        }
-        if flags & libc::CLONE_SETTLS != 0 {
-            registers.fs_base = tls as u64;
-        }
-        context.registers.set(registers);
-        let (process, end_word) = (Rc::clone(&self.process), only_with(libc::CLONE_CHILD_CLEARTID, child_word));
-        let tid = self.proxy.spawn(Box::new(move |proxy| {
-            let thread = Self::new(process, proxy, context);
-            thread.end_word.set(end_word);
-            thread.run();
-        }))?;
-        for word in [only_with(libc::CLONE_PARENT_SETTID, parent_word), only_with(libc::CLONE_CHILD_SETTID, child_word)]
-        {
-            // Linux ignores an invalid address here.
-            _ = self.store(word, &tid.to_ne_bytes());
-        }
-        self.proxy.interleave();
-        Ok(tid as usize)
-    }
-
-    /// Ends the thread, and wakes the one that joins it. After the main thread, the process ends with its last thread.
+    /// Ends the thread, and wakes the one that joins it.
     fn exit_thread(&self, status: c_int) {
-        // Its stack may be gone, so no handler can run any more.
-        self.proxy.set_mask(u64::MAX);
+        self.proxy.exit_thread(status);
         let word = self.end_word.get();
         if word != 0 && self.store(word, &0_i32.to_ne_bytes()).is_ok() {
             _ = self.shared_call(Sysno::futex, [word, libc::FUTEX_WAKE as usize, 1, 0, 0, 0]);
         }
-        if self.proxy.tid() == self.proxy.pid() {
-            self.proxy.wait_for_other_threads();
-            self.proxy.exit(status);
-        }
-        self.has_ended.set(true);
     }
 
     /// Sets or returns the address of the thread-locals.
@@ -155,26 +111,24 @@ impl Thread {
         Ok(0)
     }
 
-    /// Discards pages, and ignores advice that changes no contents.
+    /// Discards pages or keeps them from children, and ignores advice that changes no contents.
     fn madvise(&self, address: usize, len: usize, advice: c_int) -> Answer {
-        match advice {
+        let real = match advice {
             // After a real `MADV_FREE`, the contents would depend on the free memory of the real machine.
-            libc::MADV_DONTNEED | libc::MADV_FREE => {
-                let discarded =
-                    self.process.tracee.call(libc::SYS_madvise, &[address, len, libc::MADV_DONTNEED as usize]);
-                discarded.map_err(|error| number_of(&error))
-            }
-            libc::MADV_NORMAL..=libc::MADV_WILLNEED | libc::MADV_DONTFORK..=libc::MADV_PAGEOUT => Ok(0),
-            _ => Err(libc::EINVAL),
-        }
+            libc::MADV_DONTNEED | libc::MADV_FREE => libc::MADV_DONTNEED,
+            libc::MADV_DONTFORK | libc::MADV_DOFORK | libc::MADV_WIPEONFORK | libc::MADV_KEEPONFORK => advice,
+            libc::MADV_NORMAL..=libc::MADV_WILLNEED | libc::MADV_MERGEABLE..=libc::MADV_PAGEOUT => return Ok(0),
+            _ => return Err(libc::EINVAL),
+        };
+        self.process
+            .image()
+            .tracee
+            .call(libc::SYS_madvise, &[address, len, real as usize])
+            .map_err(|error| number_of(&error))
     }
 
-    /// Writes a result, unless its address is null.
     fn store(&self, address: usize, bytes: &[u8]) -> Answer {
-        if address != 0 {
-            self.process.tracee.write(address, bytes).map_err(|error| number_of(&error))?;
-        }
-        Ok(0)
+        self.process.store(address, bytes).map(|()| 0).map_err(|error| number_of(&error))
     }
 }
 

@@ -45,6 +45,18 @@ pub(crate) fn start(path: &str) -> Result<Tracee, String> {
     confined.map_err(|error| format!("cannot control its process: {error}; mount /proc, {HOW_TO_ALLOW}"))
 }
 
+/// Starts a copy of a confined process, which inherits everything but its timer.
+pub(crate) fn fork(parent: &Tracee) -> io::Result<Tracee> {
+    let child = parent.fork()?;
+    start_ticks(&child).map(|()| child)
+}
+
+fn start_ticks(tracee: &Tracee) -> io::Result<()> {
+    let tick_us = TICK.as_micros() as u64;
+    tracee.write_words(SCRATCH, &[0, tick_us, 0, tick_us])?;
+    tracee.call(libc::SYS_setitimer, &[libc::ITIMER_PROF as usize, SCRATCH]).map(drop)
+}
+
 /// Runs in the child, before `execve`.
 fn prepare_child(parent: u32) -> io::Result<()> {
     // SAFETY: zeros are the empty set of signals, and the other calls take only numbers.
@@ -55,7 +67,7 @@ fn prepare_child(parent: u32) -> io::Result<()> {
         libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL as libc::c_ulong);
         libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1_u64, 0_u64, 0_u64, 0_u64);
         // A signal of the terminal would stop the child for a tracer that still waits for `execve`.
-        libc::setsid();
+        libc::setpgid(0, 0);
         parent_id() == parent && libc::ptrace(libc::PTRACE_TRACEME, 0, 0_usize, 0_usize) == 0
     };
     if is_traced { Ok(()) } else { Err(io::Error::from_raw_os_error(TRACING_DENIED)) }
@@ -81,9 +93,7 @@ fn confine(tracee: &Tracee) -> io::Result<()> {
     }
 
     tracee.call(libc::SYS_prctl, &[libc::PR_SET_TSC as usize, libc::PR_TSC_SIGSEGV as usize])?;
-    let tick_us = TICK.as_micros() as u64;
-    tracee.write_words(SCRATCH, &[0, tick_us, 0, tick_us])?;
-    tracee.call(libc::SYS_setitimer, &[libc::ITIMER_PROF as usize, SCRATCH])?;
+    start_ticks(tracee)?;
 
     // A `sock_fprog` has the length and the address of the instructions, which follow it here.
     let filter = filter();

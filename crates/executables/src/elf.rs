@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::FileExt as _;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use object::LittleEndian as LE;
 use object::elf::{self, Dyn64, FileHeader64, ProgramHeader64};
@@ -20,8 +20,7 @@ const READ_LEN_MAX: usize = 1 << 16;
 /// An executable or a dynamic linker.
 #[derive(Debug)]
 pub(crate) struct Elf {
-    /// The absolute path. The file is opened again for each incarnation, so that no descriptor stays open.
-    pub(crate) path: PathBuf,
+    pub(crate) file: File,
     /// Whether it can be loaded anywhere. The addresses below then count from that place.
     pub(crate) is_position_independent: bool,
     pub(crate) entry: usize,
@@ -46,12 +45,8 @@ pub(crate) struct Segment {
 
 impl Elf {
     /// Reads the headers of a file for x86-64.
-    pub(crate) fn open(path: &Path) -> io::Result<Self> {
-        let file = File::open(path)?;
+    pub(crate) fn read(file: File) -> io::Result<Self> {
         let start = read_up_to(&file, 0, size_of::<FileHeader64<LE>>())?;
-        if start.starts_with(b"#!") {
-            return Err(io::Error::other("it is a script; run its interpreter, and add the script with `file`"));
-        }
         let is_runnable = |header: &&FileHeader64<LE>| {
             header.e_machine(LE) == elf::EM_X86_64 && [elf::ET_EXEC, elf::ET_DYN].contains(&header.e_type(LE))
         };
@@ -68,13 +63,13 @@ impl Elf {
         let linker = of_type(elf::PT_INTERP).next().map(|segment| read_text(&file, segment.offset)).transpose()?;
         let dynamic = of_type(elf::PT_DYNAMIC).next();
         Ok(Self {
-            path: path.into(),
             is_position_independent: header.e_type(LE) == elf::ET_DYN,
             entry: header.e_entry(LE) as usize,
             headers: (first.address.wrapping_sub(first.offset).wrapping_add(offset), count),
             linker: linker.map(|path| OsStr::from_bytes(&path).into()),
             library_path: dynamic.map_or(Ok(String::new()), |dynamic| library_path(&file, &dynamic, &segments))?,
             segments,
+            file,
         })
     }
 }

@@ -1,44 +1,42 @@
-//! Finds an executable and the real files that it needs, and starts its incarnations.
+//! Finds an executable, and starts it as a process.
 
+use std::fs::File;
 use std::io;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::PermissionsExt as _;
-use std::path::{Component, Path, PathBuf};
+use std::os::unix::process::ExitStatusExt as _;
+use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 use std::rc::Rc;
 
 use tumult_base::{Error, Kind};
 use tumult_interpose::outside;
-use tumult_linux::remote::{self, Proxy};
+use tumult_linux::remote::{self, Body, Proxy};
 use tumult_runtime::runtime::BoxFuture;
 
 use crate::elf::Elf;
-use crate::process::Process;
+use crate::image::Image;
+use crate::process::{Finished, Process};
+use crate::program::{self, INPUTS_LEN_MAX, Program};
 use crate::thread::Thread;
-use crate::{Invocation, confinement, loader};
+use crate::tracee::Context;
+use crate::{Invocation, loader};
 
-/// The real paths in which dynamic linkers look for libraries.
-const LIBRARIES: [&str; 7] =
-    ["/etc/ld.so.cache", "/etc/ld-musl-x86_64.path", "/lib", "/lib64", "/usr/lib", "/usr/lib64", "/usr/local/lib"];
-
-/// Maximum length of the arguments and the environment together, in bytes: a quarter of the stack, as on Linux.
-const INPUTS_LEN_MAX: usize = loader::STACK_LEN / 4;
+/// The real paths that each executable can read: the system's programs, its libraries, and their data.
+pub(crate) const SYSTEM: [&str; 8] =
+    ["/bin", "/sbin", "/lib", "/lib64", "/usr", "/etc/alternatives", "/etc/ld.so.cache", "/etc/ld-musl-x86_64.path"];
 
 /// An executable that was found, and can be started any number of times.
-#[derive(Debug)]
-pub struct Executable(Rc<Program>);
+#[derive(Clone, Debug)]
+pub struct Executable(Rc<Found>);
 
-/// The facts that all incarnations of an executable share.
 #[derive(Debug)]
-pub(crate) struct Program {
-    pub(crate) invocation: Invocation,
-    /// The absolute real path, without links.
-    pub(crate) path: String,
-    pub(crate) elf: Elf,
-    /// The dynamic linker, unless the executable is static.
-    pub(crate) linker: Option<Elf>,
-    /// The real files and folders that the program can read.
-    pub(crate) readable: Vec<PathBuf>,
+struct Found {
+    invocation: Invocation,
+    /// The absolute real path. It is also the first argument, by which programs find their installation.
+    path: String,
+    /// The real files and folders that the program can read, besides those that follow from its headers.
+    readable: Vec<PathBuf>,
 }
 
 impl Executable {
@@ -48,10 +46,8 @@ impl Executable {
     /// Says why it cannot run.
     pub fn find(invocation: Invocation) -> Result<Self, Error> {
         let name = invocation.program.display().to_string();
-        let program = outside(|| Program::find(invocation));
-        program
-            .map(|program| Self(Rc::new(program)))
-            .map_err(|why| Error::new(Kind::Config, format!("run `{name}`: {why}")))
+        let found = outside(|| Found::new(invocation));
+        found.map(|found| Self(Rc::new(found))).map_err(|why| Error::new(Kind::Config, format!("run `{name}`: {why}")))
     }
 
     /// Returns the real path of the executable.
@@ -60,65 +56,96 @@ impl Executable {
     }
 
     /// Starts an incarnation of the current process, and returns the future of its main task. Dropping the future kills the
-    /// real process. `finished` gets the exit status, unless a fault kills the incarnation.
+    /// real processes. `finished` gets the exit status, unless a fault kills the incarnation.
     ///
     /// # Errors
     /// Says why the real process cannot be started or traced.
     pub fn start(&self, finished: Rc<dyn Fn(ExitStatus)>) -> Result<BoxFuture, Error> {
-        let program = Rc::clone(&self.0);
-        crate::real_files::note_use(&program.path);
-        let tracee = outside(|| confinement::start(&program.path));
-        let tracee = tracee.map_err(|why| Error::new(Kind::Environment, format!("run `{}`: {why}", program.path)))?;
-        let process = Rc::new(Process::new(program, tracee, finished));
-        let guard = KillOnDrop(Rc::clone(&process));
-        let main = move |proxy: Proxy| match loader::load(&process, &proxy) {
-            Ok(context) => Thread::new(process, proxy, context).run(),
-            Err(error) => proxy.fail(format!("failed to load `{}`: {error}", process.program.path)),
+        let (process, main) = self.prepare(Some(finished))?;
+        Ok(Box::pin(remote::start(process, &self.0.invocation.environment, main)?))
+    }
+
+    /// Starts one more process on the machine of the calling task, and returns the future of its exit status. Dropping the
+    /// future kills the process.
+    ///
+    /// # Errors
+    /// Those of [`start`](Self::start), or the task belongs to a native process.
+    pub fn run_beside(&self) -> Result<impl Future<Output = ExitStatus> + use<>, Error> {
+        let (process, main) = self.prepare(None)?;
+        let status = outside(|| remote::start_beside(process, &self.0.invocation.environment, main))?;
+        Ok(async { ExitStatus::from_raw(status.await) })
+    }
+
+    /// Returns a process with an empty address space, and the code of its first proxy.
+    fn prepare(&self, finished: Option<Finished>) -> Result<(Rc<Process>, Body), Error> {
+        let found = Rc::clone(&self.0);
+        let image = outside(|| Image::blank(&found.path));
+        let image = image.map_err(|why| Error::new(Kind::Environment, format!("run `{}`: {why}", found.path)))?;
+        let process = Process::new(image, finished);
+        let own = Rc::clone(&process);
+        let main = move |proxy: Proxy| {
+            let thread = Thread::new(own, proxy, Rc::new(Context::empty()));
+            match found.load(&thread) {
+                Ok(()) => thread.run(),
+                Err(error) => thread.proxy.fail(format!("failed to load `{}`: {error}", found.path)),
+            }
         };
-        let main = remote::start(Rc::clone(&guard.0) as _, &self.0.invocation.environment, Box::new(main))?;
-        Ok(Box::pin(async move {
-            let _guard = guard;
-            main.await;
-        }))
+        Ok((process, Box::new(main)))
     }
 }
 
-/// Ends the real process with its incarnation. The proxies keep their references forever, as their stacks never unwind.
-struct KillOnDrop(Rc<Process>);
-
-impl Drop for KillOnDrop {
-    fn drop(&mut self) {
-        outside(|| self.0.tracee.kill());
-    }
-}
-
-impl Program {
-    fn find(invocation: Invocation) -> Result<Self, String> {
+impl Found {
+    fn new(invocation: Invocation) -> Result<Self, String> {
         check_inputs(&invocation)?;
         let found = search(Path::new(&invocation.program))?;
         let path = found.to_str().ok_or("its path is not UTF-8; move it")?.to_owned();
-        let elf = Elf::open(&found).map_err(|error| error.to_string())?;
-        let open_linker = |path: &Path| {
-            Elf::open(path).map_err(|error| {
-                format!("cannot read its dynamic linker `{}`: {error}; install its C library", path.display())
-            })
-        };
-        let linker = elf.linker.as_deref().map(open_linker).transpose()?;
-
-        let origin = path.rsplit_once('/').map_or("", |(folder, _)| folder);
-        let own = elf.library_path.replace("${ORIGIN}", origin).replace("$ORIGIN", origin);
-        let own = own.split(':').filter(|folder| folder.starts_with('/'));
-        let mut readable: Vec<_> = LIBRARIES.into_iter().chain(own).map(|path| without_dots(Path::new(path))).collect();
+        check_file(&found).map_err(|error| error.to_string())?;
+        let mut readable: Vec<_> = SYSTEM.map(PathBuf::from).into();
         for real in &invocation.read_only {
             let absolute = real.metadata().and_then(|_| std::path::absolute(real));
-            let absolute = absolute.map_err(|error| {
+            readable.push(absolute.map_err(|error| {
                 format!("cannot read `{}`: {error}; pass an existing path to `read_only`", real.display())
-            })?;
-            readable.push(without_dots(&absolute));
+            })?);
         }
+        readable.extend(program::installation(&found));
         readable.push(found);
-        Ok(Self { invocation, path, elf, linker, readable })
+        Ok(Self { invocation, path, readable })
     }
+
+    /// Loads the program into the empty address space of a new thread.
+    fn load(&self, thread: &Thread) -> io::Result<()> {
+        let (proxy, others) = (&thread.proxy, self.invocation.arguments.iter().map(|argument| argument.as_bytes()));
+        proxy.mount(&self.readable);
+        let arguments = [self.path.as_bytes()].into_iter().chain(others).map(<[u8]>::to_vec).collect();
+        let program = Program::open(proxy, (libc::AT_FDCWD, &self.path), arguments, proxy.environment())?;
+        loader::load(&thread.process, proxy, &program, &thread.context)?;
+        if let Some(directory) = &self.invocation.directory {
+            let address = thread.context.registers.get().rsp as usize - directory.len() - 1;
+            thread.process.store(address, directory.as_bytes())?;
+            // The program can remove its directory, and a fault can make the disk fail. A shell would end here too.
+            if !matches!(proxy.system_call(libc::SYS_chdir, [address, 0, 0, 0, 0, 0]), Some(Ok(_))) {
+                proxy.exit(1);
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Checks that a real file is an executable whose dynamic linker exists, or a script whose interpreter does.
+fn check_file(path: &Path) -> io::Result<()> {
+    let missing = |what: &str, path: &Path, error: io::Error, fix: &str| {
+        io::Error::other(format!("cannot read its {what} `{}`: {error}; {fix}", path.display()))
+    };
+    let file = File::open(path)?;
+    if let Some(words) = program::interpreter_of(&file)? {
+        let interpreter = Path::new(std::ffi::OsStr::from_bytes(&words[0]));
+        return File::open(interpreter)
+            .map(drop)
+            .map_err(|error| missing("interpreter", interpreter, error, "install it"));
+    }
+    let Some(linker) = Elf::read(file)?.linker else { return Ok(()) };
+    let read = File::open(&linker).and_then(Elf::read);
+    read.map(drop).map_err(|error| missing("dynamic linker", &linker, error, "install its C library"))
 }
 
 /// Checks that the arguments and the environment can be passed as C strings.
@@ -147,7 +174,7 @@ fn search(program: &Path) -> Result<PathBuf, String> {
         |path: &PathBuf| path.metadata().is_ok_and(|m| m.is_file() && m.permissions().mode() & 0o111 != 0);
     let unreadable = |error: io::Error| format!("{error}; build or install it, or correct the path");
     if program.as_os_str().as_bytes().contains(&b'/') {
-        let path = program.canonicalize().map_err(unreadable)?;
+        let path = program.metadata().and_then(|_| without_linked_folders(program)).map_err(unreadable)?;
         return Some(path)
             .filter(is_executable)
             .ok_or_else(|| "it is no executable file; check its permissions".into());
@@ -155,21 +182,15 @@ fn search(program: &Path) -> Result<PathBuf, String> {
     #[expect(clippy::disallowed_methods, reason = "it only decides where the executable is installed")]
     let folders = std::env::var_os("PATH").unwrap_or_default();
     let found = std::env::split_paths(&folders).map(|folder| folder.join(program)).find(is_executable);
-    found
-        .ok_or("no folder of PATH has this executable; install it, or pass its path")?
-        .canonicalize()
+    without_linked_folders(&found.ok_or("no folder of PATH has this executable; install it, or pass its path")?)
         .map_err(unreadable)
 }
 
-/// Removes `.` and `..` from an absolute path, as the simulation does with the paths that a program opens.
-fn without_dots(path: &Path) -> PathBuf {
-    let mut plain = PathBuf::new();
-    for name in path.components() {
-        if name == Component::ParentDir {
-            plain.pop();
-        } else {
-            plain.push(name);
-        }
+/// Makes a path absolute and resolves its folders. A link at its end stays, as some programs act by their name.
+fn without_linked_folders(path: &Path) -> io::Result<PathBuf> {
+    let path = std::path::absolute(path)?;
+    match path.parent().zip(path.file_name()) {
+        Some((folder, name)) => Ok(folder.canonicalize()?.join(name)),
+        None => Ok(path),
     }
-    plain
 }

@@ -45,13 +45,15 @@ impl Thread {
 
     /// Handles `rt_sigreturn`: restores the interrupted code, and returns its `rax`.
     pub(crate) fn return_from_handler(&self) -> usize {
-        let mask = self.pop_frame().unwrap_or_else(|_| self.proxy.crash(libc::SIGSEGV, "at the return from a handler"));
-        self.proxy.set_mask(mask);
+        match self.pop_frame() {
+            Ok(mask) => self.proxy.set_mask(mask),
+            Err(_) => self.proxy.crash(libc::SIGSEGV, "at the return from a handler"),
+        }
         self.context.registers.get().rax as usize
     }
 
     fn push_frame(&self, caught: &Caught, origin: Origin) -> io::Result<()> {
-        let (tracee, mut registers) = (&self.process.tracee, self.context.registers.get());
+        let (tracee, mut registers) = (&self.process.image().tracee, self.context.registers.get());
         let mut frame = [0; FRAME_WORDS];
         let mut top = (registers.rsp as usize).wrapping_sub(RED_ZONE);
         frame[STACK + 1] = libc::SS_DISABLE as u64;
@@ -72,15 +74,16 @@ impl Thread {
             *word = *register;
         }
         (frame[EXTENDED], frame[MASK]) = (top as u64, caught.mask);
-        let (code, detail) = match origin {
-            Origin::Sent => {
-                // glibc ignores the two signals that it reserves, unless a thread has sent them.
-                let code = if [32, 33].contains(&caught.signal) { libc::SI_TKILL } else { libc::SI_USER };
-                (code, self.proxy.pid() as u64 | u64::from(self.proxy.uid()) << 32)
+        match origin {
+            Origin::Sent => frame[INFO..].copy_from_slice(&caught.info),
+            Origin::Fault { code, address } => {
+                frame[INFO..INFO + 3].copy_from_slice(&[
+                    caught.signal as u64,
+                    code.cast_unsigned().into(),
+                    address as u64,
+                ]);
             }
-            Origin::Fault { code, address } => (code, address as u64),
-        };
-        frame[INFO..INFO + 3].copy_from_slice(&[caught.signal as u64, code.cast_unsigned().into(), detail]);
+        }
         // A function begins with its stack pointer one word below a multiple of 16.
         let start = (top.wrapping_sub(size_of_val(&frame)) & !15).wrapping_sub(8);
         tracee.write_words(start, &frame)?;
@@ -101,7 +104,7 @@ impl Thread {
 
     /// Restores the registers from the frame whose handler has returned, and returns its signal mask.
     fn pop_frame(&self) -> io::Result<u64> {
-        let (tracee, mut registers) = (&self.process.tracee, self.context.registers.get());
+        let (tracee, mut registers) = (&self.process.image().tracee, self.context.registers.get());
         let frame: [u64; INFO] = tracee.read_words((registers.rsp as usize).wrapping_sub(8))?;
         for (word, register) in frame[REGISTERS..].iter().zip(saved(&mut registers)) {
             *register = *word;

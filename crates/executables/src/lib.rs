@@ -1,14 +1,15 @@
 //! Linux executables as processes of a simulation.
 //!
-//! Each incarnation is one real process under ptrace, whose seccomp filter stops it at each system call. The call is never
+//! Each process is one real process under ptrace, whose seccomp filter stops it at each system call. The call is never
 //! executed: a proxy thread passes it to the handlers of `tumult_linux`. Only one thread of a simulation runs at a time, so
 //! the real process has a single real thread, and a thread of the program is a set of saved registers.
 //!
-//! - `executable`: finds an executable and its libraries, and starts incarnations; `elf` reads its headers
+//! - `executable`: finds an executable, and starts it as the first or as a further process of a machine
+//! - `children`: new threads, processes and programs; `program` finds what to load, and `elf` reads its headers
 //! - `tracee`: the real process: its registers, its memory, and the calls that the simulator makes in it
 //! - `confinement`: its start, and the filter that keeps it from the real system
-//! - `process`: an incarnation, as the handlers see it
-//! - `space`, `ranges`: its address space, in which the simulator chooses every address
+//! - `process`: a process, as the handlers see it
+//! - `image`, `space`, `ranges`: its address space, in which the simulator chooses every address
 //! - `loader`: maps the executable and builds its stack, in place of the kernel
 //! - `thread`: the loop of a proxy
 //! - `calls`: the system calls that only executables make
@@ -24,6 +25,8 @@ use std::path::PathBuf;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod calls;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod children;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod confinement;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod elf;
@@ -35,9 +38,13 @@ mod executable;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod frames;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod image;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod loader;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod process;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod program;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod ranges;
 pub mod real_files;
@@ -55,7 +62,7 @@ pub use executable::Executable;
 /// An executable and its inputs, as a test declares them.
 #[derive(Clone, Debug, Default)]
 pub struct Invocation {
-    /// A real path, or a name to look for in the real `PATH`. It is also the first argument.
+    /// A real path, or a name to look for in the real `PATH`.
     pub program: OsString,
     /// The other arguments.
     pub arguments: Vec<OsString>,

@@ -3,22 +3,25 @@
 use std::fs::File;
 use std::io;
 use std::os::fd::AsRawFd as _;
-use std::rc::Rc;
 
 use libc::{MAP_ANONYMOUS, MAP_FIXED, MAP_PRIVATE, PROT_READ, PROT_WRITE};
 use tumult_linux::remote::{Pages, Proxy, Remote as _};
 
 use crate::elf::{Elf, Segment};
+use crate::image::Launch;
 use crate::process::Process;
+use crate::program::Program;
 use crate::space::{PAGE, STACK_END};
 use crate::tracee::Context;
 
 /// The size of the main thread's stack, which is also its resource limit.
 pub(crate) const STACK_LEN: usize = 8 << 20;
 
-/// Loads the program, and returns the context of its main thread.
-pub(crate) fn load(process: &Process, proxy: &Proxy) -> io::Result<Rc<Context>> {
-    let (program, tracee) = (&process.program, &process.tracee);
+/// Loads a program, and makes `context` that of its main thread.
+pub(crate) fn load(process: &Process, proxy: &Proxy, program: &Program, context: &Context) -> io::Result<()> {
+    let (image, Launch { arguments, environment, .. }) = (process.image(), &program.launch);
+    let tracee = &image.tracee;
+    image.launch.replace(program.launch.clone());
     let base = map_file(process, &program.elf)?;
     let linker_base = program.linker.as_ref().map_or(Ok(0), |linker| map_file(process, linker))?;
     let entry = base.wrapping_add(program.elf.entry);
@@ -30,18 +33,10 @@ pub(crate) fn load(process: &Process, proxy: &Proxy) -> io::Result<Rc<Context>> 
         top -= bytes.len();
         tracee.write(top, bytes).map(|()| top)
     };
-    if let Some(directory) = &program.invocation.directory {
-        let path = push(format!("{directory}\0").as_bytes())?;
-        // The program can remove its directory, and a fault can make the disk fail. A shell would end here too.
-        if !matches!(proxy.system_call(libc::SYS_chdir, [path, 0, 0, 0, 0, 0]), Some(Ok(_))) {
-            proxy.exit(1);
-        }
-    }
-    let name = push(format!("{}\0", program.path).as_bytes())?;
+    let name = push(format!("{}\0", program.name).as_bytes())?;
     // Programs that change their title expect the environment right after the arguments.
-    let (arguments, environment) = (process.command_line(), proxy.environment());
-    let environment = pointers(push(&environment)?, &environment);
-    let arguments = pointers(push(&arguments)?, &arguments);
+    let environment = pointers(push(environment)?, environment);
+    let arguments = pointers(push(arguments)?, arguments);
     let user = proxy.uid() as usize;
     // Without `AT_SYSINFO_EHDR` there is no vDSO, so the program reads its clocks by system calls.
     let auxiliary = [
@@ -67,7 +62,7 @@ pub(crate) fn load(process: &Process, proxy: &Proxy) -> io::Result<Rc<Context>> 
         [&[arguments.len() as u64][..], &arguments, &[0], &environment, &[0], auxiliary.as_flattened()].concat();
     let stack = (top - size_of_val(&*words)) & !15;
     tracee.write_words(stack, &words)?;
-    tracee.first_context(program.linker.as_ref().map_or(entry, |linker| linker_base.wrapping_add(linker.entry)), stack)
+    tracee.reset(context, program.linker.as_ref().map_or(entry, |linker| linker_base.wrapping_add(linker.entry)), stack)
 }
 
 /// Returns the address of each C string in `strings`, which begin at `start`.
@@ -78,14 +73,13 @@ fn pointers(start: usize, strings: &[u8]) -> Vec<u64> {
 
 /// Maps all segments of a file, and returns the number that was added to their addresses.
 fn map_file(process: &Process, elf: &Elf) -> io::Result<usize> {
-    let file = File::open(&elf.path)?;
     let mut base = 0;
     if elf.is_position_independent {
         let len = elf.segments.iter().map(|segment| segment.address + segment.len).max().unwrap_or(0);
         base = process.map(Pages { address: 0, len }, libc::PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, None)?;
     }
     for segment in &elf.segments {
-        map_segment(process, &file, segment, base + segment.address)?;
+        map_segment(process, &elf.file, segment, base + segment.address)?;
     }
     Ok(base)
 }
@@ -102,7 +96,7 @@ fn map_segment(process: &Process, file: &File, segment: &Segment, address: usize
         )?;
         next = file_end.next_multiple_of(PAGE);
         if end > file_end && segment.protection & PROT_WRITE != 0 {
-            process.tracee.write(file_end, &[0; PAGE][..next - file_end])?;
+            process.image().tracee.write(file_end, &[0; PAGE][..next - file_end])?;
         }
     }
     if end > next {

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 /// Sorted ranges that are not empty and do not touch each other.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Ranges(Vec<Range<usize>>);
 
 impl Ranges {

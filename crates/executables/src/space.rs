@@ -33,7 +33,7 @@ const ADDRESS_START: usize = 1 << 16;
 /// The flags of `mmap` that reach the kernel. The effect of the others would depend on the real machine.
 const REAL_FLAGS: c_int = libc::MAP_TYPE | libc::MAP_ANONYMOUS | libc::MAP_NORESERVE;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Space {
     mapped: Ranges,
     heap_end: usize,
@@ -44,6 +44,15 @@ impl Space {
         let mut mapped = Ranges::default();
         mapped.insert(OWN_PAGES..SCRATCH + PAGE);
         Self { mapped, heap_end: HEAP.start }
+    }
+
+    /// Removes all mappings of the program.
+    pub(crate) fn clear(&mut self, tracee: &Tracee) -> io::Result<()> {
+        for range in [0..OWN_PAGES, SCRATCH + PAGE..ADDRESS_END] {
+            tracee.call(libc::SYS_munmap, &[range.start, range.len()])?;
+        }
+        *self = Self::new();
+        Ok(())
     }
 
     /// Behaves like `mmap`. `file` is a descriptor of the simulator, and an offset.

@@ -2,7 +2,7 @@
 //!
 //! The check begins at a moment of real time, which must not change the run. So a thread counts as spinning only if a round
 //! of its loop restores all registers and all memory. It would then repeat these states forever, and it is stopped at one
-//! that depends only on the loop.
+//! that depends only on the loop. A *tick* is 10 ms of the real process's CPU time.
 
 use std::fs::File;
 use std::io;
@@ -67,7 +67,7 @@ impl Thread {
     /// Executes one instruction, and returns whether it has. It leaves alone those that enter the kernel, and those that
     /// would show the trap flag to the program. An instruction that faults has no effect, and faults again later.
     fn step(&self) -> io::Result<bool> {
-        let (tracee, mut code) = (&self.process.tracee, [0; 2]);
+        let (tracee, mut code) = (&self.process.image().tracee, [0; 2]);
         let is_readable = tracee.read(self.context.registers.get().rip as usize, &mut code).is_ok();
         // `syscall`, `pushf`, `popf`, and the instructions for interrupts.
         let is_special = matches!(code, [0x0f, 0x05] | [0x9c | 0x9d | 0xcc | 0xcd | 0xf1, _] | [0x66, 0x9c | 0x9d]);
@@ -84,7 +84,7 @@ impl Thread {
 
     /// Returns the extended registers, and the address and the contents of each writable page that is in use.
     fn other_state(&self) -> io::Result<Vec<u8>> {
-        let tracee = &self.process.tracee;
+        let tracee = &self.process.image().tracee;
         let (mut state, pagemap) =
             (tracee.extended(&self.context)?.clone(), File::open(format!("/proc/{}/pagemap", tracee.pid()?))?);
         let mut entries = [[0; 8]; 512];

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use tumult_interpose::fork;
-use tumult_linux::remote::Proxy;
+use tumult_linux::remote::{Proxy, Remote as _};
 use tumult_runtime::runtime::busy_thread;
 
 use crate::confinement::TICK;
@@ -25,25 +25,22 @@ pub(crate) struct Thread {
     pub(crate) context: Rc<Context>,
     /// The address of the word that is cleared when the thread ends, or 0.
     pub(crate) end_word: Cell<usize>,
-    pub(crate) has_ended: Cell<bool>,
 }
 
 impl Thread {
     pub(crate) const fn new(process: Rc<Process>, proxy: Proxy, context: Rc<Context>) -> Self {
-        Self { process, proxy, context, end_word: Cell::new(0), has_ended: Cell::new(false) }
+        Self { process, proxy, context, end_word: Cell::new(0) }
     }
 
-    /// Runs the thread until it ends. If the whole process ends, this never returns.
+    /// Runs the thread until it is dismissed. If the whole machine ends, this never returns.
     pub(crate) fn run(&self) {
-        let mut last_call = None;
-        while !self.has_ended.get() {
-            self.start_handlers(last_call);
-            let number = self.run_until_call().unwrap_or_else(|error| self.lose_control(&error));
+        self.start_handlers(None);
+        while let Some(number) = self.run_until_call().unwrap_or_else(|error| self.lose_control(&error)) {
             let Registers { rdi, rsi, rdx, r10, r8, r9, .. } = self.context.registers.get();
             let result = self.system_call(number, [rdi, rsi, rdx, r10, r8, r9].map(|argument| argument as usize));
             self.update(|registers| registers.rax = result.unwrap_or_else(|error| -error as usize) as u64);
             self.proxy.finish_call();
-            last_call = Some(number);
+            self.start_handlers(Some(number));
         }
     }
 
@@ -56,7 +53,7 @@ impl Thread {
 
     /// Fails the run, because the real process no longer obeys.
     pub(crate) fn lose_control(&self, error: &io::Error) -> ! {
-        self.proxy.fail(format!("failed to run `{}`: {error}", self.process.program.path))
+        self.proxy.fail(format!("failed to run `{}`: {error}", self.process.executable()))
     }
 
     /// Makes the thread continue in the handlers of its pending signals. `last_call` is the call that has just returned.
@@ -70,13 +67,13 @@ impl Thread {
         }
     }
 
-    /// Lets the thread compute, and returns the number of its next system call.
-    fn run_until_call(&self) -> io::Result<c_long> {
+    /// Lets the thread compute, and returns the number of its next system call, or `None` if it was dismissed.
+    fn run_until_call(&self) -> io::Result<Option<c_long>> {
         // The first tick can come at once, so it counts for nothing.
         let (mut ticks, mut waited_us) = (0, 0);
-        loop {
-            match self.proxy.while_remote_runs(|| self.process.tracee.run(&self.context))? {
-                Stop::Call(number) => return Ok(number),
+        while !self.proxy.is_dismissed() {
+            match self.proxy.while_remote_runs(|| self.process.image().tracee.run(&self.context))? {
+                Stop::Call(number) => return Ok(Some(number)),
                 Stop::Fault { signal, code, address } => self.on_fault(signal, code, address),
                 Stop::Tick if self.proxy.while_remote_runs(|| self.is_spinning(ticks as usize))? => {
                     (ticks, waited_us) = (0, self.proxy.spin(waited_us));
@@ -88,6 +85,7 @@ impl Thread {
                 }
             }
         }
+        Ok(None)
     }
 
     /// Warns of a thread that has `computed` without a call for long, and fails the run at the limit of the watchdog.
@@ -97,7 +95,7 @@ impl Thread {
             format!(
                 "a thread of `{}` has made no system call for {seconds} s of CPU time, and is at {}; a loop that \
                  counts while it waits for another thread must yield or sleep (TUMULT_WATCHDOG sets the limit)",
-                self.process.program.path,
+                self.process.executable(),
                 self.place()
             )
         };
@@ -113,8 +111,9 @@ impl Thread {
         if signal == libc::SIGSYS {
             self.refuse("a system call of the 32-bit interface");
         }
-        if !(signal == libc::SIGSEGV && code == libc::SI_KERNEL && self.emulate_counter_read()) {
-            let caught = self.proxy.catch_fault(signal, || format!("at {}", self.place()));
+        if !(signal == libc::SIGSEGV && code == libc::SI_KERNEL && self.emulate_counter_read())
+            && let Some(caught) = self.proxy.catch_fault(signal, || format!("at {}", self.place()))
+        {
             self.enter_handler(&caught, Origin::Fault { code, address });
         }
     }
@@ -124,7 +123,7 @@ impl Thread {
         let rip = self.context.registers.get().rip as usize;
         let is_next = |code: &&[u8]| {
             let mut found = [0; 3];
-            self.process.tracee.read(rip, &mut found[..code.len()]).is_ok() && found.starts_with(code)
+            self.process.image().tracee.read(rip, &mut found[..code.len()]).is_ok() && found.starts_with(code)
         };
         let (rdtsc, rdtscp): (&[u8], &[u8]) = (&[0x0f, 0x31], &[0x0f, 0x01, 0xf9]);
         let Some(code) = [rdtsc, rdtscp].into_iter().find(is_next) else { return false };
@@ -141,14 +140,14 @@ impl Thread {
 
     /// Describes the next instruction for reports.
     pub(crate) fn place(&self) -> String {
-        self.process.locate(self.context.registers.get().rip as usize)
+        self.process.image().locate(self.context.registers.get().rip as usize)
     }
 
     /// Fails the run, because the thread has used `what`.
     pub(crate) fn refuse(&self, what: &str) -> ! {
         self.proxy.fail(format!(
             "`{}` used {what}, which the simulation does not support; docs/testing-executables.md lists the limits",
-            self.process.program.path
+            self.process.executable()
         ))
     }
 }

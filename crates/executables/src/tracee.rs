@@ -22,10 +22,19 @@ const NT_X86_XSTATE: usize = 0x202;
 const EXTENDED_LEN_MAX: usize = 16 << 10;
 
 /// The registers of one thread of the program.
+#[derive(Clone)]
 pub(crate) struct Context {
     pub(crate) registers: Cell<Registers>,
     /// The floating-point and vector registers. They are out of date while the real thread has them.
     extended: RefCell<Vec<u8>>,
+}
+
+impl Context {
+    /// Returns a context that [`Tracee::reset`] must fill.
+    pub(crate) fn empty() -> Self {
+        // SAFETY: the structure has only numbers.
+        Self { registers: Cell::new(unsafe { std::mem::zeroed() }), extended: RefCell::default() }
+    }
 }
 
 /// The reason for which a thread has stopped.
@@ -45,13 +54,14 @@ pub(crate) struct Tracee {
     pub(crate) call_address: Cell<usize>,
     /// The thread whose extended registers the real thread has.
     owner: Cell<Option<Rc<Context>>>,
+    /// The registers with which the kernel starts a program.
+    initial: Rc<Context>,
 }
 
 impl Tracee {
     /// Takes over a child that has asked to be traced. From now on, the kernel kills it when the calling thread ends.
     pub(crate) fn adopt(pid: pid_t) -> io::Result<Self> {
-        let tracee = Self { pid: Cell::new(Some(pid)), call_address: Cell::new(0), owner: Cell::new(None) };
-        tracee.wait()?;
+        let tracee = Self::at_first_stop(pid, 0, Rc::new(Context::empty()))?;
         tracee.request(libc::PTRACE_SETOPTIONS, 0, (libc::PTRACE_O_EXITKILL | libc::PTRACE_O_TRACESECCOMP) as usize)?;
         // The process never executes its first instruction, so that place is free until it has a page for this code.
         let [a, b, c] = CALL_AND_TRAP;
@@ -61,7 +71,23 @@ impl Tracee {
             tracee.call_address.get(),
             usize::from_le_bytes([a, b, c, 0, 0, 0, 0, 0]),
         )?;
-        Ok(tracee)
+        let Registers { cs, ss, .. } = tracee.registers()?;
+        tracee.initial.registers.set(Registers { cs, ss, ..tracee.initial.registers.get() });
+        tracee.owner.set(Some(Rc::clone(&tracee.initial)));
+        tracee.save_extended().map(|()| tracee)
+    }
+
+    fn at_first_stop(pid: pid_t, call_address: usize, initial: Rc<Context>) -> io::Result<Self> {
+        let tracee =
+            Self { pid: Cell::new(Some(pid)), call_address: call_address.into(), owner: Cell::new(None), initial };
+        tracee.wait().map(|_| tracee)
+    }
+
+    /// Starts a copy of the process. It is a child of the simulator too, and is traced with the same options from its start.
+    pub(crate) fn fork(&self) -> io::Result<Self> {
+        let flags = libc::SIGCHLD | libc::CLONE_PARENT | libc::CLONE_PTRACE;
+        let pid = self.call(libc::SYS_clone, &[flags as usize])?;
+        Self::at_first_stop(pid as pid_t, self.call_address.get(), Rc::clone(&self.initial))
     }
 
     pub(crate) fn pid(&self) -> io::Result<pid_t> {
@@ -78,20 +104,16 @@ impl Tracee {
         }
     }
 
-    /// Returns the context of the first thread, with the extended registers that a new process has.
-    pub(crate) fn first_context(&self, entry: usize, stack: usize) -> io::Result<Rc<Context>> {
-        let Registers { cs, ss, .. } = self.registers()?;
-        // SAFETY: the structure has only numbers.
-        let registers = Registers { cs, ss, rip: entry as u64, rsp: stack as u64, ..unsafe { std::mem::zeroed() } };
-        let context = Rc::new(Context { registers: Cell::new(registers), extended: RefCell::default() });
-        self.owner.set(Some(Rc::clone(&context)));
-        Ok(context)
+    /// Gives a thread the registers with which a program starts.
+    pub(crate) fn reset(&self, context: &Context, entry: usize, stack: usize) -> io::Result<()> {
+        context.registers.set(Registers { rip: entry as u64, rsp: stack as u64, ..self.initial.registers.get() });
+        self.extended(context)?.clone_from(&self.initial.extended.borrow());
+        Ok(())
     }
 
     /// Returns a copy of a context, for a new thread.
     pub(crate) fn copy_context(&self, context: &Context) -> io::Result<Rc<Context>> {
-        let extended = RefCell::new(self.extended(context)?.clone());
-        Ok(Rc::new(Context { registers: context.registers.clone(), extended }))
+        self.save_extended().map(|()| Rc::new(context.clone()))
     }
 
     /// Returns the current extended registers of a thread, in the layout of `xsave`. Changes take effect.

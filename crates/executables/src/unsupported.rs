@@ -10,7 +10,7 @@ use tumult_runtime::runtime::BoxFuture;
 use crate::Invocation;
 
 /// Has no values, as no executable can run. The private field hides that from the lints of callers.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Executable(Infallible);
 
 impl Executable {
@@ -36,6 +36,12 @@ impl Executable {
     /// Cannot be called, as the type has no values.
     #[expect(clippy::missing_errors_doc, reason = "it never returns")]
     pub fn start(&self, _: Rc<dyn Fn(ExitStatus)>) -> Result<BoxFuture, Error> {
+        match self.0 {}
+    }
+
+    /// Cannot be called either.
+    #[expect(clippy::missing_errors_doc, reason = "it never returns")]
+    pub fn run_beside(&self) -> Result<std::future::Ready<ExitStatus>, Error> {
         match self.0 {}
     }
 }

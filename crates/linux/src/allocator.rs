@@ -75,7 +75,7 @@ fn preempt() {
 
 fn may_yield(me: &'static Thread) {
     in_original!(may_yield(me): fn(&'static Thread));
-    if !me.process.is_threaded() {
+    if !me.machine().is_threaded() {
         return;
     }
     let run = runtime::current();

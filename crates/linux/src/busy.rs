@@ -53,7 +53,7 @@ impl BusyTime {
     }
 }
 
-/// The work of a process.
+/// The work of a machine.
 #[derive(Debug, Default)]
 pub(super) struct Work {
     /// The number of all calls, and the number up to which they are free.
@@ -92,7 +92,7 @@ impl Work {
 /// Counts a switch to the thread.
 #[inline]
 pub(super) fn begin_turn(thread: &Thread) {
-    let work = &thread.process.work;
+    let work = &thread.machine().work;
     let (now, limit) = runtime::with(|w| {
         w.exempt_poll();
         (w.now(), w.config().microstep_limit)
@@ -112,7 +112,7 @@ pub(super) fn begin_turn(thread: &Thread) {
 /// Counts a call at its end.
 #[inline]
 pub(super) fn count_call(me: &Thread) {
-    let work = &me.process.work;
+    let work = &me.machine().work;
     work.calls.set(work.calls.get() + 1);
     if work.is_busy() {
         work.add_time(1);
@@ -127,7 +127,7 @@ pub(super) fn count_call(me: &Thread) {
 /// Suspends the thread if the calls of its process have gathered a batch of time.
 #[inline]
 pub(super) fn throttle_calls(me: &Thread) {
-    if me.process.work.time.get().pending_us >= BATCH {
+    if me.machine().work.time.get().pending_us >= BATCH {
         sleep_for_calls(me);
     }
 }
@@ -137,7 +137,7 @@ fn sleep_for_calls(me: &Thread) {
     if !can_be_suspended() {
         return;
     }
-    let time = &me.process.work.time;
+    let time = &me.machine().work.time;
     if time.get().total_us / STALL_FACTOR > runtime::with(|w| w.config().microstep_limit) {
         runtime::with(World::stall);
         yield_now(me);
@@ -154,7 +154,7 @@ pub(super) fn throttle_clock_reads(me: &Thread) {
     }
     let (reads, steady) = runtime::with(|w| runtime::read_clock(w, |clock, _| (clock.reads(), clock.steady_reads())));
     let polling = me.polling.get();
-    let is_busy = polling.reads_clock || polling.time.total_us >= FREE_YIELDS_END_US || me.process.work.is_busy();
+    let is_busy = polling.reads_clock || polling.time.total_us >= FREE_YIELDS_END_US || me.machine().work.is_busy();
     if steady == 0 && (reads >= FREE_READS || is_busy) {
         me.polling.set(Polling { reads_clock: true, ..polling });
         // The thread gets here once for each series of reads with the same result, and each read takes 1 µs.
@@ -194,10 +194,10 @@ pub(super) fn poll<T>(me: &Thread, mut found: impl FnMut() -> Option<T>) -> Opti
 }
 
 /// Suspends a thread that has waited for `waited_us` in a loop without calls, until `is_due` returns true or another
-/// thread of the process has worked: that one may expect the loop to do its work. Returns the new duration of the wait.
+/// thread of the machine has worked: that one may expect the loop to do its work. Returns the new duration of the wait.
 pub(super) fn spin(me: &Thread, mut waited_us: u64, is_due: impl Fn() -> bool) -> u64 {
-    let spins = &me.process.work.spins;
-    let working_turns = || me.process.turns.get().wrapping_sub(spins.get());
+    let spins = &me.machine().work.spins;
+    let working_turns = || me.machine().turns.get().wrapping_sub(spins.get());
     let before = working_turns();
     loop {
         let span_us = 1 + waited_us / SPIN_DIVISOR;
@@ -219,7 +219,7 @@ pub(super) fn can_be_suspended() -> bool {
 
 /// Lets `span_us` microseconds pass for the thread's work.
 fn suspend(me: &Thread, span_us: u64) {
-    let (suspended, polling) = (&me.process.work.suspended, me.polling.get());
+    let (suspended, polling) = (&me.machine().work.suspended, me.polling.get());
     suspended.set(suspended.get() + 1);
     block_on("the passing of time (a busy wait)", sleep(Duration::from_micros(span_us)));
     suspended.set(suspended.get() - 1);

@@ -21,10 +21,10 @@ const NETWORK: c_int = 2;
 const TTL: c_int = 64;
 
 /// The control data of an outgoing message, as far as the simulation uses it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct ControlData {
-    /// Whether descriptors are passed (`SCM_RIGHTS`).
-    pub(super) descriptors: bool,
+    /// The descriptors to pass (`SCM_RIGHTS`).
+    pub(super) descriptors: Vec<c_int>,
     /// The segment size of `UDP_SEGMENT`.
     pub(super) segment: Option<usize>,
 }
@@ -48,7 +48,9 @@ pub(super) fn read(mut bytes: &[u8]) -> Result<ControlData, Errno> {
                 let len = data.first_chunk().ok_or(Errno(libc::EINVAL))?;
                 control.segment = Some(usize::from(u16::from_ne_bytes(*len)));
             }
-            (libc::SOL_SOCKET, libc::SCM_RIGHTS) => control.descriptors = true,
+            (libc::SOL_SOCKET, libc::SCM_RIGHTS) => {
+                control.descriptors.extend(data.as_chunks().0.iter().map(|fd| c_int::from_ne_bytes(*fd)));
+            }
             // Source address, TTL and similar fields: they have no effect in the simulated network.
             (IPPROTO_IP, libc::IP_TOS | libc::IP_TTL | libc::IP_PKTINFO)
             | (IPPROTO_IPV6, libc::IPV6_TCLASS | libc::IPV6_HOPLIMIT | libc::IPV6_PKTINFO)
@@ -58,6 +60,28 @@ pub(super) fn read(mut bytes: &[u8]) -> Result<ControlData, Errno> {
         bytes = bytes.get(padded(len)..).unwrap_or(&[]);
     }
     Ok(control)
+}
+
+/// Returns the control message that passes `count` descriptors, or as many as fit into `room` bytes and as `install` returns.
+/// The second value tells whether it has all of them.
+pub(super) fn write_descriptors(
+    count: usize,
+    room: usize,
+    install: &dyn Fn(usize) -> Option<c_int>,
+) -> (Vec<u8>, bool) {
+    let fitting = count.min(room.saturating_sub(HEADER_LEN) / size_of::<c_int>());
+    let data: Vec<u8> = (0..fitting).map_while(install).flat_map(c_int::to_ne_bytes).collect();
+    let mut all = if data.is_empty() { vec![] } else { message(libc::SOL_SOCKET, libc::SCM_RIGHTS, &data) };
+    all.truncate(room);
+    (all, data.len() == count * size_of::<c_int>())
+}
+
+/// Returns one control message with its padding.
+fn message(level: c_int, name: c_int, data: &[u8]) -> Vec<u8> {
+    let len = HEADER_LEN + data.len();
+    let mut all = [&len.to_ne_bytes()[..], &level.to_ne_bytes(), &name.to_ne_bytes(), data].concat();
+    all.resize(padded(len), 0);
+    all
 }
 
 /// Returns the control messages for a received message that the socket's options request, in at most `room` bytes. The
@@ -70,11 +94,7 @@ pub(super) fn write(received: &Received, settings: &SocketOptions, room: usize) 
             whole = false;
             return;
         }
-        all.extend((HEADER_LEN + data.len()).to_ne_bytes());
-        all.extend(level.to_ne_bytes());
-        all.extend(name.to_ne_bytes());
-        all.extend(data);
-        all.resize(padded(all.len()), 0);
+        all.extend(message(level, name, data));
     };
     let Some(at) = received.at else { return (all, true) };
     let on = |level, name| settings.is_on(level, name);
@@ -123,25 +143,16 @@ fn extended_error(at: IpAddr, mut by: SocketAddr) -> Vec<u8> {
 mod tests {
     use super::*;
 
-    fn one(level: c_int, name: c_int, data: &[u8]) -> Vec<u8> {
-        let mut all = (HEADER_LEN + data.len()).to_ne_bytes().to_vec();
-        all.extend(level.to_ne_bytes());
-        all.extend(name.to_ne_bytes());
-        all.extend(data);
-        all.resize(padded(all.len()), 0);
-        all
-    }
-
     #[test]
     fn supported_control_messages_are_read_and_unknown_ones_rejected() {
-        let tos = one(IPPROTO_IP, libc::IP_TOS, &2_i32.to_ne_bytes());
-        let segment = one(SOL_UDP, libc::UDP_SEGMENT, &1200_u16.to_ne_bytes());
+        let tos = message(IPPROTO_IP, libc::IP_TOS, &2_i32.to_ne_bytes());
+        let segment = message(SOL_UDP, libc::UDP_SEGMENT, &1200_u16.to_ne_bytes());
         assert_eq!(
             read(&[&tos[..], &segment].concat()),
             Ok(ControlData { segment: Some(1200), ..ControlData::default() })
         );
         assert_eq!(read(&[]), Ok(ControlData::default()));
-        assert_eq!(read(&one(77, 1, &[1])), Err(Errno(libc::EINVAL)));
+        assert_eq!(read(&message(77, 1, &[1])), Err(Errno(libc::EINVAL)));
         assert_eq!(read(&segment[..17]), Err(Errno(libc::EINVAL)), "the header states a larger length");
     }
 

@@ -1,4 +1,4 @@
-//! Descriptor numbers of one incarnation of a hosted process.
+//! Descriptor numbers of one process.
 //!
 //! In a process with its own statics, they begin at 3, as on Linux. Other processes use numbers that the OS never does:
 //! one of them may store a descriptor in a static, from which another process or the test takes it.
@@ -14,6 +14,7 @@ use super::pairs::{PAIRS, Pairs};
 use super::thread::{Thread, me};
 use tumult_base::ProcessId;
 use tumult_kernel::net::tcp::StreamId;
+use tumult_kernel::process::Descriptors as Count;
 use tumult_runtime::current_process::EMFILE;
 use tumult_runtime::runtime::{self, Cause};
 
@@ -80,20 +81,23 @@ impl Slot {
     }
 }
 
-/// The descriptor table of one incarnation. The numbers 0, 1 and 2 are the standard streams; all others are `first` or
+/// The descriptor table of one process. The numbers 0, 1 and 2 are the standard streams; all others are `first` or
 /// higher.
 pub(super) struct Descriptors {
     first: c_int,
     standard: [Option<Slot>; 3],
     slots: Vec<Option<Slot>>,
     pub(super) pairs: Pairs,
+    /// The count and the limit. Those of a machine's first process are in the kernel, where faults reach them.
+    count: Option<Count>,
 }
 
 impl Descriptors {
-    pub(super) fn new(process: ProcessId, shares_statics: bool) -> Self {
+    pub(super) fn new(process: ProcessId, shares_statics: bool, is_first: bool) -> Self {
         let first =
             if shares_statics { FIRST_SHARED + (process.0 as c_int % PROCESSES) * NUMBERS_PER_PROCESS } else { LOWEST };
-        Self { first, standard: [const { None }; 3], slots: vec![], pairs: Pairs::default() }
+        let count = (!is_first).then(Count::default);
+        Self { first, standard: [const { None }; 3], slots: vec![], pairs: Pairs::default(), count }
     }
 
     /// Installs a standard stream.
@@ -128,8 +132,13 @@ impl Descriptors {
         slot.map(|s| Rc::clone(&s.open)).ok_or(Errno(libc::EBADF))
     }
 
-    /// Stores `slot` at the lowest free index from `from` on, and returns its number.
-    fn place(&mut self, from: usize, slot: Slot) -> c_int {
+    /// Stores `slot` at the lowest free number from `from` on, and returns that number.
+    fn place(&mut self, from: c_int, slot: Slot) -> c_int {
+        if let Some(free) = (from..LOWEST).find(|fd| self.first == LOWEST && self.standard[*fd as usize].is_none()) {
+            self.standard[free as usize] = Some(slot);
+            return free;
+        }
+        let from = usize::try_from(from - self.first).unwrap_or(0);
         let free = (from..self.slots.len()).find(|n| self.slots[*n].is_none()).unwrap_or(self.slots.len().max(from));
         if free >= self.slots.len() {
             self.slots.resize(free + 1, None);
@@ -230,12 +239,12 @@ impl Process {
     /// # Errors
     /// EMFILE when the process is at its descriptor limit.
     pub(super) fn reserve(&self) -> Result<(), Errno> {
-        if count_new_descriptor(self.id) { Ok(()) } else { Err(Errno(EMFILE)) }
+        if self.count_descriptors(Count::open) { Ok(()) } else { Err(Errno(EMFILE)) }
     }
 
     /// Releases an unused reservation.
     pub(super) fn give_back(&self) {
-        runtime::with(|w| w.processes.get_mut(self.id).descriptors.close());
+        self.count_descriptors(Count::close);
     }
 
     /// Installs an object like [`install`](Self::install), with a number that was reserved.
@@ -254,12 +263,10 @@ impl Process {
         if !(0..=LOWEST).contains(&from) && !self.is_below_limit(from) {
             return Err(Errno(libc::EINVAL));
         }
-        if !count_new_descriptor(self.id) {
+        if !self.count_descriptors(Count::open) {
             return Err(Errno(EMFILE));
         }
-        let mut table = self.descriptors.borrow_mut();
-        let from = usize::try_from(from - table.first).unwrap_or(0);
-        Ok(table.place(from, Slot { open, close_on_exec }))
+        Ok(self.descriptors.borrow_mut().place(from, Slot { open, close_on_exec }))
     }
 
     /// Duplicates `fd` to the number `to`, and closes the file that was open there.
@@ -275,8 +282,8 @@ impl Process {
         }
         let before = self.descriptors.borrow_mut().remove(to).ok();
         match before {
-            Some(before) => release(before),
-            None if !count_new_descriptor(self.id) => return Err(Errno(EMFILE)),
+            Some(before) => before.object.close_one(self.pid()),
+            None if !self.count_descriptors(Count::open) => return Err(Errno(EMFILE)),
             None => {}
         }
         let slot = Slot { open, close_on_exec };
@@ -297,9 +304,8 @@ impl Process {
     /// Returns whether the descriptor limit allows a number. Numbers count from the start of the process's range,
     /// because the limit does not include the standard streams.
     fn is_below_limit(&self, fd: c_int) -> bool {
-        let table = self.descriptors.borrow();
+        let (limit, table) = (self.count_descriptors(|count| count.limit()), self.descriptors.borrow());
         let place = if table.is_in_range(fd) { fd - table.first } else { fd };
-        let limit = runtime::with(|w| w.processes.get(self.id).descriptors.limit());
         (0..NUMBERS_PER_PROCESS).contains(&place) && place.cast_unsigned() < limit
     }
 
@@ -309,9 +315,42 @@ impl Process {
     /// EBADF when the number is not in use.
     pub(super) fn close(&self, fd: c_int) -> Result<(), Errno> {
         let open = self.descriptors.borrow_mut().remove(fd)?;
-        runtime::with(|w| w.processes.get_mut(self.id).descriptors.close());
-        release(open);
+        self.count_descriptors(Count::close);
+        open.object.close_one(self.pid());
         Ok(())
+    }
+
+    /// Closes the descriptors for whose flag `FD_CLOEXEC` `is_meant` holds.
+    pub(super) fn close_descriptors(&self, is_meant: fn(bool) -> bool) {
+        let numbers = self.descriptors.borrow().numbers();
+        for fd in numbers {
+            if self.descriptors.borrow_mut().close_on_exec(fd).is_ok_and(|flag| is_meant(*flag)) {
+                _ = self.close(fd);
+            }
+        }
+    }
+
+    /// Replaces the descriptors of a new child with those of its parent, which refer to the same open files.
+    pub(super) fn inherit_descriptors(&self, parent: &Self) {
+        let count = Some(parent.count_descriptors(|count| *count));
+        let Descriptors { first, standard, slots, .. } = &*parent.descriptors.borrow();
+        let (first, standard, slots) = (*first, standard.clone(), slots.clone());
+        self.descriptors.replace(Descriptors { first, standard, slots, pairs: Pairs::default(), count });
+    }
+
+    /// Installs an open file that another process has passed, and returns its number.
+    ///
+    /// # Errors
+    /// EMFILE when the process is at its descriptor limit.
+    pub(super) fn install_passed(&self, open: Rc<Open>, close_on_exec: bool) -> Result<c_int, Errno> {
+        self.reserve()?;
+        Ok(self.descriptors.borrow_mut().place(0, Slot { open, close_on_exec }))
+    }
+
+    /// Reads or changes the count of the open descriptors, and its limit.
+    pub(super) fn count_descriptors<R>(&self, f: impl FnOnce(&mut Count) -> R) -> R {
+        let own = &mut self.descriptors.borrow_mut().count;
+        runtime::with(|w| f(own.as_mut().unwrap_or_else(|| &mut w.processes.get_mut(self.id).descriptors)))
     }
 }
 
@@ -337,17 +376,6 @@ pub(super) fn fail_for_shared_statics(me: &Thread, what: &str) -> ! {
     );
     runtime::current().fail(Cause::Error { message }, Some(me.process.id));
     me.stop()
-}
-
-/// Counts one more open descriptor. Returns false at the limit.
-fn count_new_descriptor(process: ProcessId) -> bool {
-    runtime::with(|w| w.processes.get_mut(process).descriptors.open())
-}
-
-/// Drops one descriptor's reference to an open file.
-fn release(open: Rc<Open>) {
-    open.object.close_one();
-    drop(open);
 }
 
 /// Closes the object when no descriptor refers to it any more and the last call that uses it has returned.

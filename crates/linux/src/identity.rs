@@ -49,6 +49,11 @@ impl Identity {
         }
         Self { environment: environment_of, affinity: BTreeMap::new(), limits: BTreeMap::new(), niceness: 0, random }
     }
+
+    /// Takes over the limits and the niceness of a parent.
+    pub(super) fn inherit(&mut self, parent: &Self) {
+        (self.limits, self.niceness) = (parent.limits.clone(), parent.niceness);
+    }
 }
 
 /// Environment variables by name. C code keeps pointers to values, so a returned value stays at its address for as long

@@ -6,7 +6,8 @@
 //! and switches back ([`wait`]). So scheduling, kills, pauses and the trace treat it like any other task. It can use
 //! all resources of the kernel directly, and it can wait for any native future.
 //!
-//! - [`process`]: one incarnation of a hosted process: its threads, descriptors, arguments and output
+//! - [`machine`]: one incarnation of a hosted process, with the state that its Linux processes share
+//! - [`process`]: one Linux process: its threads, descriptors and signals; [`family`]: parents and children
 //! - [`descriptors`]: descriptor numbers; [`object`]: the trait of the objects that they refer to
 //! - [`pairs`]: socket pairs that libraries keep in statics
 //! - [`objects`]: pipes, event counters, timers and epoll instances, one kind per file
@@ -18,7 +19,7 @@
 //! - [`statics`]: statics of their own for processes
 //! - [`loader`]: shared libraries that a process loads from its disk
 //! - [`identity`]: the environment, user, limits and other properties that a process can query
-//! - [`signals`]: signal actions, masks and delivery
+//! - [`signals`]: signal actions, masks and delivery, and timers that send signals
 //! - [`wakers`]: wakers of a process that the simulation stores, such as those of a tokio runtime
 //! - [`awaits`]: what the tasks of an async runtime wait for
 //! - [`footprint`]: changes to the operating system process while programs run
@@ -48,10 +49,12 @@ mod control;
 mod descriptors;
 mod errno;
 mod exit_guard;
+mod family;
 mod files;
 mod footprint;
 mod identity;
 mod loader;
+mod machine;
 mod memory;
 mod object;
 mod objects;

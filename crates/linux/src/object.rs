@@ -118,8 +118,8 @@ pub(super) trait Object: Any {
     /// Applies status flags of `fcntl(F_SETFL)` that only this kind of object has.
     fn set_status(&self, _flags: c_int) {}
 
-    /// Called when one of the object's descriptors is closed.
-    fn close_one(&self) {}
+    /// Called when a process has closed one of the object's descriptors.
+    fn close_one(&self, _pid: libc::pid_t) {}
 
     /// Called when the last descriptor of the object was closed.
     fn close(&self) {}

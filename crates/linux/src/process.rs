@@ -1,58 +1,56 @@
-//! One incarnation of a hosted process: its threads and their shared state.
+//! One Linux process of a [`Machine`]: its threads and their shared state.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use super::busy;
+use libc::pid_t;
+
 use super::calls::ANSWERS;
 use super::calls::futex::Futexes;
 use super::descriptors::Descriptors;
+use super::family::Family;
 use super::files::Files;
 use super::identity::Identity;
+use super::machine::{Machine, UPTIME_NS};
 use super::programs::Programs;
 use super::remote::Remote;
 use super::signals::Signals;
-use super::sockets::unix::Names;
+use super::signals::timers::Timers;
 use super::statics::Statics;
 use super::streams;
 use super::thread::{Thread, adopt};
 use super::wakers::Wakers;
 use tumult_base::{Counter, Error, Incarnation, ProcessId, scale_draw};
 use tumult_interpose::{self as interpose, hosting};
-use tumult_kernel::process::{Exit, State};
 use tumult_kernel::task::Waiter;
 use tumult_runtime::runtime::{self, Run};
 
-/// Time since the start of the machine when its process begins. On a real system it is never 0, and programs subtract
-/// from it.
-const UPTIME_NS: u64 = 3_600_000_000_000;
-/// The range of the time that each incarnation with its own statics adds to it.
-const UPTIME_STEP_NS: u64 = 1_000_000;
 /// Maximum duration of a read of the time-stamp counter.
 const COUNTER_READ_NS_MAX: u64 = 32;
 
-/// One incarnation of a hosted process.
+/// One Linux process.
 pub(crate) struct Process {
+    pub(super) machine: Rc<Machine>,
+    /// The machine, as the simulation knows it.
     pub(super) id: ProcessId,
     pub(super) incarnation: Incarnation,
+    pid: pid_t,
+    pub(super) family: Family,
     run: *const Run,
     /// The statics of the process; null if it shares those of the test.
     statics: *const Statics,
     /// The address space of the program, if it is not that of the simulator. The threads are then proxies.
     pub(super) remote: Option<Rc<dyn Remote>>,
-    /// The difference between the monotonic clock that the program reads and that of its process.
-    booted_ns: u64,
     /// The source of random numbers for the choices of its threads.
     pub(super) choices: Counter,
     /// The threads that have not ended or can still be joined, by number.
     pub(super) threads: RefCell<Vec<Rc<Thread>>>,
     threads_begun: Cell<u32>,
-    /// Number of threads that have started and not ended.
-    living: Cell<u32>,
     pub(super) descriptors: RefCell<Descriptors>,
     pub(super) signals: Signals,
+    pub(super) timers: Timers,
     pub(super) files: Files,
     /// Shared by all processes in the address space of the simulator, since the address of a futex may be in a static.
     pub(super) futexes: Rc<RefCell<Futexes>>,
@@ -72,23 +70,21 @@ pub(crate) struct Process {
     excluded: RefCell<Vec<Waiter>>,
     /// Number of times that its threads have yielded.
     pub(super) turns: Cell<u64>,
-    pub(super) work: busy::Work,
     /// Number of times that its threads have read the time-stamp counter.
     counter_reads: Cell<u64>,
     /// Wakers of the program that the simulation stores.
     pub(super) wakers: Wakers,
-    /// The names of its Unix sockets.
-    pub(super) names: Rc<RefCell<Names>>,
 }
 
 /// Converts a time of the process's monotonic clock to the one that the program of the calling thread reads.
 #[inline]
 pub(super) fn since_boot(ns: u64) -> u64 {
-    ns.saturating_add(super::thread::me().map_or(UPTIME_NS, |me| me.process.booted_ns))
+    ns.saturating_add(super::thread::me().map_or(UPTIME_NS, |me| me.machine().booted_ns))
 }
 
 impl Process {
-    /// Begins an incarnation of the process `id`, which shares the statics of the test, gets its own, or is `remote`.
+    /// Begins an incarnation of the machine `id` with its first process, which shares the statics of the test, gets its own,
+    /// or is `remote`.
     ///
     /// # Errors
     /// Says why the process cannot have its own statics.
@@ -98,39 +94,50 @@ impl Process {
         shares_statics: bool,
         remote: Option<Rc<dyn Remote>>,
     ) -> Result<Rc<Self>, Error> {
-        let run = runtime::current();
+        let has_statics = !shares_statics && remote.is_none();
+        let statics = if has_statics { Programs::of(runtime::current()).statics_of(id)? } else { std::ptr::null() };
+        let machine = Machine::begin(id, shares_statics);
+        Ok(Self::new(&machine, machine.first_pid, statics, remote, environment))
+    }
+
+    /// Begins a further process of a machine, which inherits nothing.
+    pub(super) fn begin_beside(
+        machine: &Rc<Machine>,
+        remote: Rc<dyn Remote>,
+        environment: &[(String, String)],
+    ) -> Rc<Self> {
+        Self::new(machine, machine.next_id(), std::ptr::null(), Some(remote), environment)
+    }
+
+    fn new(
+        machine: &Rc<Machine>,
+        pid: pid_t,
+        statics: *const Statics,
+        remote: Option<Rc<dyn Remote>>,
+        environment: &[(String, String)],
+    ) -> Rc<Self> {
+        let (run, id, is_remote, is_first) =
+            (runtime::current(), machine.id, remote.is_some(), pid == machine.first_pid);
         let programs = Programs::of(run);
-        let is_remote = remote.is_some();
-        let statics = if shares_statics || is_remote { std::ptr::null() } else { programs.statics_of(id)? };
-        let (incarnation, choices, key) = {
-            let mut world = run.world.borrow_mut();
-            let process = world.processes.get_mut(id);
-            // The process itself handles every signal, in `signals`.
-            process.takes_signals = u64::MAX;
-            (
-                process.incarnation,
-                process.incarnation_key().child("choices of threads").counter(),
-                process.incarnation_key(),
-            )
-        };
-        // Generators such as that of `fastrand` are seeded with the time and the number of the thread. With their own
-        // statics, all processes number their threads alike, so their clocks must differ, as on real machines.
-        let drawn_ns = scale_draw(choices.draw(0, 1), UPTIME_STEP_NS) + u64::from(incarnation.0) * UPTIME_STEP_NS;
-        let mut descriptors = Descriptors::new(id, shares_statics);
+        let key = if is_first { machine.key.clone() } else { machine.key.child(&format!("process {pid}")) };
+        let choices = key.child("choices of threads").counter();
+        let mut descriptors = Descriptors::new(id, statics.is_null() && !is_remote, is_first);
         streams::open(&mut descriptors, id);
         let process = Rc::new(Self {
+            machine: Rc::clone(machine),
             id,
-            incarnation,
+            incarnation: machine.incarnation,
+            pid,
+            family: Family::new(pid),
             run,
             statics,
             remote,
-            booted_ns: UPTIME_NS + if shares_statics { 0 } else { drawn_ns },
             choices,
             threads: RefCell::default(),
             threads_begun: Cell::new(0),
-            living: Cell::new(0),
             descriptors: RefCell::new(descriptors),
-            signals: Signals::default(),
+            signals: Signals::new(is_remote),
+            timers: Timers::default(),
             files: Files::new(id),
             futexes: if is_remote { Rc::default() } else { Rc::clone(&programs.futexes) },
             locks_in_allocator: !is_remote && !interpose::heap_is_from_glibc(),
@@ -142,13 +149,12 @@ impl Process {
             exclusive: Cell::new(None),
             excluded: RefCell::default(),
             turns: Cell::new(0),
-            work: busy::Work::default(),
             counter_reads: Cell::new(0),
             wakers: Wakers::default(),
-            names: Rc::default(),
         });
         programs.add(&process);
-        Ok(process)
+        machine.processes.borrow_mut().push(Rc::clone(&process));
+        process
     }
 
     /// Returns the process's own statics; `None` if it shares those of the test.
@@ -175,27 +181,39 @@ impl Process {
         self.threads_begun.replace(self.threads_begun.get() + 1)
     }
 
-    /// Returns the process ID, which is unique for each incarnation.
-    pub(super) fn pid(&self) -> i32 {
-        // Differs between processes and between the incarnations of one process.
-        1000 + (self.id.0 as i32 + 1) * 1000 + self.incarnation.0 as i32 % 1000
+    pub(super) const fn pid(&self) -> pid_t {
+        self.pid
     }
 
-    /// Returns the thread ID of a thread; that of the main thread equals the process ID.
-    pub(super) fn tid(&self, number: u32) -> i32 {
+    /// Returns whether the machine ends with this process.
+    pub(super) fn is_first(&self) -> bool {
+        self.pid == self.machine.first_pid
+    }
+
+    /// Returns the ID for a new thread; that of the main thread equals the process ID.
+    pub(super) fn next_tid(&self, number: u32) -> pid_t {
         // A million times a greater number would not fit.
         const ROUND: u32 = 2000;
-        if self.remote.is_some() {
-            // musl keeps the ID in 30 bits of a lock. No other process sees this lock.
-            return self.pid() + number as i32;
+        if self.remote.is_some() && number > 0 {
+            // musl keeps the ID in 30 bits of a lock. No other machine sees this lock.
+            return self.machine.next_id();
         }
-        self.pid() + (number % ROUND * 1_000_000 + number / ROUND) as i32
+        self.pid + (number % ROUND * 1_000_000 + number / ROUND) as pid_t
+    }
+
+    /// Returns the threads that the program still has.
+    pub(super) fn living_threads(&self) -> Vec<Rc<Thread>> {
+        self.threads.borrow().iter().filter(|thread| thread.is_living()).cloned().collect()
+    }
+
+    pub(super) fn thread_with_id(&self, tid: pid_t) -> Option<Rc<Thread>> {
+        self.threads.borrow().iter().find(|thread| thread.tid.get() == tid && thread.is_living()).cloned()
     }
 
     /// Returns the time of the process's monotonic clock in nanoseconds, without counting a read by the program.
     pub(super) fn uptime_ns(&self) -> i64 {
         let ns = runtime::with(|w| w.processes.get(self.id).clock.deadline_ns(w.now(), Duration::ZERO));
-        i64::try_from(ns.saturating_add(self.booted_ns)).unwrap_or(i64::MAX)
+        i64::try_from(ns.saturating_add(self.machine.booted_ns)).unwrap_or(i64::MAX)
     }
 
     /// Returns the time of the process's wall clock in nanoseconds, without counting a read by the program.
@@ -229,7 +247,7 @@ impl Process {
         let number = self.counter_reads.replace(self.counter_reads.get() + 1);
         let cost_ns = 1 + scale_draw(self.choices.draw(number, 0), COUNTER_READ_NS_MAX);
         let count = runtime::with(|w| runtime::read_clock(w, |clock, now| clock.read_counter(now, cost_ns)));
-        count.saturating_add(self.booted_ns)
+        count.saturating_add(self.machine.booted_ns)
     }
 
     #[allow(clippy::unused_self, reason = "same as above")]
@@ -239,15 +257,8 @@ impl Process {
 
     /// Adds a running thread.
     pub(super) fn add(&self, thread: &Rc<Thread>) {
-        self.living.set(self.living.get() + 1);
+        self.machine.threads.set(self.machine.threads.get() + 1);
         self.threads.borrow_mut().push(Rc::clone(thread));
-    }
-
-    /// Returns whether more than one thread is running. A thread that has ended does not count, even if it can still be
-    /// joined.
-    #[inline]
-    pub(super) fn is_threaded(&self) -> bool {
-        self.living.get() > 1
     }
 
     /// Prevents all other threads of the process from running. Returns false if such a restriction was active already.
@@ -291,19 +302,6 @@ impl Process {
         hosting::enter(&ANSWERS);
     }
 
-    /// Handles the end of the main thread. After a kill, the data that was written to mapped files is kept, as by a
-    /// real system.
-    pub(super) fn on_main_thread_end(&self) {
-        let killed = runtime::with(|w| {
-            let process = w.processes.get(self.id);
-            process.incarnation == self.incarnation
-                && matches!(process.state, State::Ended(exit) if exit != Exit::PowerLost)
-        });
-        if killed {
-            self.files.write_back_mappings();
-        }
-    }
-
     /// Returns the thread with this `pthread_self` value.
     pub(super) fn thread(&self, handle: libc::pthread_t) -> Option<Rc<Thread>> {
         self.threads.borrow().iter().find(|t| t.handle() == handle).cloned()
@@ -311,7 +309,7 @@ impl Process {
 
     /// Handles the end of a thread.
     pub(super) fn on_thread_end(&self, number: u32) {
-        self.living.set(self.living.get() - 1);
+        self.machine.threads.set(self.machine.threads.get() - 1);
         self.forget(number);
     }
 

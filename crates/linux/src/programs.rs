@@ -13,6 +13,7 @@ use super::awaits::Awaits;
 use super::calls::functions::locks::{mutexes, rwlocks};
 use super::calls::futex::{self, Futexes};
 use super::loader::Loader;
+use super::machine::Machine;
 use super::memory::Ptr;
 use super::process::Process;
 use super::statics::Statics;
@@ -62,10 +63,16 @@ impl Programs {
         }
     }
 
-    /// Adds a new incarnation of a process.
+    /// Adds a new process.
     pub(super) fn add(&self, process: &Rc<Process>) {
         self.processes.borrow_mut().retain(|process| process.strong_count() > 0);
         self.processes.borrow_mut().push(Rc::downgrade(process));
+    }
+
+    /// Returns the current incarnation of a machine.
+    pub(super) fn machine(&self, id: ProcessId) -> Option<Rc<Machine>> {
+        let is_current = |process: &Rc<Process>| process.id == id && process.is_alive();
+        self.processes.borrow().iter().filter_map(Weak::upgrade).find(is_current).map(|p| Rc::clone(&p.machine))
     }
 
     fn threads(&self) -> Vec<Rc<Thread>> {
@@ -163,5 +170,6 @@ fn name_in_reports(thread: &Thread) -> String {
         n => format!("thread {n}"),
     };
     let name = thread.name.borrow();
-    if name.is_empty() { number } else { format!("{number} `{name}`") }
+    let own = if name.is_empty() { number } else { format!("{number} `{name}`") };
+    if thread.process.is_first() { own } else { format!("{own} of child {}", thread.process.pid()) }
 }

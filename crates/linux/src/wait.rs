@@ -78,8 +78,10 @@ pub(super) fn interruptible<T>(
         {
             return Ok(None);
         }
-        if interrupts != Interrupts::Nothing && signals::has_caught(me) {
-            me.signals.is_restartable.set(interrupts == Interrupts::WithoutRestart);
+        // A signal may be due already, if the call has changed the mask.
+        if interrupts != Interrupts::Nothing
+            && (signals::interrupts_call(me, interrupts == Interrupts::WithoutRestart) || handled() != before)
+        {
             return Err(Errno(libc::EINTR));
         }
         me.has_read_pair.set(false);
@@ -168,7 +170,7 @@ const PREEMPTION_ODDS: u64 = 4;
 #[inline]
 pub(super) fn interleave(me: &Thread) {
     busy::throttle_calls(me);
-    if me.process.is_threaded() {
+    if me.machine().is_threaded() {
         may_interleave(me);
     }
 }
@@ -207,7 +209,7 @@ const REACTION_TIME: Duration = Duration::from_micros(50);
 /// thread runs before the caller's next step.
 #[inline]
 pub(super) fn let_woken_run(me: &Thread) {
-    if me.process.is_threaded() {
+    if me.machine().is_threaded() {
         may_let_woken_run(me);
     }
 }

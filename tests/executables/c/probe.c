@@ -215,6 +215,7 @@ int main(int count, char **arguments) {
         assert(shared != MAP_FAILED && mprotect(shared, 1, PROT_READ | PROT_WRITE) == -1 && errno == EACCES);
     } else if (!strcmp(what, "fork")) {
         fork();
+        sleep_forever(NULL);
     } else if (!strcmp(what, "call")) {
         syscall(atol(arguments[2]), 0, 0, 0, 0, 0, 0);
     } else {

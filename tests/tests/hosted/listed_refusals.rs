@@ -71,14 +71,6 @@ fn cases() -> Vec<Case> {
         "`O_DIRECT` on pipes" => Run("`pipe2` with O_DIRECT") { libc::pipe2([0; 2].as_mut_ptr(), libc::O_DIRECT) }
         "`O_DIRECT` on pipes" => Run("`fcntl` with O_DIRECT") { libc::fcntl(pipe(0)[1], libc::F_SETFL, libc::O_DIRECT) }
         "`SOCK_SEQPACKET`" => Run("SOCK_SEQPACKET") { libc::socket(libc::AF_UNIX, libc::SOCK_SEQPACKET, 0) }
-        "passing descriptors (`SCM_RIGHTS`)" => Run("SCM_RIGHTS") {
-            let (mut message, mut room) = (empty_message().msg_hdr, [0_u64; 4]);
-            (message.msg_control, message.msg_controllen) = (room.as_mut_ptr().cast(), libc::CMSG_SPACE(4) as usize);
-            let header = &mut *libc::CMSG_FIRSTHDR(&raw const message);
-            (header.cmsg_level, header.cmsg_type) = (libc::SOL_SOCKET, libc::SCM_RIGHTS);
-            header.cmsg_len = libc::CMSG_LEN(4) as usize;
-            libc::sendmsg(UnixStream::pair().unwrap().0.as_raw_fd(), &raw const message, 0)
-        }
         "other families" => Errno(EAFNOSUPPORT) { libc::socket(libc::AF_NETLINK, libc::SOCK_DGRAM, 0) }
         "raw sockets" => Errno(EPERM) { libc::socket(libc::AF_INET, libc::SOCK_RAW, libc::IPPROTO_ICMP) }
         "`MSG_OOB`" => Errno(EINVAL) { libc::send(stream(), c"x".as_ptr().cast(), 1, libc::MSG_OOB) }

@@ -77,22 +77,6 @@ fn unsupported_sockets_are_rejected_by_name() {
     for message in [refused(one), refused(pair)] {
         assert!(message.contains("SOCK_SEQPACKET"), "{message}");
     }
-    let passed = refused(|| {
-        let (a, _b) = std::os::unix::net::UnixStream::pair().unwrap();
-        let mut room = [0_u64; 4];
-        // SAFETY: the message is valid and has space for one descriptor.
-        unsafe {
-            let mut message: libc::msghdr = std::mem::zeroed();
-            message.msg_control = room.as_mut_ptr().cast();
-            message.msg_controllen = libc::CMSG_SPACE(4) as usize;
-            let header = libc::CMSG_FIRSTHDR(&raw const message);
-            (*header).cmsg_level = libc::SOL_SOCKET;
-            (*header).cmsg_type = libc::SCM_RIGHTS;
-            (*header).cmsg_len = libc::CMSG_LEN(4) as usize;
-            libc::sendmsg(std::os::fd::AsRawFd::as_raw_fd(&a), &raw const message, 0);
-        }
-    });
-    assert!(passed.contains("SCM_RIGHTS"), "{passed}");
 }
 
 #[test]

@@ -66,6 +66,7 @@ impl Descriptors {
         std::mem::replace(&mut self.limit, limit)
     }
 
+    /// Returns the maximum number of open descriptors.
     pub const fn limit(&self) -> u32 {
         self.limit
     }

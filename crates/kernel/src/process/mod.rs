@@ -6,5 +6,5 @@ mod output;
 
 pub use cell::Exit;
 pub use cell::{IncarnationSpan, Process, Processes, State};
-pub(crate) use descriptors::Descriptors;
+pub use descriptors::Descriptors;
 pub use output::OutputWatch;

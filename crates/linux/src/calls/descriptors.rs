@@ -123,6 +123,8 @@ pub(super) fn fcntl(me: &Thread, fd: c_int, command: c_int, argument: usize) -> 
         }
         libc::F_GETFL => Ok(me.process.open_at(fd)?.status.get()),
         libc::F_SETFL => set_status(me, fd, number).map(|()| 0),
+        // No SIGIO is sent. Servers such as nginx ask for it, but also wait for the descriptor.
+        libc::F_SETOWN => me.process.open_at(fd).map(|_| 0),
         _ if locks::is_lock_command(command) => {
             let at = Ptr::<libc::flock64>::new(argument);
             let mut lock = at.read(me)?;

@@ -3,7 +3,9 @@
 //! Waiters of one word are woken in the order in which they arrived, as in the Linux kernel. The schedule decides which
 //! of the woken threads runs first.
 
+use std::cell::RefCell;
 use std::ffi::c_int;
+use std::rc::Rc;
 use std::time::Duration;
 
 use libc::timespec;
@@ -83,6 +85,28 @@ impl Futexes {
     }
 }
 
+/// A word in the table of its waiters.
+struct Place {
+    table: Rc<RefCell<Futexes>>,
+    /// The address, or the offset in shared memory.
+    key: usize,
+}
+
+impl Place {
+    /// Finds the place of a word. Processes may have the same shared memory at different addresses.
+    fn of(me: &Thread, address: usize, operation: c_int) -> Self {
+        let may_be_shared = operation & libc::FUTEX_PRIVATE_FLAG == 0 && me.process.remote.is_some();
+        let find = || me.machine().files.maps.borrow().within(me.process.pid(), address, 1).pop();
+        match may_be_shared.then(find).flatten() {
+            Some(region) => Self {
+                table: Rc::clone(me.machine().futexes.borrow_mut().entry(region.ino).or_default()),
+                key: region.offset as usize + (address - region.address),
+            },
+            None => Self { table: Rc::clone(&me.process.futexes), key: address },
+        }
+    }
+}
+
 /// Waits at `word`, or wakes or moves its waiters. `timeout_or_count` is the address of a timeout, or the maximum number
 /// of waiters to move. `extra` is a set of bits, or the expected value of the word for a move.
 pub(super) fn futex(
@@ -100,6 +124,7 @@ pub(super) fn futex(
         return Err(Errno(libc::EINVAL));
     }
     let bits = if [libc::FUTEX_WAIT_BITSET, libc::FUTEX_WAKE_BITSET].contains(&command) { extra } else { u32::MAX };
+    let place = Place::of(me, address, operation);
     match command {
         libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET => {
             wait::interleave(me);
@@ -108,10 +133,10 @@ pub(super) fn futex(
             if bits == 0 {
                 return Err(Errno(libc::EINVAL));
             }
-            wait_at(me, word, value, bits, limit).map(|()| 0)
+            wait_at(me, word, &place, value, bits, limit).map(|()| 0)
         }
         libc::FUTEX_WAKE | libc::FUTEX_WAKE_BITSET => {
-            let woken = wake(me, address, value as usize, bits);
+            let woken = wake(me, &place, value as usize, bits);
             wait::interleave(me);
             Ok(woken)
         }
@@ -119,8 +144,12 @@ pub(super) fn futex(
             if command == libc::FUTEX_CMP_REQUEUE {
                 compare(me, word, extra)?;
             }
-            let woken = wake(me, address, value as usize, bits);
-            let moved = me.process.futexes.borrow_mut().requeue(address, other.address(), timeout_or_count);
+            let woken = wake(me, &place, value as usize, bits);
+            let to = Place::of(me, other.address(), operation);
+            if !Rc::ptr_eq(&place.table, &to.table) {
+                super::refuse(me, "`syscall(SYS_futex)` to move waiters to other shared memory");
+            }
+            let moved = place.table.borrow_mut().requeue(place.key, to.key, timeout_or_count);
             Ok(woken + if command == libc::FUTEX_CMP_REQUEUE { moved } else { 0 })
         }
         _ => super::refuse(me, &format!("`syscall(SYS_futex)` with operation {command}")),
@@ -143,43 +172,57 @@ fn end_of_wait(me: &Thread, time: timespec, operation: c_int) -> Result<Deadline
     })
 }
 
-fn wait_at(me: &Thread, word: Ptr<u32>, expected: u32, bits: u32, limit: Option<Deadline>) -> Result<(), Errno> {
+fn wait_at(
+    me: &Thread,
+    word: Ptr<u32>,
+    place: &Place,
+    expected: u32,
+    bits: u32,
+    limit: Option<Deadline>,
+) -> Result<(), Errno> {
     compare(me, word, expected)?;
-    if is_static(word.address()) && !isolated() {
+    if is_static(me, word.address()) && !isolated() {
         wait_for_real_threads(me, word, expected)?;
     }
     if wait::draw_spurious_wake(me) {
-        if expected == PARKED {
+        if expected == PARKED && me.process.remote.is_none() {
             // std's `park` waits again unless it was notified. Any other wait returns early in any case, and the next
             // `park` of this thread too, which is also permitted.
             std::thread::current().unpark();
         }
         return Ok(());
     }
-    let number = me.process.futexes.borrow_mut().add(word.address(), bits, me.waiter());
-    if wait_for(me, number, word.address(), WAITS, limit) { Ok(()) } else { Err(Errno(libc::ETIMEDOUT)) }
+    let number = place.table.borrow_mut().add(place.key, bits, me.waiter());
+    wait_for(me, (&place.table, number), word.address(), WAITS, limit)
 }
 
-/// Waits until the waiter `number` at `address` is taken out to be woken. Returns false if `limit` passes first; the
-/// waiter is then removed.
-pub(super) fn wait_for(me: &Thread, number: u64, address: usize, what: &'static str, limit: Option<Deadline>) -> bool {
+/// Waits at `address` until the waiter with this number is taken out of its table to be woken.
+///
+/// # Errors
+/// ETIMEDOUT if `limit` passes first, and EINTR if a remote process catches a signal. The waiter is then removed.
+pub(super) fn wait_for(
+    me: &Thread,
+    (table, number): (&RefCell<Futexes>, u64),
+    address: usize,
+    what: &'static str,
+    limit: Option<Deadline>,
+) -> Result<(), Errno> {
     me.waits_at.set(address);
-    // A caught signal is a spurious wake-up.
-    let is_woken = |me: &Thread| !me.process.futexes.borrow().is_waiting(number);
-    let woken = |me: &Thread| (is_woken(me) || signals::has_caught(me)).then_some(());
-    let woken = wait::until_time(me, what, limit, woken).is_some();
+    let outcome = wait::until_time(me, what, limit, |me| {
+        if !table.borrow().is_waiting(number) {
+            return Some(Ok(()));
+        }
+        signals::interrupts_call(me, limit.is_none()).then_some(Err(Errno(libc::EINTR)))
+    });
     me.waits_at.set(0);
-    if !woken || me.process.remote.is_some() {
-        me.process.futexes.borrow_mut().give_up(number);
-    }
-    woken
+    outcome.unwrap_or(Err(Errno(libc::ETIMEDOUT))).inspect_err(|_| table.borrow_mut().give_up(number))
 }
 
 /// Wakes at most `most` of the waiters at `address`. Returns their number.
-pub(super) fn wake_at(me: &Thread, address: usize, most: usize, bits: u32) -> usize {
-    let woken = me.process.futexes.borrow_mut().take(address, most, bits);
+pub(super) fn wake_at(me: &Thread, table: &RefCell<Futexes>, address: usize, most: usize, bits: u32) -> usize {
+    let woken = table.borrow_mut().take(address, most, bits);
     let count = woken.len();
-    if count > 0 && me.has_read_pair.get() && !is_static(address) {
+    if count > 0 && me.has_read_pair.get() && !is_static(me, address) {
         check_own(me, &woken);
     }
     if count > 0 {
@@ -204,14 +247,14 @@ fn check_own(me: &Thread, woken: &[Waiter]) {
     }
 }
 
-/// Returns whether a word is in the static data of the executable.
-fn is_static(word: usize) -> bool {
+/// Returns whether a word is in the static data of the test's executable.
+fn is_static(me: &Thread, word: usize) -> bool {
     unsafe extern "C" {
         // Symbols that the linker defines for the executable's data.
         static __data_start: u8;
         static _end: u8;
     }
-    (&raw const __data_start as usize..&raw const _end as usize).contains(&word)
+    me.process.remote.is_none() && (&raw const __data_start as usize..&raw const _end as usize).contains(&word)
 }
 
 /// Waits in real time while a thread outside the simulation may hold the lock at `word`. Fails with EAGAIN as soon
@@ -235,10 +278,10 @@ fn wait_for_real_threads(me: &Thread, word: Ptr<u32>, expected: u32) -> Result<(
     Ok(())
 }
 
-fn wake(me: &Thread, word: usize, most: usize, bits: u32) -> usize {
-    if is_static(word) {
+fn wake(me: &Thread, place: &Place, most: usize, bits: u32) -> usize {
+    if is_static(me, place.key) {
         // A thread outside the simulation may wait there in real time.
-        real::wake(word, most);
+        real::wake(place.key, most);
     }
-    wake_at(me, word, most, bits)
+    wake_at(me, &place.table, place.key, most, bits)
 }

@@ -12,35 +12,14 @@ use crate::thread::Thread;
 /// The domain name of all machines.
 pub(super) const DOMAIN: &str = "(none)";
 
-/// Returns the process ID, which is unique to the incarnation. It is also that of the process group.
+/// Returns the process ID. That of a machine's first process is unique to the incarnation.
 pub(super) fn getpid(me: &Thread) -> Result<pid_t, Errno> {
     Ok(me.process.pid())
 }
 
-/// Returns 1: the parent process is outside the simulation.
-pub(super) fn getppid(_: &Thread) -> Result<pid_t, Errno> {
-    Ok(1)
-}
-
 /// Returns the thread ID. That of the main thread is the process ID.
 pub(super) fn gettid(me: &Thread) -> Result<pid_t, Errno> {
-    Ok(me.process.tid(me.number))
-}
-
-/// Returns the process ID, as each process leads its own group and session. Fails with ESRCH unless `pid` is this ID or 0.
-pub(super) fn own_pid(me: &Thread, pid: pid_t) -> Result<pid_t, Errno> {
-    if pid == 0 || pid == me.process.pid() { Ok(me.process.pid()) } else { Err(Errno(libc::ESRCH)) }
-}
-
-/// Fails with EPERM, because the process already leads its group.
-pub(super) fn setsid(_: &Thread) -> Result<pid_t, Errno> {
-    Err(Errno(libc::EPERM))
-}
-
-/// Succeeds if the process would become the leader of its group, which it already is.
-pub(super) fn setpgid(me: &Thread, pid: pid_t, group: pid_t) -> Result<(), Errno> {
-    let own = own_pid(me, pid)?;
-    if group == 0 || group == own { Ok(()) } else { Err(Errno(libc::EPERM)) }
+    Ok(me.tid.get())
 }
 
 /// Returns the ID of the user, which is also that of the group, and the same for all processes.

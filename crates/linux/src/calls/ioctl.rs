@@ -10,9 +10,9 @@ use crate::thread::Thread;
 pub(crate) fn ioctl(me: &Thread, fd: c_int, request: c_uint, argument: Ptr<c_int>) -> Result<(), Errno> {
     let open = me.process.open_at(fd)?;
     match request.into() {
-        libc::FIONBIO => {
-            let nonblocking = if argument.read(me)? == 0 { 0 } else { libc::O_NONBLOCK };
-            open.status.set(open.status.get() & !libc::O_NONBLOCK | nonblocking);
+        request @ (libc::FIONBIO | libc::FIOASYNC) => {
+            let flag = if request == libc::FIONBIO { libc::O_NONBLOCK } else { libc::O_ASYNC };
+            open.status.set(open.status.get() & !flag | if argument.read(me)? == 0 { 0 } else { flag });
             open.object.set_status(open.status.get());
             Ok(())
         }

@@ -3,9 +3,8 @@
 use std::ffi::c_uint;
 
 use libc::{pid_t, rlimit};
-use tumult_runtime::runtime;
 
-use super::identity::own_pid;
+use super::children::process_of;
 use crate::errno::Errno;
 use crate::memory::Ptr;
 use crate::thread::Thread;
@@ -29,7 +28,9 @@ pub(super) fn prlimit(
     from: Ptr<rlimit>,
     into: Ptr<rlimit>,
 ) -> Result<(), Errno> {
-    own_pid(me, pid)?;
+    if process_of(me, pid)?.pid() != me.process.pid() {
+        return Err(Errno::refused(libc::EPERM, "the limits of another process"));
+    }
     if resource >= RESOURCES {
         return Err(Errno(libc::EINVAL));
     }
@@ -44,7 +45,7 @@ pub(super) fn prlimit(
         me.process.identity.borrow_mut().limits.insert(resource, (new.rlim_cur, new.rlim_max));
         if resource == libc::RLIMIT_NOFILE {
             let limit = u32::try_from(new.rlim_cur).unwrap_or(u32::MAX);
-            runtime::with(|w| w.processes.get_mut(me.process.id).descriptors.set_limit(limit));
+            me.process.count_descriptors(|count| count.set_limit(limit));
         }
     }
     into.write_optional(me, rlimit { rlim_cur: soft, rlim_max: hard })
@@ -57,7 +58,7 @@ pub(crate) fn current(me: &Thread, resource: c_uint) -> (u64, u64) {
     match resource {
         libc::RLIMIT_NOFILE => {
             // A fault may have changed the limit that the program set.
-            let now = runtime::with(|w| w.processes.get(me.process.id).descriptors.limit());
+            let now = me.process.count_descriptors(|count| count.limit());
             (now.into(), kept.map_or(524_288, |(_, hard)| hard).max(now.into()))
         }
         _ => kept.unwrap_or(match resource {

@@ -10,6 +10,7 @@
 
 #![allow(clippy::unnecessary_wraps, reason = "each handler returns a `Result`")]
 
+mod children;
 mod descriptors;
 mod entry;
 mod epoll;
@@ -25,15 +26,17 @@ mod ioctl;
 pub(super) mod limits;
 mod pipe;
 mod poll;
-mod process;
+pub(super) mod process;
 pub(super) mod processors;
 pub(super) mod remote;
 mod scheduling;
+pub(super) mod shared_memory;
 mod signals;
 mod sockets;
 mod table;
 mod time;
 mod timerfd;
+mod timers;
 mod usage;
 
 use tumult_interpose::{self as interpose, Hooks, Hosting};

@@ -56,7 +56,7 @@ pub(super) fn thread_of(me: &Thread, tid: pid_t) -> Result<u32, Errno> {
         return Ok(me.number);
     }
     let threads = me.process.threads.borrow();
-    threads.iter().map(|t| t.number).find(|number| tid == me.process.tid(*number)).ok_or(Errno(libc::ESRCH))
+    threads.iter().find(|thread| thread.tid.get() == tid).map(|thread| thread.number).ok_or(Errno(libc::ESRCH))
 }
 
 /// Returns the cores on which a thread may run, with one bit for each core.

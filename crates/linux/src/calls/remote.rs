@@ -1,4 +1,5 @@
-//! The entry for the system calls of a remote process, and its sleeps, which a signal handler interrupts.
+//! The entry for the system calls of a remote process, the calls that only such a process has, and its sleeps, which a
+//! signal handler interrupts.
 
 use std::ffi::{c_int, c_long};
 use std::time::Duration;
@@ -8,7 +9,7 @@ use tumult_interpose::hosting;
 
 use super::handler::{Handler, handler};
 use super::time::{nanoseconds, timespec_of};
-use super::{ANSWERS, table};
+use super::{ANSWERS, children, shared_memory, table, timers};
 use crate::errno::Errno;
 use crate::memory::Ptr;
 use crate::thread::Thread;
@@ -20,6 +21,23 @@ pub(crate) fn call(me: &Thread, number: c_long, [a, b, c, d, e, f]: [usize; 6]) 
     let handler: Handler = match number {
         libc::SYS_nanosleep => handler!(nanosleep),
         libc::SYS_clock_nanosleep => handler!(clock_nanosleep),
+        libc::SYS_wait4 => handler!(children::wait4),
+        libc::SYS_waitid => handler!(children::waitid),
+        libc::SYS_signalfd4 => handler!(super::signals::signalfd4),
+        #[cfg(target_arch = "x86_64")]
+        libc::SYS_alarm => handler!(timers::alarm),
+        libc::SYS_getitimer => handler!(timers::getitimer),
+        libc::SYS_setitimer => handler!(timers::setitimer),
+        libc::SYS_timer_create => handler!(timers::timer_create),
+        libc::SYS_timer_settime => handler!(timers::timer_settime),
+        libc::SYS_timer_gettime => handler!(timers::timer_gettime),
+        libc::SYS_timer_getoverrun => handler!(timers::timer_getoverrun),
+        libc::SYS_timer_delete => handler!(timers::timer_delete),
+        libc::SYS_shmget => handler!(shared_memory::shmget),
+        libc::SYS_shmat => handler!(shared_memory::shmat),
+        libc::SYS_shmdt => handler!(shared_memory::shmdt),
+        libc::SYS_shmctl => handler!(shared_memory::shmctl),
+        libc::SYS_memfd_create => handler!(shared_memory::memfd_create),
         _ => table::find(number)?.1,
     };
     if handler.convention.is_in_program {

@@ -1,14 +1,18 @@
-//! Signals within a process: actions, masks, `kill`, and waits for signals.
+//! Signals within a machine: actions, masks, `kill`, and waits for signals.
 
+use std::cell::Cell;
 use std::ffi::c_int;
+use std::rc::Rc;
 use std::time::Duration;
 
 use libc::{pid_t, siginfo_t, stack_t, timespec};
 
+use super::children::is_named;
 use super::time::timeout;
 use crate::errno::Errno;
-use crate::memory::{Ptr, zeroed};
-use crate::signals::{self, Action, LAST};
+use crate::memory::Ptr;
+use crate::objects::signalfd::SignalFd;
+use crate::signals::{self, Action, LAST, Origin, UNSTOPPABLE};
 use crate::thread::Thread;
 use crate::wait::{self, Interrupts};
 
@@ -84,21 +88,26 @@ pub(super) fn rt_sigpending(me: &Thread, into: Ptr<SignalSet>, set_size: usize) 
     into.write(me, signals::pending(me) & me.signals.mask())
 }
 
-/// Sends a signal to the process itself. Other processes cannot be reached.
+/// Sends a signal to processes of the machine. Those of other machines cannot be reached.
 pub(super) fn kill(me: &Thread, pid: pid_t, signal: c_int) -> Result<(), Errno> {
-    if pid != me.process.pid() && pid != 0 && pid != -me.process.pid() {
+    let is_own = |process: &crate::process::Process| process.pid() == me.process.pid();
+    let mut targets = me.machine().select(&|process| is_named(me, pid, process) && !(pid == -1 && is_own(process)));
+    if targets.is_empty() {
         return Err(Errno(libc::ESRCH));
     }
-    if signal != 0 {
-        signals::send(me, usable(signal)?, "kill");
+    // The signal may end the sender.
+    if let Some(own) = targets.iter().position(|process| is_own(process)) {
+        targets[own..].rotate_left(1);
+    }
+    for to in targets.iter().filter(|_| signal != 0) {
+        signals::send(me, to, usable(signal)?, "kill");
     }
     Ok(())
 }
 
-/// Sends a signal to a thread of the process.
+/// Sends a signal to a thread of a process of the machine.
 pub(super) fn tgkill(me: &Thread, pid: pid_t, tid: pid_t, signal: c_int) -> Result<(), Errno> {
-    let to = me.process.threads.borrow().iter().find(|t| me.process.tid(t.number) == tid && !t.is_gone()).cloned();
-    let to = to.filter(|_| pid == me.process.pid()).ok_or(Errno(libc::ESRCH))?;
+    let to = me.machine().process(pid).and_then(|process| process.thread_with_id(tid)).ok_or(Errno(libc::ESRCH))?;
     send_to_thread(me, &to, signal, "tgkill")
 }
 
@@ -123,7 +132,7 @@ pub(super) fn rt_sigsuspend(me: &Thread, mask: Ptr<SignalSet>, set_size: usize) 
     signals::with_mask(me, Some(mask.read(me)?), || pause(me))
 }
 
-/// Waits for one of the signals in `set`, and removes it from the pending ones. `into` gets only its number.
+/// Waits for one of the signals in `set`, and removes it from the pending ones.
 pub(super) fn rt_sigtimedwait(
     me: &Thread,
     set: Ptr<SignalSet>,
@@ -132,12 +141,11 @@ pub(super) fn rt_sigtimedwait(
     set_size: usize,
 ) -> Result<c_int, Errno> {
     check_size(set_size)?;
-    let mut info: siginfo_t = zeroed();
-    info.si_signo = accept(me, set.read(me)?, timeout(me, limit)?)?;
-    into.write_optional(me, info).map(|()| info.si_signo)
+    let (signal, origin) = accept(me, set.read(me)?, timeout(me, limit)?)?;
+    into.cast().write_optional(me, origin.info(signal)).map(|()| signal)
 }
 
-fn accept(me: &Thread, set: SignalSet, limit: Option<Duration>) -> Result<c_int, Errno> {
+fn accept(me: &Thread, set: SignalSet, limit: Option<Duration>) -> Result<(c_int, Origin), Errno> {
     let interrupted = |me: &Thread| signals::has_caught(me).then_some(Err(Errno(libc::EINTR)));
     let signal =
         wait::until(me, "a signal (sigwait)", limit, |me| signals::accept(me, set).map(Ok).or_else(|| interrupted(me)));
@@ -158,9 +166,34 @@ pub(super) fn sigaltstack(me: &Thread, to: Ptr<stack_t>, before: Ptr<stack_t>) -
     before.cast().write_optional(me, was.filter(is_enabled).map_or([0, libc::SS_DISABLE as usize, 0], words))
 }
 
+/// Creates a descriptor from which the signals in `set` can be read, or changes the set of the one at `fd`.
+pub(super) fn signalfd4(
+    me: &Thread,
+    fd: c_int,
+    set: Ptr<SignalSet>,
+    set_size: usize,
+    flags: c_int,
+) -> Result<c_int, Errno> {
+    check_size(set_size)?;
+    let set = set.read(me)? & !UNSTOPPABLE;
+    if flags & !(libc::SFD_CLOEXEC | libc::SFD_NONBLOCK) != 0 {
+        return Err(Errno(libc::EINVAL));
+    }
+    if fd == -1 {
+        return me.process.install(Rc::new(SignalFd(Cell::new(set))), libc::O_RDWR | flags);
+    }
+    me.process.open_at(fd)?.downcast::<SignalFd>(libc::EINVAL)?.0.set(set);
+    Ok(fd)
+}
+
+/// Returns `signal` if it exists; otherwise fails with EINVAL.
+pub(super) fn exists(signal: c_int) -> Result<c_int, Errno> {
+    if (1..=LAST).contains(&signal) { Ok(signal) } else { Err(Errno(libc::EINVAL)) }
+}
+
 /// Returns `signal` if it exists and libc does not reserve it; otherwise fails with EINVAL.
 pub(super) fn usable(signal: c_int) -> Result<c_int, Errno> {
-    if (1..=LAST).contains(&signal) && !RESERVED.contains(&signal) { Ok(signal) } else { Err(Errno(libc::EINVAL)) }
+    if RESERVED.contains(&signal) { Err(Errno(libc::EINVAL)) } else { exists(signal) }
 }
 
 /// Reads the signal mask for a wait, or returns `None` if the address is null.

@@ -10,8 +10,8 @@ use super::files::{
 use super::handler::{ErrorNumber, InProgram};
 use super::sockets::{self, messages, options, transfer};
 use super::{
-    descriptors, epoll, eventfd, futex, identity, ioctl, limits, pipe, poll, process, processors, scheduling, signals,
-    time, timerfd, usage,
+    children, descriptors, epoll, eventfd, futex, identity, ioctl, limits, pipe, poll, process, processors, scheduling,
+    signals, time, timerfd, usage,
 };
 
 table! {
@@ -187,13 +187,13 @@ table! {
     [SYS_exit_group] => process::exit_group;
     [SYS_prctl] prctl => process::prctl;
     [SYS_getpid] getpid => identity::getpid;
-    [SYS_getppid] getppid => identity::getppid;
+    [SYS_getppid] getppid => children::getppid;
     [SYS_gettid] gettid => identity::gettid;
-    [SYS_getpgrp on "x86_64"] getpgrp => identity::getpid;
-    [SYS_getpgid] getpgid => identity::own_pid;
-    [SYS_setpgid] setpgid => identity::setpgid;
-    [SYS_getsid] getsid => identity::own_pid;
-    [SYS_setsid] setsid => identity::setsid;
+    [SYS_getpgrp on "x86_64"] getpgrp => children::getpgrp;
+    [SYS_getpgid] getpgid => children::getpgid;
+    [SYS_setpgid] setpgid => children::setpgid;
+    [SYS_getsid] getsid => children::getsid;
+    [SYS_setsid] setsid => children::setsid;
     [SYS_getuid] getuid => identity::getuid;
     [SYS_geteuid] geteuid => identity::getuid;
     [SYS_getgid] getgid => identity::getuid;

@@ -92,12 +92,12 @@ impl OpenFile {
             Ok((fd, d.metadata_of(fd)?))
         })?;
         let file = Self {
-            locks: Rc::clone(&me.process.files.locks),
-            maps: Rc::clone(&me.process.files.maps),
-            watches: Rc::clone(&me.process.files.watches),
+            locks: Rc::clone(&me.machine().files.locks),
+            maps: Rc::clone(&me.machine().files.maps),
+            watches: Rc::clone(&me.machine().files.watches),
             process: me.process.id,
             fd,
-            number: me.process.files.next_file_number(),
+            number: me.machine().files.next_file_number(),
             ino: metadata.ino,
             is_dir: metadata.is_dir,
             is_fifo: metadata.is_fifo(),
@@ -366,8 +366,8 @@ impl Object for OpenFile {
 
     /// Releases the process's locks on the file. As in POSIX, they end when any of its descriptors for the file is
     /// closed.
-    fn close_one(&self) {
-        let woken = self.locks.borrow_mut().set(self.ino, Owner::Process, None, Range::WHOLE);
+    fn close_one(&self, pid: libc::pid_t) {
+        let woken = self.locks.borrow_mut().set(self.ino, Owner::Process(pid), None, Range::WHOLE);
         wait::wake_all(woken);
     }
 

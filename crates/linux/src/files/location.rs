@@ -46,10 +46,7 @@ fn absolute(me: &Thread, dir: c_int, path: &str) -> Result<String, Errno> {
         return Ok(path.into());
     }
     let base = if dir == libc::AT_FDCWD {
-        match me.process.files.current.get() {
-            None => Some("/".into()),
-            Some(fd) => with_disk(me, |d| d.name_of(fd)),
-        }
+        me.process.files.directory()
     } else {
         let open = me.process.open_at(dir)?;
         match open.downcast::<RealDirectory>(libc::ENOTDIR) {
@@ -110,7 +107,10 @@ fn resolve_step(me: &Thread, path: String, last: Last) -> Result<Step, Errno> {
         }
         Some("proc" | "sys") => return in_system(me, &plain, last),
         _ if real::is_listed(&plain) => Location::Real(plain),
-        _ if me.process.remote.as_ref().is_some_and(|remote| remote.is_real(&plain)) => Location::Real(plain),
+        _ if me.process.remote.is_some() && me.machine().files.mounts.is_real(&plain) => {
+            me.process.remote.iter().for_each(|remote| remote.note_real_path(&plain));
+            Location::Real(plain)
+        }
         Some("etc") => fixed_text(me, &plain).map_or(Location::Disk(path), |(path, text)| Location::Text(path, text)),
         _ => Location::Disk(path),
     }))
@@ -166,7 +166,7 @@ fn fixed_text(me: &Thread, path: &str) -> Option<(&'static str, Cow<'static, str
         ("/etc/localtime", concat!(utc_block!(), utc_block!(), "\nUTC0\n")),
     ];
     let fixed = || TEXTS.into_iter().find(|(name, _)| *name == path).map(|(name, text)| (name, text.into()));
-    let found = me.process.remote.as_ref().and_then(|_| crate::remote::resolver_file(path)).or_else(fixed);
+    let found = me.process.remote.as_ref().and_then(|_| crate::remote::names_file(path)).or_else(fixed);
     found.filter(|(name, _)| with_disk(me, |d| d.metadata_as(name, Last::Kept)).is_err())
 }
 

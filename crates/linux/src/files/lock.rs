@@ -1,7 +1,7 @@
 //! File locks: `flock` locks whole open files; `fcntl` locks ranges, for the process or for one open file.
 //!
-//! Each process has its own disk, so only threads and open files of the same process can conflict. As on Linux, the two
-//! kinds of locks ignore each other.
+//! Each machine has its own disk, so only its processes and open files can conflict. As on Linux, the two kinds of locks
+//! ignore each other. Deadlocks between processes are not detected, and are reported as hangs.
 
 use tumult_kernel::task::Waiter;
 
@@ -20,10 +20,10 @@ impl Range {
     }
 }
 
-/// The owner of a range lock: the process or one open file.
+/// The owner of a range lock: a process or one open file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Owner {
-    Process,
+    Process(libc::pid_t),
     Open(u64),
 }
 
@@ -43,7 +43,7 @@ struct FileLock {
     exclusive: bool,
 }
 
-/// All file locks of one incarnation.
+/// All file locks of one machine.
 #[derive(Debug, Default)]
 pub(crate) struct Locks {
     wholes: Vec<FileLock>,
@@ -136,7 +136,7 @@ mod tests {
 
     #[test]
     fn shared_locks_conflict_only_with_exclusive_locks() {
-        let (mut locks, one, two) = (Locks::default(), Owner::Process, Owner::Open(2));
+        let (mut locks, one, two) = (Locks::default(), Owner::Process(1), Owner::Open(2));
         let _ = locks.set(7, one, Some(false), Range::WHOLE);
         assert!(locks.conflicting(7, two, false, Range::WHOLE).is_none());
         assert!(locks.conflicting(7, two, true, range(5, 6)).is_some());

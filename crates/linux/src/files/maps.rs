@@ -22,6 +22,8 @@ use std::ops::Range;
 use std::os::fd::{AsRawFd, FromRawFd, RawFd};
 use std::os::unix::fs::FileExt;
 
+use libc::pid_t;
+
 use super::page_set::PageSet;
 use crate::errno::Errno;
 use tumult_base::ProcessId;
@@ -31,18 +33,20 @@ use tumult_runtime::runtime;
 
 pub(crate) const PAGE: u64 = 4096;
 
-/// A range of memory to which a part of a file is mapped.
+/// A range of a process's memory to which a part of a file, or of shared anonymous memory, is mapped.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Region {
+    pub(crate) owner: pid_t,
     pub(crate) address: usize,
     pub(crate) len: usize,
+    /// The number of the file, or one from [`Maps::next_anonymous`].
     pub(crate) ino: u64,
     pub(crate) offset: u64,
 }
 
 impl Region {
-    fn overlaps(&self, address: usize, len: usize) -> bool {
-        self.address < address.saturating_add(len) && address < self.address + self.len
+    fn overlaps(&self, owner: pid_t, address: usize, len: usize) -> bool {
+        self.owner == owner && self.address < address.saturating_add(len) && address < self.address + self.len
     }
 }
 
@@ -57,17 +61,40 @@ struct Pages {
     writable: bool,
 }
 
-/// The shared mappings of one incarnation.
+/// The shared mappings of all processes of a machine.
 #[derive(Debug)]
 pub(crate) struct Maps {
     process: ProcessId,
     regions: Vec<Region>,
     pages: BTreeMap<u64, Pages>,
+    /// The last number of anonymous memory. These count down from above those of all files.
+    anonymous: u64,
 }
 
 impl Maps {
     pub(super) fn new(process: ProcessId) -> Self {
-        Self { process, regions: vec![], pages: BTreeMap::new() }
+        Self { process, regions: vec![], pages: BTreeMap::new(), anonymous: u64::MAX }
+    }
+
+    /// Returns a number for new shared memory that belongs to no file.
+    pub(crate) const fn next_anonymous(&mut self) -> u64 {
+        self.anonymous -= 1;
+        self.anonymous
+    }
+
+    /// Returns the number of mappings of a file or of anonymous memory.
+    pub(crate) fn count(&self, ino: u64) -> usize {
+        self.regions.iter().filter(|region| region.ino == ino).count()
+    }
+
+    /// Gives a new child the mappings of its parent.
+    pub(crate) fn inherit(&mut self, parent: pid_t, child: pid_t) {
+        let inherited = self.within(parent, 0, usize::MAX);
+        self.regions.extend(inherited.into_iter().map(|region| Region { owner: child, ..region }));
+    }
+
+    pub(crate) fn remove_all(&mut self, owner: pid_t) {
+        self.remove(owner, 0, usize::MAX);
     }
 
     /// Returns whether a file is mapped. Other files cost only this lookup.
@@ -108,18 +135,18 @@ impl Maps {
 
     /// Adds a mapping. It replaces other mappings in the same range of memory.
     pub(crate) fn add(&mut self, region: Region) {
-        self.remove(region.address, region.len);
+        self.remove(region.owner, region.address, region.len);
         self.regions.push(region);
     }
 
     /// Returns the mappings that overlap a range of memory.
-    pub(crate) fn within(&self, address: usize, len: usize) -> Vec<Region> {
-        self.regions.iter().filter(|region| region.overlaps(address, len)).copied().collect()
+    pub(crate) fn within(&self, owner: pid_t, address: usize, len: usize) -> Vec<Region> {
+        self.regions.iter().filter(|region| region.overlaps(owner, address, len)).copied().collect()
     }
 
     /// Removes the mappings in a range of memory, and copies their data to the files.
-    pub(crate) fn remove(&mut self, address: usize, len: usize) {
-        let gone: Vec<_> = self.regions.extract_if(.., |region| region.overlaps(address, len)).collect();
+    pub(crate) fn remove(&mut self, owner: pid_t, address: usize, len: usize) {
+        let gone: Vec<_> = self.regions.extract_if(.., |region| region.overlaps(owner, address, len)).collect();
         for region in gone {
             self.write_back(region.ino);
             let end = address.saturating_add(len);
@@ -142,7 +169,7 @@ impl Maps {
 
     /// Replaces the mappings in a range of memory with `region`. Their file stays mapped meanwhile.
     pub(crate) fn replace(&mut self, address: usize, len: usize, region: Region) {
-        self.regions.retain(|other| !other.overlaps(address, len));
+        self.regions.retain(|other| !other.overlaps(region.owner, address, len));
         self.add(region);
     }
 

@@ -5,6 +5,8 @@
 //! |---|---|
 //! | `location.rs` | resolution of paths |
 //! | `real.rs` | the list of real paths, and reading them |
+//! | `mounts.rs` | the real paths of remote processes |
+//! | `current.rs` | the current directory |
 //! | `copy.rs` | copies of real files on the disk |
 //! | `system/` | `/proc` and `/sys` |
 //! | `fifo.rs` | named pipes |
@@ -20,6 +22,7 @@
 //! Must never: write to the real file system, or read a path of it that is not on the list.
 
 mod copy;
+mod current;
 mod device;
 mod fifo;
 mod file;
@@ -27,6 +30,7 @@ mod flags;
 mod location;
 mod lock;
 mod maps;
+mod mounts;
 mod page_set;
 mod position;
 mod real;
@@ -35,15 +39,15 @@ mod system;
 mod watches;
 
 use std::cell::{Cell, RefCell};
-use std::ffi::c_int;
 use std::rc::Rc;
 use std::time::Duration;
 
 use tumult_base::{ProcessId, Time};
-use tumult_kernel::disk::{Disk, DiskError, Fd};
+use tumult_kernel::disk::{Disk, DiskError};
 use tumult_runtime::runtime;
 
 pub use copy::copy_to_disk;
+pub(super) use current::{Directory, Files};
 pub(super) use device::Device;
 pub(super) use fifo::{Fifos, OpenFifo};
 pub(crate) use file::{OpenFile, perform_at_path, seek_target, with_disk};
@@ -51,6 +55,7 @@ pub(super) use flags::Flags;
 pub(super) use location::{Location, canonical, resolve_path};
 pub(super) use lock::{Locks, Owner, Range};
 pub(super) use maps::{Maps, PAGE, Region, memory_file};
+pub(super) use mounts::Mounts;
 pub(super) use real::executable;
 pub(super) use real::{RealDirectory, RealFile};
 pub(super) use stat::FileStatus;
@@ -77,25 +82,19 @@ fn create_standard_directories(disk: &mut Disk, now: Time) -> Result<(), DiskErr
     disk.sync_disk()
 }
 
-/// File state that the threads of one incarnation share.
+/// File state that the processes of a machine share.
 #[derive(Debug)]
-pub(super) struct Files {
-    /// The open current directory; `None` is the root.
-    pub(super) current: Cell<Option<Fd>>,
-    pub(super) umask: Cell<u32>,
+pub(super) struct MachineFiles {
     /// Number of files opened so far, which numbers the next one.
     opened: Cell<u64>,
     pub(super) locks: Rc<RefCell<Locks>>,
     pub(super) maps: Rc<RefCell<Maps>>,
     pub(super) watches: Rc<Watches>,
     pub(super) fifos: Fifos,
-    /// The time of the process's monotonic clock at the start of the incarnation.
-    begun_ns: u64,
-    /// C's streams: the address and the descriptor of each.
-    pub(super) streams: RefCell<Vec<(usize, c_int)>>,
+    pub(super) mounts: Mounts,
 }
 
-impl Files {
+impl MachineFiles {
     /// Creates the state of a new incarnation. An empty disk gets the durable directories that programs expect on every
     /// system.
     pub(super) fn new(process: ProcessId) -> Self {
@@ -108,15 +107,12 @@ impl Files {
             }
         });
         Self {
-            current: Cell::new(None),
-            umask: Cell::new(0o022),
             opened: Cell::new(0),
             locks: Rc::default(),
             maps: Rc::new(RefCell::new(Maps::new(process))),
             watches: Rc::new(Watches::new(process)),
             fifos: Fifos::default(),
-            begun_ns: clock_ns(process),
-            streams: RefCell::default(),
+            mounts: Mounts::new(process),
         }
     }
 
@@ -125,7 +121,7 @@ impl Files {
         self.maps.borrow().write_back_all();
     }
 
-    fn next_file_number(&self) -> u64 {
+    pub(super) fn next_file_number(&self) -> u64 {
         self.opened.replace(self.opened.get() + 1)
     }
 }

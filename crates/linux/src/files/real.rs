@@ -206,7 +206,7 @@ impl RealDirectory {
         matches!(self.path.split('/').nth(1), Some("" | "proc" | "sys") | None)
     }
 
-    pub(super) fn path(&self) -> &str {
+    pub(crate) fn path(&self) -> &str {
         &self.path
     }
 

@@ -65,7 +65,7 @@ impl LibraryFile {
     pub(super) fn read(&self, me: &Thread) -> Result<Vec<u8>, String> {
         let file = OpenFile::open(me, &self.path, Flags(libc::O_RDONLY), 0);
         let file = file.map_err(|error| failed(&self.name, "cannot open shared object file", error))?;
-        me.process.files.maps.borrow().write_back(file.ino);
+        me.machine().files.maps.borrow().write_back(file.ino);
         let read = || {
             let len = Some(file.len()).filter(|len| *len <= SIZE_MAX).ok_or(Errno(libc::EFBIG))?;
             let mut bytes = vec![0; len as usize];

@@ -31,7 +31,7 @@ plain!(u8, u16, i32, u32, i64, u64, usize, f64, IoVec);
 // Time, polling, signals and processes.
 plain!(libc::timespec, libc::timeval, libc::itimerspec, libc::tm, libc::tms, libc::epoll_event, libc::pollfd);
 plain!(libc::siginfo_t, libc::stack_t, libc::pthread_attr_t, libc::sched_param);
-plain!(libc::rlimit, libc::rusage, libc::sysinfo, libc::utsname, libc::passwd, libc::group);
+plain!(libc::rlimit, libc::rusage, libc::sysinfo, libc::utsname, libc::passwd, libc::group, libc::shmid_ds);
 
 // Files and sockets.
 plain!(libc::flock64, libc::stat64, libc::statx, libc::statfs64, libc::statvfs64, libc::dirent64, libc::utimbuf);

@@ -3,4 +3,5 @@
 pub(super) mod epoll;
 pub(super) mod eventfd;
 pub(super) mod pipe;
+pub(super) mod signalfd;
 pub(super) mod timerfd;

@@ -1,7 +1,7 @@
 //! Sockets, with one implementation for each type.
 //!
 //! - [`tcp`], [`udp`]: sockets on the simulated network
-//! - [`unix`]: sockets within a process
+//! - [`unix`]: sockets within a machine
 //! - [`options`]: socket options, and which of them take effect
 
 pub(super) mod options;
@@ -15,6 +15,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::address::Address;
+use super::descriptors::Open;
 use super::errno::Errno;
 use super::object::{Object, WaitMode};
 use super::thread::Thread;
@@ -35,11 +36,13 @@ pub(super) struct Outgoing<'a> {
     pub(super) segment: Option<usize>,
     /// Whether the next call continues the data (`MSG_MORE`).
     pub(super) more: bool,
+    /// The open files that go with the data (`SCM_RIGHTS`). Only Unix sockets pass them.
+    pub(super) passed: &'a [Rc<Open>],
 }
 
 impl<'a> Outgoing<'a> {
     pub(super) const fn plain(bytes: &'a [u8]) -> Self {
-        Self { bytes, to: None, segment: None, more: false }
+        Self { bytes, to: None, segment: None, more: false, passed: &[] }
     }
 }
 
@@ -66,6 +69,7 @@ pub(super) struct Received {
     pub(super) at: Option<IpAddr>,
     /// Whether the message was sent by this socket, and refused at the address `from`.
     pub(super) refused: bool,
+    pub(super) passed: Vec<Rc<Open>>,
 }
 
 impl Received {

@@ -299,17 +299,15 @@ impl Socket for TcpSocket {
         let id = wait_for(me, "a connection to accept", how, limit, |waiter| {
             // Read at each attempt, because another thread may shut the listener down meanwhile.
             let State::Listening(id) = self.state.get() else { return Err(Errno(libc::EINVAL)) };
-            with(|w| {
-                if !w.net.tcp.has_waiting(id) && waiter.is_none() {
-                    return Ok(None);
-                }
-                // As on Linux, this is checked first, so that the connection stays in the queue if there is no free
-                // descriptor.
-                if w.net.tcp.has_waiting(id) && !w.processes.get_mut(self.process).descriptors.has_room() {
-                    return Err(Errno(libc::EMFILE));
-                }
-                Ok(w.net.tcp.accept(&mut w.core, id, || waiter.expect("a connection waits")())?)
-            })
+            let has_waiting = with(|w| w.net.tcp.has_waiting(id));
+            if !has_waiting && waiter.is_none() {
+                return Ok(None);
+            }
+            // As on Linux, this is checked first, so that the connection stays in the queue if there is no free descriptor.
+            if has_waiting && !me.process.count_descriptors(tumult_kernel::process::Descriptors::has_room) {
+                return Err(Errno(libc::EMFILE));
+            }
+            Ok(with(|w| w.net.tcp.accept(&mut w.core, id, || waiter.expect("a connection waits")()))?)
         })?;
         let ends = try_stream(id, |s| Ok(s.addresses()))?;
         let [local, peer] = ends.map(|(process, at, port)| SocketAddr::new(at.ip(process), port));

@@ -88,6 +88,7 @@ impl UdpSocket {
         let len = p.bytes.len().min(into.len());
         into[..len].copy_from_slice(&p.bytes[..len]);
         Received {
+            passed: vec![],
             len,
             whole: p.bytes.len(),
             from: Some(self.reported(p.sender())),

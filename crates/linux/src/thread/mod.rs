@@ -27,6 +27,7 @@ use std::rc::Rc;
 use self::pthread::Origin;
 use self::switch::Context;
 use super::busy::Polling;
+use super::machine::Machine;
 use super::process::Process;
 use super::signals::{self, ThreadSignals};
 use super::traps;
@@ -67,6 +68,8 @@ pub(crate) struct Thread {
     pub(crate) process: Rc<Process>,
     /// Number within the process; the main thread is 0.
     pub(crate) number: u32,
+    /// The ID that programs see. A thread that replaces the program gets that of the process.
+    pub(crate) tid: Cell<libc::pid_t>,
     task: Cell<Option<TaskId>>,
     real: Cell<libc::pthread_t>,
     origin: Cell<Origin>,
@@ -169,6 +172,7 @@ impl Thread {
             carrier: Cell::new(std::ptr::null()),
             process: Rc::clone(process),
             number,
+            tid: Cell::new(process.next_tid(number)),
             task: Cell::new(None),
             real: Cell::new(0),
             origin: Cell::new(Origin::Libc),
@@ -196,6 +200,16 @@ impl Thread {
             has_read_pair: Cell::new(false),
             calls_left: Cell::new(traps::draw_calls_before_suspension(process, number, choices)),
         })
+    }
+
+    #[inline]
+    pub(crate) fn machine(&self) -> &Machine {
+        &self.process.machine
+    }
+
+    /// Returns whether the machine ends with this thread.
+    pub(crate) fn is_first(&self) -> bool {
+        self.number == 0 && self.process.is_first()
     }
 
     /// Returns the thread's `pthread_self` value.
@@ -238,6 +252,7 @@ impl Thread {
     pub(crate) fn count_turn(&self) {
         self.turns.set(self.turns.get() + 1);
         self.process.turns.set(self.process.turns.get() + 1);
+        self.machine().turns.set(self.machine().turns.get() + 1);
     }
 
     /// Switches back to the kernel thread's context, and returns when the thread is resumed.
@@ -294,6 +309,11 @@ impl Thread {
 
     pub(crate) fn is_gone(&self) -> bool {
         self.state.get() == State::Gone
+    }
+
+    /// Returns whether the thread can still run code of its program.
+    pub(crate) fn is_living(&self) -> bool {
+        !self.is_gone() && !self.signals.is_dismissed()
     }
 
     /// Returns the reason of the current wait, for reports.

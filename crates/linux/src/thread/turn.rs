@@ -28,10 +28,10 @@ impl Turn {
 }
 
 impl Drop for Turn {
-    /// Ends the incarnation together with its main thread. When the run itself is over, processes are left as they are.
+    /// Ends the machine together with its first thread.
     fn drop(&mut self) {
-        if self.thread.number == 0 && runtime::try_current().is_some() {
-            self.thread.process.on_main_thread_end();
+        if self.thread.is_first() {
+            self.thread.machine().on_end();
         }
         if let Some(task) = self.thread.task.get() {
             self.thread.process.futexes.borrow_mut().forget(task);
@@ -59,7 +59,7 @@ impl Future for Turn {
                 Poll::Ready(())
             }
             State::Returned => {
-                thread.process.files.write_back_mappings();
+                thread.machine().files.write_back_mappings();
                 let panic = thread.panic.borrow_mut().take();
                 if let Some((payload, caught)) = panic {
                     // The panic is raised again where the executor sees it, with the message that was kept.

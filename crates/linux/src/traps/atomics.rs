@@ -102,7 +102,7 @@ pub(crate) fn after_call(me: &Thread) {
 /// Begins the single steps if another thread of the process can run.
 fn begin(me: &Thread) {
     // No thread is suspended within the suspension of another one.
-    if !me.process.is_threaded() || !runtime::current().preempts_now().at_atomics {
+    if !me.machine().is_threaded() || !runtime::current().preempts_now().at_atomics {
         return;
     }
     let begins = || {

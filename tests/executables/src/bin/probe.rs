@@ -34,7 +34,7 @@ fn main() -> io::Result<()> {
         ["exit", status] => process::exit(status.parse().map_err(io::Error::other)?),
         ["abort"] => process::abort(),
         ["overflow"] => _ = recurse(0),
-        ["spawn"] => _ = process::Command::new("/bin/true").status()?,
+        ["spawn"] => println!("{:?}", process::Command::new("true").status().map(|status| status.code())),
         _ => return Err(io::Error::other("unknown arguments")),
     }
     Ok(())

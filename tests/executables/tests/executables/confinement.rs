@@ -59,17 +59,17 @@ fn running(program: &Path) -> usize {
 }
 
 #[test]
-fn real_process_ends_with_its_incarnation_and_with_its_run() {
+fn real_processes_end_with_their_incarnation_and_with_their_run() {
     let (program, second) = (own_program("ends"), Duration::from_secs(1));
     for fails in [false, true] {
         let mut sim = Sim::new(1);
-        let server = sim.process("server", command(&program).arg("join"));
+        let server = sim.process("server", command(&program).arg("fork"));
         sim.client("client", async move || {
             time::sleep(10 * second).await;
             if fails { Err("planted") } else { Ok(()) }
         });
         sim.fault(Fault::kill(server).at(3 * second).lasting(2 * second));
-        for expected in [1, 0, 1] {
+        for expected in [2, 0, 2] {
             sim.run_for(2 * second);
             assert_eq!(running(&program), expected);
         }
@@ -84,7 +84,7 @@ fn real_process_ends_with_its_incarnation_and_with_its_run() {
 fn runs_until_killed() {
     let Some(program) = env::var_os("PROGRAM") else { return };
     Search::new("killed").seeds(1).run(|sim| {
-        sim.process("waits", command(&program).arg("join"));
+        sim.process("waits", command(&program).arg("fork"));
         sim.run_for(Duration::from_secs(1));
         sim.client("spins", command(&program).arg("spin"));
         sim.run();
@@ -105,7 +105,7 @@ fn real_processes_end_when_their_test_is_killed() {
         let mut test = std::process::Command::new(env::current_exe().unwrap());
         test.args(["--exact", "confinement::runs_until_killed", "--ignored"]).stdout(Stdio::null());
         let mut test = test.env("PROGRAM", &program).env("TUMULT_ISOLATION", isolation).spawn().unwrap();
-        let have_started = becomes(2);
+        let have_started = becomes(3);
         test.kill().unwrap();
         test.wait().unwrap();
         assert!(have_started && becomes(0), "isolation: {isolation}");

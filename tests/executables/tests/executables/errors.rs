@@ -28,7 +28,7 @@ fn file_that_is_no_complete_executable_is_rejected() {
     let mut other_linker = whole.clone();
     other_linker[linker + 1] = b'X';
     let cases: [(&[u8], _); 5] = [
-        (b"#!/bin/sh\n", "it is a script; run its interpreter"),
+        (b"#!/missing/sh\n", "cannot read its interpreter `/missing/sh`"),
         (b"", "no complete ELF executable"),
         (&whole[..100], "no complete ELF executable"),
         (&whole[..5000], "no complete ELF executable"),
@@ -54,11 +54,9 @@ fn invalid_inputs_are_rejected() {
 #[test]
 fn unsupported_call_fails_the_run_and_is_named() {
     let call = |number: libc::c_long| failure(c_probe("call").arg(number.to_string()));
-    assert_contains(&call(libc::SYS_execve), &["probe-0` used the system call `execve`", "does not support"]);
-    assert_contains(&call(libc::SYS_shmdt), &["the system call `shmdt`"]);
+    assert_contains(&call(libc::SYS_msgget), &["probe-0` used the system call `msgget`", "does not support"]);
+    assert_contains(&call(libc::SYS_clone), &["the system call `clone` with the flags 0x0"]);
     assert_contains(&call(9999), &["the unknown system call 9999"]);
-    assert_contains(&failure(c_probe("fork")), &["a new process (`fork`)"]);
-    assert_contains(&failure(probe("spawn")), &["a new process (`fork`)"]);
     assert!(printed(1, c_probe("call").arg(libc::SYS_getpid.to_string())).is_empty());
 }
 

@@ -1,4 +1,4 @@
-//! Executables as processes: the Rust programs of `src/bin`, and the C program of `c`.
+//! Executables as processes: the Rust programs of `src/bin`, and the C programs of `c`.
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
 #[path = "../../../tests/common/child.rs"]
@@ -6,6 +6,7 @@ mod child;
 mod confinement;
 mod determinism;
 mod errors;
+mod family;
 mod faults;
 mod programs;
 
@@ -25,19 +26,22 @@ const LINKINGS: [&[&str]; 4] = [&["-fPIE", "-pie"], &["-fno-PIE", "-no-pie"], &[
 /// Returns the C program, linked in the way with this index. Child processes use the file of their parent.
 fn c_program(linking: usize) -> &'static Path {
     static BUILT: [OnceLock<PathBuf>; LINKINGS.len()] = [const { OnceLock::new() }; LINKINGS.len()];
-    BUILT[linking].get_or_init(|| {
-        let source = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/c/probe.c"));
-        let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("probe-{linking}"));
-        let modified = |path: &Path| path.metadata().and_then(|metadata| metadata.modified()).ok();
-        if modified(&path) < modified(source) {
-            let new = path.with_extension(std::process::id().to_string());
-            let mut compiler = std::process::Command::new("cc");
-            compiler.args(LINKINGS[linking]).arg(source).args(["-pthread", "-lm", "-o"]).arg(&new);
-            assert!(compiler.status().unwrap().success());
-            std::fs::rename(new, &path).unwrap();
-        }
-        path
-    })
+    BUILT[linking].get_or_init(|| compile("probe", &format!("probe-{linking}"), LINKINGS[linking]))
+}
+
+/// Compiles a file of `c`, unless the result is up to date.
+fn compile(source: &str, name: &str, flags: &[&str]) -> PathBuf {
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("c/{source}.c"));
+    let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
+    let modified = |path: &Path| path.metadata().and_then(|metadata| metadata.modified()).ok();
+    if modified(&path) < modified(&source) {
+        let new = path.with_extension(std::process::id().to_string());
+        let mut compiler = std::process::Command::new("cc");
+        compiler.args(flags).arg(source).args(["-pthread", "-lm", "-o"]).arg(&new);
+        assert!(compiler.status().unwrap().success());
+        std::fs::rename(new, &path).unwrap();
+    }
+    path
 }
 
 fn c_probe(what: &str) -> Command {

@@ -143,7 +143,7 @@ impl Target {
         match self {
             Self::Path(path) => {
                 perform_at_path(me, path, Action::SetAttributes, |d, _| d.set_attribute(Of::Path(path), attribute))?;
-                me.process.files.watches.report_change(path, libc::IN_ATTRIB);
+                me.machine().files.watches.report_change(path, libc::IN_ATTRIB);
             }
             Self::Open(fd) => {
                 let open = me.process.open_at(*fd)?;

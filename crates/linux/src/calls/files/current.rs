@@ -6,7 +6,7 @@ use tumult_kernel::disk::Last;
 
 use super::locate;
 use crate::errno::Errno;
-use crate::files::{Flags, Location, Node, OpenFile, with_disk};
+use crate::files::{Directory, Flags, Location, Node, OpenFile, RealDirectory};
 use crate::memory::Ptr;
 use crate::thread::Thread;
 
@@ -27,7 +27,8 @@ pub(crate) fn chdir(me: &Thread, path: Ptr<u8>) -> Result<(), Errno> {
         Location::Descriptor(fd) => fchdir(me, fd),
         Location::Disk(path) => change_directory(me, &path),
         Location::Nothing => Err(Errno(libc::ENOENT)),
-        Location::Real(_) | Location::System(_, Node::Directory) => Err(Errno(libc::EACCES)),
+        Location::Real(path) => RealDirectory::open(&path).and_then(|directory| enter_real(me, &directory)),
+        Location::System(_, Node::Directory) => Err(Errno(libc::EACCES)),
         _ => Err(Errno(libc::ENOTDIR)),
     }
 }
@@ -35,22 +36,26 @@ pub(crate) fn chdir(me: &Thread, path: Ptr<u8>) -> Result<(), Errno> {
 /// Behaves like `chdir`, for an open directory.
 pub(crate) fn fchdir(me: &Thread, fd: c_int) -> Result<(), Errno> {
     let open = me.process.open_at(fd)?;
+    if let Ok(directory) = open.downcast::<RealDirectory>(0) {
+        return enter_real(me, directory);
+    }
     let name = open.downcast::<OpenFile>(libc::ENOTDIR)?.as_directory()?.name();
     change_directory(me, &name.ok_or(Errno(libc::ENOENT))?)
 }
 
 /// Returns the path of the current directory, which is `/` at first. Fails with ENOENT if it was removed.
 pub(crate) fn current_directory(me: &Thread) -> Result<String, Errno> {
-    let fd = me.process.files.current.get();
-    fd.map_or(Ok("/".into()), |fd| with_disk(me, |d| d.name_of(fd)).ok_or(Errno(libc::ENOENT)))
+    me.process.files.directory().ok_or(Errno(libc::ENOENT))
 }
 
 /// Makes `path` the current directory, which stays open until the next change.
 fn change_directory(me: &Thread, path: &str) -> Result<(), Errno> {
     let directory = OpenFile::open(me, path, Flags(libc::O_DIRECTORY), 0)?;
-    if let Some(former) = me.process.files.current.replace(Some(directory.fd())) {
-        // Ignore the error: if the process has ended, the file was closed with it.
-        let _ = with_disk(me, |d| d.close(former));
-    }
+    me.process.files.change_directory(Directory::Open(directory.fd()));
+    Ok(())
+}
+
+fn enter_real(me: &Thread, directory: &RealDirectory) -> Result<(), Errno> {
+    me.process.files.change_directory(Directory::Fixed(directory.path().to_owned().into()));
     Ok(())
 }

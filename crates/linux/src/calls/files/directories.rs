@@ -66,7 +66,7 @@ pub(crate) fn list_entries(me: &Thread, open: &Open) -> Result<Vec<Entry>, Errno
     // A directory that was removed has no entries.
     let Some(path) = directory.name() else { return Ok(all) };
     let entries = perform_at_path(me, &path, Action::ReadDir, |d, _| d.read_dir(&path))?;
-    me.process.files.watches.report_change(&path, libc::IN_ACCESS);
+    me.machine().files.watches.report_change(&path, libc::IN_ACCESS);
     all.extend(entries.into_iter().map(|entry| Entry {
         name: entry.name.into(),
         kind: match entry.metadata {

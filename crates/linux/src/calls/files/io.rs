@@ -175,7 +175,7 @@ pub(crate) fn sync(me: &Thread) -> Result<(), Errno> {
 }
 
 fn sync_disk(me: &Thread) -> Result<(), Errno> {
-    me.process.files.maps.borrow().write_back_all();
+    me.machine().files.maps.borrow().write_back_all();
     let all = gate::perform(me.process.id, At::Dir("/"), Action::SyncDir, b"*", |d, _| d.sync_disk());
     Ok(block_on("the disk", all)?)
 }

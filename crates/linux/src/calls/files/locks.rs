@@ -17,7 +17,7 @@ pub(crate) fn flock(me: &Thread, fd: c_int, operation: c_int) -> Result<(), Errn
     wait::interleave(me);
     let open = me.process.open_at(fd)?;
     let file = open.downcast::<OpenFile>(libc::EINVAL)?;
-    let locks = &me.process.files.locks;
+    let locks = &me.machine().files.locks;
     let exclusive = match operation & !libc::LOCK_NB {
         libc::LOCK_SH => false,
         libc::LOCK_EX => true,
@@ -83,7 +83,7 @@ pub(in crate::calls) fn control(me: &Thread, fd: c_int, command: c_int, lock: &m
     if by_open && lock.l_pid != 0 {
         return Err(Errno(libc::EINVAL));
     }
-    let owner = if by_open { Owner::Open(file.number) } else { Owner::Process };
+    let owner = if by_open { Owner::Open(file.number) } else { Owner::Process(me.process.pid()) };
     let range = range_of(me, file, lock)?;
     let wanted = match c_int::from(lock.l_type) {
         libc::F_RDLCK => Some(false),
@@ -91,7 +91,7 @@ pub(in crate::calls) fn control(me: &Thread, fd: c_int, command: c_int, lock: &m
         libc::F_UNLCK => None,
         _ => return Err(Errno(libc::EINVAL)),
     };
-    let locks = &me.process.files.locks;
+    let locks = &me.machine().files.locks;
     let conflicting =
         |exclusive: Option<bool>| exclusive.and_then(|e| locks.borrow().conflicting(file.ino, owner, e, range));
     if matches!(command, libc::F_GETLK | libc::F_OFD_GETLK) {
@@ -104,7 +104,7 @@ pub(in crate::calls) fn control(me: &Thread, fd: c_int, command: c_int, lock: &m
                 lock.l_start = held.range.start.cast_signed();
                 lock.l_len =
                     if held.range.end == u64::MAX { 0 } else { (held.range.end - held.range.start).cast_signed() };
-                lock.l_pid = if held.owner == Owner::Process { me.process.pid() } else { -1 };
+                lock.l_pid = if let Owner::Process(pid) = held.owner { pid } else { -1 };
             }
         }
         return Ok(0);

@@ -27,8 +27,7 @@ pub(crate) fn mmap(
 ) -> Result<usize, Errno> {
     let pages = Pages { address, len };
     if flags & libc::MAP_ANONYMOUS != 0 {
-        remove_if_fixed(me, pages, flags);
-        return pages.map(me, protection, flags, None);
+        return map_anonymous(me, pages, protection, flags);
     }
     let open = me.process.open_at(fd)?;
     let offset = u64::try_from(offset).map_err(|_| Errno(libc::EINVAL))?;
@@ -43,7 +42,7 @@ pub(crate) fn mmap(
         return pages.map(me, protection, flags, Some((real.descriptor()?, offset)));
     }
     if open.downcast::<Device>(0).is_ok() {
-        return pages.map(me, protection, flags, None);
+        return map_anonymous(me, pages, protection, flags);
     }
     let file = open.downcast::<OpenFile>(libc::ENODEV)?;
     match file.readable() {
@@ -61,7 +60,7 @@ pub(crate) fn mmap(
 /// Removes mappings. Data stored in shared ones is written to the file.
 pub(crate) fn munmap(me: &Thread, address: usize, len: usize) -> Result<(), Errno> {
     Pages { address, len }.unmap(me)?;
-    me.process.files.maps.borrow_mut().remove(address, len.next_multiple_of(PAGE as usize));
+    me.machine().files.maps.borrow_mut().remove(me.process.pid(), address, len.next_multiple_of(PAGE as usize));
     Ok(())
 }
 
@@ -74,10 +73,11 @@ pub(crate) fn mremap(
     flags: c_int,
     to: usize,
 ) -> Result<usize, Errno> {
-    let mut maps = me.process.files.maps.borrow_mut();
-    let former = maps.within(old, old_len);
-    if let [region] = former.as_slice() {
-        let fd = maps.disk_fd(region.ino).ok_or(Errno(libc::EFAULT))?;
+    let mut maps = me.machine().files.maps.borrow_mut();
+    let former = maps.within(me.process.pid(), old, old_len);
+    if let [region] = former.as_slice()
+        && let Some(fd) = maps.disk_fd(region.ino)
+    {
         check_range(region.offset, len)?;
         maps.write_back(region.ino);
         maps.prepare((region.ino, fd), region.offset, len as u64, false)?;
@@ -99,13 +99,13 @@ pub(crate) fn msync(me: &Thread, address: usize, len: usize, flags: c_int) -> Re
         return Err(Errno(libc::EINVAL));
     }
     wait::interleave(me);
-    let regions = me.process.files.maps.borrow().within(address, len.max(1));
+    let regions = me.machine().files.maps.borrow().within(me.process.pid(), address, len.max(1));
     if regions.is_empty() {
         return Pages { address, len }.sync(me, flags);
     }
     for region in regions {
-        me.process.files.maps.borrow().write_back(region.ino);
-        let fd = me.process.files.maps.borrow().disk_fd(region.ino);
+        me.machine().files.maps.borrow().write_back(region.ino);
+        let fd = me.machine().files.maps.borrow().disk_fd(region.ino);
         if let Some(fd) = fd.filter(|_| flags & libc::MS_SYNC != 0) {
             let from = region.offset + address.saturating_sub(region.address) as u64;
             let end = address.saturating_add(len).min(region.address + region.len);
@@ -129,8 +129,20 @@ fn check_range(offset: u64, len: usize) -> Result<(), Errno> {
 /// Ends the shared mappings that a new one with `MAP_FIXED` replaces.
 fn remove_if_fixed(me: &Thread, pages: Pages, flags: c_int) {
     if flags & libc::MAP_FIXED != 0 {
-        me.process.files.maps.borrow_mut().remove(pages.address, pages.len);
+        me.machine().files.maps.borrow_mut().remove(me.process.pid(), pages.address, pages.len);
     }
+}
+
+/// Allocates memory. If it is shared, children will have the same pages, and can wait at futexes in them.
+fn map_anonymous(me: &Thread, pages: Pages, protection: c_int, flags: c_int) -> Result<usize, Errno> {
+    remove_if_fixed(me, pages, flags);
+    let address = pages.map(me, protection, flags, None)?;
+    if flags & libc::MAP_TYPE != libc::MAP_PRIVATE {
+        let mut maps = me.machine().files.maps.borrow_mut();
+        let (owner, len, ino) = (me.process.pid(), pages.len.next_multiple_of(PAGE as usize), maps.next_anonymous());
+        maps.add(Region { owner, address, len, ino, offset: 0 });
+    }
+    Ok(address)
 }
 
 /// Creates a private mapping: new memory with the current contents of the file.
@@ -142,7 +154,7 @@ fn map_copy(
     file: &OpenFile,
     offset: u64,
 ) -> Result<usize, Errno> {
-    me.process.files.maps.borrow().write_back(file.ino);
+    me.machine().files.maps.borrow().write_back(file.ino);
     let ranges = with_disk(me, |d| d.data_ranges(file.fd(), offset..offset + pages.len as u64));
     let mut parts = vec![];
     for range in ranges.map_err(std::io::Error::from)? {
@@ -179,9 +191,10 @@ fn map_shared(
     // A mapping takes the time of one read. Loading its pages takes no further time.
     file.read_unaligned(&mut [0; 1], offset)?;
     remove_if_fixed(me, pages, flags);
-    let mut maps = me.process.files.maps.borrow_mut();
+    let mut maps = me.machine().files.maps.borrow_mut();
     let real = maps.prepare((file.ino, file.fd()), offset, pages.len as u64, writable.is_ok())?;
     let address = pages.map(me, protection, libc::MAP_SHARED | flags & PLACEMENT_FLAGS, Some((real, offset)))?;
-    maps.add(Region { address, len: pages.len.next_multiple_of(PAGE as usize), ino: file.ino, offset });
+    let (owner, len) = (me.process.pid(), pages.len.next_multiple_of(PAGE as usize));
+    maps.add(Region { owner, address, len, ino: file.ino, offset });
     Ok(address)
 }

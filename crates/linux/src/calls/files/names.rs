@@ -84,7 +84,7 @@ pub(crate) fn renameat2(
         }
         d.rename(from, to, now).map(Ok)
     });
-    let watches = &me.process.files.watches;
+    let watches = &me.machine().files.watches;
     let (file, replaced) = (watches.find(from), watches.find(to));
     block_on("the disk", moved)??;
     watches.report_move(file.as_ref(), to, replaced.as_ref());
@@ -111,7 +111,7 @@ pub(crate) fn linkat(
         d.hard_link(file, name, now)
     });
     block_on("the disk", link)?;
-    me.process.files.watches.report_link(name);
+    me.machine().files.watches.report_link(name);
     Ok(())
 }
 
@@ -158,7 +158,7 @@ pub(crate) fn create_directory(me: &Thread, path: &str, mode: mode_t) -> Result<
         d.set_new_mode(Of::Path(path), mode);
         Ok(())
     })?;
-    me.process.files.watches.report_change(path, libc::IN_CREATE);
+    me.machine().files.watches.report_change(path, libc::IN_CREATE);
     Ok(())
 }
 
@@ -181,8 +181,8 @@ fn remove_name(
     action: Action,
     remove: fn(&mut Disk, &str, Time) -> Result<(), DiskError>,
 ) -> Result<(), Errno> {
-    let file = me.process.files.watches.find(path);
+    let file = me.machine().files.watches.find(path);
     perform_at_path(me, path, action, |d, now| remove(d, path, now))?;
-    me.process.files.watches.report_removal(file.as_ref());
+    me.machine().files.watches.report_removal(file.as_ref());
     Ok(())
 }

@@ -73,7 +73,7 @@ fn open_object(me: &Thread, location: &Location, flags: Flags, mode: u32) -> Res
     let fail_if = |when: bool, number: c_int| if when { Err(Errno(number)) } else { Ok(()) };
     match location {
         Location::Disk(path) => {
-            let watches = &me.process.files.watches;
+            let watches = &me.machine().files.watches;
             let existed = watches.find(path).is_some();
             let file = OpenFile::open(me, path, flags, mode)?;
             if !existed {
@@ -81,7 +81,7 @@ fn open_object(me: &Thread, location: &Location, flags: Flags, mode: u32) -> Res
             }
             watches.report_change(path, libc::IN_OPEN);
             if file.is_fifo && !flags.has(libc::O_PATH) {
-                return Ok(Rc::new(me.process.files.fifos.open(me, file, flags)?));
+                return Ok(Rc::new(me.machine().files.fifos.open(me, file, flags)?));
             }
             if existed && flags.has(libc::O_TRUNC) {
                 watches.report_change(path, libc::IN_MODIFY);

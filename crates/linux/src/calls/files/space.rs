@@ -28,7 +28,7 @@ pub(crate) fn fallocate(me: &Thread, fd: c_int, mode: c_int, at: off64_t, len: o
     if !keeps_size && len > UNLIMITED_CAPACITY && with_disk(me, Disk::room).0.is_none() {
         return Err(Errno(libc::ENOSPC));
     }
-    me.process.files.maps.borrow().write_back(file.ino);
+    me.machine().files.maps.borrow().write_back(file.ino);
     let traced = [at.to_le_bytes(), end.to_le_bytes()].concat();
     file.perform(Action::Allocate, &traced, |d, fd, now| {
         let before = d.len(fd)?;

@@ -71,7 +71,7 @@ pub(crate) fn mkfifoat(me: &Thread, dir: c_int, name: Ptr<u8>, mode: mode_t) -> 
 
 fn create(me: &Thread, path: &str, mode: mode_t, target: Option<&str>) -> Result<(), Errno> {
     perform_at_path(me, path, Action::CreateSpecial, |d, now| d.create_special(path, mode as u16, target, now))?;
-    me.process.files.watches.report_change(path, libc::IN_CREATE);
+    me.machine().files.watches.report_change(path, libc::IN_CREATE);
     Ok(())
 }
 

@@ -21,7 +21,7 @@ pub(crate) fn inotify_init1(me: &Thread, flags: c_int) -> Result<c_int, Errno> {
         return Err(Errno(libc::EINVAL));
     }
     // The flags have the values of `open`'s.
-    me.process.install(me.process.files.watches.new_instance(), flags)
+    me.process.install(me.machine().files.watches.new_instance(), flags)
 }
 
 /// Watches a file or directory, or changes its watch. Files that are not on the disk never change.

@@ -8,7 +8,7 @@ use tumult_interpose::errno;
 use tumult_runtime::runtime;
 
 use crate::calls::processors::{self, memory};
-use crate::calls::{identity, scheduling, usage};
+use crate::calls::{children, identity, scheduling, usage};
 use crate::errno::Errno;
 use crate::identity::USER;
 use crate::memory::Ptr;
@@ -110,7 +110,7 @@ pub(super) fn gethostid(_: &Thread) -> Result<c_long, Errno> {
 
 /// Makes the process the leader of a process group, which it already is.
 pub(super) fn setpgrp(me: &Thread) -> Result<(), Errno> {
-    identity::setpgid(me, 0, 0)
+    children::setpgid(me, 0, 0)
 }
 
 pub(super) fn sched_getcpu(me: &Thread) -> Result<c_uint, Errno> {
@@ -150,6 +150,6 @@ pub(super) fn clock(me: &Thread) -> Result<clock_t, Errno> {
 
 /// Returns the clock of the process's own CPU time.
 pub(super) fn clock_getcpuclockid(me: &Thread, pid: pid_t, into: Ptr<clockid_t>) -> Result<(), Errno> {
-    identity::own_pid(me, pid)?;
+    children::process_of(me, pid)?;
     into.write(me, libc::CLOCK_PROCESS_CPUTIME_ID)
 }

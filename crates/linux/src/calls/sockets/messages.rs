@@ -3,13 +3,14 @@
 
 use std::ffi::{c_int, c_uint};
 use std::mem::offset_of;
+use std::rc::Rc;
 use std::time::Duration;
 
 use libc::{mmsghdr, msghdr, timespec};
 
 use super::transfer::{how, receive_flags, reported_len, send_flags};
 use super::{read_address, socket_of, write_truncated_address};
-use crate::calls::{refuse, time};
+use crate::calls::time;
 use crate::control;
 use crate::errno::Errno;
 use crate::memory::{Buffers, Ptr};
@@ -20,6 +21,8 @@ use crate::wait;
 
 /// Maximum number of messages of one call, and of buffers of one message.
 const UIO_MAXIOV: usize = libc::UIO_MAXIOV as usize;
+/// Maximum number of descriptors that one message passes.
+const PASSED_MAX: usize = 253;
 
 /// Sends a message from several buffers.
 pub(crate) fn sendmsg(me: &Thread, fd: c_int, message: Ptr<msghdr>, flags: c_int) -> Result<usize, Errno> {
@@ -113,12 +116,13 @@ fn send(me: &Thread, socket: &dyn Socket, message: Ptr<msghdr>, flags: c_int, ho
     let header = message.read(me)?;
     let buffers = buffers_of(me, &header)?;
     let control = control::read(&Ptr::from_raw(header.msg_control).cast::<u8>().bytes(me, header.msg_controllen)?)?;
-    if control.descriptors {
-        refuse(me, "`sendmsg` with descriptors (SCM_RIGHTS)");
+    if control.descriptors.len() > PASSED_MAX {
+        return Err(Errno(libc::EINVAL));
     }
+    let passed: Vec<_> = control.descriptors.iter().map(|fd| me.process.open_at(*fd)).collect::<Result<_, _>>()?;
     let (name, name_len) = (Ptr::from_raw(header.msg_name).cast(), header.msg_namelen);
     let to = if name.is_null() || name_len == 0 { None } else { Some(read_address(me, name, name_len)?) };
-    let outgoing = Outgoing { to: to.as_ref(), segment: control.segment, ..send_flags(flags)? };
+    let outgoing = Outgoing { to: to.as_ref(), segment: control.segment, passed: &passed, ..send_flags(flags)? };
     socket.send(me, &Outgoing { bytes: &buffers.gather()?, ..outgoing }, how)
 }
 
@@ -143,7 +147,12 @@ fn receive(
     };
     let control_buffer = Ptr::from_raw(header.msg_control).cast::<u8>();
     let room = if control_buffer.is_null() { 0 } else { header.msg_controllen };
-    let (control, is_complete) = control::write(&received, socket.settings(), room);
+    let (control, is_complete) = match &received.passed[..] {
+        [] => control::write(&received, socket.settings(), room),
+        passed => control::write_descriptors(passed.len(), room, &|n| {
+            me.process.install_passed(Rc::clone(&passed[n]), flags & libc::MSG_CMSG_CLOEXEC != 0).ok()
+        }),
+    };
     control_buffer.write_slice(me, &control)?;
     header.msg_controllen = control.len();
     let flag_if = |is_set: bool, flag: c_int| if is_set { flag } else { 0 };

@@ -7,8 +7,8 @@ mod process;
 
 use std::ffi::c_int;
 
+use super::OpenFile;
 use super::real::executable;
-use super::{OpenFile, with_disk};
 use crate::object::Object;
 use crate::objects::pipe::End;
 use crate::streams::is_standard;
@@ -45,7 +45,9 @@ const TASK: [(&str, Text); 9] = [
         me.process.remote.as_ref().map_or_else(|| format!("{}\0", executable()).into(), |remote| remote.command_line())
     }),
     ("comm", |_, task| format!("{}\n", task.display_name()).into()),
-    ("environ", |me, _| me.process.identity.borrow().environment.block()),
+    ("environ", |me, _| {
+        me.process.remote.as_ref().map_or_else(|| me.process.identity.borrow().environment.block(), |r| r.environment())
+    }),
     ("limits", |me, _| process::limits(me).into()),
     ("mounts", |_, _| "/dev/root / ext4 rw 0 0\nproc /proc proc rw 0 0\nsysfs /sys sysfs rw 0 0\n".into()),
     ("stat", |_, task| process::stat(task, task.turns.get()).into()),
@@ -94,15 +96,9 @@ impl Link {
         let removed = || "/ (deleted)".to_owned();
         match self {
             Self::Process => me.process.pid().to_string(),
-            Self::Thread => format!("{}/task/{}", me.process.pid(), me.process.tid(me.number)),
-            Self::Current => me
-                .process
-                .files
-                .current
-                .get()
-                .map_or(Some("/".into()), |fd| with_disk(me, |d| d.name_of(fd)))
-                .unwrap_or_else(removed),
-            Self::Executable => me.process.remote.as_ref().map_or(executable(), |remote| remote.executable()).into(),
+            Self::Thread => format!("{}/task/{}", me.process.pid(), me.tid.get()),
+            Self::Current => me.process.files.directory().unwrap_or_else(removed),
+            Self::Executable => me.process.remote.as_ref().map_or_else(|| executable().into(), |r| r.executable()),
             Self::To(target) => target.into(),
             Self::Descriptor(fd) => me.process.open_at(fd).map_or_else(
                 |_| removed(),
@@ -122,19 +118,24 @@ impl Link {
 pub(crate) fn entries(me: &Thread, directory: &str) -> Vec<(String, Node)> {
     let own = format!("/proc/{}", me.process.pid());
     let named = |(name, node): (&str, Node)| (name.to_owned(), node);
-    let living = || me.process.threads.borrow().iter().filter(|t| !t.is_gone()).map(|t| t.number).collect::<Vec<_>>();
+    let living = || me.process.living_threads().into_iter();
+    let main = me.process.thread_with_id(me.process.pid()).map_or(me.number, |main| main.number);
     let mut found: Vec<(String, Node)> = match directory.strip_prefix(&own) {
-        Some("") => of_task(0, true).into_iter().chain([("task", Node::Directory)]).map(named).collect(),
-        Some("/task") => living().into_iter().map(|n| (me.process.tid(n).to_string(), Node::Directory)).collect(),
+        Some("") => of_task(main, true).into_iter().chain([("task", Node::Directory)]).map(named).collect(),
+        Some("/task") => living().map(|thread| (thread.tid.get().to_string(), Node::Directory)).collect(),
         Some(rest) if rest.ends_with("/fd") => {
             let numbers = me.process.descriptors.borrow().numbers();
             return numbers.into_iter().map(|fd| (fd.to_string(), Node::Link(Link::Descriptor(fd)))).collect();
         }
         Some(rest) => {
-            let number = living().into_iter().find(|n| rest == format!("/task/{}", me.process.tid(*n)));
-            number.into_iter().flat_map(|n| of_task(n, false)).map(named).collect()
+            let thread = living().find(|thread| rest == format!("/task/{}", thread.tid.get()));
+            thread.into_iter().flat_map(|thread| of_task(thread.number, false)).map(named).collect()
         }
-        None => MACHINE.iter().filter_map(|(path, text)| below(directory, path, *text)).map(named).collect(),
+        None => MACHINE
+            .iter()
+            .filter_map(|(path, text)| below(directory, path, Node::File(*text, main)))
+            .map(named)
+            .collect(),
     };
     if directory == "/proc" {
         let links = [("self", Link::Process), ("thread-self", Link::Thread), ("mounts", Link::To("self/mounts"))];
@@ -147,9 +148,9 @@ pub(crate) fn entries(me: &Thread, directory: &str) -> Vec<(String, Node)> {
 }
 
 /// Returns the entry of `directory` that is the file at `path` or leads to it.
-fn below(directory: &str, path: &'static str, text: Text) -> Option<(&'static str, Node)> {
+fn below(directory: &str, path: &'static str, file: Node) -> Option<(&'static str, Node)> {
     let rest = path.strip_prefix(directory)?.strip_prefix('/')?;
-    Some(rest.split_once('/').map_or((rest, Node::File(text, 0)), |(name, _)| (name, Node::Directory)))
+    Some(rest.split_once('/').map_or((rest, file), |(name, _)| (name, Node::Directory)))
 }
 
 /// Returns the entries of the directory of a thread, or of the whole process.

@@ -31,7 +31,7 @@ const LIMITS: [(&str, &str); 16] = [
 
 /// Returns the number of threads that have not ended.
 pub(super) fn threads(me: &Thread) -> usize {
-    me.process.threads.borrow().iter().filter(|t| !t.is_gone()).count()
+    me.process.living_threads().len()
 }
 
 /// Returns the letter and the word for the state of a thread. Only the calling one runs.
@@ -43,14 +43,16 @@ fn state(task: &Thread) -> (char, &'static str) {
 /// is that of its process.
 pub(super) fn stat(task: &Thread, turns: u64) -> String {
     let process = &task.process;
-    let (tid, name, state, pid) = (process.tid(task.number), task.display_name(), state(task).0, process.pid());
+    let (tid, name, state) = (task.tid.get(), task.display_name(), state(task).0);
+    let (parent, group, session) =
+        (process.family.parent.get(), process.family.group.get(), process.family.session.get());
     let (used, niceness, threads) = (cpu_ns(turns) / TICK_NS, process.identity.borrow().niceness, threads(task));
     let age_ns = clock_ns(process.id).saturating_sub(process.files.begun_ns);
     let started = process.uptime_ns().saturating_sub_unsigned(age_ns) / TICK_NS;
     let (priority, bytes, limit) = (20 + niceness, PAGES * PAGE, limits::current(task, libc::RLIMIT_RSS).0);
     format!(
-        "{tid} ({name}) {state} 1 {pid} {pid} 0 -1 0 0 0 0 0 {used} 0 0 0 {priority} {niceness} {threads} 0 {started} \
-         {bytes} {PAGES} {limit}{}\n",
+        "{tid} ({name}) {state} {parent} {group} {session} 0 -1 0 0 0 0 0 {used} 0 0 0 {priority} {niceness} \
+         {threads} 0 {started} {bytes} {PAGES} {limit}{}\n",
         " 0".repeat(27)
     )
 }
@@ -74,8 +76,8 @@ pub(super) fn status(task: &Thread) -> String {
         ("Umask", format!("{:04o}", process.files.umask.get())),
         ("State", format!("{letter} ({word})")),
         ("Tgid", process.pid().to_string()),
-        ("Pid", process.tid(task.number).to_string()),
-        ("PPid", "1".into()),
+        ("Pid", task.tid.get().to_string()),
+        ("PPid", process.family.parent.get().to_string()),
         ("TracerPid", "0".into()),
         ("Uid", ids.clone()),
         ("Gid", ids),

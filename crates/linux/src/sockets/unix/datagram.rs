@@ -8,6 +8,7 @@ use std::rc::{Rc, Weak};
 
 use super::{BoundSocket, Names, alive, bind, find, kind, name_in, named};
 use crate::address::Address;
+use crate::descriptors::Open;
 use crate::errno::Errno;
 use crate::object::{Events, Object, WaitMode};
 use crate::process::Process;
@@ -35,6 +36,7 @@ struct SendBuffer {
 #[derive(Debug)]
 struct Datagram {
     bytes: Vec<u8>,
+    passed: Vec<Rc<Open>>,
     /// The name of the sender, and its send buffer.
     from: Vec<u8>,
     send_buffer: Rc<SendBuffer>,
@@ -95,7 +97,7 @@ pub(crate) struct UnixDatagram {
 impl UnixDatagram {
     pub(crate) fn new(process: &Process) -> Self {
         Self {
-            names: Rc::clone(&process.names),
+            names: Rc::clone(&process.machine.names),
             inbox: Rc::default(),
             send_buffer: Rc::default(),
             name: RefCell::default(),
@@ -262,7 +264,8 @@ impl Socket for UnixDatagram {
             }
             charged.set(charged.get() + memory::of_datagram(what.bytes.len()));
             let (from, send_buffer) = (self.name.borrow().clone(), Rc::clone(&self.send_buffer));
-            inbox.waiting.borrow_mut().push_back(Datagram { bytes: what.bytes.to_vec(), from, send_buffer });
+            let (bytes, passed) = (what.bytes.to_vec(), what.passed.to_vec());
+            inbox.waiting.borrow_mut().push_back(Datagram { bytes, passed, from, send_buffer });
             Inbox::wake(&inbox.readers);
             Ok(Some(what.bytes.len()))
         })
@@ -272,7 +275,7 @@ impl Socket for UnixDatagram {
         let limit = || self.settings.timeout(libc::SO_RCVTIMEO);
         wait_for(me, "a Unix datagram", how, limit, |waiter| {
             let mut waiting = self.inbox.waiting.borrow_mut();
-            let Some(Datagram { bytes, from, .. }) = waiting.front() else {
+            let Some(Datagram { bytes, from, passed, .. }) = waiting.front() else {
                 let Some(waiter) = waiter else { return Ok(None) };
                 if self.shut.get().0 {
                     return Ok(Some(Received::default()));
@@ -282,7 +285,8 @@ impl Socket for UnixDatagram {
             };
             let len = bytes.len().min(into.len());
             into[..len].copy_from_slice(&bytes[..len]);
-            let received = Received { len, whole: bytes.len(), from: Some(named(from)), ..Received::default() };
+            let (whole, from, passed) = (bytes.len(), Some(named(from)), passed.clone());
+            let received = Received { len, whole, from, passed, ..Received::default() };
             if !what.peek {
                 let received = waiting.pop_front();
                 drop(waiting);

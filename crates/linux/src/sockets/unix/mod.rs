@@ -1,9 +1,9 @@
-//! Unix sockets, which connect only within a process. Streams use simulated pipes; datagrams use queues.
+//! Unix sockets, which connect only within a machine. Streams use simulated pipes; datagrams use queues.
 //!
-//! A name belongs to one process. A path gets a file on the disk of the process, which exists until the program removes
-//! it. Descriptors cannot be passed.
+//! A name belongs to one machine. A path gets a file on its disk, which exists until the program removes it.
 
 pub(crate) mod datagram;
+mod passed;
 pub(crate) mod stream;
 
 use std::cell::RefCell;
@@ -26,7 +26,7 @@ pub(crate) enum BoundSocket {
     Datagram(Weak<Inbox>),
 }
 
-/// The socket names of one incarnation.
+/// The socket names of one machine.
 #[derive(Debug, Default)]
 pub(crate) struct Names {
     /// Abstract names, which are not in the file system.
@@ -67,7 +67,7 @@ fn bind(me: &Thread, names: &RefCell<Names>, name: &[u8], what: BoundSocket) -> 
         Ok(Some(file))
     })?;
     let file = file.ok_or(Errno(libc::EADDRINUSE))?;
-    me.process.files.watches.report_change(&path, libc::IN_CREATE);
+    me.machine().files.watches.report_change(&path, libc::IN_CREATE);
     names.borrow_mut().by_file.insert(file, what);
     Ok(name.to_vec())
 }

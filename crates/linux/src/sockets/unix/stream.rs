@@ -7,8 +7,10 @@ use std::io;
 use std::net::Shutdown;
 use std::rc::Rc;
 
+use super::passed::InTransit;
 use super::{BoundSocket, Names, alive, bind, find, kind, name_in, named};
 use crate::address::Address;
+use crate::descriptors::Open;
 use crate::errno::Errno;
 use crate::object::{Events, Object, WaitMode};
 use crate::process::Process;
@@ -65,12 +67,25 @@ fn with_pipes<R>(f: impl FnOnce(&mut Pipes, &mut Core) -> R) -> R {
     with(|w| f(&mut w.net.pipes, &mut w.core))
 }
 
+/// The files that are passed in both directions of a connection, as seen from one end.
+#[derive(Clone, Debug, Default)]
+struct Passing {
+    incoming: Rc<InTransit>,
+    outgoing: Rc<InTransit>,
+}
+
+impl Passing {
+    fn reversed(&self) -> Self {
+        Self { incoming: Rc::clone(&self.outgoing), outgoing: Rc::clone(&self.incoming) }
+    }
+}
+
 /// The connections that wait at a listener.
 #[derive(Debug, Default)]
 pub(crate) struct Queue {
     /// Maximum number of waiting connections; 0 if the socket does not listen.
     longest: Cell<usize>,
-    waiting: RefCell<VecDeque<(PipePair, Vec<u8>)>>,
+    waiting: RefCell<VecDeque<(PipePair, Passing, Vec<u8>)>>,
     /// `accepting` wait for a connection, or watch the socket. `connecting` wait for room in the queue.
     accepting: RefCell<Waiters>,
     connecting: RefCell<Waiters>,
@@ -95,6 +110,7 @@ pub(crate) struct UnixStream {
     process: ProcessId,
     names: Rc<RefCell<Names>>,
     state: Cell<State>,
+    passing: Passing,
     name: RefCell<Vec<u8>>,
     peer: RefCell<Vec<u8>>,
     queue: Rc<Queue>,
@@ -107,8 +123,9 @@ impl UnixStream {
     pub(crate) fn new(process: &Process) -> Self {
         Self {
             process: process.id,
-            names: Rc::clone(&process.names),
+            names: Rc::clone(&process.machine.names),
             state: Cell::new(State::Fresh),
+            passing: Passing::default(),
             name: RefCell::default(),
             peer: RefCell::default(),
             queue: Rc::default(),
@@ -119,8 +136,10 @@ impl UnixStream {
 
     /// Creates two sockets that are connected to each other.
     pub(crate) fn pair(process: &Process) -> [Self; 2] {
+        let mut passing = Passing::default();
         PipePair::open(process.id).map(|pipe_pair| {
-            let new = Self::new(process);
+            passing = passing.reversed();
+            let new = Self { passing: passing.clone(), ..Self::new(process) };
             new.state.set(State::Stream(pipe_pair));
             new.is_of_pair.set(true);
             new
@@ -134,10 +153,12 @@ impl UnixStream {
         }
     }
 
-    fn receive_some(&self, me: &Thread, into: &mut [u8], peek: bool, how: WaitMode) -> Result<usize, Errno> {
+    fn receive_some(&self, me: &Thread, into: &mut [u8], peek: bool, how: WaitMode) -> Result<Received, Errno> {
         let pipe_pair = self.pipe_pair(libc::EINVAL)?;
         let limit = || self.settings.timeout(libc::SO_RCVTIMEO);
-        wait_for(me, "bytes of a Unix stream", how, limit, |waiter| {
+        let len = wait_for(me, "bytes of a Unix stream", how, limit, |waiter| {
+            let room = into.len().min(self.passing.incoming.read_limit());
+            let into = &mut into[..room];
             with_pipes(|pipes, core| {
                 let s = pipes.readiness(pipe_pair.reads);
                 if !s.reader || into.is_empty() {
@@ -152,10 +173,12 @@ impl UnixStream {
                 }
                 Ok(pipes.read(core, pipe_pair.reads, into, || waiter.expect("there is something to read")())?)
             })
-        })
+        })?;
+        Ok(Received { passed: self.passing.incoming.take(len, peek), ..Received::stream(len) })
     }
 
-    fn send_some(&self, me: &Thread, pipe_pair: PipePair, from: &[u8], how: WaitMode) -> Result<usize, Errno> {
+    fn send_some(&self, me: &Thread, from: &[u8], passed: &[Rc<Open>], how: WaitMode) -> Result<usize, Errno> {
+        let pipe_pair = self.pipe_pair(libc::ENOTCONN)?;
         let limit = || self.settings.timeout(libc::SO_SNDTIMEO);
         wait_for(me, "room in a Unix stream", how, limit, |waiter| {
             with_pipes(|pipes, core| {
@@ -166,7 +189,8 @@ impl UnixStream {
                 if waiter.is_none() && s.room == 0 && !from.is_empty() {
                     return Ok(None);
                 }
-                Ok(pipes.write(core, pipe_pair.writes, from, || waiter.expect("there is room")())?)
+                let written = pipes.write(core, pipe_pair.writes, from, || waiter.expect("there is room")())?;
+                Ok(written.inspect(|len| self.passing.outgoing.add(s.unread..s.unread + len, passed)))
             })
         })
     }
@@ -185,7 +209,7 @@ impl Object for UnixStream {
     }
 
     fn read(&self, me: &Thread, into: &mut [u8], how: WaitMode) -> Result<usize, Errno> {
-        self.receive_some(me, into, false, how)
+        Ok(self.receive_some(me, into, false, how)?.len)
     }
 
     /// Returns the events of the socket, like Linux's `unix_poll`.
@@ -237,12 +261,14 @@ impl Object for UnixStream {
         if !name.is_empty() {
             self.names.borrow_mut().forget(&name);
         }
+        self.passing.incoming.clear();
         match self.state.get() {
             State::Fresh => {}
             State::Listening => {
                 self.queue.longest.set(0);
                 let waiting = self.queue.waiting.take();
-                for (pipe_pair, _) in waiting {
+                for (pipe_pair, passing, _) in waiting {
+                    passing.incoming.clear();
                     pipe_pair.refuse();
                 }
                 Queue::wake(&self.queue.connecting);
@@ -287,12 +313,12 @@ impl Socket for UnixStream {
 
     fn accept(&self, me: &Thread, how: WaitMode) -> Result<(Rc<dyn Socket>, Address), Errno> {
         let limit = || self.settings.timeout(libc::SO_RCVTIMEO);
-        let (pipe_pair, from) = wait_for(me, "a Unix connection to accept", how, limit, |waiter| {
+        let (pipe_pair, passing, from) = wait_for(me, "a Unix connection to accept", how, limit, |waiter| {
             if !self.is_listening() {
                 return Err(Errno(libc::EINVAL));
             }
             let waits = !self.queue.waiting.borrow().is_empty();
-            if waits && !with(|w| w.processes.get_mut(self.process).descriptors.has_room()) {
+            if waits && !me.process.count_descriptors(tumult_kernel::process::Descriptors::has_room) {
                 return Err(Errno(libc::EMFILE));
             }
             let first = self.queue.waiting.borrow_mut().pop_front();
@@ -306,6 +332,7 @@ impl Socket for UnixStream {
             process: self.process,
             names: Rc::clone(&self.names),
             state: Cell::new(State::Stream(pipe_pair)),
+            passing,
             name: RefCell::default(),
             peer: RefCell::new(from.clone()),
             queue: Rc::default(),
@@ -342,7 +369,7 @@ impl Socket for UnixStream {
         let [mine, theirs] = PipePair::open(self.process);
         self.state.set(State::Stream(mine));
         *self.peer.borrow_mut() = name;
-        queue.waiting.borrow_mut().push_back((theirs, self.name.borrow().clone()));
+        queue.waiting.borrow_mut().push_back((theirs, self.passing.reversed(), self.name.borrow().clone()));
         Queue::wake(&queue.accepting);
         Queue::wake(&self.queue.accepting);
         Ok(())
@@ -377,13 +404,13 @@ impl Socket for UnixStream {
     }
 
     fn send(&self, me: &Thread, what: &Outgoing<'_>, how: WaitMode) -> Result<usize, Errno> {
-        let pipe_pair = self.pipe_pair(libc::ENOTCONN)?;
+        self.pipe_pair(libc::ENOTCONN)?;
         if what.to.is_some() {
             return Err(Errno(libc::EISCONN));
         }
-        let mut done = self.send_some(me, pipe_pair, what.bytes, how)?;
+        let mut done = self.send_some(me, what.bytes, what.passed, how)?;
         while done < what.bytes.len() && !how.nonblocking {
-            match self.send_some(me, pipe_pair, &what.bytes[done..], how) {
+            match self.send_some(me, &what.bytes[done..], &[], how) {
                 Ok(n) => done += n,
                 Err(_) => break,
             }
@@ -397,17 +424,17 @@ impl Socket for UnixStream {
             self.receive_some(me, &mut [0], true, how)?;
             return Ok(Received::stream(0));
         }
-        let mut done = self.receive_some(me, into, what.peek, how)?;
-        while what.all && !what.peek && !how.nonblocking && done > 0 && done < into.len() {
+        let Received { len: mut done, mut passed, .. } = self.receive_some(me, into, what.peek, how)?;
+        while what.all && !what.peek && !how.nonblocking && passed.is_empty() && (1..into.len()).contains(&done) {
             match self.receive_some(me, &mut into[done..], false, how) {
-                Ok(n @ 1..) => done += n,
-                Ok(0) | Err(_) => break,
+                Ok(more) if more.len > 0 => (done, passed) = (done + more.len, more.passed),
+                _ => break,
             }
         }
         if done > 0 && self.is_of_pair.get() {
             me.has_read_pair.set(true);
         }
-        Ok(Received::stream(done))
+        Ok(Received { passed, ..Received::stream(done) })
     }
 
     fn take_error(&self) -> c_int {

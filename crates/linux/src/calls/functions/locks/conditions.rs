@@ -90,7 +90,7 @@ fn wait(me: &Thread, condition: Condition, mutex: Mutex, limit: Option<Deadline>
         give_up();
         true
     } else {
-        wait_for(me, number, condition.address(), WAITS, limit)
+        wait_for(me, (&me.process.futexes, number), condition.address(), WAITS, limit).is_ok()
     };
     mutexes::lock(me, mutex, None)?;
     if woken { Ok(()) } else { Err(Errno(libc::ETIMEDOUT)) }

@@ -54,12 +54,12 @@ fn end_of_wait(me: &Thread, clock: clockid_t, time: Ptr<timespec>) -> Result<Dea
 /// Waits at `address` until another thread wakes this one. Returns false if `limit` passes first.
 fn wait_at(me: &Thread, address: usize, what: &'static str, limit: Option<Deadline>) -> bool {
     let number = me.process.futexes.borrow_mut().add(address, u32::MAX, me.waiter());
-    wait_for(me, number, address, what, limit)
+    wait_for(me, (&me.process.futexes, number), address, what, limit).is_ok()
 }
 
 /// Wakes at most `most` of the threads that wait at `address`.
 fn wake_at(me: &Thread, address: usize, most: usize) {
-    futex::wake_at(me, address, most, u32::MAX);
+    futex::wake_at(me, &me.process.futexes, address, most, u32::MAX);
 }
 
 /// Calls `attempt` until it returns something other than EBUSY, and waits between the calls. Returns that result, or

@@ -1,0 +1,75 @@
+//! An address space with the program that runs in it. A process has one at a time, and a child of `vfork` shares it.
+
+use std::cell::{Cell, RefCell};
+use std::io;
+use std::rc::Rc;
+
+use crate::confinement;
+use crate::space::{self, Space};
+use crate::tracee::Tracee;
+
+/// The way in which a program was started.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Launch {
+    /// The absolute path of the executable, without links.
+    pub(crate) path: String,
+    /// The arguments and the variables, each followed by a zero.
+    pub(crate) arguments: Vec<u8>,
+    pub(crate) environment: Vec<u8>,
+}
+
+pub(crate) struct Image {
+    pub(crate) tracee: Tracee,
+    pub(crate) space: RefCell<Space>,
+    pub(crate) launch: RefCell<Launch>,
+    /// Number of processes that use it. References do not tell that, as the stacks of a killed machine never unwind.
+    users: Cell<u32>,
+}
+
+impl Image {
+    /// Starts a real process with an empty address space. `path` is any real executable, which never runs.
+    pub(crate) fn blank(path: &str) -> Result<Rc<Self>, String> {
+        Ok(Self::new(confinement::start(path)?, Space::new(), Launch::default()))
+    }
+
+    fn new(tracee: Tracee, space: Space, launch: Launch) -> Rc<Self> {
+        Rc::new(Self { tracee, space: space.into(), launch: launch.into(), users: Cell::new(1) })
+    }
+
+    /// Returns a copy of the address space, in a new real process.
+    pub(crate) fn fork(&self) -> io::Result<Rc<Self>> {
+        Ok(Self::new(confinement::fork(&self.tracee)?, self.space.borrow().clone(), self.launch.borrow().clone()))
+    }
+
+    /// Adds a user.
+    pub(crate) fn share(self: &Rc<Self>) -> Rc<Self> {
+        self.users.set(self.users.get() + 1);
+        Rc::clone(self)
+    }
+
+    /// Removes a user. The real process ends with the last one.
+    pub(crate) fn release(&self) {
+        self.users.set(self.users.get() - 1);
+        if self.users.get() == 0 {
+            self.tracee.kill();
+        }
+    }
+
+    /// Returns an empty address space, which one user takes in place of this one.
+    pub(crate) fn replace(self: &Rc<Self>) -> io::Result<Rc<Self>> {
+        let own = if self.users.get() == 1 { self.share() } else { self.fork()? };
+        own.space.borrow_mut().clear(&own.tracee)?;
+        self.release();
+        Ok(own)
+    }
+
+    /// Describes the address of an instruction for reports, by its file and its distance from the start of that file.
+    pub(crate) fn locate(&self, address: usize) -> String {
+        let mappings = space::real_mappings(&self.tracee).unwrap_or_default();
+        let inside = mappings.iter().find(|m| m.addresses.contains(&address) && m.name.starts_with('/'));
+        match inside.and_then(|inside| mappings.iter().find(|first| first.name == inside.name)) {
+            Some(first) => format!("{}+{:#x}", first.name, address - first.addresses.start),
+            None => format!("{address:#x}"),
+        }
+    }
+}

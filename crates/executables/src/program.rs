@@ -1,0 +1,93 @@
+//! Finds what `execve` must load: an executable with its dynamic linker, or the interpreter of a script.
+
+use std::ffi::c_int;
+use std::fs::File;
+use std::io;
+use std::os::unix::fs::FileExt as _;
+use std::path::{Path, PathBuf};
+
+use tumult_linux::remote::Proxy;
+
+use crate::elf::Elf;
+use crate::image::Launch;
+use crate::loader::STACK_LEN;
+
+/// Maximum length of the arguments and the environment together, in bytes: a quarter of the stack, as on Linux.
+pub(crate) const INPUTS_LEN_MAX: usize = STACK_LEN / 4;
+/// Maximum number of scripts that name each other as interpreters, and of bytes in the first line of one.
+const SCRIPTS_MAX: usize = 4;
+const FIRST_LINE_MAX: usize = 256;
+/// The folders of an installation, next to the `bin` or `sbin` with its executable.
+const INSTALLED: [&str; 6] = ["bin", "sbin", "lib", "lib64", "libexec", "share"];
+
+/// A program that can be loaded.
+#[derive(Debug)]
+pub(crate) struct Program {
+    /// The path that was passed to `execve`.
+    pub(crate) name: String,
+    pub(crate) launch: Launch,
+    pub(crate) elf: Elf,
+    /// The dynamic linker, unless the executable is static.
+    pub(crate) linker: Option<Elf>,
+}
+
+impl Program {
+    /// Opens the program at `name`, relative to the directory `dir`. An error without a number stands for ENOEXEC.
+    pub(crate) fn open(
+        proxy: &Proxy,
+        (dir, name): (c_int, &str),
+        mut arguments: Vec<Vec<u8>>,
+        environment: Vec<u8>,
+    ) -> io::Result<Self> {
+        let open = |dir, path: &str| proxy.open_program(dir, path).map_err(io::Error::from_raw_os_error);
+        let (mut found, mut script) = (open(dir, name)?, name.as_bytes().to_vec());
+        for _ in 0..SCRIPTS_MAX {
+            let Some(interpreter) = interpreter_of(&found.file)? else { break };
+            found = open(libc::AT_FDCWD, &String::from_utf8_lossy(&interpreter[0]))?;
+            let script = std::mem::replace(&mut script, interpreter[0].clone());
+            arguments.splice(..arguments.len().min(1), interpreter.into_iter().chain([script]));
+        }
+        let elf = Elf::read(found.file)?;
+        if found.is_real {
+            proxy.mount(&needed_by(Path::new(&found.path), &elf));
+        }
+        let open_linker = |path: &PathBuf| Elf::read(open(libc::AT_FDCWD, &path.to_string_lossy())?.file);
+        let linker = elf.linker.as_ref().map(open_linker).transpose()?;
+        let launch = Launch { path: found.path, arguments: block(&arguments), environment };
+        Ok(Self { name: name.to_owned(), launch, elf, linker })
+    }
+}
+
+/// Joins texts, each followed by a zero.
+pub(crate) fn block(texts: &[Vec<u8>]) -> Vec<u8> {
+    texts.iter().flat_map(|text| text.iter().chain(&[0])).copied().collect()
+}
+
+/// Returns the interpreter of a script and its optional argument, or `None` for any other file.
+pub(crate) fn interpreter_of(file: &File) -> io::Result<Option<Vec<Vec<u8>>>> {
+    let mut start = [0; FIRST_LINE_MAX];
+    let len = file.read_at(&mut start, 0)?;
+    let Some(rest) = start[..len].strip_prefix(b"#!") else { return Ok(None) };
+    let line = rest.split(|byte| [b'\n', 0].contains(byte)).next().unwrap_or_default();
+    let words = line.trim_ascii().splitn(2, |byte| b" \t".contains(byte)).map(<[u8]>::trim_ascii);
+    let words: Vec<_> = words.filter(|word| !word.is_empty()).map(<[u8]>::to_vec).collect();
+    if words.is_empty() {
+        Err(io::Error::other("its first line names no interpreter; add one"))
+    } else {
+        Ok(Some(words))
+    }
+}
+
+/// Returns the real paths that a real executable needs: its installation, its libraries, its linker and itself.
+fn needed_by(path: &Path, elf: &Elf) -> Vec<PathBuf> {
+    let origin = path.parent().unwrap_or(path).to_string_lossy();
+    let libraries = elf.library_path.replace("${ORIGIN}", &origin).replace("$ORIGIN", &origin);
+    let libraries = libraries.split(':').map(PathBuf::from).chain(elf.linker.clone()).filter(|path| path.is_absolute());
+    installation(path).into_iter().chain(libraries).chain([path.into()]).collect()
+}
+
+/// Returns the folders that were installed together with an executable, if it lies in a `bin` or `sbin`.
+pub(crate) fn installation(path: &Path) -> Vec<PathBuf> {
+    let folder = path.parent().filter(|folder| folder.ends_with("bin") || folder.ends_with("sbin"));
+    folder.and_then(Path::parent).into_iter().flat_map(|prefix| INSTALLED.map(|name| prefix.join(name))).collect()
+}

@@ -1,0 +1,138 @@
+//! The parts of `fork` and `execve` that concern the simulated kernel. The caller provides the address spaces.
+
+use std::ffi::c_int;
+use std::fs::File;
+use std::io::Write as _;
+use std::path::PathBuf;
+use std::rc::Rc;
+
+use tumult_kernel::disk::Last;
+
+use super::proxy::spawn_main;
+use super::{Body, Proxy, Remote};
+use crate::calls::process::NAME_LEN_MAX;
+use crate::errno::Errno;
+use crate::files::{FileStatus, Flags, Location, OpenFile, canonical, memory_file, resolve_path};
+use crate::memory::Ptr;
+use crate::thread::Thread;
+use crate::{signals, wait};
+
+/// An executable or a script that is about to run.
+#[derive(Debug)]
+pub struct ProgramFile {
+    /// The real file, or a copy of one of the simulated disk.
+    pub file: File,
+    /// The absolute path without links.
+    pub path: String,
+    /// Whether the path is one of the real file system.
+    pub is_real: bool,
+}
+
+#[expect(clippy::missing_errors_doc, reason = "the errors are those of the system calls")]
+impl Proxy {
+    /// Starts a child whose only thread runs `main`, and returns its ID.
+    pub fn fork(&self, remote: Rc<dyn Remote>, main: Body) -> Result<c_int, c_int> {
+        let (name, stack) = (self.0.name.borrow().clone(), self.0.alternate_stack.get());
+        let main = move |proxy: Self| {
+            proxy.0.name.replace(name);
+            proxy.0.alternate_stack.set(stack);
+            main(proxy);
+        };
+        spawn_main(&self.0.process.fork(remote), Box::new(main))
+    }
+
+    /// Waits until a child has replaced its program or ended, as `vfork` does.
+    pub fn wait_for_program_of(&self, child: c_int) {
+        self.wait_for_machine("a child that shares its memory (vfork)", &|| {
+            let child = self.0.machine().process(child);
+            child.is_none_or(|child| child.family.has_replaced_program.get() || child.family.status().is_some())
+        });
+    }
+
+    /// Reads a C string of the program, without its zero.
+    pub fn read_string(&self, address: usize) -> Result<Vec<u8>, c_int> {
+        Ptr::<u8>::new(address).string(self.0).map(std::borrow::Cow::into_owned).map_err(|error| error.0)
+    }
+
+    /// Lets the remote processes of the machine read real files and folders, which have absolute paths.
+    pub fn mount(&self, paths: &[PathBuf]) {
+        self.0.machine().files.mounts.add(paths);
+    }
+
+    /// Opens a file that has the permission to be executed. An empty `path` stands for the file that is open at `dir`.
+    pub fn open_program(&self, dir: c_int, path: &str) -> Result<ProgramFile, c_int> {
+        let location = match path {
+            "" if dir != libc::AT_FDCWD => Ok(Location::Descriptor(dir)),
+            _ => resolve_path(self.0, dir, path, Last::Followed),
+        };
+        location.and_then(|location| open_program(self.0, location)).map_err(|error| error.0)
+    }
+
+    /// Ends the other threads, and gives up what a new program does not inherit. Returns false if this thread was dismissed
+    /// first. `path` gives the thread its name.
+    pub fn begin_program(&self, path: &str) -> bool {
+        let (me, process) = (self.0, &self.0.process);
+        if !self.is_dismissed() {
+            process.living_threads().iter().filter(|other| other.number != me.number).for_each(|t| signals::dismiss(t));
+            self.wait_for_machine("the end of the other threads (execve)", &|| process.family.proxies.get() == 1);
+        }
+        if !self.is_dismissed() {
+            me.tid.set(process.pid());
+            me.alternate_stack.set(None);
+            me.name.replace(path.rsplit('/').next().unwrap_or(path).chars().take(NAME_LEN_MAX).collect());
+            // The handler is gone with the program.
+            if let Some((signal, _, origin)) = me.signals.caught.take() {
+                signals::post(process, signal, origin);
+            }
+            process.on_new_program();
+        }
+        !self.is_dismissed()
+    }
+
+    /// Waits until a condition on the processes of the machine holds, or the thread is dismissed.
+    fn wait_for_machine(&self, why: &'static str, holds: &dyn Fn() -> bool) {
+        wait::until(self.0, why, None, |me| {
+            let is_over = holds() || self.is_dismissed();
+            if !is_over {
+                me.machine().watch(me.waiter());
+            }
+            is_over.then_some(())
+        });
+    }
+}
+
+fn open_program(me: &Thread, location: Location) -> Result<ProgramFile, Errno> {
+    let mode = FileStatus::at(me, location.clone(), Last::Followed)?.stat().st_mode;
+    if mode & libc::S_IFMT != libc::S_IFREG || mode & 0o111 == 0 {
+        return Err(Errno(libc::EACCES));
+    }
+    match location {
+        Location::Real(path) => {
+            let path = std::fs::canonicalize(path)?.into_os_string().into_string().map_err(|_| Errno(libc::EILSEQ))?;
+            Ok(ProgramFile { file: File::open(&path)?, path, is_real: true })
+        }
+        Location::Disk(path) => {
+            let file = OpenFile::open(me, &path, Flags(libc::O_RDONLY), 0)?;
+            let copy = copy_of(&file);
+            file.release();
+            Ok(ProgramFile { file: copy?, path: canonical(&path), is_real: false })
+        }
+        Location::Descriptor(fd) => {
+            let open = me.process.open_at(fd)?;
+            let file = open.downcast::<OpenFile>(libc::EACCES)?;
+            let path = file.name().unwrap_or_else(|| format!("/dev/fd/{fd}"));
+            Ok(ProgramFile { file: copy_of(file)?, path, is_real: false })
+        }
+        _ => Err(Errno(libc::EACCES)),
+    }
+}
+
+/// Reads a file of the simulated disk into a real one in memory.
+fn copy_of(file: &OpenFile) -> Result<File, Errno> {
+    let (mut copy, mut part, mut offset) = (memory_file()?, vec![0; 1 << 20], 0);
+    while let len @ 1.. = file.read_unaligned(&mut part, offset)? {
+        copy.write_all(&part[..len])?;
+        offset += len as u64;
+    }
+    Ok(copy)
+}

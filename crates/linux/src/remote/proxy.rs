@@ -1,0 +1,248 @@
+//! Proxies: the simulated threads that stand for the threads of a remote process.
+
+use std::ffi::{c_int, c_long};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::rc::Rc;
+
+use tumult_base::Site;
+use tumult_interpose as interpose;
+use tumult_runtime::runtime::{self, Cause};
+
+use super::{Pages, SignalInfo};
+use crate::errno::Errno;
+use crate::process::Process;
+use crate::signals::{self, Origin, bit};
+use crate::thread::{Thread, me};
+use crate::{busy, calls, termination, wait};
+
+/// The code of a proxy. It must return soon after the thread [was dismissed](Proxy::is_dismissed).
+pub type Body = Box<dyn FnOnce(Proxy)>;
+
+/// Starts the proxy of a new thread of a process, and returns the ID of the thread.
+fn spawn(process: &Rc<Process>, body: Body) -> Result<c_int, c_int> {
+    let entry = Box::new(|| {
+        run(body);
+        // A spinning thread may wait for the work of this last turn.
+        me().inspect(|me| me.count_turn());
+        std::ptr::null_mut()
+    });
+    let thread = Thread::spawn(process, entry, std::ptr::null(), Site::caller())?;
+    thread.detached.set(true);
+    process.family.proxies.set(process.family.proxies.get() + 1);
+    Ok(thread.tid.get())
+}
+
+/// Starts the only thread of a new process, or removes the process again.
+pub(super) fn spawn_main(process: &Rc<Process>, body: Body) -> Result<c_int, c_int> {
+    spawn(process, body).inspect_err(|_| {
+        process.family.parent.set(crate::family::INIT);
+        process.finish(libc::SIGKILL);
+    })
+}
+
+/// Runs `body` on the current thread as code of the simulator, whose own libc calls are real.
+pub(super) fn run(body: Body) {
+    let me = me().expect("a proxy is a simulated thread");
+    // That stack is in the address space of the simulator.
+    me.alternate_stack.set(None);
+    let run = || {
+        body(Proxy(me));
+        Proxy(me).leave();
+    };
+    if interpose::outside(|| catch_unwind(AssertUnwindSafe(run))).is_err() {
+        calls::panicked(me);
+    }
+}
+
+/// The simulated thread that stands for one thread of a remote process. Only that thread may use it.
+#[derive(Debug)]
+pub struct Proxy(pub(super) &'static Thread);
+
+/// A signal handler that a proxy must start.
+#[derive(Clone, Copy, Debug)]
+pub struct Caught {
+    /// The number of the signal.
+    pub signal: c_int,
+    /// The description of the signal, unless an instruction has raised it.
+    pub info: SignalInfo,
+    /// The address of the handler.
+    pub handler: usize,
+    /// The signal mask that the return from the handler restores.
+    pub mask: u64,
+    /// The alternate stack of the thread, if it has one and the handler asks for it.
+    pub stack: Option<Pages>,
+    /// Whether the signal has interrupted a call that is repeated after the handler.
+    pub restarts: bool,
+}
+
+impl Proxy {
+    /// Executes a system call, which may wait. Returns `None` if it has no handler, and an error as its number.
+    pub fn system_call(&self, number: c_long, arguments: [usize; 6]) -> Option<Result<usize, c_int>> {
+        Some(calls::remote::call(self.0, number, arguments)?.map_err(|error| error.0))
+    }
+
+    /// Counts a call of the program at its end. Other threads may run meanwhile.
+    pub fn finish_call(&self) {
+        calls::remote::finish_call(self.0);
+    }
+
+    /// Notes for the report of a failing run that the program has used `what`, and got ENOSYS.
+    pub fn note_missing(&self, what: String) {
+        Errno::refused(libc::ENOSYS, what);
+    }
+
+    /// Calls `run`, in which the remote thread computes. The watchdog ignores that time, so the caller must limit it.
+    pub fn while_remote_runs<R>(&self, run: impl FnOnce() -> R) -> R {
+        let mut result = None;
+        self.0.while_others_run(|| result = Some(run()));
+        result.expect("the function was called")
+    }
+
+    /// Suspends a thread that has waited for `waited_us` in a loop that cannot end by itself, until another thread has worked
+    /// or a signal is caught. Returns the new duration of the wait.
+    pub fn spin(&self, waited_us: u64) -> u64 {
+        busy::spin(self.0, waited_us, || signals::has_caught(self.0))
+    }
+
+    /// Starts the proxy of a new thread, which ends when `body` returns. Returns the ID of the thread.
+    ///
+    /// # Errors
+    /// The error number of `pthread_create`.
+    pub fn spawn(&self, body: Body) -> Result<c_int, c_int> {
+        spawn(&self.0.process, body)
+    }
+
+    /// Lets other threads of the process run first, if the schedule decides so.
+    pub fn interleave(&self) {
+        wait::interleave(self.0);
+    }
+
+    /// Returns whether the thread must not continue: it has exited, its process ends, or another thread replaces the program.
+    pub fn is_dismissed(&self) -> bool {
+        self.0.signals.is_dismissed()
+    }
+
+    /// Returns the ID of the process.
+    pub fn pid(&self) -> c_int {
+        self.0.process.pid()
+    }
+
+    /// Returns the ID of the thread.
+    pub fn tid(&self) -> c_int {
+        self.0.tid.get()
+    }
+
+    /// Returns the ID of the user, which is also that of the group.
+    pub const fn uid(&self) -> u32 {
+        crate::identity::USER
+    }
+
+    /// Returns the initial environment: `NAME=value` and a zero for each variable.
+    pub fn environment(&self) -> Vec<u8> {
+        self.0.process.identity.borrow().environment.block()
+    }
+
+    /// Draws the bytes of `AT_RANDOM`.
+    pub fn random_bytes(&self) -> [u8; 16] {
+        (u128::from(self.0.draw()) << 64 | u128::from(self.0.draw())).to_ne_bytes()
+    }
+
+    /// Reads the simulated time-stamp counter.
+    pub fn read_counter(&self) -> u64 {
+        self.0.process.read_counter()
+    }
+
+    /// Sends a signal to this thread. `by` names the cause in reports.
+    pub fn raise(&self, signal: c_int, by: &'static str) {
+        signals::send_to(self.0, self.0, signal, by);
+    }
+
+    /// Sets the signal mask of the thread.
+    pub fn set_mask(&self, mask: u64) {
+        signals::set_mask(self.0, mask);
+    }
+
+    /// Delivers pending signals up to the first one with a handler, and returns that handler. Waits while the process is
+    /// stopped.
+    pub fn take_caught(&self) -> Option<Caught> {
+        wait::until(self.0, "SIGCONT (its process is stopped)", None, |me| {
+            signals::has_caught(me);
+            (!me.process.family.is_stopped()).then_some(())
+        });
+        let (signal, action, origin) = self.0.signals.caught.take().filter(|_| !self.is_dismissed())?;
+        Some(self.enter_handler(signal, action, origin))
+    }
+
+    /// Returns the handler for a fault of the processor. If the thread has none, the process ends; `place` then says in
+    /// reports where the fault has occurred.
+    pub fn catch_fault(&self, signal: c_int, place: impl FnOnce() -> String) -> Option<Caught> {
+        let action = self.0.process.signals.action(signal);
+        if [libc::SIG_DFL, libc::SIG_IGN].contains(&action.handler) || self.0.signals.mask() & bit(signal) != 0 {
+            self.crash(signal, &place());
+            return None;
+        }
+        Some(self.enter_handler(signal, action, Origin::SIMULATION))
+    }
+
+    fn enter_handler(&self, signal: c_int, action: signals::Action, origin: Origin) -> Caught {
+        let (me, has) = (self.0, |flag| action.flags & flag != 0);
+        let stack = me.alternate_stack.get().filter(|s| has(libc::SA_ONSTACK) && s.ss_flags & libc::SS_DISABLE == 0);
+        let caught = Caught {
+            signal,
+            info: origin.info(signal),
+            handler: action.handler,
+            mask: me.signals.mask(),
+            stack: stack.map(|stack| Pages { address: stack.ss_sp as usize, len: stack.ss_size }),
+            restarts: me.signals.is_restartable.take() && has(libc::SA_RESTART),
+        };
+        if has(libc::SA_RESETHAND) {
+            me.process.signals.set(signal, signals::DEFAULT);
+        }
+        signals::set_mask(me, caught.mask | action.mask | if has(libc::SA_NODEFER) { 0 } else { bit(signal) });
+        caught
+    }
+
+    /// Ends the process with an exit status. This returns only in a child, whose threads are dismissed.
+    pub fn exit(&self, status: c_int) {
+        if !self.0.process.is_first() {
+            return self.0.process.begin_end(libc::W_EXITCODE(status & 0xff, 0));
+        }
+        self.0.process.remote.iter().for_each(|remote| remote.record_end(libc::W_EXITCODE(status & 0xff, 0)));
+        termination::exit(self.0, "exit", status)
+    }
+
+    /// Ends the process by a signal, and otherwise behaves like [`exit`](Self::exit). `place` follows its name in reports.
+    pub fn crash(&self, signal: c_int, place: &str) {
+        if !self.0.process.is_first() {
+            return self.0.process.begin_end(signal);
+        }
+        self.0.process.remote.iter().for_each(|remote| remote.record_end(signal));
+        termination::abort(self.0, &format!("{} {place}", signals::name(signal)))
+    }
+
+    /// Dismisses only this thread. The status of the main thread becomes that of the process, if the others end so too.
+    pub fn exit_thread(&self, status: c_int) {
+        if self.tid() == self.pid() {
+            self.0.process.family.main_status.set(status);
+        }
+        signals::dismiss(self.0);
+    }
+
+    /// Handles the return from the body. The last proxy ends its process.
+    fn leave(&self) {
+        let (process, family) = (&self.0.process, &self.0.process.family);
+        family.proxies.set(family.proxies.get() - 1);
+        if family.proxies.get() > 0 {
+            return process.machine.wake_watchers();
+        }
+        self.exit(family.main_status.get());
+        process.finish(family.coming_status().expect("the process was told to end"));
+    }
+
+    /// Fails the run.
+    pub fn fail(&self, message: String) -> ! {
+        self.0.process.flush_streams();
+        runtime::current().fail(Cause::Error { message }, Some(self.0.process.id));
+        self.0.stop()
+    }
+}

@@ -1,0 +1,81 @@
+//! The origin of a signal, as `siginfo_t` describes it, and the names of signals.
+
+use std::ffi::c_int;
+
+use libc::pid_t;
+
+use crate::identity::USER;
+
+/// A `siginfo_t` as words, so that its padding is written as zeros too.
+pub type SignalInfo = [u64; 16];
+
+/// The sender of a signal.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Origin {
+    /// The `si_code`.
+    pub(crate) code: c_int,
+    /// The ID of a process or a timer.
+    pub(crate) id: c_int,
+    /// The status of a child, or the value of a timer.
+    pub(crate) value: u64,
+    /// The call that has sent the signal, for reports. It is empty for the simulation.
+    pub(crate) call: &'static str,
+}
+
+impl Origin {
+    /// A fault of the plan.
+    pub(crate) const SIMULATION: Self = Self::of_user(crate::family::INIT, "");
+
+    /// Describes a signal that a process has sent to a whole process.
+    pub(crate) const fn of_user(pid: pid_t, call: &'static str) -> Self {
+        Self { code: libc::SI_USER, id: pid, value: 0, call }
+    }
+
+    /// Describes the change of a child by its status in the format of `waitpid`.
+    pub(crate) fn of_child(pid: pid_t, status: c_int) -> Self {
+        let (code, value) = match status {
+            _ if libc::WIFCONTINUED(status) => (libc::CLD_CONTINUED, libc::SIGCONT),
+            _ if libc::WIFSTOPPED(status) => (libc::CLD_STOPPED, libc::WSTOPSIG(status)),
+            _ if libc::WIFSIGNALED(status) => (libc::CLD_KILLED, libc::WTERMSIG(status)),
+            _ => (libc::CLD_EXITED, libc::WEXITSTATUS(status)),
+        };
+        Self { code, id: pid, value: value as u64, call: "a child" }
+    }
+
+    /// Returns the user of the sender. In this place, a timer has the number of its lost expirations.
+    pub(crate) const fn user(self) -> u32 {
+        if matches!(self.code, libc::SI_TIMER | libc::SI_KERNEL) { 0 } else { USER }
+    }
+
+    pub(crate) fn info(self, signal: c_int) -> SignalInfo {
+        let mut info = SignalInfo::default();
+        let sender = u64::from(self.id.cast_unsigned()) | u64::from(self.user()) << 32;
+        info[..4].copy_from_slice(&[signal as u64, self.code.cast_unsigned().into(), sender, self.value]);
+        info
+    }
+}
+
+/// Returns the name of a signal.
+pub(crate) fn name(signal: c_int) -> String {
+    let known = match signal {
+        libc::SIGHUP => "SIGHUP",
+        libc::SIGINT => "SIGINT",
+        libc::SIGQUIT => "SIGQUIT",
+        libc::SIGILL => "SIGILL",
+        libc::SIGTRAP => "SIGTRAP",
+        libc::SIGABRT => "SIGABRT",
+        libc::SIGBUS => "SIGBUS",
+        libc::SIGFPE => "SIGFPE",
+        libc::SIGKILL => "SIGKILL",
+        libc::SIGUSR1 => "SIGUSR1",
+        libc::SIGSEGV => "SIGSEGV",
+        libc::SIGUSR2 => "SIGUSR2",
+        libc::SIGPIPE => "SIGPIPE",
+        libc::SIGALRM => "SIGALRM",
+        libc::SIGTERM => "SIGTERM",
+        libc::SIGSTOP => "SIGSTOP",
+        libc::SIGTSTP => "SIGTSTP",
+        _ => return format!("signal {signal}"),
+    };
+    known.to_owned()
+}
