@@ -1,4 +1,4 @@
-//! Starts a real process that has no memory but two pages of the simulator, and cannot reach the real system.
+//! Starts a real process that has no memory but a few pages of the simulator, and cannot reach the real system.
 //!
 //! May: change the protection of its own memory.
 //!
@@ -18,8 +18,10 @@ use crate::tracee::{CALL_AND_TRAP, Tracee};
 pub(crate) const SIGNAL_RETURN: usize = OWN_PAGES + 16;
 /// The instructions `mov rax, 15` and `syscall`. Unwinders recognise a signal frame by exactly these bytes.
 const SIGNAL_RETURN_CODE: [u8; 9] = [0x48, 0xc7, 0xc0, 0x0f, 0, 0, 0, 0x0f, 0x05];
-/// The address of a page for the arguments of the simulator's calls.
-pub(crate) const SCRATCH: usize = OWN_PAGES + PAGE;
+/// The addresses of the pages with the vDSO, with the arguments of the simulator's calls, and with the readings of the clocks.
+pub(crate) const VDSO: usize = OWN_PAGES + PAGE;
+pub(crate) const SCRATCH: usize = VDSO + PAGE;
+pub(crate) const CLOCKS: usize = SCRATCH + PAGE;
 
 /// The CPU time after which a process stops, whatever it does.
 pub(crate) const TICK: Duration = Duration::from_millis(10);
@@ -77,10 +79,11 @@ fn confine(tracee: &Tracee) -> io::Result<()> {
     let mappings = space::real_mappings(tracee)?;
     let (writable, flags) =
         (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED);
-    tracee.call(libc::SYS_mmap, &[OWN_PAGES, 2 * PAGE, writable as usize, flags as usize, usize::MAX])?;
+    tracee.call(libc::SYS_mmap, &[OWN_PAGES, CLOCKS - OWN_PAGES, writable as usize, flags as usize, usize::MAX])?;
     tracee.write(OWN_PAGES, &CALL_AND_TRAP)?;
     tracee.write(SIGNAL_RETURN, &SIGNAL_RETURN_CODE)?;
-    tracee.call(libc::SYS_mprotect, &[OWN_PAGES, PAGE, (libc::PROT_READ | libc::PROT_EXEC) as usize])?;
+    tracee.write(VDSO, &crate::vdso::library())?;
+    tracee.call(libc::SYS_mprotect, &[OWN_PAGES, SCRATCH - OWN_PAGES, (libc::PROT_READ | libc::PROT_EXEC) as usize])?;
     tracee.call_address.set(OWN_PAGES);
 
     // The kernel has chosen these addresses at random. It may refuse to remove its own pages, but the program never learns

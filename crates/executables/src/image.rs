@@ -7,6 +7,7 @@ use std::rc::Rc;
 use crate::confinement;
 use crate::space::{self, Space};
 use crate::tracee::Tracee;
+use crate::vdso::Clocks;
 
 /// The way in which a program was started.
 #[derive(Clone, Debug, Default)]
@@ -22,6 +23,8 @@ pub(crate) struct Image {
     pub(crate) tracee: Tracee,
     pub(crate) space: RefCell<Space>,
     pub(crate) launch: RefCell<Launch>,
+    /// `None` after the end of the real process.
+    clocks: RefCell<Option<Rc<Clocks>>>,
     /// Number of processes that use it. References do not tell that, as the stacks of a killed machine never unwind.
     users: Cell<u32>,
 }
@@ -29,16 +32,29 @@ pub(crate) struct Image {
 impl Image {
     /// Starts a real process with an empty address space. `path` is any real executable, which never runs.
     pub(crate) fn blank(path: &str) -> Result<Rc<Self>, String> {
-        Ok(Self::new(confinement::start(path)?, Space::new(), Launch::default()))
+        let (tracee, mut space) = (confinement::start(path)?, Space::new());
+        let clocks =
+            Clocks::share_with(&tracee, &mut space).map_err(|error| format!("cannot share memory with it: {error}"))?;
+        Ok(Self::new(tracee, space, Launch::default(), Rc::new(clocks)))
     }
 
-    fn new(tracee: Tracee, space: Space, launch: Launch) -> Rc<Self> {
-        Rc::new(Self { tracee, space: space.into(), launch: launch.into(), users: Cell::new(1) })
+    fn new(tracee: Tracee, space: Space, launch: Launch, clocks: Rc<Clocks>) -> Rc<Self> {
+        let clocks = RefCell::new(Some(clocks));
+        Rc::new(Self { tracee, space: space.into(), launch: launch.into(), clocks, users: Cell::new(1) })
     }
 
     /// Returns a copy of the address space, in a new real process.
     pub(crate) fn fork(&self) -> io::Result<Rc<Self>> {
-        Ok(Self::new(confinement::fork(&self.tracee)?, self.space.borrow().clone(), self.launch.borrow().clone()))
+        Ok(Self::new(
+            confinement::fork(&self.tracee)?,
+            self.space.borrow().clone(),
+            self.launch.borrow().clone(),
+            self.clocks(),
+        ))
+    }
+
+    pub(crate) fn clocks(&self) -> Rc<Clocks> {
+        self.clocks.borrow().clone().expect("only a user calls this")
     }
 
     /// Adds a user.
@@ -52,6 +68,7 @@ impl Image {
         self.users.set(self.users.get() - 1);
         if self.users.get() == 0 {
             self.tracee.kill();
+            self.clocks.take();
         }
     }
 

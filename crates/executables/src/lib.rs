@@ -13,6 +13,7 @@
 //! - `loader`: maps the executable and builds its stack, in place of the kernel
 //! - `thread`: the loop of a proxy
 //! - `calls`: the system calls that only executables make
+//! - `vdso`: reads of the clocks without a call
 //! - `spins`: loops that wait for another thread without a call
 //! - `real_files`: the real files that a preparation has used, for its cache
 //! - `frames`: the stack frames of signal handlers
@@ -56,6 +57,8 @@ mod spins;
 mod thread;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod tracee;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod vdso;
 
 pub use executable::Executable;
 

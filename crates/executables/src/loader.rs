@@ -7,6 +7,7 @@ use std::os::fd::AsRawFd as _;
 use libc::{MAP_ANONYMOUS, MAP_FIXED, MAP_PRIVATE, PROT_READ, PROT_WRITE};
 use tumult_linux::remote::{Pages, Proxy, Remote as _};
 
+use crate::confinement::VDSO;
 use crate::elf::{Elf, Segment};
 use crate::image::Launch;
 use crate::process::Process;
@@ -38,8 +39,8 @@ pub(crate) fn load(process: &Process, proxy: &Proxy, program: &Program, context:
     let environment = pointers(push(environment)?, environment);
     let arguments = pointers(push(arguments)?, arguments);
     let user = proxy.uid() as usize;
-    // Without `AT_SYSINFO_EHDR` there is no vDSO, so the program reads its clocks by system calls.
     let auxiliary = [
+        (libc::AT_SYSINFO_EHDR, VDSO),
         (libc::AT_PHDR, base.wrapping_add(program.elf.headers.0)),
         (libc::AT_PHENT, size_of::<libc::Elf64_Phdr>()),
         (libc::AT_PHNUM, program.elf.headers.1),

@@ -9,13 +9,13 @@ use std::os::fd::RawFd;
 use libc::{MAP_FIXED, MAP_FIXED_NOREPLACE, MREMAP_FIXED, MREMAP_MAYMOVE};
 use tumult_linux::remote::Pages;
 
-use crate::confinement::SCRATCH;
+use crate::confinement::{CLOCKS, SCRATCH};
 use crate::ranges::Ranges;
 use crate::tracee::Tracee;
 
 pub(crate) const PAGE: usize = 4096;
 
-/// The two pages of the simulator. The kernel puts nothing here at `execve`.
+/// The first page of the simulator. The kernel puts nothing here at `execve`.
 pub(crate) const OWN_PAGES: usize = 0x1000_0000_0000;
 /// The addresses for `brk`.
 const HEAP: Range<usize> = 0x2000_0000_0000..0x2100_0000_0000;
@@ -42,13 +42,13 @@ pub(crate) struct Space {
 impl Space {
     pub(crate) fn new() -> Self {
         let mut mapped = Ranges::default();
-        mapped.insert(OWN_PAGES..SCRATCH + PAGE);
+        mapped.insert(OWN_PAGES..CLOCKS + PAGE);
         Self { mapped, heap_end: HEAP.start }
     }
 
     /// Removes all mappings of the program.
     pub(crate) fn clear(&mut self, tracee: &Tracee) -> io::Result<()> {
-        for range in [0..OWN_PAGES, SCRATCH + PAGE..ADDRESS_END] {
+        for range in [0..OWN_PAGES, CLOCKS + PAGE..ADDRESS_END] {
             tracee.call(libc::SYS_munmap, &[range.start, range.len()])?;
         }
         *self = Self::new();

@@ -69,23 +69,34 @@ impl Thread {
 
     /// Lets the thread compute, and returns the number of its next system call, or `None` if it was dismissed.
     fn run_until_call(&self) -> io::Result<Option<c_long>> {
-        // The first tick can come at once, so it counts for nothing.
-        let (mut ticks, mut waited_us) = (0, 0);
+        let mut waited_us = 0;
         while !self.proxy.is_dismissed() {
-            match self.proxy.while_remote_runs(|| self.process.image().tracee.run(&self.context))? {
+            let stop = self.process.image().clocks().during(&self.proxy, || self.compute())?;
+            match stop {
                 Stop::Call(number) => return Ok(Some(number)),
                 Stop::Fault { signal, code, address } => self.on_fault(signal, code, address),
-                Stop::Tick if self.proxy.while_remote_runs(|| self.is_spinning(ticks as usize))? => {
-                    (ticks, waited_us) = (0, self.proxy.spin(waited_us));
-                    self.start_handlers(None);
-                }
                 Stop::Tick => {
-                    self.check_limits(TICK * ticks);
-                    ticks += 1;
+                    waited_us = self.proxy.spin(waited_us);
+                    self.start_handlers(None);
                 }
             }
         }
         Ok(None)
+    }
+
+    /// Lets the thread compute until it stops at a place that does not depend on real time. So it returns a tick only if the
+    /// thread is spinning.
+    fn compute(&self) -> io::Result<Stop> {
+        // The first tick can come at once, so it counts for nothing.
+        let mut ticks = 0;
+        loop {
+            let stop = self.proxy.while_remote_runs(|| self.process.image().tracee.run(&self.context))?;
+            if !matches!(stop, Stop::Tick) || self.proxy.while_remote_runs(|| self.is_spinning(ticks as usize))? {
+                return Ok(stop);
+            }
+            self.check_limits(TICK * ticks);
+            ticks += 1;
+        }
     }
 
     /// Warns of a thread that has `computed` without a call for long, and fails the run at the limit of the watchdog.

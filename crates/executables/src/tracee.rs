@@ -9,6 +9,7 @@ use std::rc::Rc;
 
 use libc::{iovec, pid_t};
 use tumult_interpose::outside;
+use tumult_linux::remote;
 
 pub(crate) type Registers = libc::user_regs_struct;
 
@@ -56,6 +57,8 @@ pub(crate) struct Tracee {
     owner: Cell<Option<Rc<Context>>>,
     /// The registers with which the kernel starts a program.
     initial: Rc<Context>,
+    /// The core to which it was moved.
+    core: Cell<Option<usize>>,
 }
 
 impl Tracee {
@@ -78,8 +81,13 @@ impl Tracee {
     }
 
     fn at_first_stop(pid: pid_t, call_address: usize, initial: Rc<Context>) -> io::Result<Self> {
-        let tracee =
-            Self { pid: Cell::new(Some(pid)), call_address: call_address.into(), owner: Cell::new(None), initial };
+        let tracee = Self {
+            pid: Cell::new(Some(pid)),
+            call_address: call_address.into(),
+            owner: Cell::new(None),
+            initial,
+            core: Cell::new(None),
+        };
         tracee.wait().map(|_| tracee)
     }
 
@@ -189,6 +197,10 @@ impl Tracee {
 
     /// Continues until the next stop, which is `None` for a system call.
     fn resume(&self, request: c_uint) -> io::Result<Option<Stop>> {
+        let core = remote::core();
+        if self.core.replace(Some(core)) != Some(core) {
+            remote::move_to_core(self.pid()?, core);
+        }
         loop {
             self.request(request, 0, 0)?;
             let status = self.wait()?;

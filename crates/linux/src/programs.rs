@@ -16,6 +16,7 @@ use super::loader::Loader;
 use super::machine::Machine;
 use super::memory::Ptr;
 use super::process::Process;
+use super::remote::Core;
 use super::statics::Statics;
 use super::thread::{Thread, me};
 use super::{footprint, wait, wakers};
@@ -35,6 +36,7 @@ pub(super) struct Programs {
     numbers: RefCell<BTreeMap<usize, usize>>,
     /// The tasks of async runtimes, if the run finds their lines.
     pub(super) awaits: Option<RefCell<Awaits>>,
+    pub(super) core: Core,
 }
 
 impl Programs {

@@ -14,6 +14,7 @@
 #include <sys/auxv.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
+#include <sys/time.h>
 #include <time.h>
 #include <ucontext.h>
 #include <unistd.h>
@@ -153,6 +154,27 @@ static void memory(void) {
     puts("memory");
 }
 
+static long ns(struct timespec time) {
+    return time.tv_sec * 1000000000 + time.tv_nsec;
+}
+
+// All ways to read a clock agree, and a loop that waits for one ends.
+static void clocks(void) {
+    struct timespec first, last, wall;
+    struct timeval day;
+    time_t stored, seconds = time(&stored);
+    assert(syscall(SYS_clock_gettime, CLOCK_REALTIME, &first) == 0 && gettimeofday(&day, NULL) == 0);
+    assert(clock_gettime(CLOCK_REALTIME, &wall) == 0 && syscall(SYS_clock_gettime, CLOCK_REALTIME, &last) == 0);
+    assert(stored == seconds && seconds <= day.tv_sec && day.tv_sec - seconds < 100);
+    assert(ns(first) / 1000 <= day.tv_sec * 1000000 + day.tv_usec && day.tv_sec * 1000000 + day.tv_usec <= ns(wall) / 1000);
+    assert(ns(wall) <= ns(last) && syscall(SYS_clock_gettime, CLOCK_MONOTONIC, &first) == 0);
+    do assert(clock_gettime(CLOCK_MONOTONIC, &last) == 0 && ns(last) >= ns(first));
+    while (ns(last) < ns(first) + 1000000);
+    assert(syscall(SYS_clock_gettime, CLOCK_MONOTONIC, &first) == 0 && ns(last) <= ns(first));
+    assert(clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &last) == 0 && clock_gettime(99, &last) == -1 && errno == EINVAL);
+    puts("clocks");
+}
+
 static void *outlive(void *unused) {
     usleep(1000);
     puts("last thread");
@@ -184,7 +206,7 @@ int main(int count, char **arguments) {
     pthread_t other;
     setvbuf(stdout, NULL, _IOLBF, 0);
     if (!strcmp(what, "checks")) {
-        threads(), signals(), faults(), memory();
+        threads(), signals(), faults(), memory(), clocks();
         pthread_create(&other, NULL, outlive, NULL);
         pthread_exit(NULL);
     } else if (!strcmp(what, "entropy")) {

@@ -4,6 +4,7 @@
 //! until its next system call, and passes that call to the same handler as for any other program. So schedules, faults
 //! and the trace apply unchanged. The handlers reach the program's memory through [`Remote`].
 
+mod core;
 mod programs;
 mod proxy;
 
@@ -25,10 +26,12 @@ use crate::process::Process;
 use crate::programs::Programs;
 use crate::{thread, wait};
 
+pub(crate) use self::core::Core;
+pub use self::core::{core, move_to_core};
 pub use crate::memory::Pages;
 pub use crate::signals::SignalInfo;
 pub use programs::ProgramFile;
-pub use proxy::{Body, Caught, Proxy};
+pub use proxy::{Body, Caught, Proxy, SteadyClocks};
 
 /// Maximum duration of the start of a program. It is drawn, because programs seed their generators with the time: nodes of
 /// etcd that start at the same instant choose the same time-outs, and never elect a leader.

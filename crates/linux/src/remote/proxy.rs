@@ -75,6 +75,17 @@ pub struct Caught {
     pub restarts: bool,
 }
 
+/// The readings of a machine's clocks, which do not change while its thread computes.
+#[derive(Clone, Copy, Debug)]
+pub struct SteadyClocks {
+    /// The calendar time.
+    pub wall_ns: i64,
+    /// The monotonic time.
+    pub monotonic_ns: i64,
+    /// The number of reads for which that holds. Further ones take time.
+    pub reads: u32,
+}
+
 impl Proxy {
     /// Executes a system call, which may wait. Returns `None` if it has no handler, and an error as its number.
     pub fn system_call(&self, number: c_long, arguments: [usize; 6]) -> Option<Result<usize, c_int>> {
@@ -145,6 +156,18 @@ impl Proxy {
     /// Draws the bytes of `AT_RANDOM`.
     pub fn random_bytes(&self) -> [u8; 16] {
         (u128::from(self.0.draw()) << 64 | u128::from(self.0.draw())).to_ne_bytes()
+    }
+
+    /// Returns what the thread's next reads of the clocks give.
+    pub fn steady_clocks(&self) -> SteadyClocks {
+        let reads = runtime::with(|w| runtime::read_clock(w, |clock, _| clock.steady_reads()));
+        SteadyClocks { wall_ns: self.0.process.wall_ns(), monotonic_ns: self.0.process.uptime_ns(), reads }
+    }
+
+    /// Counts reads that have used the result of [`steady_clocks`](Self::steady_clocks).
+    pub fn count_clock_reads(&self, wall: u32, monotonic: u32) {
+        (0..wall).for_each(|_| _ = (runtime::ANSWERS.realtime_ns)());
+        (0..monotonic).for_each(|_| _ = (runtime::ANSWERS.monotonic_ns)());
     }
 
     /// Reads the simulated time-stamp counter.

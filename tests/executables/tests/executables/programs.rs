@@ -96,7 +96,7 @@ fn rust_reports_a_stack_overflow() {
 
 #[test]
 fn threads_signals_and_memory_behave_as_on_the_real_kernel_with_each_linking() {
-    let expected = ["threads", "signals", "faults", "memory", "last thread"];
+    let expected = ["threads", "signals", "faults", "memory", "clocks", "last thread"];
     for linking in 0..LINKINGS.len() {
         let real = std::process::Command::new(c_program(linking))
             .arg("checks")
