@@ -17,6 +17,8 @@ pub(crate) struct Launch {
     /// The arguments and the variables, each followed by a zero.
     pub(crate) arguments: Vec<u8>,
     pub(crate) environment: Vec<u8>,
+    /// The address of the arguments, once the program is loaded. The variables follow them.
+    pub(crate) address: usize,
 }
 
 pub(crate) struct Image {

@@ -37,7 +37,9 @@ pub(crate) fn load(process: &Process, proxy: &Proxy, program: &Program, context:
     let name = push(format!("{}\0", program.name).as_bytes())?;
     // Programs that change their title expect the environment right after the arguments.
     let environment = pointers(push(environment)?, environment);
-    let arguments = pointers(push(arguments)?, arguments);
+    let address = push(arguments)?;
+    image.launch.borrow_mut().address = address;
+    let arguments = pointers(address, arguments);
     let user = proxy.uid() as usize;
     let auxiliary = [
         (libc::AT_SYSINFO_EHDR, VDSO),

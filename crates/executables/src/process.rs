@@ -13,7 +13,7 @@ use std::rc::Rc;
 use tumult_interpose::outside;
 use tumult_linux::remote::{Pages, Remote};
 
-use crate::image::Image;
+use crate::image::{Image, Launch};
 use crate::space::{self, STACK_END};
 
 /// The function that gets the exit status of a machine's first process.
@@ -90,8 +90,17 @@ unsafe impl Remote for Process {
         self.image().launch.borrow().path.clone()
     }
 
+    /// As on Linux, a program sets its title by overwriting its arguments, and a long one continues in the variables.
     fn command_line(&self) -> Vec<u8> {
-        self.image().launch.borrow().arguments.clone()
+        let image = self.image();
+        let Launch { arguments, environment, address, .. } = &*image.launch.borrow();
+        let mut line = vec![0; arguments.len() + environment.len()];
+        if arguments.is_empty() || outside(|| image.tracee.read(*address, &mut line)).is_err() {
+            return arguments.clone();
+        }
+        let title_len = line.iter().position(|byte| *byte == 0).map_or(line.len(), |end| end + 1);
+        line.truncate(if line[arguments.len() - 1] == 0 { arguments.len() } else { title_len });
+        line
     }
 
     fn environment(&self) -> Vec<u8> {

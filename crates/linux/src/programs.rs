@@ -19,7 +19,7 @@ use super::process::Process;
 use super::remote::Core;
 use super::statics::Statics;
 use super::thread::{Thread, me};
-use super::{footprint, wait, wakers};
+use super::{footprint, signals, wait, wakers};
 use tumult_base::{Error, ProcessId};
 use tumult_interpose as interpose;
 use tumult_kernel::task::TaskId;
@@ -153,6 +153,22 @@ impl runtime::UnmodifiedPrograms for Programs {
             if let Some(me) = me() {
                 interpose::outside(|| wait::yield_now(me));
             }
+        }
+    }
+
+    fn children(&self, machine: ProcessId) -> Vec<(i32, String)> {
+        let is_child = |p: &Process| !p.is_first() && p.family.status().or(p.family.coming_status()).is_none();
+        let children = self.machine(machine).map_or_else(Vec::new, |machine| machine.select(&is_child));
+        let describe = |child: &Rc<Process>| {
+            let line = String::from_utf8_lossy(&child.remote.as_ref()?.command_line()).replace(['\0', '\n'], " ");
+            Some((child.pid(), line.trim().to_owned()))
+        };
+        children.iter().filter_map(describe).collect()
+    }
+
+    fn signal_child(&self, machine: ProcessId, pid: i32, signal: i32) {
+        if let Some(child) = self.machine(machine).and_then(|machine| machine.process(pid)) {
+            signals::post(&child, signal, signals::Origin::SIMULATION);
         }
     }
 

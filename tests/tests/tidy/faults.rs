@@ -55,15 +55,16 @@ fn rows(page: &str) -> Vec<Vec<&str>> {
     lines.map(|l| l.trim_matches('|').split('|').map(str::trim).collect()).collect()
 }
 
-/// Returns whether `path` names a test function in `tests/tests`, or in `crates` if it begins with the name of a folder
-/// there. The function may be in the `tests` module of its file, or in a file of the folder `tests` beside it.
+/// Returns whether `path` names a test function in `tests/tests`, or in `crates` or `tests` if it begins with the name of a
+/// folder there. The function may be in the `tests` module of its file, or in a file of the folder `tests` beside it.
 pub(crate) fn exists(tree: &Tree, path: &str) -> bool {
     let Some((place, name)) = path.rsplit_once("::") else { return false };
     let declared = format!("fn {name}(");
     tree.rust().any(|(file, text)| {
-        let Some(file) = file.strip_prefix("crates/").or_else(|| file.strip_prefix("tests/tests/")) else {
+        let Some(file) = ["crates/", "tests/tests/", "tests/"].iter().find_map(|root| file.strip_prefix(root)) else {
             return false;
         };
+        let file = file.replacen("executables/tests/", "executables/", 1);
         let here = module(&file.replacen("/src/", "/", 1).replacen("/tests/simulated/", "/", 1)).join("::");
         let beside = here.rsplit_once("::tests::").map(|(above, name)| format!("{above}::{name}::tests"));
         (here == place || format!("{here}::tests") == place || beside.is_some_and(|beside| beside == place))

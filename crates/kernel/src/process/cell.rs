@@ -41,6 +41,15 @@ pub enum State {
     Ended(Exit),
 }
 
+/// The release of its program that a process runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Release {
+    /// The one with which it was declared.
+    Old,
+    /// The one that an upgrade installs.
+    New,
+}
+
 /// The time span of one incarnation of a process, and how it ended. `end` is `None` while the process is alive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct IncarnationSpan {
@@ -103,6 +112,8 @@ pub struct Process {
     pub awaits_signals: u64,
     /// Whether locks of its program stay locked if it is killed, because they are in statics that it shares.
     pub leaves_locks: bool,
+    /// The release that its next incarnation runs; `None` if it has only one.
+    pub release: Option<Release>,
     /// Receives the lines that it prints, until it is ready.
     pub output: Option<Box<OutputWatch>>,
     /// The end of the grace period of the last shutdown request.
@@ -215,6 +226,7 @@ impl Processes {
             takes_signals: 0,
             leaves_locks: false,
             awaits_signals: 0,
+            release: None,
             output: None,
             grace_until: None,
         });

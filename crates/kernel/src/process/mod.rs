@@ -5,6 +5,6 @@ mod descriptors;
 mod output;
 
 pub use cell::Exit;
-pub use cell::{IncarnationSpan, Process, Processes, State};
+pub use cell::{IncarnationSpan, Process, Processes, Release, State};
 pub use descriptors::Descriptors;
 pub use output::OutputWatch;

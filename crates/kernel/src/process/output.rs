@@ -17,6 +17,8 @@ impl OutputWatch {
     pub(crate) fn add(&mut self, line: &[u8]) {
         let line = String::from_utf8_lossy(line);
         self.missing.retain(|text| !line.contains(text));
+        // A readiness command prints the same lines at each attempt, which would displace those of the server.
+        self.last_lines.retain(|earlier| *earlier != line);
         if self.last_lines.len() == LINES_MAX {
             self.last_lines.pop_front();
         }

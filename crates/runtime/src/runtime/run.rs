@@ -64,6 +64,10 @@ pub trait UnmodifiedPrograms: Any {
     /// Returns a function that lets the other tasks of the run continue before the calling thread does. If the thread
     /// is killed meanwhile, it never drops its variables, so it must not own `self`.
     fn yields(&self) -> fn();
+    /// Returns the ID and the command line of each living process of a machine, except the first.
+    fn children(&self, machine: ProcessId) -> Vec<(i32, String)>;
+    /// Sends the signal with this number to one of these processes.
+    fn signal_child(&self, machine: ProcessId, pid: i32, signal: i32);
     /// Changes the operating system process as the programs need it. Returns false if it is changed already.
     fn occupy(&self) -> bool;
     /// Undoes these changes.

@@ -230,7 +230,9 @@ pub(super) fn span(fault: &PlannedFault) -> (Time, Time) {
     match (&fault.when, fault.lasts) {
         (When::On(_), _) => (Time::ZERO, Time::MAX),
         (When::At(at), Some(lasts)) => (*at, *at + lasts.max(INSTANT)),
-        (When::At(at), None) if fault.what.kind().is_instant() => (*at, *at + INSTANT),
+        (When::At(at), None) if fault.what.kind().is_instant() || fault.what.kind().changes_release() => {
+            (*at, *at + INSTANT)
+        }
         (When::At(at), None) => (*at, Time::MAX),
     }
 }

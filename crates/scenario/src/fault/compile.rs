@@ -6,6 +6,7 @@ use super::{Between, PlannedFault, When};
 use tumult_base::{
     DiskChange, Effect, Error, Kind, LinkChange, NameChange, NameId, OverlayId, ProcessId, ProcessSet, Reach, RuleId,
 };
+use tumult_kernel::process::Release;
 
 /// A fault as effects on a [`World`](tumult_kernel::world::World).
 #[derive(Clone, Debug, PartialEq)]
@@ -13,12 +14,23 @@ pub(super) struct Compiled {
     pub(super) when: When<ProcessId>,
     /// The processes that the fault affects.
     pub(super) processes: ProcessSet,
+    /// The change that precedes the effects of the injection.
+    pub(super) action: Option<Action>,
     pub(super) inject: Vec<Effect>,
     /// Effects that follow the injection, each with its delay.
     pub(super) later: Vec<(Duration, Effect)>,
     /// The effects that undo the fault if no other fault is active. The injector restores earlier values if there are
     /// several.
     pub(super) heal: Vec<Effect>,
+}
+
+/// A change that is no effect on the world, because it concerns the programs of a process.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum Action {
+    /// Selects the release that the process runs from its next start on.
+    Install(ProcessId, Release),
+    /// Sends the signal with this number to one child whose command line contains `name`.
+    SignalChild { machine: ProcessId, name: String, signal: i32 },
 }
 
 impl Compiled {
@@ -33,6 +45,8 @@ impl Compiled {
 pub(super) struct Known<'a> {
     /// The process names, ordered by ID.
     pub(super) processes: Vec<&'a str>,
+    /// The processes that have a new release.
+    pub(super) upgradable: ProcessSet,
     pub(super) rules: Vec<&'a str>,
     pub(super) names: Vec<&'a str>,
 }
@@ -55,11 +69,13 @@ pub(super) fn compile(
         return Err(error);
     }
     let number = number as u32;
-    let mut builder = EffectBuilder { fault, known, number, next_overlay, inject: vec![], later: vec![], heal: vec![] };
+    let mut builder =
+        EffectBuilder { fault, known, number, next_overlay, action: None, inject: vec![], later: vec![], heal: vec![] };
     what.add_effects(&mut builder)?;
     let named = what.processes();
     let processes = if named.is_empty() { builder.all().collect() } else { named.into_iter().copied().collect() };
-    Ok(Compiled { when, processes, inject: builder.inject, later: builder.later, heal: builder.heal })
+    let EffectBuilder { action, inject, later, heal, .. } = builder;
+    Ok(Compiled { when, processes, action, inject, later, heal })
 }
 
 /// Returns the index of `name` in `names`. The error lists the known names.
@@ -82,6 +98,7 @@ pub(super) struct EffectBuilder<'a> {
     /// The number of the fault among all of the run.
     pub(super) number: u32,
     next_overlay: &'a mut u32,
+    action: Option<Action>,
     pub(super) inject: Vec<Effect>,
     pub(super) later: Vec<(Duration, Effect)>,
     pub(super) heal: Vec<Effect>,
@@ -113,6 +130,30 @@ impl EffectBuilder<'_> {
         let id = RuleId(find(self.fault, "rule", &self.known.rules, name)?);
         self.pair(Effect::Rule(id, true), Effect::Rule(id, false));
         Ok(())
+    }
+
+    /// Stops a process, and starts it with another release. Fails if it has only one.
+    pub(super) fn install(&mut self, p: ProcessId, release: Release) -> Result<(), Error> {
+        if !self.known.upgradable.contains(p) {
+            let (fault, name) = (self.fault, self.known.processes[p.index()]);
+            let message =
+                format!("compile the plan, `{fault}`: `{name}` has one release; call `sim.new_release` for it");
+            return Err(Error::new(Kind::Plan, message));
+        }
+        self.action = Some(Action::Install(p, release));
+        let restart = [Effect::Kill(p), Effect::Restart(p)];
+        if let Some(grace) = self.fault.lasts {
+            self.inject.push(Effect::Shutdown(p, grace));
+            self.heal.extend(restart);
+        } else {
+            self.inject.extend(restart);
+        }
+        Ok(())
+    }
+
+    /// Sends the signal with this number to one child of a machine.
+    pub(super) fn signal_child(&mut self, machine: ProcessId, name: &str, signal: u32) {
+        self.action = Some(Action::SignalChild { machine, name: name.to_owned(), signal: signal as i32 });
     }
 
     fn all(&self) -> impl Iterator<Item = ProcessId> + use<> {
@@ -167,7 +208,12 @@ mod tests {
     const C: ProcessId = ProcessId(2);
 
     fn compiled(line: &str) -> Result<Compiled, Error> {
-        let known = Known { processes: vec!["a", "b", "c"], rules: vec!["lose acks", "late votes"], names: vec!["db"] };
+        let known = Known {
+            processes: vec!["a", "b", "c"],
+            rules: vec!["lose acks", "late votes"],
+            names: vec!["db"],
+            ..Known::default()
+        };
         compile((0, &line.parse().unwrap()), &known, &mut 7)
     }
 

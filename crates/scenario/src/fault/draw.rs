@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use super::budget::{disabled_process, is_active, within};
+use super::budget::{disabled_process, is_active, span, within};
 use super::replicas::Atlas;
 use super::style::Style;
 use super::{Between, FaultKind, Plan, PlannedFault, Profile, What, When};
@@ -52,6 +52,7 @@ impl Profile {
         weights.retain(|(kind, _)| self.can_draw(*kind, all.len(), !targets.is_empty()));
         let atlas = Atlas::new(&self.budget.replicas, &key);
         let total: u64 = weights.iter().map(|(_, w)| u64::from(*w)).sum();
+        let upgrade = self.draw_rolling_upgrade(&key, &all, horizon)?;
         let (mut plan, mut at, end) = (Plan::new(), Time::ZERO, Time::ZERO + horizon);
         for n in 1..=FAULTS_MAX {
             if total == 0 {
@@ -72,11 +73,20 @@ impl Profile {
             }
             let lasts = (!kind.is_instant()).then_some(lasts);
             let fault = PlannedFault { id: format!("f{n}"), when: When::At(at), what, lasts };
-            if self.allows(&plan, &fault, at) {
+            let leaves_room = || {
+                let others: Vec<PlannedFault> = upgrade.iter().chain(&plan).cloned().collect();
+                self.budget.allows_beside(&others, &fault)
+            };
+            if self.allows(&plan, &fault, at) && (upgrade.is_empty() || leaves_room()) {
                 plan.push(fault).expect("a drawn fault is valid and its ID is new");
             }
         }
-        Ok(plan)
+        if upgrade.is_empty() {
+            return Ok(plan);
+        }
+        let mut faults: Vec<PlannedFault> = upgrade.iter().chain(&plan).cloned().collect();
+        sort::by_key(&mut faults, |fault| span(fault).0);
+        faults.try_into()
     }
 
     /// Whether the prerequisites of a kind exist: enough processes, a process that is not spared, a rule, or a name.
@@ -121,7 +131,7 @@ pub(super) fn whole_ms(d: Duration) -> Duration {
 }
 
 /// Draws a duration, uniform in its logarithm, so that short and long durations are equally frequent.
-fn log_uniform(stream: &mut Stream, low: Duration, high: Duration) -> Duration {
+pub(super) fn log_uniform(stream: &mut Stream, low: Duration, high: Duration) -> Duration {
     let low_s = low.as_secs_f64().max(1e-3);
     let ratio = (high.as_secs_f64() / low_s).max(1.0);
     let drawn = whole_ms(saturating_secs(low_s * libm::pow(ratio, stream.unit())));
@@ -181,6 +191,13 @@ impl FaultDraw<'_> {
     /// Draws a process that is not spared.
     pub(super) fn target(&mut self) -> String {
         self.one_of(self.targets).to_owned()
+    }
+
+    /// Draws a process that is not spared and has a new release. If none has, the run rejects the fault and says so.
+    pub(super) fn upgradable(&mut self) -> String {
+        let mut targets = self.targets.to_vec();
+        targets.retain(|target| self.profile.upgradable.iter().any(|name| name == target));
+        if targets.is_empty() { self.target() } else { self.one_of(&targets).to_owned() }
     }
 
     /// Draws a name of the profile.
@@ -272,7 +289,10 @@ f6 at 9.784s pause n2 for 216ms
         let sizes: Vec<usize> = drawn.iter().map(Vec::len).collect();
         assert!(sizes.iter().all(|n| (1..FaultKind::ALL.len()).contains(n)), "a swarm leaves kinds out: {sizes:?}");
         let anywhere = |kind| Profile::none().can_draw(kind, NAMES.len(), true);
-        let asked_for = |kind: FaultKind| matches!(kind, FaultKind::Signal | FaultKind::LoseMessage);
+        let asked_for = |kind: FaultKind| {
+            use FaultKind::{KillChild, LoseMessage, Rollback, Signal, SignalChild, Upgrade};
+            matches!(kind, Signal | LoseMessage | Upgrade | Rollback | KillChild | SignalChild)
+        };
         let of_itself =
             || FaultKind::ALL.into_iter().filter(|k| anywhere(*k) && k.latent().is_none() && !asked_for(*k));
         assert!(of_itself().all(|kind| drawn.iter().any(|d| d.contains(&kind))), "every kind occurs in some plan");

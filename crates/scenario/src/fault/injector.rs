@@ -1,11 +1,15 @@
 //! The injector: arms plans in a world, injects faults when they are due, heals them, and records the outcomes.
 
-use super::compile::{Compiled, Known, compile};
+mod children;
+mod inspect;
+
+use super::compile::{Action, Compiled, Known, compile};
 use super::layers::{self, Layers};
 use super::moment::Moment;
 use super::outcome::Step;
 use super::{Outcome, Plan, What, When};
-use tumult_base::{ClockChange, Effect, Error, Incarnation, LinkChange, ProcessId, ProcessSet, Time};
+use inspect::{is_met_at_once, obstacle, restoring_effect, uses};
+use tumult_base::{Effect, Error, Incarnation, LinkChange, ProcessId, ProcessSet, Time};
 use tumult_kernel::process::{Exit, State};
 use tumult_kernel::trace::Kind;
 use tumult_kernel::world::World;
@@ -25,6 +29,8 @@ pub(crate) struct Injector {
     unmet: Vec<usize>,
     /// The later steps of injected faults: the index of the fault, and of its entry in [`Compiled::later`].
     steps: Vec<(usize, usize)>,
+    /// A fault of a child that is due, and the event of the point that it has waited for.
+    due_at_child: Option<(usize, Option<u32>)>,
     layers: Layers,
     next_overlay: u32,
     outcomes: Vec<Outcome>,
@@ -67,6 +73,7 @@ impl Injector {
             let processes = world.processes.iter().map(|(_, p)| &*p.name).collect();
             let known = Known {
                 processes,
+                upgradable: world.processes.iter().filter(|(_, p)| p.release.is_some()).map(|(id, _)| id).collect(),
                 rules: world.net.rules.names().collect(),
                 names: world.net.directory.names().collect(),
             };
@@ -255,10 +262,25 @@ impl Injector {
     }
 
     fn inject_now(&mut self, world: &mut World, n: usize, reached: Option<u32>) {
+        let mut done = false;
+        match self.faults[n].compiled.action {
+            Some(Action::SignalChild { .. }) => {
+                self.due_at_child = Some((n, reached));
+                return;
+            }
+            Some(Action::Install(process, release)) => {
+                let process = world.processes.get_mut(process);
+                if process.release.replace(release) == Some(release) {
+                    let why = format!("{} has this release already", process.name);
+                    return self.skip(world, n, why);
+                }
+                done = true;
+            }
+            None => {}
+        }
         let effects = self.faults[n].compiled.inject.clone();
         let why_not = effects.first().and_then(|e| obstacle(world, e));
         self.record_state_before(world, n, &effects);
-        let mut done = false;
         for effect in &effects {
             let base = restoring_effect(world, effect);
             // If another fault already holds a setting, both faults hold it, even if they set the same value.
@@ -271,6 +293,11 @@ impl Injector {
         if !done {
             return self.skip(world, n, why_not.unwrap_or_else(|| "it could have no effect as things were".into()));
         }
+        self.record_injection(world, n, reached, "");
+    }
+
+    /// Notes that a fault has begun, and plans its later steps and its end. `detail` follows its text in the trace.
+    fn record_injection(&mut self, world: &mut World, n: usize, reached: Option<u32>, detail: &str) {
         for (k, (after, _)) in self.faults[n].compiled.later.iter().enumerate() {
             world.cue_at(world.now() + *after, INJECTOR_CUE | STEP_CUE | self.steps.len() as u32);
             self.steps.push((n, k));
@@ -278,7 +305,7 @@ impl Injector {
         let outcome = &mut self.outcomes[n];
         outcome.injected_at = Some(world.now());
         self.faults[n].event = world.core.trace.next_event();
-        note(world, n, Step::Injected, &format!("{} {}", outcome.fault.id, outcome.fault.what));
+        note(world, n, Step::Injected, &format!("{} {}{detail}", outcome.fault.id, outcome.fault.what));
         if let Some(reached) = reached {
             world.core.trace.add_cause_of(self.faults[n].event, reached);
         }
@@ -292,7 +319,8 @@ impl Injector {
             self.quiet_at = world.now();
         }
         self.active += usize::from(outcome.is_active());
-        if effects.iter().any(is_met_at_once) {
+        let Compiled { inject, action, .. } = &self.faults[n].compiled;
+        if action.is_some() || inject.iter().any(is_met_at_once) {
             self.outcomes[n].met_at = Some(world.now());
             note(world, n, Step::Met, &self.outcomes[n].fault.id);
         } else {
@@ -337,7 +365,7 @@ impl Injector {
                 }
                 continue;
             }
-            if let Effect::Restart(p) | Effect::Resume(p) = effect
+            if let Effect::Kill(p) | Effect::Restart(p) | Effect::Resume(p) = effect
                 && self.faults[n]
                     .incarnations
                     .iter()
@@ -422,74 +450,4 @@ fn caused_by<R>(world: &mut World, event: u32, f: impl FnOnce(&mut World) -> R) 
 fn note(world: &mut World, n: usize, step: Step, text: &str) {
     let now = world.now();
     world.core.trace.note(now, Kind::Fault, n as u64, step as u64, text.as_bytes());
-}
-
-/// Whether a fault with this effect takes effect by its injection alone.
-fn is_met_at_once(effect: &Effect) -> bool {
-    matches!(
-        effect,
-        Effect::Kill(_) | Effect::PowerLoss(_) | Effect::Shutdown(..) | Effect::Signal(..) | Effect::ResetStreams(_)
-    )
-}
-
-/// Returns how often the changed clock, disk, rule, name or resource has been used so far; `None` for effects without
-/// such a counter.
-fn uses(world: &mut World, effect: &Effect) -> Option<u64> {
-    Some(match effect {
-        Effect::Clock(p, ClockChange::Drift(_)) => world.processes.get(*p).clock.uses(),
-        Effect::Clock(p, _) => world.processes.get(*p).clock.wall_reads(),
-        Effect::Rule(rule, _) => world.net.rules.hits(*rule),
-        Effect::Name(name, change) => world.net.directory.hit_count(*name, change),
-        Effect::StealCpu(p, _) => world.machines.cpu(*p).hit_count(),
-        Effect::PressMemory(p, _) => world.machines.memory(*p).hit_count(),
-        Effect::Disk(p, change) => world.disks.hit_count(*p, change),
-        Effect::Descriptors(p, _) => world.processes.get(*p).descriptors.refused(),
-        _ => return None,
-    })
-}
-
-/// Returns the effect that restores the current value of a setting.
-fn restoring_effect(world: &mut World, effect: &Effect) -> Effect {
-    match effect {
-        Effect::Clock(p, ClockChange::Drift(_)) => {
-            Effect::Clock(*p, ClockChange::Drift(world.processes.get(*p).clock.drift()))
-        }
-        Effect::Disk(p, change) => {
-            // `apply` returns the previous value, so the change is applied and reverted at once. This has no side
-            // effects.
-            let disk = world.disks.get_mut(*p);
-            let before = disk.apply(change.clone());
-            disk.apply(before.clone());
-            Effect::Disk(*p, before)
-        }
-        Effect::StealCpu(p, _) => Effect::StealCpu(*p, world.machines.cpu(*p).stolen_by(*p)),
-        Effect::PressMemory(p, _) => Effect::PressMemory(*p, world.machines.memory(*p).pressed_by(*p)),
-        Effect::Descriptors(p, _) => Effect::Descriptors(*p, world.processes.get(*p).descriptors.limit()),
-        // Only faults change names.
-        Effect::Name(name, change) => Effect::Name(*name, change.sound()),
-        other => other.clone(),
-    }
-}
-
-/// Returns why an effect on a process is impossible.
-fn obstacle(world: &World, effect: &Effect) -> Option<String> {
-    let (Effect::Kill(p) | Effect::PowerLoss(p) | Effect::Pause(p) | Effect::Shutdown(p, _) | Effect::Signal(p, _)) =
-        effect
-    else {
-        return None;
-    };
-    let process = world.processes.get(*p);
-    let is = match process.state {
-        State::Declared => "has not been started yet",
-        State::Ended(Exit::Finished) => "has finished",
-        State::Ended(Exit::Killed) => "has been killed already",
-        State::Ended(Exit::PowerLost) => "has lost power already",
-        State::Ended(Exit::Panicked) => "has panicked",
-        State::Ended(Exit::OutOfMemory) => "has been killed for want of memory already",
-        State::Ended(Exit::Exited(_)) => "has exited",
-        State::Ended(Exit::Aborted) => "has aborted",
-        State::Paused => "is paused already",
-        State::Running => "has been asked to end already",
-    };
-    Some(format!("{} {is}", process.name))
 }

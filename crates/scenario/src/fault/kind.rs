@@ -25,6 +25,11 @@ impl FaultKind {
         self.flaw_of_lasting().is_some()
     }
 
+    /// Whether faults of this kind replace the program of a process. Without a duration they are instantaneous.
+    pub(super) const fn changes_release(self) -> bool {
+        matches!(self, Self::Upgrade | Self::Rollback)
+    }
+
     /// Returns the kind with this verb.
     pub fn of_verb(verb: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|kind| kind.verb() == verb)

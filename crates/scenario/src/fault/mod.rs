@@ -27,6 +27,7 @@ mod profile;
 mod quiet;
 mod quorum;
 mod replicas;
+mod rolling;
 mod style;
 #[cfg(test)]
 mod tests;
@@ -47,6 +48,7 @@ pub use plan::{Plan, PlannedFault};
 pub use profile::Profile;
 pub use quiet::quiet_since;
 pub(crate) use quorum::Quorum;
+pub use rolling::RollingUpgrade;
 #[doc(hidden)]
 pub use style::Style;
 #[doc(inline)]

@@ -113,7 +113,7 @@ fn time_near(fault: &PlannedFault, stream: &mut Stream) -> Time {
 
 /// Returns the fault with two processes swapped.
 fn with_swapped_processes(fault: &PlannedFault, targets: &[String], stream: &mut Stream) -> PlannedFault {
-    if fault.what.kind().latent().is_some() {
+    if fault.what.kind().latent().is_some() || fault.what.kind().changes_release() {
         return fault.clone();
     }
     let (Some(a), Some(b)) = (stream.choose(targets).cloned(), stream.choose(targets).cloned()) else {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::rolling::DrawnUpgrade;
 use super::{Budget, FaultKind};
 use tumult_base::{Stream, VecMap};
 
@@ -28,14 +29,18 @@ pub struct Profile {
     pub(super) rules: Vec<String>,
     pub(super) names: Vec<String>,
     pub(super) domains: Vec<Vec<String>>,
+    /// The processes that have a new release.
+    pub(crate) upgradable: Vec<String>,
+    pub(super) rolling_upgrade: DrawnUpgrade,
     swarm: bool,
     /// Whether the disks of replicas are corrupted even without an explicit weight.
     corrupts: bool,
 }
 
 impl Default for Profile {
-    /// Draws every kind of fault except rules, signals and single lost messages, on average one every 10 s, each
-    /// lasting 100 ms to 10 s. At most three faults are active and at most one process is down at once.
+    /// Draws every kind of fault except rules, signals, single lost messages, upgrades and faults of children, on
+    /// average one every 10 s, each lasting 100 ms to 10 s. At most three faults are active and at most one process is
+    /// down at once.
     ///
     /// Signals need an explicit weight: a signal kills a process that does not handle it, as `kill` does, and
     /// `shutdown` already sends one to ask a process to exit. Disks are corrupted only if [`Budget::replicas`] declares
@@ -63,6 +68,8 @@ impl Profile {
             rules: vec![],
             names: vec![],
             domains: vec![],
+            upgradable: vec![],
+            rolling_upgrade: DrawnUpgrade::default(),
             swarm: false,
             corrupts: false,
         }

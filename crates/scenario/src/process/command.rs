@@ -115,6 +115,18 @@ impl Command {
         self
     }
 
+    /// Makes the process ready once `probe`, such as `pg_isready`, has exited with 0. The probe runs on the machine of the
+    /// process, every 100 ms after the other conditions have held.
+    ///
+    /// # Panics
+    /// Panics if `probe` has a preparation or a readiness condition of its own.
+    #[track_caller]
+    pub fn ready_on_command(mut self, probe: Self) -> Self {
+        probe.assert_plain("ready_on_command");
+        self.readiness.get_or_insert_default().commands.push(probe);
+        self
+    }
+
     /// Sets the virtual time within which the process must become ready after its start. Default: 60 s.
     pub fn ready_within(mut self, limit: Duration) -> Self {
         self.readiness.get_or_insert_default().limit = Some(limit);
@@ -132,13 +144,18 @@ impl Command {
     /// Panics if `step` has a preparation or a readiness condition of its own.
     #[track_caller]
     pub fn prepare(mut self, step: Self) -> Self {
-        assert!(
-            step.preparation.is_empty() && step.readiness.is_none(),
-            "invalid step `{}` of a preparation: it has `prepare` or `ready_…` itself; call these on the server",
-            step.invocation.program.display()
-        );
+        step.assert_plain("prepare");
         self.preparation.push(step);
         self
+    }
+
+    #[track_caller]
+    fn assert_plain(&self, method: &str) {
+        assert!(
+            self.preparation.is_empty() && self.readiness.is_none(),
+            "invalid command `{}` for `{method}`: it has `prepare` or `ready_…` itself; call these on the server",
+            self.invocation.program.display()
+        );
     }
 }
 

@@ -45,7 +45,8 @@ impl Sim {
 
     /// Puts the initial files of a new process on its disk.
     #[track_caller]
-    pub(super) fn copy_files(&self, process: Process, files: &[InitialFile]) {
+    pub(super) fn copy_files(&mut self, process: Process, files: &[InitialFile]) {
+        self.initial_files.extend(files.iter().map(|file| (process, file.clone())));
         let world = &mut *self.run.world.borrow_mut();
         for (path, source) in files {
             match source {

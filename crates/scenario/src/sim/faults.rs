@@ -155,7 +155,8 @@ impl Sim {
 
     /// Adds the budget, the names and the zones of the simulation to a profile.
     fn complete(&self, profile: &Profile) -> Profile {
-        let profile = self.with_zones(profile);
+        let mut profile = self.with_zones(profile);
+        profile.upgradable = self.upgradable();
         self.with_names(match &self.faults.budget {
             Some(budget) => profile.within_budget(budget),
             None => profile,

@@ -123,8 +123,9 @@ impl ExecutorHooks for RunHooks {
             }
         }
         if Injector::owns(cue) {
-            self.injector.borrow_mut().cue(&mut current().world.borrow_mut(), cue);
-            return;
+            let mut injector = self.injector.borrow_mut();
+            injector.cue(&mut current().world.borrow_mut(), cue);
+            return injector.inject_at_child(current());
         }
         let f = self.cues.borrow().get(cue as usize).cloned();
         if let Some(f) = f {

@@ -37,6 +37,7 @@ mod states;
 mod stepwise;
 mod stub;
 mod target_folder;
+mod upgrades;
 mod workload;
 mod zones;
 
@@ -47,7 +48,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use crate::invariant::{Invariant, InvariantInfo, Observed, When};
-use crate::process::{ProcessFunction, error_of, error_of_any};
+use crate::process::{InitialFile, ProcessFunction, error_of, error_of_any};
 use tumult_base::{Bytes, OrPanic, ProcessId, Seed, Site, Time};
 use tumult_kernel::trace::Recording;
 use tumult_kernel::world::WorldConfig;
@@ -105,6 +106,8 @@ pub struct Sim {
     liveness: liveness::Liveness,
     zones: zones::Zones,
     startup: startup::Startup,
+    /// The files with which the disks of processes were declared.
+    initial_files: Vec<(Process, InitialFile)>,
     results: stepwise::ExperimentResults,
     started: bool,
     finished: bool,
@@ -169,6 +172,7 @@ impl Sim {
             liveness: liveness::Liveness::default(),
             zones: zones::Zones::default(),
             startup: startup::Startup::default(),
+            initial_files: vec![],
             results: stepwise::ExperimentResults::default(),
             started: false,
             finished: false,
@@ -227,6 +231,18 @@ impl Sim {
         self.prepare_disk(id, function.preparation());
         self.copy_files(id, function.files());
         self.declare_readiness(id, function.readiness());
+        let factory = self.factory(id, function, error_of);
+        self.add(id, factory);
+        id
+    }
+
+    /// Returns the function that starts an incarnation, and keeps its output.
+    fn factory<T: 'static, Kind>(
+        &self,
+        id: Process,
+        function: impl ProcessFunction<T, Kind>,
+        error_of: fn(&T) -> Option<String>,
+    ) -> Factory {
         let outputs = Rc::clone(&self.outputs);
         let own_error_of = function.error_of();
         let finished = move |output| {
@@ -234,8 +250,7 @@ impl Sim {
             let output: Box<dyn Any> = Box::new(output);
             finish(&outputs, id, output, error);
         };
-        self.add(id, function.into_factory(finished));
-        id
+        function.into_factory(finished)
     }
 
     /// Gives a new process its name, and its output a type. These functions are not generic, so that each process

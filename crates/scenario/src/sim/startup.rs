@@ -1,6 +1,8 @@
 //! The start-up of a run: processes start in order and become ready, before clients and faults begin.
 
 mod conditions;
+#[cfg(feature = "executables")]
+mod probe;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -93,6 +95,11 @@ impl Sim {
     pub(super) fn declare_readiness(&mut self, process: Process, readiness: Option<&Readiness>) {
         if let Some(readiness) = readiness {
             self.conditions_of(process).declared = readiness.clone();
+            #[cfg(feature = "executables")]
+            for command in &readiness.commands {
+                self.copy_files(process, crate::process::ProcessFunction::files(command));
+                self.conditions_of(process).probes.push(probe::Probe::new(command));
+            }
         }
     }
 

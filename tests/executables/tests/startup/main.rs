@@ -1,8 +1,10 @@
 //! The start-up of executables, faults of their children, and upgrades.
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
+mod children;
 mod preparation;
 mod readiness;
+mod upgrades;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;

@@ -143,3 +143,16 @@ fn parallel_runs_with_a_cold_cache_repeat_with_a_warm_one() {
     });
     found.assert_held();
 }
+
+#[test]
+fn replaced_executable_of_a_child_runs_the_step_again() {
+    let tools = folder("child");
+    let kind_after = |installed: &str| {
+        _ = fs::remove_file(tools.join("tool"));
+        fs::copy(installed, tools.join("tool")).unwrap();
+        let step = command("sh").args(["-c", "$0/tool /made && true"]).arg(&tools).read_only(&tools);
+        run(command("stat").args(["-c", "%F", "/made"]).prepare(step)).0
+    };
+    assert_eq!(kind_after("/bin/mkdir"), ["directory"]);
+    assert_eq!(kind_after("/bin/touch"), ["regular empty file"]);
+}

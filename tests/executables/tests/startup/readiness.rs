@@ -58,3 +58,17 @@ fn program_waits_for_its_database_and_the_client_for_both(sim: &mut Sim) {
     sim.client("customer", program(|| TcpStream::connect("shop:80").map(drop)));
     sim.run();
 }
+
+#[test]
+fn readiness_command_runs_on_the_machine_until_it_succeeds() {
+    let run = |file: &str| {
+        let mut sim = Sim::new(1);
+        let server = command("sh").args(["-c", "echo starting; sleep 1; : >/ready; sleep 9"]).ready_within(2 * SECOND);
+        sim.process("server", server.ready_on_command(command("cat").arg(file)));
+        sim.client("client", || async {});
+        sim.try_run().map(|report| report.ended_at().as_secs_f64()).map_err(|failure| failure.to_string())
+    };
+    assert!(run("/ready").is_ok_and(|seconds| (1.0..1.2).contains(&seconds)));
+    let parts = ["`cat` has failed (exit status: 1)", "output:\n  starting\n", "cat: /other: No such file"];
+    assert_contains(&run("/other").unwrap_err(), &parts);
+}

@@ -38,4 +38,65 @@ family! {
         /// If `from` and `to` are the same process.
         pub fn lose_message(from: ProcessId, to: ProcessId, number: u64);
     }
+
+    /// Replaces the program of the process by its new release, and keeps its disk.
+    Upgrade(process: P) {
+        /// A process is stopped, and starts with its new release.
+        kind: Upgrade = "upgrade" in Termination,
+        text: [PROCESS],
+        weight: 0,
+        draw: |d| What::Upgrade(d.upgradable()),
+        effects: |m| m.install(*process, Release::New)?,
+        harm: Harm::Down(process),
+        /// Replaces the program of the process by the one of [`Sim::new_release`](crate::sim::Sim::new_release), and
+        /// keeps its disk. The process is killed, and starts again immediately. With [`lasting`](Self::lasting) it is
+        /// asked to exit instead, as by [`shutdown`](Self::shutdown), and starts again after that time.
+        pub fn upgrade(process: ProcessId);
+    }
+
+    /// Replaces the new release of the process by the old one, and keeps its disk.
+    Rollback(process: P) {
+        /// An upgraded process is stopped, and starts with its old release.
+        kind: Rollback = "rollback" in Termination,
+        text: [PROCESS],
+        weight: 0,
+        draw: |d| What::Rollback(d.upgradable()),
+        effects: |m| m.install(*process, Release::Old)?,
+        harm: Harm::Down(process),
+        /// Undoes an [`upgrade`](Self::upgrade) in the same way. The old release finds the files of the new one.
+        pub fn rollback(process: ProcessId);
+    }
+
+    /// Kills one child process of the machine, whose command line contains the text.
+    KillChild(process: P, name: String) {
+        /// One child process of a machine is killed.
+        kind: KillChild = "kill-child" in Termination,
+        text: [PROCESS, CHILD],
+        instant: "only the program can start its child again; remove `for`",
+        weight: 0,
+        draw: |d| What::KillChild(d.target(), String::new()),
+        effects: |m| m.signal_child(*process, name, added::SIGKILL),
+        harm: Harm::Down(process),
+        /// Sends SIGKILL to one process that `process` has started, directly or not. The seed chooses among those whose
+        /// command line contains `name`, so `""` stands for any child. If there is none, the fault is skipped.
+        pub fn kill_child(process: ProcessId, name: &str);
+    }
+
+    /// Sends a signal to one child process of the machine, whose command line contains the text.
+    SignalChild(process: P, signal: Signal, name: String) {
+        /// One child process of a machine receives a signal.
+        kind: SignalChild = "signal-child" in Termination,
+        text: [PROCESS, SIGNAL, CHILD],
+        instant: "a signal is instantaneous; remove `for`",
+        weight: 0,
+        draw: |d| What::SignalChild(d.target(), d.one_of(&Signal::ALL), String::new()),
+        effects: |m| m.signal_child(*process, name, signal.number()),
+        harm: Harm::Down(process),
+        /// Sends a signal to one child, which is chosen as for [`kill_child`](Self::kill_child).
+        pub fn signal_child(process: ProcessId, name: &str, signal: Signal) =>
+            What::SignalChild(process, signal, name.to_owned());
+    }
 }
+
+/// The number of SIGKILL on Linux.
+pub(super) const SIGKILL: u32 = 9;

@@ -36,8 +36,8 @@ use super::draw::{FaultDraw, Needs, whole_ms};
 use super::harm::Harm;
 use super::kind::Category;
 use super::text::form::{
-    BANDWIDTH, GROUP, GROUPS, LATENT, LINKS, NAME, NAME_FAILURE, OFFSET, PROBABILITY, PROCESS, RATE, RULE, SIGNAL,
-    SIZE, ZONE, number, span,
+    BANDWIDTH, CHILD, GROUP, GROUPS, LATENT, LINKS, NAME, NAME_FAILURE, OFFSET, PROBABILITY, PROCESS, RATE, RULE,
+    SIGNAL, SIZE, ZONE, number, span,
 };
 use super::text::{ParseError, Tokens, serde_ns};
 use super::what::{Between, Field};
@@ -45,6 +45,7 @@ use tumult_base::{
     Bandwidth, BurstLoss, Bytes, ClockChange, DiskChange, Effect, Error, Latent, LinkChange, NameChange, NameFailure,
     Probability, ProcessId, Signal, SmearId, Zone, nanos,
 };
+use tumult_kernel::process::Release;
 
 #[macro_use]
 mod macros;

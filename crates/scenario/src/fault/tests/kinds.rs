@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::fault::compile::{Known, compile};
 use crate::fault::{FaultKind, Plan, Profile};
-use tumult_base::{Key, Seed};
+use tumult_base::{Key, ProcessId, Seed};
 
 const NAMES: [&str; 3] = ["a", "b", "c"];
 
@@ -14,7 +14,8 @@ fn draw(profile: &Profile, processes: &[&str]) -> Plan {
 
 #[test]
 fn every_kind_is_drawn_printed_parsed_and_compiled() {
-    let known = Known { processes: NAMES.to_vec(), rules: vec!["lose acks"], names: vec!["db"] };
+    let upgradable = (0..3).map(ProcessId).collect();
+    let known = Known { processes: NAMES.to_vec(), upgradable, rules: vec!["lose acks"], names: vec!["db"] };
     for kind in FaultKind::ALL {
         let plan = draw(&Profile::none().weight(kind, 1).rule("lose acks").name("db"), &NAMES);
         assert!(!plan.is_empty(), "{kind}");
@@ -25,7 +26,8 @@ fn every_kind_is_drawn_printed_parsed_and_compiled() {
         assert!(!json.contains("\"nanos\""), "a duration of `{kind}` lacks `#[serde(with = \"serde_ns\")]`");
         for fault in &plan {
             assert_eq!(fault.what.kind(), kind);
-            assert!(!compile((0, fault), &known, &mut 0).unwrap().inject.is_empty(), "{fault}");
+            let compiled = compile((0, fault), &known, &mut 0).unwrap();
+            assert!(!compiled.inject.is_empty() || compiled.action.is_some(), "{fault}");
         }
     }
 }

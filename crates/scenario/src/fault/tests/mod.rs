@@ -7,3 +7,4 @@ mod lives;
 mod network;
 mod plan;
 mod settings;
+mod upgrades;

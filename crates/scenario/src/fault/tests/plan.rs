@@ -37,9 +37,13 @@ f24 at 4.000s stale-name \"the db\"
 f25 at 4.000s name-change db.internal {n1,n2}
 f26 at 4.000s signal n1 SIGUSR1 for 1s
 f27 at 4.000s lose-message n1 -> n2 #3
+f28 at 5.000s upgrade n1 for 1s
+f29 at 6.000s rollback n1
+f30 at 7.000s kill-child n1
+f31 at 7.000s signal-child n1 SIGTERM named \"worker process\"
 ";
     let plan: Plan = text.parse().unwrap();
-    assert_eq!(plan.len(), 27);
+    assert_eq!(plan.len(), 31);
     assert_eq!(plan.to_string(), text);
     let loose = "# two faults\n\n  f1  at 1s  cut n1->n2  \n\tf2 on point x kill \"n1\" for 0.5s\n";
     let strict = "f1 at 1.000s cut n1 -> n2\nf2 on point x #1 kill n1 for 500ms\n";
@@ -79,6 +83,8 @@ fn malformed_plan_fails_naming_line_token_and_fix() {
         ("f2 at 1s shutdown a grace 5s for 1s", "f2 at 1s shutdown a grace 5s for 1s", "at least as long"),
         ("f2 at 1s signal a TERM", "TERM", "expected one of SIGHUP, SIGINT, SIGQUIT"),
         ("f2 at 1s restart a for 1s", "f2 at 1s restart a for 1s", "remove `for`"),
+        ("f2 at 1s kill-child a for 1s", "f2 at 1s kill-child a for 1s", "remove `for`"),
+        ("f2 at 1s kill-child a named", "end of line", "a part of the child's command line"),
         ("f2 at 1s clock a 800", "800", "missing unit"),
         ("f2 at 1s bridge a {b}", "f2 at 1s bridge a {b}", "two or more groups"),
         ("f2 at 1s bridge b {a} | {b}", "f2 at 1s bridge b {a} | {b}", "named twice"),

@@ -100,6 +100,13 @@ pub(crate) const NAME_FAILURE: Form<NameFailure> =
 /// The form `under /wal part 1+2/5 by 4096B`. Both halves are optional.
 pub(crate) const ZONE: Form<Zone> =
     Form { lead: Lead::Nothing, expected: "", parse: |t, _| zone(t), print: print_zone };
+/// The form `named checkpointer`, which is absent for an empty name.
+pub(crate) const CHILD: Form<String> = Form {
+    lead: Lead::Nothing,
+    expected: "a part of the child's command line",
+    parse: |t, expected| if t.accept_word("named") { t.name(expected) } else { Ok(String::new()) },
+    print: |part| if part.is_empty() { String::new() } else { format!(" named {}", name(part)) },
+};
 /// The form of a field without text, because the verb determines its value.
 pub(crate) const LATENT: Form<Latent> = Form {
     lead: Lead::Nothing,

@@ -18,6 +18,9 @@ pub(super) struct Conditions {
     pub(super) declared: Readiness,
     /// The functions of the test that have not returned true yet.
     pub(super) functions: Vec<Box<dyn FnMut() -> bool>>,
+    /// The commands of `declared`.
+    #[cfg(feature = "executables")]
+    pub(super) probes: Vec<std::rc::Rc<super::probe::Probe>>,
     /// `None` until the process has started.
     pub(super) deadline: Option<Time>,
 }
@@ -33,6 +36,8 @@ impl Conditions {
 
     /// Begins to watch a process that has just started.
     pub(super) fn begin(&mut self, run: &Run, process: Process) {
+        #[cfg(feature = "executables")]
+        self.probes.iter().cloned().for_each(|probe| probe.spawn(run, process));
         let mut world = run.world.borrow_mut();
         self.deadline = Some(world.now() + self.limit());
         let watch: &mut OutputWatch = world.processes.get_mut(process).output.insert(Box::default());
@@ -48,7 +53,10 @@ impl Conditions {
             let output = &world.processes.get(process).output;
             self.declared.texts.retain(|text| output.as_ref().is_some_and(|watch| watch.missing.contains(text)));
         }
-        if !self.is_empty() {
+        let hold = self.functions.is_empty() && self.declared.ports.is_empty() && self.declared.texts.is_empty();
+        #[cfg(feature = "executables")]
+        let hold = hold && self.probes.iter().all(|probe| probe.poll());
+        if !hold {
             return false;
         }
         let mut world = run.world.borrow_mut();
@@ -66,7 +74,10 @@ impl Conditions {
         let ports = self.declared.ports.iter().map(|port| format!("it has not listened at port {port}{instead}"));
         let texts = self.declared.texts.iter().map(|text| format!("it has not printed {text:?}"));
         let functions = self.functions.first().map(|_| "the condition of `ready_when` is false".to_owned());
-        let unmet = ports.chain(texts).chain(functions).collect::<Vec<_>>().join(", and ");
+        let unmet = ports.chain(texts).chain(functions);
+        #[cfg(feature = "executables")]
+        let unmet = unmet.chain(self.probes.iter().filter_map(|probe| probe.describe()));
+        let unmet = unmet.collect::<Vec<_>>().join(", and ");
         let process = world.processes.get(process);
         let how = match process.state {
             State::Ended(Exit::Finished) => "finished".to_owned(),

@@ -1,0 +1,67 @@
+//! [`Probe`]: a command that runs on the machine of a process until it says that the process is ready.
+
+use std::cell::Cell;
+use std::process::ExitStatus;
+use std::rc::Rc;
+use std::time::Duration;
+
+use crate::process::Command;
+use crate::sim::Process;
+use tumult_base::{OrPanic as _, Site};
+use tumult_executables::Executable;
+use tumult_runtime::runtime::Run;
+use tumult_runtime::{task, time};
+
+/// The pause before each attempt.
+const INTERVAL: Duration = Duration::from_millis(100);
+
+/// The command of `ready_on_command`, and its state.
+pub(super) struct Probe {
+    name: String,
+    executable: Executable,
+    /// Whether the conditions before it have held.
+    is_due: Cell<bool>,
+    /// The result of the last attempt.
+    status: Cell<Option<ExitStatus>>,
+}
+
+impl Probe {
+    #[track_caller]
+    pub(super) fn new(command: &Command) -> Rc<Self> {
+        let name = command.invocation.program.display().to_string();
+        let executable = Executable::find(command.invocation.clone()).or_panic();
+        Rc::new(Self { name, executable, is_due: Cell::new(false), status: Cell::new(None) })
+    }
+
+    /// Spawns the task that makes the attempts.
+    pub(super) fn spawn(self: Rc<Self>, run: &Run, process: Process) {
+        let attempts = async move {
+            while !self.has_succeeded() {
+                time::sleep(INTERVAL).await;
+                if self.is_due.get() {
+                    self.status.set(Some(self.executable.run_beside().or_panic().await));
+                }
+            }
+        };
+        task::spawn_in(run, process, "readiness", Site::caller(), Box::pin(attempts));
+    }
+
+    /// Lets the attempts begin, and returns whether one has succeeded.
+    pub(super) fn poll(&self) -> bool {
+        self.is_due.set(true);
+        self.has_succeeded()
+    }
+
+    fn has_succeeded(&self) -> bool {
+        self.status.get().is_some_and(|status| status.success())
+    }
+
+    /// Says why a probe that is due has not succeeded.
+    pub(super) fn describe(&self) -> Option<String> {
+        match self.status.get() {
+            Some(status) if status.success() => None,
+            Some(status) => Some(format!("`{}` has failed ({status})", self.name)),
+            None => self.is_due.get().then(|| format!("`{}` has not finished", self.name)),
+        }
+    }
+}
