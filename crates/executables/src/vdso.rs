@@ -131,6 +131,7 @@ pub(crate) fn library() -> Vec<u8> {
     const HEADERS: u64 = 64;
     const DYNAMIC: u64 = 256;
     const HASH: u64 = 384;
+    const VERSIONS: u64 = 448;
     const SYMBOLS: u64 = 512;
     const NAMES: u64 = 768;
     const CODE: u64 = 1024;
@@ -159,7 +160,11 @@ pub(crate) fn library() -> Vec<u8> {
     put(NAMES, &names);
     // One bucket, whose chain leads through the symbols 1, 2 and 3.
     put(HASH, bytes_of_slice(&[1_u32, 4, 1, 0, 2, 3, 0]));
+    // Go reads the list of versions even if there is none. Its only entry names the file, and has the index 0 of no symbol.
+    put(VERSIONS, bytes_of_slice(&[elf::VER_DEF_CURRENT, elf::VER_FLG_BASE, 0, 1]));
+    put(VERSIONS + 8, bytes_of_slice(&[0_u32, 20, 0, 1, 0]));
     let entries = [
+        (elf::DT_VERDEF, VERSIONS),
         (elf::DT_SONAME, 1),
         (elf::DT_HASH, HASH),
         (elf::DT_SYMTAB, SYMBOLS),
