@@ -80,7 +80,7 @@ mod linux {
         Ok(())
     }
 
-    pub(super) fn frames(into: &mut Vec<usize>, _: usize) {
+    pub(super) fn frames(into: &mut Vec<usize>) {
         into.clear();
     }
 
@@ -102,10 +102,10 @@ pub fn hide_time() -> u32 {
     linux::hide_time()
 }
 
-/// Writes the return addresses of the calling thread's stack to `into`, innermost first, at most `limit`. The list is
-/// empty where no libc function is defined. Call it [`outside`] of simulated code.
-pub fn frames(into: &mut Vec<usize>, limit: usize) {
-    linux::frames(into, limit);
+/// Writes all return addresses of the calling thread's stack to `into`, innermost first. The list is empty where no
+/// libc function is defined. Call it [`outside`] of simulated code.
+pub fn frames(into: &mut Vec<usize>) {
+    linux::frames(into);
 }
 
 /// Whether this build answers libc's clocks and entropy from the simulation.

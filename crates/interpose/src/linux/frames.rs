@@ -8,34 +8,19 @@ unsafe extern "C" {
     fn _Unwind_GetCFA(frame: *mut c_void) -> usize;
 }
 
-/// Results of the visitor: the first continues with the next frame, the second stops.
+/// The result with which a visitor continues with the next frame.
 const URC_NO_REASON: c_int = 0;
-const URC_NORMAL_STOP: c_int = 4;
 
-struct Walk<'a> {
-    into: &'a mut Vec<usize>,
-    limit: usize,
-}
-
-extern "C" fn visit(frame: *mut c_void, argument: *mut c_void) -> c_int {
-    // SAFETY: `argument` is the walk that `frames` passed. It outlives the call, and nothing else uses it meanwhile.
-    let walk = unsafe { &mut *argument.cast::<Walk<'_>>() };
-    if walk.into.len() == walk.limit {
-        return URC_NORMAL_STOP;
+/// Writes all return addresses of the calling thread's stack to `into`, innermost first.
+pub(in super::super) fn frames(into: &mut Vec<usize>) {
+    extern "C" fn visit(frame: *mut c_void, argument: *mut c_void) -> c_int {
+        // SAFETY: `argument` is `into`, which nothing else uses meanwhile. The unwinder passes a frame of this stack.
+        unsafe { (*argument.cast::<Vec<usize>>()).push(_Unwind_GetIP(frame)) };
+        URC_NO_REASON
     }
-    // SAFETY: the unwinder passed this frame for the duration of the call.
-    walk.into.push(unsafe { _Unwind_GetIP(frame) });
-    URC_NO_REASON
-}
-
-/// Writes the return addresses of the calling thread's stack to `into`, innermost first, at most `limit`.
-pub(in super::super) fn frames(into: &mut Vec<usize>, limit: usize) {
     into.clear();
-    into.reserve(limit);
-    let mut walk = Walk { into, limit };
-    // SAFETY: `visit` has the signature that the unwinder calls, and its argument lives until this call returns.
-    // `visit` does not panic: the vector has capacity for every address.
-    unsafe { _Unwind_Backtrace(visit, (&raw mut walk).cast()) };
+    // SAFETY: `visit` has the signature that the unwinder calls, and the vector outlives the call.
+    unsafe { _Unwind_Backtrace(visit, std::ptr::from_mut(into).cast()) };
 }
 
 /// The return addresses on a stack, with their places. They show that the stack is still the same, in much less time than

@@ -1,6 +1,6 @@
 //! Finds the line of user code that caused an event, in recorded runs.
 //!
-//! A stack is identified by its return addresses, which are cheap to collect. After the run, each distinct
+//! A stack is identified by all its return addresses, because user code can lie at any depth. After the run, each distinct
 //! backtrace is resolved once, and the innermost frame of user code is selected. This *must never* change the run, so
 //! libc calls are answered by the real libc meanwhile.
 
@@ -13,11 +13,8 @@ use tumult_base::VecMap;
 use tumult_interpose as interpose;
 use tumult_kernel::trace::Locate;
 
-/// Maximum number of frames that identify a stack: those of the simulator, of std, of libraries and of user code. It must
-/// reach the user code in a debug build, or events of different places get the same line.
-const FRAMES_MAX: usize = 80;
 /// Maximum number of distinct stacks, because each takes about a millisecond to resolve. Later events have no line.
-const STACKS_MAX: usize = 300;
+const STACKS_MAX: usize = 500;
 
 /// Maximum number of stack frames of a thread in a report.
 const PROGRAM_FRAMES_MAX: usize = 12;
@@ -136,7 +133,7 @@ impl Locator {
 impl Locate for Locator {
     fn here(&mut self) -> Option<u32> {
         interpose::outside(|| {
-            interpose::frames(&mut self.frames, FRAMES_MAX);
+            interpose::frames(&mut self.frames);
             if let Some(known) = self.stacks.get(&*self.frames) {
                 return Some(*known);
             }
@@ -201,6 +198,24 @@ mod tests {
 
     fn locator(root: &str, workspace: &Path) -> Locator {
         Locator { root: root.into(), workspace: workspace.into(), ..Locator::new() }
+    }
+
+    #[cfg(answers_libc)]
+    #[test]
+    fn deep_stacks_differ_by_their_outer_frames() {
+        use std::hint::black_box;
+
+        #[inline(never)]
+        fn nested(locator: &mut Locator, depth: u32) -> Option<u32> {
+            black_box(if black_box(depth) == 0 { locator.here() } else { nested(locator, depth - 1) })
+        }
+        let mut locator = Locator::new();
+        let mut numbers = vec![];
+        for _ in 0..black_box(2) {
+            numbers.push(nested(&mut locator, 300));
+            numbers.push(nested(&mut locator, 300));
+        }
+        assert_eq!(numbers, [0, 1, 0, 1].map(Some));
     }
 
     #[test]
