@@ -106,3 +106,19 @@ fn threads_of_an_ended_process_are_never_resumed() {
     })
     .unwrap();
 }
+
+#[test]
+fn programs_of_two_simulations_on_one_thread_run_in_turns() {
+    let mut sims = [1, 2].map(|seconds| {
+        let mut sim = Sim::new(seconds);
+        sim.client(
+            "main",
+            program(move || thread::spawn(move || thread::sleep(Duration::from_secs(seconds))).join().unwrap()),
+        );
+        sim
+    });
+    for sim in &mut sims {
+        sim.run_for(Duration::from_millis(500));
+    }
+    assert_eq!(sims.map(|mut sim| sim.run().ended_at().as_secs_f64() as u64), [1, 2]);
+}

@@ -7,6 +7,7 @@ mod answers;
 mod awaited;
 #[cfg(answers_libc)]
 pub mod busy_thread;
+mod entered;
 mod failure;
 mod futures;
 pub mod hook;
@@ -23,6 +24,7 @@ mod taint;
 mod waker;
 
 pub use answers::{ANSWERS, read_clock};
+pub use entered::{Guard, adopt, current, try_current, with};
 pub use failure::{Cause, Failure, Stuck, TaskRow, ThreadRow};
 pub(crate) use futures::catch;
 pub use intern::{Interner, intern_str};
@@ -30,8 +32,7 @@ pub use locate::{Locator, within_packages};
 pub use panics::{Caught, message as panic_message, repeat as repeat_panic, take as take_panic};
 pub(crate) use rules::apply_rules;
 pub use run::{
-    BoxFuture, ExecutorHooks, Factory, Guard, NumberedRule, PreemptionPoints, Rule, Run, UnmodifiedPrograms,
-    Unpreempted, adopt, current, try_current, with,
+    BoxFuture, ExecutorHooks, Factory, NumberedRule, PreemptionPoints, Rule, Run, UnmodifiedPrograms, Unpreempted,
 };
 pub use stack_frames::{StackFrame, stack_frames};
 pub use waker::{stored, waiter};

@@ -13,8 +13,7 @@ use tracing::dispatcher::{self, Dispatch};
 use tracing::subscriber::NoSubscriber;
 
 use super::answers::NATIVE;
-use super::panics;
-use super::run::{Run, adopt};
+use super::{Run, adopt, panics};
 use tumult_interpose as interpose;
 
 thread_local! {
@@ -22,8 +21,20 @@ thread_local! {
     static IS_USED: Cell<bool> = const { Cell::new(false) };
 }
 
-/// The place at which a run executes, once it has begun: `None` is the thread that has created it.
-pub(super) type ExecutingThread = OnceCell<Option<OwnThread>>;
+/// The place at which a run executes.
+#[derive(Default)]
+pub(super) struct ExecutingThread {
+    /// Set once the run has begun: `None` is the thread that has created it.
+    chosen: OnceCell<Option<OwnThread>>,
+    requires_own: Cell<bool>,
+}
+
+impl ExecutingThread {
+    /// Leaves the creating thread, with the keys of its hash maps, to an earlier run that may not have begun yet.
+    pub(super) fn require_own(&self) {
+        self.requires_own.set(true);
+    }
+}
 
 /// A thread that serves one run. It ends when this value is dropped.
 pub(super) struct OwnThread {
@@ -43,8 +54,8 @@ unsafe impl Send for Job {}
 impl Run {
     /// Calls `f` on the thread on which the run executes its processes.
     pub(crate) fn on_its_thread<R>(&self, f: impl FnOnce() -> R) -> R {
-        self.thread.get_or_init(|| {
-            IS_USED.replace(true).then(|| {
+        self.thread.chosen.get_or_init(|| {
+            (self.thread.requires_own.get() || IS_USED.replace(true)).then(|| {
                 let own = OwnThread::start();
                 own.call(self, || self.draw_map_keys());
                 own
@@ -56,12 +67,12 @@ impl Run {
     /// Returns whether the run executes its processes on the calling thread.
     #[cfg(answers_libc)]
     pub(super) fn is_here(&self) -> bool {
-        matches!(self.thread.get(), Some(own) if own.as_ref().is_none_or(|own| own.id == thread::current().id()))
+        matches!(self.thread.chosen.get(), Some(own) if own.as_ref().is_none_or(|own| own.id == thread::current().id()))
     }
 
     /// Calls `f` on the thread on which the run has executed its processes, or on this one if it has not begun.
     pub(super) fn on_its_thread_if_started<R>(&self, f: impl FnOnce() -> R) -> R {
-        match self.thread.get() {
+        match self.thread.chosen.get() {
             Some(Some(own)) if own.id != thread::current().id() => own.call(self, f),
             _ => f(),
         }

@@ -11,9 +11,8 @@ use std::task::Waker;
 use tracing::dispatcher::Dispatch;
 
 use super::log::{self, EventText, Listening};
-use super::{Failure, ThreadRow, hook, own_thread, taint, waker};
+use super::{Failure, ThreadRow, entered, own_thread, taint, waker};
 use tumult_base::{Probability, ProcessId, RuleId, Time};
-use tumult_interpose as interpose;
 use tumult_kernel::net::{PacketAction, PacketView};
 use tumult_kernel::task::TaskId;
 use tumult_kernel::trace::LogFilter;
@@ -88,6 +87,7 @@ pub struct Run {
     /// The number by which wakers and observed states recognize their run.
     pub id: u16,
     pub(super) thread: own_thread::ExecutingThread,
+    pub(super) place: entered::Place,
     mark: taint::Mark,
     pub(super) wakers: waker::Wakers,
     /// The state of the kernel. User code must not run while it is borrowed.
@@ -132,48 +132,6 @@ pub struct Run {
     pub(super) wait_stack: RefCell<Option<Backtrace>>,
 }
 
-thread_local! {
-    static CURRENT: Cell<*const Run> = const { Cell::new(std::ptr::null()) };
-}
-
-/// Returns the run that this thread is in, if any.
-#[inline]
-pub fn try_current() -> Option<&'static Run> {
-    let run = CURRENT.get();
-    // SAFETY: `Guard` keeps the run alive for as long as CURRENT points to it. The reference is used within one call on
-    // this thread and never stored: `'static` means "until the guard is dropped".
-    unsafe { run.as_ref() }
-}
-
-/// Puts the current thread into `run`. For threads of unmodified programs, which run on other threads of the operating
-/// system.
-///
-/// # Safety
-/// The thread must not call the simulation after the run has been dropped.
-pub unsafe fn adopt(run: *const Run) {
-    CURRENT.set(run);
-}
-
-/// Returns the run that this thread is in.
-///
-/// # Panics
-/// Panics at the line of the caller if there is none.
-#[inline]
-#[track_caller]
-pub fn current() -> &'static Run {
-    match try_current() {
-        Some(run) => run,
-        None => panic!("called outside a simulation: call it in a process function or a tumult test"),
-    }
-}
-
-/// Borrows the world for `f`, which must not run user code.
-#[inline]
-#[track_caller]
-pub fn with<R>(f: impl FnOnce(&mut World) -> R) -> R {
-    f(&mut current().world.borrow_mut())
-}
-
 impl Run {
     /// Creates a run without processes.
     pub fn new(config: WorldConfig) -> Rc<Self> {
@@ -181,7 +139,8 @@ impl Run {
         let id = taint::new_run();
         Rc::new(Self {
             id,
-            thread: own_thread::ExecutingThread::new(),
+            thread: own_thread::ExecutingThread::default(),
+            place: entered::Place::new(),
             mark: taint::Mark::of(id),
             wakers: waker::Wakers::of(id),
             world: RefCell::new(World::new(config)),
@@ -207,16 +166,21 @@ impl Run {
         })
     }
 
-    /// Puts this thread into the run until the guard is dropped.
-    pub fn enter(self: &Rc<Self>) -> Guard {
-        hook::install();
-        let guard = Guard {
-            before: CURRENT.replace(Rc::as_ptr(self)),
-            run: Rc::clone(self),
-            _answers: interpose::enter(&super::answers::NATIVE),
-        };
-        self.draw_map_keys();
-        guard
+    /// Ends the run: drops its futures, rules and hooks. Their destructors have no effects.
+    pub(super) fn drop_user_code(&self) {
+        self.on_its_thread_if_started(|| {
+            let _inert = self.inert();
+            let futures = std::mem::take(&mut *self.futures.borrow_mut());
+            for future in futures.into_iter().flatten() {
+                // Panics of destructors at the end of a run are ignored.
+                let _ = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| drop(future)));
+            }
+            self.factories.take();
+            self.rules.take();
+            self.on_change.take();
+            self.hooks.take();
+        });
+        log::end(self.listening.take());
     }
 
     /// Lets std draw the keys of its hash maps, as it does for the first map of each thread. The separate stream keeps
@@ -353,36 +317,6 @@ impl Run {
             _ => format!("task {}", task.index()),
         }
     }
-}
-
-/// The futures are dropped while this thread is still in the run, so that their destructors find it. They have no
-/// effects.
-impl Drop for Guard {
-    fn drop(&mut self) {
-        self.run.on_its_thread_if_started(|| {
-            let _inert = self.run.inert();
-            let futures = std::mem::take(&mut *self.run.futures.borrow_mut());
-            for future in futures.into_iter().flatten() {
-                // Panics of destructors at the end of a run are ignored.
-                let _ = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| drop(future)));
-            }
-            self.run.factories.take();
-            self.run.rules.take();
-            self.run.on_change.take();
-            self.run.hooks.take();
-        });
-        log::end(self.run.listening.take());
-        CURRENT.set(self.before);
-        hook::remove();
-    }
-}
-
-/// Keeps a thread in a run.
-pub struct Guard {
-    run: Rc<Run>,
-    before: *const Run,
-    /// The last field, so that libc calls of destructors are still answered.
-    _answers: interpose::Guard,
 }
 
 /// Suppresses the effects of destructors while it exists.

@@ -78,3 +78,50 @@ fn destructors_of_a_run_find_its_thread_locals() {
         assert_eq!(counted.get(), 2);
     }
 }
+
+/// Declares a client that returns the order of a hash set and a thread-local, after a second.
+#[expect(clippy::disallowed_types, reason = "its order is under test")]
+fn with_client(seed: u64) -> Sim {
+    let mut sim = Sim::new(seed);
+    sim.client("client", || async {
+        sleep(Duration::from_secs(1)).await;
+        let order = Vec::from_iter((0..100).collect::<std::collections::HashSet<u32>>());
+        (if cfg!(answers_libc) { order } else { vec![] }, count())
+    });
+    sim
+}
+
+#[test]
+#[expect(clippy::disallowed_methods, reason = "each case needs a thread without earlier runs")]
+fn simulations_of_one_thread_run_in_any_order_as_if_alone() {
+    fn output(sim: &mut Sim) -> (Vec<u32>, u32) {
+        sim.run().output::<(Vec<u32>, u32)>(sim.process_named("client")).cloned().unwrap()
+    }
+    let alone = [0, 1, 2].map(|seed| std::thread::spawn(move || output(&mut with_client(seed))).join().unwrap());
+    for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
+        let alone = alone.clone();
+        let case = move || {
+            let mut sims = [0, 1, 2].map(|seed| Some(with_client(seed)));
+            for n in order {
+                sims[n].as_mut().unwrap().run_for(Duration::from_millis(1));
+            }
+            for n in order {
+                assert_eq!(output(&mut sims[n].take().unwrap()), alone[n], "{order:?}");
+            }
+        };
+        std::thread::spawn(case).join().unwrap();
+    }
+}
+
+#[cfg(answers_libc)]
+#[test]
+fn thread_is_simulated_until_its_last_simulation_is_dropped() {
+    let seconds = || std::time::UNIX_EPOCH.elapsed().unwrap().as_secs();
+    let (first, second) = (Sim::new(1), Sim::new(2));
+    let simulated = seconds();
+    drop(first);
+    assert_eq!(seconds(), simulated);
+    drop(second);
+    assert!(tumult_runtime::runtime::try_current().is_none());
+    assert_ne!(seconds(), simulated);
+}

@@ -38,8 +38,10 @@ impl Sim {
         self.finish()
     }
 
-    /// Starts all declared processes, and runs the start-up.
+    /// Makes this simulation the current one of the thread. The first call starts all declared processes, and runs the
+    /// start-up.
     pub(crate) fn start(&mut self) {
+        self.guard.resume();
         if std::mem::replace(&mut self.started, true) {
             return;
         }

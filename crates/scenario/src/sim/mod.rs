@@ -120,7 +120,7 @@ pub struct Sim {
     /// Number of processes that were declared before the run.
     declared_first: usize,
     /// The last field, so that the destructors of the others still find the run.
-    _guard: Guard,
+    guard: Guard,
 }
 
 impl Sim {
@@ -128,6 +128,9 @@ impl Sim {
     ///
     /// The first simulation of a thread runs its native processes on this thread. Each later one runs them on a new
     /// thread, so that they do not find the thread-locals of earlier runs.
+    ///
+    /// A thread can keep several simulations and run them in any order. The test itself is in the one that it has
+    /// created, run or given an observed value last: only the [`Observed`] values of that one are accessible.
     pub fn new(seed: impl Into<Seed>) -> Self {
         Self::with_config(SimConfig { seed: seed.into(), ..SimConfig::default() })
     }
@@ -181,7 +184,7 @@ impl Sim {
             histories: vec![],
             symmetric: vec![],
             declared_first: 0,
-            _guard: guard,
+            guard,
         }
     }
 
@@ -392,6 +395,7 @@ impl Sim {
     }
 
     fn observed_as<T: Send + 'static>(&mut self, key: (&'static str, &'static str), value: T) -> Observed<T> {
+        self.guard.resume();
         self.observed.push(key);
         self.run.world.borrow_mut().core.trace.observed(key.1);
         let state = Observed::new(self.observed.len() as u32 - 1, value);
