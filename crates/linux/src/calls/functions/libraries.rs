@@ -24,7 +24,7 @@ stubs! {
 #[unsafe(link_section = ".init_array")]
 static PREPARE: extern "C" fn() = {
     extern "C" fn prepare() {
-        original_static(&dlerror::STUB).look_up();
+        original_static(&statics::dlerror).look_up();
     }
     prepare
 };

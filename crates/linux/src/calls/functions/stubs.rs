@@ -138,13 +138,13 @@ pub(super) use jump;
 /// Defines functions with a fixed answer.
 macro_rules! stubs {
     ($($answer:expr => $($name:ident)+;)+) => {
-        $($(
-            #[allow(non_snake_case, reason = "libc's name")]
-            mod $name {
-                use super::*;
-                pub(super) static STUB: Stub = Stub::new($crate::calls::entry::c_name!($name), $answer);
-            }
+        #[allow(non_upper_case_globals, reason = "libc's names")]
+        mod statics {
+            use super::*;
+            $($(pub(super) static $name: Stub = Stub::new($crate::calls::entry::c_name!($name), $answer);)+)+
+        }
 
+        $($(
             /// Gives simulated threads the fixed answer of its group.
             ///
             /// # Safety
@@ -153,7 +153,7 @@ macro_rules! stubs {
             #[unsafe(no_mangle)]
             #[allow(non_snake_case, reason = "libc's name")]
             unsafe extern "C" fn $name() {
-                $crate::calls::functions::stubs::jump!($name::STUB)
+                $crate::calls::functions::stubs::jump!(statics::$name)
             }
         )+)+
 
