@@ -25,7 +25,7 @@ if ! command -v valgrind >/dev/null; then
 fi
 
 # Builds test targets if necessary and prints the path of the executable whose name begins with the first argument.
-# Without `-p`, this reuses what `cargo test` has built.
+# Without `-p`, or with `-p tumult-features`, this reuses what CI has built.
 executable() {
   cargo test --quiet --no-run --message-format=json "${@:2}" |
     sed -n 's/.*"executable":"\([^"]*\)".*/\1/p' | grep "/$1-" | tail -n 1
@@ -39,9 +39,10 @@ memcheck() {
 }
 
 # Native code: the modules of the library that contain unsafe code.
-memcheck "$(executable tumult_interpose --lib)" --quiet --test-threads=1 --skip getrandom_rejects_the_same_arguments_as_the_kernel hook:: linux::
-memcheck "$(executable tumult_runtime --lib)" --quiet --test-threads=1 task:: runtime::
-memcheck "$(executable simulated --test simulated)" --quiet --test-threads=1 spawn:: time:: own_thread::
+packages=(-p tumult-interpose -p tumult-runtime -p tumult-features)
+memcheck "$(executable tumult_interpose "${packages[@]}" --lib)" --quiet --test-threads=1 --skip getrandom_rejects_the_same_arguments_as_the_kernel hook:: linux::
+memcheck "$(executable tumult_runtime "${packages[@]}" --lib)" --quiet --test-threads=1 task:: runtime::
+memcheck "$(executable simulated "${packages[@]}" --test simulated)" --quiet --test-threads=1 spawn:: time:: own_thread::
 
 # Unmodified programs: threads, locks, output, files, sockets, signals.
 hosted=$(executable hosted --test hosted)
