@@ -89,7 +89,10 @@ impl<K: Ord, V> VecMap<K, V> {
     }
 
     /// Removes `key` and returns its value.
-    pub fn remove(&mut self, key: &K) -> Option<V> {
+    pub fn remove<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<V>
+    where
+        K: Borrow<Q>,
+    {
         match self.search(key) {
             Ok(at) => Some(self.0.remove(at).1),
             Err(_) => None,
@@ -130,28 +133,28 @@ mod tests {
     use super::VecMap;
 
     proptest! {
-            #[test]
-            fn map_behaves_like_a_btree_map(steps in prop::collection::vec((0..4_u8, 0..12_u8, any::<u8>()), 0..100)) {
-                let (mut map, mut model) = (VecMap::new(), BTreeMap::new());
-                for (step, key, value) in steps {
-                    match step {
-                        0 => {
-                            map.insert(key, value);
-                            model.insert(key, value);
-                        }
-                        1 => prop_assert_eq!(map.get_or_insert(key, value), model.entry(key).or_insert(value)),
-                        2 => prop_assert_eq!(map.remove(&key), model.remove(&key)),
-                        _ => {
-                            map.retain(|other| *other != key);
-                            model.retain(|other, _| *other != key);
-                        }
+        #[test]
+        fn map_behaves_like_a_btree_map(steps in prop::collection::vec((0..4_u8, 0..12_u8, any::<u8>()), 0..100)) {
+            let (mut map, mut model) = (VecMap::new(), BTreeMap::new());
+            for (step, key, value) in steps {
+                match step {
+                    0 => {
+                        map.insert(key, value);
+                        model.insert(key, value);
                     }
-                    prop_assert_eq!((map.get(&key), map.contains_key(&key)), (model.get(&key), model.contains_key(&key)));
-                    prop_assert_eq!((map.is_empty(), map.get_mut(&key)), (model.is_empty(), model.get_mut(&key)));
-    prop_assert!(map.values().eq(model.values()));
-    prop_assert_eq!(format!("{map:?}"), format!("{model:?}"));
+                    1 => prop_assert_eq!(map.get_or_insert(key, value), model.entry(key).or_insert(value)),
+                    2 => prop_assert_eq!(map.remove(&key), model.remove(&key)),
+                    _ => {
+                        map.retain(|other| *other != key);
+                        model.retain(|other, _| *other != key);
+                    }
                 }
-                prop_assert_eq!(map.into_entries(), Vec::from_iter(model));
+                prop_assert_eq!((map.get(&key), map.contains_key(&key)), (model.get(&key), model.contains_key(&key)));
+                prop_assert_eq!((map.is_empty(), map.get_mut(&key)), (model.is_empty(), model.get_mut(&key)));
+                prop_assert!(map.values().eq(model.values()));
+                prop_assert_eq!(format!("{map:?}"), format!("{model:?}"));
             }
+            prop_assert_eq!(map.into_entries(), Vec::from_iter(model));
         }
+    }
 }

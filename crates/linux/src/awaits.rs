@@ -11,7 +11,7 @@ use std::rc::{Rc, Weak};
 use super::process::Process;
 use super::programs::Programs;
 use super::thread::{Thread, simulated};
-use tumult_base::{ProcessId, Time};
+use tumult_base::{ProcessId, Time, VecMap, sort};
 use tumult_interpose::{self as interpose, ReturnAddresses};
 use tumult_runtime::runtime::{self, Locator, ThreadRow};
 
@@ -23,7 +23,7 @@ pub(super) struct Awaits {
     /// Number of waits so far.
     waits: u64,
     /// The stacks that have been seen, by their depth: the address of a variable. A program may wait a million times.
-    stacks: BTreeMap<usize, Vec<(ReturnAddresses, Rc<Backtrace>)>>,
+    stacks: VecMap<usize, Vec<(ReturnAddresses, Rc<Backtrace>)>>,
 }
 
 #[derive(Debug)]
@@ -48,7 +48,7 @@ impl Awaits {
     /// Notes the wait of a task at the line that the calling thread executes.
     fn add(&mut self, me: &Thread, task: usize) {
         let depth = (&raw const me).addr();
-        let known = self.stacks.entry(depth).or_default();
+        let known = self.stacks.get_or_insert(depth, vec![]);
         let stack = known.iter().find(|(returns, _)| returns.are_unchanged()).map(|(_, stack)| Rc::clone(stack));
         let stack = stack.unwrap_or_else(|| {
             let stack = Rc::new(Backtrace::force_capture());
@@ -80,7 +80,7 @@ impl Awaits {
         let mut known = BTreeMap::new();
         let is_alive = |task: &Task| task.process.upgrade().is_some_and(|process| process.is_alive());
         let mut tasks: Vec<_> = self.tasks.iter().filter(|(_, task)| is_alive(task)).collect();
-        tasks.sort_unstable_by_key(|(_, task)| task.wait);
+        sort::by_key(&mut tasks, |(_, task)| task.wait);
         let row = |((process, _), task): (&(ProcessId, usize), &Task)| {
             let place = known
                 .entry(Rc::as_ptr(&task.stack))

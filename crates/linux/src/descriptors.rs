@@ -165,7 +165,7 @@ impl Descriptors {
     pub(super) fn numbers(&self) -> Vec<c_int> {
         let standard = self.standard.iter().enumerate().filter(|(_, s)| s.is_some()).map(|(n, _)| n as c_int);
         let others = self.slots.iter().enumerate().filter(|(_, s)| s.is_some()).map(|(n, _)| self.first + n as c_int);
-        let pairs = self.pairs.slots.iter().filter(|(_, s)| s.is_some()).map(|(n, _)| *n);
+        let pairs = self.pairs.slots.entries().iter().filter(|(_, s)| s.is_some()).map(|(n, _)| *n);
         standard.chain(others).chain(pairs).collect()
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::ffi::{CStr, CString, c_char};
 
 use super::process::Process;
-use tumult_base::Key;
+use tumult_base::{Key, VecMap};
 use tumult_runtime::runtime::{self, isolation};
 
 /// The initial environment of each incarnation; a process declaration can add variables.
@@ -29,9 +29,9 @@ const TURN_NS: u64 = 1_000;
 pub(super) struct Identity {
     pub(super) environment: Environment,
     /// CPU masks of threads that have set an affinity, one bit per core.
-    pub(super) affinity: BTreeMap<u32, Vec<u8>>,
+    pub(super) affinity: VecMap<u32, Vec<u8>>,
     /// Changed resource limits: soft and hard.
-    pub(super) limits: BTreeMap<u32, (u64, u64)>,
+    pub(super) limits: VecMap<u32, (u64, u64)>,
     pub(super) niceness: i32,
     /// The random bytes of `AT_RANDOM`.
     pub(super) random: Box<[u8; 16]>,
@@ -47,7 +47,7 @@ impl Identity {
             let value = CString::new(value).unwrap_or_default();
             environment_of.set(name.as_bytes(), value);
         }
-        Self { environment: environment_of, affinity: BTreeMap::new(), limits: BTreeMap::new(), niceness: 0, random }
+        Self { environment: environment_of, affinity: VecMap::new(), limits: VecMap::new(), niceness: 0, random }
     }
 
     /// Takes over the limits and the niceness of a parent.

@@ -4,11 +4,10 @@
 //! clocks and the faults, and all their threads are tasks of the same process of the simulation.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use libc::pid_t;
-use tumult_base::{Incarnation, Key, ProcessId, scale_draw};
+use tumult_base::{Incarnation, Key, ProcessId, VecMap, scale_draw};
 use tumult_kernel::process::{Exit, State};
 use tumult_kernel::task::{Waiter, Waiters};
 use tumult_runtime::runtime;
@@ -49,7 +48,7 @@ pub(crate) struct Machine {
     /// The names of its Unix sockets.
     pub(crate) names: Rc<RefCell<Names>>,
     /// The waiters at words in shared memory, by the number of that memory. Their addresses are offsets in it.
-    pub(crate) futexes: RefCell<BTreeMap<u64, Rc<RefCell<Futexes>>>>,
+    pub(crate) futexes: RefCell<VecMap<u64, Rc<RefCell<Futexes>>>>,
     pub(crate) segments: RefCell<Segments>,
 }
 

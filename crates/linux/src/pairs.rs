@@ -6,7 +6,6 @@
 //! another incarnation got, it gets a pair of its own with that number. In the same way, such an incarnation uses the
 //! signal handler that another one has installed, because the static says that it is installed.
 
-use std::collections::BTreeMap;
 use std::ffi::c_int;
 use std::rc::Rc;
 use std::sync::Mutex;
@@ -18,6 +17,7 @@ use super::object::Object;
 use super::process::Process;
 use super::signals::{Action, LAST};
 use super::sockets::unix::stream::UnixStream;
+use tumult_base::VecMap;
 
 /// The first number of a pair, above all other descriptors.
 pub(super) const PAIRS: c_int = 1 << 30;
@@ -30,7 +30,7 @@ static HANDLERS: Mutex<[Option<Action>; LAST as usize]> = Mutex::new([None; LAST
 /// The pairs of one incarnation, by number; `None` for a closed descriptor.
 #[derive(Default)]
 pub(super) struct Pairs {
-    pub(super) slots: BTreeMap<c_int, Option<Slot>>,
+    pub(super) slots: VecMap<c_int, Option<Slot>>,
     /// Whether the incarnation has used a number that another one got.
     relies_on_statics: bool,
 }

@@ -1,7 +1,6 @@
 //! One Linux process of a [`Machine`]: its threads and their shared state.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -22,7 +21,7 @@ use super::statics::Statics;
 use super::streams;
 use super::thread::{Thread, adopt};
 use super::wakers::Wakers;
-use tumult_base::{Counter, Error, Incarnation, ProcessId, scale_draw};
+use tumult_base::{Counter, Error, Incarnation, ProcessId, VecMap, scale_draw};
 use tumult_interpose::{self as interpose, hosting};
 use tumult_kernel::task::Waiter;
 use tumult_runtime::runtime::{self, Run};
@@ -59,11 +58,11 @@ pub(crate) struct Process {
     /// Whether a thread has locked a mutex of libc.
     has_locked: Cell<bool>,
     /// The clocks of condition variables that do not use calendar time, by address.
-    pub(super) clocks: RefCell<BTreeMap<usize, libc::clockid_t>>,
+    pub(super) clocks: RefCell<VecMap<usize, libc::clockid_t>>,
     /// Number of threads that have arrived at each barrier, by address.
-    pub(super) barriers: RefCell<BTreeMap<usize, u32>>,
+    pub(super) barriers: RefCell<VecMap<usize, u32>>,
     /// Number of threads that wait for each read-write lock as writers, by address.
-    pub(super) writers: RefCell<BTreeMap<usize, u32>>,
+    pub(super) writers: RefCell<VecMap<usize, u32>>,
     pub(super) identity: RefCell<Identity>,
     /// The only thread that may run, if there is such a restriction, and the threads that wait for its end.
     exclusive: Cell<Option<u32>>,

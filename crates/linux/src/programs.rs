@@ -2,8 +2,6 @@
 
 use std::any::Any;
 use std::cell::RefCell;
-use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 use std::rc::{Rc, Weak};
 use std::task::Waker;
 
@@ -20,7 +18,7 @@ use super::remote::Core;
 use super::statics::Statics;
 use super::thread::{Thread, me};
 use super::{footprint, signals, wait, wakers};
-use tumult_base::{Error, ProcessId};
+use tumult_base::{Error, ProcessId, VecMap};
 use tumult_interpose as interpose;
 use tumult_kernel::task::TaskId;
 use tumult_runtime::runtime::{self, Locator, Run, ThreadRow};
@@ -30,10 +28,10 @@ use tumult_runtime::runtime::{self, Locator, Run, ThreadRow};
 pub(super) struct Programs {
     pub(super) futexes: Rc<RefCell<Futexes>>,
     processes: RefCell<Vec<Weak<Process>>>,
-    statics: RefCell<BTreeMap<ProcessId, Box<Statics>>>,
-    pub(super) loaders: RefCell<BTreeMap<ProcessId, Box<Loader>>>,
+    statics: RefCell<VecMap<ProcessId, Box<Statics>>>,
+    pub(super) loaders: RefCell<VecMap<ProcessId, Box<Loader>>>,
     /// Numbers for the addresses at which threads wait. Addresses differ between runs, these numbers do not.
-    numbers: RefCell<BTreeMap<usize, usize>>,
+    numbers: RefCell<VecMap<usize, usize>>,
     /// The tasks of async runtimes, if the run finds their lines.
     pub(super) awaits: Option<RefCell<Awaits>>,
     pub(super) core: Core,
@@ -56,13 +54,12 @@ impl Programs {
     /// # Errors
     /// Says why the process cannot have its own statics.
     pub(super) fn statics_of(&self, process: ProcessId) -> Result<*const Statics, Error> {
-        match self.statics.borrow_mut().entry(process) {
-            Entry::Occupied(known) => {
-                known.get().reset()?;
-                Ok(&raw const **known.get())
-            }
-            Entry::Vacant(place) => Ok(&raw const **place.insert(Box::new(Statics::new()?))),
+        let mut all = self.statics.borrow_mut();
+        if let Some(known) = all.get(&process) {
+            known.reset()?;
+            return Ok(&raw const **known);
         }
+        Ok(&raw const **all.get_or_insert(process, Box::new(Statics::new()?)))
     }
 
     /// Adds a new process.
@@ -95,8 +92,8 @@ impl Programs {
         if at == 0 {
             return what.to_owned();
         }
-        let next = self.numbers.borrow().len() + 1;
-        let number = *self.numbers.borrow_mut().entry(at).or_insert(next);
+        let next = self.numbers.borrow().entries().len() + 1;
+        let number = *self.numbers.borrow_mut().get_or_insert(at, next);
         let holder = match what {
             mutexes::WAITS => mutexes::holder(thread, Ptr::new(at)),
             rwlocks::WAITS => rwlocks::writer(thread, Ptr::new(at)),

@@ -99,7 +99,7 @@ impl Place {
         let find = || me.machine().files.maps.borrow().within(me.process.pid(), address, 1).pop();
         match may_be_shared.then(find).flatten() {
             Some(region) => Self {
-                table: Rc::clone(me.machine().futexes.borrow_mut().entry(region.ino).or_default()),
+                table: Rc::clone(me.machine().futexes.borrow_mut().get_or_insert(region.ino, Rc::default())),
                 key: region.offset as usize + (address - region.address),
             },
             None => Self { table: Rc::clone(&me.process.futexes), key: address },

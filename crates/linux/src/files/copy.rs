@@ -4,7 +4,7 @@ use std::io;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
-use tumult_base::{Error, Kind, ProcessId, Time};
+use tumult_base::{Error, Kind, ProcessId, Time, sort};
 use tumult_kernel::disk::{Disk, Of, OpenOptions};
 use tumult_kernel::world::World;
 
@@ -47,7 +47,7 @@ fn copy(disk: &mut Disk, now: Time, path: &str, real: &Path) -> io::Result<()> {
         let entries = real.read_dir().and_then(|entries| entries.map(|entry| Ok(entry?.file_name())).collect());
         let mut names: Vec<_> = entries.map_err(|error| unreadable(&error))?;
         // The order decides the numbers of the files.
-        names.sort();
+        sort::ascending(&mut names);
         for name in names {
             let name = name.to_str().ok_or_else(|| unreadable(&"it contains a name that is not UTF-8"))?;
             copy(disk, now, &format!("{}/{name}", path.trim_end_matches('/')), &real.join(name))?;

@@ -15,8 +15,6 @@
 //!
 //! Not modelled: SIGBUS past the end of the file. Pages there read as zeros, and data stored in them is lost.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use std::fs::File;
 use std::ops::Range;
 use std::os::fd::{AsRawFd, FromRawFd, RawFd};
@@ -26,7 +24,7 @@ use libc::pid_t;
 
 use super::page_set::PageSet;
 use crate::errno::Errno;
-use tumult_base::ProcessId;
+use tumult_base::{ProcessId, VecMap, sort};
 use tumult_kernel::disk::{Action, At, Fd};
 use tumult_kernel::world::World;
 use tumult_runtime::runtime;
@@ -66,14 +64,14 @@ struct Pages {
 pub(crate) struct Maps {
     process: ProcessId,
     regions: Vec<Region>,
-    pages: BTreeMap<u64, Pages>,
+    pages: VecMap<u64, Pages>,
     /// The last number of anonymous memory. These count down from above those of all files.
     anonymous: u64,
 }
 
 impl Maps {
     pub(super) fn new(process: ProcessId) -> Self {
-        Self { process, regions: vec![], pages: BTreeMap::new(), anonymous: u64::MAX }
+        Self { process, regions: vec![], pages: VecMap::new(), anonymous: u64::MAX }
     }
 
     /// Returns a number for new shared memory that belongs to no file.
@@ -178,7 +176,7 @@ impl Maps {
         if !self.is_mapped(ino) {
             return;
         }
-        let pages = &self.pages[&ino];
+        let pages = self.pages.get(&ino).expect("the file is mapped");
         if !pages.writable {
             return;
         }
@@ -206,7 +204,7 @@ impl Maps {
 
     /// Copies the data stored in the pages of all files.
     pub(crate) fn write_back_all(&self) {
-        self.pages.keys().for_each(|ino| self.write_back(*ino));
+        self.pages.entries().iter().for_each(|(ino, _)| self.write_back(*ino));
     }
 
     /// Updates the pages after a call has changed a part of the file.
@@ -214,11 +212,13 @@ impl Maps {
         if !self.is_mapped(ino) {
             return;
         }
-        let pages = &self.pages[&ino];
+        let pages = self.pages.get(&ino).expect("the file is mapped");
         let mut page = [0; PAGE as usize];
         let changed = from / PAGE..to / PAGE + 1;
-        let mut numbers: BTreeSet<u64> = data_pages(&pages.real, changed.clone()).into_iter().collect();
+        let mut numbers = data_pages(&pages.real, changed.clone());
         numbers.extend(runtime::with(|w| w.disks.get_mut(self.process).data_pages(ino, changed)));
+        sort::ascending(&mut numbers);
+        numbers.dedup();
         for number in numbers.into_iter().filter(|number| pages.filled.contains(*number)) {
             let start = number * PAGE;
             let (a, b) = (from.max(start), to.min(start + PAGE));

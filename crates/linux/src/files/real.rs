@@ -15,6 +15,7 @@ use crate::errno::Errno;
 use crate::memory::zeroed;
 use crate::object::{Object, WaitMode};
 use crate::thread::{Thread, me};
+use tumult_base::sort;
 use tumult_interpose::{for_each_mapping, is_in_image};
 
 /// Real directories and files: certificates and time zones, which are data that programs need and which are mostly the
@@ -183,7 +184,7 @@ impl RealDirectory {
                 entries.push((name, kind));
             }
         }
-        entries.sort();
+        sort::ascending(&mut entries);
         Ok(Self { path: path.into(), entries, position: Position::default() })
     }
 

@@ -9,7 +9,6 @@ mod elf;
 mod search;
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 use std::ffi::{CString, c_char, c_int, c_void};
 
 use libc::pthread_key_t;
@@ -19,7 +18,7 @@ use super::thread::Thread;
 use super::wait;
 use copy::{LoadedCopy, real_error};
 use elf::Layout;
-use tumult_base::Incarnation;
+use tumult_base::{Incarnation, VecMap};
 use tumult_kernel::task::Waiters;
 use tumult_runtime::runtime;
 
@@ -68,7 +67,7 @@ pub(super) struct Loader {
     holder: Cell<(u32, u32)>,
     waiting: RefCell<Waiters>,
     /// For each thread, the message about its last failure, and whether `dlerror` has returned it.
-    errors: RefCell<BTreeMap<u32, (CString, bool)>>,
+    errors: RefCell<VecMap<u32, (CString, bool)>>,
 }
 
 impl Loader {

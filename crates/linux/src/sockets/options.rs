@@ -5,13 +5,13 @@
 //! that Linux returns for unknown ones.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::ffi::c_int;
 use std::time::Duration;
 
 use libc::{IPPROTO_IP, IPPROTO_IPV6, IPPROTO_TCP, SOL_SOCKET, SOL_UDP};
 
 use crate::errno::Errno;
+use tumult_base::VecMap;
 
 /// The C type of an option's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -123,7 +123,7 @@ const SUPPORTED: &[SupportedOption] = known! {
 
 /// The options that were set on a socket, by level and name, as bytes in C's format.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct SocketOptions(RefCell<BTreeMap<(c_int, c_int), Vec<u8>>>);
+pub(crate) struct SocketOptions(RefCell<VecMap<(c_int, c_int), Vec<u8>>>);
 
 impl SocketOptions {
     /// Sets an option of a socket. `kind` is the family and the type of the socket.

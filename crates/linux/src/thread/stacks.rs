@@ -7,7 +7,6 @@
 //!
 //! This module *must never* reuse the stack of a thread that has not ended: statics may refer to its contents.
 
-use std::collections::BTreeSet;
 use std::ffi::c_void;
 use std::mem::MaybeUninit;
 use std::ptr;
@@ -17,6 +16,7 @@ use libc::pthread_attr_t;
 
 use super::handover;
 use super::switch::Context;
+use tumult_base::sort;
 use tumult_interpose::audit;
 
 /// Size of a guard in bytes: the largest possible page size of the architecture.
@@ -64,9 +64,13 @@ pub(super) fn requested(given: *const pthread_attr_t) -> Option<(usize, MaybeUni
     Some((size.checked_next_multiple_of(GUARD)?.checked_add(GUARD)?, attributes))
 }
 
-/// Returns the sizes of the stacks that are available.
-pub(super) fn sizes() -> BTreeSet<usize> {
-    FREE.lock().unwrap_or_else(PoisonError::into_inner).iter().map(|stack| stack.len).collect()
+/// Returns the distinct sizes of the stacks that are available, in ascending order.
+pub(super) fn sizes() -> Vec<usize> {
+    let mut sizes: Vec<usize> =
+        FREE.lock().unwrap_or_else(PoisonError::into_inner).iter().map(|stack| stack.len).collect();
+    sort::ascending(&mut sizes);
+    sizes.dedup();
+    sizes
 }
 
 impl Stack {

@@ -13,6 +13,7 @@ use crate::object::Object;
 use crate::objects::pipe::End;
 use crate::streams::is_standard;
 use crate::thread::Thread;
+use tumult_base::sort;
 
 /// Nanoseconds in a clock tick, the unit of times in `/proc`: see `_SC_CLK_TCK`.
 const TICK_NS: i64 = 10_000_000;
@@ -142,7 +143,7 @@ pub(crate) fn entries(me: &Thread, directory: &str) -> Vec<(String, Node)> {
         found.extend(links.map(|(name, link)| named((name, Node::Link(link)))));
         found.push((me.process.pid().to_string(), Node::Directory));
     }
-    found.sort_by(|a, b| a.0.cmp(&b.0));
+    sort::by(&mut found, |a, b| a.0.cmp(&b.0));
     found.dedup_by(|a, b| a.0 == b.0);
     found
 }

@@ -17,6 +17,7 @@ use crate::files::{perform_at_path, resolve_path, with_disk};
 use crate::thread::Thread;
 use datagram::Inbox;
 use stream::Queue;
+use tumult_base::VecMap;
 use tumult_kernel::disk::{Action, Last, Of, OpenOptions};
 
 /// The socket that a name refers to.
@@ -30,7 +31,7 @@ pub(crate) enum BoundSocket {
 #[derive(Debug, Default)]
 pub(crate) struct Names {
     /// Abstract names, which are not in the file system.
-    by_abstract_name: BTreeMap<Vec<u8>, BoundSocket>,
+    by_abstract_name: VecMap<Vec<u8>, BoundSocket>,
     /// Sockets by the inode number of their file.
     by_file: BTreeMap<u64, BoundSocket>,
     /// Number of generated names. As on Linux, a generated name is a zero and five digits.
