@@ -234,6 +234,8 @@ impl Search {
     /// The report then states which faults, processes and operations the failure needs, at which event it became
     /// inevitable, and what else fails. Tests of the harness do this for 20 s unless `TUMULT_EXPLAIN` says otherwise; a
     /// search in code does it only if this method is called.
+    ///
+    /// A run starts only if it can be expected to end in time. Up to seven further runs record and confirm the failure.
     pub fn explain(mut self, budget: Duration) -> Self {
         self.explains = (!budget.is_zero()).then_some(budget.min(LONGEST));
         self

@@ -13,6 +13,7 @@ use super::portfolio::Portfolio;
 use super::seeds::Cases;
 use super::shrink::{shrink, without_shrinking};
 use super::subject::Subject;
+use super::time_limit::TimeLimit;
 use super::token::Token;
 use crate::report::{Details, FailureText, RunView};
 use tumult_base::Seed;
@@ -85,11 +86,13 @@ impl Diagnosis<'_> {
     pub(super) fn of_failing(&self, case: &Case, failure: &Failure, coverage: &Coverage) -> Box<Failed> {
         let runner = self.determinism.runner;
         let is_hung = matches!(failure.cause, Cause::Hung { .. });
+        let begun = Instant::now();
         let mut recorded = if is_hung {
             runner.record_hung_run(&case.config)
         } else {
             runner.run_one(&case.config, true, Padding::NONE)
         };
+        let first_run = begun.elapsed();
         if let Err(cause) = self.check_reproduction(case, failure, &recorded, Padding::number(1)) {
             let failure = Failure { cause, ..failure.clone() };
             let details =
@@ -98,21 +101,22 @@ impl Diagnosis<'_> {
             let case = Case { config: with_explicit_plan(&case.config, &recorded), ..case.clone() };
             return self.report(&case, failure, &details, &[("as found", &recorded)]);
         }
-        let begun = Instant::now();
         // If the portfolio mutated the plan of another run, the plan becomes part of the settings.
         let config = with_explicit_plan(&case.config, &recorded);
         if config.plan != case.config.plan && !is_hung {
             recorded = runner.run_one(&config, true, Padding::NONE);
         }
         let case = &Case { config, trace: recorded.trace, ..case.clone() };
-        let shrunk = self.explains.filter(|_| failure.is_reproducible()).and_then(|budget| {
+        let budget = self.explains.filter(|_| failure.is_reproducible());
+        let limit = budget.map(|budget| TimeLimit::start(&self.determinism.subject.path, budget, first_run));
+        let shrunk = limit.as_ref().and_then(|limit| {
             if self.shrinks {
-                shrink(runner, &case.config, &recorded, failure, budget)
+                shrink(runner, &case.config, &recorded, failure, limit)
             } else {
-                without_shrinking(runner, &case.config, &recorded, failure)
+                without_shrinking(runner, &case.config, &recorded, failure, limit)
             }
         });
-        let Some((mut shrunk, budget)) = shrunk.zip(self.explains) else {
+        let Some((mut shrunk, limit)) = shrunk.zip(limit) else {
             let note = if is_hung { None } else { self.logs.add_to_recording(runner, &case.config, &mut recorded) };
             self.logs.print(&recorded);
             let plan = describe_faults(&recorded.faults);
@@ -121,7 +125,10 @@ impl Diagnosis<'_> {
         };
         let signature = failure.signature();
         let failure = shrunk.outcome.failure.clone().expect("shrinking keeps only failing runs");
-        let explained = explain(runner, &shrunk, &signature, begun + budget);
+        // The other failures come first, because the explanation may use all of the remaining time.
+        let scope = scope(runner, self.cases, self.portfolio, case.position, &signature, &limit);
+        let explained = explain(runner, &shrunk, &signature, &limit);
+        drop(limit);
         let note = self.logs.add_to_recording(runner, &shrunk.config, &mut shrunk.outcome);
         // If the user asked for one run, print that run instead of its shrunk version.
         if self.logs.is_asked_for() && matches!(self.cases, Cases::Given(_)) {
@@ -134,7 +141,7 @@ impl Diagnosis<'_> {
             why: explained.why,
             turn: explained.turn,
             near: explained.near.map(|near| self.near(near)).unwrap_or_default(),
-            scope: self.scope(&scope(runner, self.cases, self.portfolio, case.position, &signature)),
+            scope: self.scope(&scope),
             gaps: gaps(coverage, self.determinism.subject),
             note,
             ..self.describe_causes(&shrunk.config, &shrunk.outcome, &failure)

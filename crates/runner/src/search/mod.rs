@@ -41,6 +41,7 @@ mod shrink;
 mod subject;
 mod summary;
 mod threads;
+mod time_limit;
 mod token;
 #[cfg(test)]
 mod trials;

@@ -13,12 +13,12 @@ mod why;
 use std::cell::RefCell;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
 
 use super::padding::Padding;
 use super::runner::Runner;
 use super::shrink::Shrunk;
 use super::threads::in_parallel;
+use super::time_limit::TimeLimit;
 use tumult_base::{Branch, sort};
 use tumult_scenario::sim::SimConfig;
 
@@ -33,10 +33,10 @@ pub(super) struct Explained {
     pub(super) near: Option<Near>,
 }
 
-/// Explains a shrunk failing run. Starts no further measurement after `until`.
-pub(super) fn explain(runner: &Runner<'_>, shrunk: &Shrunk, signature: &str, until: Instant) -> Explained {
-    let reruns = Rerunner { runner, signature, until, held: RefCell::new(shrunk.held.clone()) };
-    let (why, turn) = (why::why(&reruns, shrunk), turn::turn(&reruns, shrunk));
+/// Explains a shrunk failing run. Omits the measurements for which the `limit` leaves no time.
+pub(super) fn explain(runner: &Runner<'_>, shrunk: &Shrunk, signature: &str, limit: &TimeLimit<'_>) -> Explained {
+    let reruns = Rerunner { runner, signature, limit, held: RefCell::new(shrunk.held.clone()) };
+    let (why, turn) = (why::why(&reruns, shrunk), turn::turn(&reruns, shrunk).unwrap_or_default());
     let near = near::near(&reruns, shrunk);
     Explained { why, turn, near }
 }
@@ -45,54 +45,60 @@ pub(super) fn explain(runner: &Runner<'_>, shrunk: &Shrunk, signature: &str, unt
 struct Rerunner<'a> {
     runner: &'a Runner<'a>,
     signature: &'a str,
-    until: Instant,
+    limit: &'a TimeLimit<'a>,
     /// Tried runs that passed, in an order that does not depend on thread timing.
     held: RefCell<Vec<SimConfig>>,
 }
 
 impl Rerunner<'_> {
-    /// Returns how many of these runs fail in the same way.
-    fn failing(&self, configs: &[SimConfig]) -> usize {
-        let (next, failing, held) = (AtomicUsize::new(0), AtomicUsize::new(0), Mutex::new(vec![]));
-        let (runner, signature) = (self.runner, self.signature);
+    /// Makes these runs, as far as the time allows, and counts those that fail in the same way.
+    fn failing(&self, configs: &[SimConfig]) -> Rate {
+        let (next, ends) = (AtomicUsize::new(0), Mutex::new(vec![]));
+        let (runner, signature, limit) = (self.runner, self.signature, self.limit);
         let work = || {
-            loop {
+            while limit.allows(1) {
                 let n = next.fetch_add(1, Ordering::Relaxed);
                 let Some(config) = configs.get(n) else { break };
-                match end(runner, config, signature) {
-                    End::Same => drop(failing.fetch_add(1, Ordering::Relaxed)),
-                    End::Held => held.lock().expect("runs catch their panics").push(n),
-                    End::Other => {}
-                }
+                let end = end(runner, limit, config, signature);
+                ends.lock().expect("runs catch their panics").push((n, end));
             }
         };
         in_parallel(self.runner.jobs.min(configs.len()), &work);
-        let mut held = held.into_inner().expect("runs catch their panics");
+        let ends = ends.into_inner().expect("runs catch their panics");
+        let with = |wanted: End| ends.iter().filter(move |(_, end)| *end == wanted).map(|(n, _)| *n);
+        let mut held: Vec<usize> = with(End::Held).collect();
         sort::ascending(&mut held);
         self.held.borrow_mut().extend(held.into_iter().map(|n| configs[n].clone()));
-        failing.into_inner()
+        Rate { failing: with(End::Same).count(), runs: ends.len() }
     }
 
     fn fails(&self, config: &SimConfig) -> bool {
-        let end = end(self.runner, config, self.signature);
+        let end = end(self.runner, self.limit, config, self.signature);
         if end == End::Held {
             self.held.borrow_mut().push(config.clone());
         }
         end == End::Same
     }
 
-    /// Returns whether the time limit has passed.
+    /// Returns whether another run would end after the time limit.
     fn is_out_of_time(&self) -> bool {
-        Instant::now() >= self.until
+        !self.limit.allows(1)
     }
 
     /// Returns the number of runs for measuring a failure rate: `most`, or fewer if they would take more than a
-    /// `fraction`th of the remaining time; at least 8. `one` is the duration of a run.
-    fn sample(&self, most: usize, one: Duration, fraction: u32) -> usize {
-        let left = self.until.saturating_duration_since(Instant::now()) / fraction;
-        let fit = left.as_nanos() / one.as_nanos().max(1) * self.runner.jobs as u128;
-        most.min(usize::try_from(fit).unwrap_or(most)).max(8)
+    /// `fraction`th of the remaining time; at least `least`.
+    fn sample(&self, least: usize, most: usize, fraction: u32) -> usize {
+        let left = self.limit.left_after(0) / fraction;
+        let fit = left.as_nanos() / self.limit.time_per_run().as_nanos().max(1) * self.runner.jobs as u128;
+        usize::try_from(fit).unwrap_or(most).clamp(least, most)
     }
+}
+
+/// The number of runs that were made, and of those that failed in the same way.
+#[derive(Clone, Copy, Debug)]
+struct Rate {
+    failing: usize,
+    runs: usize,
 }
 
 /// The result of a run.
@@ -104,8 +110,12 @@ enum End {
     Other,
 }
 
-fn end(runner: &Runner<'_>, config: &SimConfig, signature: &str) -> End {
-    match runner.run_one(config, false, Padding::NONE).failure {
+fn progress() -> String {
+    "explaining".to_owned()
+}
+
+fn end(runner: &Runner<'_>, limit: &TimeLimit<'_>, config: &SimConfig, signature: &str) -> End {
+    match limit.run(&progress, || runner.run_one(config, false, Padding::NONE)).failure {
         None => End::Held,
         Some(failure) if failure.signature() == signature => End::Same,
         Some(_) => End::Other,

@@ -3,8 +3,8 @@
 //! The candidates are the runs that were made to shrink the failure and to explain it. The nearest run has the fewest
 //! changed decisions; among several, the one that follows the failing run for longest.
 
-use super::Rerunner;
 use super::changes::Changes;
+use super::{Rerunner, progress};
 use crate::report::RunView;
 use crate::search::padding::Padding;
 use crate::search::shrink::Shrunk;
@@ -36,7 +36,7 @@ pub(super) fn near(reruns: &Rerunner<'_>, shrunk: &Shrunk) -> Option<Near> {
         if reruns.is_out_of_time() {
             break;
         }
-        let outcome = reruns.runner.run_one(config, true, Padding::NONE);
+        let outcome = reruns.limit.run(&progress, || reruns.runner.run_one(config, true, Padding::NONE));
         // If the run does not pass a second time, it cannot be shown.
         let Some(recording) = outcome.recording.as_ref().filter(|_| outcome.failure.is_none()) else { continue };
         let divergence = divergence(failing, recording);

@@ -8,6 +8,7 @@ use crate::search::padding::Padding;
 use crate::search::portfolio::Portfolio;
 use crate::search::runner::Runner;
 use crate::search::seeds::Cases;
+use crate::search::time_limit::TimeLimit;
 use tumult_base::{VecMap, sort};
 use tumult_kernel::trace::TraceHash;
 use tumult_runtime::runtime::Failure;
@@ -17,7 +18,7 @@ use tumult_scenario::sim::{RunOutcome, SimConfig};
 const FURTHER: u64 = 64;
 /// Maximum number of further cases to run.
 const FURTHER_MAX: u64 = 1_000;
-/// Time limit for the further cases.
+/// Time limit for the further cases, which also get at most a quarter of the remaining time.
 const TIME: Duration = Duration::from_secs(3);
 
 /// Maximum number of other failures that are named.
@@ -49,12 +50,13 @@ pub(in crate::search) fn scope(
     portfolio: Option<&Portfolio>,
     position: u64,
     signature: &str,
+    limit: &TimeLimit<'_>,
 ) -> Scope {
     let further = (position + 1).clamp(FURTHER, FURTHER_MAX).min(cases.len().saturating_sub(position + 1));
-    if further == 0 {
+    if further == 0 || !limit.allows(1) {
         return Scope::default();
     }
-    let runner = runner.without_stopping(Instant::now() + TIME);
+    let runner = runner.without_stopping(Instant::now() + TIME.min(limit.left_after(1) / 4));
     let case = |n| {
         let (case, seed) = cases.get(n);
         let config = runner.config_of(seed);

@@ -9,42 +9,42 @@ use crate::search::shrink::Shrunk;
 const FUTURES: usize = 16;
 /// Number of alternative futures that measure the failure rate for the report.
 const MEASURED_FUTURES: usize = 64;
+/// Minimum number of futures from which a conclusion is drawn.
+const FUTURES_MIN: usize = 8;
 
-/// Returns the line of TURN, or an empty string if the event is unknown.
-pub(super) fn turn(reruns: &Rerunner<'_>, shrunk: &Shrunk) -> String {
+/// Returns the line of TURN, or `None` if the time does not suffice to find the event.
+pub(super) fn turn(reruns: &Rerunner<'_>, shrunk: &Shrunk) -> Option<String> {
     let (config, outcome) = (&shrunk.config, &shrunk.outcome);
-    let Some(recording) = &outcome.recording else { return String::new() };
-    let one = shrunk.time_per_run();
-    let n = reruns.sample(FUTURES, one, 40);
-    let failing = |event: u64, n: usize| reruns.failing(&branches(config, event, n));
-    let lost = |event: u64| failing(event, n) == n;
-    let said = reruns.sample(MEASURED_FUTURES, one, 4);
-    let all = recording.len() as u64;
-    if lost(0) {
-        return format!("inevitable from the start: {n} of {n} runs fail with other random decisions");
+    let recording = outcome.recording.as_ref()?;
+    let n = reruns.sample(FUTURES_MIN, FUTURES, 40);
+    let failing = |event: u64, n: usize| {
+        // Runs that cannot reach a conclusion would only take the time of the other measurements.
+        let fit = reruns.limit.allows(n.div_ceil(reruns.runner.jobs) as u32);
+        let rate = fit.then(|| reruns.failing(&branches(config, event, n)))?;
+        (rate.runs == n).then_some(rate.failing)
+    };
+    let lost = |event: u64| failing(event, n).map(|failing| failing == n);
+    let said = reruns.sample(FUTURES_MIN, MEASURED_FUTURES, 4);
+    if lost(0)? {
+        return Some(format!("inevitable from the start: {n} of {n} runs fail with other random decisions"));
     }
     // The run is lost at its end, where it has failed. In between, it may be lost and saved again several times; the
     // bisection finds one of these points.
-    let (mut open, mut closed) = (0, all);
+    let (mut open, mut closed) = (0, recording.len() as u64);
     while closed - open > 1 {
-        if reruns.is_out_of_time() {
-            return String::new();
-        }
         let middle = u64::midpoint(open, closed);
-        if lost(middle) { closed = middle } else { open = middle }
+        if lost(middle)? { closed = middle } else { open = middle }
     }
     let view = RunView { recording, names: &outcome.process_names };
     let event = view.describe_with_process(closed as usize - 1);
-    let (before, after) = (failing(open, said), failing(closed, said));
+    let (before, after) = (failing(open, said)?, failing(closed, said)?);
     if before * 4 > after * 3 {
         // The rate rises gradually, so chance has decided where the bisection ended.
-        return format!(
-            "no single event decides: {} of {said} runs fail with other random decisions",
-            failing(0, said)
-        );
+        let failing = failing(0, said)?;
+        return Some(format!("no single event decides: {failing} of {said} runs fail with other random decisions"));
     }
-    format!(
+    Some(format!(
         "inevitable after event {closed} ({event}): of runs that branch off before it {before} of {said} fail, after \
          it {after} of {said}"
-    )
+    ))
 }

@@ -1,6 +1,6 @@
 //! Explains what a failing run needs: each fault, how often the run fails without it, and the least amount of it.
 
-use super::{Rerunner, branches};
+use super::{Rate, Rerunner, branches};
 use crate::search::shrink::{Shrunk, with};
 use tumult_base::{Choices, Drawn, Fired, MessageName};
 use tumult_kernel::trace::{Kind, Recording};
@@ -16,19 +16,21 @@ const HALVINGS: u32 = 8;
 pub(super) fn why(reruns: &Rerunner<'_>, shrunk: &Shrunk) -> Vec<String> {
     let config = &shrunk.config;
     let faults: Vec<PlannedFault> = config.plan.iter().flatten().cloned().collect();
-    let one = shrunk.time_per_run();
 
     let mut rows: Vec<(String, String)> = vec![];
     for fault in &faults {
         let others: Vec<PlannedFault> = faults.iter().filter(|f| f.id != fault.id).cloned().collect();
-        let n = reruns.sample(RUNS, one, 2 * faults.len() as u32);
+        let n = reruns.sample(1, RUNS, 2 * faults.len() as u32);
         // This run itself, and others in which all random decisions differ.
         let without = with(config, &others);
         let mut runs = branches(&without, 0, n - 1);
         runs.push(without);
         let least =
             least(reruns, config, &faults, fault).map_or_else(String::new, |least| format!("; needs at least {least}"));
-        let said = format!("without it {} of {n} runs fail{least}", reruns.failing(&runs));
+        let said = match reruns.failing(&runs) {
+            Rate { runs: 0, .. } => String::new(),
+            Rate { failing, runs } => format!("without it {failing} of {runs} runs fail{least}"),
+        };
         rows.push((fault.to_string(), said));
     }
     rows.extend(messages(shrunk));
@@ -36,11 +38,11 @@ pub(super) fn why(reruns: &Rerunner<'_>, shrunk: &Shrunk) -> Vec<String> {
     let row = |(what, said): &(String, String)| format!("  {what:<width$}   {said}").trim_end().to_owned();
     let mut lines = vec![head(shrunk)];
     lines.extend(rows.iter().map(row));
-    if !faults.is_empty() && !reruns.is_out_of_time() {
-        let n = reruns.sample(RUNS, one, 2);
-        let all = reruns.failing(&branches(config, 0, n));
+    if !faults.is_empty()
+        && let Rate { failing, runs: runs @ 1.. } = reruns.failing(&branches(config, 0, reruns.sample(1, RUNS, 2)))
+    {
         let those = if faults.len() == 1 { "with it" } else { "with all of them" };
-        lines.push(format!("  {those} {all} of {n} runs fail with other random decisions"));
+        lines.push(format!("  {those} {failing} of {runs} runs fail with other random decisions"));
     }
     lines.extend(drawn(&config.choices).into_iter().map(|line| format!("  {line}")));
     lines
@@ -62,7 +64,7 @@ fn head(shrunk: &Shrunk) -> String {
         parts.push(format!("at seed {}", shrunk.config.seed));
     }
     let wall = shrunk.wall.as_secs_f64();
-    let cut = if shrunk.cut_short { "; stopped at the time limit" } else { "" };
+    let cut = if shrunk.cut_short { "; stopped at the time limit, which TUMULT_EXPLAIN=5m extends" } else { "" };
     format!("{}      ({} replays, {wall:.1} s{cut})", parts.join(", "), shrunk.replays)
 }
 

@@ -80,7 +80,7 @@ impl Shrinker<'_> {
     /// This step may take a quarter of the remaining time, so that slow runs leave time for the other steps.
     pub(super) fn fewer_by_another_seed(&mut self) -> bool {
         let now = Instant::now();
-        let left = self.until.saturating_duration_since(now);
+        let left = self.limit.left_for_shrinking();
         // Trying halves may be in vain, so it must leave time for the steps that are certain to help.
         let (early, until) = (now + left / 8, now + left / 4);
         let faults: Vec<PlannedFault> = self.plan().iter().cloned().collect();
@@ -99,7 +99,7 @@ impl Shrinker<'_> {
 
     /// Keeps the first seed, beginning with the current one, that fails with one of these plans.
     fn by_another_seed(&mut self, plans: &[Vec<PlannedFault>], seeds: u64, until: Instant) -> bool {
-        let best = self.best.clone();
+        let (best, limit) = (self.best.clone(), self.limit);
         let many = plans.len() as u64;
         let config = |n: u64| {
             let other = if n < many { 0 } else { Key::root(best.seed).numbered(n / many).stream().bits() };
@@ -111,7 +111,11 @@ impl Shrinker<'_> {
         let mut from = 0;
         while from < seeds * many && self.replays < OTHER_SEEDS_REPLAYS && self.has_time() && Instant::now() < until {
             let numbers = from..(seeds * many).min(from + OTHER_SEEDS_REPLAYS - self.replays);
-            let ends = runner.run_each(numbers, &|n| (n, config(n)), &|_, outcome| outcome.failure);
+            let case = |n| {
+                limit.show_progress(&|| format!("shrinking: {} other seeds with fewer faults tried", n / many));
+                (n, config(n))
+            };
+            let ends = runner.run_each(numbers, &case, &|_, outcome| outcome.failure);
             self.replays += ends.len() as u64;
             // The runner stops at a failure, so only the last run can have failed.
             let Some((n, Some(failure))) = ends.last() else { return false };

@@ -20,11 +20,11 @@ mod processes;
 
 pub(in crate::search) use faults::with;
 
-use std::io::{IsTerminal as _, Write as _};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::padding::Padding;
 use super::runner::Runner;
+use super::time_limit::TimeLimit;
 use tumult_base::{Seed, VecMap};
 use tumult_runtime::runtime::Failure;
 use tumult_scenario::fault::Plan;
@@ -53,19 +53,11 @@ pub(super) struct Shrunk {
     pub(super) held: Vec<SimConfig>,
 }
 
-impl Shrunk {
-    /// Returns the approximate duration of one run.
-    pub(super) fn time_per_run(&self) -> Duration {
-        self.wall / u32::try_from(self.replays).unwrap_or(u32::MAX).max(1)
-    }
-}
-
 /// Tries smaller runs and keeps the smallest one that fails in the same way.
 pub(super) struct Shrinker<'a> {
     runner: &'a Runner<'a>,
     signature: String,
-    begun: Instant,
-    until: Instant,
+    limit: &'a TimeLimit<'a>,
     replays: u64,
     /// Results of earlier runs.
     known: VecMap<Vec<u8>, bool>,
@@ -79,21 +71,19 @@ pub(super) struct Shrinker<'a> {
     held: Vec<SimConfig>,
 }
 
-/// Shrinks a failing run for at most `budget`. `first` is the recorded outcome of that run. Returns `None` if the run
+/// Shrinks a failing run within the `limit`. `first` is the recorded outcome of that run. Returns `None` if the run
 /// does not fail again with its plan passed explicitly.
 pub(super) fn shrink(
     runner: &Runner<'_>,
     config: &SimConfig,
     first: &RunOutcome,
     failure: &Failure,
-    budget: Duration,
+    limit: &TimeLimit<'_>,
 ) -> Option<Shrunk> {
-    let begun = Instant::now();
     let mut shrinker = Shrinker {
         runner,
         signature: failure.signature(),
-        begun,
-        until: begun + budget,
+        limit,
         replays: 0,
         known: VecMap::new(),
         best: SimConfig { plan: Some(first.plan.clone()), ..config.clone() },
@@ -104,7 +94,7 @@ pub(super) fn shrink(
     };
     // The plan, passed explicitly, must make the same run. Otherwise shrinking has no starting point.
     let best = shrinker.best.clone();
-    if !shrinker.fails(&best) {
+    if !shrinker.fails(&best) && !shrinker.is_exhausted {
         return None;
     }
     shrinker.drop_faults(first);
@@ -127,13 +117,13 @@ pub(super) fn without_shrinking(
     config: &SimConfig,
     first: &RunOutcome,
     failure: &Failure,
+    limit: &TimeLimit<'_>,
 ) -> Option<Shrunk> {
-    let begun = Instant::now();
     let config = SimConfig { plan: Some(first.plan.clone()), ..config.clone() };
     let outcome = runner.run_one(&config, true, Padding::NONE);
     let same = outcome.failure.as_ref().is_some_and(|f| f.signature() == failure.signature());
     let (faults, operations) = (first.plan.len(), first.workloads.iter().map(|w| w.operations).sum());
-    let wall = begun.elapsed();
+    let wall = limit.elapsed();
     let found = first.seed;
     let (replays, cut_short, held) = (1, false, vec![]);
     same.then_some(Shrunk { config, outcome, found, faults, operations, replays, wall, cut_short, held })
@@ -154,7 +144,7 @@ impl Shrinker<'_> {
 
     /// Returns whether more runs may be made.
     fn has_time(&mut self) -> bool {
-        self.is_exhausted |= self.replays >= REPLAYS || Instant::now() >= self.until;
+        self.is_exhausted |= self.replays >= REPLAYS || self.limit.left_for_shrinking().is_zero();
         !self.is_exhausted
     }
 
@@ -164,8 +154,7 @@ impl Shrinker<'_> {
             return None;
         }
         self.replays += 1;
-        self.show_progress();
-        let outcome = self.runner.run_one(config, false, Padding::NONE);
+        let outcome = self.limit.run(&|| self.progress(), || self.runner.run_one(config, false, Padding::NONE));
         if outcome.failure.is_none() {
             self.held.push(config.clone());
         }
@@ -199,13 +188,12 @@ impl Shrinker<'_> {
     /// Repeats the best run and records it.
     fn recorded(&mut self) -> RunOutcome {
         self.replays += 1;
-        self.runner.run_one(&self.best, true, Padding::NONE)
+        self.limit.run(&|| self.progress(), || self.runner.run_one(&self.best, true, Padding::NONE))
     }
 
     fn finish(mut self, first: &RunOutcome) -> Option<Shrunk> {
         let outcome = self.recorded();
         let (faults, operations) = (first.plan.len(), first.workloads.iter().map(|w| w.operations).sum());
-        self.clear_progress();
         self.is_same(&outcome).then(|| Shrunk {
             config: self.best,
             outcome,
@@ -213,29 +201,17 @@ impl Shrinker<'_> {
             faults,
             operations,
             replays: self.replays,
-            wall: self.begun.elapsed(),
+            wall: self.limit.elapsed(),
             cut_short: self.is_exhausted,
             held: self.held,
         })
     }
 
-    /// Shows the progress on a terminal, directly on standard error: the harness captures what tests print until they
-    /// fail.
-    fn show_progress(&self) {
-        let mut err = std::io::stderr();
-        if self.replays.is_multiple_of(16) && err.is_terminal() {
-            let (faults, replays) = (self.plan().len(), self.replays);
-            let seconds = self.begun.elapsed().as_secs_f64();
-            // Progress output is best effort: write errors are ignored.
-            drop(write!(err, "\r shrinking: {faults} faults left after {replays} replays, {seconds:.1} s \r"));
-        }
-    }
-
-    fn clear_progress(&self) {
-        let mut err = std::io::stderr();
-        if self.replays >= 16 && err.is_terminal() {
-            drop(write!(err, "\r{:60}\r", ""));
-        }
+    /// Describes the progress so far.
+    fn progress(&self) -> String {
+        let faults = self.plan().len();
+        let noun = if faults == 1 { "fault" } else { "faults" };
+        format!("shrinking: {faults} {noun} left after {} replays", self.replays)
     }
 }
 

@@ -41,6 +41,9 @@ impl Shrinker<'_> {
     /// Replaces random decisions by plain ones where possible: the fate of messages, latencies, the order of tasks, and
     /// `buggify!` sites.
     pub(super) fn make_plain(&mut self) {
+        if !self.has_time() {
+            return;
+        }
         let outcome = self.recorded();
         let Some(recording) = &outcome.recording else { return };
         let end = outcome.failure.as_ref().map_or(outcome.ended_at, |f| f.at);

@@ -16,6 +16,9 @@ use tumult_scenario::sim::SimConfig;
 impl Shrinker<'_> {
     /// Removes the processes that the failure does not need. Processes that a fault names stay.
     pub(super) fn drop_processes(&mut self) {
+        if !self.has_time() {
+            return;
+        }
         let outcome = self.recorded();
         let Some(failure) = outcome.failure else { return };
         // Each control run passes; that is why shrinking kept the item that it lacks.
