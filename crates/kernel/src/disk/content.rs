@@ -172,6 +172,20 @@ impl Content {
         (dirty.len, dirty.len_synced) = (*len, changes);
     }
 
+    /// Returns the number of bytes that differ in `after`, the same file after a power loss.
+    pub(super) fn lost_bytes(&self, after: &Self) -> usize {
+        let dirty = self.dirty.iter().flat_map(|dirty| dirty.pages.keys());
+        let dropped = self.dropped.iter().flat_map(|dropped| dropped.pages.keys());
+        let lost_in = |page: &u64| {
+            let [mut old, mut new] = [[0; PAGE as usize]; 2];
+            self.read_at(page * PAGE, &mut old);
+            after.read_at(page * PAGE, &mut new);
+            old.iter().zip(new).filter(|(old, new)| *old != new).count()
+        };
+        // A page that is written again is no longer dropped.
+        dirty.chain(dropped).map(lost_in).sum()
+    }
+
     /// Returns whether there are unsynced changes.
     pub(super) const fn is_dirty(&self) -> bool {
         self.dirty.is_some()

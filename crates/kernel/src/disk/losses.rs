@@ -2,14 +2,13 @@
 
 use std::fmt::Write as _;
 
+use super::content::Content;
 use super::memory::Memory;
 use super::nodes::Kind;
 use tumult_base::VecMap;
 
 /// Number of files that a report names.
 const NAMED_FILES_MAX: usize = 3;
-/// Number of bytes of each file that are compared. Files can reserve more space than the machine has.
-const COMPARED_BYTES_MAX: u64 = 1 << 20;
 
 /// The files of a disk, by path.
 #[derive(Debug)]
@@ -19,9 +18,7 @@ pub(crate) struct Files(VecMap<String, File>);
 struct File {
     /// The number of its inode, which a rename keeps.
     ino: u64,
-    len: u64,
-    /// Its first bytes.
-    bytes: Vec<u8>,
+    content: Content,
 }
 
 impl Memory {
@@ -29,9 +26,7 @@ impl Memory {
         let mut files = VecMap::new();
         for (path, id) in self.entries() {
             let Kind::File(content) = &self.at(id).kind else { continue };
-            let mut bytes = vec![0; content.len().min(COMPARED_BYTES_MAX) as usize];
-            content.read_at(0, &mut bytes);
-            files.insert(path, File { ino: self.at(id).ino, len: content.len(), bytes });
+            files.insert(path, File { ino: self.at(id).ino, content: Content::clone(content) });
         }
         Files(files)
     }
@@ -44,7 +39,12 @@ impl Files {
         let (mut all, mut others) = (vec![], vec![]);
         let is_back = |(path, file): &&(String, File)| self.0.get(path).is_none_or(|other| other.ino != file.ino);
         let mut back: Vec<_> = after.0.entries().iter().filter(is_back).collect();
-        for (path, before) in self.0.entries() {
+        // A server changes many files, and the last changes are the most likely to have been acknowledged too early.
+        let mut files: Vec<_> = self.0.entries().iter().collect();
+        if files.iter().filter(|(_, file)| file.content.is_dirty()).count() > NAMED_FILES_MAX {
+            files.sort_by_key(|(_, file)| std::cmp::Reverse(file.content.modified()));
+        }
+        for (path, before) in files {
             let former_name = back.iter().position(|(_, file)| file.ino == before.ino);
             match (after.0.get(path), former_name) {
                 (Some(file), _) if file.ino == before.ino => all.extend(before.loss(file, path)),
@@ -73,10 +73,11 @@ impl Files {
 impl File {
     /// Describes the writes that are missing in `after`, if any.
     fn loss(&self, after: &Self, path: &str) -> Option<String> {
-        if after.len != self.len {
-            return Some(format!("{path} has {} of {} bytes", after.len, self.len));
+        let (before, after) = (&self.content, &after.content);
+        if after.len() != before.len() {
+            return Some(format!("{path} has {} of {} bytes", after.len(), before.len()));
         }
-        let lost = self.bytes.iter().zip(&after.bytes).filter(|(before, after)| before != after).count();
+        let lost = before.lost_bytes(after);
         (lost > 0).then(|| format!("{path} lost {lost} written bytes"))
     }
 }
@@ -88,6 +89,23 @@ mod tests {
     use tumult_base::{Key, Probability, Seed, Time};
 
     const NOW: Time = Time::ZERO;
+
+    #[test]
+    fn latest_loss_is_named_first_also_far_into_its_file() {
+        let config = DiskConfig { survival: Probability::NEVER, ..DiskConfig::default() };
+        let mut disk = Disk::new(&Key::root(Seed(1)), config);
+        for (path, at) in ["/a", "/b", "/c", "/wal"].into_iter().zip(1..) {
+            let fd = disk.open(path, CREATE, NOW).unwrap();
+            disk.write_at(fd, 9 << 20, b"old", NOW).unwrap();
+            disk.sync_all(fd).unwrap();
+            disk.write_at(fd, 9 << 20, b"new", Time::from_nanos(at)).unwrap();
+        }
+        disk.sync_dir("/").unwrap();
+        let before = disk.files().unwrap();
+        disk.power_loss();
+        let text = before.losses(&disk.files().unwrap());
+        assert_eq!(text, "/wal lost 3 written bytes, /c lost 3 written bytes, /b lost 3 written bytes and 1 more");
+    }
 
     #[test]
     fn lost_names_lengths_and_bytes_are_described() {

@@ -4,6 +4,9 @@ use super::words::payload;
 use tumult_kernel::net::TcpFlags;
 use tumult_kernel::trace::{Kind, Recording};
 
+/// The description of a segment with the flag RST.
+pub(super) const RESETS: &str = "resets the connection";
+
 /// A packet of a recording.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Packet<'a> {
@@ -39,7 +42,7 @@ impl<'a> Packet<'a> {
         let data = self.message.map_or_else(|| payload(self.bytes), str::to_owned);
         let Some((flags, len)) = self.segment else { return data };
         match len {
-            0 if flags.rst => "resets the connection".into(),
+            0 if flags.rst => RESETS.into(),
             0 if flags.fin => "closes the connection".into(),
             0 if flags.syn && flags.ack => "accepts the connection".into(),
             0 if flags.syn => "connects".into(),

@@ -1,7 +1,7 @@
 //! The lines that explain how a failure came about.
 
 use super::super::RunView;
-use super::super::packet::Packet;
+use super::super::packet::{Packet, RESETS};
 use super::super::words::payload;
 use super::{POWER_LOST, SYNC, WRITE};
 use tumult_base::Time;
@@ -27,7 +27,10 @@ impl Line {
     /// Returns whether both lines differ only in their time, in binary data, or in the data of messages that were lost in
     /// the same way.
     pub(super) fn is_like(&self, other: &Self) -> bool {
-        (self.subject(), &self.outcome, &self.site) == (other.subject(), &other.outcome, &other.site)
+        // A client that retries gets the same reset again and again.
+        let is_reset = |line: &Self| line.what.ends_with(RESETS) && line.outcome.starts_with("arrives");
+        (self.subject(), &self.site) == (other.subject(), &other.site)
+            && (self.outcome == other.outcome || is_reset(self) && is_reset(other))
     }
 
     /// Returns the description without the data that do not distinguish this line from similar ones.

@@ -133,6 +133,13 @@ impl RunView<'_> {
         for (first, count) in &effects[effects.len().saturating_sub(FAULT_LINES_MAX)..] {
             lines.insert(*first, count - 1);
         }
+        // The files that a power loss has damaged matter however many faults follow.
+        let has_losses = |n: &usize| {
+            self.recording.get(*n).is_some_and(|r| r.kind == Kind::Process) && self.recording.explanation(*n).is_some()
+        };
+        if let Some(last) = effects.iter().map(|(first, _)| *first).rfind(has_losses) {
+            lines.get_or_insert(last, 0);
+        }
         // A fault without a visible effect gets a line of its own. The few faults of a shrunk run all matter.
         let injections = self.recording.iter().filter(|r| r.kind == Kind::Fault && r.b == Step::Injected as u64);
         let are_few = injections.count() <= FAULT_LINES_MAX;

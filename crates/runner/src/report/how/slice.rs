@@ -223,7 +223,9 @@ pub(super) fn is_meaningful(recording: &Recording, event: usize) -> bool {
         }
         Kind::Drop => r.a_high() != r.a_low(),
         Kind::Process => r.b as u32 != 0 || r.a_low() > 0,
-        Kind::Disk if r.b >> 63 == 1 => (r.a_low(), r.b as u32) != KNOWN_FOLDER,
+        // The dynamic linker of each executable looks for its optional files.
+        Kind::Disk if r.b >> 63 == 1 => (r.a_low(), r.b as u32) != KNOWN_FOLDER && !r.bytes.starts_with(b"/etc/ld.so."),
+        Kind::Output => !r.bytes.is_empty(),
         Kind::Disk => CHANGES.contains(&r.a_low()),
         Kind::Memory => r.a_low() >= 3,
         Kind::Cpu => r.a_low() == 3,
@@ -236,8 +238,7 @@ pub(super) fn is_meaningful(recording: &Recording, event: usize) -> bool {
         | Kind::Site
         | Kind::Corrupt
         | Kind::Limit
-        | Kind::Name
-        | Kind::Output => true,
+        | Kind::Name => true,
         _ => false,
     }
 }
