@@ -10,6 +10,9 @@
 //! | [`buggify!`] | sometimes returns true, so that the code misbehaves in a permitted way |
 //! | [`point`] | a fault can occur exactly here |
 //!
+//! The marks also work in an executable that a simulation runs as a process, if `cargo test` has built it. For another
+//! build, enable the feature `executables` of this crate. Outside a simulation, each mark then reads one byte.
+//!
 //! `tumult-sim` re-exports all of them, for code that only tests compile.
 
 #![no_std]
@@ -18,6 +21,12 @@ mod macros;
 #[doc(hidden)]
 #[cfg_attr(not(feature = "simulated"), path = "production.rs")]
 pub mod site;
+#[doc(hidden)]
+#[cfg_attr(
+    not(all(feature = "executables", target_os = "linux", target_arch = "x86_64", target_pointer_width = "64")),
+    path = "untraced.rs"
+)]
+pub mod traced;
 
 use core::task::Poll;
 
@@ -37,7 +46,7 @@ use core::task::Poll;
 /// # }
 /// ```
 pub async fn point(name: &str) {
-    let mut must_yield = site::reach_point(name);
+    let mut must_yield = traced::reach_point(name);
     core::future::poll_fn(|cx| {
         if core::mem::take(&mut must_yield) {
             cx.waker().wake_by_ref();

@@ -23,10 +23,10 @@
 #[macro_export]
 macro_rules! sometimes {
     ($name:literal $(,)?) => {
-        $crate::__site!(Sometimes, $name).reach(true)
+        $crate::__mark!(Sometimes, $name).reach(true)
     };
     ($name:literal, $condition:expr $(,)?) => {
-        $crate::__site!(Sometimes, $name).reach($condition)
+        $crate::__mark!(Sometimes, $name).reach($condition)
     };
 }
 
@@ -42,7 +42,7 @@ macro_rules! sometimes {
 #[macro_export]
 macro_rules! reachable {
     ($name:literal $(,)?) => {
-        $crate::__site!(Reachable, $name).reach(true)
+        $crate::__mark!(Reachable, $name).reach(true)
     };
 }
 
@@ -67,10 +67,10 @@ macro_rules! reachable {
 #[macro_export]
 macro_rules! unreachable {
     ($name:literal $(,)?) => {
-        $crate::__site!(Unreachable, $name).refuse(true)
+        $crate::__mark!(Unreachable, $name).refuse(true)
     };
     ($name:literal, $condition:expr $(,)?) => {
-        $crate::__site!(Unreachable, $name).refuse($condition)
+        $crate::__mark!(Unreachable, $name).refuse($condition)
     };
 }
 
@@ -92,9 +92,9 @@ macro_rules! unreachable {
 #[macro_export]
 macro_rules! buggify {
     ($name:literal $(,)?) => {
-        $crate::__site!(Buggify, $name).fires(0.25)
+        $crate::__mark!(Buggify, $name).fires(0.25)
     };
     ($name:literal, $probability:expr $(,)?) => {
-        $crate::__site!(Buggify, $name).fires($probability)
+        $crate::__mark!(Buggify, $name).fires($probability)
     };
 }

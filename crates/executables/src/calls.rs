@@ -22,6 +22,9 @@ impl Thread {
     #[expect(clippy::many_single_char_names, reason = "the meaning of each register depends on the call")]
     pub(crate) fn system_call(&self, number: c_long, arguments: [usize; 6]) -> Answer {
         let [a, b, c, d, e, _] = arguments;
+        if number as usize == tumult_marks::traced::CALL {
+            return crate::marks::call(&self.process.image().tracee, arguments);
+        }
         let name =
             Sysno::new(number as usize).unwrap_or_else(|| self.refuse(&format!("the unknown system call {number}")));
         match name {

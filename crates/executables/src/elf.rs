@@ -3,12 +3,13 @@
 use std::ffi::OsStr;
 use std::fs::File;
 use std::io;
+use std::ops::Range;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::FileExt as _;
 use std::path::PathBuf;
 
 use object::LittleEndian as LE;
-use object::elf::{self, Dyn64, FileHeader64, ProgramHeader64};
+use object::elf::{self, Dyn64, FileHeader64, ProgramHeader64, SectionHeader64};
 use object::pod::{Pod, slice_from_all_bytes};
 use object::read::elf::FileHeader as _;
 
@@ -71,6 +72,22 @@ impl Elf {
             segments,
             file,
         })
+    }
+
+    /// Returns the addresses of a section, if the file has it and loads it.
+    pub(crate) fn section(&self, name: &str) -> Option<Range<usize>> {
+        let start = read_up_to(&self.file, 0, size_of::<FileHeader64<LE>>()).ok()?;
+        let header = FileHeader64::<LE>::parse(&*start).ok()?;
+        let len = usize::from(header.e_shnum(LE)) * size_of::<SectionHeader64<LE>>();
+        let sections: Vec<SectionHeader64<LE>> = read_table(&self.file, header.e_shoff(LE) as usize, len).ok()?;
+        let names = sections.get(usize::from(header.e_shstrndx(LE)))?;
+        let names = read_up_to(&self.file, names.sh_offset.get(LE) as usize, names.sh_size.get(LE) as usize).ok()?;
+        let name_of =
+            |section: &SectionHeader64<LE>| names.get(section.sh_name.get(LE) as usize..)?.split(|b| *b == 0).next();
+        let section = sections.iter().find(|section| name_of(section) == Some(name.as_bytes()))?;
+        let start = section.sh_addr.get(LE) as usize;
+        let end = start.checked_add(section.sh_size.get(LE) as usize)?;
+        self.segments.iter().any(|s| s.address <= start && end <= s.address + s.file_len).then_some(start..end)
     }
 }
 

@@ -11,8 +11,10 @@ use std::rc::Rc;
 
 use tumult_base::{Error, Kind};
 use tumult_interpose::outside;
+use tumult_linux::inspection;
 use tumult_linux::remote::{self, Body, Proxy};
 use tumult_runtime::runtime::BoxFuture;
+use tumult_runtime::runtime::executables::PROCESSOR;
 
 use crate::elf::Elf;
 use crate::image::Image;
@@ -20,7 +22,7 @@ use crate::process::{Finished, Process};
 use crate::program::{self, INPUTS_LEN_MAX, Program};
 use crate::thread::Thread;
 use crate::tracee::Context;
-use crate::{Invocation, loader};
+use crate::{Invocation, cpuid, loader};
 
 /// The real paths that each executable can read: the system's programs, its libraries, and their data.
 pub(crate) const SYSTEM: [&str; 8] =
@@ -79,11 +81,18 @@ impl Executable {
     /// Returns a process with an empty address space, and the code of its first proxy.
     fn prepare(&self, finished: Option<Finished>) -> Result<(Rc<Process>, Body), Error> {
         let found = Rc::clone(&self.0);
-        let image = outside(|| Image::blank(&found.path));
+        let has_fixed_cpuid = found.invocation.has_fixed_cpuid;
+        let image = outside(|| {
+            let image = Image::blank(&found.path)?;
+            if has_fixed_cpuid { cpuid::trap(&image.tracee).map(|()| image) } else { Ok(image) }
+        });
         let image = image.map_err(|why| Error::new(Kind::Environment, format!("run `{}`: {why}", found.path)))?;
         let process = Process::new(image, finished);
         let own = Rc::clone(&process);
         let main = move |proxy: Proxy| {
+            if !has_fixed_cpuid {
+                inspection::note_file(PROCESSOR);
+            }
             let thread = Thread::new(own, proxy, Rc::new(Context::empty()));
             match found.load(&thread) {
                 Ok(()) => thread.run(),
@@ -95,8 +104,10 @@ impl Executable {
 }
 
 impl Found {
-    fn new(invocation: Invocation) -> Result<Self, String> {
+    fn new(mut invocation: Invocation) -> Result<Self, String> {
         check_inputs(&invocation)?;
+        // A later value replaces this one.
+        invocation.environment.insert(0, ("ANTITHESIS_SDK_LOCAL_OUTPUT".into(), tumult_linux::ASSERTIONS.into()));
         let found = search(Path::new(&invocation.program))?;
         let path = found.to_str().ok_or("its path is not UTF-8; move it")?.to_owned();
         check_file(&found).map_err(|error| error.to_string())?;

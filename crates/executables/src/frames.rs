@@ -66,7 +66,8 @@ impl Thread {
         }
         let extended = tracee.extended(&self.context)?;
         let extended = &extended[..extended.len().min(EXTENDED_LEN_MAX)];
-        top = top.wrapping_sub(extended.len()) & !63;
+        // The addresses of the handler must not depend on the registers of the real processor.
+        top = top.wrapping_sub(EXTENDED_LEN_MAX) & !63;
         tracee.write(top, extended)?;
 
         frame[0] = SIGNAL_RETURN as u64;

@@ -17,6 +17,9 @@
 //! - `spins`: loops that wait for another thread without a call
 //! - `real_files`: the real files that a preparation has used, for its cache
 //! - `frames`: the stack frames of signal handlers
+//! - `cpuid`: the fixed processor
+//! - `marks`: the marks of `tumult-marks` inside an executable
+//! - `stacks`: the stacks of threads, with symbols and lines, for reports
 //!
 //! This crate is a part of [tumult-sim](https://docs.rs/tumult-sim), and has no stable interface of its own.
 
@@ -29,6 +32,8 @@ mod calls;
 mod children;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod confinement;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod cpuid;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod elf;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
@@ -43,6 +48,8 @@ mod image;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod loader;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod marks;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod process;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod program;
@@ -53,6 +60,8 @@ pub mod real_files;
 mod space;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod spins;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod stacks;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod thread;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
@@ -75,4 +84,6 @@ pub struct Invocation {
     pub directory: Option<String>,
     /// Real files and folders that the process can read, besides its libraries.
     pub read_only: Vec<PathBuf>,
+    /// Whether `cpuid` describes a fixed processor.
+    pub has_fixed_cpuid: bool,
 }

@@ -26,6 +26,9 @@ pub(crate) fn load(process: &Process, proxy: &Proxy, program: &Program, context:
     let base = map_file(process, &program.elf)?;
     let linker_base = program.linker.as_ref().map_or(Ok(0), |linker| map_file(process, linker))?;
     let entry = base.wrapping_add(program.elf.entry);
+    if let Some(records) = program.elf.section(tumult_marks::traced::SECTION) {
+        crate::marks::enable(tracee, base + records.start..base + records.end)?;
+    }
 
     let pages = Pages { address: STACK_END - STACK_LEN, len: STACK_LEN };
     process.map(pages, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, None)?;

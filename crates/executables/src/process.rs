@@ -11,6 +11,7 @@ use std::process::ExitStatus;
 use std::rc::Rc;
 
 use tumult_interpose::outside;
+use tumult_linux::inspection;
 use tumult_linux::remote::{Pages, Remote};
 
 use crate::image::{Image, Launch};
@@ -56,6 +57,13 @@ unsafe impl Remote for Process {
     }
 
     fn map(&self, pages: Pages, protection: c_int, flags: c_int, file: Option<(RawFd, u64)>) -> io::Result<usize> {
+        if let Some((fd, _)) = file.filter(|_| protection & libc::PROT_EXEC != 0)
+            && let Ok(path) = std::fs::read_link(format!("/proc/self/fd/{fd}"))
+            // The files of the simulated disk are copied to such files.
+            && let Some(path) = path.to_str().filter(|path| !path.starts_with("/memfd:"))
+        {
+            inspection::note_file(path);
+        }
         self.image().space.borrow_mut().map(&self.image().tracee, pages, protection, flags, file)
     }
 

@@ -59,7 +59,7 @@ pub fn is_executable(file: &Metadata) -> bool {
     file.is_dir()
 }
 
-/// Maps a file of the cache into memory, for the rest of the process.
+/// Maps a file of the cache, an executable or a library into memory, for the rest of the process.
 ///
 /// # Errors
 /// Those of `mmap`.
@@ -73,6 +73,7 @@ pub fn map(file: &File) -> io::Result<&'static [u8]> {
         return Err(io::Error::last_os_error());
     }
     // SAFETY: the mapping has this length and is never removed. The cache replaces its files, and never changes them.
+    // Nothing may write to code while it runs, and its mapping is not read once the file has another version.
     Ok(unsafe { std::slice::from_raw_parts(at.cast(), len) })
 }
 

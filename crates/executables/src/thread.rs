@@ -7,12 +7,15 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use tumult_interpose::fork;
+use tumult_linux::inspection;
 use tumult_linux::remote::{Proxy, Remote as _};
 use tumult_runtime::runtime::busy_thread;
 
 use crate::confinement::TICK;
+use crate::cpuid;
 use crate::frames::Origin;
 use crate::process::Process;
+use crate::stacks::InspectedThread;
 use crate::tracee::{Context, Registers, Stop};
 
 /// The length of the instruction `syscall`.
@@ -34,6 +37,7 @@ impl Thread {
 
     /// Runs the thread until it is dismissed. If the whole machine ends, this never returns.
     pub(crate) fn run(&self) {
+        inspection::inspect_by(Box::new(InspectedThread(Rc::clone(&self.process), Rc::clone(&self.context))));
         self.start_handlers(None);
         while let Some(number) = self.run_until_call().unwrap_or_else(|error| self.lose_control(&error)) {
             let Registers { rdi, rsi, rdx, r10, r8, r9, .. } = self.context.registers.get();
@@ -111,6 +115,7 @@ impl Thread {
             )
         };
         if computed >= Duration::from_secs(abort).max(TICK) {
+            inspection::note_failure(true);
             self.proxy.fail(describe(abort));
         }
         if computed == Duration::from_secs(warn).max(TICK) {
@@ -122,7 +127,9 @@ impl Thread {
         if signal == libc::SIGSYS {
             self.refuse("a system call of the 32-bit interface");
         }
-        if !(signal == libc::SIGSEGV && code == libc::SI_KERNEL && self.emulate_counter_read())
+        if !(signal == libc::SIGSEGV
+            && code == libc::SI_KERNEL
+            && (self.emulate_counter_read() || self.emulate_cpuid()))
             && let Some(caught) = self.proxy.catch_fault(signal, || format!("at {}", self.place()))
         {
             self.enter_handler(&caught, Origin::Fault { code, address });
@@ -149,6 +156,19 @@ impl Thread {
         true
     }
 
+    /// Executes the next instruction if it is `cpuid`, which faults only if it is fixed, and returns whether it is.
+    fn emulate_cpuid(&self) -> bool {
+        let (Registers { rip, rax, rcx, .. }, mut code) = (self.context.registers.get(), [0; 2]);
+        let is_next = self.process.image().tracee.read(rip as usize, &mut code).is_ok() && code == cpuid::CODE;
+        if is_next {
+            self.update(|r| {
+                [r.rax, r.rbx, r.rcx, r.rdx] = cpuid::answer(rax as u32, rcx as u32).map(u64::from);
+                r.rip += code.len() as u64;
+            });
+        }
+        is_next
+    }
+
     /// Describes the next instruction for reports.
     pub(crate) fn place(&self) -> String {
         self.process.image().locate(self.context.registers.get().rip as usize)
@@ -156,6 +176,7 @@ impl Thread {
 
     /// Fails the run, because the thread has used `what`.
     pub(crate) fn refuse(&self, what: &str) -> ! {
+        inspection::note_failure(false);
         self.proxy.fail(format!(
             "`{}` used {what}, which the simulation does not support; docs/testing-executables.md lists the limits",
             self.process.executable()

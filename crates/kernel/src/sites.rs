@@ -34,6 +34,8 @@ const IS_ACTIVE: u64 = 1;
 #[derive(Debug)]
 pub struct Sites {
     counts: Vec<SiteCount>,
+    /// The numbers that an upper layer has given to the sites whose indices follow the catalogue.
+    pub others: Vec<u32>,
     key: Key,
     /// Whether `buggify!` sites can fire. The default is off.
     pub buggify: bool,
@@ -62,6 +64,7 @@ impl Sites {
     pub(crate) fn new(key: &Key) -> Self {
         Self {
             counts: vec![],
+            others: vec![],
             key: key.child("buggify"),
             buggify: false,
             chances: vec![],
@@ -90,8 +93,8 @@ impl Sites {
     /// returns the size of the catalogue.
     #[inline]
     pub fn reach(&mut self, index: usize, all: impl FnOnce() -> usize, counts: bool) -> Option<u64> {
-        if self.counts.is_empty() {
-            self.counts.resize(all(), SiteCount::default());
+        if self.counts.len() <= index {
+            self.counts.resize(all().max(index + 1), SiteCount::default());
         }
         let count = &mut self.counts[index];
         count.reached += 1;

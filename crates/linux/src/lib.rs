@@ -30,6 +30,7 @@
 //! - [`allocator`]: preemption at allocations
 //! - [`calls`]: the table of system calls, their handlers, and the other functions of libc
 //! - [`remote`]: programs in another address space, whose calls are made by proxy threads
+//! - [`inspection`]: their crashes and their output, for reports
 //! - [`memory`]: typed addresses, through which handlers reach the memory of the caller
 //!
 //! `docs/reference/linux.md` lists the functions.
@@ -53,6 +54,7 @@ mod family;
 mod files;
 mod footprint;
 mod identity;
+pub mod inspection;
 mod loader;
 mod machine;
 mod memory;
@@ -84,3 +86,6 @@ pub use watchdog::check_threads;
 
 /// Whether this build can run unmodified programs.
 pub const IS_AVAILABLE: bool = true;
+
+/// The path of the file to which the SDKs of Antithesis write.
+pub const ASSERTIONS: &str = "/dev/antithesis";

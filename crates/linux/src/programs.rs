@@ -17,10 +17,11 @@ use super::process::Process;
 use super::remote::Core;
 use super::statics::Statics;
 use super::thread::{Thread, me};
-use super::{footprint, signals, wait, wakers};
+use super::{footprint, inspection, signals, wait, wakers};
 use tumult_base::{Error, ProcessId, VecMap};
 use tumult_interpose as interpose;
 use tumult_kernel::task::TaskId;
+use tumult_runtime::runtime::executables::ForeignStack;
 use tumult_runtime::runtime::{self, Locator, Run, ThreadRow};
 
 /// The shared state of a run's hosted processes.
@@ -119,7 +120,14 @@ impl runtime::UnmodifiedPrograms for Programs {
                 waits_for = waits_for.replace(futex::WAITS, &format!("a futex ({called})"));
             }
         }
+        if let Some(stack) = finds_lines.then(|| inspection::stack_of(&thread)).flatten() {
+            backtrace = interpose::outside(|| stack.lines(&Locator::new()));
+        }
         Some(ThreadRow { name, waits_for, backtrace })
+    }
+
+    fn foreign_stack(&self) -> Option<Box<dyn ForeignStack>> {
+        inspection::stack_of(me()?)
     }
 
     fn calling_thread(&self) -> Option<String> {
@@ -134,7 +142,11 @@ impl runtime::UnmodifiedPrograms for Programs {
     }
 
     fn tasks(&self) -> Vec<(ProcessId, ThreadRow)> {
-        self.awaits.as_ref().map_or_else(Vec::new, |awaits| awaits.borrow().rows())
+        let mut rows = self.awaits.as_ref().map_or_else(Vec::new, |awaits| awaits.borrow().rows());
+        for thread in self.threads().iter().filter(|thread| thread.process.is_alive()) {
+            rows.extend(inspection::tasks_of(thread).into_iter().map(|row| (thread.process.id, row)));
+        }
+        rows
     }
 
     fn waker(&self, waker: &Waker) -> Waker {
@@ -179,7 +191,7 @@ impl runtime::UnmodifiedPrograms for Programs {
 }
 
 /// Returns the name of a thread in reports.
-fn name_in_reports(thread: &Thread) -> String {
+pub(super) fn name_in_reports(thread: &Thread) -> String {
     let number = match thread.number {
         0 => "main thread".to_owned(),
         n => format!("thread {n}"),

@@ -12,11 +12,15 @@ pub(crate) enum Device {
     Full,
     Random,
     Urandom,
+    /// The file for [assertions](crate::objects::assertions), whose open object is another one.
+    Antithesis,
 }
 
 impl Device {
     pub(super) fn at(path: &str) -> Option<Self> {
-        [Self::Null, Self::Zero, Self::Full, Self::Random, Self::Urandom].into_iter().find(|it| it.path() == path)
+        [Self::Null, Self::Zero, Self::Full, Self::Random, Self::Urandom, Self::Antithesis]
+            .into_iter()
+            .find(|it| it.path() == path)
     }
 
     pub(crate) const fn path(self) -> &'static str {
@@ -26,13 +30,14 @@ impl Device {
             Self::Full => "/dev/full",
             Self::Random => "/dev/random",
             Self::Urandom => "/dev/urandom",
+            Self::Antithesis => crate::ASSERTIONS,
         }
     }
 
     /// Returns the device number that Linux uses.
     pub(super) const fn number(self) -> libc::dev_t {
         let minor = match self {
-            Self::Null => 3,
+            Self::Null | Self::Antithesis => 3,
             Self::Zero => 5,
             Self::Full => 7,
             Self::Random => 8,
@@ -43,7 +48,7 @@ impl Device {
 
     pub(crate) fn fill(self, into: &mut [u8]) -> usize {
         match self {
-            Self::Null => return 0,
+            Self::Null | Self::Antithesis => return 0,
             Self::Zero | Self::Full => into.fill(0),
             Self::Random | Self::Urandom if into.is_empty() => {}
             Self::Random | Self::Urandom => (ANSWERS.fill)(into),

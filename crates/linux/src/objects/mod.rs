@@ -1,5 +1,6 @@
 //! The objects behind descriptors, one kind per file.
 
+pub(super) mod assertions;
 pub(super) mod epoll;
 pub(super) mod eventfd;
 pub(super) mod pipe;

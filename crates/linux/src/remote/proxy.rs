@@ -13,7 +13,7 @@ use crate::errno::Errno;
 use crate::process::Process;
 use crate::signals::{self, Origin, bit};
 use crate::thread::{Thread, me};
-use crate::{busy, calls, termination, wait};
+use crate::{busy, calls, inspection, termination, wait};
 
 /// The code of a proxy. It must return soon after the thread [was dismissed](Proxy::is_dismissed).
 pub type Body = Box<dyn FnOnce(Proxy)>;
@@ -227,6 +227,7 @@ impl Proxy {
 
     /// Ends the process with an exit status. This returns only in a child, whose threads are dismissed.
     pub fn exit(&self, status: c_int) {
+        inspection::note_end(self.0, libc::W_EXITCODE(status & 0xff, 0));
         if !self.0.process.is_first() {
             return self.0.process.begin_end(libc::W_EXITCODE(status & 0xff, 0));
         }
@@ -236,6 +237,7 @@ impl Proxy {
 
     /// Ends the process by a signal, and otherwise behaves like [`exit`](Self::exit). `place` follows its name in reports.
     pub fn crash(&self, signal: c_int, place: &str) {
+        inspection::note_end(self.0, signal);
         if !self.0.process.is_first() {
             return self.0.process.begin_end(signal);
         }

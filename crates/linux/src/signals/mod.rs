@@ -345,8 +345,13 @@ fn perform_action(me: &Thread, signal: c_int, origin: Origin) {
         libc::SIG_DFL if bit(signal) & STOPPING != 0 => {
             super::calls::refuse(me, &format!("default action at {}, which stops a process", name(signal)))
         }
-        libc::SIG_DFL if !me.process.is_first() => me.process.begin_end(signal),
         libc::SIG_DFL => {
+            if !origin.call.is_empty() {
+                crate::inspection::note_end(me, signal);
+            }
+            if !me.process.is_first() {
+                return me.process.begin_end(signal);
+            }
             me.process.remote.iter().for_each(|remote| remote.record_end(signal));
             match origin.call {
                 "" => termination::killed(me),

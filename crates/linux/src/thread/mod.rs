@@ -80,6 +80,8 @@ pub(crate) struct Thread {
     pub(crate) waits_at: Cell<usize>,
     /// The name that `pthread_setname_np` has set.
     pub(crate) name: RefCell<String>,
+    /// Looks into the thread of an executable for which this one stands.
+    pub(crate) inspector: RefCell<Option<Box<dyn crate::inspection::Inspector>>>,
     /// The reason of the current wait, for reports.
     waits_for: Cell<&'static str>,
     entry: Cell<Option<Entry>>,
@@ -180,6 +182,7 @@ impl Thread {
             real_tid: Cell::new(0),
             waits_at: Cell::new(0),
             name: RefCell::default(),
+            inspector: RefCell::default(),
             waits_for: Cell::new(""),
             entry: Cell::new(Some(entry)),
             panic: RefCell::new(None),

@@ -37,6 +37,10 @@ pub(crate) struct FailureText<'a> {
 /// The results of examining a failure. Lists have one line for each entry.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Details {
+    /// The crashes of executables, with their stacks.
+    pub(crate) crashes: Vec<String>,
+    /// The last output of executables, if the run hangs.
+    pub(crate) output: Vec<String>,
     /// The actions of the simulation that a user may not expect.
     pub(crate) hints: Vec<String>,
     /// The faults and processes that the failure needs.
@@ -76,6 +80,8 @@ impl FailureText<'_> {
         };
         put("FOUND", &self.found(), "");
         put("WHAT", &self.what(), "  ");
+        put("CRASH", &self.details.crashes.join("\n"), "");
+        put("OUTPUT", &self.details.output.join("\n"), "");
         put("HINT", &self.details.hints.join("\n"), "");
         put("WHY", &self.details.why.join("\n"), "");
         put("PLAN", &self.details.plan.join("\n"), "");

@@ -14,7 +14,7 @@ use super::portfolio::Strategy;
 use super::regressions::Regressions;
 use super::seeds::{Cases, Shard};
 use super::subject::{Subject, TestDecl};
-use super::token::Token;
+use super::token::{FileHashes, Token};
 use super::worker;
 use tumult_base::{Error, Seed};
 use tumult_kernel::task::Schedule;
@@ -59,6 +59,8 @@ pub struct Search {
     pub(super) replays: bool,
     /// Trace hash of the run from which the token was made.
     pub(super) expected: Option<TraceHash>,
+    /// The executables and libraries of that run.
+    pub(super) expected_files: FileHashes,
     pub(super) isolation: Isolation,
     pub(super) patience: Duration,
     /// Time limit for shrinking and explaining a failing case; `None` disables both.
@@ -95,6 +97,7 @@ impl Search {
             warnings: vec![],
             replays: false,
             expected: None,
+            expected_files: FileHashes::default(),
             isolation: Isolation::Auto,
             patience: PATIENCE,
             explains: None,
@@ -284,6 +287,7 @@ impl Search {
         self.warnings = token.warnings();
         self.config = token.settings(&self.config)?;
         self.expected = token.trace;
+        self.expected_files = token.files;
         self.bounds = Bounds::default();
         self.strategy = Strategy::Seeds;
         self.replays = true;

@@ -14,7 +14,7 @@ use super::seeds::Cases;
 use super::shrink::{shrink, without_shrinking};
 use super::subject::Subject;
 use super::time_limit::TimeLimit;
-use super::token::Token;
+use super::token::{FileHashes, Token};
 use crate::report::{Details, FailureText, RunView};
 use tumult_base::Seed;
 use tumult_kernel::trace::TraceHash;
@@ -182,7 +182,8 @@ impl Diagnosis<'_> {
     /// Returns the lines of NEAR: the description of the run and the command that replays it.
     fn near(&self, near: Near) -> Vec<String> {
         let subject = self.determinism.subject;
-        let token = Token { trace: Some(near.trace), ..Token::of(&subject.id, &near.config) };
+        let files = FileHashes::of(&near.files);
+        let token = Token { trace: Some(near.trace), files, ..Token::of(&subject.id, &near.config) };
         near.lines.into_iter().chain([subject.command(&token)]).collect()
     }
 
@@ -190,8 +191,8 @@ impl Diagnosis<'_> {
     /// it.
     fn scope(&self, scope: &Scope) -> String {
         let subject = self.determinism.subject;
-        let lines = scope.others.iter().flat_map(|Other { count, first: (failure, config, trace) }| {
-            let token = Token { trace: Some(*trace), ..Token::of(&subject.id, config) };
+        let lines = scope.others.iter().flat_map(|Other { count, first: (failure, config, trace, files) }| {
+            let token = Token { trace: Some(*trace), files: FileHashes::of(files), ..Token::of(&subject.id, config) };
             let text = failure.to_string();
             let text = text.lines().next().unwrap_or_default();
             [format!("{count} with: {text}"), subject.command(&token)]
@@ -276,7 +277,8 @@ impl Diagnosis<'_> {
     fn report(&self, case: &Case, failure: Failure, details: &Details, runs: &[(&str, &RunOutcome)]) -> Box<Failed> {
         let subject = self.determinism.subject;
         let trace = failure.is_reproducible().then_some(case.trace);
-        let token = Token { trace, ..Token::of(&subject.id, &case.config) };
+        let files = runs.first().map(|(_, run)| FileHashes::of(&run.executables.files)).unwrap_or_default();
+        let token = Token { trace, files, ..Token::of(&subject.id, &case.config) };
         let (numbered, shard) = match self.cases {
             Cases::Numbered { total, shard, .. } => {
                 (Some((case.number, *total)), (shard.count > 1).then_some((shard.index, shard.count)))
@@ -342,14 +344,16 @@ fn describe_causes(recorded: &RunOutcome, located: &RunOutcome, failure: &Failur
     let how = if hung { vec![] } else { view.how() };
     let until = if hung { recorded.ended_at } else { failure.at };
     let last = if how.is_empty() { view.last(LAST, until) } else { vec![] };
-    let hints = if located.recording.is_some() { located.hints() } else { recorded.hints() };
-    Details { hints, how, last, ..Details::default() }
+    let best = if located.recording.is_some() { located } else { recorded };
+    let (crashes, output) = (best.executables.crashes.clone(), best.executables.output.clone());
+    Details { crashes, output, hints: best.hints(), how, last, ..Details::default() }
 }
 
-/// Lists the sites of the test's package that no run reached.
+/// Lists the sites of the test's package and of its executables that no run reached.
 pub(super) fn gaps(coverage: &Coverage, subject: &Subject) -> Vec<String> {
     let Ok(linked) = Catalogue::linked() else { return vec![] };
-    let all: Vec<Gap> = subject.crates().iter().flat_map(|krate| coverage.gaps(&linked.of(krate))).collect();
+    let mut all: Vec<Gap> = subject.crates().iter().flat_map(|krate| coverage.gaps(&linked.of(krate))).collect();
+    all.extend(coverage.gaps_of_executables());
     let more = all.len().saturating_sub(GAPS);
     let mut lines: Vec<String> = all.iter().take(GAPS).map(ToString::to_string).collect();
     if more > 0 {

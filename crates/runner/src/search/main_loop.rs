@@ -36,6 +36,8 @@ pub(super) struct RunDigest {
     killed_by: Option<i32>,
     passed: PassedRun,
     sites: SiteCounts,
+    /// The paths of its executables and libraries, if it is a replay.
+    files: Box<[String]>,
     /// The settings of the run, if they differ from the search's settings with this seed.
     pub(super) config: Option<Box<SimConfig>>,
 }
@@ -49,6 +51,7 @@ impl RunDigest {
             killed_by: outcome.killed_by,
             passed: PassedRun::of(&outcome),
             sites: outcome.sites,
+            files: Box::default(),
             config: None,
             failure: outcome.failure.map(Box::new),
         }
@@ -88,7 +91,10 @@ impl Search {
         let mut portfolio = (self.strategy == Strategy::Portfolio).then(Portfolio::default);
         let digests = match &mut portfolio {
             Some(portfolio) => self.explore(runner, portfolio),
-            None => runner.run(&self.cases, &RunDigest::of),
+            None => runner.run(&self.cases, &|mut outcome| {
+                let files = if self.replays { std::mem::take(&mut outcome.executables.files) } else { vec![] };
+                RunDigest { files: files.into(), ..RunDigest::of(outcome) }
+            }),
         };
         self.conclude(runner, &digests, portfolio.as_ref(), begun.elapsed())
     }
@@ -113,7 +119,10 @@ impl Search {
         let new_process = thorough && cfg!(unix) && (self.in_harness || runner.isolator.is_on());
         let determinism = DeterminismCheck { runner, subject: &self.subject, new_process, took: wall };
         let virtual_time = digests.iter().fold(Duration::ZERO, |sum, b| sum.saturating_add(b.1.virtual_time));
-        let warnings: Vec<String> = self.warnings.iter().cloned().chain(self.trace_warning(digests)).collect();
+        let diverged = self.trace_warning(digests);
+        let files = digests.first().map_or(&[][..], |(_, digest)| &digest.files);
+        let changes = self.expected_files.changes(files, diverged.is_some());
+        let warnings: Vec<String> = self.warnings.iter().cloned().chain(diverged).chain(changes).collect();
         let diagnosis = Diagnosis {
             determinism: &determinism,
             cases: &self.cases,

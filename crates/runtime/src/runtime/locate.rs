@@ -8,13 +8,16 @@ use std::backtrace::Backtrace;
 use std::path::{Path, PathBuf};
 
 use super::awaited::awaited;
-use super::{StackFrame, stack_frames};
+use super::executables::ForeignStack;
+use super::{StackFrame, stack_frames, try_current};
 use tumult_base::VecMap;
 use tumult_interpose as interpose;
 use tumult_kernel::trace::Locate;
 
 /// Maximum number of distinct stacks, because each takes about a millisecond to resolve. Later events have no line.
 const STACKS_MAX: usize = 500;
+/// The same for the stacks of executables, of which only the innermost frames are resolved.
+const FOREIGN_STACKS_MAX: usize = 5000;
 
 /// Maximum number of stack frames of a thread in a report.
 const PROGRAM_FRAMES_MAX: usize = 12;
@@ -26,12 +29,21 @@ const PACKAGES: &str = "/registry/src/";
 pub struct Locator {
     /// The number of each stack, by its addresses.
     stacks: VecMap<Box<[usize]>, u32>,
-    traces: Vec<Backtrace>,
+    traces: Vec<Stack>,
+    /// Number of those that belong to this program.
+    own_count: usize,
     frames: Vec<usize>,
     /// The working directory of the program. The backtraces of std contain paths relative to it.
     root: PathBuf,
     /// The root of the workspace. Reported paths are relative to it, like those of the compiler in all other reports.
     workspace: PathBuf,
+}
+
+/// A stack that has caused an event.
+#[derive(Debug)]
+enum Stack {
+    Own(Backtrace),
+    Foreign(Box<dyn ForeignStack>),
 }
 
 impl Locator {
@@ -41,7 +53,7 @@ impl Locator {
         #[expect(clippy::disallowed_methods, reason = "only the text of a report depends on it")]
         let root = interpose::outside(|| std::env::current_dir().unwrap_or_default());
         let workspace = interpose::outside(|| workspace_of(&root, &|path| path.exists()));
-        Self { stacks: VecMap::new(), traces: vec![], frames: vec![], root, workspace }
+        Self { stacks: VecMap::new(), traces: vec![], own_count: 0, frames: vec![], root, workspace }
     }
 
     /// Returns the code that awaits, and its line.
@@ -117,9 +129,13 @@ impl Locator {
         expression(&std::fs::read_to_string(self.root.join(&frame.file)).ok()?, frame.line as usize)
     }
 
+    fn location(&self, frame: &StackFrame) -> String {
+        self.relative(&frame.file, frame.line)
+    }
+
     /// Returns `FILE:LINE`, relative to the workspace, to a directory above the working directory, or to the folder of all
     /// packages.
-    fn location(&self, StackFrame { file, line, .. }: &StackFrame) -> String {
+    pub fn relative(&self, file: &str, line: u32) -> String {
         if let Some(within) = within_packages(file) {
             return format!("{within}:{line}");
         }
@@ -133,16 +149,26 @@ impl Locator {
 impl Locate for Locator {
     fn here(&mut self) -> Option<u32> {
         interpose::outside(|| {
+            let programs = try_current().and_then(|run| run.programs.try_borrow().ok()?.clone());
+            if let Some(stack) = programs.and_then(|programs| programs.foreign_stack()) {
+                let (identity, number) = (stack.identity(), self.traces.len());
+                if !self.stacks.contains_key(&identity) && number - self.own_count < FOREIGN_STACKS_MAX {
+                    self.traces.push(Stack::Foreign(stack));
+                    self.stacks.insert(identity.clone(), number as u32);
+                }
+                return self.stacks.get(&identity).copied();
+            }
             interpose::frames(&mut self.frames);
             if let Some(known) = self.stacks.get(&*self.frames) {
                 return Some(*known);
             }
-            if self.frames.is_empty() || self.traces.len() >= STACKS_MAX {
+            if self.frames.is_empty() || self.own_count >= STACKS_MAX {
                 return None;
             }
             let number = self.traces.len() as u32;
             // Captures addresses only, because resolving names needs more stack than a small thread has.
-            self.traces.push(Backtrace::force_capture());
+            self.traces.push(Stack::Own(Backtrace::force_capture()));
+            self.own_count += 1;
             self.stacks.insert(self.frames.as_slice().into(), number);
             Some(number)
         })
@@ -150,8 +176,11 @@ impl Locate for Locator {
 
     fn places(&mut self) -> Vec<String> {
         let traces = std::mem::take(&mut self.traces);
-        let location = |trace: &Backtrace| {
-            self.innermost_user_frame(&stack_frames(trace)).map_or_else(String::new, |frame| self.location(frame))
+        let location = |stack: &Stack| match stack {
+            Stack::Own(trace) => {
+                self.innermost_user_frame(&stack_frames(trace)).map_or_else(String::new, |frame| self.location(frame))
+            }
+            Stack::Foreign(stack) => stack.place(self),
         };
         interpose::outside(|| traces.into_iter().map(|trace| location(&trace)).collect())
     }

@@ -8,6 +8,7 @@ mod awaited;
 #[cfg(answers_libc)]
 pub mod busy_thread;
 mod entered;
+pub mod executables;
 mod failure;
 mod futures;
 pub mod hook;

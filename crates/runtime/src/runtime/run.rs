@@ -10,6 +10,7 @@ use std::task::Waker;
 
 use tracing::dispatcher::Dispatch;
 
+use super::executables::{Executables, ForeignStack};
 use super::log::{self, EventText, Listening};
 use super::{Failure, ThreadRow, entered, own_thread, taint, waker};
 use tumult_base::{Probability, ProcessId, RuleId, Time};
@@ -43,6 +44,13 @@ pub trait ExecutorHooks {
     fn cue(&self, cue: u32);
     /// Returns the time since which no fault is active; `None` while one is.
     fn quiet_since(&self) -> Option<Time>;
+    /// Adds the site of a mark in an executable to the run, from its `record`. With a `value`, also visits the site.
+    /// Returns whether it fires.
+    fn mark(&self, _record: &[u8], _value: Option<u64>) -> bool {
+        false
+    }
+    /// Applies one line that an SDK of Antithesis has written.
+    fn assertion(&self, _line: &[u8]) {}
 }
 
 /// The unmodified programs of a run, which are above the executor too.
@@ -51,6 +59,8 @@ pub trait UnmodifiedPrograms: Any {
     fn thread(&self, task: TaskId, finds_lines: bool) -> Option<ThreadRow>;
     /// Returns the name of the calling thread in reports, if it belongs to a program.
     fn calling_thread(&self) -> Option<String>;
+    /// Returns the stack of the thread of an executable for which the calling thread acts, if there is one.
+    fn foreign_stack(&self) -> Option<Box<dyn ForeignStack>>;
     /// Returns whether a task is a thread of a program, or the list of threads is being changed.
     fn may_be_thread(&self, task: TaskId) -> bool;
     /// Returns the waiting tasks of the programs' own async runtimes, for reports, if the run finds their lines.
@@ -104,6 +114,8 @@ pub struct Run {
     on_change: RefCell<Vec<Option<OnChange>>>,
     /// The unmodified programs of the run.
     pub programs: RefCell<Option<Rc<dyn UnmodifiedPrograms>>>,
+    /// The facts about executables, for reports.
+    pub executables: RefCell<Executables>,
     /// Whether panics print nothing, because the caller of the run reports them.
     pub quiet: Cell<bool>,
     /// Where threads of unmodified programs are preempted, in addition to libc calls.
@@ -150,6 +162,7 @@ impl Run {
             hooks: RefCell::default(),
             on_change: RefCell::default(),
             programs: RefCell::default(),
+            executables: RefCell::default(),
             quiet: Cell::new(false),
             preempts: Cell::new(PreemptionPoints { at_allocations: None, at_atomics: true }),
             unpreempted: Cell::new(0),
@@ -207,6 +220,12 @@ impl Run {
         if let Some(listening) = &*self.listening.borrow() {
             listening.join();
         }
+    }
+
+    /// Returns whether a report of this run would show stacks. A search needs those of one run only, and to find them takes
+    /// longer than most runs.
+    pub fn finds_lines(&self) -> bool {
+        !self.quiet.get() || self.world.borrow().core.trace.locates()
     }
 
     /// Returns the waker of a task.

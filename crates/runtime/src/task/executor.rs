@@ -314,8 +314,7 @@ fn rows(run: &Run) -> Vec<TaskRow> {
     // Threads are resumed to capture their backtraces.
     let _occupied = ProcessOccupation::begin(run);
     let programs = run.programs.borrow().clone();
-    // A search needs the lines of one run only. To find them takes longer than most runs.
-    let finds_lines = !run.quiet.get() || run.world.borrow().core.trace.locates();
+    let finds_lines = run.finds_lines();
     let mut threads: Vec<_> = {
         let ids: Vec<TaskId> = run.world.borrow().core.tasks.rows().map(|r| r.id).collect();
         ids.into_iter().map(|id| programs.as_ref().and_then(|g| g.thread(id, finds_lines))).rev().collect()

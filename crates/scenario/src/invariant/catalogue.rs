@@ -5,6 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::sync::OnceLock;
 
+use super::foreign::ForeignSite;
 use tumult_base::{Error, Kind, sort};
 use tumult_marks::site::{CATALOGUE, SiteInfo};
 
@@ -134,7 +135,7 @@ impl Catalogue {
 
 /// Returns the site whose name has this hash. Traces contain the hash.
 pub fn site_of_hash(hash: u64) -> Option<&'static SiteInfo> {
-    CATALOGUE.iter().find(|site| site.name_hash() == hash)
+    CATALOGUE.iter().find(|site| site.name_hash() == hash).or_else(|| ForeignSite::info_of_hash(hash))
 }
 
 /// Returns the message of an error without the prefix that every error has.

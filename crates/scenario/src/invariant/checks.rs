@@ -153,11 +153,16 @@ impl Checks {
             }
         }
         check.violated.set(true);
-        let mut found = self.found.borrow_mut();
-        if !found.iter().any(|v| v.invariant.id == check.info.id) {
-            found.push(Violation { invariant: check.info, what, at: now });
-        }
+        self.add_violation(Violation { invariant: check.info, what, at: now });
         deadline
+    }
+
+    /// Adds a violation, unless its invariant was violated before.
+    pub(crate) fn add_violation(&self, violation: Violation) {
+        let mut found = self.found.borrow_mut();
+        if !found.iter().any(|v| v.invariant.id == violation.invariant.id) {
+            found.push(violation);
+        }
     }
 
     /// Handles a deadline of the checks of an observed state.

@@ -6,26 +6,35 @@ use serde::{Deserialize, Serialize};
 
 use tumult_marks::site::CATALOGUE;
 
+use super::foreign::{ForeignSite, are_same};
 use super::{Catalogue, SiteInfo, SiteKind};
 use tumult_base::sort;
 pub use tumult_kernel::sites::SiteCount;
+use tumult_kernel::sites::Sites;
 
-/// The sites that one run reached: a count for each site of the linked program.
+/// The sites that one run reached: a count for each site of the linked program and of the run's executables.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SiteCounts {
     /// The counts in the linker's order; empty if no site was reached.
     by_index: Vec<SiteCount>,
+    #[serde(default)]
+    of_executables: Vec<(ForeignSite, SiteCount)>,
 }
 
 impl SiteCounts {
-    pub(crate) fn new(by_index: &[SiteCount]) -> Self {
-        Self { by_index: by_index.to_vec() }
+    pub(crate) fn new(sites: &Sites) -> Self {
+        let (linked, others) = sites.counts().split_at(sites.counts().len().min(CATALOGUE.len()));
+        let counts = others.iter().copied().chain(std::iter::repeat(SiteCount::default()));
+        let of_executables = sites.others.iter().copied().map(ForeignSite).zip(counts).collect();
+        Self { by_index: linked.to_vec(), of_executables }
     }
 
-    /// Returns the count of the site `name`; `None` if no such site is linked.
+    /// Returns the count of the site `name`; `None` if no such site is linked or in an executable of the run.
     pub fn of(&self, name: &str) -> Option<SiteCount> {
-        let index = CATALOGUE.iter().position(|s| s.name() == name)?;
-        Some(self.by_index.get(index).copied().unwrap_or_default())
+        match CATALOGUE.iter().position(|s| s.name() == name) {
+            Some(index) => Some(self.by_index.get(index).copied().unwrap_or_default()),
+            None => self.of_executables.iter().find(|(site, _)| site.info().name() == name).map(|(_, count)| *count),
+        }
     }
 }
 
@@ -35,6 +44,8 @@ pub struct Coverage {
     runs: u64,
     /// In the linker's order: the sum of the counts, and the number of runs with a hit.
     by_index: Vec<(SiteCount, u64)>,
+    #[serde(default)]
+    of_executables: Vec<(ForeignSite, (SiteCount, u64))>,
 }
 
 /// The counts of one site over a search.
@@ -62,7 +73,10 @@ impl Coverage {
     pub fn add(&mut self, run: &SiteCounts) {
         self.runs += 1;
         for (index, count) in run.by_index.iter().enumerate() {
-            self.add_count(index, *count, u64::from(count.hits > 0));
+            add_to(self.linked(index), *count, u64::from(count.hits > 0));
+        }
+        for (site, count) in &run.of_executables {
+            add_to(self.foreign(*site), *count, u64::from(count.hits > 0));
         }
     }
 
@@ -70,18 +84,27 @@ impl Coverage {
     pub fn merge(&mut self, other: &Self) {
         self.runs += other.runs;
         for (index, (count, runs)) in other.by_index.iter().enumerate() {
-            self.add_count(index, *count, *runs);
+            add_to(self.linked(index), *count, *runs);
+        }
+        for (site, (count, runs)) in &other.of_executables {
+            add_to(self.foreign(*site), *count, *runs);
         }
     }
 
-    fn add_count(&mut self, index: usize, count: SiteCount, runs: u64) {
+    fn linked(&mut self, index: usize) -> &mut (SiteCount, u64) {
         if self.by_index.len() <= index {
             self.by_index.resize(index + 1, Default::default());
         }
-        let (sum, in_runs) = &mut self.by_index[index];
-        sum.reached += count.reached;
-        sum.hits += count.hits;
-        *in_runs += runs;
+        &mut self.by_index[index]
+    }
+
+    fn foreign(&mut self, site: ForeignSite) -> &mut (SiteCount, u64) {
+        let all = &mut self.of_executables;
+        let index = all.iter().position(|(other, _)| are_same(other.info(), site.info())).unwrap_or_else(|| {
+            all.push((site, Default::default()));
+            all.len() - 1
+        });
+        &mut all[index].1
     }
 
     /// Returns the number of runs.
@@ -89,13 +112,18 @@ impl Coverage {
         self.runs
     }
 
-    /// Returns every linked site, reached or not, ordered by name, file and line.
+    /// Returns every site of the linked program and of the executables, reached or not, ordered by name, file and line.
     pub fn rows(&self) -> Vec<Covered> {
         let covered = |(index, site)| {
             let (count, runs) = self.by_index.get(index).copied().unwrap_or_default();
             Covered { site, count, runs }
         };
         let mut rows: Vec<_> = CATALOGUE.iter().enumerate().map(covered).collect();
+        rows.extend(self.of_executables.iter().map(|&(site, (count, runs))| Covered {
+            site: site.info(),
+            count,
+            runs,
+        }));
         sort::by_key(&mut rows, |r| (r.site.name(), r.site.file(), r.site.line()));
         rows
     }
@@ -104,17 +132,32 @@ impl Coverage {
     /// or `buggify!` that was never reached. A `buggify!` that was reached but never fired is no gap, because firing is
     /// random.
     pub fn gaps(&self, among: &Catalogue) -> Vec<Gap> {
+        self.gaps_among(among.sites())
+    }
+
+    /// Returns the [gaps](Self::gaps) among the marks and the assertions of the executables that have run.
+    pub fn gaps_of_executables(&self) -> Vec<Gap> {
+        self.gaps_among(&self.of_executables.iter().map(|(site, _)| site.info()).collect::<Vec<_>>())
+    }
+
+    fn gaps_among(&self, among: &[&SiteInfo]) -> Vec<Gap> {
         let gap = |row: Covered| {
             let open = match row.site.kind() {
                 SiteKind::Sometimes | SiteKind::Reachable => row.count.hits == 0,
                 SiteKind::Buggify => row.count.reached == 0,
                 SiteKind::Unreachable => false,
             };
-            let listed = among.sites().iter().any(|s| std::ptr::eq(*s, row.site));
+            let listed = among.iter().any(|s| std::ptr::eq(*s, row.site));
             (open && listed).then_some(Gap { site: row.site, reached: row.count.reached })
         };
         self.rows().into_iter().filter_map(gap).collect()
     }
+}
+
+fn add_to((sum, in_runs): &mut (SiteCount, u64), count: SiteCount, runs: u64) {
+    sum.reached += count.reached;
+    sum.hits += count.hits;
+    *in_runs += runs;
 }
 
 /// `never reached: sometimes!("a snapshot during an election")   src/raft.rs:311`

@@ -16,25 +16,20 @@ static CURRENT_RUN: &dyn Simulator = &CurrentRun;
 impl Simulator for CurrentRun {
     fn reach(&self, site: &'static SiteInfo, condition: bool) {
         if let Some(run) = active_run() {
-            record_visit(&mut run.world.borrow_mut(), site, condition);
+            record_visit(&mut run.world.borrow_mut(), index_of(site), site, condition);
         }
     }
 
     fn refuse(&self, site: &'static SiteInfo) {
-        let Some(run) = active_run() else { return };
-        record_visit(&mut run.world.borrow_mut(), site, true);
-        let process = run.world.borrow().living_actor();
-        run.fail(Cause::Unreachable { name: site.name(), site: format!("{}:{}", site.file(), site.line()) }, process);
+        if let Some(run) = active_run() {
+            refuse(run, index_of(site), site);
+        }
     }
 
     fn fires(&self, site: &'static SiteInfo, probability: f64) -> bool {
         let Some(run) = active_run() else { return false };
         let probability = Probability::new(probability).or_panic();
-        let world = &mut *run.world.borrow_mut();
-        let by = world.living_actor().map(|id| (id, &*world.processes.get(id).name));
-        let fires = world.sites.draw_buggify(index_of(site), site.name(), probability, by);
-        record_visit(world, site, fires);
-        fires
+        draw_buggify(&mut run.world.borrow_mut(), index_of(site), site, probability)
     }
 
     fn reach_point(&self, name: &str) -> bool {
@@ -63,9 +58,24 @@ fn index_of(site: &SiteInfo) -> usize {
     (std::ptr::from_ref(site).addr() - CATALOGUE.as_ptr().addr()) / size_of::<SiteInfo>()
 }
 
+/// Fails the run, because it has reached the site with this index.
+pub(super) fn refuse(run: &Run, index: usize, site: &'static SiteInfo) {
+    record_visit(&mut run.world.borrow_mut(), index, site, true);
+    let process = run.world.borrow().living_actor();
+    run.fail(Cause::Unreachable { name: site.name(), site: format!("{}:{}", site.file(), site.line()) }, process);
+}
+
+/// Counts a visit of a `buggify!` site, and returns whether it fires.
+pub(super) fn draw_buggify(world: &mut World, index: usize, site: &SiteInfo, probability: Probability) -> bool {
+    let by = world.living_actor().map(|id| (id, &*world.processes.get(id).name));
+    let fires = world.sites.draw_buggify(index, site.name(), probability, by);
+    record_visit(world, index, site, fires);
+    fires
+}
+
 /// Counts a visit, and writes it to the trace if the condition holds.
-fn record_visit(world: &mut World, site: &SiteInfo, condition: bool) {
-    let Some(before) = world.sites.reach(index_of(site), || CATALOGUE.len(), condition) else { return };
+pub(super) fn record_visit(world: &mut World, index: usize, site: &SiteInfo, condition: bool) {
+    let Some(before) = world.sites.reach(index, || CATALOGUE.len(), condition) else { return };
     let process = world.living_actor().map_or(u32::MAX, |process| process.0);
     let word = world.core.pair(process, before as u32 + 1);
     let name = if before == 0 { site.name().as_bytes() } else { &[] };

@@ -16,6 +16,9 @@
 mod catalogue;
 mod checks;
 mod coverage;
+#[cfg(all(feature = "executables", target_os = "linux", target_arch = "x86_64", target_pointer_width = "64"))]
+pub(crate) mod executables;
+mod foreign;
 mod goodput;
 #[doc(hidden)]
 pub mod intern;

@@ -99,6 +99,17 @@ impl Command {
         self
     }
 
+    /// Makes the instruction `cpuid` describe a fixed processor to the executable and its children: x86-64-v2 with AES,
+    /// and without AVX and `rdrand`. Programs then select the same code everywhere, so a run replays on another
+    /// processor. Each system call gets slower.
+    ///
+    /// The run fails with an explanation on a machine that cannot trap the instruction: one without the flag
+    /// `cpuid_fault` in `/proc/cpuinfo`.
+    pub fn fixed_cpuid(mut self) -> Self {
+        self.invocation.has_fixed_cpuid = true;
+        self
+    }
+
     /// Makes the process ready once it listens at this TCP port. Clients and faults wait for that, and so do the
     /// processes that are declared later; see [`Sim::ready_on_port`](crate::sim::Sim::ready_on_port).
     #[track_caller]

@@ -1,7 +1,9 @@
-//! The hints of a failing run as text: what the simulation did that a user may not expect.
+//! The hints of a failing run as text: what the simulation did that a user may not expect, and the crashes of executables.
 
 use super::{RunOutcome, Sim};
 use tumult_base::{EARLY_WAKE, Fired};
+use tumult_runtime::runtime::Failure;
+use tumult_runtime::runtime::executables::ExecutablesOutcome;
 
 impl RunOutcome {
     /// Describes the hints of a recorded run.
@@ -12,11 +14,26 @@ impl RunOutcome {
 }
 
 impl Sim {
-    /// Returns the hints as further lines of a panic message, for a run that fails outside of a search.
-    pub(super) fn hint_lines(&self) -> String {
+    /// Returns the crashes and the hints as further lines of a panic message, for a run that fails outside of a search.
+    pub(super) fn hint_lines(&self, failure: &Failure) -> String {
+        let ExecutablesOutcome { crashes, output, .. } = self.executables_outcome(Some(failure));
+        let heading = (!output.is_empty()).then(|| "last output:".to_owned());
         let (names, world) = (self.process_names(), self.run.world.borrow());
         let hints = world.core.trace.hints().describe(&names, &[]).into_iter();
-        hints.chain(spurious_wakeups(&world.sites.fired)).flat_map(|hint| ["\nhint: ".to_owned(), hint]).collect()
+        let hints = hints.chain(spurious_wakeups(&world.sites.fired)).map(|hint| format!("hint: {hint}"));
+        let lines = crashes.into_iter().chain(heading).chain(output).chain(hints);
+        lines.flat_map(|line| ["\n".to_owned(), line]).collect()
+    }
+
+    /// Returns the files of the executables, and describes their crashes and their output if a failure is `reported`.
+    pub(super) fn executables_outcome(&self, reported: Option<&Failure>) -> ExecutablesOutcome {
+        let all = self.run.executables.borrow();
+        let hang = reported.filter(|failure| failure.is_hang());
+        ExecutablesOutcome {
+            files: all.files().to_vec(),
+            crashes: reported.map(|_| all.describe_crashes()).unwrap_or_default(),
+            output: hang.map(|_| all.describe_output(&self.process_names())).unwrap_or_default(),
+        }
     }
 }
 

@@ -113,6 +113,19 @@ impl ExecutorHooks for RunHooks {
         self.injector.borrow().quiet_since()
     }
 
+    #[cfg(all(feature = "executables", target_os = "linux", target_arch = "x86_64", target_pointer_width = "64"))]
+    fn mark(&self, record: &[u8], value: Option<u64>) -> bool {
+        crate::invariant::executables::apply_mark(current(), record, value)
+    }
+
+    #[cfg(all(feature = "executables", target_os = "linux", target_arch = "x86_64", target_pointer_width = "64"))]
+    fn assertion(&self, line: &[u8]) {
+        if let Some(violation) = crate::invariant::executables::apply_assertion(current(), line) {
+            self.checks.add_violation(violation);
+            self.report();
+        }
+    }
+
     fn cue(&self, cue: u32) {
         {
             // A cue at a set time has no causing event. A cue at a point of execution is caused by the event that

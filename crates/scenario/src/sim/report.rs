@@ -39,7 +39,7 @@ impl Report {
             packets: world.net.sent,
             usage: world.processes.iter().map(|(p, _)| world.machines.usage(world.now(), p)).collect(),
             violations,
-            sites: SiteCounts::new(world.sites.counts()),
+            sites: SiteCounts::new(&world.sites),
             outputs,
             over_budget,
             excused,

@@ -10,6 +10,7 @@ use crate::invariant::{SiteCounts, Violation};
 use tumult_base::{Fired, Seed, Time};
 use tumult_journal::Journal;
 use tumult_kernel::trace::{Echo, Features, Recording, TraceHash};
+use tumult_runtime::runtime::executables::ExecutablesOutcome;
 use tumult_runtime::runtime::{Cause, Failure, take_panic};
 
 /// The outcome of one run. It is `Send`, because it leaves the run's thread.
@@ -51,6 +52,8 @@ pub struct RunOutcome {
     pub roles: Roles,
     /// Whether the faults stayed within the declared budget, in words; `None` without a budget.
     pub budget: Option<String>,
+    /// The files of its executables, and the facts about them that a report shows.
+    pub executables: ExecutablesOutcome,
     /// The recorded events, if [`SimConfig::record`] was set.
     pub recording: Option<Recording>,
 }
@@ -82,6 +85,7 @@ impl RunOutcome {
             sites: SiteCounts::default(),
             roles: Roles::default(),
             budget: None,
+            executables: ExecutablesOutcome::default(),
             recording: None,
         }
     }
@@ -147,6 +151,7 @@ impl Sim {
         let faults = self.fault_outcomes();
         let roles = self.roles();
         let budget = self.budget_verdict();
+        let executables = self.executables_outcome(failure.as_ref().filter(|_| recording.is_some()));
         let mut world = self.run.world.borrow_mut();
         if has_unused_reserve {
             std::mem::forget(world.core.trace.replace_room(Recording::default()));
@@ -168,9 +173,10 @@ impl Sim {
             histories,
             journal: results.journal,
             recovery_from: results.recovery_from,
-            sites: SiteCounts::new(world.sites.counts()),
+            sites: SiteCounts::new(&world.sites),
             roles,
             budget,
+            executables,
             recording,
         }
     }

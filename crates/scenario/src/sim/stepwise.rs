@@ -63,7 +63,13 @@ impl Sim {
     /// Unwinds with `failure`: as a value in a search, otherwise as a panic with a message.
     #[track_caller]
     pub(super) fn unwind(&self, failure: Failure) -> ! {
-        assert!(self.run.quiet.get(), "seed {}, at {}: {failure}{}", self.config.seed, failure.at, self.hint_lines());
+        assert!(
+            self.run.quiet.get(),
+            "seed {}, at {}: {failure}{}",
+            self.config.seed,
+            failure.at,
+            self.hint_lines(&failure)
+        );
         std::panic::resume_unwind(Box::new(RunFailed(failure)));
     }
 

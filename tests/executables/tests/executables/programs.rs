@@ -13,8 +13,7 @@ use super::*;
 #[test]
 fn arguments_environment_and_directory_are_those_of_the_command() {
     let client = probe("inputs").args(["a b", ""]).env("TZ", "CET").envs([("A", "=1")]).current_dir("/srv/shop");
-    let variables =
-        r#"["A==1", "HOME=/root", "LANG=C.UTF-8", "PATH=/usr/local/bin:/usr/bin:/bin", "TZ=CET", "USER=user"]"#;
+    let variables = r#"["A==1", "ANTITHESIS_SDK_LOCAL_OUTPUT=/dev/antithesis", "HOME=/root", "LANG=C.UTF-8", "PATH=/usr/local/bin:/usr/bin:/bin", "TZ=CET", "USER=user"]"#;
     let path = fs::canonicalize(PROBE).unwrap();
     assert_eq!(printed(1, client), [r#"["a b", ""] in /srv/shop"#, variables, path.to_str().unwrap()]);
 }

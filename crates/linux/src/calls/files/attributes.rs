@@ -10,6 +10,7 @@ use super::{check_flags, last_link, read_path};
 use crate::errno::Errno;
 use crate::files::{FileStatus, Location, OpenFile, perform_at_path, resolve_path, with_disk};
 use crate::memory::Ptr;
+use crate::objects::assertions::Assertions;
 use crate::thread::Thread;
 
 const SECOND_NS: i64 = 1_000_000_000;
@@ -147,6 +148,10 @@ impl Target {
             }
             Self::Open(fd) => {
                 let open = me.process.open_at(*fd)?;
+                // The SDK for C++ would drop its assertions after an error.
+                if open.downcast::<Assertions>(0).is_ok() {
+                    return Ok(());
+                }
                 let file = OpenFile::behind(&open).ok_or(Errno(libc::EROFS))?;
                 file.perform(Action::SetAttributes, &[], |d, fd, _| d.set_attribute(Of::File(fd), attribute))?;
                 file.report(libc::IN_ATTRIB);

@@ -12,6 +12,7 @@ use crate::descriptors::Open;
 use crate::errno::Errno;
 use crate::files::{Device, Flags, Location, OpenFile, RealDirectory, RealFile, seek_target};
 use crate::memory::{Buffers, IoVec, Ptr};
+use crate::objects::assertions::Assertions;
 use crate::thread::Thread;
 use crate::wait::{self, block_on};
 
@@ -125,7 +126,9 @@ pub(crate) fn lseek(me: &Thread, fd: c_int, by: off64_t, whence: c_int) -> Resul
 
 /// Truncates or extends an open file.
 pub(crate) fn ftruncate(me: &Thread, fd: c_int, len: off64_t) -> Result<(), Errno> {
-    me.process.open_at(fd)?.downcast::<OpenFile>(libc::EINVAL)?.set_len(len)
+    let open = me.process.open_at(fd)?;
+    // The SDK for Go would drop its assertions after an error.
+    if open.downcast::<Assertions>(0).is_ok() { Ok(()) } else { open.downcast::<OpenFile>(libc::EINVAL)?.set_len(len) }
 }
 
 /// Truncates or extends a file.

@@ -8,9 +8,10 @@ use tumult_kernel::disk::Action;
 
 use super::locate;
 use crate::errno::Errno;
-use crate::files::{Flags, Location, Node, OpenFile, OpenLink, RealDirectory, RealFile, perform_at_path};
+use crate::files::{Device, Flags, Location, Node, OpenFile, OpenLink, RealDirectory, RealFile, perform_at_path};
 use crate::memory::Ptr;
 use crate::object::Object;
+use crate::objects::assertions::Assertions;
 use crate::objects::pipe::End;
 use crate::streams::is_standard;
 use crate::thread::Thread;
@@ -100,7 +101,7 @@ fn open_object(me: &Thread, location: &Location, flags: Flags, mode: u32) -> Res
         Location::Device(device) => {
             fail_if(flags.has(libc::O_CREAT | libc::O_EXCL), libc::EEXIST)?;
             fail_if(flags.has(libc::O_DIRECTORY), libc::ENOTDIR)?;
-            Ok(Rc::new(*device))
+            Ok(if *device == Device::Antithesis { Rc::new(Assertions::default()) } else { Rc::new(*device) })
         }
         Location::Real(path) => {
             fail_if(flags.has(libc::O_CREAT | libc::O_EXCL), libc::EEXIST)?;

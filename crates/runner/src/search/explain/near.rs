@@ -21,6 +21,8 @@ pub(in crate::search) struct Near {
     pub(in crate::search) lines: Vec<String>,
     pub(in crate::search) config: SimConfig,
     pub(in crate::search) trace: TraceHash,
+    /// The paths of its executables and libraries.
+    pub(in crate::search) files: Vec<String>,
 }
 
 /// Returns the nearest run that passes, or `None` if none is known or there is no time to repeat it.
@@ -46,7 +48,7 @@ pub(super) fn near(reruns: &Rerunner<'_>, shrunk: &Shrunk) -> Option<Near> {
     }
     let (divergence, changes, config, outcome) = best?;
     let lines = lines(shrunk, &outcome, &divergence, changes);
-    Some(Near { lines, config: config.clone(), trace: outcome.trace })
+    Some(Near { lines, config: config.clone(), trace: outcome.trace, files: outcome.executables.files })
 }
 
 /// The point at which two runs diverge: in each run, the index of the first event that the other lacks, or the number

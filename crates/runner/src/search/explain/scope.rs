@@ -37,8 +37,8 @@ pub(in crate::search) struct Scope {
 #[derive(Debug)]
 pub(in crate::search) struct Other {
     pub(in crate::search) count: u64,
-    /// The first of them: its failure, its settings and its trace.
-    pub(in crate::search) first: (Failure, SimConfig, TraceHash),
+    /// The first of them: its failure, its settings, its trace, and its executables and libraries.
+    pub(in crate::search) first: (Failure, SimConfig, TraceHash, Vec<String>),
 }
 
 /// Counts the failures of the cases up to the first failing one, all others of which passed, and of some cases after it.
@@ -66,7 +66,9 @@ pub(in crate::search) fn scope(
     let keep = |config: &SimConfig, mut outcome: RunOutcome| {
         let failure = outcome.failure.take()?;
         let is_other = failure.signature() != signature;
-        Some(is_other.then(|| (failure, with_explicit_plan(config, &outcome), outcome.trace)))
+        Some(
+            is_other.then(|| (failure, with_explicit_plan(config, &outcome), outcome.trace, outcome.executables.files)),
+        )
     };
     let ends = runner.run_each(position + 1..position + 1 + further, &case, &keep);
     let looked_at = position + 1 + ends.len() as u64;
@@ -87,7 +89,7 @@ pub(in crate::search) fn scope(
     let line = format!("{failing} of {looked_at} seeds {} with {these}", if failing == 1 { "fails" } else { "fail" });
     sort::by_key(&mut others, |other| Reverse(other.count));
     others.truncate(NAMED);
-    for Other { first: (_, config, trace), .. } in &mut others {
+    for Other { first: (_, config, trace, _), .. } in &mut others {
         // The plan that the portfolio drew is part of the settings now, which changes the trace.
         if config.plan != runner.config.plan {
             *trace = runner.run_one(config, false, Padding::NONE).trace;

@@ -10,6 +10,7 @@ use tumult_base::{Fired, Seed, Time};
 use tumult_journal::Journal;
 use tumult_kernel::trace::{Features, TraceHash};
 use tumult_runtime::runtime::Failure;
+use tumult_runtime::runtime::executables::ExecutablesOutcome;
 use tumult_scenario::fault::{Outcome, Plan};
 use tumult_scenario::invariant::SiteCounts;
 use tumult_scenario::sim::{DrawnWorkload, HistoryFile, Roles, RunOutcome};
@@ -35,6 +36,7 @@ struct OutcomeWire {
     sites: SiteCounts,
     roles: Roles,
     budget: Option<String>,
+    executables: ExecutablesOutcome,
 }
 
 /// Writes an outcome.
@@ -42,7 +44,7 @@ pub(in crate::search::worker) fn write(to: &mut impl io::Write, outcome: RunOutc
     let RunOutcome { seed, failure, trace, ended_at, process_names, violations, faults, journal, .. } = outcome;
     let RunOutcome { recovery_from, sites, recording, plan, fired, features, workloads, histories, roles, .. } =
         outcome;
-    let RunOutcome { budget, .. } = outcome;
+    let RunOutcome { budget, executables, .. } = outcome;
 
     let violations = violations.iter().map(ViolationWire::from).collect();
     // Indented like the file of a journal, so that the compiler generates one serializer for both.
@@ -50,7 +52,7 @@ pub(in crate::search::worker) fn write(to: &mut impl io::Write, outcome: RunOutc
     #[rustfmt::skip]
     let wire = OutcomeWire {
         seed, failure, trace, ended_at, process_names, violations, plan, faults, fired, features, workloads, histories,
-        journal, recovery_from, sites, roles, budget,
+        journal, recovery_from, sites, roles, budget, executables,
     };
     link::send(to, &wire)?;
     let recording = recording.map(|recording| postcard::to_allocvec(&recording).expect("the value is serializable"));
@@ -87,6 +89,7 @@ pub(in crate::search::worker) fn read(mut from: &[u8]) -> io::Result<Option<RunO
         sites: wire.sites,
         roles: wire.roles,
         budget: wire.budget,
+        executables: wire.executables,
         killed_by: None,
         recording,
     }))

@@ -1,0 +1,160 @@
+//! The stacks of executables, for reports. A stack is captured as addresses, and gets its names only if a report shows it.
+//!
+//! - `module`: an executable or a library: its sections, symbols and debug information
+//! - `unwind`: finds the return addresses of a thread
+//! - `go`: the tables of Go programs, which have no `.eh_frame` and compress their debug information
+//!
+//! *Must never* change the process or the run.
+
+mod go;
+mod module;
+mod unwind;
+
+use std::rc::Rc;
+
+use tumult_linux::inspection::Inspector;
+use tumult_runtime::runtime::executables::ForeignStack;
+use tumult_runtime::runtime::{Locator, ThreadRow};
+
+use crate::process::Process;
+use crate::tracee::{Context, Tracee};
+use module::Module;
+use unwind::Unwinder;
+
+/// Maximum number of frames in a report, for each [`Origin`] of the most relevant frames.
+const SHOWN_MAX: [usize; 4] = [12, 12, 3, 1];
+
+/// The frames of a thread, innermost first.
+#[derive(Debug, PartialEq, Eq)]
+struct Stack(Vec<Address>);
+
+/// An address inside the current instruction of a frame.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Address {
+    /// `None` for generated code.
+    module: Option<&'static Module>,
+    /// The address as the file of the module has it.
+    value: u64,
+    /// Whether it was found by a search of the stack, and so may remain from an earlier call.
+    is_guessed: bool,
+}
+
+/// A function that an address belongs to. An address in inlined code has several.
+#[derive(Clone, Debug)]
+struct Frame {
+    /// The name, or the file and the address.
+    function: String,
+    /// The source file and the line.
+    source: Option<(String, u32)>,
+    origin: Origin,
+}
+
+/// The owner of some code, in the order of its relevance to a reader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Origin {
+    Program,
+    /// Code without debug information that does not belong to the system.
+    Unknown,
+    /// A package from a registry.
+    Package,
+    /// The C library, or the standard library of a language.
+    System,
+}
+
+/// A thread of an executable, as reports see it. Its stack is empty when the process is gone.
+pub(crate) struct InspectedThread(pub(crate) Rc<Process>, pub(crate) Rc<Context>);
+
+impl Inspector for InspectedThread {
+    fn stack(&self) -> Box<dyn ForeignStack> {
+        let (image, registers) = (self.0.image(), self.1.registers.get());
+        Box::new(Stack(Unwinder::new(&image.tracee).map(|unwinder| unwinder.of_thread(&registers)).unwrap_or_default()))
+    }
+
+    fn tasks(&self) -> Vec<ThreadRow> {
+        goroutines(&self.0.image().tracee)
+    }
+}
+
+/// Describes the waiting goroutines of a Go program that are in its own code. Equal ones are counted.
+fn goroutines(tracee: &Tracee) -> Vec<ThreadRow> {
+    let locator = Locator::new();
+    let mut stacks: Vec<(Stack, usize)> = vec![];
+    for stack in
+        Unwinder::new(tracee).map(|unwinder| unwinder.of_goroutines()).unwrap_or_default().into_iter().map(Stack)
+    {
+        match stacks.iter_mut().find(|(other, _)| *other == stack) {
+            Some((_, count)) => *count += 1,
+            None => stacks.push((stack, 1)),
+        }
+    }
+    let row = |(stack, count): &(Stack, usize)| {
+        let frames: Vec<Frame> = stack.frames().collect();
+        let first = frames.iter().position(|frame| frame.origin == Origin::Program)?;
+        let name = if *count == 1 { "goroutine".to_owned() } else { format!("{count} goroutines") };
+        let waits_for = frames[..first].last()?.function.clone();
+        Some(ThreadRow { name, waits_for, backtrace: describe(&frames[first..], &locator) })
+    };
+    stacks.iter().filter_map(row).collect()
+}
+
+impl Stack {
+    fn frames(&self) -> impl Iterator<Item = Frame> {
+        self.0.iter().flat_map(|address| {
+            let unknown = || Frame { function: format!("{:#x}", address.value), source: None, origin: Origin::Unknown };
+            let mut frames = address.module.map_or_else(|| vec![unknown()], |module| module.frames(address.value));
+            if address.is_guessed {
+                for frame in &mut frames {
+                    frame.function.push_str(" (probably)");
+                }
+            }
+            frames
+        })
+    }
+}
+
+impl ForeignStack for Stack {
+    fn identity(&self) -> Box<[usize]> {
+        let module = |address: &Address| address.module.map_or(0, |module| std::ptr::from_ref(module).addr());
+        self.0.iter().flat_map(|address| [module(address), address.value as usize]).collect()
+    }
+
+    fn place(&self, locator: &Locator) -> String {
+        let own = self.frames().find(|frame| frame.origin == Origin::Program).and_then(|frame| frame.source);
+        own.map(|(file, line)| source_line(&file, line, locator)).unwrap_or_default()
+    }
+
+    fn lines(&self, locator: &Locator) -> Vec<String> {
+        describe(&self.frames().collect::<Vec<_>>(), locator)
+    }
+}
+
+/// Describes the frames of the most relevant origin, after the function that they have called, and the place in a package
+/// to which that call has led.
+fn describe(frames: &[Frame], locator: &Locator) -> Vec<String> {
+    let Some((first, best)) = frames.iter().enumerate().min_by_key(|(_, frame)| frame.origin) else { return vec![] };
+    let (called, inner) = frames[..first].split_last().unzip();
+    let innermost = inner.unwrap_or_default().iter().find(|frame| frame.origin != Origin::System);
+    let relevant: Vec<&Frame> = frames.iter().filter(|frame| frame.origin == best.origin).collect();
+    let count = relevant.len().min(SHOWN_MAX[best.origin as usize]);
+    let line = |frame: &Frame| match &frame.source {
+        Some((file, line)) if frame.origin != Origin::System => {
+            format!("{}   {}", frame.function, source_line(file, *line, locator))
+        }
+        _ => frame.function.clone(),
+    };
+    let mut lines: Vec<_> =
+        innermost.into_iter().chain(called).chain(relevant[..count].iter().copied()).map(line).collect();
+    if count < relevant.len() && best.origin < Origin::Package {
+        lines.push("…".to_owned());
+    }
+    lines
+}
+
+/// Returns `FILE:LINE`. Of a file that was compiled on another machine, only the last folder is shown.
+fn source_line(file: &str, line: u32, locator: &Locator) -> String {
+    match file.rmatch_indices('/').nth(1) {
+        _ if !file.starts_with('/') => format!("{file}:{line}"),
+        Some((at, _)) if !std::path::Path::new(file).exists() => format!("…{}:{line}", &file[at..]),
+        _ => locator.relative(file, line),
+    }
+}

@@ -1,0 +1,209 @@
+//! An executable or a library as reports see it: its sections, its symbols and its debug information.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+
+use addr2line::gimli::{self, Dwarf, EndianSlice};
+use object::LittleEndian as LE;
+use object::elf::{self, FileHeader64, ProgramHeader64};
+use object::read::elf::{FileHeader as _, SectionHeader as _, SectionTable, Sym as _, SymbolTable};
+
+use super::unwind::Rule;
+use super::{Frame, Origin, go};
+use crate::real_files::{self, Stamp};
+
+/// The beginnings of the names of the system's libraries.
+const SYSTEM_LIBRARIES: [&str; 8] = ["ld-", "libc.", "libc-", "libm.", "libdl", "libpthread", "libgcc_s", "libstdc++"];
+/// The beginnings of the names of the system's functions, for files without debug information. C reserves the underscore.
+const SYSTEM_FUNCTIONS: [&str; 9] =
+    ["_", "std::", "core::", "alloc::", "<std::", "<core::", "<alloc::", "start_thread", "clone"];
+/// Parts of the paths of the system's source files, and of those of packages.
+const SYSTEM_SOURCES: [&str; 7] =
+    ["/rustc/", "/rust/deps/", "/rustlib/", "/usr/include/", "/sysdeps/", "/nptl/", "/csu/"];
+const PACKAGE_SOURCES: [&str; 4] = ["/registry/src/", "/git/checkouts/", "/vendor/", "tumult-marks/src/"];
+
+pub(super) type Slice = EndianSlice<'static, gimli::LittleEndian>;
+type Header = FileHeader64<LE>;
+
+/// A file that is mapped for the rest of this process. Its parts are parsed when they are first needed.
+pub(super) struct Module {
+    name: String,
+    version: Stamp,
+    bytes: &'static [u8],
+    segments: &'static [ProgramHeader64<LE>],
+    sections: SectionTable<'static, Header>,
+    /// The start, the end and the index in the symbol table of each function, sorted.
+    functions: OnceLock<Vec<(u64, u64, usize)>>,
+    go: OnceLock<Option<go::Table>>,
+    dwarf: OnceLock<Option<Mutex<addr2line::Context<Slice>>>>,
+    frames: Mutex<BTreeMap<u64, Vec<Frame>>>,
+    rules: Mutex<BTreeMap<u64, Option<Rule>>>,
+}
+
+impl Module {
+    /// Returns the module of a real ELF file.
+    pub(super) fn open(path: &str) -> Option<&'static Self> {
+        static OPENED: Mutex<Vec<&'static Module>> = Mutex::new(vec![]);
+        let version = real_files::stamp_at(path)?;
+        let mut opened = lock(&OPENED);
+        if let Some(known) = opened.iter().find(|known| known.version == version) {
+            return Some(known);
+        }
+        // Debug builds have hundreds of megabytes, of which few are read.
+        let bytes = real_files::map(&File::open(path).ok()?).ok()?;
+        let header = Header::parse(bytes).ok();
+        let module = Box::leak(Box::new(Self {
+            name: path.rsplit('/').next().unwrap_or(path).to_owned(),
+            version,
+            bytes,
+            segments: header.and_then(|header| header.program_headers(LE, bytes).ok()).unwrap_or_default(),
+            sections: header.and_then(|header| header.sections(LE, bytes).ok()).unwrap_or_default(),
+            functions: OnceLock::new(),
+            go: OnceLock::new(),
+            dwarf: OnceLock::new(),
+            frames: Mutex::default(),
+            rules: Mutex::default(),
+        }));
+        opened.push(module);
+        Some(module)
+    }
+
+    /// Returns the address that the file gives to the code at `offset`.
+    pub(super) fn address_of(&self, offset: u64) -> Option<u64> {
+        let mut loaded = self.segments.iter().filter(|segment| segment.p_type.get(LE) == elf::PT_LOAD);
+        loaded.find_map(|segment| {
+            let within = offset.checked_sub(segment.p_offset.get(LE))?;
+            (within < segment.p_filesz.get(LE)).then(|| segment.p_vaddr.get(LE).wrapping_add(within))
+        })
+    }
+
+    /// Returns the bytes from an address to the end of its segment.
+    pub(super) fn bytes_at(&self, address: u64) -> Option<&'static [u8]> {
+        let mut loaded = self.segments.iter().filter(|segment| segment.p_type.get(LE) == elf::PT_LOAD);
+        loaded.find_map(|segment| {
+            let bytes =
+                self.bytes.get(segment.p_offset.get(LE) as usize..)?.get(..segment.p_filesz.get(LE) as usize)?;
+            bytes.get(address.checked_sub(segment.p_vaddr.get(LE))? as usize..).filter(|rest| !rest.is_empty())
+        })
+    }
+
+    /// Returns the address and the contents of a section, unless it is compressed.
+    pub(super) fn section(&self, name: &str) -> Option<(u64, &'static [u8])> {
+        let (_, section) = self.sections.section_by_name(LE, name.as_bytes())?;
+        let is_plain = section.sh_flags(LE) & u64::from(elf::SHF_COMPRESSED) == 0;
+        Some((section.sh_addr(LE), section.data(LE, self.bytes).ok().filter(|_| is_plain)?))
+    }
+
+    /// Returns the address of a symbol.
+    pub(super) fn symbol(&self, name: &str) -> Option<u64> {
+        let table = self.symbols();
+        let is_wanted = |symbol: &&elf::Sym64<LE>| symbol.name(LE, table.strings()) == Ok(name.as_bytes());
+        table.iter().find(is_wanted).map(|symbol| symbol.st_value(LE))
+    }
+
+    /// Returns the tables of a Go program.
+    pub(super) fn go(&self) -> Option<&go::Table> {
+        self.go.get_or_init(|| go::Table::of(self)).as_ref()
+    }
+
+    /// Returns the rule that leads from the function at `address` to its caller.
+    pub(super) fn rule(&self, address: u64) -> Option<Rule> {
+        lock(&self.rules).entry(address).or_insert_with(|| Rule::of(self, address)).clone()
+    }
+
+    /// Returns the functions at an address, innermost first: at least one.
+    pub(super) fn frames(&self, address: u64) -> Vec<Frame> {
+        let resolve = || self.go().and_then(|go| go.frames(address)).unwrap_or_else(|| self.native_frames(address));
+        lock(&self.frames).entry(address).or_insert_with(resolve).clone()
+    }
+
+    fn native_frames(&self, address: u64) -> Vec<Frame> {
+        let mut found = self.debug_frames(address).unwrap_or_default();
+        found.resize(found.len().max(1), (None, None));
+        // With `debug = "line-tables-only"`, only the symbol has the path of a function.
+        if let (Some((name, _)), Some(symbol)) = (found.last_mut(), self.function_at(address)) {
+            *name = Some(symbol);
+        }
+        let is_system = SYSTEM_LIBRARIES.iter().any(|name| self.name.starts_with(name));
+        let frame = |(name, source): Found| {
+            let name = name.map(|name| format!("{:#}", rustc_demangle::demangle(&name)));
+            let has = |file: &str, parts: &[&str]| parts.iter().any(|part| file.contains(part));
+            let origin = match (&source, &name) {
+                _ if is_system => Origin::System,
+                (Some((file, _)), _) if has(file, &SYSTEM_SOURCES) => Origin::System,
+                (Some((file, _)), _) if has(file, &PACKAGE_SOURCES) => Origin::Package,
+                (Some(_), _) => Origin::Program,
+                // The names of C++ also begin with an underscore.
+                (None, Some(name)) if name.starts_with("_Z") => Origin::Unknown,
+                (None, Some(name)) if SYSTEM_FUNCTIONS.iter().any(|start| name.starts_with(start)) => Origin::System,
+                (None, _) => Origin::Unknown,
+            };
+            Frame { function: name.unwrap_or_else(|| format!("{}+{address:#x}", self.name)), source, origin }
+        };
+        found.into_iter().map(frame).collect()
+    }
+
+    fn debug_frames(&self, address: u64) -> Option<Vec<Found>> {
+        let load = || {
+            let bytes = |id: gimli::SectionId| self.section(id.name()).map_or(&[][..], |(_, bytes)| bytes);
+            let dwarf = Dwarf::load(|id| Ok::<_, ()>(Slice::new(bytes(id), gimli::LittleEndian))).ok()?;
+            addr2line::Context::from_dwarf(dwarf).ok().map(Mutex::new)
+        };
+        let context = lock(self.dwarf.get_or_init(load).as_ref()?);
+        let (mut frames, mut found) = (context.find_frames(address).skip_all_loads().ok()?, vec![]);
+        while let Some(frame) = frames.next().ok()? {
+            let name = frame.function.and_then(|function| Some(function.raw_name().ok()?.into_owned()));
+            // The compiler gives no line to code that several lines share.
+            let source = frame.location.and_then(|at| Some((at.file?.to_owned(), at.line.unwrap_or(0))));
+            found.push((name, source));
+        }
+        Some(found)
+    }
+
+    /// Returns all symbols, or the exported ones of a stripped file.
+    fn symbols(&self) -> SymbolTable<'static, Header> {
+        let table = |kind| self.sections.symbols(LE, self.bytes, kind).ok().filter(|table| !table.is_empty());
+        table(elf::SHT_SYMTAB).or_else(|| table(elf::SHT_DYNSYM)).unwrap_or_default()
+    }
+
+    fn function_at(&self, address: u64) -> Option<String> {
+        let table = self.symbols();
+        let functions = self.functions.get_or_init(|| {
+            let all = table.iter().enumerate().filter(|(_, symbol)| symbol.st_type() == elf::STT_FUNC);
+            let mut all: Vec<_> =
+                all.map(|(n, s)| (s.st_value(LE), s.st_value(LE).saturating_add(s.st_size(LE)), n)).collect();
+            all.sort_unstable();
+            all
+        });
+        let before = &functions[..functions.partition_point(|(start, ..)| *start <= address)];
+        let aliases = before
+            .iter()
+            .rev()
+            .take_while(|(start, end, _)| Some(*start) == before.last().map(|f| f.0) && address < *end);
+        let names = aliases.filter_map(|(.., index)| table.symbols()[*index].name(LE, table.strings()).ok());
+        // The shortest alias is the public one: `read`, not `__libc_read`.
+        names.min_by_key(|name| name.len()).map(|name| String::from_utf8_lossy(name).into_owned())
+    }
+}
+
+/// The name of a function as the linker has it, and its file and line.
+type Found = (Option<String>, Option<(String, u32)>);
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl PartialEq for Module {
+    fn eq(&self, other: &Self) -> bool {
+        self.version == other.version
+    }
+}
+
+impl Eq for Module {}
+
+impl std::fmt::Debug for Module {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.name)
+    }
+}

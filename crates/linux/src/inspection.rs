@@ -1,0 +1,106 @@
+//! Notes the crashes and the output of executables for reports, with the stacks of their threads.
+//!
+//! *Must never* change the run.
+
+use std::ffi::c_int;
+
+use tumult_base::ProcessId;
+use tumult_runtime::runtime::executables::{Crash, ForeignStack};
+use tumult_runtime::runtime::{self, ThreadRow};
+
+use crate::programs::name_in_reports;
+use crate::signals;
+use crate::thread::{Thread, me};
+
+/// Maximum number of threads whose stacks a crash shows.
+const THREADS_MAX: usize = 8;
+/// The exit status of a Rust program whose main thread has panicked.
+const PANICKED: c_int = 101;
+/// The signals that report a defect of the process that gets them.
+const CRASHES: [c_int; 6] = [libc::SIGSEGV, libc::SIGBUS, libc::SIGILL, libc::SIGFPE, libc::SIGABRT, libc::SIGTRAP];
+
+/// Looks into one thread of an executable, which is stopped.
+pub trait Inspector {
+    /// Returns its stack.
+    fn stack(&self) -> Box<dyn ForeignStack>;
+    /// Describes the waiting tasks of the runtime of its process.
+    fn tasks(&self) -> Vec<ThreadRow>;
+}
+
+/// Sets the inspector of the thread for which the calling proxy stands.
+pub fn inspect_by(inspector: Box<dyn Inspector>) {
+    me().inspect(|me| drop(me.inspector.replace(Some(inspector))));
+}
+
+/// Notes that the process of the calling proxy executes the code of a real file.
+pub fn note_file(path: &str) {
+    me().inspect(|me| runtime::current().executables.borrow_mut().add_file(me.process.id, path));
+}
+
+/// Notes that the thread of the calling proxy is about to fail the run, with its stack, and perhaps those of the others.
+pub fn note_failure(with_other_threads: bool) {
+    let Some(me) = me() else { return };
+    me.process.flush_streams();
+    let mut crash = crash(me, "failed the run".to_owned());
+    if with_other_threads {
+        let threads = me.process.threads.borrow().clone();
+        let others = threads.iter().filter(|other| other.number != me.number);
+        crash.stacks.extend(others.filter_map(|other| named_stack(other)).take(THREADS_MAX - 1));
+    }
+    runtime::current().executables.borrow_mut().add_crash(crash, false);
+}
+
+/// Notes that the process of `me` is about to end with a status in the format of `waitpid`. Children exit with an error, or
+/// get a signal to end, in the normal course of many programs.
+pub(crate) fn note_end(me: &Thread, status: c_int) {
+    let (signal, code) = (libc::WTERMSIG(status), libc::WEXITSTATUS(status));
+    let is_notable = CRASHES.contains(&signal) || code == PANICKED || status != 0 && me.process.is_first();
+    if me.process.remote.is_some() && is_notable {
+        me.process.flush_streams();
+        let how = if signal == 0 { format!("exit({code})") } else { signals::name(signal) };
+        let crash = crash(me, format!("ended by {how}"));
+        runtime::current().executables.borrow_mut().add_crash(crash, code == PANICKED || signal == libc::SIGABRT);
+    }
+}
+
+/// Notes a line of output. The stack of a Rust program shows the place of a panic only while it prints the message.
+pub(crate) fn note_line(process: ProcessId, line: &[u8]) {
+    let run = runtime::current();
+    let now = run.world.borrow().now();
+    run.executables.borrow_mut().add_line(process, now, line);
+    if let Some(me) = me().filter(|me| me.process.remote.is_some() && line.starts_with(b"thread '"))
+        && let Some((_, place)) = String::from_utf8_lossy(line).split_once(" panicked at ")
+    {
+        let panic = crash(me, format!("panicked at {}", place.trim_end_matches(':')));
+        run.executables.borrow_mut().add_panic(panic);
+    }
+}
+
+/// Returns the stack of the thread of an executable for which `thread` stands.
+pub(crate) fn stack_of(thread: &Thread) -> Option<Box<dyn ForeignStack>> {
+    tumult_interpose::outside(|| Some(thread.inspector.borrow().as_ref()?.stack()))
+}
+
+/// Describes the waiting tasks of a process, if `thread` stands for its main thread.
+pub(crate) fn tasks_of(thread: &Thread) -> Vec<ThreadRow> {
+    let inspector = thread.inspector.borrow();
+    let inspector = inspector.as_ref().filter(|_| thread.number == 0 && runtime::current().finds_lines());
+    tumult_interpose::outside(|| inspector.map(|inspector| inspector.tasks()).unwrap_or_default())
+}
+
+fn named_stack(thread: &Thread) -> Option<(String, Box<dyn ForeignStack>)> {
+    let stack = runtime::current().finds_lines().then(|| stack_of(thread))??;
+    Some((name_in_reports(thread), stack))
+}
+
+fn crash(me: &Thread, what: String) -> Crash {
+    let process = &me.process;
+    let (machine, at) = runtime::with(|w| (w.processes.get(process.id).name.to_string(), w.now()));
+    let who = match &process.remote {
+        Some(remote) if !process.is_first() => {
+            format!("`{}` on {machine}", remote.executable().rsplit('/').next().unwrap_or_default())
+        }
+        _ => machine,
+    };
+    Crash { process: process.id, pid: process.pid(), at, who, what, stacks: named_stack(me).into_iter().collect() }
+}

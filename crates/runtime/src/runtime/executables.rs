@@ -1,0 +1,236 @@
+//! The facts about a run's executables that its report needs: their files, their crashes and their last output.
+//!
+//! None of them is a part of the trace.
+
+use std::collections::VecDeque;
+use std::fmt::Debug;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::Locator;
+use tumult_base::{ProcessId, Time, VecMap};
+
+/// Stands for the real processor among the files of a run.
+pub const PROCESSOR: &str = "/proc/cpuinfo";
+
+/// Maximum number of different crashes. A further one replaces the last.
+const CRASHES_MAX: usize = 4;
+/// Number of lines of output that are kept for each process, and of those that a report shows.
+const KEPT_LINES: usize = 256;
+const SHOWN_LINES: usize = 8;
+/// The lines with which a Go program begins to print its own stacks, and the number of lines that are shown from there.
+const GO_CRASHES: [&str; 2] = ["panic: ", "fatal error: "];
+const GO_LINES: usize = 20;
+/// The message of a panic follows it in at most this many lines, within this time.
+const MESSAGE_LINES: usize = 4;
+const MESSAGE_TIME: Duration = Duration::from_millis(1);
+/// Maximum number of characters of a line of output in a report.
+const LINE_LEN_MAX: usize = 200;
+
+/// The return addresses of a thread of an executable. Symbols are read only when a method needs them.
+pub trait ForeignStack: Debug {
+    /// Returns numbers that are equal for equal stacks.
+    fn identity(&self) -> Box<[usize]>;
+    /// Returns the innermost line or function of the program itself; empty if it is unknown.
+    fn place(&self, locator: &Locator) -> String;
+    /// Describes the frames that matter to a reader, innermost first.
+    fn lines(&self, locator: &Locator) -> Vec<String>;
+}
+
+/// A crash, a panic or a failing exit of an executable, or the state in which it has failed the run.
+#[derive(Debug)]
+pub struct Crash {
+    /// The process of the simulation.
+    pub process: ProcessId,
+    /// The ID of the executable's process within that machine.
+    pub pid: i32,
+    /// The virtual time.
+    pub at: Time,
+    /// The subject of the report's sentence: `db`, or `` `psql` on db``.
+    pub who: String,
+    /// Its predicate: `ended by SIGSEGV`.
+    pub what: String,
+    /// The stacks, with the names of their threads.
+    pub stacks: Vec<(String, Box<dyn ForeignStack>)>,
+}
+
+/// The last of equal crashes.
+#[derive(Debug)]
+struct Entry {
+    crash: Crash,
+    count: u64,
+    output: Vec<Line>,
+    /// The end of the process that a panic has caused.
+    end: Option<String>,
+}
+
+type Line = (Time, String);
+
+/// The facts, during the run.
+#[derive(Debug, Default)]
+pub struct Executables {
+    files: Vec<String>,
+    /// For each process with executables, the last lines that belong to no crash.
+    output: VecMap<ProcessId, VecDeque<Line>>,
+    crashes: Vec<Entry>,
+    /// The index of the last crash if it is a panic, and the number of lines that its message may still have.
+    panic: Option<(usize, usize)>,
+}
+
+/// The facts, after the run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ExecutablesOutcome {
+    /// The real paths of the executables and libraries, in the order in which they were first loaded.
+    pub files: Vec<String>,
+    /// The lines that describe the crashes, if the run has failed and is recorded.
+    pub crashes: Vec<String>,
+    /// The last output of each process, if the run also hangs.
+    pub output: Vec<String>,
+}
+
+impl Executables {
+    /// Notes that `process` executes the code of a real file.
+    pub fn add_file(&mut self, process: ProcessId, path: &str) {
+        self.output.get_or_insert(process, VecDeque::new());
+        if !self.files.iter().any(|known| known == path) {
+            self.files.push(path.to_owned());
+        }
+    }
+
+    /// Keeps a line of output, if `process` has executables.
+    pub fn add_line(&mut self, process: ProcessId, at: Time, line: &[u8]) {
+        let Some(output) = self.output.get_mut(&process).filter(|_| !line.trim_ascii().is_empty()) else { return };
+        let line = (at, String::from_utf8_lossy(line).into_owned());
+        if let Some((index, left @ 1..)) = &mut self.panic
+            && let entry = &mut self.crashes[*index]
+            && entry.crash.process == process
+            && at.saturating_since(entry.crash.at) <= MESSAGE_TIME
+        {
+            *left -= 1;
+            return entry.output.push(line);
+        }
+        if output.len() == KEPT_LINES {
+            output.pop_front();
+        }
+        output.push_back(line);
+    }
+
+    /// Adds a panic of a Rust program, whose message follows.
+    pub fn add_panic(&mut self, panic: Crash) {
+        self.panic = Some((self.insert(panic), MESSAGE_LINES));
+    }
+
+    /// Adds a crash. If a panic `may_be_the_cause`, and the same process has just panicked, that stack says more.
+    pub fn add_crash(&mut self, crash: Crash, may_be_the_cause: bool) {
+        let panic = self.panic.take().map(|(index, _)| &mut self.crashes[index]).filter(|_| may_be_the_cause);
+        match panic.filter(|panic| (panic.crash.process, panic.crash.pid) == (crash.process, crash.pid)) {
+            Some(panic) if panic.crash.at + Duration::from_secs(1) > crash.at => panic.end = Some(crash.what),
+            _ => drop(self.insert(crash)),
+        }
+    }
+
+    /// Gives a crash the last output of its process, and returns its index.
+    fn insert(&mut self, crash: Crash) -> usize {
+        let output = self.output.get_mut(&crash.process).map(std::mem::take).unwrap_or_default();
+        let equal =
+            self.crashes.iter().position(|other| (&other.crash.who, &other.crash.what) == (&crash.who, &crash.what));
+        let count = equal.map_or(0, |index| self.crashes.remove(index).count) + 1;
+        self.crashes.truncate(CRASHES_MAX - 1);
+        self.crashes.push(Entry { crash, count, output: shown(&output).cloned().collect(), end: None });
+        self.crashes.len() - 1
+    }
+
+    /// Returns the real paths of the executables and libraries.
+    pub fn files(&self) -> &[String] {
+        &self.files
+    }
+
+    /// Describes the crashes. This reads the symbols of their executables.
+    pub fn describe_crashes(&self) -> Vec<String> {
+        let describe = |entry: &Entry| tumult_interpose::outside(|| entry.describe(&Locator::new()));
+        self.crashes.iter().flat_map(describe).collect()
+    }
+
+    /// Describes the last output of each process. `names` are those of all processes.
+    pub fn describe_output(&self, names: &[String]) -> Vec<String> {
+        let of_process = |(process, output): &(ProcessId, VecDeque<Line>)| {
+            let name = names[process.index()].clone();
+            shown(output)
+                .map(|line| format!("{:>12}  {name}  {}", line.0.to_string(), cut(&line.1)))
+                .collect::<Vec<_>>()
+        };
+        self.output.entries().iter().flat_map(of_process).collect()
+    }
+}
+
+impl Entry {
+    fn describe(&self, locator: &Locator) -> Vec<String> {
+        let Crash { at, who, what, stacks, .. } = &self.crash;
+        let end = self.end.as_ref().map_or_else(String::new, |end| format!(" and {end}"));
+        let times = if self.count > 1 { format!("{} times, the last ", self.count) } else { String::new() };
+        let mut lines = vec![format!("{who} {what}{end} ({times}at {at})")];
+        for (thread, stack) in stacks {
+            lines.push(format!("  {thread}:"));
+            lines.extend(stack.lines(locator).into_iter().map(|frame| format!("    {frame}")));
+        }
+        lines.extend((!self.output.is_empty()).then(|| "  last output:".to_owned()));
+        lines.extend(self.output.iter().map(|(at, text)| format!("    {:>12}  {}", at.to_string(), cut(text))));
+        lines
+    }
+}
+
+/// Returns the last lines, or the first ones of the crash of a Go program, which name its reason and its goroutine.
+fn shown(output: &VecDeque<Line>) -> impl Iterator<Item = &Line> {
+    let go = output.iter().position(|(_, text)| GO_CRASHES.iter().any(|start| text.starts_with(start)));
+    let (first, count) = go.map_or((output.len().saturating_sub(SHOWN_LINES), SHOWN_LINES), |first| (first, GO_LINES));
+    output.iter().skip(first).take(count)
+}
+
+/// Shortens a line, and replaces the characters that would control a terminal.
+fn cut(line: &str) -> String {
+    let mut rest = line.trim_end().chars().map(|c| if c.is_control() { ' ' } else { c });
+    let text: String = rest.by_ref().take(LINE_LEN_MAX).collect();
+    if rest.next().is_some() { text + "…" } else { text }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const DB: ProcessId = ProcessId(0);
+
+    fn crash(what: &str) -> Crash {
+        Crash { process: DB, pid: 7, at: Time::ZERO, who: "db".into(), what: what.into(), stacks: vec![] }
+    }
+
+    fn after(lines: impl Iterator<Item = String>) -> Executables {
+        let mut all = Executables::default();
+        all.add_file(DB, "/db");
+        lines.for_each(|line| all.add_line(DB, Time::ZERO, line.as_bytes()));
+        all
+    }
+
+    #[test]
+    fn equal_crashes_are_counted_and_the_last_crash_is_always_kept() {
+        let mut all = after(std::iter::empty());
+        for what in ["a", "a", "b", "c", "d", "e"] {
+            all.add_crash(crash(what), false);
+        }
+        let lines = all.describe_crashes();
+        assert_eq!(lines.len(), CRASHES_MAX);
+        assert!(lines[0].starts_with("db a (2 times, the last at ") && lines[3].starts_with("db e (at "), "{lines:?}");
+    }
+
+    #[test]
+    fn crash_shows_the_last_lines_or_the_start_of_the_stacks_of_go() {
+        let shown = |first: &str| {
+            let mut all = after(std::iter::once(first.to_owned()).chain((0..100).map(|n| format!("line {n}."))));
+            all.add_crash(crash("ended"), false);
+            all.describe_crashes().join("\n")
+        };
+        let (plain, go) = (shown("starting"), shown("panic: lost"));
+        assert!(plain.ends_with("line 99.") && !plain.contains("starting"), "{plain}");
+        assert!(go.contains("panic: lost") && !go.contains("line 99."), "{go}");
+    }
+}
