@@ -18,7 +18,7 @@ pub(crate) const LIBRARY: &[&[&str]] = &[
 /// The layers above the library.
 pub(crate) const OTHERS: &[&[&str]] = &[
     &["tumult-features"],
-    &["tumult-invariants"],
+    &["tumult-invariants", "tumult-s3"],
     &["tumult-models"],
     &["tumult-failure-modes"],
     &["tumult-defects", "tumult-raft", "tumult-examples"],
@@ -42,7 +42,7 @@ fn all_layers() -> Vec<&'static [&'static str]> {
 /// Returns the name and the manifest of each package.
 fn manifests(tree: &Tree) -> Vec<(String, toml::Table)> {
     // Separate workspaces.
-    let others = ["fuzz/", "gallery/", "tests/crates/"];
+    let others = ["fuzz/", "gallery/", "tests/crates/", "tests/s3/"];
     let files = tree.ending(&["/Cargo.toml"]).filter(|(path, _)| !others.iter().any(|other| path.starts_with(other)));
     let parsed =
         files.map(|(path, text)| (path, text.parse::<toml::Table>().unwrap_or_else(|e| panic!("{path}: {e}"))));
