@@ -41,6 +41,18 @@ pub fn run_experiment(decl: &'static TestDecl, body: fn(&mut Experiment<'_>), ex
     session.end(&found, &test, |_| true, Ok(()));
 }
 
+/// Runs a test for a part of `cargo tumult`, which must call this on its main thread. The words after the name in the
+/// package of `decl` are the options with which `cargo tumult replay` finds the test.
+#[track_caller]
+pub fn run_standalone(decl: &'static TestDecl, kind: TestKind, test: &(dyn Fn(&mut Sim) + Sync)) {
+    let mut subject = Subject::of(decl);
+    subject.is_standalone = true;
+    let session = Session::begin(subject, decl, kind, None, None);
+    if !session.runs_on_another_machine() {
+        session.end(&session.search().run(test), test, |_| true, Ok(()));
+    }
+}
+
 /// Runs the failure mode without its guard.
 #[track_caller]
 pub fn repro(mode: &'static FailureMode) {

@@ -24,7 +24,7 @@ pub use once::{Once, Part, journal, once};
 pub use unwritten::{INV_000, UNWRITTEN};
 
 #[doc(hidden)]
-pub use drive::{prevent, recover, repro, run_experiment, run_test};
+pub use drive::{prevent, recover, repro, run_experiment, run_standalone, run_test};
 
 /// A failure mode of a catalogue. The attribute `#[failure_mode]` creates it.
 #[derive(Debug)]

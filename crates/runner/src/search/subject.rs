@@ -46,6 +46,8 @@ pub(crate) struct Subject {
     target: Option<String>,
     /// The options of cargo that select the features.
     pub(super) features: &'static str,
+    /// Whether the main thread of a part of `cargo tumult` runs the test, instead of a test harness.
+    pub(crate) is_standalone: bool,
 }
 
 impl Subject {
@@ -66,6 +68,7 @@ impl Subject {
             manifest_dir: decl.manifest_dir.into(),
             target: is_test_file(Path::new(decl.file), krate).then(|| krate.to_owned()),
             features,
+            is_standalone: false,
         }
     }
 
@@ -78,6 +81,7 @@ impl Subject {
             manifest_dir: PathBuf::new(),
             target: None,
             features: "",
+            is_standalone: false,
         }
     }
 
@@ -99,6 +103,9 @@ impl Subject {
     pub(crate) fn command(&self, token: &Token) -> String {
         if self.package.is_empty() {
             return format!("Search::new({:?}).replay(\"{token}\")", self.path);
+        }
+        if self.is_standalone {
+            return format!("cargo tumult replay {token}{}", self.features());
         }
         let target = self.target.as_ref().map_or_else(String::new, |t| format!(" --test {t}"));
         let features = self.features();

@@ -58,6 +58,21 @@ impl Fault {
         Self { when: Some(When::On(condition)), ..self }
     }
 
+    /// Creates the fault of a line of a plan, without its ID. `process` returns the process that has a name.
+    ///
+    /// ```
+    /// use tumult_sim::{Fault, Sim};
+    ///
+    /// let mut sim = Sim::new(1);
+    /// let server = sim.process("server", || async {});
+    /// let fault = Fault::from_planned(&"f1 at 2s kill server".parse().unwrap(), |name| sim.process_named(name));
+    /// assert_eq!(fault, Fault::kill(server).at(std::time::Duration::from_secs(2)));
+    /// ```
+    pub fn from_planned(planned: &PlannedFault, mut process: impl FnMut(&str) -> ProcessId) -> Self {
+        let mut process = |name: &String| process(name);
+        Self { when: Some(planned.when.map(&mut process)), what: planned.what.map(&mut process), lasts: planned.lasts }
+    }
+
     /// Returns whether the fault has a time or a condition.
     pub(crate) fn is_timed(&self) -> bool {
         self.when.is_some()

@@ -49,7 +49,7 @@ impl SearchPosition {
     pub(in crate::search) fn next(subject: &Subject, in_harness: bool) -> Self {
         // The harness names the thread of each test after the test.
         let thread = || std::thread::current().name().map(str::to_owned);
-        let test = if in_harness { Some(subject.path.clone()) } else { thread() };
+        let test = if in_harness && !subject.is_standalone { Some(subject.path.clone()) } else { thread() };
         let Some(test) = test else { return Self::unknown() };
         let mut results = RESULTS.lock().unwrap_or_else(PoisonError::into_inner);
         let searches = results.get_or_insert(test.clone(), vec![]);
