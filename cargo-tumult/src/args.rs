@@ -32,6 +32,9 @@ pub(crate) enum Command {
     /// If FILTER is the name of a campaign, this runs the campaign with the arguments that follow. A campaign is an
     /// example program whose name begins with `campaign_` or `soak_`. `[package.metadata.tumult.campaigns]` in Cargo.toml
     /// gives the parts of a campaign names of their own.
+    ///
+    /// If FILTER is an experiment file, which ends with `.toml` or `.toon`, this runs it and the files that follow. They
+    /// need no package. See docs/experiment-files.md.
     Run(Run),
     /// Create a failure mode: a folder with spec.md and mod.rs, registered as a module.
     ///
@@ -110,6 +113,7 @@ pub(crate) enum Format {
 #[derive(Debug, Args, Default, PartialEq, Eq)]
 pub(crate) struct Run {
     /// Run only tests whose name contains this text, for example `FM_001`, `"lost wake-up"`, `repro` or `log::tests`.
+    /// Or run this experiment file.
     pub(crate) filter: Option<String>,
     /// Number of seeds for each test [default: the number that the test declares].
     ///
@@ -128,7 +132,7 @@ pub(crate) struct Run {
     pub(crate) packages: Vec<String>,
     #[command(flatten)]
     pub(crate) features: Features,
-    /// Arguments of a campaign, for example `--help`.
+    /// Arguments of a campaign, for example `--help`, or further experiment files.
     #[arg(trailing_var_arg = true, allow_hyphen_values = true, requires = "filter", value_name = "ARGUMENTS")]
     pub(crate) arguments: Vec<OsString>,
 }
@@ -190,6 +194,16 @@ pub(crate) struct Pin {
     /// Token from the PIN or REPLAY line of a report, `tm1:…`, or the whole line.
     pub(crate) token: Token,
     #[command(flatten)]
+    pub(crate) origin: Origin,
+}
+
+/// The options that find the test of a token.
+#[derive(Debug, Args)]
+pub(crate) struct Origin {
+    /// Experiment file from which the token was made.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["named", "all", "no_default"])]
+    pub(crate) file: Option<PathBuf>,
+    #[command(flatten)]
     pub(crate) features: Features,
 }
 
@@ -210,7 +224,7 @@ pub(crate) struct Replay {
     #[arg(long)]
     pub(crate) trace: bool,
     #[command(flatten)]
-    pub(crate) features: Features,
+    pub(crate) origin: Origin,
 }
 
 impl Cli {

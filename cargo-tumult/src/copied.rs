@@ -17,11 +17,11 @@ pub(crate) fn joined(arguments: impl IntoIterator<Item = OsString>) -> Vec<OsStr
     let mut is_copied = false;
     while let Some(word) = rest.next() {
         let is = |options: &[&str]| options.iter().any(|option| word == *option);
-        if is(&["--features", "-F"]) {
+        if is(&["--features", "-F", "--file"]) {
             all.push(word);
             all.extend(rest.next());
         } else if is(&["--trace", "--all-features", "--no-default-features", "--help", "-h"])
-            || begins(&word, &["--features=", "-F"])
+            || begins(&word, &["--features=", "-F", "--file="])
             || !is_copied && begins(&word, &["-"]) && word != "--"
         {
             all.push(word);

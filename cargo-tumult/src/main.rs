@@ -4,7 +4,9 @@
 //! `workspace` selects the packages, `lines` parses cargo's output and `progress` displays it. `summaries` reads the
 //! results of the tests, which `table` prints, `report` turns into an HTML page, and `merge` joins for several machines.
 //! `evidence` and `estimates` evaluate the journals of experiments, `bundle` creates failure modes, and `check` judges
-//! recorded histories. The command must never report success if cargo's exit code reports a failure.
+//! recorded histories. `files` runs experiment files through a `companion`.
+//!
+//! The command must never report success if cargo's exit code reports a failure.
 
 mod args;
 mod bundle;
@@ -17,6 +19,7 @@ mod deleted_tests;
 mod error;
 mod estimates;
 mod evidence;
+mod files;
 mod frameworks;
 mod human;
 mod lines;

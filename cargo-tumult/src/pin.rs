@@ -7,12 +7,12 @@ use std::process::ExitCode;
 
 use tumult_runner::search::Regressions;
 
-use crate::args::{Features, Pin};
+use crate::args::Pin;
 use crate::error::Error;
 use crate::output;
-use crate::replay::Token;
+use crate::replay::{Place, Token};
 use crate::run::relative_path;
-use crate::workspace::Workspace;
+use crate::workspace::Package;
 
 /// Time limit for the explanation of the run, the same as in a test. `TUMULT_EXPLAIN` overrides it.
 const EXPLAIN: &str = "20s";
@@ -22,14 +22,14 @@ const LINES: usize = 20;
 /// Repeats the run and saves it if it fails.
 pub(crate) fn pin(args: &Pin) -> Result<ExitCode, Error> {
     let token = &args.token;
-    let (workspace, _) = Workspace::of_current_folder()?;
-    let mut pinned = regressions(token, &workspace)?;
+    let place = Place::of(token, &args.origin)?;
+    let mut pinned = regressions(token, &place)?;
     let file = relative_path(pinned.path());
     if let Some(line) = pinned.line_of(&token.text) {
         output::line(format_args!("{}:{line} already contains this run", file.display()))?;
         return Ok(ExitCode::SUCCESS);
     }
-    let report = report(token, &workspace, &args.features)?;
+    let report = report(token, &place)?;
     let line = pinned.pin(&token.text, &comment_lines(token, &report))?;
     let (file, test) = (file.display(), &token.contents.path);
     output::line(format_args!("pinned in {file}:{line}: {test} replays it before any seed; commit the file"))?;
@@ -37,23 +37,26 @@ pub(crate) fn pin(args: &Pin) -> Result<ExitCode, Error> {
 }
 
 /// Reads the saved runs of the token's test.
-fn regressions(token: &Token, workspace: &Workspace) -> Result<Regressions, Error> {
+fn regressions(token: &Token, place: &Place<'_>) -> Result<Regressions, Error> {
     let package = &token.contents.package;
-    let found = workspace.package(package).ok_or_else(|| {
-        Error::new(format!(
-            "pin: the token belongs to the package `{package}`, which is not in this workspace; run the command in the \
-             package's workspace"
-        ))
-    })?;
+    let root = match place {
+        Place::File(file) => file.parent().unwrap_or(file),
+        Place::Workspace(workspace, _) => workspace.package(package).map(Package::root).ok_or_else(|| {
+            Error::new(format!(
+                "pin: the token belongs to the package `{package}`, which is not in this workspace; run the command in \
+                 the package's workspace"
+            ))
+        })?,
+    };
     let set = std::env::var_os("TUMULT_REGRESSIONS");
-    Ok(Regressions::read(&Regressions::folder(found.root(), package, set.as_deref()), &token.contents.test)?)
+    Ok(Regressions::read(&Regressions::folder(root, package, set.as_deref()), &token.contents.test)?)
 }
 
 /// Repeats the run and returns its report. Fails if the run passes.
-fn report(token: &Token, workspace: &Workspace, features: &Features) -> Result<String, Error> {
+fn report(token: &Token, place: &Place<'_>) -> Result<String, Error> {
     let explain = std::env::var_os("TUMULT_EXPLAIN").is_none().then(|| ("TUMULT_EXPLAIN", EXPLAIN.into()));
     let path = &token.contents.path;
-    let replayed = token.run(workspace, features, explain.as_slice())?;
+    let replayed = token.run(place, explain.as_slice())?;
     if replayed.passes {
         return Err(Error::new(format!(
             "pin: {path} passes with this run, so there is nothing to pin; check out the commit at which it fails"

@@ -1,20 +1,21 @@
 //! `cargo tumult replay`: repeats one run, given by its token.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::str::FromStr;
 use std::{fs, io};
 
 use tumult_runner::search;
 
-use crate::args::{Features, Replay};
+use crate::args::{Features, Origin, Replay};
 use crate::cargo;
 use crate::error::Error;
+use crate::files;
 use crate::output::{self, say};
 use crate::record::Record;
 use crate::summaries::{self, Since};
 use crate::text::shell_words;
-use crate::workspace::Workspace;
+use crate::workspace::{self, Workspace};
 
 /// A replay token: its text, which the test gets, and its content.
 #[derive(Clone, Debug)]
@@ -29,6 +30,39 @@ impl FromStr for Token {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let contents: search::Replay = text.parse()?;
         Ok(Self { text: contents.token.clone(), contents })
+    }
+}
+
+/// The place of a token's test.
+#[derive(Debug)]
+pub(crate) enum Place<'a> {
+    /// A package of this workspace, built with these features.
+    Workspace(Box<Workspace>, &'a Features),
+    /// An experiment file.
+    File(&'a Path),
+}
+
+impl<'a> Place<'a> {
+    pub(crate) fn of(token: &Token, origin: &'a Origin) -> Result<Self, Error> {
+        let search::Replay { package, path, .. } = &token.contents;
+        match (&origin.file, package == files::PACKAGE) {
+            (Some(file), true) => Ok(Self::File(file)),
+            (None, false) => Ok(Self::Workspace(Box::new(Workspace::of_current_folder()?.0), &origin.features)),
+            (None, true) => Err(Error::new(format!(
+                "replay: the token belongs to the experiment `{path}` of a file; name this file with `--file`"
+            ))),
+            (Some(_), false) => Err(Error::new(format!(
+                "replay: the token belongs to the test `{path}` of the package `{package}`; remove `--file`"
+            ))),
+        }
+    }
+
+    /// Returns the folder of artifacts.
+    fn out(&self) -> Result<PathBuf, Error> {
+        match self {
+            Self::Workspace(workspace, _) => workspace.out(),
+            Self::File(_) => Ok(workspace::artifacts_of_files()),
+        }
     }
 }
 
@@ -67,21 +101,25 @@ impl Token {
     ///
     /// The verdict comes from cargo's exit code and from the result file of the test, never from text for people, which
     /// depends on the user's settings.
-    pub(crate) fn run(
-        &self,
-        workspace: &Workspace,
-        features: &Features,
-        variables: &[(&str, PathBuf)],
-    ) -> Result<Replayed, Error> {
+    pub(crate) fn run(&self, place: &Place<'_>, variables: &[(&str, PathBuf)]) -> Result<Replayed, Error> {
         let search::Replay { package, path, warnings, .. } = &self.contents;
-        let arguments = [features.options(), self.arguments(workspace)?, vec!["--include-ignored".to_owned()]].concat();
         for warning in warnings {
             say(format_args!("note: {warning}"));
         }
-        let out = workspace.out()?;
+        let out = place.out()?;
         let since = Since::now(&out)?;
         let mut all = vec![("TUMULT_REPLAY", self.text.as_str().into()), ("TUMULT_OUT", out.clone())];
         all.extend_from_slice(variables);
+        let (workspace, features) = match place {
+            Place::Workspace(workspace, features) => (workspace, features),
+            Place::File(file) => {
+                let passes = files::run(file, &all)?;
+                let record = summaries::of_test(&out, package, path, since).filter(Record::has_verdict);
+                let other = || Error::new(format!("replay `{path}` with `{}`: see the message above", file.display()));
+                return Ok(Replayed { passes, record: Some(record.ok_or_else(other)?) });
+            }
+        };
+        let arguments = [features.options(), self.arguments(workspace)?, vec!["--include-ignored".to_owned()]].concat();
         let tested = cargo::test(&arguments, &all)?;
         if !tested.lines.is_built() {
             return Err(Error::new("build the test: see cargo's message above"));
@@ -111,15 +149,15 @@ pub(crate) struct Replayed {
 
 /// Repeats the run and prints whether it passes.
 pub(crate) fn replay(args: &Replay) -> Result<ExitCode, Error> {
-    let (workspace, _) = Workspace::of_current_folder()?;
+    let place = Place::of(&args.token, &args.origin)?;
     let search::Replay { path, seed, .. } = &args.token.contents;
     let verdict = |passes| format!("{path} {} with seed {seed}", if passes { "passes" } else { "fails" });
     let passes = if args.trace {
         // The test writes the trace to a file, because its own output contains that of cargo and the harness.
-        let out = workspace.out()?;
+        let out = place.out()?;
         let failed = |e: io::Error| Error::new(format!("keep the trace in {}: {e}", out.display()));
         let file = out.join(format!(".trace-{}", std::process::id()));
-        let passes = args.token.run(&workspace, &args.features, &[("TUMULT_TRACE", file.clone())]);
+        let passes = args.token.run(&place, &[("TUMULT_TRACE", file.clone())]);
         let trace = fs::read_to_string(&file);
         let _ = fs::remove_file(&file);
         let passes = passes?.passes;
@@ -128,7 +166,7 @@ pub(crate) fn replay(args: &Replay) -> Result<ExitCode, Error> {
         say(verdict(passes));
         passes
     } else {
-        let passes = args.token.run(&workspace, &args.features, &[])?.passes;
+        let passes = args.token.run(&place, &[])?.passes;
         output::line(verdict(passes))?;
         passes
     };

@@ -1,4 +1,4 @@
-//! `cargo tumult run`: runs the tests of the selected packages and prints a table of the results.
+//! `cargo tumult run`: runs the tests of the selected packages, or experiment files, and prints a table of the results.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -12,18 +12,24 @@ use crate::bundle;
 use crate::campaign;
 use crate::cargo::{self, Tested};
 use crate::error::Error;
+use crate::files;
 use crate::human::{self, duration};
+use crate::lines::Lines;
 use crate::output::{line, print_styled, say};
 use crate::record::Record;
 use crate::replay::Token;
 use crate::summaries::{Since, Summaries};
 use crate::table;
 use crate::text::shell_words;
-use crate::workspace::Workspace;
+use crate::workspace::{self, Workspace};
 
 /// Runs the tests.
 pub(crate) fn run(args: &Run) -> Result<ExitCode, Error> {
     let begun = Instant::now();
+    let files = files::named(args)?;
+    if !files.is_empty() {
+        return run_files(args, &files, begun);
+    }
     let (workspace, manifest) = Workspace::of_current_folder()?;
     if let Some(name) = &args.filter
         && let Some(found) = workspace.campaign(name)
@@ -48,9 +54,6 @@ pub(crate) fn run(args: &Run) -> Result<ExitCode, Error> {
     if tested.success && tested.lines.ran == 0 && summaries.read.is_empty() {
         return Err(nothing_ran(args.filter.as_deref(), &packages, &modes));
     }
-    for skipped in &summaries.skipped {
-        say(format_args!("note: skipped {skipped}"));
-    }
     let command = |s: &Record| {
         let token = s.token.as_ref()?;
         if let Ok(token) = token.parse::<Token>() {
@@ -59,17 +62,46 @@ pub(crate) fn run(args: &Run) -> Result<ExitCode, Error> {
         let arguments = shell_words(["-p", &s.package, "--", "--exact", &s.test]);
         Some(format!("TUMULT_REPLAY={} cargo test {arguments}", shell_words([token])))
     };
+    conclude(&summaries, &tested, command, &out, begun)
+}
+
+/// Runs experiment files, one after the other.
+fn run_files(args: &Run, files: &[&Path], begun: Instant) -> Result<ExitCode, Error> {
+    let out = workspace::artifacts_of_files();
+    let since = Since::now(&out)?;
+    let mut tested = Tested { success: true, lines: Lines::default() };
+    for file in files {
+        tested.success &= files::run(file, &variables(args, &out))?;
+    }
+    let summaries = Summaries::worst(&out, &[files::PACKAGE.to_owned()], since);
+    tested.lines.failed.extend(summaries.read.iter().filter(|s| s.is_failed()).map(|s| s.test.clone()));
+    // The place of the features has the option that names the file.
+    let command = |s: &Record| Some(format!("cargo tumult replay {} {}", s.token.as_ref()?, s.features.as_ref()?));
+    conclude(&summaries, &tested, command, &out, begun)
+}
+
+/// Prints the table of the results. `command` returns the command that replays a failed test.
+fn conclude(
+    summaries: &Summaries,
+    tested: &Tested,
+    command: impl Fn(&Record) -> Option<String>,
+    out: &Path,
+    begun: Instant,
+) -> Result<ExitCode, Error> {
+    for skipped in &summaries.skipped {
+        say(format_args!("note: skipped {skipped}"));
+    }
     let table = table::render(&summaries.read, &tested.lines.failed, command);
     if !table.is_empty() {
         // `console` detects whether standard output supports colours.
         print_styled(&(table.replace("FAILED", &console::style("FAILED").red().bold().to_string()) + "\n"))?;
     }
-    line(closing(&summaries, &tested, begun.elapsed()))?;
+    line(closing(summaries, tested, begun.elapsed()))?;
     if !summaries.read.is_empty() {
         line(table::legend(&summaries.read))?;
     }
     if summaries.journals > 0 {
-        line(format_args!("journals in {}", relative_path(&out).display()))?;
+        line(format_args!("journals in {}", relative_path(out).display()))?;
     }
     Ok(if tested.success { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
@@ -160,7 +192,6 @@ pub(crate) fn relative_path(path: &Path) -> PathBuf {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::lines::Lines;
     use crate::table::tests::summary;
 
     #[test]

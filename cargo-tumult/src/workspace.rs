@@ -45,13 +45,25 @@ pub(crate) struct Library {
     pub(crate) only_in_tests: bool,
 }
 
+/// The folder of artifacts outside a workspace, from the current folder.
+const WITHOUT_WORKSPACE: &str = "target/tumult";
+
 /// Returns the folder of artifacts: `TUMULT_OUT`, or a folder in the workspace's target folder. No workspace is needed
-/// if `TUMULT_OUT` is set.
+/// if `TUMULT_OUT` is set, or if experiment files have run in the current folder.
 pub(crate) fn artifacts() -> Result<PathBuf, Error> {
-    match std::env::var_os("TUMULT_OUT").filter(|out| !out.is_empty()) {
-        Some(out) => Ok(PathBuf::from(out)),
-        None => Ok(Workspace::of_current_folder()?.0.artifacts()),
+    if let Some(out) = std::env::var_os("TUMULT_OUT").filter(|out| !out.is_empty()) {
+        return Ok(PathBuf::from(out));
     }
+    match Workspace::of_current_folder() {
+        Ok((workspace, _)) => Ok(workspace.artifacts()),
+        Err(_) if Path::new(WITHOUT_WORKSPACE).is_dir() => Ok(WITHOUT_WORKSPACE.into()),
+        Err(error) => Err(error),
+    }
+}
+
+/// Returns the folder of artifacts for experiment files, which may not exist yet.
+pub(crate) fn artifacts_of_files() -> PathBuf {
+    artifacts().unwrap_or_else(|_| WITHOUT_WORKSPACE.into())
 }
 
 impl Workspace {

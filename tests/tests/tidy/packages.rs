@@ -32,7 +32,7 @@ pub(crate) const OTHERS: &[&[&str]] = &[
         "tumult-programs",
         "tumult-executable-tests",
     ],
-    &["cargo-tumult", "tumult-query", "tumult-otlp"],
+    &["cargo-tumult", "tumult-query", "tumult-otlp", "tumult-host"],
 ];
 
 fn all_layers() -> Vec<&'static [&'static str]> {

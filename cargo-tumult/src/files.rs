@@ -1,0 +1,77 @@
+//! Experiment files, which the part `cargo-tumult-host` runs. They need no workspace.
+
+use std::ffi::OsStr;
+use std::path::{Path, PathBuf};
+
+use crate::args::Run;
+use crate::companion;
+use crate::error::Error;
+
+/// The package of all experiment files, in tokens and in the folder of artifacts. tumult-host has the same constant.
+pub(crate) const PACKAGE: &str = "experiment-files";
+
+/// Returns the experiment files that the arguments name; none if they select tests.
+pub(crate) fn named(args: &Run) -> Result<Vec<&Path>, Error> {
+    let Some(first) = args.filter.as_deref().map(Path::new).filter(|first| is_file(first)) else { return Ok(vec![]) };
+    let set = [(!args.packages.is_empty(), "--package"), (!args.features.options().is_empty(), "--features")];
+    if let Some((_, option)) = set.into_iter().find(|(is_set, _)| *is_set) {
+        return Err(Error::new(format!("use `{option}` with an experiment file: it applies to tests; remove it")));
+    }
+    let all: Vec<&Path> = [first].into_iter().chain(args.arguments.iter().map(Path::new)).collect();
+    match all.iter().find(|path| !is_file(path)) {
+        Some(other) => Err(Error::new(format!(
+            "use the argument `{}`: expected an experiment file; with several files, put the options first",
+            other.display()
+        ))),
+        None => Ok(all),
+    }
+}
+
+/// Returns whether an argument stands for a file. No name of a test contains a dot.
+fn is_file(argument: &Path) -> bool {
+    let is_known = |extension: &OsStr| ["toml", "toon"].iter().any(|known| extension.eq_ignore_ascii_case(known));
+    argument.extension().is_some_and(|extension| is_known(extension) || argument.is_file())
+}
+
+/// Runs the experiment of a file with these environment variables, and returns whether it passed.
+pub(crate) fn run(file: &Path, variables: &[(&str, PathBuf)]) -> Result<bool, Error> {
+    let status = companion::run(companion::HOST, &["run".into(), file.into()], variables)?;
+    match status.code() {
+        Some(0) => Ok(true),
+        Some(1) => Ok(false),
+        Some(_) => Err(Error::new(format!("run `{}`: see the message above", file.display()))),
+        None => Err(Error::new(format!("run `{}`: its process ended with {status}", file.display()))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn files(filter: &str, arguments: &[&str]) -> Result<usize, String> {
+        let arguments = arguments.iter().map(Into::into).collect();
+        let args = Run { filter: Some(filter.into()), arguments, ..Run::default() };
+        named(&args).map(|files| files.len()).map_err(|e| e.to_string())
+    }
+
+    #[test]
+    fn files_are_distinguished_from_filters() {
+        for filter in ["FM_001", "log::tests", "toml", "src", "v1.2"] {
+            assert_eq!(files(filter, &[]), Ok(0), "{filter}");
+        }
+        // The part explains that the first two are missing, and that the third has an unknown syntax.
+        for file in ["missing.toml", "a/B.TOON", "README.md"] {
+            assert_eq!(files(file, &[]), Ok(1), "{file}");
+        }
+        assert_eq!(files("a.toml", &["b.toon"]), Ok(2));
+    }
+
+    #[test]
+    fn arguments_that_files_do_not_use_are_refused() {
+        assert!(
+            files("a.toml", &["b.toon", "--seeds"]).unwrap_err().contains("`--seeds`: expected an experiment file")
+        );
+        let args = Run { filter: Some("a.toml".into()), packages: vec!["kv".into()], ..Run::default() };
+        assert!(named(&args).unwrap_err().to_string().contains("`--package` with an experiment file"));
+    }
+}

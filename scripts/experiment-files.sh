@@ -1,0 +1,44 @@
+#!/usr/bin/env bash
+# Uses an experiment file as a user without a Cargo project does: runs it, reads its results, replays and pins a failure.
+#
+# Requires redis-server in PATH, and the built commands cargo-tumult and cargo-tumult-host.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+export PATH=${CARGO_TARGET_DIR:-$PWD/target}/debug:$PATH TUMULT_EXPLAIN=off
+unset TUMULT_OUT
+folder=$(mktemp -d)
+trap 'rm -rf "$folder"' EXIT
+file="my files/redis.toml"
+mkdir "$folder/my files"
+cp tumult-host/tests/files/redis.toml "$folder/$file"
+cd "$folder"
+
+# expect STATUS TEXT COMMAND...: the command must exit with STATUS, and print TEXT.
+expect() {
+  local status=0
+  "${@:3}" >output 2>&1 || status=$?
+  if ((status != $1)) || ! grep --quiet --fixed-strings -- "$2" output; then
+    cat output
+    echo "error: \`${*:3}\` exited with $status; expected $1 and \`$2\`" >&2
+    exit 1
+  fi
+}
+
+expect 0 '1 experiment: all passed' cargo tumult run "$file" --seeds 1
+expect 0 'redis survives a power loss' cargo tumult evidence --framework DORA
+expect 0 'storage' cargo tumult estimates
+expect 0 'report.html' cargo tumult report
+expect 0 'redis_survives_a_power_loss' cat target/tumult/report.html
+
+sed --in-place 's/--appendonly yes/--appendonly no/' "$file"
+expect 1 '1 experiment: 1 failed' cargo tumult run "$file"
+replay=$(sed --quiet 's/^ REPLAY  //p' output)
+pin=$(sed --quiet 's/^ PIN  *\(.*[^ ]\)  *(writes.*/\1/p' output)
+expect 1 'redis_survives_a_power_loss fails with seed' sh -c "$replay"
+expect 1 'name this file with `--file`' sh -c "${replay% --file *}"
+expect 0 'pinned in my files/tumult-regressions/' sh -c "$pin"
+expect 1 ', pinned in my files/tumult-regressions/' cargo tumult run "$file"
+
+sed --in-place 's/--appendonly no/--appendonly yes/' "$file"
+expect 0 'redis_survives_a_power_loss passes with seed' sh -c "$replay"
+echo 'experiment files work without a Cargo project'

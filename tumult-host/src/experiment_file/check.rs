@@ -1,0 +1,202 @@
+//! Checks the rules of an experiment file that the types of its keys do not express.
+
+use std::time::Duration;
+
+use tumult_sim::fault::{self, PlannedFault};
+
+use super::definition::{Client, Definition, Estimate, Hypothesis, Machine, Measure, Request, When, keyed};
+use super::problem::Problem;
+use super::values::Placeholders;
+
+/// Maximum number of requests that a client starts in one run. All results are kept until its end.
+const REQUESTS_MAX: u128 = 1_000_000;
+/// Maximum number of requests of a client that wait at the same time. Each has a thread and a connection.
+const WAITING_MAX: u128 = 300;
+
+/// Returns the first problem of a definition.
+pub(super) fn check(definition: &Definition) -> Result<(), Problem> {
+    require(definition.title.contains(char::is_alphanumeric), "title", "the title has no words; write one")?;
+    require(!definition.machines.is_empty(), "machines", "the list is empty; add a machine")?;
+    is_positive(definition.phases.baseline.0, "phases.baseline")?;
+    is_positive(definition.phases.during.0, "phases.during")?;
+    definition.estimate.as_ref().map_or(Ok(()), estimate)?;
+    names(definition)?;
+    keyed("machines", &definition.machines).try_for_each(|(key, it)| machine(&key, it))?;
+    definition.clients().try_for_each(|(key, it)| client(&key, it, definition))?;
+    keyed("faults", &definition.faults).try_for_each(|(key, line)| fault(&key, line, definition))?;
+    keyed("hypotheses", &definition.hypotheses).try_for_each(|(key, it)| hypothesis(&key, it, definition))?;
+    let is_checked = !definition.hypotheses.is_empty() || definition.clients().any(|(_, it)| it.verify.is_some());
+    require(is_checked, "", "the experiment checks nothing; add `hypotheses`, or `verify` to a client")
+}
+
+/// Parses a line of a plan, whose ID may be left out.
+pub(super) fn parse_fault(line: &str) -> Result<PlannedFault, String> {
+    let has_id = matches!(line.split_whitespace().nth(1), Some("at" | "on"));
+    let complete = format!("{}{}", if has_id { "" } else { "f " }, line.trim());
+    complete.parse().map_err(|error: tumult_sim::Error| {
+        let message = error.to_string();
+        let reason = message.split_once("`, at ").map_or(&*message, |(_, reason)| reason);
+        format!("invalid fault, at {}", reason.replace(complete.trim(), line.trim()))
+    })
+}
+
+fn require(holds: bool, key: impl Into<String>, reason: impl Into<String>) -> Result<(), Problem> {
+    if holds { Ok(()) } else { Err(Problem::at(key, reason)) }
+}
+
+fn is_positive(duration: Duration, key: impl Into<String>) -> Result<(), Problem> {
+    require(!duration.is_zero(), key, "expected a duration above 0, such as \"1s\"")
+}
+
+fn is_ratio(value: Option<f64>, key: impl Into<String>) -> Result<(), Problem> {
+    require(value.is_none_or(|x| (0.0..=1.0).contains(&x)), key, "expected a number from 0 to 1 (95 % is 0.95)")
+}
+
+fn is_among<'a>(name: &str, known: impl Iterator<Item = &'a str>, what: &str, key: &str) -> Result<(), Problem> {
+    let known: Vec<&str> = known.collect();
+    let fix = if known.is_empty() { "declare it".to_owned() } else { format!("expected one of {}", known.join(", ")) };
+    require(known.contains(&name), key, format!("there is no {what} `{name}`: {fix}"))
+}
+
+fn estimate(estimate: &Estimate) -> Result<(), Problem> {
+    let is_time = estimate.expected_recovery_s.is_none_or(|s| s >= 0.0 && s.is_finite());
+    require(is_time, "estimate.expected_recovery_s", "expected a number of seconds from 0")?;
+    is_ratio(estimate.expected_degradation, "estimate.expected_degradation")?;
+    is_ratio(estimate.confidence, "estimate.confidence")
+}
+
+/// Checks that the names of all processes are host names, and differ.
+fn names(definition: &Definition) -> Result<(), Problem> {
+    let machines = keyed("machines", &definition.machines)
+        .flat_map(|(key, machine)| machine.name.0.iter().map(move |name| (key.clone(), name)));
+    let mut seen = vec![];
+    for (key, name) in machines.chain(definition.clients().map(|(key, client)| (key, &client.name))) {
+        let key = format!("{key}.name");
+        let is_valid = name.starts_with(|c: char| c.is_ascii_lowercase())
+            && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || "-_.".contains(c))
+            && !["everyone", "localhost"].contains(&&**name);
+        let expected = "expected a host name in lower case, such as `db-1`, other than `everyone` and `localhost`";
+        require(is_valid, &key, format!("invalid name `{name}`: {expected}"))?;
+        require(!seen.contains(&name), key, format!("the name `{name}` is taken; choose another"))?;
+        seen.push(name);
+    }
+    Ok(())
+}
+
+fn machine(key: &str, machine: &Machine) -> Result<(), Problem> {
+    let directory = machine.directory.iter().map(|path| (format!("{key}.directory"), path));
+    for (key, path) in directory.chain(machine.files.keys().map(|path| (format!("{key}.files.{path}"), path))) {
+        require(path.starts_with('/'), key, format!("`{path}` is on the simulated disk: begin it with `/`"))?;
+    }
+    if let Some(ready) = &machine.ready {
+        let has_condition = ready.port.is_some() || ready.output.is_some() || ready.command.is_some();
+        require(has_condition, format!("{key}.ready"), "there is no condition; add `port`, `output` or `command`")?;
+        require(ready.port != Some(0), format!("{key}.ready.port"), "expected a port from 1")?;
+        let is_line = ready.output.as_ref().is_none_or(|text| !text.is_empty() && !text.contains('\n'));
+        require(is_line, format!("{key}.ready.output"), "expected a part of one line")?;
+        ready.within.map_or(Ok(()), |within| is_positive(within.0, format!("{key}.ready.within")))?;
+    }
+    machine.env.keys().try_for_each(|name| {
+        let reason = format!("invalid name `{name}`: expected a word without `=`");
+        require(!name.is_empty() && !name.contains('='), format!("{key}.env"), reason)
+    })
+}
+
+fn client(key: &str, client: &Client, definition: &Definition) -> Result<(), Problem> {
+    let (phases, every) = (&definition.phases, client.every.0);
+    let key_of = |name: &str| format!("{key}.{name}");
+    is_positive(every, key_of("every"))?;
+    let reason = "the interval is longer than `phases.baseline`, which would have no request; shorten it";
+    require(every <= phases.baseline.0, key_of("every"), reason)?;
+    let length = phases.warmup.0 + 2 * phases.baseline.0 + phases.during.0;
+    let reason = format!("a run would have more than {REQUESTS_MAX} requests; choose a longer interval");
+    require(length.as_nanos() / every.as_nanos() <= REQUESTS_MAX, key_of("every"), reason)?;
+    let longest = client.request.longest();
+    let reason = format!("more than {WAITING_MAX} requests could wait at once; choose a longer interval or less time");
+    require(longest.as_nanos() / every.as_nanos() <= WAITING_MAX, key_of("every"), reason)?;
+    let reason = "the attempts can take longer than `phases.baseline`, so a hang could go unnoticed; shorten \
+                  `timeout`, or lengthen the phase";
+    require(longest <= phases.baseline.0, key_of("request.timeout"), reason)?;
+
+    let requests = keyed(&key_of("setup"), &client.setup).chain([(key_of("request"), &client.request)]);
+    let mut requests = requests.chain(client.verify.iter().map(|verify| (key_of("verify"), verify)));
+    requests.try_for_each(|(key, it)| request(&key, it, definition))
+}
+
+fn request(key: &str, request: &Request, definition: &Definition) -> Result<(), Problem> {
+    let key_of = |name: &str| format!("{key}.{name}");
+    let kinds = [request.http.is_some(), request.tcp.is_some(), request.command.is_some()];
+    require(kinds.iter().filter(|is| **is).count() == 1, key, "expected exactly one of `http`, `tcp` and `command`")?;
+    for (name, is_set) in [
+        ("method", request.method.is_some()),
+        ("headers", !request.headers.is_empty()),
+        ("status", request.status.is_some()),
+    ] {
+        require(!is_set || request.http.is_some(), key_of(name), "this key applies only to `http`; remove it")?;
+    }
+    let reason = "this key applies only to `http` and `tcp`; remove it";
+    require(request.send.is_none() || request.command.is_none(), key_of("send"), reason)?;
+    let is_status = request.status.is_none_or(|status| (100..600).contains(&status));
+    require(is_status, key_of("status"), "expected a status of HTTP, such as 204")?;
+    is_positive(request.timeout.0, key_of("timeout"))?;
+
+    let texts = [&request.http, &request.tcp, &request.send, &request.expect].into_iter().flatten();
+    let mut texts = texts.chain(request.headers.values()).chain(request.command.iter().flat_map(|words| &words.0));
+    let machines = &request.machines.0;
+    let reason = "`machines` gives the values of `{machine}`; write both, or neither";
+    require(texts.any(|text| text.contains(Placeholders::MACHINE)) != machines.is_empty(), key_of("machines"), reason)?;
+    for machine in machines {
+        is_among(machine, definition.machine_names(), "machine", &key_of("machines"))?;
+    }
+
+    let values = Placeholders { machine: machines.first().map(String::as_str), number: Some(1) };
+    let flaw = |(name, reason)| Problem::at(key_of(name), reason);
+    if let Some((name, host)) = super::request::examine(request, values).map_err(flaw)? {
+        is_among(&host, definition.machine_names(), "machine", &key_of(name))?;
+    }
+    Ok(())
+}
+
+fn fault(key: &str, line: &str, definition: &Definition) -> Result<(), Problem> {
+    let fault = parse_fault(line).map_err(|reason| Problem::at(key, reason))?;
+    let fault::When::At(at) = fault.when else {
+        return Err(Problem::at(key, "a fault of an experiment file needs a time; write `at` and a time"));
+    };
+    let during = definition.phases.during.0;
+    let reason = format!("DURING ends after {during:?}, before this fault; move it, or lengthen `phases.during`");
+    require(at.since_start() < during, key, reason)?;
+    let processes = || definition.machine_names().chain(definition.clients().map(|(_, client)| &*client.name));
+    fault.what.processes().into_iter().try_for_each(|name| is_among(name, processes(), "machine or client", key))
+}
+
+fn hypothesis(key: &str, hypothesis: &Hypothesis, definition: &Definition) -> Result<(), Problem> {
+    let key_of = |name: &str| format!("{key}.{name}");
+    let Hypothesis { title, of, measure, min, max, equals, over, when } = hypothesis;
+    require(!title.trim().is_empty(), key_of("title"), "the title is empty; write the claim")?;
+    let clients = definition.clients().map(|(_, client)| &*client.name);
+    is_among(of, clients, "probe or workload", &key_of("of"))?;
+    require(!when.is_empty(), key_of("when"), "the list is empty; choose from `before`, `during` and `after`")?;
+
+    for (name, limit) in [("min", *min), ("max", *max)] {
+        require(limit.is_none_or(f64::is_finite), key_of(name), "expected a finite number")?;
+        if *measure == Measure::Availability {
+            is_ratio(limit, key_of(name))?;
+        }
+    }
+    require(min.zip(*max).is_none_or(|(min, max)| min <= max), key_of("max"), "it is below `min`; swap them")?;
+    let accepts_all = *measure == Measure::Availability && min.unwrap_or(0.0) <= 0.0 && max.unwrap_or(1.0) >= 1.0;
+    let has_limit = min.is_some() || max.is_some();
+    require(has_limit != equals.is_some(), key, "expected `min`, `max` or both, or else `equals`")?;
+    require(!(has_limit && accepts_all), key_of("min"), "the hypothesis accepts every availability; raise `min`")?;
+    let reason = "only a value is a text; write `min` and `max`, or set `measure` to \"value\"";
+    require(equals.is_none() || *measure == Measure::Value, key_of("equals"), reason)?;
+
+    let Some(over) = over else { return Ok(()) };
+    is_positive(over.0, key_of("over"))?;
+    let reason = "only the latest value is judged; remove this key";
+    require(*measure != Measure::Value, key_of("over"), reason)?;
+    let (baseline, during) = (definition.phases.baseline.0, definition.phases.during.0);
+    let available = if when.iter().all(|when| *when == When::After) { 2 * baseline + during } else { baseline };
+    let reason = format!("the first check would reach into the warm-up; choose at most {available:?}");
+    require(over.0 <= available, key_of("over"), reason)
+}

@@ -1,0 +1,138 @@
+//! Turns the definition of a file into an [`Experiment`], and runs it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use tumult_sim::experiments::{self, Estimate, Role, Unit};
+use tumult_sim::process::{self, Command};
+use tumult_sim::{Cause, Experiment, Fault, Observed, Sim, time};
+
+use super::check::parse_fault;
+use super::client;
+use super::definition::{self, Client, Definition, Machine};
+use super::hypothesis::{FirstViolation, Judge};
+use super::results::{READ_BACK, Recent, Results};
+use super::values::{Placeholders, Words};
+
+/// Runs the experiment with the seed of `sim`. The run fails if a hypothesis or a `verify` does not hold.
+pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static str) {
+    let mut x = Experiment::new(sim, &definition.title, Role::Plain);
+    describe(&mut x, definition);
+    set_phases(&mut x, definition);
+    for machine in &definition.machines {
+        // The machines of one entry start together, because the members of a cluster need each other to become ready.
+        let earlier = x.processes();
+        for name in &machine.name.0 {
+            let process = x.process(name, server(machine, name));
+            x.start_after(process, earlier.clone());
+        }
+    }
+    let post = definition.phases.baseline.0;
+    let clients: BTreeMap<&str, _> =
+        definition.clients().map(|(_, it)| (&*it.name, (add_client(&mut x, it, post), it.every.0))).collect();
+    for line in &definition.faults {
+        let fault = parse_fault(line).expect("the faults were checked");
+        let fault = Fault::from_planned(&fault, |name| x.process_named(name));
+        x.trigger(fault);
+    }
+    let first = FirstViolation::default();
+    for (number, hypothesis) in (1..).zip(&definition.hypotheses) {
+        let (results, every) = clients[&*hypothesis.of].clone();
+        Judge { hypothesis, number, file, results, every }.declare(&mut x, first.clone());
+    }
+
+    experiments::run(&mut x);
+    // Lost data weighs more than a hypothesis.
+    let lost = x.violations().first().map(|violation| match Cause::from(violation) {
+        Cause::Violation { id, title, what, .. } => {
+            (violation.at, Cause::Violation { id, title, what, site: file.to_owned() })
+        }
+        other => (violation.at, other),
+    });
+    if let Some((at, cause)) = lost.or_else(|| first.get().cloned()) {
+        x.fail_at(at, cause);
+    }
+}
+
+/// Declares the parts that only the journal needs.
+fn describe(x: &mut Experiment<'_>, definition: &Definition) {
+    if let Some(target) = &definition.target {
+        x.target(target);
+    }
+    for (key, value) in &definition.tags {
+        x.tag(key, value);
+    }
+    for it in &definition.regulatory {
+        x.regulatory(&it.framework, &it.requirement);
+    }
+    if let Some(declared) = &definition.estimate {
+        x.estimate(estimate(declared));
+    }
+}
+
+fn estimate(declared: &definition::Estimate) -> Estimate {
+    let estimate = Estimate::of(declared.expected_outcome);
+    let estimate = declared.expected_recovery_s.into_iter().fold(estimate, Estimate::recovery_s);
+    let estimate = declared.expected_degradation.into_iter().fold(estimate, Estimate::degradation);
+    let estimate = declared.expected_data_loss.into_iter().fold(estimate, Estimate::data_loss);
+    let estimate = declared.confidence.into_iter().fold(estimate, Estimate::confidence);
+    declared.rationale.iter().fold(estimate, Estimate::because)
+}
+
+fn set_phases(x: &mut Experiment<'_>, definition: &Definition) {
+    let phases = &definition.phases;
+    let slowest = definition.clients().map(|(_, client)| client.every.0).max().expect("each check needs a client");
+    x.warmup(phases.warmup.0.as_nanos().div_ceil(slowest.as_nanos()) as u32);
+    x.baseline(phases.baseline.0).during(phases.during.0);
+    if let Some(target) = phases.recovery_target {
+        x.recovery_target(target.0);
+    }
+}
+
+/// Returns the command of the machine `name`, with its preparation and its conditions of readiness.
+fn server(machine: &Machine, name: &str) -> Command {
+    let steps = machine.prepare.iter().map(|step| command(machine, name, step));
+    let server = steps.fold(command(machine, name, &machine.command), Command::prepare);
+    let Some(ready) = &machine.ready else { return server };
+    let server = ready.port.into_iter().fold(server, Command::ready_on_port);
+    let server = ready.output.iter().fold(server, Command::ready_on_output);
+    let probe = ready.command.iter().map(|words| command(machine, name, words));
+    let server = probe.fold(server, Command::ready_on_command);
+    ready.within.iter().fold(server, |server, within| server.ready_within(within.0))
+}
+
+fn command(machine: &Machine, name: &str, words: &Words) -> Command {
+    let values = Placeholders { machine: Some(name), number: None };
+    let (program, arguments) = words.0.split_first().expect("a command has a program");
+    let command = process::command(program)
+        .args(arguments.iter().map(|word| values.fill(word)))
+        .envs(machine.env.iter().map(|(name, value)| (name, values.fill(value))));
+    let command = machine.directory.iter().fold(command, Command::current_dir);
+    let command = machine.files.iter().fold(command, |command, (simulated, real)| command.file(simulated, real));
+    machine.read_only.iter().fold(command, Command::read_only)
+}
+
+/// Declares the process of a client, its probes and its invariant.
+fn add_client(x: &mut Experiment<'_>, client: &'static Client, post: Duration) -> Observed<Results> {
+    let (name, every) = (&client.name, client.every.0);
+    let results = x.observe(name, Results::new(client));
+    let (for_process, phases) = (results.clone(), x.phases());
+    x.process(name, process::program(move || client::run(client, &for_process, &phases, post)).shares_statics());
+    if client.verify.is_some() {
+        x.at_end(READ_BACK, &results);
+    }
+
+    x.probe(name, Unit::Ratio, every, sample(&results, every, |recent| recent.availability())).availability();
+    x.latency(format!("{name} latency"), every, sample(&results, every, |recent| recent.latency())).percentile();
+    if let Some(unit) = client.unit {
+        let value = sample(&results, every, |recent| recent.value()?.parse::<f64>().ok());
+        x.probe(format!("{name} value"), unit, every, value);
+    }
+    results
+}
+
+/// Returns the source of a probe: a figure of the requests since its previous sample.
+fn sample<T>(results: &Observed<Results>, every: Duration, figure: fn(Recent<'_>) -> T) -> impl Fn() -> T + use<T> {
+    let results = results.clone();
+    move || results.read(|results| figure(results.recent(time::now(), every)))
+}

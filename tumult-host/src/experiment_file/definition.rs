@@ -1,0 +1,295 @@
+//! The keys of an experiment file. The comments become the descriptions of the published schema.
+
+use std::collections::BTreeMap;
+use std::num::{NonZeroU32, NonZeroU64};
+use std::time::Duration;
+
+use serde::Deserialize;
+use tumult_sim::journal::{Outcome, Unit};
+
+use super::values::{Names, Span, Words};
+
+/// An experiment for `cargo tumult run FILE`, in TOML or TOON.
+#[derive(Debug, Deserialize, PartialEq)]
+#[serde(deny_unknown_fields, expecting = "the keys of an experiment, such as `title`")]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "Experiment"))]
+pub(super) struct Definition {
+    /// The title. It identifies the experiment, and the seeds follow from it.
+    #[serde(deserialize_with = "super::values::title")]
+    pub(super) title: String,
+    /// The name of the system under test.
+    pub(super) target: Option<String>,
+    /// The number of seeds. Default: 10.
+    pub(super) seeds: Option<NonZeroU64>,
+    /// Tags for queries, such as `team`.
+    #[serde(default)]
+    pub(super) tags: BTreeMap<String, String>,
+    /// The regulatory requirements for which the runs are evidence.
+    #[serde(default)]
+    pub(super) regulatory: Vec<Requirement>,
+    #[serde(default)]
+    pub(super) phases: Phases,
+    pub(super) estimate: Option<Estimate>,
+    /// The machines of the system under test.
+    pub(super) machines: Vec<Machine>,
+    /// The clients that put load on the system.
+    #[serde(default)]
+    pub(super) workload: Vec<Client>,
+    /// The clients that observe the system.
+    #[serde(default)]
+    pub(super) probes: Vec<Client>,
+    /// The faults in the text form of plans, such as `at 5s kill db for 2s`. Times count from the start of DURING.
+    #[serde(default)]
+    pub(super) faults: Vec<String>,
+    /// The claims about the answers that clients get.
+    #[serde(default)]
+    pub(super) hypotheses: Vec<Hypothesis>,
+}
+
+impl Definition {
+    /// Returns the clients of the workload and the probes, each with its key.
+    pub(super) fn clients(&self) -> impl Iterator<Item = (String, &Client)> {
+        keyed("workload", &self.workload).chain(keyed("probes", &self.probes))
+    }
+
+    pub(super) fn machine_names(&self) -> impl Iterator<Item = &str> {
+        self.machines.iter().flat_map(|machine| &machine.name.0).map(String::as_str)
+    }
+}
+
+/// Returns the items of the list at `key`, each with its own key.
+pub(super) fn keyed<I: IntoIterator>(key: &str, items: I) -> impl Iterator<Item = (String, I::Item)> + use<I> {
+    let key = key.to_owned();
+    items.into_iter().enumerate().map(move |(n, item)| (format!("{key}[{n}]"), item))
+}
+
+/// A regulatory requirement.
+#[derive(Debug, Deserialize, PartialEq)]
+#[serde(deny_unknown_fields, expecting = "a table with `framework` and `requirement`")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) struct Requirement {
+    /// The framework, such as `DORA`.
+    pub(super) framework: String,
+    /// The requirement, such as `Art. 25`.
+    pub(super) requirement: String,
+}
+
+/// The durations of the phases, in virtual time.
+#[derive(Debug, Deserialize, PartialEq)]
+#[serde(default, deny_unknown_fields, expecting = "a table with keys such as `baseline`")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) struct Phases {
+    /// The time before BASELINE, whose answers are not judged. Default: 5 s.
+    pub(super) warmup: Span,
+    /// The duration of BASELINE, and of POST. Default: 10 s.
+    pub(super) baseline: Span,
+    /// The duration of DURING. Default: 30 s.
+    pub(super) during: Span,
+    /// The time within which the system must recover, for the score. Default: that of the estimate.
+    pub(super) recovery_target: Option<Span>,
+}
+
+impl Default for Phases {
+    fn default() -> Self {
+        let [warmup, baseline, during] = [5, 10, 30].map(|s| Span(Duration::from_secs(s)));
+        Self { warmup, baseline, during, recovery_target: None }
+    }
+}
+
+/// The author's prediction, with the names that it has in the journal.
+#[derive(Debug, Deserialize, PartialEq)]
+#[serde(deny_unknown_fields, expecting = "a table with `expected_outcome`")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) struct Estimate {
+    /// The impact of the faults.
+    #[cfg_attr(test, schemars(with = "String", extend("enum" = Outcome::ALL)))]
+    pub(super) expected_outcome: Outcome,
+    /// The time from the end of DURING to the recovery, in seconds.
+    #[cfg_attr(test, schemars(range(min = 0)))]
+    pub(super) expected_recovery_s: Option<f64>,
+    /// The magnitude of the degradation: 0 is none, 1 is complete.
+    #[cfg_attr(test, schemars(range(min = 0, max = 1)))]
+    pub(super) expected_degradation: Option<f64>,
+    /// Whether data is lost.
+    pub(super) expected_data_loss: Option<bool>,
+    /// The certainty of the author: 0 is a guess, 1 is certain.
+    #[cfg_attr(test, schemars(range(min = 0, max = 1)))]
+    pub(super) confidence: Option<f64>,
+    /// The reason for the prediction.
+    pub(super) rationale: Option<String>,
+}
+
+/// A machine that runs a command, or several equal ones. `{machine}` in commands and `env` stands for the name.
+#[derive(Debug, Deserialize, PartialEq)]
+#[serde(deny_unknown_fields, expecting = "a table with `name` and `command`")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) struct Machine {
+    /// The host name of each machine.
+    pub(super) name: Names,
+    /// The command. The program is a name in the real `PATH`, or a path from the folder of this file.
+    pub(super) command: Words,
+    /// Environment variables.
+    #[serde(default)]
+    pub(super) env: BTreeMap<String, String>,
+    /// The working directory, which is created on the simulated disk. Default: `/`.
+    pub(super) directory: Option<String>,
+    /// For paths on the simulated disk, the real file or folder that is copied there.
+    #[serde(default)]
+    pub(super) files: BTreeMap<String, String>,
+    /// Real files and folders that the command can read at their own paths.
+    #[serde(default)]
+    pub(super) read_only: Vec<String>,
+    /// Commands that prepare the disk, in this order, with the same `env`, `directory` and files. The disk is cached.
+    #[serde(default)]
+    pub(super) prepare: Vec<Words>,
+    /// The conditions under which the machine is ready. Later machines, the clients and the phases wait for them.
+    pub(super) ready: Option<Ready>,
+}
+
+/// The conditions under which a machine is ready. All of them must have held.
+#[derive(Debug, Deserialize, PartialEq)]
+#[serde(deny_unknown_fields, expecting = "a table with `port`, `output` or `command`")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) struct Ready {
+    /// A TCP port at which the machine listens.
+    pub(super) port: Option<u16>,
+    /// A part of a line that its command prints.
+    pub(super) output: Option<String>,
+    /// A command that runs on the machine every 100 ms, until it exits with 0.
+    pub(super) command: Option<Words>,
+    /// The time after which the run fails instead. Default: 60 s.
+    pub(super) within: Option<Span>,
+}
+
+/// A process that starts a request at each interval, also while earlier ones wait.
+#[derive(Debug, Deserialize, PartialEq)]
+#[serde(deny_unknown_fields, expecting = "a table with `name` and `request`")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) struct Client {
+    /// The name of the process, and of its probes in the journal.
+    pub(super) name: String,
+    /// The time between two requests, and between two samples. Default: 500 ms.
+    #[serde(default = "Client::usual_interval")]
+    pub(super) every: Span,
+    /// Requests that come first, in this order. Each is repeated until it succeeds.
+    #[serde(default)]
+    pub(super) setup: Vec<Request>,
+    /// The request. Its number `{n}` counts from 1.
+    pub(super) request: Request,
+    /// A request that must succeed in the second half of POST, for each `{n}` for which `request` has succeeded.
+    pub(super) verify: Option<Request>,
+    /// The unit of the value that the answers contain. With it, the journal has a probe of this value.
+    #[serde(default)]
+    #[cfg_attr(test, schemars(with = "String", extend("enum" = Unit::ALL), skip_serializing))]
+    pub(super) unit: Option<Unit>,
+}
+
+impl Client {
+    fn usual_interval() -> Span {
+        Span(Duration::from_millis(500))
+    }
+}
+
+/// A request by `http`, `tcp` or `command`. Its texts can contain `{machine}`, `{n}`, and `{n:08}` for eight digits.
+#[derive(Debug, Deserialize, PartialEq)]
+#[serde(deny_unknown_fields, expecting = "a table with `http`, `tcp` or `command`")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) struct Request {
+    /// The URL of an HTTP request.
+    pub(super) http: Option<String>,
+    /// The HTTP method. Default: `POST` with `send`, otherwise `GET`.
+    pub(super) method: Option<String>,
+    /// HTTP headers.
+    #[serde(default)]
+    pub(super) headers: BTreeMap<String, String>,
+    /// The HTTP status of a success. Default: any from 200 to 299.
+    pub(super) status: Option<u16>,
+    /// The host and the port of a TCP connection.
+    pub(super) tcp: Option<String>,
+    /// A command that runs on the machine of the client, and must exit with 0.
+    pub(super) command: Option<Words>,
+    /// The body of the HTTP request, or the text that is sent over TCP.
+    pub(super) send: Option<String>,
+    /// A regular expression that the answer must contain. Its first group is the value; otherwise the whole answer is.
+    pub(super) expect: Option<String>,
+    /// The values of `{machine}`. Requests begin with them in turn, and each further attempt takes the next one.
+    #[serde(default)]
+    pub(super) machines: Names,
+    /// The time limit of one attempt. Default: 1 s.
+    #[serde(default = "Request::usual_timeout")]
+    pub(super) timeout: Span,
+    /// The number of attempts. Each begins when `timeout` has passed since the start of the previous one. Default: 1.
+    pub(super) attempts: Option<NonZeroU32>,
+}
+
+impl Request {
+    fn usual_timeout() -> Span {
+        Span(Duration::from_secs(1))
+    }
+
+    pub(super) fn attempts(&self) -> u32 {
+        self.attempts.map_or(1, u32::from)
+    }
+
+    /// Returns the time after which all attempts have ended.
+    pub(super) fn longest(&self) -> Duration {
+        self.timeout.0.saturating_mul(self.attempts())
+    }
+}
+
+/// A claim about the answers that a client gets.
+#[derive(Debug, Deserialize, PartialEq)]
+#[serde(deny_unknown_fields, expecting = "a table with `title`, `of` and a limit")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) struct Hypothesis {
+    /// The claim in words.
+    pub(super) title: String,
+    /// The name of a probe, or of a client of the workload.
+    pub(super) of: String,
+    #[serde(default)]
+    pub(super) measure: Measure,
+    /// The lowest number that is accepted.
+    pub(super) min: Option<f64>,
+    /// The highest number that is accepted.
+    pub(super) max: Option<f64>,
+    /// The text that the value must be.
+    pub(super) equals: Option<String>,
+    /// Each check judges the requests that have ended within this time before it. Default: `every` of the client.
+    pub(super) over: Option<Span>,
+    /// The checks. Default: all three.
+    #[serde(default = "When::all")]
+    pub(super) when: Vec<When>,
+}
+
+/// The figure that a hypothesis judges. Default: `availability`.
+#[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq)]
+#[serde(rename_all = "snake_case")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) enum Measure {
+    /// The share of requests that have succeeded, from 0 to 1.
+    #[default]
+    Availability,
+    /// The longest duration of a request, in milliseconds. A failed request violates the hypothesis.
+    LatencyMs,
+    /// The value in the latest answer. A failed request violates the hypothesis.
+    Value,
+}
+
+/// The time of a check.
+#[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
+#[serde(rename_all = "snake_case")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) enum When {
+    /// At the end of BASELINE.
+    Before,
+    /// At each sample of DURING.
+    During,
+    /// At the end of POST.
+    After,
+}
+
+impl When {
+    fn all() -> Vec<Self> {
+        vec![Self::Before, Self::During, Self::After]
+    }
+}

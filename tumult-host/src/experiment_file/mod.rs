@@ -1,0 +1,105 @@
+//! Experiment files: experiments with executables, declared in TOML or TOON instead of Rust.
+//!
+//! | module | job |
+//! |---|---|
+//! | `encoding`, `syntax` | turn the bytes into a `definition`, and find the line of a `problem` |
+//! | `definition`, `values` | the keys of a file and their types, from which the published schema is derived |
+//! | `check`, `real_files` | the rules between keys; the executables and files that the keys name |
+//! | `declare` | turns the definition into an `Experiment`, and runs it |
+//! | `client`, `request`, `results` | the processes of workloads and probes, their requests, and the answers |
+//! | `hypothesis` | judges the answers |
+//!
+//! *Must never* ignore a key, or pass an experiment that has checked nothing.
+
+mod check;
+mod client;
+mod declare;
+mod definition;
+mod encoding;
+mod hypothesis;
+mod problem;
+mod real_files;
+mod request;
+mod results;
+mod syntax;
+#[cfg(test)]
+mod tests;
+mod values;
+
+use std::path::Path;
+
+use tumult_sim::failure_modes::run_standalone;
+use tumult_sim::search::{TestDecl, TestKind};
+
+use definition::Definition;
+use problem::Problem;
+use syntax::{Document, Syntax};
+
+/// The package of all experiment files, in tokens and in the folder of artifacts. cargo-tumult has the same constant.
+const PACKAGE: &str = "experiment-files";
+/// The default number of seeds. Runs of executables are slow, so it is lower than that of tests.
+const SEEDS: u64 = 10;
+/// Maximum length of the name of an experiment, in characters. The name is also that of a folder.
+const NAME_LEN_MAX: usize = 50;
+
+/// Runs the experiment of a file, and returns whether it passed. The report of a failure goes to standard error.
+///
+/// # Errors
+/// Returns the message for a file that is unreadable or invalid.
+pub(crate) fn run(path: &Path) -> Result<bool, String> {
+    let shown = path.to_str().ok_or_else(|| format!("the path `{}` is not UTF-8; rename the file", path.display()))?;
+    let unreadable = |error| format!("failed to read `{shown}`: {error}; pass the path of an experiment file");
+    let bytes = std::fs::read(path).map_err(unreadable)?;
+    let absolute = std::path::absolute(path).map_err(unreadable)?;
+    let folder = absolute.parent().unwrap_or(&absolute);
+    let definition = read(shown, &bytes, |definition| real_files::resolve(definition, folder))?;
+
+    // The declaration of a test is static, and this process runs only one.
+    let definition: &Definition = Box::leak(Box::new(definition));
+    let file = shlex::try_quote(shown).expect("a path that could be read has no zero byte");
+    let declaration: &TestDecl = Box::leak(Box::new(TestDecl {
+        package: format!("{PACKAGE} --file {file}").leak(),
+        module: "experiment",
+        name: name(&definition.title).leak(),
+        file: shown.to_owned().leak(),
+        line: 1,
+        manifest_dir: folder.display().to_string().leak(),
+        seeds: Some(definition.seeds.map_or(SEEDS, u64::from)),
+        schedule: None,
+        search: None,
+        isolated: false,
+        checked: false,
+    }));
+    let test = |sim: &mut tumult_sim::Sim| declare::run(sim, definition, declaration.file);
+    Ok(std::panic::catch_unwind(|| run_standalone(declaration, TestKind::Experiment, &test)).is_ok())
+}
+
+/// Parses and checks the contents of the file `name`, and then applies `complete` to the definition.
+fn read(
+    name: &str,
+    bytes: &[u8],
+    complete: impl FnOnce(&mut Definition) -> Result<(), Problem>,
+) -> Result<Definition, String> {
+    let syntax = Syntax::of(name)?;
+    let text = encoding::decode(bytes).map_err(|(line, reason)| format!("{name}:{line}: {reason}"))?;
+    let document = Document::new(syntax, &text);
+    let definition = document.parse().and_then(|mut definition| {
+        check::check(&definition)?;
+        complete(&mut definition)?;
+        Ok(definition)
+    });
+    definition.map_err(|problem| problem.message(name, &text, |key| document.line_of(key)))
+}
+
+/// Returns the name of the experiment with this title. The seeds follow from it, and so not from the place or the syntax
+/// of the file.
+fn name(title: &str) -> String {
+    let words: Vec<&str> = title.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()).collect();
+    let name = words.join("_").to_lowercase();
+    if name.chars().count() <= NAME_LEN_MAX {
+        return name;
+    }
+    // Titles that differ only at their ends must not share a folder.
+    let sum = crc32fast::hash(name.as_bytes());
+    format!("{}_{sum:08x}", name.chars().take(NAME_LEN_MAX).collect::<String>())
+}

@@ -1,0 +1,65 @@
+//! Finds the executables and the files that an experiment file names on the real machine.
+
+use std::path::Path;
+
+use super::definition::{Definition, keyed};
+use super::problem::Problem;
+
+/// Replaces the names of programs and real files by absolute paths. Relative paths begin in `folder`.
+pub(super) fn resolve(definition: &mut Definition, folder: &Path) -> Result<(), Problem> {
+    for (key, machine) in keyed("machines", &mut definition.machines) {
+        program(&format!("{key}.command"), &mut machine.command.0[0], folder)?;
+        for (key, step) in keyed(&format!("{key}.prepare"), &mut machine.prepare) {
+            program(&key, &mut step.0[0], folder)?;
+        }
+        if let Some(command) = machine.ready.as_mut().and_then(|ready| ready.command.as_mut()) {
+            program(&format!("{key}.ready.command"), &mut command.0[0], folder)?;
+        }
+        for (simulated, real) in &mut machine.files {
+            file(&format!("{key}.files.{simulated}"), real, folder)?;
+        }
+        for (key, real) in keyed(&format!("{key}.read_only"), &mut machine.read_only) {
+            file(&key, real, folder)?;
+        }
+    }
+    for (key, client) in keyed("workload", &mut definition.workload).chain(keyed("probes", &mut definition.probes)) {
+        let requests = keyed(&format!("{key}.setup"), &mut client.setup)
+            .chain([(format!("{key}.request"), &mut client.request)])
+            .chain(client.verify.iter_mut().map(|verify| (format!("{key}.verify"), verify)));
+        for (key, request) in requests {
+            if let Some(command) = &mut request.command {
+                program(&format!("{key}.command"), &mut command.0[0], folder)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+fn program(key: &str, name: &mut String, folder: &Path) -> Result<(), Problem> {
+    if name.contains('/') {
+        return file(key, name, folder);
+    }
+    let folders = std::env::var_os("PATH").unwrap_or_default();
+    let found = std::env::split_paths(&folders).map(|folder| folder.join(&*name)).find(|path| path.is_file());
+    let missing = || format!("no folder of PATH has the program `{name}`; install it, or write its path");
+    *name = absolute(key, &found.ok_or_else(|| Problem::at(key, missing()))?)?;
+    Ok(())
+}
+
+fn file(key: &str, path: &mut String, folder: &Path) -> Result<(), Problem> {
+    *path = absolute(key, &folder.join(&*path))?;
+    Ok(())
+}
+
+/// Returns the absolute form of an existing path. A link at its end stays, because some programs act by their name.
+fn absolute(key: &str, path: &Path) -> Result<String, Problem> {
+    let problem = |reason: &dyn std::fmt::Display| {
+        Problem::at(key, format!("cannot use `{}`: {reason}; correct the path", path.display()))
+    };
+    let found = path.metadata().and_then(|_| match path.parent().zip(path.file_name()) {
+        Some((folder, name)) => Ok(Path::new(".").join(folder).canonicalize()?.join(name)),
+        None => path.canonicalize(),
+    });
+    let found = found.map_err(|error| problem(&error))?;
+    found.into_os_string().into_string().map_err(|_| problem(&"it is not UTF-8"))
+}

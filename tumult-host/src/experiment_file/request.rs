@@ -1,0 +1,211 @@
+//! Sends a request by HTTP, by TCP or with a command. This code runs in a simulated process, as an unmodified program.
+
+use std::io::{self, ErrorKind, Read, Write as _};
+use std::net::{TcpStream, ToSocketAddrs as _};
+use std::process::{Child, Command, ExitStatus, Stdio};
+use std::sync::mpsc;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use regex_lite::Regex;
+use ureq::http;
+
+use super::definition::Request;
+use super::problem::printable;
+use super::values::Placeholders;
+
+/// Maximum length of an answer that is read, in bytes.
+const ANSWER_LEN_MAX: u64 = 1 << 20;
+/// Maximum number of characters of an answer that an error quotes.
+const QUOTED_LEN_MAX: usize = 200;
+
+/// Makes the attempts of the request with this number. Returns the value in the answer, or why the last attempt failed.
+pub(super) fn send(request: &Request, number: u64) -> Result<String, String> {
+    let machines = request.machines.0.iter().map(String::as_str);
+    let mut machines = machines.cycle().skip((number - 1) as usize % request.machines.0.len().max(1));
+    let mut attempts_left = request.attempts();
+    loop {
+        let deadline = Instant::now() + request.timeout.0;
+        let machine = machines.next();
+        let result = attempt(request, Placeholders { machine, number: Some(number) }, deadline);
+        attempts_left -= 1;
+        if result.is_ok() || attempts_left == 0 {
+            return result.map_err(|error| machine.map_or(error.clone(), |machine| format!("{machine}: {error}")));
+        }
+        thread::sleep(deadline.saturating_duration_since(Instant::now()));
+    }
+}
+
+/// Checks the texts of a request without sending it. Returns the key that names a host, and this host.
+///
+/// # Errors
+/// Returns the key with the mistake, and the reason.
+pub(super) fn examine(
+    request: &Request,
+    values: Placeholders<'_>,
+) -> Result<Option<(&'static str, String)>, (&'static str, String)> {
+    pattern(request, values).map_err(|reason| ("expect", reason))?;
+    if let Some(url) = &request.http {
+        let uri = http_request(request, url, values)?.uri().clone();
+        return Ok(Some(("http", uri.host().unwrap_or_default().to_owned())));
+    }
+    let Some(address) = &request.tcp else { return Ok(None) };
+    match values.fill(address).rsplit_once(':') {
+        Some((host, port)) if port.parse::<u16>().is_ok() => Ok(Some(("tcp", host.to_owned()))),
+        _ => Err(("tcp", format!("invalid address `{address}`: expected a machine and a port, such as `db:6379`"))),
+    }
+}
+
+fn pattern(request: &Request, values: Placeholders<'_>) -> Result<Option<Regex>, String> {
+    let compiled = request.expect.as_ref().map(|expect| Regex::new(&values.fill(expect))).transpose();
+    compiled.map_err(|error| format!("invalid regular expression: {error}; put a backslash before a plain ([{{+*?"))
+}
+
+fn attempt(request: &Request, values: Placeholders<'_>, deadline: Instant) -> Result<String, String> {
+    let pattern = pattern(request, values)?;
+    let answer = match (&request.http, &request.tcp, &request.command) {
+        (Some(url), ..) => by_http(request, url, values)?,
+        (_, Some(address), _) => {
+            let sent = values.fill(request.send.as_deref().unwrap_or_default());
+            by_tcp(&values.fill(address), &sent, pattern.as_ref(), deadline).map_err(|error| error.to_string())?
+        }
+        (.., Some(command)) => by_command(command.0.iter().map(|word| values.fill(word)), deadline)?,
+        _ => unreachable!("each request was checked to have a kind"),
+    };
+    let Some(pattern) = pattern else { return Ok(answer.trim().to_owned()) };
+    let groups = pattern.captures(&answer).ok_or_else(|| format!("no `{pattern}` in {}", quoted(&answer)))?;
+    Ok(groups.get(1).map_or(answer.trim(), |group| group.as_str()).to_owned())
+}
+
+/// Returns the end of an answer for an error.
+fn quoted(answer: &str) -> String {
+    let answer = answer.trim();
+    let left_out = answer.chars().count().saturating_sub(QUOTED_LEN_MAX);
+    let end: String = answer.chars().skip(left_out).collect();
+    match left_out {
+        _ if answer.is_empty() => "an empty answer".to_owned(),
+        0 => format!("`{}`", printable(&end)),
+        _ => format!("`…{}`", printable(&end)),
+    }
+}
+
+/// Builds an HTTP request. An error consists of the key with the mistake, and the reason.
+fn http_request(
+    request: &Request,
+    url: &str,
+    values: Placeholders<'_>,
+) -> Result<http::Request<String>, (&'static str, String)> {
+    let mut built = http::Request::new(values.fill(request.send.as_deref().unwrap_or_default()));
+    let uri = values.fill(url).parse::<http::Uri>().ok();
+    let uri = uri.filter(|uri| uri.scheme_str() == Some("http") && !url.contains('#'));
+    let invalid =
+        || ("http", format!("invalid URL `{url}`: expected one such as `http://web:8080/health`, without TLS"));
+    *built.uri_mut() = uri.ok_or_else(invalid)?;
+
+    let method = request.method.as_deref().unwrap_or(if request.send.is_some() { "POST" } else { "GET" });
+    let invalid = |_| ("method", format!("invalid method `{method}`: expected one such as `PUT`"));
+    *built.method_mut() = method.to_ascii_uppercase().parse().map_err(invalid)?;
+
+    for (name, value) in &request.headers {
+        let header = name.parse::<http::HeaderName>().ok().zip(values.fill(value).parse().ok());
+        let invalid = || ("headers", format!("invalid header `{name}`: remove colons, spaces and line breaks from it"));
+        let (name, value) = header.ok_or_else(invalid)?;
+        built.headers_mut().append(name, value);
+    }
+    Ok(built)
+}
+
+fn by_http(request: &Request, url: &str, values: Placeholders<'_>) -> Result<String, String> {
+    let config = ureq::Agent::config_builder()
+        .timeout_global(Some(request.timeout.0))
+        .http_status_as_error(false)
+        .allow_non_standard_methods(true)
+        .max_redirects(0)
+        .proxy(None);
+    let agent = config.build().new_agent();
+    let built = http_request(request, url, values).map_err(|(_, reason)| reason)?;
+    let response = if request.send.is_some() { agent.run(built) } else { agent.run(built.map(drop)) };
+    let (head, body) = response.map_err(|error| error.to_string())?.into_parts();
+    let answer = read_all(body.into_reader()).map_err(|error| error.to_string())?;
+    if request.status.map_or(head.status.is_success(), |status| head.status == status) {
+        Ok(answer)
+    } else {
+        Err(format!("status {} with {}", head.status.as_u16(), quoted(&answer)))
+    }
+}
+
+fn read_all(source: impl Read) -> io::Result<String> {
+    let mut bytes = vec![];
+    source.take(ANSWER_LEN_MAX).read_to_end(&mut bytes)?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+/// Connects, sends a text, and reads until the answer matches `pattern`, the peer closes, or the time is over.
+fn by_tcp(address: &str, sent: &str, pattern: Option<&Regex>, deadline: Instant) -> io::Result<String> {
+    let time_left = || deadline.checked_duration_since(Instant::now()).filter(|left| !left.is_zero());
+    let address = address.to_socket_addrs()?.next().ok_or(ErrorKind::NotFound)?;
+    let mut stream = TcpStream::connect_timeout(&address, time_left().ok_or(ErrorKind::TimedOut)?)?;
+    stream.set_write_timeout(Some(time_left().ok_or(ErrorKind::TimedOut)?))?;
+    stream.write_all(sent.as_bytes())?;
+    let (mut answer, mut buffer) = (vec![], [0; 4096]);
+    while pattern.is_some_and(|pattern| !pattern.is_match(&String::from_utf8_lossy(&answer)))
+        && (answer.len() as u64) < ANSWER_LEN_MAX
+        && let Some(left) = time_left()
+    {
+        stream.set_read_timeout(Some(left))?;
+        match stream.read(&mut buffer) {
+            Ok(0) => break,
+            Ok(len) => answer.extend_from_slice(&buffer[..len]),
+            Err(error) if error.kind() != ErrorKind::WouldBlock => return Err(error),
+            Err(_) if answer.is_empty() => return Err(ErrorKind::TimedOut.into()),
+            Err(_) => break,
+        }
+    }
+    Ok(String::from_utf8_lossy(&answer).into_owned())
+}
+
+/// Runs a command, and returns its standard output.
+fn by_command(mut words: impl Iterator<Item = String>, deadline: Instant) -> Result<String, String> {
+    let program = words.next().expect("a command has a program");
+    let mut command = Command::new(&program);
+    command.args(words).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut child = command.spawn().map_err(|error| format!("cannot start `{program}`: {error}"))?;
+    match wait(&mut child, deadline) {
+        Ok((status, output, _)) if status.success() => Ok(output),
+        Ok((status, output, errors)) => Err(format!("{status} with {}", quoted(&(output + &errors)))),
+        Err(error) => {
+            // The child may have ended meanwhile.
+            let _ = child.kill().and_then(|()| child.wait());
+            Err(error.to_string())
+        }
+    }
+}
+
+/// Returns the status, the standard output and the standard error of a child that ends before `deadline`.
+fn wait(child: &mut Child, deadline: Instant) -> io::Result<(ExitStatus, String, String)> {
+    let streams = [in_background(child.stdout.take()), in_background(child.stderr.take())];
+    let [output, errors] = streams.map(|stream| {
+        let read = stream.recv_timeout(deadline.saturating_duration_since(Instant::now()));
+        read.unwrap_or_else(|_| Err(ErrorKind::TimedOut.into()))
+    });
+    let (output, errors) = (output?, errors?);
+    // The standard library cannot wait with a time limit. Most children end when they close their streams.
+    let mut pause = Duration::from_micros(10);
+    loop {
+        match child.try_wait()? {
+            Some(status) => return Ok((status, output, errors)),
+            None if Instant::now() >= deadline => return Err(ErrorKind::TimedOut.into()),
+            None => thread::sleep(pause.min(deadline.saturating_duration_since(Instant::now()))),
+        }
+        pause *= 2;
+    }
+}
+
+fn in_background(stream: Option<impl Read + Send + 'static>) -> mpsc::Receiver<io::Result<String>> {
+    let (sender, receiver) = mpsc::channel();
+    let mut stream = stream.expect("the stream is a pipe");
+    // The rest is discarded, so that the child can end.
+    let mut read = move || read_all(&mut stream).and_then(|text| io::copy(&mut stream, &mut io::sink()).map(|_| text));
+    thread::spawn(move || sender.send(read()));
+    receiver
+}

@@ -1,0 +1,235 @@
+//! Parses TOML and TOON, and finds the line of a key in them.
+
+use std::path::Path;
+
+use serde_json::Value;
+use serde_toon::{DecodeOptions, Indent};
+use toml::de::{DeTable, DeValue};
+
+use super::definition::Definition;
+use super::problem::Problem;
+
+/// The syntax of a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Syntax {
+    Toml,
+    Toon,
+}
+
+impl Syntax {
+    /// Returns the syntax that the extension of `file` names.
+    pub(super) fn of(file: &str) -> Result<Self, String> {
+        match Path::new(file).extension() {
+            Some(extension) if extension.eq_ignore_ascii_case("toml") => Ok(Self::Toml),
+            Some(extension) if extension.eq_ignore_ascii_case("toon") => Ok(Self::Toon),
+            _ => Err(format!("the syntax of `{file}` is unknown: rename it, so that it ends with `.toml` or `.toon`")),
+        }
+    }
+}
+
+/// The text of a file, with its syntax.
+#[derive(Debug)]
+pub(super) enum Document<'a> {
+    Toml(&'a str),
+    Toon(Toon<'a>),
+}
+
+impl<'a> Document<'a> {
+    pub(super) fn new(syntax: Syntax, text: &'a str) -> Self {
+        match syntax {
+            Syntax::Toml => Self::Toml(text),
+            Syntax::Toon => Self::Toon(Toon::new(text)),
+        }
+    }
+
+    pub(super) fn parse(&self) -> Result<Definition, Problem> {
+        match self {
+            Self::Toml(text) => {
+                let table: toml::Table = text.parse().map_err(|error: toml::de::Error| {
+                    let line = line_at(text, error.span().map_or(0, |span| span.start));
+                    Problem::in_line(line, format!("invalid TOML: {}", error.message()))
+                })?;
+                serde_path_to_error::deserialize(table).map_err(|e| of_serde(e.path(), e.inner().message()))
+            }
+            Self::Toon(toon) => {
+                serde_path_to_error::deserialize(toon.value()?).map_err(|e| of_serde(e.path(), &e.inner().to_string()))
+            }
+        }
+    }
+
+    /// Returns the line of a key such as `machines[0].name` or, if it is missing, of its nearest parent.
+    pub(super) fn line_of(&self, key: &str) -> usize {
+        let steps: Vec<&str> = key.split(['.', '[', ']']).filter(|step| !step.is_empty()).collect();
+        match self {
+            Self::Toml(text) => line_at(text, toml_offset(text, &steps)),
+            Self::Toon(toon) => toon.line_of(&steps),
+        }
+    }
+}
+
+fn line_at(text: &str, offset: usize) -> usize {
+    text.bytes().take(offset).filter(|byte| *byte == b'\n').fold(1, |line, _| line + 1)
+}
+
+fn toml_offset(text: &str, steps: &[&str]) -> usize {
+    let Ok(root) = DeTable::parse(text) else { return 0 };
+    let root = DeValue::Table(root.into_inner());
+    let (mut value, mut offset) = (&root, 0);
+    for step in steps {
+        let Some(inner) = step.parse::<usize>().ok().and_then(|n| value.get(n)).or_else(|| value.get(*step)) else {
+            break;
+        };
+        (value, offset) = (inner.get_ref(), inner.span().start);
+    }
+    offset
+}
+
+/// Turns a message of serde into the words of the documentation, and adds the fix where it lacks one.
+fn of_serde(path: &serde_path_to_error::Path, message: &str) -> Problem {
+    const WORDS: [(&str, &str); 14] = [
+        ("unknown field", "unknown key"),
+        ("unknown variant", "unknown value"),
+        ("invalid type: map", "invalid type: table"),
+        ("invalid type: sequence", "invalid type: list"),
+        ("invalid type: unit variant", "invalid type: text"),
+        ("expected a map", "expected a table"),
+        ("expected a sequence", "expected a list"),
+        ("expected a string", "expected a text; put it in double quotes"),
+        ("expected a boolean", "expected `true` or `false`, without quotes"),
+        ("expected f64", "expected a number such as 0.5, without quotes"),
+        ("expected u16", "expected a whole number below 65536, without quotes"),
+        ("expected a nonzero u32", "expected a whole number from 1, without quotes"),
+        ("expected a nonzero u64", "expected a whole number from 1, without quotes"),
+        ("expected string only", "expected a text"),
+    ];
+    let reason = match message.strip_prefix("missing field ") {
+        Some(key) => format!("the key {key} is missing; add it"),
+        None => WORDS.iter().fold(message.to_owned(), |message, (theirs, ours)| message.replace(theirs, ours)),
+    };
+    Problem::at(if path.iter().len() == 0 { String::new() } else { path.to_string() }, reason)
+}
+
+/// The lines of a TOON file.
+///
+/// The decoder gives no positions of values, and only some of errors. So a position is found as the first line up to which
+/// the text has the value or the error.
+#[derive(Debug)]
+pub(super) struct Toon<'a> {
+    lines: Vec<&'a str>,
+    /// The number of spaces in a level of indentation.
+    indent: usize,
+}
+
+impl<'a> Toon<'a> {
+    fn new(text: &'a str) -> Self {
+        // People separate the items of a list by empty lines. TOON allows only comments there.
+        let lines: Vec<&str> =
+            text.lines().map(|line| if line.trim().is_empty() { "#" } else { line.trim_end() }).collect();
+        let content = lines.iter().filter(|line| !line.trim_start().starts_with('#'));
+        let indent = content.map(|line| line.len() - line.trim_start_matches(' ').len()).find(|spaces| *spaces > 0);
+        Self { indent: indent.unwrap_or(2), lines }
+    }
+
+    /// Decodes the first `count` lines. Unless `is_strict`, the declared lengths of lists are not checked.
+    fn decode(&self, count: usize, is_strict: bool) -> serde_toon::Result<Value> {
+        let options = DecodeOptions::new().with_indent(Indent::spaces(self.indent)).with_strict(is_strict);
+        serde_toon::decode_to_value_with_options(&self.lines[..count].join("\n"), &options)
+    }
+
+    fn first_line(&self, is_reached: impl Fn(usize) -> bool) -> usize {
+        (1..=self.lines.len()).find(|count| is_reached(*count)).unwrap_or(1)
+    }
+
+    fn value(&self) -> Result<Value, Problem> {
+        for (number, line) in (1..).zip(&self.lines).filter(|(_, line)| !line.trim_start().starts_with('#')) {
+            surprise(line).map_or(Ok(()), |reason| Err(Problem::in_line(number, reason)))?;
+        }
+        self.decode(self.lines.len(), true).map_err(|error| {
+            if let Some(problem) = self.wrong_length().filter(|_| is_about_length(&error.message)) {
+                return problem;
+            }
+            let is_same = |count| self.decode(count, true).is_err_and(|other| other.message == error.message);
+            let fix = match &error.message {
+                m if m.contains("indentation") => format!("indent each level by {} spaces", self.indent),
+                m if m.contains("duplicate") => "remove one of them".to_owned(),
+                m if m.contains("field count") => {
+                    "write one value for each key, in quotes if it has a comma".to_owned()
+                }
+                m if m.contains("escape") => r"write \\ for a backslash in quotes".to_owned(),
+                m if m.contains("quoted") || m.contains("string") => {
+                    r#"put the whole value in quotes, write \" inside, and give comments their own lines"#.to_owned()
+                }
+                _ => "expected `key: value`, `key[N]:` before a list of N items, or `- item`".to_owned(),
+            };
+            Problem::in_line(self.first_line(is_same), format!("invalid TOON: {}; {fix}", error.message))
+        })
+    }
+
+    /// Returns the problem of the first list whose header has another length than the list.
+    fn wrong_length(&self) -> Option<Problem> {
+        let mut lists = vec![];
+        let whole = self.decode(self.lines.len(), false).ok()?;
+        collect_lists(&whole, &[], &mut lists);
+        lists.into_iter().find_map(|(steps, len)| {
+            let line = self.line_of(&steps.iter().map(String::as_str).collect::<Vec<_>>());
+            let (_, header) = self.lines[line - 1].split_once('[')?;
+            let declared: usize = header.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()?;
+            let reason = format!(
+                "invalid TOON: the list declares {declared} items, but has {len}; correct the number, and put items \
+                 with commas in quotes"
+            );
+            (declared != len).then(|| Problem::in_line(line, reason))
+        })
+    }
+
+    fn line_of(&self, steps: &[&str]) -> usize {
+        let depth = |count| self.decode(count, false).map_or(0, |value| depth(&value, steps));
+        let deepest = depth(self.lines.len());
+        self.first_line(|count| depth(count) == deepest)
+    }
+}
+
+/// Returns why the author of a line probably does not mean what TOON reads: a value without quotes takes the rest of its
+/// line as it is.
+fn surprise(line: &str) -> Option<&'static str> {
+    if line.starts_with("---") || line.starts_with("```") {
+        return Some("this line belongs to YAML or Markdown; remove it");
+    }
+    let value = line.split_once(": ").map_or(line, |(_, value)| value).trim_start();
+    match value.chars().next()? {
+        '"' => None,
+        '“' | '„' | '‘' | '\'' => {
+            Some("these quotation marks would be a part of the value; put it in double quotes")
+        }
+        _ if !value.contains('"') && (value.contains(" #") || value.starts_with('#')) => {
+            Some("`#` would be a part of the value: comments need their own lines; move it, or put the value in quotes")
+        }
+        _ => None,
+    }
+}
+
+fn is_about_length(message: &str) -> bool {
+    ["length mismatch", "payload required", "expected list item"].iter().any(|words| message.contains(words))
+}
+
+/// Returns the number of `steps` that can be followed from `value`.
+fn depth(value: &Value, steps: &[&str]) -> usize {
+    let Some((step, rest)) = steps.split_first() else { return 0 };
+    let inner = step.parse::<usize>().ok().and_then(|n| value.get(n)).or_else(|| value.get(step));
+    inner.map_or(0, |inner| 1 + depth(inner, rest))
+}
+
+/// Adds the path and the length of each list in `value`, which is at `path`.
+fn collect_lists(value: &Value, path: &[String], lists: &mut Vec<(Vec<String>, usize)>) {
+    let inner: Vec<(String, &Value)> = match value {
+        Value::Array(items) => {
+            lists.push((path.to_vec(), items.len()));
+            items.iter().enumerate().map(|(n, item)| (n.to_string(), item)).collect()
+        }
+        Value::Object(keys) => keys.iter().map(|(key, item)| (key.clone(), item)).collect(),
+        _ => vec![],
+    };
+    for (step, item) in inner {
+        collect_lists(item, &[path, &[step]].concat(), lists);
+    }
+}

@@ -1,0 +1,114 @@
+//! Each mistake is reported with its line, its reason and a fix.
+
+use super::super::real_files::resolve;
+use super::{TOML, TOON, in_repository, read};
+
+/// Each case replaces a part of `text`, and has the line and a part of the message.
+fn assert_reported(name: &str, text: &str, cases: &[(&str, &str, usize, &str)]) {
+    let wrong = cases.iter().filter_map(|(from, to, line, reason)| {
+        assert!(text.contains(from), "{from}");
+        let message = read(name, text.replacen(from, to, 1)).err().unwrap_or_default();
+        let is_right = message.starts_with(&format!("{name}:{line}: ")) && message.contains(reason);
+        (!is_right).then(|| format!("{to}: expected line {line} and `{reason}`, found {message}\n"))
+    });
+    let wrong: String = wrong.collect();
+    assert!(wrong.is_empty(), "{wrong}");
+}
+
+#[test]
+fn message_has_the_key_and_quotes_the_line() {
+    let expected = "x.toml:23: `hypotheses[0].of`: there is no probe or workload `pong`: expected one of ping\n   \
+                    23 | of = \"pong\"";
+    assert_eq!(read("x.toml", TOML.replace("of = \"ping", "of = \"pong")).unwrap_err(), expected);
+}
+
+#[test]
+fn mistakes_in_keys_and_values_of_toml_are_reported() {
+    let cases = [
+        ("seeds = 2", "seeds = ", 2, "invalid TOML"),
+        ("seeds = 2", "seeds = 2\nseeds = 3", 3, "duplicate key"),
+        ("seeds = 2", "seed = 2", 2, "unknown key `seed`, expected one of `title`, `target`, `seeds`"),
+        ("seeds = 2", "seeds = 0", 2, "a whole number from 1"),
+        ("seeds = 2", "seeds = \"2\"", 2, "without quotes"),
+        ("\"degraded\"", "\"bad\"", 6, "unknown value `bad`, expected one of `no_impact`"),
+        ("0.7", "70", 7, "from 0 to 1"),
+        ("0.7", "nan", 7, "from 0 to 1"),
+        ("[[probes]]", "[probes]", 15, "expected a list"),
+        ("name = \"ping\"\n", "", 15, "the key `name` is missing"),
+        ("\"1.5s\"", "2", 17, "a number with a unit"),
+        ("\"1.5s\"", "\"2\"", 17, "invalid duration `2`"),
+        ("\"1.5s\"", "\"9999years\"", 17, "at most 365 days"),
+        ("--save ''", "--save '", 11, "add the closing mark"),
+        ("--save ''", "> log", 11, "`>` needs a shell"),
+        ("--save ''", "--dir $HOME", 11, "`$` needs a shell"),
+    ];
+    assert_reported("x.toml", TOML, &cases);
+}
+
+#[test]
+fn mistakes_in_toon_are_reported() {
+    let cases = [
+        ("faults[2]", "faults[3]", 3, "declares 3 items, but has 2"),
+        ("faults[2]", "faults[1]", 3, "declares 1 items, but has 2"),
+        ("db1,db2", "db1,db2,db3", 10, "declares 2 items, but has 3"),
+        ("it answers,ping,1", "it answers, soon,ping,1", 19, "one value for each key"),
+        ("  confidence", "   confidence", 8, "indent each level by 2 spaces"),
+        ("seeds: 2", "seeds: 2\nseeds: 3", 3, "remove one of them"),
+        ("6379\"", "6379", 16, "in quotes"),
+        ("every:", "evry:", 14, "unknown key `evry`"),
+        ("\"--protected-mode\",no", "\"--port\",7000", 11, "put it in double quotes"),
+        ("kill db1", "kill db3", 5, "no machine or client `db3`"),
+        ("answers,ping", "answers,pong", 19, "no probe or workload `pong`"),
+        ("    request:\n      tcp: \"db1:6379\"\n", "    request:\n", 15, "exactly one of"),
+    ];
+    assert_reported("x.toon", TOON, &cases);
+}
+
+#[test]
+fn contradictions_between_keys_are_reported() {
+    let tcp = "request.tcp = \"db1:6379\"";
+    let cases = [
+        ("the café stays open", "?", 1, "no words"),
+        ("kill db1", "explode db1", 3, "at `explode`: unknown fault: expected one of"),
+        ("at 5s", "at 30s", 3, "DURING ends after 30s"),
+        ("at 5s", "on point commit", 3, "needs a time"),
+        ("\"db2\"]", "\"db1\"]", 10, "`db1` is taken"),
+        ("\"db2\"]", "\"my db\"]", 10, "invalid name `my db`"),
+        ("\"db2\"]", "\"db2\"]\ndirectory = \"data\"", 11, "begin it with `/`"),
+        ("\"db2\"]", "\"db2\"]\nready.within = \"1s\"", 11, "add `port`, `output`"),
+        ("\"1.5s\"", "\"0s\"", 17, "above 0"),
+        ("\"1.5s\"", "\"11s\"", 17, "longer than `phases.baseline`"),
+        ("\"1.5s\"", "\"1us\"", 17, "more than 1000000 requests"),
+        ("\"1.5s\"", "\"1ms\"", 17, "could wait at once"),
+        (tcp, "request.tcp = \"db1\"", 18, "a machine and a port"),
+        (tcp, "request.tcp = \"localhost:6379\"", 18, "no machine `localhost`: expected one of db1, db2"),
+        (tcp, "request.http = \"https://db1/\"", 18, "without TLS"),
+        (tcp, "request.tcp = \"{machine}:6379\"", 18, "write both, or neither"),
+        (tcp, "request.command = \"true\"", 19, "only to `http` and `tcp`"),
+        ("request.send", "request.status = 200\nrequest.send", 19, "only to `http`"),
+        ("request.send", "request.expect = \"+PONG\"\nrequest.send", 19, "put a backslash"),
+        ("request.send", "request.timeout = \"1min\"\nrequest.send", 19, "a hang could go unnoticed"),
+        ("min = 1", "min = 99.5", 24, "95 % is 0.95"),
+        ("min = 1", "min = 0", 24, "accepts every"),
+        ("min = 1", "", 21, "expected `min`, `max` or both"),
+        ("min = 1", "min = 1\nmax = 0.5", 25, "swap them"),
+        ("min = 1", "equals = \"PONG\"", 24, "set `measure`"),
+        ("min = 1", "min = 1\nover = \"11s\"", 25, "at most 10s"),
+        ("min = 1", "min = 1\nwhen = []", 25, "the list is empty"),
+        ("[[hypotheses]]\ntitle = \"it answers\"\nof = \"ping\"\nmin = 1", "", 1, "checks nothing"),
+    ];
+    assert_reported("x.toml", TOML, &cases);
+}
+
+#[test]
+fn real_files_are_found_from_the_folder_of_the_file() {
+    let folder = in_repository("scripts").canonicalize().unwrap();
+    let read = |program: &str| {
+        let text = TOML.replace("redis-server", program);
+        super::super::read("x.toml", text.as_bytes(), |definition| resolve(definition, &folder))
+    };
+    assert_eq!(read("./install.sh").unwrap().machines[0].command.0[0], folder.join("install.sh").to_str().unwrap());
+    assert!(read("sh").unwrap().machines[0].command.0[0].ends_with("/sh"));
+    assert!(read("./missing").unwrap_err().starts_with("x.toml:11: `machines[0].command`: cannot use `/"));
+    assert!(read("no-such-server").unwrap_err().contains("has the program `no-such-server`; install it"));
+}

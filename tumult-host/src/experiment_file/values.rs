@@ -1,0 +1,149 @@
+//! The values of an experiment file that have a text form of their own: durations, commands and names.
+
+use std::fmt;
+use std::time::Duration;
+
+use serde::de::{self, Deserialize, Deserializer, SeqAccess, Visitor};
+use unicode_normalization::UnicodeNormalization as _;
+
+use super::problem::lookalike;
+
+/// The longest duration. Sums of a few durations must fit into virtual time.
+const SPAN_MAX: Duration = Duration::from_secs(365 * 86_400);
+
+/// A duration with its unit, such as `250ms`, `1.5s` or `2min`.
+#[derive(Clone, Copy, Debug, PartialEq)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "Duration"))]
+pub(super) struct Span(#[cfg_attr(test, schemars(with = "String"))] pub(super) Duration);
+
+impl<'de> Deserialize<'de> for Span {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        const EXPECTED: &str = "a number with a unit, such as \"250ms\", \"1.5s\" or \"2min\"";
+        let TextOrList::Text(text) = deserializer.deserialize_any(Expecting(EXPECTED))? else {
+            return Err(de::Error::invalid_type(de::Unexpected::Seq, &EXPECTED));
+        };
+        match humantime::parse_duration(&text) {
+            Ok(duration) if duration <= SPAN_MAX => Ok(Self(duration)),
+            Ok(_) => Err(de::Error::custom(format!("`{text}` is too long: expected at most 365 days"))),
+            Err(_) => Err(de::Error::custom(format!("invalid duration `{text}`: expected {EXPECTED}"))),
+        }
+    }
+}
+
+/// Reads a title. The seeds follow from it, so its spaces and accents get one form, however an editor has saved them.
+pub(super) fn title<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+    Ok(String::deserialize(deserializer)?.split_whitespace().collect::<Vec<_>>().join(" ").nfc().collect())
+}
+
+/// A program and its arguments: a list, or a text that is split into words as a shell does. No shell runs it.
+#[derive(Clone, Debug, PartialEq)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "Command"))]
+pub(super) struct Words(#[cfg_attr(test, schemars(with = "TextOrList"))] pub(super) Vec<String>);
+
+impl<'de> Deserialize<'de> for Words {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let words = match deserializer.deserialize_any(Expecting("a command, as a text or a list of texts"))? {
+            TextOrList::List(words) => words,
+            TextOrList::Text(text) => split(&text).map_err(de::Error::custom)?,
+        };
+        if words.first().is_none_or(String::is_empty) {
+            return Err(de::Error::custom("the command is empty; name a program"));
+        }
+        Ok(Self(words))
+    }
+}
+
+fn split(command: &str) -> Result<Vec<String>, String> {
+    if let Some(name) = command.chars().find_map(lookalike) {
+        return Err(format!("the command contains {name}, or write the command as a list"));
+    }
+    let words = shlex::split(command).ok_or("a quotation in the command does not end; add the closing mark")?;
+    match operator(command) {
+        Some(operator) => Err(format!(
+            "`{operator}` needs a shell, and none runs the command; write `sh -c '…'`, or put the word in quotes"
+        )),
+        None => Ok(words),
+    }
+}
+
+/// Returns the first character of `command` that a shell would interpret, and splitting does not.
+fn operator(command: &str) -> Option<char> {
+    let (mut quote, mut chars) = (None, command.chars());
+    while let Some(c) = chars.next() {
+        match (quote, c) {
+            (Some(open), _) if c == open => quote = None,
+            (Some('\''), _) => {}
+            (_, '\\') => drop(chars.next()),
+            (None, '\'' | '"') => quote = Some(c),
+            (_, '$' | '`') | (None, '|' | '&' | ';' | '<' | '>') => return Some(c),
+            _ => {}
+        }
+    }
+    None
+}
+
+/// A name, or a list of names.
+#[derive(Clone, Debug, Default, PartialEq)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) struct Names(#[cfg_attr(test, schemars(with = "TextOrList"))] pub(super) Vec<String>);
+
+impl<'de> Deserialize<'de> for Names {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        match deserializer.deserialize_any(Expecting("a name, or a list of names"))? {
+            TextOrList::Text(name) => Ok(Self(vec![name])),
+            TextOrList::List(names) if names.is_empty() => Err(de::Error::custom("the list is empty; add a name")),
+            TextOrList::List(names) => Ok(Self(names)),
+        }
+    }
+}
+
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(untagged, inline))]
+enum TextOrList {
+    Text(String),
+    List(Vec<String>),
+}
+
+/// Reads a [`TextOrList`]. The field describes the value for errors.
+struct Expecting(&'static str);
+
+impl<'de> Visitor<'de> for Expecting {
+    type Value = TextOrList;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.0)
+    }
+
+    fn visit_str<E: de::Error>(self, text: &str) -> Result<TextOrList, E> {
+        Ok(TextOrList::Text(text.to_owned()))
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, items: A) -> Result<TextOrList, A::Error> {
+        Vec::deserialize(de::value::SeqAccessDeserializer::new(items)).map(TextOrList::List)
+    }
+}
+
+/// The values of the placeholders in a text.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Placeholders<'a> {
+    pub(super) machine: Option<&'a str>,
+    /// The number of a request.
+    pub(super) number: Option<u64>,
+}
+
+impl Placeholders<'_> {
+    pub(super) const MACHINE: &'static str = "{machine}";
+
+    /// Replaces `{machine}`, `{n}` and `{n:08}`, as far as they have values. A shell's `${n}` stays.
+    pub(super) fn fill(self, text: &str) -> String {
+        let values = [
+            (Self::MACHINE, self.machine.map(str::to_owned)),
+            ("{n}", self.number.map(|n| n.to_string())),
+            ("{n:08}", self.number.map(|n| format!("{n:08}"))),
+        ];
+        values.into_iter().fold(text.to_owned(), |text, (placeholder, value)| {
+            let Some(value) = value else { return text };
+            let variable = format!("${placeholder}");
+            text.split(&variable).map(|part| part.replace(placeholder, &value)).collect::<Vec<_>>().join(&variable)
+        })
+    }
+}
