@@ -215,3 +215,28 @@ fn rollback_action_that_times_out_fails_and_the_next_one_still_runs() {
     assert_eq!((j.status, statuses), (Status::Failed, vec![ActionStatus::Failed, ActionStatus::Succeeded]));
     assert!(failed.unwrap().contains("the rollback `slow` failed: it had not finished after 10s"));
 }
+
+#[test]
+fn phases_begin_when_the_processes_are_ready() {
+    let run_with = |startup: u64| {
+        let outcome = once(SimConfig::default(), &|sim: &mut Sim| {
+            let is_ready = sim.observe("ready", false);
+            let seen = is_ready.clone();
+            let slow = sim.process("slow", async move || {
+                sleep(Duration::from_secs(startup)).await;
+                is_ready.update(|is_ready| *is_ready = true);
+            });
+            sim.ready_when(slow, move || seen.get());
+            let mut x = Experiment::new(sim, "beats", Role::Plain);
+            experiment(&mut x, |server| Some(Fault::pause(server).lasting(Duration::from_secs(1))));
+            run(&mut x);
+        });
+        let injected = outcome.faults[0].injected_at.unwrap().since_start();
+        (
+            injected.as_secs() - startup,
+            outcome.ended_at.since_start().as_secs() - startup,
+            outcome.journal.unwrap().status,
+        )
+    };
+    assert_eq!(run_with(20), run_with(0));
+}
