@@ -135,7 +135,9 @@ impl Sim {
                 return false;
             }
         }
-        last.into_iter().for_each(|process| self.run.world.borrow_mut().start(process));
+        for process in last {
+            self.run.world.borrow_mut().start(process);
+        }
         true
     }
 

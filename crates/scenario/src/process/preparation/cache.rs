@@ -59,19 +59,11 @@ impl Entry {
         let (bytes, _) = bytes.split_last_chunk().filter(|(bytes, sum)| checksum(bytes).to_le_bytes() == **sum)?;
         let Manifest { key, disk, inputs } = postcard::from_bytes(bytes).ok()?;
         let is_current = key == self.key && inputs.iter().all(|(path, stamp)| real_files::stamp_at(path) == *stamp);
-        is_current.then(|| self.map(disk))?.map(|disk| Cached { disk, inputs })
-    }
-
-    /// Returns the snapshot, if its file has this stamp.
-    fn map(&self, stamp: Stamp) -> Option<&'static Snapshot> {
         let file = File::open(self.path.with_extension("disk")).ok()?;
-        file.metadata().ok().filter(|metadata| real_files::stamp(metadata) == stamp)?;
-        let mut mapped = MAPPED.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(snapshot) = mapped.get(&stamp) {
-            return Some(snapshot);
+        if !is_current || real_files::stamp(&file.metadata().ok()?) != disk {
+            return None;
         }
-        let snapshot = Box::leak(Box::new(Snapshot::decode(real_files::map(&file).ok()?)?));
-        Some(mapped.entry(stamp).or_insert(snapshot))
+        Some(Cached { disk: map(&file, disk).ok()?, inputs })
     }
 
     /// Returns the content, and stores the result of `make` first if there is none.
@@ -90,15 +82,13 @@ impl Entry {
         }
         let (snapshot, inputs) = make()?;
         remove_oldest(folder);
-        let stored = self.store(&snapshot, &inputs);
-        let disk = stored.and_then(|stamp| self.map(stamp).ok_or_else(|| io::Error::other("cannot map a new file")));
-        Ok(Cached { disk: disk.map_err(unusable)?, inputs })
+        Ok(Cached { disk: self.store(&snapshot, &inputs).map_err(unusable)?, inputs })
     }
 
-    /// Writes both files, and returns the stamp of the snapshot. The caller holds the lock.
-    fn store(&self, snapshot: &Snapshot, inputs: &Inputs) -> io::Result<Stamp> {
+    /// Writes both files, and returns the stored snapshot. The caller holds the lock.
+    fn store(&self, snapshot: &Snapshot, inputs: &Inputs) -> io::Result<&'static Snapshot> {
         let temporary = self.path.with_extension("tmp");
-        let file = File::create(&temporary)?;
+        let file = File::options().read(true).write(true).create(true).truncate(true).open(&temporary)?;
         let mut writer = BufWriter::new(&file);
         snapshot.encode().try_for_each(|piece| writer.write_all(&piece))?;
         writer.flush()?;
@@ -111,8 +101,18 @@ impl Entry {
         bytes.extend(checksum(&bytes).to_le_bytes());
         fs::write(&temporary, bytes)?;
         fs::rename(&temporary, self.path.with_extension("inputs"))?;
-        Ok(disk)
+        map(&file, disk)
     }
+}
+
+/// Returns the snapshot in a `.disk` file, which has this stamp.
+fn map(file: &File, stamp: Stamp) -> io::Result<&'static Snapshot> {
+    let mut mapped = MAPPED.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(snapshot) = mapped.get(&stamp) {
+        return Ok(snapshot);
+    }
+    let snapshot = Snapshot::decode(real_files::map(file)?).ok_or(io::ErrorKind::InvalidData)?;
+    Ok(mapped.entry(stamp).or_insert(Box::leak(Box::new(snapshot))))
 }
 
 fn checksum(bytes: &[u8]) -> u64 {
