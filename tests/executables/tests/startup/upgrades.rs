@@ -35,6 +35,24 @@ async fn set_and_check() {
     }
 }
 
+const OLD: &str = env!("CARGO_BIN_EXE_replica");
+const NEW: &str = OLD;
+
+// The example of docs/upgrades.md.
+#[tumult_sim::test(seeds = 3)]
+fn cluster_survives_a_rolling_upgrade(sim: &mut Sim) {
+    let names = ["n1", "n2", "n3"];
+    let peers = names.map(|name| format!("{name}:7000"));
+    for name in names {
+        let node = sim.process(name, command(OLD).arg("old").args(&peers).ready_on_output("starts"));
+        sim.new_release(node, command(NEW).arg("compatible").args(&peers));
+    }
+    sim.client("client", set_and_check);
+    let faults = Profile::default().only([FaultKind::PowerLoss, FaultKind::Partition]).spare("client");
+    sim.draw_faults(faults.rolling_upgrade_with_rollback(names), Duration::from_secs(4));
+    sim.run();
+}
+
 /// Declares a cluster that begins with the first release and is upgraded to the second, and runs it under drawn faults.
 fn run<T: 'static, F: ProcessFunction<T>>(
     sim: &mut Sim,
