@@ -18,6 +18,7 @@ pub(crate) const LIBRARY: &[&[&str]] = &[
 /// The layers above the library.
 pub(crate) const OTHERS: &[&[&str]] = &[
     &["tumult-features"],
+    &["tumult-servers"],
     &["tumult-invariants", "tumult-s3"],
     &["tumult-models"],
     &["tumult-failure-modes"],
@@ -31,6 +32,7 @@ pub(crate) const OTHERS: &[&[&str]] = &[
         "tumult-statics",
         "tumult-programs",
         "tumult-executable-tests",
+        "tumult-server-tests",
     ],
     &["cargo-tumult", "tumult-query", "tumult-otlp", "tumult-host"],
 ];

@@ -1,0 +1,50 @@
+#!/usr/bin/env bash
+# Checks that runs of Redis, PostgreSQL and etcd under faults give the same hashes: on an idle machine, beside busy
+# processes, with another environment and working directory, and with two jobs. Then checks that memory does not grow.
+#
+#   scripts/repeat_servers.sh [SEEDS [SERVER]...]   the default is 100 seeds of each server; with arguments, only the hashes
+#
+# The servers must be in PATH: see scripts/servers.sh. CARGO names a program that is called in place of cargo.
+# On a shared machine, BUSY_NICENESS=19 lowers the priority of the busy processes.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+
+seeds=${1:-100} servers=("${@:2}")
+((${#servers[@]})) || servers=(redis postgres etcd)
+tests=$("${CARGO:-cargo}" test --quiet --no-run --message-format json -p tumult-server-tests --test servers |
+  sed -n 's/.*"executable":"\([^"]*\/deps\/servers-[^"]*\)".*/\1/p')
+results=$(mktemp -d)
+busy=()
+trap '((${#busy[@]} == 0)) || kill "${busy[@]}"; rm -rf "$results"' EXIT
+
+# record CONDITION JOBS [VARIABLE=VALUE]...
+record() {
+  env "${@:3}" TUMULT_TEST_SERVER="$server" TUMULT_TEST_SEEDS="$seeds" TUMULT_TEST_JOBS="$2" TUMULT_TEST_HASHES="$results/$1" \
+    "$tests" --ignored --exact determinism::records_hashes >"$results/output" 2>&1 || { cat "$results/output" && exit 1; }
+  sort --unique --output "$results/$1" "$results/$1"
+  local count
+  count=$(wc --lines <"$results/$1")
+  ((count == seeds)) || { echo "error: $server, $1: $count hashes for $seeds seeds" >&2 && exit 1; }
+  diff "$results/idle" "$results/$1" || { echo "error: $server, $1: these seeds gave other hashes" >&2 && exit 1; }
+  echo "$server, $1: $count seeds, $(cksum <"$results/$1")"
+}
+
+for server in "${servers[@]}"; do
+  rm -f "$results"/*
+  record idle 1
+
+  for _ in $(seq "$(nproc)"); do
+    nice -n "${BUSY_NICENESS:-0}" sh -c 'while :; do :; done' &
+    busy+=($!)
+  done
+  record busy 1
+  kill "${busy[@]}"
+  busy=()
+
+  (cd "$results" && record elsewhere 1 PADDING="$(printf '%5000s' '')" TZ=Asia/Tokyo LC_ALL=C.UTF-8 PGPORT=1 GOMAXPROCS=7)
+  record two-jobs 2
+done
+
+if (($# == 0)); then
+  "$tests" --ignored --exact --nocapture determinism::memory_does_not_grow_over_a_thousand_runs
+fi

@@ -1,0 +1,56 @@
+//! Invalid declarations of servers, and their messages.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use tumult_servers::{Etcd, Nats, Postgres, Redis};
+
+use super::*;
+
+/// Returns the message with which a declaration, or the start of its servers, fails.
+pub(crate) fn refusal<T>(declare: impl FnOnce(&mut Sim) -> T) -> String {
+    let run = || {
+        let mut sim = Sim::new(1);
+        declare(&mut sim);
+        sim.client("client", async {});
+        sim.try_run().map(drop)
+    };
+    match catch_unwind(AssertUnwindSafe(run)) {
+        Ok(result) => result.expect_err("the declaration is invalid").to_string(),
+        Err(panic) => *panic.downcast().unwrap(),
+    }
+}
+
+#[test]
+fn missing_server_is_named_with_the_command_that_installs_it() {
+    let (passed, output) = child::run("etcd::three_members_keep_all_acknowledged_writes", &[("PATH", "")]);
+    assert!(!passed);
+    assert_contains(&output, &["failed to find `etcd`: no folder of PATH has it", "apt install etcd-server"]);
+
+    let postgres = refusal(|sim| Postgres::new("db").executable("/missing/postgres").declare(sim));
+    assert_contains(&postgres, &["`/missing/postgres`: there is no such file", "apt install postgresql"]);
+    let redis = refusal(|sim| Redis::new("cache").executable("missing").declare(sim));
+    assert_contains(&redis, &["`missing`", "apt install redis-server"]);
+    assert_contains(&refusal(|sim| Nats::new("nats").executable("missing").declare(sim)), &["apt install nats-server"]);
+}
+
+#[test]
+fn invalid_settings_are_refused_with_their_fix() {
+    for (message, expected) in [
+        (refusal(|sim| Redis::new("my cache").declare(sim)), "invalid server name `my cache`"),
+        (refusal(|sim| Etcd::new("etcd").nodes(0).declare(sim)), "expected at least 1"),
+        (refusal(|_| Etcd::new("etcd").option("--snapshot-count", 5)), "without leading dashes"),
+        (refusal(|_| Redis::new("cache").option("save", "1 1\nport 1")), "expected one line"),
+        (refusal(|_| Postgres::new("db").option("Port", 1)), "cannot set the option `Port`"),
+        (refusal(|sim| Redis::new("cache").sentinel_option("parallel-syncs", 1).declare(sim)), "call `sentinels(3)`"),
+        (refusal(|sim| Postgres::new("db").migrations("missing").declare(sim)), "migrations `missing`: No such file"),
+        (refusal(|sim| Postgres::new("db").migrations(folder("empty")).declare(sim)), "contains no `*.sql`"),
+    ] {
+        assert_contains(&message, &[expected]);
+    }
+}
+
+#[test]
+fn option_that_the_server_rejects_fails_the_run_with_its_output() {
+    let message = refusal(|sim| Redis::new("cache").option("apendonly", "yes").declare(sim));
+    assert_contains(&message, &["apendonly", "Bad directive"]);
+}

@@ -1,0 +1,92 @@
+//! The seed decides the whole run of a server, and runs leave nothing behind. `scripts/repeat_servers.sh` runs these tests
+//! with many seeds.
+
+use std::collections::BTreeSet;
+use std::io::Write as _;
+use std::{env, fs};
+
+use tumult_servers::Etcd;
+use tumult_sim::search::Check;
+
+use super::*;
+
+fn declare(sim: &mut Sim, server: &str) {
+    match server {
+        "redis" => scenarios::redis(sim, "always"),
+        "postgres" => scenarios::postgres(sim, "on"),
+        "etcd" => scenarios::etcd(sim, Etcd::new("etcd")),
+        _ => panic!("unknown server `{server}`: choose `redis`, `postgres` or `etcd`"),
+    }
+}
+
+fn setting(name: &str) -> String {
+    env::var(name).unwrap_or_else(|_| panic!("{name} is not set: use scripts/repeat_servers.sh"))
+}
+
+/// Appends a line with the seed and the trace hash of each run to a file.
+#[test]
+#[ignore = "another test and a script run it in child processes"]
+fn records_hashes() {
+    let (server, file) = (setting("TUMULT_TEST_SERVER"), setting("TUMULT_TEST_HASHES"));
+    let search = Search::new(&server).seeds(setting("TUMULT_TEST_SEEDS").parse().unwrap()).check(Check::Off);
+    let found = search.jobs(setting("TUMULT_TEST_JOBS").parse().unwrap()).run(|sim| {
+        declare(sim, &server);
+        let hash = sim.run().trace();
+        let line = format!("{} {hash}\n", sim.seed());
+        fs::File::options().create(true).append(true).open(&file).unwrap().write_all(line.as_bytes()).unwrap();
+    });
+    found.assert_held();
+}
+
+#[test]
+fn same_seeds_give_the_same_hashes_with_two_jobs_and_another_environment() {
+    for server in ["redis", "postgres", "etcd"] {
+        let hashes = |jobs, padding: &str| {
+            let file = folder("hashes").join(server);
+            let (passed, _) = child::run(
+                "determinism::records_hashes",
+                &[
+                    ("TUMULT_TEST_SERVER", server),
+                    ("TUMULT_TEST_HASHES", file.to_str().unwrap()),
+                    ("TUMULT_TEST_SEEDS", "2"),
+                    ("TUMULT_TEST_JOBS", jobs),
+                    ("PADDING", padding),
+                ],
+            );
+            assert!(passed);
+            fs::read_to_string(file).unwrap().lines().map(String::from).collect::<BTreeSet<_>>()
+        };
+        let first = hashes("1", "");
+        assert_eq!(first.len(), 2);
+        assert_eq!(first, hashes("2", &"x".repeat(5000)), "{server}");
+    }
+}
+
+/// Returns the KiB of memory that this process uses, and the numbers of its mappings and descriptors.
+fn footprint() -> [usize; 3] {
+    let status = fs::read_to_string("/proc/self/status").unwrap();
+    let kib = |field| {
+        let line = status.lines().find_map(|line| line.strip_prefix(field)).unwrap();
+        line.trim_end_matches("kB").trim().parse::<usize>().unwrap()
+    };
+    let mappings = fs::read_to_string("/proc/self/maps").unwrap().lines().count();
+    [kib("RssAnon:") + kib("RssShmem:"), mappings, fs::read_dir("/proc/self/fd").unwrap().count()]
+}
+
+/// All runs share this process, whereas a search would replace its workers.
+#[test]
+#[ignore = "it takes minutes, and measures the whole process"]
+fn memory_does_not_grow_over_a_thousand_runs() {
+    let run = |seeds: std::ops::Range<u64>| {
+        for seed in seeds {
+            let mut sim = Sim::new(seed);
+            declare(&mut sim, ["redis", "postgres", "etcd"][usize::from(seed % 10 == 0) + usize::from(seed % 50 == 0)]);
+            sim.run();
+        }
+        footprint()
+    };
+    let (early, late) = (run(0..200), run(200..1000));
+    println!("KiB, mappings and descriptors after 200 runs: {early:?}; after 1,000: {late:?}");
+    // The allocator keeps the memory of the largest run so far.
+    assert!(early.iter().zip(late).all(|(early, late)| late <= early + early / 5));
+}

@@ -1,0 +1,62 @@
+//! Redis: its append-only file, its snapshots, and a failover by Sentinel.
+
+use std::thread::sleep;
+
+use tumult_servers::Redis;
+
+use super::clients::redis::Client;
+use super::*;
+
+#[tumult_sim::test(seeds = 5)]
+fn synced_file_keeps_all_acknowledged_writes(sim: &mut Sim) {
+    scenarios::redis(sim, "always");
+    sim.run();
+}
+
+#[tumult_sim::test(seeds = 2)]
+fn background_save_keeps_the_elements_from_before_its_fork(sim: &mut Sim) {
+    let redis = Redis::new("redis").option("save", "").declare(sim);
+    sim.fault(Fault::power_loss(redis.process()).at(SECOND).lasting(SECOND));
+    let main = move || {
+        let mut client = Client::connect(&redis.address())?;
+        client.add(1)?;
+        client.call("BGSAVE")?;
+        client.add(2)?;
+        sleep(2 * SECOND);
+        assert_eq!(retry(|| Client::connect(&redis.address())?.read()), [1]);
+        std::io::Result::Ok(())
+    };
+    sim.client("client", program(main));
+    sim.run();
+}
+
+#[tumult_sim::test(seeds = 2)]
+fn sentinels_promote_a_replica_and_the_old_primary_follows_it(sim: &mut Sim) {
+    let cache = Redis::new("cache").replicas(2).sentinels(3);
+    let cache = cache.sentinel_option("down-after-milliseconds", 1000).sentinel_option("failover-timeout", 3000);
+    let cache = cache.declare(sim);
+    sim.fault(Fault::power_loss(cache.process()).at(SECOND).lasting(5 * SECOND));
+    let main = move || {
+        let primary = || {
+            let mut sentinel = Client::connect(&cache.sentinels()[0].address())?;
+            std::io::Result::Ok(sentinel.call("SENTINEL get-master-addr-by-name cache")?.join(":"))
+        };
+        assert_eq!(primary()?, cache.address());
+        let mut client = Client::connect(&cache.address())?;
+        client.add(1)?;
+        assert_eq!(client.call("WAIT 2 500")?, ["2"]);
+
+        sleep(2 * SECOND);
+        while primary()? == cache.address() {
+            sleep(SECOND / 10);
+        }
+        Client::connect(&primary()?)?.add(2)?;
+        while retry(|| Client::connect(&cache.address())?.read()) != [1, 2] {
+            sleep(SECOND / 10);
+        }
+        std::io::Result::Ok(())
+    };
+    sim.client("client", program(main));
+    sim.time_limit(60 * SECOND);
+    sim.run();
+}

@@ -1,0 +1,36 @@
+//! Finds the executable of a server on the real machine.
+
+use std::path::{Path, PathBuf};
+
+/// The ways to find and to install a server.
+pub(crate) struct Package {
+    pub(crate) program: &'static str,
+    /// Returns the folders in which distributions put the program, although `PATH` may lack them.
+    pub(crate) folders: fn() -> Vec<PathBuf>,
+    /// Completes the sentence "install it with".
+    pub(crate) install: &'static str,
+}
+
+impl Package {
+    /// Returns the executable that the user has chosen, or else the installed one.
+    #[track_caller]
+    pub(crate) fn find(&self, chosen: Option<&Path>) -> PathBuf {
+        let Self { program, install, .. } = self;
+        let wanted = chosen.unwrap_or(Path::new(program));
+        #[expect(clippy::disallowed_methods, reason = "it only decides where the server is installed")]
+        let path = std::env::var_os("PATH").unwrap_or_default();
+        let (found, reason) = if wanted.components().count() > 1 {
+            (wanted.is_file().then(|| wanted.to_owned()), "there is no such file")
+        } else {
+            let folders = std::env::split_paths(&path).chain(std::iter::once_with(self.folders).flatten());
+            (folders.map(|folder| folder.join(wanted)).find(|file| file.is_file()), "no folder of PATH has it")
+        };
+        let Some(found) = found else {
+            panic!(
+                "failed to find `{}`: {reason}; install it with {install}, or pass the path of `{program}` to `executable`",
+                wanted.display()
+            );
+        };
+        found
+    }
+}

@@ -1,0 +1,33 @@
+//! The real PostgreSQL, Redis, etcd and NATS as processes of a [simulation](tumult_sim::Sim).
+//!
+//! ```no_run
+//! use std::time::Duration;
+//! use tumult_servers::Postgres;
+//! use tumult_sim::{Fault, Sim, process};
+//!
+//! let mut sim = Sim::new(1);
+//! let db = Postgres::new("db").migrations("migrations").declare(&mut sim);
+//! sim.client("report", process::command("target/debug/report").env("DATABASE_URL", db.url()));
+//! sim.fault(Fault::power_loss(db.process()).at(Duration::from_secs(2)).lasting(Duration::from_secs(1)));
+//! sim.run();
+//! ```
+//!
+//! [`Postgres`], [`Redis`], [`Etcd`] and [`Nats`] describe a server. Their method `declare` adds its machines to a
+//! simulation, and returns them as [`Servers`]. Processes that are declared later start when the servers are ready, and so
+//! do the faults. Each server keeps its data in `/data` on its simulated disk, and asks for no password.
+//!
+//! The servers must be installed, and the test must run on x86-64 Linux with glibc.
+
+mod etcd;
+mod installation;
+mod nats;
+mod options;
+mod postgres;
+mod redis;
+mod servers;
+
+pub use etcd::Etcd;
+pub use nats::Nats;
+pub use postgres::{Postgres, Replication};
+pub use redis::Redis;
+pub use servers::{Node, Servers};

@@ -1,0 +1,175 @@
+//! PostgreSQL, alone or with a standby.
+
+mod migrations;
+
+use std::fmt::Display;
+use std::path::PathBuf;
+
+use tumult_sim::Sim;
+use tumult_sim::process::{Command, command};
+
+use self::migrations::Migration;
+use crate::installation::Package;
+use crate::options::Options;
+use crate::servers::{Endpoint, Node, Servers};
+
+const PACKAGE: Package = Package {
+    program: "postgres",
+    folders: folders_of_debian,
+    install: "`apt install postgresql` or `conda install -c conda-forge postgresql`",
+};
+const ENDPOINT: Endpoint = Endpoint { prefix: "postgres://postgres@", port: 5432, path: "/postgres" };
+const SETTINGS: &str = "listen_addresses = '*'\nunix_socket_directories = '/tmp'\n";
+const ACCESS: &str = "local all all trust\nhost all all all trust\nhost replication all all trust\n";
+const RESERVED: &[&str] = &[
+    "port",
+    "listen_addresses",
+    "unix_socket_directories",
+    "data_directory",
+    "primary_conninfo",
+    "synchronous_standby_names",
+    "log_destination",
+    "logging_collector",
+    "lc_messages",
+];
+
+/// PostgreSQL 11 or later; with a standby, 13 or later. It is ready when it accepts connections, and when its standby
+/// receives the log.
+///
+/// `initdb` and the migrations run once, in a simulation of their own. Their result is cached until an input changes.
+///
+/// ```no_run
+/// # let mut sim = tumult_sim::Sim::new(1);
+/// let db = tumult_servers::Postgres::new("db").sql("CREATE TABLE orders (id bigint PRIMARY KEY)").declare(&mut sim);
+/// assert_eq!(db.url(), "postgres://postgres@db:5432/postgres");
+/// ```
+#[derive(Clone, Debug)]
+#[must_use = "call `declare` to add the server to a simulation"]
+pub struct Postgres {
+    name: String,
+    standby: Option<Replication>,
+    executable: Option<PathBuf>,
+    options: Options,
+    migrations: Vec<Migration>,
+}
+
+/// The way in which a standby of [`Postgres`] receives commits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Replication {
+    /// A commit returns when the standby has it on its disk. Without the standby, commits wait.
+    Synchronous,
+    /// A commit does not wait for the standby, so a failover can lose it.
+    Asynchronous,
+}
+
+impl Postgres {
+    /// Describes a server with this host name. Its superuser and its database are called `postgres`.
+    pub fn new(name: impl Into<String>) -> Self {
+        Self { name: name.into(), standby: None, executable: None, options: Options::default(), migrations: vec![] }
+    }
+
+    /// Adds a standby, which is called `NAME-standby` and answers queries that only read. It becomes a primary when a client
+    /// sends it `SELECT pg_promote()`.
+    pub fn standby(self, replication: Replication) -> Self {
+        Self { standby: Some(replication), ..self }
+    }
+
+    /// Chooses the executable, instead of the `postgres` in `PATH` or the latest in `/usr/lib/postgresql`. Its folder must
+    /// also contain `initdb`, `pg_ctl` and `psql`.
+    pub fn executable(self, path: impl Into<PathBuf>) -> Self {
+        Self { executable: Some(path.into()), ..self }
+    }
+
+    /// Sets an option of `postgresql.conf` for the migrations, the primary and the standby. The value needs no quotes.
+    ///
+    /// # Panics
+    /// Panics if the option is malformed, or sets the addresses, data folder, replication or destination of the log.
+    #[track_caller]
+    pub fn option(mut self, name: &str, value: impl Display) -> Self {
+        self.options.set(name, value, RESERVED);
+        self
+    }
+
+    /// Runs SQL in the preparation, after the migrations and the SQL that were added before.
+    pub fn sql(mut self, statements: impl Into<String>) -> Self {
+        self.migrations.push(Migration::Text(statements.into()));
+        self
+    }
+
+    /// Runs a real file of SQL in the preparation, or all migrations of a real folder.
+    ///
+    /// The migrations of a folder are its files `*.sql` except `*.down.sql`, and the `up.sql` of its subfolders, as sqlx,
+    /// refinery and Diesel write them. They run in the order of the numbers in their names. They are not entered into the
+    /// table in which such a tool records its migrations.
+    pub fn migrations(mut self, path: impl Into<PathBuf>) -> Self {
+        self.migrations.push(Migration::Path(path.into()));
+        self
+    }
+
+    /// Adds the server and its standby to a simulation.
+    ///
+    /// # Panics
+    /// Panics if PostgreSQL is not installed, if the name is taken or no host name, or if a migration is missing or fails.
+    #[track_caller]
+    pub fn declare(&self, sim: &mut Sim) -> Servers {
+        let server = self.prepared_server();
+        let mut primary = server.clone().ready_on_output("database system is ready to accept connections");
+        if self.standby == Some(Replication::Synchronous) {
+            primary = primary.arg("--synchronous_standby_names=standby");
+        }
+        let mut nodes = vec![Node::declare(sim, &self.name, ENDPOINT, primary)];
+        if self.standby.is_some() {
+            // The files of a server that was shut down are a valid base backup.
+            let standby = server
+                .file_with("/data/standby.signal", "")
+                .arg(format!("--primary_conninfo=host={} user=postgres application_name=standby", self.name))
+                .ready_on_output("ready to accept read")
+                .ready_on_output("started streaming WAL from primary");
+            nodes.push(Node::declare(sim, &format!("{}-standby", self.name), ENDPOINT, standby));
+        }
+        Servers::new(nodes)
+    }
+
+    /// Returns the command of a server whose disk has the configuration and the results of the migrations.
+    #[track_caller]
+    fn prepared_server(&self) -> Command {
+        // The tools and the shared files are beside the executable itself, and not beside a link to it.
+        let found = PACKAGE.find(self.executable.as_deref());
+        let executable = found.canonicalize().unwrap_or(found);
+        let tools = executable.with_file_name("");
+        let run = |program: PathBuf| command(program).env("PGDATA", "/data");
+
+        // Each run restores the whole log, so its segments are small.
+        let initdb = run(PACKAGE.find(Some(&tools.join("initdb"))))
+            .args(["--username=postgres", "--auth=trust", "--encoding=UTF8", "--locale=C"])
+            .args(["--no-sync", "--wal-segsize=1"]);
+        let mut server = self.configure(run(executable)).prepare(initdb);
+        if !self.migrations.is_empty() {
+            server = server.prepare(migrations::step(
+                self.configure(run("/bin/sh".into()).read_only(tools.join(".."))),
+                &tools,
+                &self.migrations,
+            ));
+        }
+        server
+    }
+
+    /// Adds the configuration files. A later line overrides an earlier one.
+    fn configure(&self, command: Command) -> Command {
+        let quoted = |value: &str| value.replace('\\', r"\\").replace('\'', "''");
+        let options = self.options.lines(|name, value| format!("{name} = '{}'", quoted(value)));
+        // With the log that the primary keeps, a standby can catch up after an outage.
+        let retention = if self.standby.is_some() { "wal_keep_size = '1GB'\n" } else { "" };
+        command
+            .file_with("/data/postgresql.auto.conf", format!("{SETTINGS}{retention}{options}"))
+            .file_with("/data/pg_hba.conf", ACCESS)
+    }
+}
+
+/// Returns the folders of the versions that Debian and Ubuntu have installed, the latest first.
+fn folders_of_debian() -> Vec<PathBuf> {
+    let entries = std::fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
+    let mut versions: Vec<u32> = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect();
+    versions.sort_unstable();
+    versions.iter().rev().map(|version| format!("/usr/lib/postgresql/{version}/bin").into()).collect()
+}

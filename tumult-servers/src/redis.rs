@@ -1,0 +1,178 @@
+//! Redis, with its replicas and sentinels.
+
+use std::fmt::Display;
+use std::path::{Path, PathBuf};
+
+use tumult_sim::Sim;
+use tumult_sim::process::{Command, command};
+
+use crate::installation::Package;
+use crate::options::Options;
+use crate::servers::{Endpoint, Node, Servers, start_together};
+
+const PACKAGE: Package = Package {
+    program: "redis-server",
+    folders: Vec::new,
+    install: "`apt install redis-server` or `conda install -c conda-forge redis-server`",
+};
+const ENDPOINT: Endpoint = Endpoint { prefix: "redis://", port: 6379, path: "" };
+const SENTINEL: Endpoint = Endpoint { port: 26379, ..ENDPOINT };
+const RESERVED: &[&str] = &["port", "bind", "dir", "daemonize", "replicaof", "slaveof", "logfile", "loglevel"];
+
+/// Redis 6.2 or later. It is ready when each replica has the data of the primary, and each sentinel knows all replicas and
+/// all other sentinels.
+///
+/// ```no_run
+/// # let mut sim = tumult_sim::Sim::new(1);
+/// let cache = tumult_servers::Redis::new("cache").option("appendonly", "yes").declare(&mut sim);
+/// assert_eq!(cache.url(), "redis://cache:6379");
+/// ```
+#[derive(Clone, Debug)]
+#[must_use = "call `declare` to add the server to a simulation"]
+pub struct Redis {
+    name: String,
+    replicas: usize,
+    sentinels: usize,
+    repairs_at_start: bool,
+    executable: Option<PathBuf>,
+    options: Options,
+    sentinel_options: Options,
+}
+
+impl Redis {
+    /// Describes a primary with this host name.
+    pub fn new(name: impl Into<String>) -> Self {
+        let redis = Self {
+            name: name.into(),
+            replicas: 0,
+            sentinels: 0,
+            repairs_at_start: false,
+            executable: None,
+            options: Options::default(),
+            sentinel_options: Options::default(),
+        };
+        redis.option("protected-mode", "no").option("repl-diskless-sync-delay", 0)
+    }
+
+    /// Adds replicas, which are called `NAME-replica-1` and so on.
+    pub fn replicas(self, count: usize) -> Self {
+        Self { replicas: count, ..self }
+    }
+
+    /// Adds sentinels, which are called `NAME-sentinel-1` and so on. They know the primary as `NAME`, and their quorum is a
+    /// majority.
+    pub fn sentinels(self, count: usize) -> Self {
+        Self { sentinels: count, ..self }
+    }
+
+    /// Runs `redis-check-aof --fix` before each start, as an operator would. A power loss can leave zeros in the unsynced
+    /// end of the append-only file, and Redis does not start until this end is cut off.
+    pub fn repair_at_start(self) -> Self {
+        Self { repairs_at_start: true, ..self }
+    }
+
+    /// Chooses the executable, such as `valkey-server`, instead of the `redis-server` in `PATH`.
+    pub fn executable(self, path: impl Into<PathBuf>) -> Self {
+        Self { executable: Some(path.into()), ..self }
+    }
+
+    /// Adds the line `name value` to the configuration file of the primary and of each replica.
+    ///
+    /// # Panics
+    /// Panics if the option is malformed, or sets the address, data folder, primary or log.
+    #[track_caller]
+    pub fn option(mut self, name: &str, value: impl Display) -> Self {
+        self.options.set(name, value, RESERVED);
+        self
+    }
+
+    /// Adds the line `sentinel name NAME value` to the configuration file of each sentinel, for example for
+    /// `down-after-milliseconds`.
+    ///
+    /// # Panics
+    /// Panics if the option is malformed, or is `monitor`.
+    #[track_caller]
+    pub fn sentinel_option(mut self, name: &str, value: impl Display) -> Self {
+        self.sentinel_options.set(name, value, &["monitor"]);
+        self
+    }
+
+    /// Adds the primary, the replicas and the sentinels to a simulation.
+    ///
+    /// # Panics
+    /// Panics if Redis is not installed, if the name is taken or no host name, or if there are options for sentinels but no
+    /// sentinels.
+    #[track_caller]
+    pub fn declare(&self, sim: &mut Sim) -> Servers {
+        let executable = PACKAGE.find(self.executable.as_deref());
+        let launcher = if self.repairs_at_start { repair_and_start(&executable) } else { command(&executable) };
+        // The settings are in files, because a sentinel rewrites them at a failover.
+        let settings = self.options.lines(|name, value| match value {
+            "" => format!("{name} \"\""),
+            _ => format!("{name} {value}"),
+        });
+        let server = |name: &str, role: &str| {
+            let text = format!("{settings}replica-announce-ip {name}\n{role}");
+            launcher.clone().file_with("/data/redis.conf", text).arg("/data/redis.conf").current_dir("/data")
+        };
+        let primary = server(&self.name, "").ready_on_port(ENDPOINT.port);
+        let mut nodes = vec![Node::declare(sim, &self.name, ENDPOINT, primary)];
+        for name in self.names("replica", self.replicas) {
+            let replica = server(&name, &format!("replicaof {} {}\n", self.name, ENDPOINT.port))
+                .ready_on_output("REPLICA sync: Finished with success");
+            nodes.push(Node::declare(sim, &name, ENDPOINT, replica));
+        }
+        let sentinels = self.declare_sentinels(sim, &executable, &nodes);
+        Servers { nodes, sentinels }
+    }
+
+    #[track_caller]
+    fn declare_sentinels(&self, sim: &mut Sim, executable: &Path, nodes: &[Node]) -> Vec<Node> {
+        let primary = &self.name;
+        let options = self.sentinel_options.lines(|name, value| format!("sentinel {name} {primary} {value}"));
+        assert!(
+            self.sentinels > 0 || options.is_empty(),
+            "failed to declare `{primary}`: it has a `sentinel_option` but no sentinel; call `sentinels(3)`"
+        );
+        let names = self.names("sentinel", self.sentinels);
+        let (port, quorum) = (ENDPOINT.port, self.sentinels / 2 + 1);
+        let mut sentinels = vec![];
+        for name in &names {
+            let text = format!(
+                "sentinel resolve-hostnames yes\nsentinel announce-hostnames yes\nsentinel announce-ip {name}\n\
+                 sentinel monitor {primary} {primary} {port} {quorum}\n{options}"
+            );
+            let mut sentinel = command(executable)
+                .file_with("/data/sentinel.conf", text)
+                .args(["/data/sentinel.conf", "--sentinel"])
+                .current_dir("/data")
+                .ready_on_port(SENTINEL.port);
+            // A sentinel logs each peer that it discovers as `… HOST PORT @ PRIMARY …`.
+            let replicas = nodes[1..].iter().map(|replica| (replica.name(), ENDPOINT.port));
+            let others = names.iter().filter(|other| *other != name).map(|other| (other.as_str(), SENTINEL.port));
+            for (host, port) in replicas.chain(others) {
+                sentinel = sentinel.ready_on_output(format!(" {host} {port} @ "));
+            }
+            sentinels.push(Node::declare(sim, name, SENTINEL, sentinel));
+        }
+        start_together(sim, &sentinels, nodes);
+        sentinels
+    }
+
+    fn names(&self, role: &str, count: usize) -> Vec<String> {
+        (1..=count).map(|number| format!("{}-{role}-{number}", self.name)).collect()
+    }
+}
+
+/// Returns a command that repairs the append-only file, and then starts the server with the further arguments.
+#[track_caller]
+fn repair_and_start(executable: &Path) -> Command {
+    const SCRIPT: &str = r#"for file in */*.manifest *.aof; do [ ! -f "$file" ] || echo y | "$0" --fix "$file"; done
+exec "$@""#;
+    // The tool is the server under another name, which decides what it does. Links to the server may lack it.
+    let tool = executable.file_name().unwrap_or_default().to_string_lossy().replace("server", "check-aof");
+    let installed = executable.canonicalize().unwrap_or_else(|_| executable.into());
+    let tool = PACKAGE.find(Some(&installed.with_file_name(tool)));
+    let server = tool.with_file_name(executable.file_name().unwrap_or_default());
+    command("/bin/sh").args(["-c", SCRIPT]).args([tool, server]).read_only(installed.with_file_name(".."))
+}
