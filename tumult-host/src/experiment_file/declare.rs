@@ -113,6 +113,7 @@ fn command(machine: &Machine, name: &str, words: &Words) -> Command {
 }
 
 /// Declares the process of a client, its probes and its invariant.
+#[expect(clippy::redundant_closure_for_method_calls, reason = "the path of a method has only one lifetime")]
 fn add_client(x: &mut Experiment<'_>, client: &'static Client, post: Duration) -> Observed<Results> {
     let (name, every) = (&client.name, client.every.0);
     let results = x.observe(name, Results::new(client));
