@@ -181,7 +181,7 @@ impl Tracee {
     pub(crate) fn call(&self, number: c_long, arguments: &[usize]) -> io::Result<usize> {
         let [rdi, rsi, rdx, r10, r8, r9] = std::array::from_fn(|n| arguments.get(n).map_or(0, |value| *value as u64));
         let (rip, rax) = (self.call_address.get() as u64, number as u64);
-        self.set_registers(Registers { rip, rax, rdi, rsi, rdx, r10, r8, r9, ..self.registers()? })?;
+        self.set_registers(Registers { rip, rax, rdi, rsi, rdx, r10, r8, r9, ..self.initial.registers.get() })?;
         loop {
             match self.resume(libc::PTRACE_CONT)? {
                 Some(Stop::Tick) => {}

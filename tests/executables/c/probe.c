@@ -238,6 +238,12 @@ int main(int count, char **arguments) {
     } else if (!strcmp(what, "fork")) {
         fork();
         sleep_forever(NULL);
+    } else if (!strcmp(what, "zombies")) {
+        int children = 0;
+        for (pid_t child; (child = vfork()) >= 0; children++) {
+            if (child == 0) _exit(0);
+        }
+        printf("%d %d\n", children, errno == EAGAIN);
     } else if (!strcmp(what, "call")) {
         syscall(atol(arguments[2]), 0, 0, 0, 0, 0, 0);
     } else {

@@ -37,8 +37,7 @@ pub(super) fn prctl(me: &Thread, option: c_int, name: Ptr<u8>) -> Result<c_int, 
         }
         libc::PR_GET_PDEATHSIG => name.cast().write(me, me.process.family.orphan_signal.get()).map(|()| 0),
         // libcap counts the capabilities in this way. No process can have any.
-        libc::PR_CAPBSET_READ if name.address() < CAPABILITIES => Ok(0),
-        libc::PR_CAPBSET_READ => Err(Errno(libc::EINVAL)),
+        libc::PR_CAPBSET_READ => (name.address() < CAPABILITIES).then_some(0).ok_or(Errno(libc::EINVAL)),
         libc::PR_GET_DUMPABLE => Ok(1),
         // The simulated release of Linux is older than this option. Programs then read `/proc/self/auxv`.
         PR_GET_AUXV => Err(Errno(libc::EINVAL)),

@@ -186,9 +186,12 @@ impl Maps {
             pages.real.read_exact_at(&mut now, at).expect("the real file is long enough");
             runtime::with(|w| {
                 let n = w.disks.get_mut(self.process).load(ino, at, &mut before);
+                if now[..n] == before[..n] {
+                    return;
+                }
                 let differs = |(a, b): (&u8, &u8)| a != b;
-                let Some(first) = now[..n].iter().zip(&before).position(differs) else { return };
-                let last = now[..n].iter().zip(&before).rposition(differs).expect("a first difference exists");
+                let first = now[..n].iter().zip(&before).position(differs).expect("a difference exists");
+                let last = now[..n].iter().zip(&before).rposition(differs).expect("a difference exists");
                 let stored = &now[first..=last];
                 let date = w.wall_clock_of(self.process);
                 let World { core, disks, .. } = w;

@@ -17,6 +17,9 @@ use crate::memory::Ptr;
 use crate::thread::Thread;
 use crate::{signals, wait};
 
+/// Maximum number of processes of a machine, so that a program which forks without end cannot exhaust the real one.
+const PROCESSES_MAX: usize = 2048;
+
 /// An executable or a script that is about to run.
 #[derive(Debug)]
 pub struct ProgramFile {
@@ -32,6 +35,10 @@ pub struct ProgramFile {
 impl Proxy {
     /// Starts a child whose only thread runs `main`, and returns its ID.
     pub fn fork(&self, remote: Rc<dyn Remote>, main: Body) -> Result<c_int, c_int> {
+        if self.0.machine().processes.borrow().len() >= PROCESSES_MAX {
+            remote.release();
+            return Err(Errno::refused(libc::EAGAIN, format!("more than {PROCESSES_MAX} processes on a machine")).0);
+        }
         let (name, stack) = (self.0.name.borrow().clone(), self.0.alternate_stack.get());
         let main = move |proxy: Self| {
             proxy.0.name.replace(name);

@@ -231,8 +231,9 @@ fn wake_receiver(process: &Process, running: Option<&Thread>) {
         return;
     }
     let threads = process.threads.borrow();
-    let takes = |t: &Thread| t.is_living() && pending & (!t.signals.mask.get() | t.signals.awaited.get()) != 0;
-    if let Some(other) = threads.iter().find(|t| running.is_none_or(|me| !std::ptr::eq(me, &***t)) && takes(t)) {
+    let is_other = |t: &Thread| t.is_living() && running.is_none_or(|me| !std::ptr::eq(me, t));
+    let takes = |t: &Thread| pending & (!t.signals.mask.get() | t.signals.awaited.get()) != 0;
+    if let Some(other) = threads.iter().find(|t| is_other(t) && takes(t)) {
         other.wake();
     }
 }

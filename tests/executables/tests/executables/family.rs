@@ -68,6 +68,11 @@ fn children_end_with_their_machine() {
 }
 
 #[test]
+fn number_of_processes_is_limited() {
+    assert_eq!(printed(1, c_probe("zombies")), ["2047 1"]);
+}
+
+#[test]
 fn file_of_the_disk_hides_the_real_one() {
     let (real, own) = (folder("hidden"), folder("hiding").join("own"));
     std::fs::create_dir(real.join("inner")).unwrap();
