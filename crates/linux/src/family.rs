@@ -1,4 +1,4 @@
-//! The relations between the processes of a machine: parents, groups and sessions; and the life of a child.
+//! The relations between the processes of a machine: parents, groups and sessions; and the end of a child.
 //!
 //! A child is always a remote process. When it must end, its threads are *dismissed*: their waits are interrupted, their
 //! calls return, and the last one closes what the process had open. So, as on Linux, an operation of the disk that has begun
