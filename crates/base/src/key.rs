@@ -9,7 +9,9 @@
 use std::fmt;
 use std::time::Duration;
 
-use super::chacha::ChaCha8;
+use rand_chacha::ChaCha8Rng;
+use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
+
 use super::{Probability, Seed, time::nanos};
 
 /// A 256-bit key that is derived from the seed by a path of names.
@@ -32,14 +34,16 @@ impl Key {
 
     /// Returns the key of the `n`th consumer of its kind below this one.
     pub fn numbered(&self, n: u64) -> Self {
+        let mut chacha = ChaCha8Rng::from_seed(self.0);
+        chacha.set_stream(n);
         let mut child = [0; 32];
-        ChaCha8::new(&self.0, n).fill(&mut child);
+        chacha.fill_bytes(&mut child);
         Self(child)
     }
 
     /// Returns a generator that draws in order.
     pub fn stream(&self) -> Stream {
-        Stream(ChaCha8::new(&self.0, 0))
+        Stream(ChaCha8Rng::from_seed(self.0))
     }
 
     /// Returns a generator that is indexed by number and slot.
@@ -152,7 +156,7 @@ pub const fn unit(draw: u64) -> f64 {
 
 /// An ordered stream of ChaCha8 random numbers.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Stream(ChaCha8);
+pub struct Stream(ChaCha8Rng);
 
 impl Stream {
     /// Returns 64 uniformly random bits.
@@ -163,7 +167,7 @@ impl Stream {
 
     /// Fills `bytes` with uniformly random bytes.
     pub fn fill(&mut self, bytes: &mut [u8]) {
-        self.0.fill(bytes);
+        self.0.fill_bytes(bytes);
     }
 
     /// Returns a uniformly random number in `0..n`.

@@ -3,7 +3,6 @@
 //! This crate is a part of [tumult-sim](https://docs.rs/tumult-sim), and has no stable interface of its own.
 
 mod cache;
-mod chacha;
 mod choices;
 pub mod collections;
 mod disk_change;
