@@ -1,4 +1,4 @@
-//! Compiles and runs the example of `README.md`. The `tidy` test compares the two.
+//! Compiles and runs the model of `README.md`. The `tidy` test compares the two.
 
 use std::time::Duration;
 use tumult_sim::{Fault, Sim, net::rpc};

@@ -34,7 +34,7 @@ const ABSENCES: &[Absence] = &[
         invariant: 6,
         words: &["extern"],
         within: &[SIM],
-        except: &["crates/interpose/src/", "crates/linux/src/"],
+        except: &["crates/interpose/src/", "crates/linux/src/", "crates/executables/src/vdso.rs"],
     },
     Absence {
         invariant: 7,

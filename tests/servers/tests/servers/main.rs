@@ -8,6 +8,7 @@ mod determinism;
 mod etcd;
 mod nats;
 mod postgres;
+mod readme;
 mod redis;
 
 use std::path::{Path, PathBuf};
