@@ -6,6 +6,7 @@
 //!
 //! - `executable`: finds an executable, and starts it as the first or as a further process of a machine
 //! - `children`: new threads, processes and programs; `program` finds what to load, and `elf` reads its headers
+//! - `spawned`: the children of programs that run in the address space of the simulator
 //! - `tracee`: the real process: its registers, its memory, and the calls that the simulator makes in it
 //! - `confinement`: its start, and the filter that keeps it from the real system
 //! - `process`: a process, as the handlers see it
@@ -59,6 +60,8 @@ pub mod real_files;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod space;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod spawned;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod spins;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod stacks;
@@ -70,6 +73,10 @@ mod tracee;
 mod vdso;
 
 pub use executable::Executable;
+#[cfg(not(all(answers_libc, target_arch = "x86_64")))]
+pub use executable::allow_children;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
+pub use spawned::allow_children;
 
 /// An executable and its inputs, as a test declares them.
 #[derive(Clone, Debug, Default)]

@@ -9,6 +9,9 @@ use tumult_runtime::runtime::BoxFuture;
 
 use crate::Invocation;
 
+/// Does nothing, so the start of a child fails the run.
+pub const fn allow_children() {}
+
 /// Has no values, as no executable can run. The private field hides that from the lints of callers.
 #[derive(Clone, Debug)]
 pub struct Executable(Infallible);

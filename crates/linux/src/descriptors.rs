@@ -9,6 +9,7 @@ use std::ffi::c_int;
 use std::rc::Rc;
 
 use super::errno::Errno;
+use super::files::OpenFile;
 use super::object::{Object, WaitMode};
 use super::pairs::{PAIRS, Pairs};
 use super::thread::{Thread, me};
@@ -55,6 +56,18 @@ impl Open {
 
     pub(super) fn wait_mode(&self) -> WaitMode {
         WaitMode { nonblocking: self.status.get() & libc::O_NONBLOCK != 0 }
+    }
+
+    /// Checks the buffers of a transfer. `bits` combines their addresses, and their lengths if there are several.
+    ///
+    /// # Errors
+    /// EINVAL if the file was opened for direct I/O, and they are not aligned to sectors.
+    #[inline]
+    pub(super) fn check_alignment(&self, bits: usize) -> Result<(), Errno> {
+        if self.status.get() & libc::O_DIRECT == 0 {
+            return Ok(());
+        }
+        self.downcast::<OpenFile>(0).map_or(Ok(()), |file| file.aligned(bits as u64))
     }
 
     /// Returns the object as a `T`.
@@ -118,6 +131,7 @@ impl Descriptors {
         match fd {
             0..3 => self.standard.get_mut(fd as usize),
             PAIRS.. => self.pairs.slots.get_mut(&fd),
+            FIRST_SHARED.. if self.first == LOWEST => self.pairs.slots.get_mut(&fd),
             _ => self.slots.get_mut(usize::try_from(fd.checked_sub(self.first)?).ok()?),
         }
     }
@@ -333,9 +347,16 @@ impl Process {
     /// Replaces the descriptors of a new child with those of its parent, which refer to the same open files.
     pub(super) fn inherit_descriptors(&self, parent: &Self) {
         let count = Some(parent.count_descriptors(|count| *count));
-        let Descriptors { first, standard, slots, .. } = &*parent.descriptors.borrow();
-        let (first, standard, slots) = (*first, standard.clone(), slots.clone());
-        self.descriptors.replace(Descriptors { first, standard, slots, pairs: Pairs::default(), count });
+        let (table, mut pairs) = (parent.descriptors.borrow(), Pairs::default());
+        let (standard, mut slots) = (table.standard.clone(), table.slots.clone());
+        pairs.slots.clone_from(&table.pairs.slots);
+        // The high numbers of a parent that shares statics stay valid, beside the child's own.
+        if table.first != LOWEST {
+            for (fd, slot) in (table.first..).zip(slots.drain(..)) {
+                pairs.slots.insert(fd, slot);
+            }
+        }
+        self.descriptors.replace(Descriptors { first: LOWEST, standard, slots, pairs, count });
     }
 
     /// Installs an open file that another process has passed, and returns its number.

@@ -79,6 +79,12 @@ unsafe extern "C" {
     static mut environ: *const *const c_char;
 }
 
+/// Returns the value of `environ`.
+pub(super) fn shown() -> *const *const c_char {
+    // SAFETY: as for any reader of `environ`, the program must not change the real environment at the same time.
+    unsafe { environ }
+}
+
 impl Environment {
     pub(super) fn get(&self, name: &[u8]) -> Option<&CStr> {
         self.variables.get(name).map(CString::as_c_str)
@@ -86,7 +92,12 @@ impl Environment {
 
     /// Returns the variables as `/proc` shows them: `NAME=value` and a zero for each.
     pub(super) fn block(&self) -> Vec<u8> {
-        self.variables.iter().flat_map(|(name, value)| [name, &b"="[..], value.as_bytes_with_nul()].concat()).collect()
+        self.texts().into_iter().flat_map(|text| text.into_iter().chain([0])).collect()
+    }
+
+    /// Returns `NAME=value` for each variable.
+    pub(super) fn texts(&self) -> Vec<Vec<u8>> {
+        self.variables.iter().map(|(name, value)| [name, &b"="[..], value.as_bytes()].concat()).collect()
     }
 
     pub(super) fn set(&mut self, name: &[u8], value: CString) {

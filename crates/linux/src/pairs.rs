@@ -67,7 +67,7 @@ impl Process {
         if !(PAIRS..NEXT.load(Ordering::Relaxed)).contains(&fd) || known(fd) {
             return Err(Errno(libc::EBADF));
         }
-        let ends = UnixStream::pair(self).map(|end| -> Rc<dyn Object> { Rc::new(end) });
+        let ends = UnixStream::pair(self, false).map(|end| -> Rc<dyn Object> { Rc::new(end) });
         self.put_pair(fd & !1, ends, libc::O_RDWR | libc::O_NONBLOCK);
         self.descriptors.borrow_mut().pairs.relies_on_statics = true;
         Ok(())

@@ -87,6 +87,10 @@ pub(super) fn interruptible<T>(
         me.has_read_pair.set(false);
         me.polling.take();
         me.give_turn(why);
+        // A stopped process takes nothing from the object for which it waits.
+        while me.process.family.is_stopped() && !me.signals.is_dismissed() {
+            me.give_turn("SIGCONT (its process is stopped)");
+        }
         match ready(me) {
             None if interrupts != Interrupts::Nothing && handled() != before => return Err(Errno(libc::EINTR)),
             None => {}

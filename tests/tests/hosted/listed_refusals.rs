@@ -180,7 +180,6 @@ fn listed_functions_fail_the_run_with_their_name() {
     assert!(!prose.contains(char::is_alphanumeric), "entries without a case: {prose}");
     let names = rest.split('`').skip(1).step_by(2).flat_map(|name| match name {
         "exec*" => vec!["execl", "execle", "execlp", "execv", "execve", "execvp", "execvpe"],
-        "posix_spawn*" => vec!["posix_spawn", "posix_spawnp"],
         name => vec![name],
     });
     let mut called = 0;

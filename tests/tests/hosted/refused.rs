@@ -23,9 +23,7 @@ fn refused(main: impl Fn() + 'static) -> String {
 }
 
 #[test]
-fn starting_other_programs_is_rejected() {
-    let message = refused(|| drop(Command::new("true").spawn()));
-    assert!(message.contains("`posix_spawnp`") || message.contains("`fork`"), "{message}");
+fn fork_and_other_unsupported_calls_are_rejected() {
     // SAFETY: the call is rejected without an effect.
     let fork = refused(|| _ = unsafe { libc::fork() });
     // SAFETY: as above.
@@ -71,6 +69,7 @@ fn unsupported_sockets_are_rejected_by_name() {
         let mut room = [0; 2];
         // SAFETY: the array has space for two descriptors.
         unsafe { libc::socketpair(libc::AF_UNIX, libc::SOCK_SEQPACKET, 0, room.as_mut_ptr()) };
+        super::os::write(room[0], &[0; 4097]);
     };
     // SAFETY: the function has no precondition.
     let one = || _ = unsafe { libc::socket(libc::AF_UNIX, libc::SOCK_SEQPACKET, 0) };

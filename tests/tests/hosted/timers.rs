@@ -181,3 +181,19 @@ fn a_busy_wait_for_a_timer_ends() {
     });
     assert!(polls > 64, "{polls}");
 }
+
+#[test]
+fn alarm_arrives_at_a_signalfd_after_its_time() {
+    let received = || {
+        // SAFETY: all zeros are an empty set, which outlives the calls.
+        let (fd, replaced) = unsafe {
+            let mut set = std::mem::zeroed();
+            libc::sigaddset(&raw mut set, libc::SIGALRM);
+            libc::sigprocmask(libc::SIG_BLOCK, &raw const set, std::ptr::null_mut());
+            (libc::signalfd(-1, &raw const set, 0), [libc::alarm(9), libc::alarm(5)])
+        };
+        let (info, waited) = timed(|| super::os::read(fd, 128).unwrap());
+        (replaced, i32::from(info[0]), waited.as_secs_f64().round() as u64)
+    };
+    assert_eq!(super::threads::alone(1, received).0, ([0, 9], libc::SIGALRM, 5));
+}

@@ -67,7 +67,7 @@ pub(super) fn waitid(
 }
 
 /// Returns the ID and the status of the oldest child that has changed in a way that `options` ask for.
-fn wait_for_change(me: &Thread, pid: pid_t, options: c_int) -> Result<Option<(pid_t, c_int)>, Errno> {
+pub(super) fn wait_for_change(me: &Thread, pid: pid_t, options: c_int) -> Result<Option<(pid_t, c_int)>, Errno> {
     let is_wanted = |change: &c_int| match *change {
         change if libc::WIFCONTINUED(change) => options & libc::WCONTINUED != 0,
         change if libc::WIFSTOPPED(change) => options & libc::WSTOPPED != 0,
@@ -146,6 +146,8 @@ pub(super) fn setpgid(me: &Thread, pid: pid_t, group: pid_t) -> Result<(), Errno
         () if group < 0 => libc::EINVAL,
         () if !is_caller && family.parent.get() != me.process.pid() => libc::ESRCH,
         () if family.session.get() != session => libc::EPERM,
+        // Unlike the first process, most programs do not lead their session when they are started, and expect no error.
+        () if session == process.pid() && !process.is_first() => libc::EPERM,
         () if !is_caller && family.has_replaced_program.get() => libc::EACCES,
         () if group != process.pid() && (members.is_empty() || session == process.pid()) => libc::EPERM,
         () => {

@@ -6,7 +6,6 @@ use std::rc::Rc;
 use super::files::locks;
 use crate::descriptors::Open;
 use crate::errno::Errno;
-use crate::files::OpenFile;
 use crate::memory::{Buffers, IoVec, Ptr};
 use crate::objects::pipe;
 use crate::thread::Thread;
@@ -16,6 +15,7 @@ use crate::wait;
 pub(super) fn read(me: &Thread, fd: c_int, into: Ptr<u8>, len: usize) -> Result<usize, Errno> {
     wait::interleave(me);
     let open = me.process.open_at(fd)?;
+    open.check_alignment(into.address())?;
     into.fill(me, len, |room| open.object.read(me, room, open.wait_mode()))
 }
 
@@ -24,6 +24,7 @@ pub(super) fn readv(me: &Thread, fd: c_int, list: Ptr<IoVec>, count: c_int) -> R
     wait::interleave(me);
     let open = me.process.open_at(fd)?;
     let buffers = Buffers::read(me, list, count)?;
+    open.check_alignment(buffers.bits())?;
     if open.object.has_message_boundaries() {
         return buffers.fill(&mut |room| open.object.read(me, room, open.wait_mode()));
     }
@@ -48,6 +49,7 @@ pub(super) fn readv(me: &Thread, fd: c_int, list: Ptr<IoVec>, count: c_int) -> R
 /// Writes to the object behind the descriptor.
 pub(super) fn write(me: &Thread, fd: c_int, from: Ptr<u8>, len: usize) -> Result<usize, Errno> {
     let open = target_of_write(me, fd)?;
+    open.check_alignment(from.address())?;
     open.object.write(me, &from.bytes(me, len)?, open.wait_mode())
 }
 
@@ -55,9 +57,7 @@ pub(super) fn write(me: &Thread, fd: c_int, from: Ptr<u8>, len: usize) -> Result
 pub(super) fn writev(me: &Thread, fd: c_int, list: Ptr<IoVec>, count: c_int) -> Result<usize, Errno> {
     let open = target_of_write(me, fd)?;
     let buffers = Buffers::read(me, list, count)?;
-    if open.downcast::<OpenFile>(0).is_ok_and(OpenFile::is_direct) {
-        return buffers.write_each(&mut |part, _| open.object.write(me, part, open.wait_mode()));
-    }
+    open.check_alignment(buffers.bits())?;
     open.object.write(me, &buffers.gather()?, open.wait_mode())
 }
 

@@ -9,7 +9,7 @@ use tumult_interpose::hosting;
 
 use super::handler::{Handler, handler};
 use super::time::{nanoseconds, timespec_of};
-use super::{ANSWERS, children, shared_memory, table, timers};
+use super::{ANSWERS, shared_memory, table, timers};
 use crate::errno::Errno;
 use crate::memory::Ptr;
 use crate::thread::Thread;
@@ -21,13 +21,6 @@ pub(crate) fn call(me: &Thread, number: c_long, [a, b, c, d, e, f]: [usize; 6]) 
     let handler: Handler = match number {
         libc::SYS_nanosleep => handler!(nanosleep),
         libc::SYS_clock_nanosleep => handler!(clock_nanosleep),
-        libc::SYS_wait4 => handler!(children::wait4),
-        libc::SYS_waitid => handler!(children::waitid),
-        libc::SYS_signalfd4 => handler!(super::signals::signalfd4),
-        #[cfg(target_arch = "x86_64")]
-        libc::SYS_alarm => handler!(timers::alarm),
-        libc::SYS_getitimer => handler!(timers::getitimer),
-        libc::SYS_setitimer => handler!(timers::setitimer),
         libc::SYS_timer_create => handler!(timers::timer_create),
         libc::SYS_timer_settime => handler!(timers::timer_settime),
         libc::SYS_timer_gettime => handler!(timers::timer_gettime),

@@ -11,7 +11,7 @@ use super::handler::{ErrorNumber, InProgram};
 use super::sockets::{self, messages, options, transfer};
 use super::{
     children, descriptors, epoll, eventfd, futex, identity, ioctl, limits, pipe, poll, process, processors, scheduling,
-    signals, time, timerfd, usage,
+    signals, time, timerfd, timers, usage,
 };
 
 table! {
@@ -182,9 +182,15 @@ table! {
     [SYS_kill] kill => signals::kill;
     [SYS_tgkill] tgkill => signals::tgkill;
     [SYS_pause on "x86_64"] pause => signals::pause;
+    [SYS_signalfd4] => signals::signalfd4;
+    [SYS_alarm on "x86_64"] alarm => timers::alarm;
+    [SYS_getitimer] getitimer => timers::getitimer;
+    [SYS_setitimer] setitimer => timers::setitimer;
 
     // The process and its user
     [SYS_exit_group] => process::exit_group;
+    [SYS_wait4] wait4 => children::wait4;
+    [SYS_waitid] waitid => children::waitid;
     [SYS_prctl] prctl => process::prctl;
     [SYS_getpid] getpid => identity::getpid;
     [SYS_getppid] getppid => children::getppid;

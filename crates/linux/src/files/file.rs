@@ -202,7 +202,7 @@ impl OpenFile {
     pub(crate) fn read_at(&self, into: &mut [u8], offset: u64) -> Result<usize, Errno> {
         self.readable()?;
         within_limit(offset, into.len())?;
-        self.aligned(into.as_ptr() as u64 | into.len() as u64 | offset)?;
+        self.aligned(into.len() as u64 | offset)?;
         self.read_unaligned(into, offset)
     }
 
@@ -227,7 +227,7 @@ impl OpenFile {
     pub(crate) fn write_at(&self, from: &[u8], offset: u64) -> Result<(usize, u64), Errno> {
         self.writable(libc::EBADF)?;
         within_limit(offset, from.len())?;
-        self.aligned(from.as_ptr() as u64 | from.len() as u64 | offset)?;
+        self.aligned(from.len() as u64 | offset)?;
         self.maps.borrow().write_back(self.ino);
         let appends = self.status.get() & libc::O_APPEND != 0;
         let written = self.perform(Action::Write, from, |d, fd, now| {
@@ -299,13 +299,9 @@ impl OpenFile {
     }
 
     /// Checks that direct I/O is aligned to sectors. `all` combines the bits of the values to check.
-    fn aligned(&self, all: u64) -> Result<(), Errno> {
-        if self.is_direct() && !all.is_multiple_of(SECTOR) { Err(Errno(libc::EINVAL)) } else { Ok(()) }
-    }
-
-    /// Returns whether reads and writes bypass the page cache, so that each buffer must be aligned.
-    pub(crate) fn is_direct(&self) -> bool {
-        self.status.get() & libc::O_DIRECT != 0
+    pub(crate) fn aligned(&self, all: u64) -> Result<(), Errno> {
+        let is_direct = self.status.get() & libc::O_DIRECT != 0;
+        if is_direct && !all.is_multiple_of(SECTOR) { Err(Errno(libc::EINVAL)) } else { Ok(()) }
     }
 }
 
@@ -350,10 +346,9 @@ impl Object for OpenFile {
         self.position.advance(me, |at| self.write_at(from, at))
     }
 
-    /// All buffers of a `readv` are read at once. With direct I/O they are read one by one, because each must be
-    /// aligned.
+    /// All buffers of a `readv` are read at once.
     fn has_message_boundaries(&self) -> bool {
-        !self.is_direct()
+        true
     }
 
     fn can_be_polled(&self) -> bool {

@@ -1,7 +1,7 @@
 //! File locks: `flock` locks whole open files; `fcntl` locks ranges, for the process or for one open file.
 //!
 //! Each machine has its own disk, so only its processes and open files can conflict. As on Linux, the two kinds of locks
-//! ignore each other. Deadlocks between processes are not detected, and are reported as hangs.
+//! ignore each other. Only a deadlock of range locks that processes own is detected.
 
 use tumult_kernel::task::Waiter;
 
@@ -30,7 +30,7 @@ pub(crate) enum Owner {
 /// A range lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct RangeLock {
-    ino: u64,
+    pub(crate) ino: u64,
     pub(crate) owner: Owner,
     pub(crate) exclusive: bool,
     pub(crate) range: Range,
@@ -49,6 +49,8 @@ pub(crate) struct Locks {
     wholes: Vec<FileLock>,
     ranges: Vec<RangeLock>,
     waiting: Vec<Waiter>,
+    /// The range locks for which threads wait.
+    wanted: Vec<RangeLock>,
 }
 
 impl Locks {
@@ -81,6 +83,22 @@ impl Locks {
     pub(crate) fn conflicting(&self, ino: u64, owner: Owner, exclusive: bool, range: Range) -> Option<RangeLock> {
         let others = self.ranges.iter().filter(|h| h.ino == ino && h.owner != owner && (h.exclusive || exclusive));
         others.filter(|h| h.range.overlaps(range)).min_by_key(|h| h.range.start).copied()
+    }
+
+    /// Records that a thread waits for `lock`. Returns false instead if its process would then wait for itself.
+    pub(crate) fn begin_wait(&mut self, lock: RangeLock) -> bool {
+        let holder = |lock: &RangeLock| Some(self.conflicting(lock.ino, lock.owner, lock.exclusive, lock.range)?.owner);
+        let next = |owner: &Owner| self.wanted.iter().find(|wanted| wanted.owner == *owner).and_then(holder);
+        let mut chain = std::iter::successors(holder(&lock), next).take(self.wanted.len() + 1);
+        let is_deadlock = matches!(lock.owner, Owner::Process(_)) && chain.any(|owner| owner == lock.owner);
+        if !is_deadlock {
+            self.wanted.push(lock);
+        }
+        !is_deadlock
+    }
+
+    pub(crate) fn end_wait(&mut self, lock: RangeLock) {
+        self.wanted.extract_if(.., |wanted| *wanted == lock).next();
     }
 
     /// Sets the lock of an owner on a range: exclusive, shared, or none if `lock` is `None`. Returns the waiters to

@@ -53,7 +53,7 @@ pub(super) use fifo::{Fifos, OpenFifo};
 pub(crate) use file::{OpenFile, perform_at_path, seek_target, with_disk};
 pub(super) use flags::Flags;
 pub(super) use location::{Location, canonical, resolve_path};
-pub(super) use lock::{Locks, Owner, Range};
+pub(super) use lock::{Locks, Owner, Range, RangeLock};
 pub(super) use maps::{Maps, PAGE, Region, memory_file};
 pub(super) use mounts::Mounts;
 pub(super) use real::executable;

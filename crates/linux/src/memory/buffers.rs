@@ -18,9 +18,6 @@ pub(crate) struct IoVec {
     pub(crate) len: usize,
 }
 
-/// Writes one buffer, after the given number of bytes of earlier ones.
-type WritePart<'a> = dyn FnMut(&[u8], usize) -> Result<usize, Errno> + 'a;
-
 /// The buffers of one call.
 #[derive(Debug)]
 pub(crate) struct Buffers<'a> {
@@ -71,17 +68,8 @@ impl<'a> Buffers<'a> {
         Ok(len)
     }
 
-    /// Writes the buffers one by one, for direct I/O, which needs their alignment. `write` also gets the number of bytes
-    /// that were written before. Its error is the result only if there are none.
-    pub(crate) fn write_each(&self, write: &mut WritePart<'_>) -> Result<usize, Errno> {
-        let mut done = 0;
-        for part in self.parts() {
-            match write(&part.base.bytes(self.me, part.len)?, done) {
-                Ok(len) => done += len,
-                Err(_) if done > 0 => break,
-                Err(error) => return Err(error),
-            }
-        }
-        Ok(done)
+    /// Combines the bits of all addresses and lengths, which direct I/O needs aligned.
+    pub(crate) fn bits(&self) -> usize {
+        self.parts().iter().filter(|part| part.len > 0).fold(0, |bits, part| bits | part.base.address() | part.len)
     }
 }

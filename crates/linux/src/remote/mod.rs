@@ -7,6 +7,7 @@
 mod core;
 mod programs;
 mod proxy;
+pub(crate) mod spawn;
 
 use std::borrow::Cow;
 use std::ffi::c_int;
@@ -32,6 +33,7 @@ pub use crate::memory::Pages;
 pub use crate::signals::SignalInfo;
 pub use programs::ProgramFile;
 pub use proxy::{Body, Caught, Proxy, SteadyClocks};
+pub use spawn::{Blank, Inputs, StartBlank, allow_children};
 
 /// Maximum duration of the start of a program. It is drawn, because programs seed their generators with the time: nodes of
 /// etcd that start at the same instant choose the same time-outs, and never elect a leader.

@@ -183,6 +183,8 @@ where
 
     fn into_factory(self, finished: impl Fn(T) + 'static) -> Rc<dyn Fn() -> Pin<Box<dyn Future<Output = ()>>>> {
         linux::check().or_panic();
+        #[cfg(feature = "executables")]
+        tumult_executables::allow_children();
         let Self { main, arguments, environment, shares_statics, .. } = self;
         assert!(
             arguments.is_empty() || !shares_statics,

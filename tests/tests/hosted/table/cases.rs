@@ -152,6 +152,11 @@ const PROCESSES: &[Case] = cases! {
     SYS_sigaltstack "[out,0,100000]? 0";
     SYS_kill "pid 10 later";
     SYS_tgkill "pid pid 10 later";
+    SYS_signalfd4 "none: -1 [512] 8 2048";
+    SYS_getitimer "0 out";
+    SYS_setitimer "0 [0,0,1,0]? [5]?";
+    SYS_wait4 "-1 out? 1 out?" ECHILD;
+    SYS_waitid "0 0 out? 4" ECHILD;
     SYS_exit_group "_exit: 0";
     SYS_prctl "16 out";
     SYS_getpid "";
@@ -221,5 +226,6 @@ const ONLY_X86_64: &[Case] = cases! {
     SYS_inotify_init "";
     SYS_time "time: out?";
     SYS_pause "later" EINTR;
+    SYS_alarm "5";
     SYS_getpgrp "";
 };

@@ -23,7 +23,12 @@ pub(crate) fn getcwd(me: &Thread, into: Ptr<u8>, size: usize) -> Result<usize, E
 
 /// Changes the current directory of all threads of the process.
 pub(crate) fn chdir(me: &Thread, path: Ptr<u8>) -> Result<(), Errno> {
-    match locate(me, libc::AT_FDCWD, path, Last::Followed)? {
+    enter(me, locate(me, libc::AT_FDCWD, path, Last::Followed)?)
+}
+
+/// Behaves like `chdir`, for a path that was resolved.
+pub(crate) fn enter(me: &Thread, location: Location) -> Result<(), Errno> {
+    match location {
         Location::Descriptor(fd) => fchdir(me, fd),
         Location::Disk(path) => change_directory(me, &path),
         Location::Nothing => Err(Errno(libc::ENOENT)),

@@ -23,6 +23,7 @@ const FILE_POSITION: off64_t = -1;
 pub(crate) fn pread(me: &Thread, fd: c_int, into: Ptr<u8>, len: usize, at: off64_t) -> Result<usize, Errno> {
     wait::interleave(me);
     let open = me.process.open_at(fd)?;
+    open.check_alignment(into.address())?;
     into.fill(me, len, |room| read_at(&open, room, at))
 }
 
@@ -30,6 +31,7 @@ pub(crate) fn pread(me: &Thread, fd: c_int, into: Ptr<u8>, len: usize, at: off64
 pub(crate) fn pwrite(me: &Thread, fd: c_int, from: Ptr<u8>, len: usize, at: off64_t) -> Result<usize, Errno> {
     wait::interleave(me);
     let open = me.process.open_at(fd)?;
+    open.check_alignment(from.address())?;
     write_at(me, &open, &from.bytes(me, len)?, at)
 }
 
@@ -37,17 +39,17 @@ pub(crate) fn pwrite(me: &Thread, fd: c_int, from: Ptr<u8>, len: usize, at: off6
 pub(crate) fn preadv(me: &Thread, fd: c_int, list: Ptr<IoVec>, count: c_int, at: off64_t) -> Result<usize, Errno> {
     wait::interleave(me);
     let open = me.process.open_at(fd)?;
-    Buffers::read(me, list, count)?.fill(&mut |room| read_at(&open, room, at))
+    let buffers = Buffers::read(me, list, count)?;
+    open.check_alignment(buffers.bits())?;
+    buffers.fill(&mut |room| read_at(&open, room, at))
 }
 
-/// Behaves like `pwrite`, with several buffers and, except for direct I/O, a single write.
+/// Behaves like `pwrite`, with several buffers and a single write.
 pub(crate) fn pwritev(me: &Thread, fd: c_int, list: Ptr<IoVec>, count: c_int, at: off64_t) -> Result<usize, Errno> {
     wait::interleave(me);
     let open = me.process.open_at(fd)?;
     let buffers = Buffers::read(me, list, count)?;
-    if open.downcast::<OpenFile>(0).is_ok_and(OpenFile::is_direct) {
-        return buffers.write_each(&mut |part, done| write_at(me, &open, part, at + done as off64_t));
-    }
+    open.check_alignment(buffers.bits())?;
     write_at(me, &open, &buffers.gather()?, at)
 }
 
@@ -81,7 +83,9 @@ pub(crate) fn pwritev2(
         return pwritev(me, fd, list, count, at);
     }
     let open = me.process.open_at(fd)?;
-    open.object.write(me, &Buffers::read(me, list, count)?.gather()?, open.wait_mode())
+    let buffers = Buffers::read(me, list, count)?;
+    open.check_alignment(buffers.bits())?;
+    open.object.write(me, &buffers.gather()?, open.wait_mode())
 }
 
 /// Implements libc's `preadv2`, whose offset is one parameter.

@@ -5,7 +5,7 @@ use std::ffi::{c_int, c_short};
 use libc::flock64;
 
 use crate::errno::Errno;
-use crate::files::{OpenFile, Owner, Range};
+use crate::files::{OpenFile, Owner, Range, RangeLock};
 use crate::thread::Thread;
 use crate::wait::{self, Interrupts};
 
@@ -119,13 +119,20 @@ pub(in crate::calls) fn control(me: &Thread, fd: c_int, command: c_int, lock: &m
         if matches!(command, libc::F_SETLK | libc::F_OFD_SETLK) {
             return Err(Errno(libc::EAGAIN));
         }
-        wait::interruptible(me, "a lock on a part of a file (fcntl)", None, Interrupts::WithoutRestart, |me| {
-            if conflicting(wanted).is_none() {
-                return Some(());
-            }
-            locks.borrow_mut().wait(me.waiter());
-            None
-        })?;
+        let lock = RangeLock { ino: file.ino, owner, exclusive: wanted == Some(true), range };
+        if !locks.borrow_mut().begin_wait(lock) {
+            return Err(Errno(libc::EDEADLK));
+        }
+        let waited =
+            wait::interruptible(me, "a lock on a part of a file (fcntl)", None, Interrupts::WithoutRestart, |me| {
+                if conflicting(wanted).is_none() {
+                    return Some(());
+                }
+                locks.borrow_mut().wait(me.waiter());
+                None
+            });
+        locks.borrow_mut().end_wait(lock);
+        waited?;
     }
     let woken = locks.borrow_mut().set(file.ino, owner, wanted, range);
     wait::wake_all(woken);

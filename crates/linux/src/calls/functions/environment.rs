@@ -7,10 +7,11 @@
 use std::borrow::Cow;
 use std::ffi::{CStr, CString, c_char, c_int};
 
+use super::spawn::{Texts, read_texts};
 use crate::calls::entry::{Function, by_name};
 use crate::calls::handler::handler;
 use crate::errno::Errno;
-use crate::identity::Environment;
+use crate::identity::{self, Environment};
 use crate::memory::Ptr;
 use crate::thread::Thread;
 
@@ -69,6 +70,24 @@ pub(super) fn putenv(me: &Thread, text: Ptr<u8>) -> Result<(), Errno> {
 pub(super) fn clearenv(me: &Thread) -> Result<(), Errno> {
     change(me, &Environment::clear);
     Ok(())
+}
+
+/// Reads the variables for a child. If the program has derived them from the real `environ`, the child gets those of the
+/// process instead, with the same changes.
+pub(super) fn for_child(me: &Thread, list: Texts) -> Result<Vec<Vec<u8>>, Errno> {
+    let (own, shown) = (me.process.identity.borrow().environment.texts(), Ptr::from_raw(identity::shown().cast()));
+    if list.address() == shown.address() {
+        return Ok(own);
+    }
+    let (passed, shown) = (read_texts(me, list)?, read_texts(me, shown)?);
+    let name = |text: &[u8]| text.split(|byte| *byte == b'=').next().map(<[u8]>::to_vec);
+    let names = |texts: &[Vec<u8>], text: &[u8]| texts.iter().any(|other| name(other) == name(text));
+    if !passed.iter().any(|text| shown.contains(text) && !names(&own, text)) {
+        return Ok(passed);
+    }
+    let set: Vec<_> = passed.iter().filter(|text| !shown.contains(text)).cloned().collect();
+    let is_kept = |text: &&Vec<u8>| !names(&set, text) && (names(&passed, text) || !names(&shown, text));
+    Ok(own.iter().filter(is_kept).chain(&set).cloned().collect())
 }
 
 /// Changes the variables, and updates `environ`.

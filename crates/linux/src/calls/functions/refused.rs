@@ -4,10 +4,13 @@
 use super::stubs::{Answer, Stub, stubs};
 use Answer::{Deny, Fail, Ignore, Refuse};
 
-const PROGRAMS: &str = "declare the other program as a process of the simulation, with `process::program`";
+const FORK: &str = "std's `Command` needs it for `pre_exec`, `uid` and `gid`, and for a name without `/` after a change \
+    of `PATH` or `env_clear`; avoid these, or run the program as an executable, with `process::command`";
+const PROGRAMS: &str = "start the other program with `posix_spawn`, or declare it as a process of the simulation, with \
+    `process::program` or `process::command`";
 const SHARED: &str = "share memory between the threads of one process, and connect processes by sockets";
 const CLOCK: &str = "read clocks with `clock_gettime`, and change them by a fault such as `Fault::clock_step`";
-const TIMERS: &str = "use `timerfd_create`, or a thread that sleeps";
+const TIMERS: &str = "use `timerfd_create`, `setitimer`, or a thread that sleeps";
 const USERS: &str = "each process runs as one user, which `getuid` and `getpwuid_r` return";
 const NAMES: &str = "resolve names with `getaddrinfo`, and pass ports and protocols as numbers";
 const FOLDERS: &str = "read directories with `opendir` and `readdir`";
@@ -23,16 +26,16 @@ const ENDS: &str = "write to `stderr` and call `exit`";
 const MACHINE: &str = "simulated machines have fixed properties";
 
 stubs! {
-    Refuse(PROGRAMS) => fork vfork _Fork __fork __vfork clone __clone execl execle execlp execv execve execvp
-        execvpe execveat fexecve posix_spawn posix_spawnp system popen daemon wordexp ptrace process_vm_readv
-        process_vm_writev rcmd rcmd_af rexec rexec_af iruserok iruserok_af ruserok ruserok_af ruserpass;
+    Refuse(FORK) => fork vfork _Fork __fork __vfork clone __clone;
+    Refuse(PROGRAMS) => execl execle execlp execv execve execvp execvpe execveat fexecve popen daemon wordexp ptrace
+        process_vm_readv process_vm_writev rcmd rcmd_af rexec rexec_af iruserok iruserok_af ruserok ruserok_af
+        ruserpass;
     Refuse(SHARED) => shm_open shm_unlink shmget shmat shmctl shmdt semget semctl semop semtimedop msgget msgctl
         msgrcv msgsnd sem_open sem_close sem_unlink mq_open __mq_open_2 mq_close mq_getattr mq_notify mq_receive
         mq_send mq_setattr mq_timedreceive mq_timedsend mq_unlink memfd_create ftok remap_file_pages;
     Refuse(CLOCK) => clock_settime clock_adjtime settimeofday adjtime adjtimex __adjtimex ntp_adjtime ntp_gettime
         ntp_gettimex ftime;
-    Refuse(TIMERS) => timer_create timer_delete timer_getoverrun timer_gettime timer_settime setitimer getitimer
-        alarm ualarm profil sprofil;
+    Refuse(TIMERS) => timer_create timer_delete timer_getoverrun timer_gettime timer_settime ualarm profil sprofil;
     Refuse(USERS) => setresuid setresgid setreuid setregid seteuid setegid setgroups initgroups setfsuid setfsgid
         setlogin capget capset getlogin getpwuid getpwnam getpwent getpwent_r setpwent endpwent getpw getgrgid
         getgrnam getgrent getgrent_r setgrent endgrent getgrouplist group_member getspnam getspnam_r getspent
@@ -53,7 +56,7 @@ stubs! {
         getdirentries64;
     Refuse(TEMPORARY) => tmpnam tmpnam_r tempnam mktemp;
     Refuse(JOIN) => pthread_tryjoin_np pthread_timedjoin_np pthread_clockjoin_np;
-    Refuse(SIGNALS) => pthread_sigqueue sigqueue signalfd sigset sighold sigrelse sigignore sigpause __sigpause
+    Refuse(SIGNALS) => pthread_sigqueue sigqueue sigset sighold sigrelse sigignore sigpause __sigpause
         __xpg_sigpause sigblock sigsetmask siggetmask sigstack sigreturn sysv_signal __sysv_signal;
     Refuse(TERMINALS) => openpty forkpty login login_tty logout logwtmp getpt posix_openpt grantpt unlockpt ptsname
         ptsname_r __ptsname_r_chk getpass ttyname ttyname_r __ttyname_r_chk ttyslot getttyent getttynam setttyent
@@ -79,8 +82,6 @@ stubs! {
     // Simulated processes have no special rights.
     Deny(libc::EPERM) => mount umount umount2 pivot_root swapon swapoff quotactl acct reboot vhangup klogctl iopl
         ioperm init_module delete_module sethostid revoke;
-    // Simulated processes have no children.
-    Fail(libc::ECHILD) => wait __wait wait3 wait4 waitid waitpid __waitpid;
     // No simulated descriptor is a terminal.
     Fail(libc::ENOTTY) => tcgetattr tcsetattr tcdrain tcflow tcflush tcsendbreak tcgetpgrp tcsetpgrp tcgetsid gtty
         stty;

@@ -20,6 +20,10 @@ const HANDLER: usize = offset_of!(libc::sigaction, sa_sigaction) / 8;
 const MASK: usize = offset_of!(libc::sigaction, sa_mask) / 8;
 const FLAGS: usize = offset_of!(libc::sigaction, sa_flags) / 8;
 
+pub(super) fn signalfd(me: &Thread, fd: c_int, set: Ptr<SignalSet>, flags: c_int) -> Result<c_int, Errno> {
+    signals::signalfd4(me, fd, set, SET_SIZE, flags)
+}
+
 /// Sets the action for a signal, and returns the previous one.
 pub(super) fn sigaction(
     me: &Thread,

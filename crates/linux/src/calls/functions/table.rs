@@ -3,7 +3,7 @@
 use super::locks::{barriers, conditions, mutexes, once, rwlocks, semaphores, spins};
 use super::{
     c11, descriptors, directories, entropy, environment, exits, host_names, interfaces, locale, machine, metadata,
-    paths, registrations, signals, stdio, temporary, threads, users,
+    paths, registrations, signals, spawn, stdio, temporary, threads, users,
 };
 use crate::calls::entry::table;
 use crate::calls::files::{self, attributes, io, names, open, space, special};
@@ -101,6 +101,7 @@ table! {
     [] sigsuspend => signals::sigsuspend;
     [] sigwaitinfo => signals::sigwaitinfo;
     [] sigtimedwait => signals::sigtimedwait;
+    [] signalfd => signals::signalfd;
     [] raise => signals::raise;
     [] killpg => signals::killpg;
     [] sigwait => ErrorNumber(signals::sigwait);
@@ -174,6 +175,15 @@ table! {
     [] cnd_signal => conditions::pthread_cond_signal;
     [] cnd_broadcast => conditions::pthread_cond_broadcast;
     [] call_once => InProgram(once::pthread_once);
+
+    // Children
+    [] posix_spawn => ErrorNumber(spawn::posix_spawn);
+    [] posix_spawnp => ErrorNumber(spawn::posix_spawnp);
+    [] posix_spawn_file_actions_adddup2 => ErrorNumber(spawn::adddup2);
+    [] system => spawn::system;
+    [] wait __wait => spawn::wait;
+    [] waitpid __waitpid => spawn::waitpid;
+    [] wait3 => spawn::wait3;
 
     // The end of the process
     [] exit => exits::exit;

@@ -184,9 +184,10 @@ fn new_pair(me: &Thread, family: c_int, socket_type: c_int, protocol: c_int) -> 
         return Err(Errno(libc::EOPNOTSUPP));
     }
     // Invalid arguments fail with the same errors as for `socket`.
-    new_unix_socket(me, socket_type, protocol)?;
-    if socket_type == libc::SOCK_STREAM {
-        return Ok(UnixStream::pair(&me.process).map(|s| -> Rc<dyn Object> { Rc::new(s) }));
+    let has_packets = socket_type == libc::SOCK_SEQPACKET;
+    new_unix_socket(me, if has_packets { libc::SOCK_STREAM } else { socket_type }, protocol)?;
+    if socket_type != libc::SOCK_DGRAM {
+        return Ok(UnixStream::pair(&me.process, has_packets).map(|s| -> Rc<dyn Object> { Rc::new(s) }));
     }
     Ok(UnixDatagram::pair(&me.process).map(|s| -> Rc<dyn Object> { Rc::new(s) }))
 }

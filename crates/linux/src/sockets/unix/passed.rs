@@ -22,9 +22,9 @@ struct Parcel {
 pub(super) struct InTransit(RefCell<VecDeque<Parcel>>);
 
 impl InTransit {
-    /// Attaches files to some of the unread bytes.
+    /// Attaches files to some of the unread bytes. A packet is such a parcel also without files.
     pub(super) fn add(&self, bytes: Range<usize>, files: &[Rc<Open>]) {
-        if !files.is_empty() && !bytes.is_empty() {
+        if !bytes.is_empty() {
             self.0.borrow_mut().push_back(Parcel { bytes, files: files.to_vec() });
         }
     }

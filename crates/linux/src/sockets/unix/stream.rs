@@ -1,4 +1,6 @@
 //! Unix stream sockets: two pipes, one for each direction.
+//!
+//! A pair can also carry short packets (`SOCK_SEQPACKET`), as the one through which std learns the result of `execve`.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -33,9 +35,9 @@ struct PipePair {
 
 impl PipePair {
     /// Opens a connection, and returns its two ends.
-    fn open(process: ProcessId) -> [Self; 2] {
+    fn open(process: ProcessId, is_atomic: bool) -> [Self; 2] {
         with(|w| {
-            let (there, back) = (w.net.pipes.open(process, false), w.net.pipes.open(process, false));
+            let (there, back) = (w.net.pipes.open(process, is_atomic), w.net.pipes.open(process, is_atomic));
             [Self { reads: back, writes: there }, Self { reads: there, writes: back }]
         })
     }
@@ -117,6 +119,7 @@ pub(crate) struct UnixStream {
     settings: SocketOptions,
     /// Whether `socketpair` created the socket. Programs use such pairs to notify themselves of signals.
     is_of_pair: Cell<bool>,
+    has_packets: bool,
 }
 
 impl UnixStream {
@@ -131,15 +134,16 @@ impl UnixStream {
             queue: Rc::default(),
             settings: SocketOptions::default(),
             is_of_pair: Cell::new(false),
+            has_packets: false,
         }
     }
 
     /// Creates two sockets that are connected to each other.
-    pub(crate) fn pair(process: &Process) -> [Self; 2] {
+    pub(crate) fn pair(process: &Process, has_packets: bool) -> [Self; 2] {
         let mut passing = Passing::default();
-        PipePair::open(process.id).map(|pipe_pair| {
+        PipePair::open(process.id, has_packets).map(|pipe_pair| {
             passing = passing.reversed();
-            let new = Self { passing: passing.clone(), ..Self::new(process) };
+            let new = Self { passing: passing.clone(), has_packets, ..Self::new(process) };
             new.state.set(State::Stream(pipe_pair));
             new.is_of_pair.set(true);
             new
@@ -177,20 +181,38 @@ impl UnixStream {
         Ok(Received { passed: self.passing.incoming.take(len, peek), ..Received::stream(len) })
     }
 
+    /// Receives one packet, and discards the part for which there is no room.
+    fn receive_packet(&self, me: &Thread, into: &mut [u8], peek: bool, how: WaitMode) -> Result<Received, Errno> {
+        let mut packet = [0; libc::PIPE_BUF];
+        let whole = self.receive_some(me, &mut packet, peek, how)?;
+        let len = whole.len.min(into.len());
+        into[..len].copy_from_slice(&packet[..len]);
+        Ok(Received { len, ..whole })
+    }
+
     fn send_some(&self, me: &Thread, from: &[u8], passed: &[Rc<Open>], how: WaitMode) -> Result<usize, Errno> {
         let pipe_pair = self.pipe_pair(libc::ENOTCONN)?;
         let limit = || self.settings.timeout(libc::SO_SNDTIMEO);
+        if self.has_packets && !(1..=libc::PIPE_BUF).contains(&from.len()) {
+            crate::calls::refuse(me, &format!("`send` with a packet of {} bytes (SOCK_SEQPACKET)", from.len()));
+        }
+        let needed = if self.has_packets { from.len() } else { from.len().min(1) };
         wait_for(me, "room in a Unix stream", how, limit, |waiter| {
             with_pipes(|pipes, core| {
                 let s = pipes.readiness(pipe_pair.writes);
                 if !s.reader || !s.writer {
                     return Err(Errno(libc::EPIPE));
                 }
-                if waiter.is_none() && s.room == 0 && !from.is_empty() {
+                if waiter.is_none() && s.room < needed {
                     return Ok(None);
                 }
                 let written = pipes.write(core, pipe_pair.writes, from, || waiter.expect("there is room")())?;
-                Ok(written.inspect(|len| self.passing.outgoing.add(s.unread..s.unread + len, passed)))
+                let is_parcel = self.has_packets || !passed.is_empty();
+                written
+                    .iter()
+                    .filter(|_| is_parcel)
+                    .for_each(|len| self.passing.outgoing.add(s.unread..s.unread + len, passed));
+                Ok(written)
             })
         })
     }
@@ -209,7 +231,12 @@ impl Object for UnixStream {
     }
 
     fn read(&self, me: &Thread, into: &mut [u8], how: WaitMode) -> Result<usize, Errno> {
-        Ok(self.receive_some(me, into, false, how)?.len)
+        let receive = if self.has_packets && !into.is_empty() { Self::receive_packet } else { Self::receive_some };
+        Ok(receive(self, me, into, false, how)?.len)
+    }
+
+    fn has_message_boundaries(&self) -> bool {
+        self.has_packets
     }
 
     /// Returns the events of the socket, like Linux's `unix_poll`.
@@ -280,7 +307,7 @@ impl Object for UnixStream {
 
 impl Socket for UnixStream {
     fn kind(&self) -> (c_int, c_int, c_int) {
-        kind(libc::SOCK_STREAM)
+        kind(if self.has_packets { libc::SOCK_SEQPACKET } else { libc::SOCK_STREAM })
     }
 
     fn settings(&self) -> &SocketOptions {
@@ -338,6 +365,7 @@ impl Socket for UnixStream {
             queue: Rc::default(),
             settings: SocketOptions::default(),
             is_of_pair: Cell::new(false),
+            has_packets: false,
         };
         Ok((Rc::new(new), named(&from)))
     }
@@ -366,7 +394,7 @@ impl Socket for UnixStream {
             }
             Ok(None)
         })?;
-        let [mine, theirs] = PipePair::open(self.process);
+        let [mine, theirs] = PipePair::open(self.process, false);
         self.state.set(State::Stream(mine));
         *self.peer.borrow_mut() = name;
         queue.waiting.borrow_mut().push_back((theirs, self.passing.reversed(), self.name.borrow().clone()));
@@ -419,6 +447,9 @@ impl Socket for UnixStream {
     }
 
     fn receive(&self, me: &Thread, into: &mut [u8], what: ReceiveFlags, how: WaitMode) -> Result<Received, Errno> {
+        if self.has_packets {
+            return self.receive_packet(me, into, what.peek, how);
+        }
         if into.is_empty() {
             // As on Linux, this waits for data.
             self.receive_some(me, &mut [0], true, how)?;
