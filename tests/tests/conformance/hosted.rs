@@ -7,7 +7,7 @@ use tumult_sim::Sim;
 use tumult_sim::process::program;
 
 use crate::log::Log;
-use crate::{Stage as _, difference, real};
+use crate::{Stage as _, difference, executable, real};
 
 pub(crate) mod arm {
     pub(crate) use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -46,10 +46,13 @@ pub(crate) mod traits;
 #[path = "cases/udp.rs"]
 pub(crate) mod udp;
 
-/// Runs `work` and the local tasks that it spawns on one thread, as the real arm does.
-fn block_on<R>(work: impl Future<Output = R>) -> R {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    tokio::task::LocalSet::new().block_on(&runtime, work)
+/// Runs a case and its peer on one thread, as the real arm does.
+fn log_of(case: &rig::Case, directory: &str) -> Log {
+    let (rig, runtime) = (rig::Rig::new(directory), tokio::runtime::Builder::new_current_thread().enable_all().build());
+    tokio::task::LocalSet::new().block_on(&runtime.unwrap(), async {
+        tokio::task::spawn_local(rig.clone().serve());
+        (case.body)(rig).await
+    })
 }
 
 /// Environment variables for the child process: the group of cases to run, and the file for their logs.
@@ -57,7 +60,15 @@ const GROUP: &str = "TUMULT_CONFORMANCE_GROUP";
 const ANSWER: &str = "TUMULT_CONFORMANCE_ANSWER";
 
 /// Describes each case of a group whose log in the simulation differs from that of the real arm, for any seed.
-pub(crate) fn compare(group: &str, real: &[real::rig::Case]) -> Vec<String> {
+/// The cases also run in an executable.
+pub(crate) fn compare(group: &str, real: &[real::rig::Case], own: &[rig::Case]) -> Vec<String> {
+    let in_an_executable = || {
+        let run =
+            |case: &rig::Case| (case.name, Ok(log_of(case, tempfile::tempdir().unwrap().path().to_str().unwrap())));
+        own.iter().map(run).collect()
+    };
+    let expected: Vec<_> =
+        executable::agrees(in_an_executable, || real.iter().map(|case| (case.name, real::run(case))).collect());
     let file = tempfile::NamedTempFile::new().unwrap();
     let child = Command::new(std::env::current_exe().unwrap())
         .args(["--exact", "unmodified::cases_match_in_a_child_process", "--ignored", "--nocapture", "--test-threads=1"])
@@ -67,13 +78,12 @@ pub(crate) fn compare(group: &str, real: &[real::rig::Case]) -> Vec<String> {
     assert!(child.status.success(), "{}", String::from_utf8_lossy(&child.stderr));
     let observed: Vec<Vec<Result<Log, String>>> = serde_json::from_reader(file.reopen().unwrap()).unwrap();
     assert_eq!(observed.len(), real.len());
-    let differs = |(case, seeds): (&real::rig::Case, &Vec<_>)| {
-        let expected = real::run(case);
-        assert!(expected.is_ok() && seeds.len() == SEEDS as usize, "{}: {expected:?}", case.name);
-        let found = seeds.iter().enumerate().find_map(|(n, log)| Some((n, difference(&expected, log)?)));
-        found.map(|(seed, difference)| format!("  {} (seed {seed})\n{difference}", case.name))
+    let differs = |((name, expected), seeds): (&(&str, Result<Log, String>), &Vec<_>)| {
+        assert!(expected.is_ok() && seeds.len() == SEEDS as usize, "{name}: {expected:?}");
+        let found = seeds.iter().enumerate().find_map(|(n, log)| Some((n, difference(expected, log)?)));
+        found.map(|(seed, difference)| format!("  {name} (seed {seed})\n{difference}"))
     };
-    real.iter().zip(&observed).filter_map(differs).collect()
+    expected.iter().zip(&observed).filter_map(differs).collect()
 }
 
 /// Runs `cases` in the child process, if `group` was requested, and writes their logs.
@@ -89,19 +99,14 @@ const SEEDS: u64 = 3;
 
 /// Returns the log of a case with this seed.
 fn run(case: &rig::Case, seed: u64) -> Result<Log, String> {
-    let body = case.body;
+    let case = rig::Case { name: case.name, body: case.body };
     let work = move || {
         let mut sim = Sim::new(seed);
-        let rig = rig::Rig::new("/dir");
         let here = sim.client(
             "here",
             program(move || {
-                let rig = rig.clone();
                 std::fs::create_dir("/dir").unwrap();
-                block_on(async move {
-                    tokio::task::spawn_local(rig.clone().serve());
-                    body(rig).await
-                })
+                log_of(&case, "/dir")
             }),
         );
         sim.survives_panic(here);

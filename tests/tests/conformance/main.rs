@@ -3,6 +3,8 @@
 
 #![expect(clippy::duplicate_mod, reason = "each file of cases is compiled once per arm")]
 
+#[path = "../common/executable.rs"]
+mod executable;
 mod hosted;
 mod log;
 mod planted;
@@ -100,7 +102,7 @@ macro_rules! groups {
 
             $(#[test]
             fn $name() {
-                none(&hosted::compare(stringify!($name), real::$name::CASES));
+                none(&hosted::compare(stringify!($name), real::$name::CASES, hosted::$name::CASES));
             })+
 
             /// Runs in a child process of the tests above, because tokio keeps descriptors in statics.

@@ -41,12 +41,15 @@ fn alone<T: Clone + std::fmt::Debug + 'static>(seed: u64, body: impl Fn() -> T +
 
 /// Runs `body` on the real system, and inside the simulation with several seeds. The results must be equal.
 fn both<T: Clone + PartialEq + std::fmt::Debug + 'static>(body: fn() -> T) -> T {
-    let real = thread::spawn(move || Wrapped(body())).join().unwrap().0;
-    for seed in 0..20 {
-        assert_eq!(alone(seed, body).0, real, "seed {seed}");
-    }
-    assert_eq!(alone(7, body).1, alone(7, body).1);
-    real
+    let on_a_thread = || thread::spawn(move || Wrapped(body())).join().unwrap().0;
+    crate::executable::agrees(on_a_thread, || {
+        let real = on_a_thread();
+        for seed in 0..20 {
+            assert_eq!(alone(seed, body).0, real, "seed {seed}");
+        }
+        assert_eq!(alone(7, body).1, alone(7, body).1);
+        real
+    })
 }
 
 struct Wrapped<T>(T);

@@ -10,6 +10,8 @@ mod clocks;
 mod deadlock;
 mod ends;
 mod epoll;
+#[path = "../common/executable.rs"]
+mod executable;
 mod extremes;
 mod files;
 mod hints;

@@ -8,15 +8,16 @@ use libc::epoll_event;
 
 use super::threads::alone;
 
-/// Runs `body` twice as an unmodified program in the simulation, and once on a real thread of this process. The results
-/// must be equal.
-#[track_caller]
+/// Runs `body` twice as an unmodified program in the simulation, once on a real thread of this process, and once in an
+/// executable. The results must be equal.
 pub(crate) fn both<T: Clone + Debug + PartialEq + Send + 'static>(body: fn() -> T) -> T {
-    let (hosted, hash) = alone(7, body);
-    assert_eq!(alone(7, body), (hosted.clone(), hash), "the same seed gives the same run");
-    let real = std::thread::spawn(body).join().unwrap();
-    assert_eq!(hosted, real, "the simulation differs from the real system");
-    hosted
+    let on_a_thread = || std::thread::spawn(body).join().unwrap();
+    crate::executable::agrees(on_a_thread, || {
+        let (hosted, hash) = alone(7, body);
+        assert_eq!(alone(7, body), (hosted.clone(), hash), "the same seed gives the same run");
+        assert_eq!(hosted, on_a_thread(), "the simulation differs from the real system");
+        hosted
+    })
 }
 
 /// Returns the result of a call, or its `errno`.

@@ -344,7 +344,8 @@ fn unix() -> Vec<(String, i64)> {
 
 /// Returns the notes in which the simulation differs from the real system.
 fn differences(scenario: fn() -> Vec<(String, i64)>) -> Vec<String> {
-    let (simulated, real) = (alone(1, scenario).0, scenario());
+    let real = crate::executable::agrees(scenario, scenario);
+    let simulated = alone(1, scenario).0;
     assert_eq!(simulated.len(), real.len());
     let both = simulated.iter().zip(&real).filter(|(s, r)| s != r);
     both.map(|(s, r)| format!("{}: {:#x}, but {:#x} for real", s.0, s.1, r.1)).collect()

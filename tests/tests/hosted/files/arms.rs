@@ -38,24 +38,27 @@ fn run(case: Case, directory: &Path) -> Log {
     Log(log.0.into_iter().map(|line| line.replace(&name, "DIR")).collect())
 }
 
-/// Runs a case twice on both arms, and compares the two traces.
+/// Runs a case on the real system, in an executable, and twice as an unmodified program, with equal traces.
 pub(crate) fn both(case: Case) {
-    assert_eq!(once_on_each(case), once_on_each(case), "the same seed gives the same trace");
+    assert_eq!(once_on_each(case), simulated(case).1, "the same seed gives the same trace");
 }
 
-/// Runs a case on both arms and returns the trace hash.
+/// Runs a case once on each arm, and returns the trace hash of the unmodified program.
 pub(crate) fn once_on_each(case: Case) -> TraceHash {
-    let hosted = move || {
+    let in_a_new_directory = || run(case, &tempfile::tempdir().unwrap().path().canonicalize().unwrap());
+    let real = crate::executable::agrees(in_a_new_directory, in_a_new_directory);
+    assert!(!real.0.is_empty(), "the log of the case is empty");
+    let (log, hash) = simulated(case);
+    assert_eq!(log, real, "the simulation differs from the real system");
+    hash
+}
+
+fn simulated(case: Case) -> (Log, TraceHash) {
+    alone(1, move || {
         let directory = PathBuf::from("/tmp/case");
         std::fs::create_dir(&directory).unwrap();
         run(case, &directory)
-    };
-    let (log, hash) = alone(1, hosted);
-    let real = tempfile::tempdir().unwrap();
-    let real = run(case, &real.path().canonicalize().unwrap());
-    assert!(!real.0.is_empty(), "the log of the case is empty");
-    assert_eq!(log, real, "the simulation differs from the real system");
-    hash
+    })
 }
 
 /// Declares a test for each case.
