@@ -4,11 +4,14 @@
 #[path = "../../../tests/common/child.rs"]
 mod child;
 mod confinement;
+mod conformance;
 mod determinism;
 mod errors;
 mod family;
 mod faults;
+mod guide;
 mod programs;
+mod spawned;
 
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
