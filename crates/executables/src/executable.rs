@@ -57,6 +57,11 @@ impl Executable {
         &self.0.path
     }
 
+    /// Makes the executable and its real files readable on the machine of the calling thread, which is a simulated one.
+    pub fn mount(&self) {
+        remote::mount(&self.0.readable);
+    }
+
     /// Starts an incarnation of the current process, and returns the future of its main task. Dropping the future kills the
     /// real processes. `finished` gets the exit status, unless a fault kills the incarnation.
     ///

@@ -42,6 +42,11 @@ impl Executable {
         match self.0 {}
     }
 
+    /// Cannot be called, as the type has no values.
+    pub fn mount(&self) {
+        match self.0 {}
+    }
+
     /// Cannot be called either.
     #[expect(clippy::missing_errors_doc, reason = "it never returns")]
     pub fn run_beside(&self) -> Result<std::future::Ready<ExitStatus>, Error> {

@@ -118,7 +118,10 @@ fn add_client(x: &mut Experiment<'_>, client: &'static Client, post: Duration) -
     let (name, every) = (&client.name, client.every.0);
     let results = x.observe(name, Results::new(client));
     let (for_process, phases) = (results.clone(), x.phases());
-    x.process(name, process::program(move || client::run(client, &for_process, &phases, post)).shares_statics());
+    let program = process::program(move || client::run(client, &for_process, &phases, post)).shares_statics();
+    let requests = client.setup.iter().chain([&client.request]).chain(&client.verify);
+    let commands = requests.filter_map(|request| request.command.as_ref());
+    x.process(name, commands.fold(program, |program, command| program.executable(&command.0[0])));
     if client.verify.is_some() {
         x.at_end(READ_BACK, &results);
     }

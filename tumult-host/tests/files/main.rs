@@ -154,6 +154,18 @@ fn machine_is_prepared_and_must_become_ready() {
 }
 
 #[test]
+fn commands_are_judged_by_status_output_and_time() {
+    let run = |command: &str| {
+        let probe = format!("every = '1s'\nrequest.command = \"{command}\"");
+        run("command.toml", with_probe(&probe, "measure = 'value'\nequals = 'value1'"), &[("TUMULT_SEEDS", "1")])
+    };
+    run("redis-cli -h db get key1").journal(0);
+    run("echo other {n}").assert_fails_with(&["the value of `probe` is \"other 4\", expected \"value1\""]);
+    run("sh -c 'echo value1; echo sorry >&2; exit 3'").assert_fails_with(&["exit status: 3 with `value1\\nsorry`"]);
+    run("sleep 60").assert_fails_with(&["timed out"]);
+}
+
+#[test]
 fn invalid_file_runs_nothing() {
     let ran = run("invalid.toml", changed(REDIS, "power-loss db", "power-loss bd"), &[]);
     assert!(ran.code == 2 && ran.report.starts_with("error: invalid.toml:6: `faults[1]`: "), "{}", ran.report);

@@ -31,7 +31,7 @@ pub(crate) use self::core::Core;
 pub use self::core::{core, move_to_core};
 pub use crate::memory::Pages;
 pub use crate::signals::SignalInfo;
-pub use programs::ProgramFile;
+pub use programs::{ProgramFile, mount};
 pub use proxy::{Body, Caught, Proxy, SteadyClocks};
 pub use spawn::{Blank, Inputs, StartBlank, allow_children};
 

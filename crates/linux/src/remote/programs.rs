@@ -20,6 +20,12 @@ use crate::{signals, wait};
 /// Maximum number of processes of a machine, so that a program which forks without end cannot exhaust the real one.
 const PROCESSES_MAX: usize = 2048;
 
+/// Does the same as [`Proxy::mount`], for the calling thread of an unmodified program.
+pub fn mount(paths: &[PathBuf]) {
+    let me = crate::thread::me().expect("a simulated thread makes the call");
+    tumult_interpose::outside(|| Proxy(me).mount(paths));
+}
+
 /// An executable or a script that is about to run.
 #[derive(Debug)]
 pub struct ProgramFile {

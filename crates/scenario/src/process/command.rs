@@ -197,3 +197,10 @@ fn factory(invocation: Invocation, finished: Rc<dyn Fn(ExitStatus)>) -> Factory 
     linux::check().or_panic();
     Rc::new(move || executable.start(Rc::clone(&finished)).or_panic())
 }
+
+/// Finds real executables, and panics if one of them cannot run.
+pub(super) fn find_all(paths: Vec<PathBuf>) -> Vec<Executable> {
+    let find =
+        |path: PathBuf| Executable::find(Invocation { program: path.into(), ..Invocation::default() }).or_panic();
+    paths.into_iter().map(find).collect()
+}

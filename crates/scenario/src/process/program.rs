@@ -48,6 +48,8 @@ where
         arguments: Vec::new(),
         environment: Vec::new(),
         files: Vec::new(),
+        #[cfg(feature = "executables")]
+        executables: Vec::new(),
         readiness: None,
         shares_statics: false,
         error_of: Some(error_of),
@@ -64,6 +66,9 @@ pub struct Program<F> {
     arguments: Vec<CString>,
     environment: Vec<(String, String)>,
     files: Vec<InitialFile>,
+    /// The real executables that the program can start, besides those of the system.
+    #[cfg(feature = "executables")]
+    executables: Vec<PathBuf>,
     readiness: Option<Box<Readiness>>,
     shares_statics: bool,
     error_of: Option<ErrorOf>,
@@ -78,6 +83,8 @@ impl<F> Program<F> {
             arguments: Vec::new(),
             environment: Vec::new(),
             files: Vec::new(),
+            #[cfg(feature = "executables")]
+            executables: Vec::new(),
             readiness: None,
             shares_statics: true,
             error_of: None,
@@ -146,6 +153,14 @@ impl<F> Program<F> {
         self
     }
 
+    /// Lets the program start this real executable by its absolute path, with [`std::process::Command`]. Its libraries become
+    /// readable as for `command`. The declaration panics if it is missing.
+    #[cfg(feature = "executables")]
+    pub fn executable(mut self, path: impl Into<PathBuf>) -> Self {
+        self.executables.push(path.into());
+        self
+    }
+
     /// Gives the process its own statics. This is the default, except in the deprecated module `body`.
     pub const fn own_statics(mut self) -> Self {
         self.shares_statics = false;
@@ -186,6 +201,8 @@ where
         #[cfg(feature = "executables")]
         tumult_executables::allow_children();
         let Self { main, arguments, environment, shares_statics, .. } = self;
+        #[cfg(feature = "executables")]
+        let executables = super::command::find_all(self.executables);
         assert!(
             arguments.is_empty() || !shares_statics,
             "failed to pass arguments to a program: std keeps them in a static; remove `.shares_statics()`"
@@ -193,7 +210,11 @@ where
         let body = Rc::new((linux::Main::new(main), finished));
         Rc::new(move || -> BoxFuture {
             let body = Rc::clone(&body);
+            #[cfg(feature = "executables")]
+            let executables = executables.clone();
             let main = move || {
+                #[cfg(feature = "executables")]
+                executables.iter().for_each(tumult_executables::Executable::mount);
                 let output = body.0.call();
                 body.1(output);
             };
