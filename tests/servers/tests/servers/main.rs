@@ -28,6 +28,31 @@ fn folder(name: &str) -> PathBuf {
     path
 }
 
+/// Searches a scenario that loses data. Checks that the plan shrinks to one power loss, and returns the report.
+#[track_caller]
+fn loss_by_one_power_loss(name: &str, scenario: impl Fn(&mut Sim) + Sync) -> String {
+    // Other seeds damage the files so much that the server does not start again.
+    let loses_an_element = |seed: &u64| {
+        let mut sim = Sim::new(*seed);
+        scenario(&mut sim);
+        sim.try_run().is_err_and(|failure| failure.to_string().contains("lost-element"))
+    };
+    let seed = (1..=100).find(loses_an_element).expect("a seed loses an element");
+    let shrink = |seconds| {
+        Search::new(name).seed(seed).out(folder(name)).explain(seconds * SECOND).run(|sim| {
+            scenario(sim);
+            sim.run();
+        })
+    };
+    // An explanation uses all its time. So the time begins short, and grows on a slow machine.
+    let mut attempts = [5, 25, 125, 625].into_iter().map(shrink);
+    let found = attempts.find(|found| found.plan().expect("the seed fails").len() == 1).expect("one fault remains");
+    let report = found.report().unwrap().to_owned();
+    println!("{report}");
+    assert_contains(&found.plan().unwrap().to_string(), &["power-loss"]);
+    report
+}
+
 #[track_caller]
 fn assert_contains(text: &str, parts: &[&str]) {
     assert!(parts.iter().all(|part| text.contains(part)), "expected {parts:?} in: {text}");

@@ -30,10 +30,26 @@ fn synced_log_keeps_all_acknowledged_commits(sim: &mut Sim) {
     sim.run();
 }
 
+#[test]
+fn loss_without_fsync_is_found_and_shrunk_to_one_power_loss() {
+    let report = loss_by_one_power_loss("postgres", |sim| scenarios::postgres(sim, "off"));
+    assert_contains(&report, &["lost-element", "pg_wal/0000"]);
+}
+
 #[tumult_sim::test(seeds = 2, search = "seeds")]
 fn failover_to_a_synchronous_standby_loses_no_commit(sim: &mut Sim) {
     scenarios::failover(sim, Replication::Synchronous);
     sim.run();
+}
+
+#[test]
+fn failover_to_an_asynchronous_standby_loses_commits() {
+    let failure = (0..50).find_map(|seed| {
+        let mut sim = Sim::new(seed);
+        scenarios::failover(&mut sim, Replication::Asynchronous);
+        sim.try_run().err()
+    });
+    assert_contains(&failure.expect("a seed fails").to_string(), &["lost-element"]);
 }
 
 /// Returns the answer of a server to a query.
@@ -42,6 +58,21 @@ fn answer(postgres: &Postgres, sql: &'static str) -> Vec<String> {
     let db = postgres.declare(&mut sim);
     let client = sim.client("client", program(move || Client::connect(&db.address()).unwrap().query(sql).unwrap()));
     sim.run().output::<Vec<String>>(client).unwrap().clone()
+}
+
+#[test]
+fn migrations_run_in_the_order_of_their_numbers_and_again_after_a_change() {
+    let folder = folder("migrations");
+    fs::create_dir(folder.join("3_diesel")).unwrap();
+    let write = |name: &str, step: &str| fs::write(folder.join(name), format!("INSERT INTO steps VALUES ('{step}');"));
+    for name in ["10_last.sql", "2_sqlx.up.sql", "2_sqlx.down.sql", "3_diesel/up.sql", "3_diesel/down.sql", "notes.txt"]
+    {
+        write(name, name).unwrap();
+    }
+    let postgres = Postgres::new("db").sql("CREATE TABLE steps (step text)").migrations(&folder);
+    assert_eq!(answer(&postgres, "TABLE steps"), ["2_sqlx.up.sql", "3_diesel/up.sql", "10_last.sql"]);
+    write("10_last.sql", "changed").unwrap();
+    assert_eq!(answer(&postgres, "TABLE steps")[2], "changed");
 }
 
 #[test]

@@ -13,6 +13,12 @@ fn synced_file_keeps_all_acknowledged_writes(sim: &mut Sim) {
     sim.run();
 }
 
+#[test]
+fn loss_without_syncs_is_found_and_shrunk_to_one_power_loss() {
+    let report = loss_by_one_power_loss("redis", |sim| scenarios::redis(sim, "no"));
+    assert_contains(&report, &["lost-element", ".incr.aof"]);
+}
+
 #[tumult_sim::test(seeds = 2)]
 fn background_save_keeps_the_elements_from_before_its_fork(sim: &mut Sim) {
     let redis = Redis::new("redis").option("save", "").declare(sim);
