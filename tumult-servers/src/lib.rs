@@ -1,4 +1,4 @@
-//! The real PostgreSQL, Redis, etcd and NATS as processes of a [simulation](tumult_sim::Sim).
+//! The real `PostgreSQL`, Redis, etcd and NATS as processes of a [simulation](tumult_sim::Sim).
 //!
 //! ```no_run
 //! use std::time::Duration;

@@ -15,7 +15,7 @@ const PACKAGE: Package =
 const ENDPOINT: Endpoint = Endpoint { prefix: "nats://", port: 4222, path: "" };
 const RESERVED: &[&str] = &["server_name", "listen", "host", "port", "cluster", "log_file", "logfile"];
 
-/// NATS. It is ready when each broker serves clients and has a route to another one. A cluster with JetStream elects its
+/// NATS. It is ready when each broker serves clients and has a route to another one. A cluster with `JetStream` elects its
 /// leader later, so clients must repeat their first request.
 ///
 /// ```no_run
@@ -44,7 +44,7 @@ impl Nats {
         Self { nodes: count, ..self }
     }
 
-    /// Enables JetStream, which stores streams on the disks.
+    /// Enables `JetStream`, which stores streams on the disks.
     pub fn jetstream(self) -> Self {
         Self { has_jetstream: true, ..self }
     }

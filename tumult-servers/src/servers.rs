@@ -15,7 +15,7 @@ impl Servers {
         Self { nodes, sentinels: vec![] }
     }
 
-    /// Returns the process of the first node, for faults. That node begins as the primary of PostgreSQL or Redis.
+    /// Returns the process of the first node, for faults. That node begins as the primary of `PostgreSQL` or Redis.
     pub fn process(&self) -> Process {
         self.nodes[0].process
     }

@@ -1,4 +1,4 @@
-//! PostgreSQL, alone or with a standby.
+//! `PostgreSQL`, alone or with a standby.
 
 mod migrations;
 
@@ -33,7 +33,7 @@ const RESERVED: &[&str] = &[
     "lc_messages",
 ];
 
-/// PostgreSQL 11 or later; with a standby, 13 or later. It is ready when it accepts connections, and when its standby
+/// `PostgreSQL` 11 or later; with a standby, 13 or later. It is ready when it accepts connections, and when its standby
 /// receives the log.
 ///
 /// `initdb` and the migrations run once, in a simulation of their own. Their result is cached until an input changes.
@@ -109,7 +109,7 @@ impl Postgres {
     /// Adds the server and its standby to a simulation.
     ///
     /// # Panics
-    /// Panics if PostgreSQL is not installed, if the name is taken or no host name, or if a migration is missing or fails.
+    /// Panics if `PostgreSQL` is not installed, if the name is taken or no host name, or if a migration is missing or fails.
     #[track_caller]
     pub fn declare(&self, sim: &mut Sim) -> Servers {
         let server = self.prepared_server();

@@ -4,7 +4,9 @@ mod service;
 
 use std::{fs, io};
 
-use service::main;
+fn main() -> io::Result<()> {
+    service::main()
+}
 
 fn save(last: u64) -> io::Result<()> {
     fs::write("last", last.to_string())

@@ -5,7 +5,9 @@ mod service;
 use std::fs;
 use std::io::{self, Write as _};
 
-use service::main;
+fn main() -> io::Result<()> {
+    service::main()
+}
 
 fn save(last: u64) -> io::Result<()> {
     let mut file = fs::File::create("last.new")?;
