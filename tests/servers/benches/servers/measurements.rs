@@ -28,10 +28,12 @@ pub(crate) fn print(names: &[String]) {
         match name.as_str() {
             "redis" => compare::<clients::redis::Client>(name, 1000, Native::redis, |sim| redis.declare(sim)),
             "postgres" => {
-                compare::<clients::postgres::Client>(name, 1000, Native::postgres, |sim| postgres.declare(sim))
+                compare::<clients::postgres::Client>(name, 1000, Native::postgres, |sim| postgres.declare(sim));
             }
             "etcd" => {
-                compare::<clients::etcd::Client>(name, 100, Native::etcd, |sim| Etcd::new("etcd").nodes(3).declare(sim))
+                compare::<clients::etcd::Client>(name, 100, Native::etcd, |sim| {
+                    Etcd::new("etcd").nodes(3).declare(sim)
+                });
             }
             "calls" => calls(),
             "idle" => {
