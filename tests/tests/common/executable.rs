@@ -5,12 +5,17 @@
 
 use std::cell::Cell;
 use std::fmt::Debug;
+use std::sync::{PoisonError, RwLock};
 
 const ENABLED: &str = "TUMULT_CONFORMANCE_EXECUTABLES";
 /// Set in the executable: the number of cases that its test runs before the one that is compared.
 const POSITION: &str = "CONFORMANCE_POSITION";
 /// The file on the simulated disk that gets the result of that case.
 const RESULT: &str = "/result";
+
+/// Keeps executables apart from the cases on the real system. Until its `execve`, a new real process has copies of all
+/// descriptors of the test program, so a file that such a case closes would stay open.
+static REAL_DESCRIPTORS: RwLock<()> = RwLock::new(());
 
 thread_local! {
     /// Number of cases that the test of this thread has begun.
@@ -30,7 +35,10 @@ pub(crate) fn agrees<T: Debug>(case: impl FnOnce() -> T, other_arms: impl FnOnce
         }
         return result;
     }
-    let expected = other_arms();
+    let expected = {
+        let _shared = REAL_DESCRIPTORS.read().unwrap_or_else(PoisonError::into_inner);
+        other_arms()
+    };
     if is_enabled() {
         let (real, simulated) = (format!("{expected:#?}"), run(&position));
         let different: Vec<_> = real.lines().zip(simulated.lines()).filter(|(a, b)| a != b).take(10).collect();
@@ -47,6 +55,7 @@ fn is_enabled() -> bool {
 fn run(position: &str) -> String {
     let test = std::thread::current().name().expect("the thread of a test has its name").to_owned();
     let program = tumult_sim::process::command(std::env::current_exe().unwrap());
+    let _exclusive = REAL_DESCRIPTORS.write().unwrap_or_else(PoisonError::into_inner);
     let mut sim = tumult_sim::Sim::new(7);
     let main = sim.client("main", program.args(["--exact", &test, "--nocapture"]).env(POSITION, position));
     sim.run();
