@@ -30,6 +30,7 @@ static PACKAGE: LazyLock<PathBuf> = LazyLock::new(|| {
         ("macros/src/lib.rs", "#[test] fn needs_the_libraries_of_the_compiler() {}"),
         ("tests/bare.rs", "fn main() {}"),
         ("tests/counters.rs", include_str!("suite/counters.rs")),
+        ("tests/signals.rs", include_str!("suite/signals.rs")),
         ("tests/other.rs", "mod planted { #[test] fn is_broken() {} }"),
     ] {
         fs::create_dir_all(folder.join(path).parent().unwrap()).unwrap();
@@ -115,6 +116,11 @@ fn sound_tests_pass_and_change_no_real_file() {
     user.run("cargo tumult test --lib --ignored --env FROM_SHELL --time 1h --seeds 2").has(0, &["2 seeds: 1 passed"]);
     user.run("cd macros && cargo tumult test --seeds 1").has(0, &["1 test with 1 seed: 1 passed"]);
     user.run("cargo tumult test --lib --exact sound::sleeps --time 1ms").has(0, &["1 passed"]);
+}
+
+#[test]
+fn threads_that_catch_many_signals_go_on() {
+    User::new("signals").run("cargo tumult test --test signals --seeds 5").has(0, &["1 passed"]);
 }
 
 #[test]

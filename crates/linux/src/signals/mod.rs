@@ -232,7 +232,8 @@ fn wake_receiver(process: &Process, running: Option<&Thread>) {
     }
     let threads = process.threads.borrow();
     let is_other = |t: &Thread| t.is_living() && running.is_none_or(|me| !std::ptr::eq(me, t));
-    let takes = |t: &Thread| pending & (!t.signals.mask.get() | t.signals.awaited.get()) != 0;
+    // Threads that cannot take the signal yet would pass it to each other without end, at one instant.
+    let takes = |t: &Thread| pending & accepted(t, !t.signals.mask.get() | t.signals.awaited.get()) != 0;
     if let Some(other) = threads.iter().find(|t| is_other(t) && takes(t)) {
         other.wake();
     }
@@ -309,11 +310,16 @@ fn deliver(me: &Thread) {
     // The loop is bounded: each round removes one signal. A handler that sends more signals is a loop of the program
     // itself.
     while !me.signals.is_dismissed() {
-        let must_wait = me.signals.caught.get().is_some() || me.process.family.is_stopped();
-        let accepted = if must_wait { bit(libc::SIGKILL) } else { !me.signals.mask.get() & !me.signals.awaited.get() };
-        let Some((signal, origin)) = take_first(me, accepted) else { return };
+        let unblocked = !me.signals.mask.get() & !me.signals.awaited.get();
+        let Some((signal, origin)) = take_first(me, accepted(me, unblocked)) else { return };
         perform_action(me, signal, origin);
     }
+}
+
+/// Returns the signals of `set` that a thread can take now. It looks again when it enters its handler, or is continued.
+fn accepted(thread: &Thread, set: u64) -> u64 {
+    let must_wait = thread.signals.caught.get().is_some() || thread.process.family.is_stopped();
+    if must_wait { bit(libc::SIGKILL) } else { set }
 }
 
 /// Removes the pending signal of `set` that has the lowest number.
