@@ -8,11 +8,12 @@ use std::backtrace::Backtrace;
 use std::collections::BTreeMap;
 use std::rc::{Rc, Weak};
 
+use super::known_stacks::KnownStacks;
 use super::process::Process;
 use super::programs::Programs;
 use super::thread::{Thread, simulated};
-use tumult_base::{ProcessId, Time, VecMap, sort};
-use tumult_interpose::{self as interpose, ReturnAddresses};
+use tumult_base::{ProcessId, Time, sort};
+use tumult_interpose as interpose;
 use tumult_runtime::runtime::{self, Locator, ThreadRow};
 
 /// The waiting tasks of all processes.
@@ -22,8 +23,7 @@ pub(super) struct Awaits {
     tasks: BTreeMap<(ProcessId, usize), Task>,
     /// Number of waits so far.
     waits: u64,
-    /// The stacks that have been seen, by their depth: the address of a variable. A program may wait a million times.
-    stacks: VecMap<usize, Vec<(ReturnAddresses, Rc<Backtrace>)>>,
+    stacks: KnownStacks,
 }
 
 #[derive(Debug)]
@@ -47,14 +47,7 @@ impl Awaits {
 
     /// Notes the wait of a task at the line that the calling thread executes.
     fn add(&mut self, me: &Thread, task: usize) {
-        let depth = (&raw const me).addr();
-        let known = self.stacks.get_or_insert(depth, vec![]);
-        let stack = known.iter().find(|(returns, _)| returns.are_unchanged()).map(|(_, stack)| Rc::clone(stack));
-        let stack = stack.unwrap_or_else(|| {
-            let stack = Rc::new(Backtrace::force_capture());
-            known.push((ReturnAddresses::beyond(depth), Rc::clone(&stack)));
-            stack
-        });
+        let stack = self.stacks.capture();
         self.waits += 1;
         let wakers = self.tasks.get(&(me.process.id, task)).map_or(0, |task| task.wakers) + 1;
         let since = runtime::current().world.try_borrow().ok().map(|world| world.now());

@@ -16,6 +16,7 @@ use crate::busy;
 use crate::calls::futex::Futexes;
 use crate::calls::shared_memory::Segments;
 use crate::files::MachineFiles;
+use crate::holders::Holders;
 use crate::ordinary::Ordinary;
 use crate::process::Process;
 use crate::programs::Programs;
@@ -50,6 +51,8 @@ pub(crate) struct Machine {
     pub(crate) turns: Cell<u64>,
     pub(crate) work: busy::Work,
     pub(crate) suspensions: Suspensions,
+    /// The holders of its locks, if the run finds the lines for the report of a hang.
+    pub(crate) holders: Option<RefCell<Holders>>,
     pub(crate) files: MachineFiles,
     /// Its settings, if it is an ordinary machine.
     pub(crate) ordinary: Option<Rc<Ordinary>>,
@@ -88,6 +91,7 @@ impl Machine {
             turns: Cell::new(0),
             work: busy::Work::default(),
             suspensions: Suspensions::new(choices.below(SUSPENSIONS)),
+            holders: runtime::current().finds_awaits.get().then(RefCell::default),
             files: MachineFiles::new(id),
             ordinary: Programs::of(runtime::current()).ordinary.borrow().get(&id).cloned(),
             names: Rc::default(),

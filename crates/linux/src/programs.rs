@@ -25,7 +25,7 @@ use tumult_base::{Error, ProcessId, VecMap};
 use tumult_interpose as interpose;
 use tumult_kernel::task::TaskId;
 use tumult_runtime::runtime::executables::ForeignStack;
-use tumult_runtime::runtime::{self, Locator, Run, ThreadRow};
+use tumult_runtime::runtime::{self, Locator, Run, StackFrame, ThreadRow};
 
 /// The shared state of a run's hosted processes.
 #[derive(Debug, Default)]
@@ -92,33 +92,42 @@ impl Programs {
         tid != 0 && self.processes.borrow().iter().filter_map(Weak::upgrade).any(is_of)
     }
 
-    /// Describes what a thread waits for, and which thread holds it, if known.
-    fn waits_for(&self, thread: &Thread) -> String {
+    /// Describes what a thread waits for, and which thread holds it, if known. `stack` may be empty.
+    fn waits_for(&self, thread: &Thread, stack: &[StackFrame]) -> String {
         let (what, at) = (thread.waits_for(), thread.waits_at.get());
         if at == 0 {
             return what.to_owned();
         }
         let next = self.numbers.borrow().entries().len() + 1;
         let number = *self.numbers.borrow_mut().get_or_insert(at, next);
-        let holder = match what {
-            mutexes::WAITS => mutexes::holder(thread, Ptr::new(at)),
-            rwlocks::WAITS => rwlocks::writer(thread, Ptr::new(at)),
-            _ => 0,
-        };
-        let holds = |t: &&Rc<Thread>| holder != 0 && t.real_tid.get() == holder;
-        let by =
-            self.threads().iter().find(holds).map_or_else(String::new, |t| format!(", held by {}", name_in_reports(t)));
+        let by = self.holder(thread, stack).map_or_else(String::new, |holder| format!(", held by {holder}"));
         format!("{what}, number {number}{by}")
+    }
+
+    /// Describes the holder of the lock for which a thread waits.
+    fn holder(&self, waiter: &Thread, stack: &[StackFrame]) -> Option<String> {
+        let (at, holders) = (waiter.waits_at.get(), waiter.machine().holders.as_ref().map(RefCell::borrow));
+        let of_libc = |tid: i32| {
+            let thread = self.threads().into_iter().find(|thread| tid != 0 && thread.real_tid.get() == tid)?;
+            Some((name_in_reports(&thread), holders.as_ref().and_then(|holders| holders.of(at))))
+        };
+        let (name, taken) = match waiter.waits_for() {
+            mutexes::WAITS => of_libc(mutexes::holder(waiter, Ptr::new(at)))?,
+            rwlocks::WAITS => of_libc(rwlocks::writer(waiter, Ptr::new(at)))?,
+            _ => holders.as_ref()?.of_futex(waiter, stack).map(|holder| (holder.thread.clone(), Some(holder)))?,
+        };
+        let line = taken.and_then(|taken| Locator::new().user_line(&taken.stack));
+        Some(line.map_or_else(|| name.clone(), |line| format!("{name}, which took it at {line}")))
     }
 }
 
 impl runtime::UnmodifiedPrograms for Programs {
     fn thread(&self, task: TaskId, finds_lines: bool) -> Option<ThreadRow> {
         let thread = self.threads().into_iter().find(|t| t.is_task(task))?;
-        let (name, mut waits_for, mut backtrace) = (name_in_reports(&thread), self.waits_for(&thread), vec![]);
-        if let Some(stack) =
-            Some(&thread).filter(|t| finds_lines && t.process.remote.is_none()).and_then(|thread| thread.backtrace())
-        {
+        let stack = (finds_lines && thread.process.remote.is_none()).then(|| thread.backtrace()).flatten();
+        let (name, mut backtrace) = (name_in_reports(&thread), vec![]);
+        let mut waits_for = self.waits_for(&thread, stack.as_deref().unwrap_or_default());
+        if let Some(stack) = stack {
             let locator = Locator::new();
             backtrace = locator.program_frames(&stack);
             if let Some(called) = locator.called(&stack) {

@@ -1,11 +1,12 @@
 //! Deadlock reports name the object that each thread waits for, its holder, and the thread's place in the code.
 
 use std::cell::UnsafeCell;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, RwLock};
 use std::thread;
 use std::time::Duration;
 
 use tumult_sim::process::program;
+use tumult_sim::search::Search;
 use tumult_sim::{Cause, Sim, ThreadRow};
 
 /// A mutex as C libraries use it.
@@ -99,6 +100,64 @@ fn deadlock_on_a_std_mutex_names_the_waiting_line() {
     let reason = &threads[1].waits_for;
     assert!(reason.starts_with("a futex (std::sync::") && reason.ends_with("), number 1"), "{reason}");
     assert!(threads[1].backtrace[0].contains("deadlock.rs"), "{threads:?}");
+}
+
+/// Returns the report of a search for a deadlock.
+fn report(name: &str, main: fn()) -> String {
+    let found = Search::new(name).seeds(100).run(move |sim| {
+        sim.client("bank", program(main));
+        sim.run();
+    });
+    found.report().expect("a seed finds it").to_owned()
+}
+
+/// Returns the holders of locks that a report names, each with the code that has taken the lock.
+fn holders(report: &str) -> Vec<(&str, &'static str)> {
+    let code = |line: &str| include_str!("deadlock.rs").lines().nth(line.parse::<usize>().unwrap() - 1).unwrap().trim();
+    let holders = report.lines().filter_map(|line| line.split_once(", held by ")?.1.split_once(", which took it at "));
+    holders.map(|(thread, place)| (thread, code(place.split_once("deadlock.rs:").expect(place).1))).collect()
+}
+
+/// Lets another thread wait for a lock, and waits for that thread.
+fn wait_for(step: impl FnOnce() + Send) {
+    thread::scope(|scope| _ = scope.spawn(step));
+}
+
+#[test]
+fn report_names_the_line_that_took_a_mutex_of_libc() {
+    let report = report("mutex of libc", || transfers(true));
+    let holders = holders(&report);
+    assert_eq!(holders.len(), 2, "{report}");
+    assert!(holders.iter().all(|(_, code)| code.contains("pthread_mutex_lock")), "{report}");
+}
+
+#[cfg(target_arch = "x86_64")]
+#[test]
+fn report_names_the_last_holder_of_a_mutex_of_std() {
+    let report = report("mutex of std", || {
+        let lock = Mutex::new(());
+        wait_for(|| drop(lock.lock()));
+        let _held = lock.lock();
+        wait_for(|| drop(lock.lock()));
+    });
+    assert_eq!(holders(&report), [("main thread", "let _held = lock.lock();")], "{report}");
+}
+
+#[cfg(target_arch = "x86_64")]
+#[test]
+fn report_names_the_writer_of_a_lock_of_std_but_no_reader() {
+    let written = report("written", || {
+        let lock = RwLock::new(());
+        let _written = lock.write();
+        thread::scope(|scope| _ = (scope.spawn(|| drop(lock.read())), scope.spawn(|| drop(lock.write()))));
+    });
+    assert_eq!(holders(&written), [("main thread", "let _written = lock.write();"); 2], "{written}");
+    let read = report("read", || {
+        let lock = RwLock::new(());
+        let _read = lock.read();
+        wait_for(|| drop(lock.write()));
+    });
+    assert!(read.contains("deadlock") && !read.contains("held by"), "{read}");
 }
 
 #[test]

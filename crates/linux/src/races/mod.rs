@@ -144,11 +144,26 @@ fn reach(code: usize, point: Point) {
     // The code of the simulation has points too.
     atomics::set_watcher(None);
     let goes_on = if is_of_process(me, code) && busy::can_be_suspended() {
-        errno::preserved(|| interpose::outside(|| visit(me, point)))
+        errno::preserved(|| {
+            interpose::outside(|| {
+                let goes_on = !me.watch.is_passive.get() && visit(me, point);
+                note_holder(me, point);
+                goes_on
+            })
+        })
     } else {
         me.watch.ignore_point()
     };
-    atomics::set_watcher(goes_on.then_some(on_atomic));
+    atomics::set_watcher((goes_on || watch::goes_on_passively(me)).then_some(on_atomic));
+}
+
+/// Notes an operation that may take a lock, if the run finds the holders of locks. No other thread runs before it.
+fn note_holder(me: &Thread, point: Point) {
+    if let (Some(holders), Action::Atomic(Operation::CompareExchange | Operation::Swap)) =
+        (&me.machine().holders, point.action)
+    {
+        holders.borrow_mut().note_exchange(me, point.address);
+    }
 }
 
 /// Returns whether code is in the image of the thread's process. The original has stubs only in isolated runs, which must

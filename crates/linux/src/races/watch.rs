@@ -47,6 +47,9 @@ pub(crate) struct Watch {
     renewals: Cell<u32>,
     ignored: Cell<u32>,
     is_in_call: Cell<bool>,
+    /// Whether the thread looks at its points only to note the locks that it takes, and the number of such looks.
+    pub(super) is_passive: Cell<bool>,
+    passive_points: Cell<u32>,
     /// Whether the thread has started another one.
     pub(crate) has_started_thread: Cell<bool>,
     /// Whether the thread stops at its next call, because its process has ended.
@@ -142,6 +145,11 @@ pub(crate) fn end_watch() {
 
 #[inline]
 fn begin_stretch(me: &Thread) {
+    if me.machine().holders.is_some() && can_watch(me) {
+        me.watch.is_passive.set(true);
+        me.watch.passive_points.set(0);
+        atomics::set_watcher(Some(on_atomic));
+    }
     if me.machine().is_threaded() {
         may_watch(me);
     }
@@ -150,11 +158,8 @@ fn begin_stretch(me: &Thread) {
 #[inline(never)]
 fn may_watch(me: &Thread) {
     let (watch, suspensions) = (&me.watch, &me.machine().suspensions);
-    // The simulation allocates too, and would wait for a suspended thread that holds a lock of the allocator. In a run
-    // that is not isolated, real threads of other tests use the same statics.
-    let is_safe = !me.process.locks_in_allocator && (me.process.statics().is_some() || runtime::isolation::isolated());
     let can_stall = stalls::can_stall_in_turn(me);
-    if !is_safe || me.process.remote.is_some() || !(can_stall || suspensions.odds.are_positive()) {
+    if !can_watch(me) || !(can_stall || suspensions.odds.are_positive()) {
         return;
     }
     let number = watch.stretches.replace(watch.stretches.get() + 1);
@@ -165,8 +170,29 @@ fn may_watch(me: &Thread) {
         suspensions.odds.salt.set(runtime::with(|w| w.sites.salt));
         watch.renewals.set(0);
         watch.ignored.set(0);
+        watch.is_passive.set(false);
         atomics::set_watcher(Some(on_atomic));
     }
+}
+
+/// Returns whether the simulation may work at the points of a thread.
+///
+/// The simulation allocates too, and would wait for a suspended thread that holds a lock of the allocator. In a run that is
+/// not isolated, real threads of other tests use the same statics.
+fn can_watch(me: &Thread) -> bool {
+    let has_statics_alone = me.process.statics().is_some() || runtime::isolation::isolated();
+    !me.process.locks_in_allocator && has_statics_alone && me.process.remote.is_none()
+}
+
+/// Returns whether a thread that is no longer suspended in this stretch still looks at its points, to note its locks.
+pub(super) fn goes_on_passively(me: &Thread) -> bool {
+    let Some(holders) = &me.machine().holders else { return false };
+    me.watch.is_passive.set(true);
+    let goes_on = me.watch.passive_points.replace(me.watch.passive_points.get() + 1) < IGNORED_MAX;
+    if !goes_on {
+        interpose::outside(|| holders.borrow_mut().forget());
+    }
+    goes_on
 }
 
 /// Returns whether a suspension of the thread could let another one run.

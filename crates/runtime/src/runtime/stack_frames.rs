@@ -14,6 +14,15 @@ pub struct StackFrame {
     pub(super) line: u32,
 }
 
+impl StackFrame {
+    /// Returns whether this is a frame of the method `Type::name` of std.
+    pub fn is_of_std(&self, method: &str) -> bool {
+        // One of the two forms of symbols has the type in brackets.
+        let function = self.function.replace(['<', '>'], "");
+        function.starts_with("std::") && function.ends_with(method)
+    }
+}
+
 /// Resolves the frames of a backtrace, innermost first. Takes about a millisecond, and more stack than a small thread has.
 pub fn stack_frames(backtrace: &Backtrace) -> Vec<StackFrame> {
     parse(&backtrace.to_string())

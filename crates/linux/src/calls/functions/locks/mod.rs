@@ -16,7 +16,7 @@ pub(super) mod spins;
 use std::ffi::c_int;
 
 use libc::{clockid_t, timespec};
-use tumult_interpose::errno;
+use tumult_interpose::{errno, outside};
 
 use crate::calls::futex::{self, wait_for};
 use crate::calls::time::nanoseconds;
@@ -62,6 +62,13 @@ fn wake_at(me: &Thread, address: usize, most: usize) {
     futex::wake_at(me, &me.process.futexes, address, most, u32::MAX);
 }
 
+/// Notes the holder of a lock for the report of a hang. An allocator that locks would call this function again.
+fn note_taken(me: &Thread, address: usize) {
+    if let Some(holders) = me.machine().holders.as_ref().filter(|_| !me.process.locks_in_allocator) {
+        outside(|| holders.borrow_mut().note_taken(me, address));
+    }
+}
+
 /// Calls `attempt` until it returns something other than EBUSY, and waits between the calls. Returns that result, or
 /// ETIMEDOUT after `limit`.
 fn acquire(
@@ -76,7 +83,7 @@ fn acquire(
         match attempt() {
             Err(Errno(libc::EBUSY)) if has_time => has_time = wait_at(me, address, what, limit),
             Err(Errno(libc::EBUSY)) => return Err(Errno(libc::ETIMEDOUT)),
-            other => return other,
+            other => return other.inspect(|()| note_taken(me, address)),
         }
     }
 }

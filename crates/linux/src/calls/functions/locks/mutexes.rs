@@ -4,7 +4,7 @@
 use libc::{clockid_t, pthread_mutex_t, timespec};
 use tumult_runtime::runtime;
 
-use super::{acquire, end_of_wait, field, in_glibc, wake_at};
+use super::{acquire, end_of_wait, field, in_glibc, note_taken, wake_at};
 use crate::errno::Errno;
 use crate::memory::Ptr;
 use crate::programs::Programs;
@@ -49,7 +49,7 @@ pub(in crate::calls) fn pthread_mutex_clocklock(
 
 pub(in crate::calls) fn pthread_mutex_trylock(me: &Thread, mutex: Mutex) -> Result<(), Errno> {
     interleave(me);
-    in_glibc(libc::pthread_mutex_trylock, mutex)
+    in_glibc(libc::pthread_mutex_trylock, mutex).inspect(|()| note_taken(me, mutex.address()))
 }
 
 pub(in crate::calls) fn pthread_mutex_unlock(me: &Thread, mutex: Mutex) -> Result<(), Errno> {

@@ -2,7 +2,7 @@
 
 use libc::{CLOCK_REALTIME, clockid_t, pthread_rwlock_t, timespec};
 
-use super::{acquire, end_of_wait, field, in_glibc, wake_at};
+use super::{acquire, end_of_wait, field, in_glibc, note_taken, wake_at};
 use crate::errno::Errno;
 use crate::memory::Ptr;
 use crate::thread::Thread;
@@ -68,7 +68,7 @@ pub(in crate::calls) fn tryrdlock(me: &Thread, lock: Lock) -> Result<(), Errno> 
 
 pub(in crate::calls) fn trywrlock(me: &Thread, lock: Lock) -> Result<(), Errno> {
     wait::interleave(me);
-    attempt(me, lock, Side::Writer)
+    attempt(me, lock, Side::Writer).inspect(|()| note_taken(me, lock.address()))
 }
 
 /// Releases the lock and wakes all waiting threads, because readers can continue together.

@@ -1,0 +1,76 @@
+//! The threads that hold locks, and the lines at which they took them.
+//!
+//! A lock of std has no field for its holder, and is taken without a call. So the run that finds the lines for the report of
+//! a hang looks at each atomic operation, and notes those that take a free word. This *must never* change the run.
+
+use std::backtrace::Backtrace;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use tumult_runtime::runtime::StackFrame;
+
+use crate::known_stacks::KnownStacks;
+use crate::memory::Ptr;
+use crate::programs::name_in_reports;
+use crate::thread::Thread;
+
+/// The bits of the state of std's `Mutex` and `RwLock` that are zero while it is free. A writer sets all of them.
+const TAKEN: u32 = (1 << 30) - 1;
+/// The functions of std that wait for a lock, each with the distance of its futex from the state, and whether the lock can
+/// have several holders.
+const WAITS: [(&str, usize, bool); 3] =
+    [("Mutex::lock_contended", 0, false), ("RwLock::read_contended", 0, true), ("RwLock::write_contended", 4, true)];
+
+/// The last thread that has taken each lock of a machine.
+#[derive(Debug, Default)]
+pub(crate) struct Holders {
+    by_address: BTreeMap<usize, Holder>,
+    stacks: KnownStacks,
+}
+
+#[derive(Debug)]
+pub(crate) struct Holder {
+    /// The name of the thread, which may have ended.
+    pub(crate) thread: String,
+    /// Its stack when it took the lock.
+    pub(crate) stack: Rc<Backtrace>,
+}
+
+impl Holders {
+    /// Notes that the calling thread has taken the lock at `address`.
+    pub(crate) fn note_taken(&mut self, me: &Thread, address: usize) {
+        self.by_address.insert(address, Holder { thread: name_in_reports(me), stack: self.stacks.capture() });
+    }
+
+    /// Notes that the calling thread is about to exchange the word at `address`, which may be the state of a lock.
+    pub(crate) fn note_exchange(&mut self, me: &Thread, address: usize) {
+        if state(me, address) == Some(0) {
+            self.note_taken(me, address);
+        }
+    }
+
+    /// Forgets all holders, because a thread may now take locks unseen.
+    pub(crate) fn forget(&mut self) {
+        self.by_address.clear();
+    }
+
+    /// Returns the last thread that has taken the lock at `address`.
+    pub(crate) fn of(&self, address: usize) -> Option<&Holder> {
+        self.by_address.get(&address)
+    }
+
+    /// Returns the only holder of the lock of std for which a thread with this `stack` waits.
+    pub(crate) fn of_futex(&self, waiter: &Thread, stack: &[StackFrame]) -> Option<&Holder> {
+        let is_called = |name: &str| stack.iter().any(|frame| frame.is_of_std(name));
+        let (_, distance, is_shared) = WAITS.into_iter().find(|(name, ..)| is_called(name))?;
+        let address = waiter.waits_at.get().checked_sub(distance)?;
+        let has_one_holder =
+            state(waiter, address).is_some_and(|state| if is_shared { state == TAKEN } else { state != 0 });
+        self.of(address).filter(|_| has_one_holder)
+    }
+}
+
+/// Returns the bits [`TAKEN`] of a word.
+fn state(me: &Thread, address: usize) -> Option<u32> {
+    address.is_multiple_of(4).then(|| Ptr::<u32>::new(address).load(me).ok()).flatten().map(|word| word & TAKEN)
+}
