@@ -135,10 +135,13 @@ impl ForeignStack for Stack {
         own.map(|(file, line)| source_line(&file, line, locator)).unwrap_or_default()
     }
 
-    fn innermost_line(&self, locator: &Locator) -> Option<CodeLine> {
-        let frame = self.frames().find(|frame| matches!(frame.origin, Origin::Program | Origin::Package))?;
-        let (file, line) = frame.source.filter(|(_, line)| *line > 0)?;
-        Some(CodeLine { function: frame.function, location: source_line(&file, line, locator) })
+    fn code_lines(&self, locator: &Locator) -> Vec<CodeLine> {
+        let frames = self.frames().filter(|frame| matches!(frame.origin, Origin::Program | Origin::Package));
+        let lines = frames.map_while(|frame| {
+            let (file, line) = frame.source.filter(|(_, line)| *line > 0)?;
+            Some(CodeLine { function: frame.function, location: source_line(&file, line, locator), file, line })
+        });
+        lines.collect()
     }
 
     fn lines(&self, locator: &Locator) -> Vec<String> {

@@ -196,6 +196,8 @@ impl RunView<'_> {
         let site = |task| self.recording.task(index, task).map_or_else(String::new, |(_, at)| format!("   {at}"));
         let own = self.name(r.a_high());
         match r.kind {
+            // The site of a thread is the simulator's `pthread_create`.
+            Kind::Spawn if label(r.a_low()) == "`thread`" => (own, "starts a thread".to_owned()),
             Kind::Spawn => (own, format!("spawns {}{}", label(r.a_low()), site(r.a_low()))),
             Kind::Poll => (own, format!("runs {} (wake {})", label(r.a_low()), r.b)),
             Kind::End => {

@@ -8,6 +8,7 @@ mod page;
 mod perfetto;
 mod race;
 mod shiviz;
+mod suspects;
 #[cfg(test)]
 mod tests;
 mod text;
@@ -16,4 +17,5 @@ mod words;
 pub(crate) use event::{EventView, RunView};
 pub(crate) use how::How;
 pub(crate) use page::{PageData, RunData, page};
+pub(crate) use suspects::{Suspect, Suspects};
 pub(crate) use text::{Details, FailureText};

@@ -51,7 +51,7 @@ pub(crate) struct Details {
     /// The switches of threads that the failure needs.
     pub(crate) race: Vec<String>,
     /// The lines that distinguish the run from passing ones.
-    pub(crate) suspects: Vec<String>,
+    pub(crate) suspects: super::Suspects,
     /// The command that finds them, if the build is not instrumented.
     pub(crate) suspects_advice: String,
     /// The faults of the plan, if it is unknown which of them are needed.
@@ -96,9 +96,12 @@ impl FailureText<'_> {
         put("RACE", &self.details.race.join("\n"), "");
         put("PLAN", &self.details.plan.join("\n"), "");
         put("BUDGET", self.budget, "  ");
-        put("SUSPECT", &self.details.suspects.join("\n"), "");
+        put("SUSPECT", &self.details.suspects.text(), "");
         put("HOW", &self.details.how.join("\n"), "");
-        put("LAST", &self.details.last.join("\n"), "");
+        // The last events of a race are only the starts and ends of its threads.
+        if self.details.race.is_empty() {
+            put("LAST", &self.details.last.join("\n"), "");
+        }
         put("WAITS", &waits, "");
         put("OUTPUT", &self.details.output.join("\n"), "");
         put("TURN", &self.details.turn, "  ");

@@ -15,7 +15,7 @@ use super::shrink::{Shrunk, shrink, without_shrinking};
 use super::subject::Subject;
 use super::time_limit::TimeLimit;
 use super::token::{FileHashes, Token};
-use crate::report::{Details, FailureText, How, RunView};
+use crate::report::{Details, FailureText, How, RunView, Suspects};
 use tumult_base::Seed;
 use tumult_kernel::trace::TraceHash;
 use tumult_runtime::runtime::{Cause, Failure};
@@ -190,11 +190,11 @@ impl Diagnosis<'_> {
         }
     }
 
-    /// Returns the lines of SUSPECT. The comparison has its own time limit, because its runs are slower.
-    fn suspects(&self, case: &Case, shrunk: &Shrunk, first_run: Duration) -> Vec<String> {
+    /// Finds the suspect lines. The comparison has its own time limit, because its runs are slower.
+    fn suspects(&self, case: &Case, shrunk: &Shrunk, first_run: Duration) -> Suspects {
         let DeterminismCheck { runner, subject, .. } = self.determinism;
         if !subject.is_instrumented() {
-            return vec![];
+            return Suspects::default();
         }
         let limit = TimeLimit::start(&subject.path, self.explains.unwrap_or_default() * SUSPECTS_FACTOR, first_run);
         suspects::suspects(runner, shrunk, &case.config, &limit)
@@ -335,9 +335,9 @@ impl Diagnosis<'_> {
             warnings: &noted,
             open: "",
         };
-        let left = self
-            .folder
-            .map(|folder| artifacts::write_failure_files(folder, subject, &case.config, &text.render(), runs));
+        let left = self.folder.map(|folder| {
+            artifacts::write_failure_files(folder, subject, &case.config, (&text.render(), &details.suspects), runs)
+        });
         let page = left.transpose().unwrap_or_else(|error| {
             warnings.push(error.to_string());
             None

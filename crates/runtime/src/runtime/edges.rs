@@ -16,6 +16,8 @@ use tumult_interpose as interpose;
 
 /// Maximum number of different edges. Their memory is reserved, because an allocator can be instrumented too.
 const EDGES_MAX: usize = 200_000;
+/// Maximum number of callers of an edge.
+const CALLERS_MAX: usize = 2;
 
 /// The first execution of an edge in a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,8 +28,8 @@ pub struct Edge {
     pub at: Time,
     /// The number of earlier events of the trace.
     pub events: u32,
-    /// The code of the edge, if that was asked for and is known.
-    pub line: Option<CodeLine>,
+    /// The code of the edge and of its nearest callers in other files, if that was asked for and is known.
+    pub lines: Vec<CodeLine>,
 }
 
 /// The edges of a run in progress. Without [`collect`](Self::collect), there are none.
@@ -63,9 +65,19 @@ impl Edges {
     pub fn take(&self) -> Vec<Edge> {
         let Some(Collected { first, stacks, .. }) = self.0.take() else { return vec![] };
         let locator = (!stacks.is_empty()).then(Locator::new);
-        let line = |id| interpose::outside(|| locator.as_ref()?.innermost_line(stacks.get(&id)?));
-        first.into_iter().map(|(id, (at, events))| Edge { id, at, events, line: line(id) }).collect()
+        let lines = |id| interpose::outside(|| Some(one_of_each_file(locator.as_ref()?.code_lines(stacks.get(&id)?))));
+        first
+            .into_iter()
+            .map(|(id, (at, events))| Edge { id, at, events, lines: lines(id).unwrap_or_default() })
+            .collect()
     }
+}
+
+/// Keeps the innermost line of the first few files. A line in a helper, such as a lock, says little without its callers.
+fn one_of_each_file(mut lines: Vec<CodeLine>) -> Vec<CodeLine> {
+    lines.dedup_by(|outer, inner| outer.file == inner.file);
+    lines.truncate(1 + CALLERS_MAX);
+    lines
 }
 
 impl Run {

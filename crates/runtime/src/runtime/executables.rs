@@ -34,8 +34,8 @@ pub trait ForeignStack: Debug {
     fn identity(&self) -> Box<[usize]>;
     /// Returns the innermost line or function of the program itself; empty if it is unknown.
     fn place(&self, locator: &Locator) -> String;
-    /// Returns the innermost line of the program or of one of its packages.
-    fn innermost_line(&self, locator: &Locator) -> Option<CodeLine>;
+    /// Returns the lines of the program and of its packages, innermost first.
+    fn code_lines(&self, locator: &Locator) -> Vec<CodeLine>;
     /// Describes the frames that matter to a reader, innermost first.
     fn lines(&self, locator: &Locator) -> Vec<String>;
 }

@@ -9,7 +9,9 @@ pub(super) fn readable(name: &str, line: u32, source: impl FnOnce() -> Option<St
         let declared = source().and_then(|text| Some(enclosing_function(&text, line as usize)?.to_owned()));
         return declared.unwrap_or_else(|| name.split('<').next().unwrap_or(name).to_owned());
     }
-    name.trim_end_matches("::{{closure}}").to_owned()
+    // The debug information names an inlined function without its path, but with all arguments of its generic parameters.
+    let inlined = name.split_once('<').map(|(before, _)| before).filter(|it| !it.is_empty() && !it.contains(':'));
+    inlined.unwrap_or(name).trim_end_matches("::{{closure}}").to_owned()
 }
 
 /// Returns the name of the function whose body contains a line of formatted Rust code.
@@ -26,7 +28,9 @@ fn enclosing_function(text: &str, line: usize) -> Option<&str> {
         }
         depth = indentation;
         if let Some((before, rest)) = code.split_once("fn ")
-            && before.split_whitespace().all(|word| word.starts_with("pub") || ["async", "const"].contains(&word))
+            && before
+                .split_whitespace()
+                .all(|word| word.starts_with("pub") || ["async", "const", "unsafe"].contains(&word))
         {
             return rest.split(['(', '<']).next();
         }
@@ -54,6 +58,14 @@ mod tests {
     fn async_code_is_named_after_the_function_that_contains_it() {
         assert_eq!(readable("{async_block#0}<u64>", 8, || Some(SOURCE.into())), "get");
         assert_eq!(readable("kv::get::{{closure}}::{{closure}}", 8, || None), "kv::get");
+    }
+
+    #[test]
+    fn only_arguments_of_generic_parameters_are_removed() {
+        assert_eq!(readable("send<u64, a::B<()>>", 1, || None), "send");
+        for name in ["a::Chan<T>::send", "<a::B as c::D>::drop"] {
+            assert_eq!(readable(name, 1, || None), name);
+        }
     }
 
     #[test]

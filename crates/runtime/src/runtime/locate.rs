@@ -56,6 +56,10 @@ pub struct CodeLine {
     pub function: String,
     /// The place, as reports show it.
     pub location: String,
+    /// The path of the source file.
+    pub file: String,
+    /// The number of the line.
+    pub line: u32,
 }
 
 impl Locator {
@@ -103,17 +107,25 @@ impl Locator {
         Some((reason + &code, self.describe_user_frames(frames)))
     }
 
-    /// Returns the innermost line of a stack that belongs to the user or to a package, but not to the simulator.
-    pub(super) fn innermost_line(&self, stack: &Stack) -> Option<CodeLine> {
+    /// Returns the lines of a stack that belong to the user or to a package, but not to the simulator, innermost first.
+    pub(super) fn code_lines(&self, stack: &Stack) -> Vec<CodeLine> {
         let frames = match stack {
             Stack::Own(trace) => stack_frames(trace),
-            Stack::Foreign(stack) => return stack.innermost_line(self),
+            Stack::Foreign(stack) => return stack.code_lines(self),
         };
-        let is_package = |frame: &StackFrame| frame.file.contains(PACKAGES) && !self.is_simulator(frame);
-        let mut within_run =
-            frames.iter().take_while(|frame| !(self.is_simulator(frame) && frame.file.ends_with(CALLER)));
-        let frame = within_run.find(|frame| self.is_user_code(frame) || is_package(frame))?;
-        Some(CodeLine { function: frame.function.clone(), location: self.location(frame) })
+        let within_run = frames.iter().take_while(|frame| !(self.is_simulator(frame) && frame.file.ends_with(CALLER)));
+        let line = |frame: &StackFrame| CodeLine {
+            function: readable(&frame.function, frame.line, || self.source(frame)),
+            location: self.location(frame),
+            file: self.root.join(&frame.file).display().to_string(),
+            line: frame.line,
+        };
+        within_run.filter(|frame| self.is_program(frame)).take(PROGRAM_FRAMES_MAX).map(line).collect()
+    }
+
+    /// Returns the innermost line of a stack that belongs to the user.
+    pub fn user_line(&self, trace: &Backtrace) -> Option<String> {
+        interpose::outside(|| Some(self.location(self.innermost_user_frame(&stack_frames(trace))?)))
     }
 
     fn describe_user_frames(&self, frames: &[StackFrame]) -> Vec<String> {
@@ -138,9 +150,17 @@ impl Locator {
     /// For the stack of a switch of threads, returns the innermost frame of user code or of a package: a race is in the
     /// code that makes the access.
     fn racing_frame<'a>(&self, frames: &'a [StackFrame]) -> Option<&'a StackFrame> {
-        let switch = frames.iter().rposition(|frame| frame.function.starts_with(SWITCHES))?;
-        let is_package = |frame: &StackFrame| frame.file.contains(PACKAGES) && !self.is_simulator(frame);
-        frames[switch + 1..].iter().find(|frame| is_package(frame) || self.is_user_code(frame))
+        // Optimised code with line tables has no paths in its names, and code without debug information has no files.
+        let (function, file) = SWITCHES;
+        let is_switch = |frame: &StackFrame| {
+            frame.function.starts_with(function) || frame.file.ends_with(file) && self.is_simulator(frame)
+        };
+        frames[frames.iter().rposition(is_switch)? + 1..].iter().find(|frame| self.is_program(frame))
+    }
+
+    /// Returns whether a frame belongs to the user or to a package, but not to the simulator.
+    fn is_program(&self, frame: &StackFrame) -> bool {
+        self.is_user_code(frame) || frame.file.contains(PACKAGES) && !self.is_simulator(frame)
     }
 
     /// Returns whether a frame belongs to the simulator. Its tests count as user code.
@@ -230,8 +250,8 @@ impl Locate for Locator {
 
 /// The file that calls user code. Frames beyond it belong to the test that started the run.
 const CALLER: &str = "src/task/executor.rs";
-/// The function that handles the points at which threads switch between calls. It is never inlined.
-const SWITCHES: &str = "tumult_linux::races::reach";
+/// The function that handles the points at which threads switch between calls, and its file. It is never inlined.
+const SWITCHES: (&str, &str) = ("tumult_linux::races::reach", "src/races/mod.rs");
 /// The folder of this crate.
 const FOLDER: &str = env!("CARGO_MANIFEST_DIR");
 /// The crates of the simulator. In a checkout, in a registry and among vendored packages, their folders differ only in
@@ -289,6 +309,20 @@ mod tests {
             numbers.push(nested(&mut locator, 300));
         }
         assert_eq!(numbers, [0, 1, 0, 1].map(Some));
+    }
+
+    #[test]
+    fn race_is_located_in_the_package_with_both_forms_of_names() {
+        let file = format!("{FOLDER}/src/races/mod.rs").replace("runtime/src", "linux/src");
+        let package = "/home/u/.cargo/registry/src/index/flume-1/src/lib.rs";
+        let racing = |function, file| {
+            let frames = [(function, file), ("send", package), ("main", "src/main.rs")];
+            let frames = frames.map(|(function, file)| StackFrame::new(function, file, 1));
+            locator("/w", Path::new("/w")).racing_frame(&frames).map(|frame| frame.function.clone())
+        };
+        assert_eq!(racing("tumult_linux::races::reach", "").as_deref(), Some("send"));
+        assert_eq!(racing("reach", &file).as_deref(), Some("send"));
+        assert_eq!(racing("reach", "src/races/mod.rs"), None, "a file of the user");
     }
 
     #[test]

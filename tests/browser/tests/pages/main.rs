@@ -225,6 +225,23 @@ fn reports_fit_into_a_width_of_420_pixels() {
 }
 
 #[test]
+fn suspects_are_shown_with_their_source_lines() {
+    let (path, browser) = (page_of("planted::tiny", "off"), browser::start());
+    assert!(browser::open(&browser, &path).holds("document.getElementById('suspects').hidden"));
+    // Real suspects would need a second build of this package.
+    let suspects = r#""suspects":[{"function":"kv::put","location":"src/kv.rs:8","evidence":"executed in 9 of 9",
+        "callers":"called by `main`","line":8,"source":[[7,"if a < b {"],[8,"    lose();"]]}]"#;
+    fs::write(&path, fs::read_to_string(&path).unwrap().replace(r#""suspects":[]"#, suspects)).unwrap();
+    let page = browser::open(&browser, &path);
+    let text = page.text("#suspects");
+    for part in ["kv::put", "src/kv.rs:8", "executed in 9 of 9", "if a < b {", "called by `main`"] {
+        assert!(text.contains(part), "{text}");
+    }
+    assert_eq!(page.text("#suspects mark").trim_end(), "8    lose();");
+    assert_eq!(page.console(), [""; 0]);
+}
+
+#[test]
 fn report_page_contains_no_urls() {
     let path = page_of("planted::tiny", "off");
     let text = fs::read_to_string(path).unwrap();

@@ -5,6 +5,7 @@ use serde::Serialize;
 use super::columns::Columns;
 use super::probes::Experiment;
 use crate::report::event::RunView;
+use crate::report::suspects::Excerpt;
 use tumult_scenario::fault::{FaultKind, Outcome};
 use tumult_scenario::sim::{HistoryFile, RunOutcome};
 
@@ -15,6 +16,8 @@ pub(crate) struct PageData {
     pub(crate) title: String,
     /// The report as plain text.
     pub(crate) text: String,
+    /// The suspect lines.
+    pub(crate) suspects: Vec<Excerpt>,
     /// The runs, from top to bottom; the first is the most important one.
     pub(crate) runs: Vec<RunData>,
 }

@@ -4,6 +4,7 @@
 //! coefficient (Abreu et al. 2007), and equal ones by their first execution, because a cause precedes its effects.
 
 use super::branches;
+use crate::report::{Suspect, Suspects};
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
 use crate::search::seeds::Cases;
@@ -13,7 +14,7 @@ use crate::search::time_limit::TimeLimit;
 use tumult_base::collections::HashMap;
 use tumult_base::{Seed, sort};
 use tumult_kernel::trace::Kind;
-use tumult_runtime::runtime::{CodeLine, Edge};
+use tumult_runtime::runtime::Edge;
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 
 /// Number of runs of each of the three kinds that are compared: tried while shrinking, branched off, and with another seed.
@@ -43,14 +44,14 @@ impl Counts {
     }
 }
 
-/// Returns the lines of SUSPECT for a shrunk failing run, which was `found` with these settings.
+/// Finds the suspect lines of a shrunk failing run, which was `found` with these settings.
 pub(in crate::search) fn suspects(
     runner: &Runner<'_>,
     shrunk: &Shrunk,
     found: &SimConfig,
     limit: &TimeLimit<'_>,
-) -> Vec<String> {
-    let Some(failure) = &shrunk.outcome.failure else { return vec![] };
+) -> Suspects {
+    let Some(failure) = &shrunk.outcome.failure else { return Suspects::default() };
     let run = |config: &SimConfig, located: Vec<u64>| {
         let mut config = config.clone();
         config.search.edges = Some(located);
@@ -60,7 +61,10 @@ pub(in crate::search) fn suspects(
         |outcome: &RunOutcome| outcome.failure.as_ref().is_some_and(|it| it.signature() == failure.signature());
     let first = run(&shrunk.config, vec![]);
     if !is_same(&first) {
-        return vec!["unknown: the run ends differently while its edges are collected".into()];
+        return Suspects::none("unknown: the run ends differently while its edges are collected".into());
+    }
+    if first.killed_by.is_some() {
+        return Suspects::none("unknown: the failure kills the run's process, with its record of edges".into());
     }
     let end = panic_event(&shrunk.outcome).unwrap_or(usize::MAX);
     let mut all = Counts { failing: 1, passing: 0 };
@@ -74,21 +78,25 @@ pub(in crate::search) fn suspects(
         };
         add(&mut all);
         outcome.edges.iter().for_each(|edge| edges.get_mut(&edge.id).into_iter().for_each(add));
+        // The remaining runs would hardly give enough passing ones.
+        if all.failing >= RUNS_OF_KIND && all.passing < PASSING_MIN / 2 {
+            break;
+        }
     }
     let Counts { failing, passing } = all;
     if passing < PASSING_MIN {
-        return vec![format!("unknown: only {passing} of {} similar runs pass", failing + passing)];
+        return Suspects::none(format!("unknown: only {passing} of {} similar runs pass", failing + passing));
     }
     let mut ranked: Vec<(usize, (u64, Counts))> =
         edges.into_iter().enumerate().filter(|(_, it)| it.1.stands_out(all)).collect();
     sort::by_key(&mut ranked, |(position, (_, counts))| (counts.rank(), *position));
     let ranked: Vec<(u64, Counts)> = ranked.into_iter().map(|(_, edge)| edge).take(LOCATED_MAX).collect();
     let located = run(&shrunk.config, ranked.iter().map(|(id, _)| *id).collect()).edges;
-    let lines = describe(&ranked, &located, all, &failure.to_string());
-    if lines.is_empty() {
-        return vec![format!("no line stands out among {failing} failing and {passing} passing runs")];
+    let ranked = describe(&ranked, &located, all, &failure.to_string());
+    if ranked.is_empty() {
+        return Suspects::none(format!("no line stands out among {failing} failing and {passing} passing runs"));
     }
-    lines
+    Suspects { ranked, reason: String::new() }
 }
 
 /// Returns the line of SUSPECT for a build without instrumentation: the command that searches with it.
@@ -121,31 +129,31 @@ fn similar_runs(shrunk: &Shrunk, found: &SimConfig) -> Vec<SimConfig> {
 }
 
 /// Describes the best edge of each function. The place that the text of the `failure` names is no news.
-fn describe(ranked: &[(u64, Counts)], located: &[Edge], all: Counts, failure: &str) -> Vec<String> {
-    let (mut functions, mut lines) = (vec![], vec![]);
+fn describe(ranked: &[(u64, Counts)], located: &[Edge], all: Counts, failure: &str) -> Vec<Suspect> {
+    let mut suspects: Vec<Suspect> = vec![];
     for (id, counts) in ranked {
-        let Some(Edge { at, line: Some(CodeLine { function, location }), .. }) = located.iter().find(|it| it.id == *id)
-        else {
-            continue;
-        };
-        let is_failure = failure.split(&**location).skip(1).any(|rest| !rest.starts_with(|c: char| c.is_ascii_digit()));
-        if is_failure || functions.contains(&function) || functions.len() == SHOWN_MAX {
+        let Some(Edge { at, lines, .. }) = located.iter().find(|it| it.id == *id) else { continue };
+        let Some((code, callers)) = lines.split_first() else { continue };
+        let is_failure =
+            failure.split(&*code.location).skip(1).any(|rest| !rest.starts_with(|c: char| c.is_ascii_digit()));
+        let is_known = suspects.iter().any(|it| (&it.code.function, &it.code.file) == (&code.function, &code.file));
+        if is_failure || is_known || suspects.len() == SHOWN_MAX {
             continue;
         }
-        functions.push(function);
-        lines.push(format!("{function}   {location}"));
-        lines.push(format!(
-            "  executed in {} of {} failing runs and in {} of {} passing ones, first at {at}",
+        let evidence = format!(
+            "executed in {} of {} failing runs and in {} of {} passing ones, first at {at}",
             counts.failing, all.failing, counts.passing, all.passing
-        ));
+        );
+        suspects.push(Suspect { code: code.clone(), evidence, callers: callers.to_vec() });
     }
-    lines
+    suspects
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use tumult_base::Time;
+    use tumult_runtime::runtime::CodeLine;
 
     const ALL: Counts = Counts { failing: 20, passing: 60 };
 
@@ -160,13 +168,13 @@ mod tests {
     #[test]
     fn each_function_is_named_once_and_the_place_of_the_failure_never() {
         let edge = |id, function: &str, location: &str| {
-            let line = Some(CodeLine { function: function.into(), location: location.into() });
-            Edge { id, at: Time::ZERO, events: 0, line }
+            let line = CodeLine { function: function.into(), location: location.into(), file: "a.rs".into(), line: 0 };
+            Edge { id, at: Time::ZERO, events: 0, lines: vec![line] }
         };
         let located = [edge(0, "check", "a.rs:41"), edge(1, "put", "a.rs:4"), edge(2, "put", "a.rs:5")];
         let ranked = [0, 1, 2, 3].map(|id| (id, Counts { failing: 20, passing: 1 }));
-        let lines = describe(&ranked, &located, ALL, "panicked at a.rs:41:9");
-        assert_eq!((lines.len(), &*lines[0]), (2, "put   a.rs:4"));
-        assert!(lines[1].contains("in 20 of 20 failing runs and in 1 of 60 passing ones"), "{lines:?}");
+        let suspects = describe(&ranked, &located, ALL, "panicked at a.rs:41:9");
+        assert_eq!((suspects.len(), &*suspects[0].code.location), (1, "a.rs:4"));
+        assert!(suspects[0].evidence.contains("in 20 of 20 failing runs and in 1 of 60 passing ones"), "{suspects:?}");
     }
 }
