@@ -73,10 +73,12 @@ fn timerfd_expires_once_or_periodically() {
     both(|| {
         let fd = timer(CLOCK_MONOTONIC, TFD_NONBLOCK);
         let mut seen = vec![count(fd)];
-        set(fd, 0, 3_600_000 * MS, 200 * MS).unwrap();
+        let (begun, hour) = (now(CLOCK_MONOTONIC), 3_600_000 * MS);
+        set(fd, 0, hour, 200 * MS).unwrap();
         seen.push(count(fd));
         let before = set(fd, 0, 20 * MS, 0).unwrap();
-        assert!(before.0 > 0 && before.1 == 200 * MS, "{before:?}");
+        let least_left = hour - (now(CLOCK_MONOTONIC) - begun);
+        assert!((least_left..=hour).contains(&before.0) && before.1 == 200 * MS, "{before:?}");
         sleep(Duration::from_millis(30));
         seen.extend([count(fd), count(fd)]);
         assert_eq!(get(fd), (0, 0));

@@ -36,7 +36,7 @@ async fn upload() -> Result<(), Box<dyn Error>> {
 }
 
 #[tumult_sim::test(seeds = 1)]
-#[ignore = "it fails"]
+#[ignore = "planted failure, run by another test"]
 fn upload_is_refused(sim: &mut Sim) {
     let server = sim.process("server", process::tokio(serve));
     let client = sim.client("client", process::tokio(upload));

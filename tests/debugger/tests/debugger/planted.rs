@@ -28,7 +28,7 @@ fn deposit(amounts: &[u32]) {
 }
 
 #[tumult_sim::test(seeds = 1)]
-#[ignore = "it fails"]
+#[ignore = "planted failure, run by another test"]
 fn thread_panics(sim: &mut Sim) {
     sim.process("other", program(|| deposit(&[1])));
     sim.client("bank", program(|| thread::scope(|scope| drop(scope.spawn(|| deposit(&[10, 20, 30]))))));
@@ -36,7 +36,7 @@ fn thread_panics(sim: &mut Sim) {
 }
 
 #[tumult_sim::test(seeds = 1)]
-#[ignore = "it fails"]
+#[ignore = "planted failure, run by another test"]
 fn task_panics(sim: &mut Sim) {
     sim.client("bank", async || {
         for attempt in 0..5 {
@@ -48,7 +48,7 @@ fn task_panics(sim: &mut Sim) {
 }
 
 #[tumult_sim::test(seeds = 1)]
-#[ignore = "it fails"]
+#[ignore = "planted failure, run by another test"]
 fn program_hangs(sim: &mut Sim) {
     fn wait(ticket: u32) -> u32 {
         let (_sender, answers) = mpsc::channel::<u32>();
@@ -60,7 +60,7 @@ fn program_hangs(sim: &mut Sim) {
 }
 
 #[tumult_sim::test(seeds = 1)]
-#[ignore = "it fails"]
+#[ignore = "planted failure, run by another test"]
 fn program_crashes(sim: &mut Sim) {
     fn store(address: usize) {
         // SAFETY: no memory has this address, so the write ends the process of the run, as the test wants.
@@ -71,7 +71,7 @@ fn program_crashes(sim: &mut Sim) {
 }
 
 #[tumult_sim::test(seeds = 1)]
-#[ignore = "it fails"]
+#[ignore = "planted failure, run by another test"]
 fn executable_panics(sim: &mut Sim) {
     sim.client("ledger", command(env!("CARGO_BIN_EXE_ledger")));
     sim.run();
