@@ -113,9 +113,10 @@ fn report(name: &str, main: fn()) -> String {
 
 /// Returns the holders of locks that a report names, each with the code that has taken the lock.
 fn holders(report: &str) -> Vec<(&str, &'static str)> {
-    let code = |line: &str| include_str!("deadlock.rs").lines().nth(line.parse::<usize>().unwrap() - 1).unwrap().trim();
+    let code = |number: usize| include_str!("deadlock.rs").lines().nth(number - 1).unwrap().trim();
     let holders = report.lines().filter_map(|line| line.split_once(", held by ")?.1.split_once(", which took it at "));
-    holders.map(|(thread, place)| (thread, code(place.split_once("deadlock.rs:").expect(place).1))).collect()
+    let number = |place: &str| place.split_once("deadlock.rs:")?.1.split(',').next()?.parse::<usize>().ok();
+    holders.map(|(thread, place)| (thread, code(number(place).expect(place)))).collect()
 }
 
 /// Lets another thread wait for a lock, and waits for that thread.

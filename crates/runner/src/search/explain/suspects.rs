@@ -136,7 +136,10 @@ fn describe(ranked: &[(u64, Counts)], located: &[Edge], all: Counts, failure: &s
         let Some((code, callers)) = lines.split_first() else { continue };
         let is_failure =
             failure.split(&*code.location).skip(1).any(|rest| !rest.starts_with(|c: char| c.is_ascii_digit()));
-        let is_known = suspects.iter().any(|it| (&it.code.function, &it.code.file) == (&code.function, &code.file));
+        // A function has two forms of its name if it is also inlined.
+        let is_known = suspects
+            .iter()
+            .any(|it| it.code.file == code.file && (it.code.function == code.function || it.code.line == code.line));
         if is_failure || is_known || suspects.len() == SHOWN_MAX {
             continue;
         }
@@ -168,7 +171,8 @@ mod tests {
     #[test]
     fn each_function_is_named_once_and_the_place_of_the_failure_never() {
         let edge = |id, function: &str, location: &str| {
-            let line = CodeLine { function: function.into(), location: location.into(), file: "a.rs".into(), line: 0 };
+            let line =
+                CodeLine { function: function.into(), location: location.into(), file: "a.rs".into(), line: id as u32 };
             Edge { id, at: Time::ZERO, events: 0, lines: vec![line] }
         };
         let located = [edge(0, "check", "a.rs:41"), edge(1, "put", "a.rs:4"), edge(2, "put", "a.rs:5")];
