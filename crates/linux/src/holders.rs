@@ -49,6 +49,11 @@ impl Holders {
         }
     }
 
+    /// Forgets the holder of the lock at `address`.
+    pub(crate) fn forget_at(&mut self, address: usize) {
+        self.by_address.remove(&address);
+    }
+
     /// Forgets all holders, because a thread may now take locks unseen.
     pub(crate) fn forget(&mut self) {
         self.by_address.clear();

@@ -147,11 +147,17 @@ fn reach(code: usize, point: Point) {
         errno::preserved(|| {
             interpose::outside(|| {
                 let goes_on = !me.watch.is_passive.get() && visit(me, point);
+                // A stall within the visit has begun a new stretch, which must not end this watch.
+                me.watch.is_passive.set(!goes_on);
                 note_holder(me, point);
                 goes_on
             })
         })
     } else {
+        // A thread that panics may hold the lock of std's backtraces, so the locks that it takes have no known holder.
+        if let Some(holders) = me.machine().holders.as_ref().filter(|_| std::thread::panicking() && point.writes()) {
+            interpose::outside(|| holders.borrow_mut().forget_at(point.address));
+        }
         me.watch.ignore_point()
     };
     atomics::set_watcher((goes_on || watch::goes_on_passively(me)).then_some(on_atomic));

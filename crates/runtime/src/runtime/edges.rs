@@ -75,7 +75,8 @@ impl Edges {
 
 /// Keeps the innermost line of the first few files. A line in a helper, such as a lock, says little without its callers.
 fn one_of_each_file(mut lines: Vec<CodeLine>) -> Vec<CodeLine> {
-    lines.dedup_by(|outer, inner| outer.file == inner.file);
+    let mut files: HashSet<String> = HashSet::default();
+    lines.retain(|line| files.insert(line.file.clone()));
     lines.truncate(1 + CALLERS_MAX);
     lines
 }

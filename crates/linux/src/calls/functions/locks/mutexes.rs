@@ -42,7 +42,7 @@ pub(in crate::calls) fn pthread_mutex_clocklock(
         // An invalid time is an error only if the thread would have to wait.
         Err(invalid) => match in_glibc(libc::pthread_mutex_trylock, mutex) {
             Err(Errno(libc::EBUSY)) => Err(invalid),
-            other => other,
+            other => other.inspect(|()| note_taken(me, mutex.address())),
         },
     }
 }
