@@ -15,6 +15,8 @@
 
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
 mod boundary;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+pub mod descendants;
 pub mod fork;
 #[cfg_attr(not(answers_libc), allow(dead_code, reason = "unused where no libc function is defined"))]
 mod hook;
