@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Uses an experiment file as a user without a Cargo project does: runs it, reads its results, replays and pins a failure.
 #
-# Requires redis-server in PATH, and the built commands cargo-tumult and cargo-tumult-host.
+# Requires redis-server in PATH, and the built command.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export PATH=${CARGO_TARGET_DIR:-$PWD/target}/debug:$PATH TUMULT_EXPLAIN=off

@@ -17,7 +17,7 @@ git -C "$repository" add --all --force
 git -C "$repository" -c user.name=tumult -c user.email=tumult@example.com commit --quiet --message 'The last commit'
 
 cd "$folder"
-cargo install --quiet --locked --debug --root "$folder" --git "file://$repository" cargo-tumult
+cargo install --quiet --locked --debug --no-default-features --root "$folder" --git "file://$repository" cargo-tumult
 cargo new --quiet --lib user
 cd user
 # With the versions and the features that the command uses, the library is not built again.

@@ -280,9 +280,9 @@ pub(crate) struct Replay {
 }
 
 impl Cli {
-    /// Parses the arguments of this process. Invalid arguments end it with a message.
-    pub(crate) fn of_process() -> Self {
-        Self::parse_from(prepared(std::env::args_os()))
+    /// Parses the arguments after the name of the program. Invalid arguments end the process with a message.
+    pub(crate) fn of(arguments: &[OsString]) -> Self {
+        Self::parse_from(prepared(std::env::args_os().take(1).chain(arguments.iter().cloned())))
     }
 }
 

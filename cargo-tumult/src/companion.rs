@@ -1,18 +1,18 @@
-//! The parts of `cargo tumult` that are separate commands: `query`, `export`, and the host of simulations.
+//! The parts of `cargo tumult` that run in their own processes: `query`, `export`, and the host of simulations.
 //!
-//! They contain an SQL engine, a gRPC client and the simulated Linux. Each takes long to build, so users who do not need
-//! them should not have to build them.
+//! The first two contain an SQL engine and a gRPC client, which take long to build, so they are separate commands. The host
+//! is a part of this executable, unless the feature `simulator` is off.
 
-use std::ffi::OsString;
+use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
-use std::process::{Command, ExitCode, ExitStatus, Stdio};
+use std::process::{Command, ExitCode, Stdio};
 
 use cargo_metadata::Message;
 
 use crate::args::Passed;
 use crate::cargo;
 use crate::error::Error;
-use crate::output::say;
+use crate::role;
 use crate::workspace::{self, Workspace};
 
 /// A separate command and the package that contains it.
@@ -20,50 +20,66 @@ use crate::workspace::{self, Workspace};
 pub(crate) struct Companion {
     package: &'static str,
     command: &'static str,
-    /// Whether it is built on demand if it is not installed, from the sources or the registry of this command.
-    is_built_on_demand: bool,
 }
 
 /// The command of `cargo tumult query`.
-pub(crate) const QUERY: Companion =
-    Companion { package: "tumult-query", command: "cargo-tumult-query", is_built_on_demand: false };
+pub(crate) const QUERY: Companion = Companion { package: "tumult-query", command: "cargo-tumult-query" };
 /// The command of `cargo tumult export`.
-pub(crate) const EXPORT: Companion =
-    Companion { package: "tumult-otlp", command: "cargo-tumult-export", is_built_on_demand: false };
+pub(crate) const EXPORT: Companion = Companion { package: "tumult-otlp", command: "cargo-tumult-export" };
 /// The command that runs simulations itself, such as those of experiment files.
-pub(crate) const HOST: Companion =
-    Companion { package: "tumult-host", command: "cargo-tumult-host", is_built_on_demand: true };
+const HOST: Companion = Companion { package: "tumult-host", command: "cargo-tumult-host" };
 
 /// Starts the command with the arguments `args`.
 pub(crate) fn start(companion: Companion, args: &Passed) -> Result<ExitCode, Error> {
     // A folder of artifacts is optional: with one as an argument, the command works anywhere. Without one, it reports that.
     let out = workspace::artifacts().ok().map(|out| ("TUMULT_OUT", out));
+    let status = Command::new(executable(companion)?).args(&args.args).envs(out).status();
+    let status = status.map_err(|e| Error::new(format!("start `{}`: {e}", companion.command)))?;
     // The command has printed its own error message.
-    Ok(if run(companion, &args.args, out.as_slice())?.success() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    Ok(if status.success() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// Runs the command with these arguments and environment variables.
-pub(crate) fn run(companion: Companion, args: &[OsString], variables: &[(&str, PathBuf)]) -> Result<ExitStatus, Error> {
-    let status = Command::new(executable(companion)?).args(args).envs(variables.iter().cloned()).status();
-    status.map_err(|e| Error::new(format!("start `{}`: {e}", companion.command)))
+/// The executable that contains the host.
+#[derive(Debug)]
+pub(crate) enum Simulator {
+    Included,
+    Separate(PathBuf),
 }
 
-/// Returns the path of the command, which cargo builds first if that is necessary.
-pub(crate) fn executable(companion: Companion) -> Result<PathBuf, Error> {
+impl Simulator {
+    pub(crate) fn find() -> Result<Self, Error> {
+        if !cfg!(all(target_os = "linux", target_env = "gnu")) {
+            return Err(Error::new(
+                "simulate an executable: this needs x86-64 Linux with glibc; run the command there",
+            ));
+        }
+        if cfg!(feature = "simulator") { Ok(Self::Included) } else { executable(HOST).map(Self::Separate) }
+    }
+
+    /// Returns the command to which the arguments of the host are added.
+    pub(crate) fn command(&self) -> Result<Command, Error> {
+        match self {
+            Self::Included => role::command(role::HOST),
+            Self::Separate(path) => Ok(Command::new(path)),
+        }
+    }
+
+    pub(crate) fn not_started(error: &std::io::Error) -> Error {
+        Error::new(format!("start the simulator: {error}; repeat the command, or install it again"))
+    }
+}
+
+/// Returns the path of the command. In a checkout of tumult, cargo builds it first.
+fn executable(companion: Companion) -> Result<PathBuf, Error> {
     let Companion { package, command: name, .. } = companion;
     let here = Workspace::of_current_folder().map(|(workspace, _)| workspace).ok();
     let this = std::env::current_exe().ok();
     let path = std::env::var_os("PATH").unwrap_or_default();
     let folders =
         this.as_deref().and_then(Path::parent).map(Path::to_owned).into_iter().chain(std::env::split_paths(&path));
-    match source(companion, here.as_ref(), folders, Path::new(env!("CARGO_MANIFEST_DIR"))) {
+    match source(companion, here.as_ref(), folders) {
         Some(Source::Installed(path)) => Ok(path),
-        Some(Source::Workspace) => build(companion, cargo::command().args(["build", "--quiet", "--package", package])),
-        // The configuration of cargo in the user's folder must not apply.
-        Some(Source::Checkout(folder)) => {
-            build(companion, cargo::command().args(["build", "--locked"]).current_dir(folder))
-        }
-        Some(Source::Registry) => install(companion),
+        Some(Source::Workspace) => build(companion),
         None => Err(Error::new(format!(
             "find the command `{name}` beside this one or on the PATH; install it from a checkout of tumult with \
              `cargo install --path {package}`"
@@ -78,38 +94,26 @@ enum Source {
     Workspace,
     /// This executable.
     Installed(PathBuf),
-    /// The package in this folder, in the checkout or git repository from which this command was built.
-    Checkout(PathBuf),
-    /// The registry from which this command was installed.
-    Registry,
 }
 
-/// Chooses the source of a command. `folders` may contain it, and `built_from` is the folder of this package.
+/// Chooses the source of a command. `folders` may contain it.
 fn source(
     companion: Companion,
     here: Option<&Workspace>,
     folders: impl IntoIterator<Item = PathBuf>,
-    built_from: &Path,
 ) -> Option<Source> {
     if here.is_some_and(|workspace| workspace.package(companion.package).is_some()) {
         return Some(Source::Workspace);
     }
-    if let Some(path) = folders.into_iter().map(|folder| companion.file_in(&folder)).find(|path| path.is_file()) {
-        return Some(Source::Installed(path));
-    }
-    let sibling = built_from.with_file_name(companion.package);
-    // Cargo unpacks the packages of a registry to `registry/src/REGISTRY/PACKAGE-VERSION`.
-    let is_from_registry = built_from.ancestors().nth(2).is_some_and(|folder| folder.ends_with("registry/src"));
-    let source = if sibling.join("Cargo.toml").is_file() {
-        Some(Source::Checkout(sibling))
-    } else {
-        is_from_registry.then_some(Source::Registry)
-    };
-    source.filter(|_| companion.is_built_on_demand)
+    folders.into_iter().map(|folder| companion.file_in(&folder)).find(|path| path.is_file()).map(Source::Installed)
 }
 
 /// Runs `cargo build` for the command, and returns its path.
-fn build(companion: Companion, cargo: &mut Command) -> Result<PathBuf, Error> {
+fn build(companion: Companion) -> Result<PathBuf, Error> {
+    let mut cargo = cargo::command();
+    cargo.args(["build", "--package", companion.package]);
+    // The first build takes a minute or more, so a terminal shows its progress.
+    cargo.args((!std::io::stderr().is_terminal()).then_some("--quiet"));
     cargo.args(["--bin", companion.command, "--message-format=json-render-diagnostics"]);
     let output = cargo.stdin(Stdio::null()).stderr(Stdio::inherit()).output().map_err(|e| cargo::not_started(&e))?;
     let mut built = Message::parse_stream(&output.stdout[..]).flatten().filter_map(|message| match message {
@@ -119,26 +123,6 @@ fn build(companion: Companion, cargo: &mut Command) -> Result<PathBuf, Error> {
     let path = built.next().filter(|_| output.status.success());
     path.map(PathBuf::from)
         .ok_or_else(|| Error::new(format!("build `{}`: see cargo's message above", companion.command)))
-}
-
-/// Returns the path of this version of the command in the user's cache, where cargo installs it at the first use.
-fn install(companion: Companion) -> Result<PathBuf, Error> {
-    let (package, version) = (companion.package, env!("CARGO_PKG_VERSION"));
-    let failed =
-        |why: &str| Error::new(format!("install {package} {version}: {why}, or run `cargo install {package}`"));
-    let cache = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from).filter(|folder| folder.is_absolute());
-    let cache = cache.or_else(|| Some(std::env::home_dir()?.join(".cache"))).ok_or_else(|| failed("set HOME"))?;
-    let root = cache.join("tumult").join(version);
-    let path = companion.file_in(&root.join("bin"));
-    if !path.is_file() {
-        say(format_args!("note: cargo installs {package}, a part of this command, into {}", root.display()));
-        let mut cargo = cargo::command();
-        cargo.args(["install", "--locked", package, "--version", version, "--root"]).arg(&root);
-        if !cargo.stdin(Stdio::null()).status().map_err(|e| cargo::not_started(&e))?.success() {
-            return Err(failed("see cargo's message above"));
-        }
-    }
-    Ok(path)
 }
 
 impl Companion {
@@ -154,33 +138,19 @@ mod tests {
     use super::*;
     use crate::workspace::tests::{workspace, workspace_of};
 
-    fn checkout() -> &'static Path {
-        Path::new(env!("CARGO_MANIFEST_DIR"))
-    }
-
     #[test]
     fn cargo_builds_the_command_if_its_package_is_in_the_workspace() {
         let ours = workspace_of(&[QUERY.package]);
-        assert_eq!(source(QUERY, Some(&ours), [], checkout()), Some(Source::Workspace));
-        assert_eq!(source(EXPORT, Some(&ours), [], checkout()), None, "the workspace lacks its package");
+        assert_eq!(source(QUERY, Some(&ours), []), Some(Source::Workspace));
+        assert_eq!(source(EXPORT, Some(&ours), []), None, "the workspace lacks its package");
     }
 
     #[test]
-    fn only_the_host_is_built_from_the_origin_of_this_package() {
-        let sibling = checkout().with_file_name("tumult-host");
-        let registry = Path::new("/home/me/.cargo/registry/src/index-0123/cargo-tumult-0.1.0");
-        assert_eq!(source(HOST, None, [], checkout()), Some(Source::Checkout(sibling)));
-        assert_eq!(source(HOST, None, [], registry), Some(Source::Registry));
-        assert_eq!(source(HOST, None, [], Path::new("/deleted/checkout/cargo-tumult")), None);
-        assert_eq!((source(QUERY, None, [], checkout()), source(QUERY, None, [], registry)), (None, None));
-    }
-
-    #[test]
-    fn installed_command_is_preferred_to_a_build() {
+    fn installed_command_is_used_in_other_workspaces() {
         let folder = std::env::temp_dir().join(format!("tumult-beside-{}", std::process::id()));
         fs::create_dir_all(&folder).unwrap();
         fs::write(HOST.file_in(&folder), "").unwrap();
-        let found = source(HOST, Some(&workspace("null")), ["/nowhere".into(), folder.clone()], checkout());
+        let found = source(HOST, Some(&workspace("null")), ["/nowhere".into(), folder.clone()]);
         assert_eq!(found, Some(Source::Installed(HOST.file_in(&folder))));
         fs::remove_dir_all(folder).unwrap();
     }

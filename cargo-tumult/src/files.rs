@@ -1,10 +1,10 @@
-//! Experiment files, which the part `cargo-tumult-host` runs. They need no workspace.
+//! Experiment files, which tumult-host runs. They need no workspace.
 
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
 use crate::args::Run;
-use crate::companion;
+use crate::companion::Simulator;
 use crate::error::Error;
 
 /// The package of all experiment files, in tokens and in the folder of artifacts. tumult-host has the same constant.
@@ -40,7 +40,8 @@ fn is_file(argument: &Path) -> bool {
 
 /// Runs the experiment of a file with these environment variables, and returns whether it passed.
 pub(crate) fn run(file: &Path, variables: &[(&str, PathBuf)]) -> Result<bool, Error> {
-    let status = companion::run(companion::HOST, &["run".into(), file.into()], variables)?;
+    let status = Simulator::find()?.command()?.arg("run").arg(file).envs(variables.iter().cloned()).status();
+    let status = status.map_err(|e| Simulator::not_started(&e))?;
     match status.code() {
         Some(0) => Ok(true),
         Some(1) => Ok(false),

@@ -37,6 +37,7 @@ mod progress;
 mod record;
 mod replay;
 mod report;
+mod role;
 mod run;
 mod summaries;
 mod table;
@@ -55,7 +56,16 @@ fn main() -> ExitCode {
 }
 
 fn run_command() -> Result<ExitCode, error::Error> {
-    match Cli::of_process().command {
+    let arguments: Vec<_> = std::env::args_os().skip(1).collect();
+    match &arguments[..] {
+        #[cfg(all(feature = "simulator", target_os = "linux", target_env = "gnu"))]
+        [role, rest @ ..] if role == role::HOST => Ok(tumult_host::run(rest)),
+        _ => run_subcommand(Cli::of(&arguments).command),
+    }
+}
+
+fn run_subcommand(command: Command) -> Result<ExitCode, error::Error> {
+    match command {
         Command::Run(args) => run::run(&args),
         Command::Test(args) => ordinary::test(&args),
         Command::Exec(args) => ordinary::exec(&args),

@@ -13,6 +13,8 @@ fn built(package: &str, edges: &str, features: &[&str]) -> BTreeMap<String, BTre
     let output = Command::new(cargo)
         .args(["tree", "--package", package, "--edges", edges, "--prefix", "none", "--format", "{p}|{f}"])
         .args(["--features", &features.join(",")])
+        // The alias `cargo tumult` builds the command in this way.
+        .args((package == "cargo-tumult").then_some("--no-default-features"))
         .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/.."))
         .output()
         .expect("cargo runs");

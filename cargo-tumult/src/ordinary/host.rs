@@ -1,4 +1,4 @@
-//! Asks the part `cargo-tumult-host` to run one test or program.
+//! Asks tumult-host to run one test or program.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
@@ -10,7 +10,7 @@ use tumult_scenario::process::OrdinaryFault;
 use super::args::{ALL_FAULTS, Machine};
 use super::libraries;
 use super::listing::{Listed, file_name};
-use crate::companion;
+use crate::companion::Simulator;
 use crate::error::Error;
 use crate::text::shell_words;
 
@@ -115,27 +115,27 @@ fn folder(option: &str) -> Result<PathBuf, Error> {
     path.map_err(|e| Error::new(format!("use `--folder {option}`: {e}; name an existing folder")))
 }
 
-/// The executable of the part, and the variables that configure its searches.
+/// The executable of the host, and the variables that configure its searches.
 #[derive(Debug)]
 pub(super) struct Host<'a> {
-    path: PathBuf,
+    simulator: Simulator,
     variables: &'a [(&'a str, PathBuf)],
 }
 
 impl<'a> Host<'a> {
     pub(super) fn find(variables: &'a [(&'a str, PathBuf)]) -> Result<Self, Error> {
-        Ok(Self { path: companion::executable(companion::HOST)?, variables })
+        Ok(Self { simulator: Simulator::find()?, variables })
     }
 
     /// Runs a request, shows its output, and returns whether it counts as passed.
     pub(super) fn run(&self, request: &Request) -> Result<bool, Error> {
-        let status = self.command(request)?.status().map_err(|e| self.not_started(&e))?;
+        let status = self.command(request)?.status().map_err(|e| Simulator::not_started(&e))?;
         has_passed(request, status, "see the message above")
     }
 
     /// Runs a request, and returns whether it counts as passed, and its output.
     pub(super) fn run_quietly(&self, request: &Request) -> Result<(bool, String), Error> {
-        let output = self.command(request)?.output().map_err(|e| self.not_started(&e))?;
+        let output = self.command(request)?.output().map_err(|e| Simulator::not_started(&e))?;
         let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
         let message = text.trim().trim_start_matches("error: ");
         Ok((has_passed(request, output.status, message)?, text))
@@ -143,13 +143,9 @@ impl<'a> Host<'a> {
 
     fn command(&self, request: &Request) -> Result<Command, Error> {
         let json = serde_json::to_string(request).map_err(|e| Error::new(format!("run {}: {e}", request.name)))?;
-        let mut command = Command::new(&self.path);
+        let mut command = self.simulator.command()?;
         command.args(["ordinary", &json]).envs(self.variables.iter().cloned()).stdin(Stdio::null());
         Ok(command)
-    }
-
-    fn not_started(&self, error: &std::io::Error) -> Error {
-        Error::new(format!("start {}: {error}", self.path.display()))
     }
 }
 

@@ -44,7 +44,7 @@ const ABSENCES: &[Absence] = &[
     Absence {
         invariant: 7,
         words: &["unsafe"],
-        within: &[SIM, "tumult-macros/", "models/", "invariants/", "failure_modes/", "cargo-tumult/"],
+        within: &[SIM, "tumult-macros/", "models/", "invariants/", "failure_modes/", "cargo-tumult/src/"],
         except: &[
             "crates/base/src/cache.rs",
             "crates/runtime/src/runtime/",

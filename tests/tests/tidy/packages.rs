@@ -35,7 +35,8 @@ pub(crate) const OTHERS: &[&[&str]] = &[
         "tumult-debugger-tests",
         "tumult-server-tests",
     ],
-    &["cargo-tumult", "tumult-query", "tumult-otlp", "tumult-host"],
+    &["tumult-query", "tumult-otlp", "tumult-host"],
+    &["cargo-tumult"],
 ];
 
 fn all_layers() -> Vec<&'static [&'static str]> {

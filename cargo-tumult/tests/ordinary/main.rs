@@ -1,11 +1,8 @@
 //! Runs `cargo tumult test` and `exec` in a package that knows nothing of tumult, whose tests are in `suite/lib.rs`.
-//!
-//! Needs the command beside this package's: `cargo build -p cargo-tumult`.
 
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
 mod instrumented;
-mod nested;
 mod programs;
 
 use std::fs;
@@ -13,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
-const HOST: &str = env!("CARGO_BIN_EXE_cargo-tumult-host");
+const COMMAND: &str = env!("CARGO_BIN_EXE_cargo-tumult");
 const FLAKY: &str = "shop::planted::orders_arrive_in_order";
 
 /// The folder of the package, whose name has a space.
@@ -57,8 +54,7 @@ impl User {
 
     /// Runs a line in a shell. `$OWN` is the folder of this user.
     fn run(&self, line: &str) -> Ran {
-        let commands = Path::new(HOST).parent().unwrap();
-        assert!(commands.join("cargo-tumult").exists(), "run `cargo build -p cargo-tumult` first");
+        let commands = Path::new(COMMAND).parent().unwrap();
         let mut shell = Command::new("sh");
         let is_inherited =
             |name: &str| name.starts_with("TUMULT_") || name.starts_with("CARGO_") && name.ends_with("_DIR");

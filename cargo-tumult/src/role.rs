@@ -1,0 +1,16 @@
+//! The roles in which this executable starts itself. The first argument names the role.
+
+use std::process::Command;
+
+use crate::error::Error;
+
+/// Runs simulations, with the arguments of `cargo-tumult-host`.
+pub(crate) const HOST: &str = "--as-host";
+
+/// Returns a command that starts this executable in a role.
+pub(crate) fn command(role: &str) -> Result<Command, Error> {
+    let this = std::env::current_exe().map_err(|e| Error::new(format!("find this command: {e}; mount /proc")))?;
+    let mut command = Command::new(this);
+    command.arg(role);
+    Ok(command)
+}
