@@ -5,6 +5,7 @@ use std::num::IntErrorKind;
 use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
+use tumult_runner::search::command_name;
 
 use crate::bundle::{Name, Number};
 use crate::check::Check;
@@ -17,7 +18,7 @@ use crate::replay::Token;
 
 /// Deterministic simulation testing: runs the tests, experiments and failure modes of a package or workspace.
 #[derive(Debug, Parser)]
-#[command(name = "cargo-tumult", bin_name = "cargo tumult", version, max_term_width = 120)]
+#[command(name = "cargo-tumult", bin_name = command_name(), version, max_term_width = 120)]
 pub(crate) struct Cli {
     #[command(subcommand)]
     pub(crate) command: Command,
@@ -89,10 +90,10 @@ pub(crate) enum Command {
     /// The command first repeats the run to check that it fails. It then writes the token, the failure and its cause to
     /// `tumult-regressions/` in the package's folder, with one file for each test.
     Pin(Pin),
-    /// Query the journals of all runs with SQL; see `cargo tumult query --help`.
+    /// Query the journals of all runs with SQL; see `query --help`.
     #[command(disable_help_flag = true)]
     Query(Passed),
-    /// Send the journals of runs to an OpenTelemetry collector; see `cargo tumult export --help`.
+    /// Send the journals of runs to an OpenTelemetry collector; see `export --help`.
     #[command(disable_help_flag = true)]
     Export(Passed),
     /// List the experiment runs that may support each requirement of a regulatory framework.
@@ -238,7 +239,7 @@ pub(crate) struct Origin {
     /// Experiment file from which the token was made.
     #[arg(long, value_name = "FILE", conflicts_with = "exec")]
     pub(crate) file: Option<PathBuf>,
-    /// Command line of `cargo tumult exec` from which the token was made, as one argument.
+    /// Command line of `exec` from which the token was made, as one argument.
     #[arg(long, value_name = "COMMAND")]
     pub(crate) exec: Option<String>,
     #[command(flatten)]

@@ -23,6 +23,11 @@ pub(crate) fn command() -> Command {
     Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
 }
 
+/// Returns whether this machine has no cargo.
+pub(crate) fn is_missing() -> bool {
+    command().arg("--version").output().is_err_and(|e| e.kind() == std::io::ErrorKind::NotFound)
+}
+
 /// Runs a cargo command in the current folder and returns its output.
 pub(crate) fn output_of(args: &[&str]) -> Result<String, Error> {
     output(command().args(args), args.first().copied().unwrap_or_default())
@@ -81,5 +86,5 @@ pub(crate) fn selects_a_test(args: &[String]) -> Result<bool, Error> {
 }
 
 pub(crate) fn not_started(error: &std::io::Error) -> Error {
-    Error::new(format!("start cargo: {error}; add it to the PATH, or set CARGO to its path"))
+    Error::new(format!("start cargo: {error}; install Rust, add cargo to the PATH, or set CARGO to its path"))
 }

@@ -9,6 +9,7 @@ use std::fmt::Write as _;
 use std::process::ExitCode;
 
 use tumult_journal::{Journal, Status, Stored, history};
+use tumult_runner::search::command_name;
 
 use crate::error::Error;
 use crate::output::{print, say};
@@ -59,9 +60,12 @@ fn advice(runs: &[Stored]) -> String {
     let (ended, cut): (Vec<_>, Vec<_>) =
         estimated.partition(|s| !matches!(s.journal.status, Status::Aborted | Status::Interrupted));
     match (runs.len(), ended.len(), cut.len()) {
-        (0, ..) => "there are no runs of experiments yet; run `cargo tumult run`".into(),
+        (0, ..) => format!("there are no runs of experiments yet; run `{} run`", command_name()),
         (_, 0, 0) => {
-            "no run has one; declare it with `x.estimate(…)` in the experiment, and run `cargo tumult run`".into()
+            format!(
+                "no run has one; declare it with `x.estimate(…)` in the experiment, and run `{} run`",
+                command_name()
+            )
         }
         (_, 0, n) => format!("all {n} runs with an estimate were aborted or interrupted, so they have no outcome"),
         (_, n, _) => format!(

@@ -17,6 +17,7 @@ use askama::Template as _;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use tumult_journal::{History, Stored, history};
+use tumult_runner::search::command_name;
 
 use crate::args::{Evidence, Format};
 use crate::error::Error;
@@ -92,7 +93,7 @@ pub(crate) fn evidence(args: &Evidence) -> Result<ExitCode, Error> {
         say(format_args!("note: skipped: {error}"));
     }
     if all.runs.is_empty() {
-        return Err(Error::new(format!("find journals in {}: run `cargo tumult run` first", out.display())));
+        return Err(Error::new(format!("find journals in {}: run `{} run` first", out.display(), command_name())));
     }
     let report = Report::of(framework, &out, &all)?;
     let text = report.text(args.format)?;
@@ -184,8 +185,9 @@ fn verify(report: &Path, out: &Path) -> Result<ExitCode, Error> {
     let listed = listed(&text);
     if listed.is_empty() {
         return Err(Error::new(format!(
-            "verify {}: it lists no journal with its digest; is it a report of `cargo tumult evidence`?",
-            report.display()
+            "verify {}: it lists no journal with its digest; is it a report of `{} evidence`?",
+            report.display(),
+            command_name()
         )));
     }
     let mut wrong = 0;

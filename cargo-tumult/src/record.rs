@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use tumult_runner::search::census::{Finding, Verdict};
-use tumult_runner::search::{Progress, Status, Summary};
+use tumult_runner::search::{Progress, Status, Summary, command_name};
 
 use crate::text::{shell_words, split_words};
 
@@ -203,7 +203,7 @@ impl Deref for Record {
 /// Returns the command that replays a token. Both parts come from a file, so the words of `options` are quoted again.
 pub(crate) fn replay_command(token: &str, options: Option<&str>) -> String {
     let options = split_words(options.unwrap_or_default());
-    shell_words(["cargo", "tumult", "replay", token].into_iter().chain(options.iter().map(String::as_str)))
+    format!("{} replay {}", command_name(), shell_words([token].into_iter().chain(options.iter().map(String::as_str))))
 }
 
 /// Adds numbers that come from files, without overflow.

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use askama::Template as _;
 use tumult_journal as journal;
+use tumult_runner::search::command_name;
 
 use crate::deleted_tests;
 use crate::error::Error;
@@ -83,7 +84,7 @@ pub(crate) fn report() -> Result<ExitCode, Error> {
     }
     let pictures = gallery(&history.runs, &out)?;
     if summaries.read.is_empty() && pictures.is_empty() {
-        return Err(Error::new(format!("find test results in {}: run `cargo tumult run` first", out.display())));
+        return Err(Error::new(format!("find test results in {}: run `{} run` first", out.display(), command_name())));
     }
     let unfinished: Vec<String> = summaries.read.iter().filter(|s| s.is_unfinished).map(Record::full_name).collect();
     let file = out.join("report.html");

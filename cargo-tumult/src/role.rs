@@ -11,6 +11,9 @@ pub(crate) const HOST: &str = "--as-host";
 pub(crate) fn command(role: &str) -> Result<Command, Error> {
     let this = std::env::current_exe().map_err(|e| Error::new(format!("find this command: {e}; mount /proc")))?;
     let mut command = Command::new(this);
+    // Reports repeat the name by which the user has started the command.
+    #[cfg(unix)]
+    std::os::unix::process::CommandExt::arg0(&mut command, std::env::args_os().next().unwrap_or_default());
     command.arg(role);
     Ok(command)
 }

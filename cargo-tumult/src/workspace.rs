@@ -49,14 +49,14 @@ pub(crate) struct Library {
 const WITHOUT_WORKSPACE: &str = "target/tumult";
 
 /// Returns the folder of artifacts: `TUMULT_OUT`, or a folder in the workspace's target folder. No workspace is needed
-/// if `TUMULT_OUT` is set, or if experiment files have run in the current folder.
+/// if `TUMULT_OUT` is set, if experiment files have run in the current folder, or if the machine has no cargo.
 pub(crate) fn artifacts() -> Result<PathBuf, Error> {
     if let Some(out) = std::env::var_os("TUMULT_OUT").filter(|out| !out.is_empty()) {
         return Ok(PathBuf::from(out));
     }
     match Workspace::of_current_folder() {
         Ok((workspace, _)) => Ok(workspace.artifacts()),
-        Err(_) if Path::new(WITHOUT_WORKSPACE).is_dir() => Ok(WITHOUT_WORKSPACE.into()),
+        Err(_) if Path::new(WITHOUT_WORKSPACE).is_dir() || cargo::is_missing() => Ok(WITHOUT_WORKSPACE.into()),
         Err(error) => Err(error),
     }
 }

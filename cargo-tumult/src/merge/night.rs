@@ -8,6 +8,7 @@ use std::io;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
+use tumult_runner::search::command_name;
 
 use super::failures::{self, Failure, Origin, Since};
 use super::{Machine, shares};
@@ -55,7 +56,7 @@ impl Night {
 
     fn parse(text: &str) -> Result<Self, String> {
         let night: Self = serde_json::from_str(text.trim_start_matches('\u{feff}'))
-            .map_err(|e| format!("{e}; expected the `merged.json` of `cargo tumult merge`"))?;
+            .map_err(|e| format!("{e}; expected the `merged.json` of `{} merge`", command_name()))?;
         if night.version != VERSION {
             return Err(format!("it has version {}, but this command reads version {VERSION}", night.version));
         }

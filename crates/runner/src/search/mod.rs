@@ -63,6 +63,6 @@ pub use replay::Replay;
 pub use result_files::Progress;
 pub(crate) use session::Session;
 pub(crate) use subject::Subject;
-pub use subject::{INSTRUMENT, TestDecl};
+pub use subject::{COMMAND_NAME, INSTRUMENT, TestDecl, command_name};
 pub use summary::{Status, Summary, TestKind};
 pub use tumult_base::Choices;

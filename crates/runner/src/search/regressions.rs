@@ -95,9 +95,10 @@ impl Regressions {
         if token.test != self.test {
             let named = &token.test;
             return Err(format!(
-                "the token belongs to the test {named}, but this file is for {}; pin it with `cargo tumult pin`, which \
+                "the token belongs to the test {named}, but this file is for {}; pin it with `{} pin`, which \
                  finds the right file",
-                self.test
+                self.test,
+                super::command_name()
             ));
         }
         token.plan().map_err(|e| format!("the token's fault plan is invalid: {e}"))?;

@@ -1,12 +1,23 @@
 //! The test under search: its names, and the commands that run it again.
 
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 use super::token::Token;
 
 /// The option with which `cargo tumult` builds instrumented tests.
 #[doc(hidden)]
 pub const INSTRUMENT: &str = "--instrument";
+
+/// The words with which the user has started the command, if this process is a part of `tumult`.
+#[doc(hidden)]
+pub static COMMAND_NAME: OnceLock<String> = OnceLock::new();
+
+/// Returns the words that start the command in a shell. A machine without Rust has no `cargo tumult`.
+#[doc(hidden)]
+pub fn command_name() -> &'static str {
+    COMMAND_NAME.get().map_or("cargo tumult", String::as_str)
+}
 
 /// The declaration of a test, an experiment or a failure mode, as the macros generate it.
 #[derive(Clone, Copy, Debug)]
@@ -114,7 +125,7 @@ impl Subject {
             return format!("Search::new({:?}).replay(\"{token}\")", self.path);
         }
         if self.is_standalone || self.is_instrumented() {
-            return format!("cargo tumult replay {token}{}", self.features());
+            return format!("{} replay {token}{}", command_name(), self.features());
         }
         let target = self.target.as_ref().map_or_else(String::new, |t| format!(" --test {t}"));
         let features = self.features();
@@ -128,7 +139,7 @@ impl Subject {
             // The path of an ordinary test begins with its target. Programs and experiment files are not built.
             let is_built = self.own_crate() == super::census::CRATE && !self.features.starts_with("--exec");
             let (_, name) = path.split_once("::").filter(|_| is_built)?;
-            return Some(format!("cargo tumult test --exact {name}{features}"));
+            return Some(format!("{} test --exact {name}{features}", command_name()));
         }
         (!self.package.is_empty()).then(|| format!("cargo tumult run {path} -p {}{features}", self.package))
     }
@@ -136,8 +147,8 @@ impl Subject {
     /// Returns the command that pins the token as a regression, with a short explanation; `None` outside the harness.
     pub(crate) fn pin(&self, token: &Token) -> Option<String> {
         let in_harness = !self.package.is_empty();
-        let features = self.features();
-        in_harness.then(|| format!("cargo tumult pin {token}{features}          (writes it to tumult-regressions/)"))
+        let (command, features) = (command_name(), self.features());
+        in_harness.then(|| format!("{command} pin {token}{features}          (writes it to tumult-regressions/)"))
     }
 
     /// Returns the options that select the features, with a space before them.

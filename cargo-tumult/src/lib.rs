@@ -9,6 +9,8 @@
 //! `instrument` builds tests with the hooks of the compiler, and `budget` divides a time among them.
 //!
 //! The command must never report success if cargo's exit code reports a failure.
+//!
+//! This library only lets two executables share their code, and has no stable interface.
 
 mod args;
 mod budget;
@@ -48,7 +50,15 @@ use std::process::ExitCode;
 
 use args::{Cli, Command};
 
-fn main() -> ExitCode {
+/// Runs the command as `tumult`. The commands in its output begin as the user's did, so they need neither cargo nor the PATH.
+pub fn tumult() -> ExitCode {
+    let name = std::env::args_os().next().unwrap_or_else(|| "tumult".into());
+    tumult_runner::search::COMMAND_NAME.get_or_init(|| text::shell_words([&*name.to_string_lossy()]));
+    cargo_tumult()
+}
+
+/// Runs the command as `cargo tumult`.
+pub fn cargo_tumult() -> ExitCode {
     instrument::run_if_wrapper().unwrap_or_else(run_command).unwrap_or_else(|error| {
         output::say(format_args!("error: {error}"));
         ExitCode::FAILURE
