@@ -6,7 +6,8 @@
 //! `evidence` and `estimates` evaluate the journals of experiments, `bundle` creates failure modes, and `check` judges
 //! recorded histories. `files` runs experiment files through a `companion`, and `ordinary` the tests and programs that
 //! know nothing of tumult. `replay` repeats a run, and `debug` stops it for gdb.
-//! `instrument` builds tests with the hooks of the compiler, and `budget` divides a time among them.
+//! `instrument` builds tests with the hooks of the compiler, and `budget` divides a time among them. `keeper` ends all
+//! processes of a command that is killed.
 //!
 //! The command must never report success if cargo's exit code reports a failure.
 //!
@@ -29,6 +30,8 @@ mod files;
 mod frameworks;
 mod human;
 mod instrument;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod keeper;
 mod lines;
 mod merge;
 mod ordinary;
@@ -70,7 +73,13 @@ fn run_command() -> Result<ExitCode, error::Error> {
     match &arguments[..] {
         #[cfg(all(feature = "simulator", target_os = "linux", target_env = "gnu"))]
         [role, rest @ ..] if role == role::HOST => Ok(tumult_host::run(rest)),
-        _ => run_subcommand(Cli::of(&arguments).command),
+        #[cfg(all(target_os = "linux", target_env = "gnu"))]
+        [role, parent, rest @ ..] if role == keeper::KEEPER => keeper::keep(parent, rest),
+        #[cfg(all(target_os = "linux", target_env = "gnu"))]
+        [role, rest @ ..] if role == keeper::KEPT => run_subcommand(Cli::of(rest).command),
+        #[cfg(all(target_os = "linux", target_env = "gnu"))]
+        all if keeper::is_needed(&Cli::of(all).command) => keeper::start(all),
+        all => run_subcommand(Cli::of(all).command),
     }
 }
 

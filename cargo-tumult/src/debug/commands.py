@@ -46,9 +46,12 @@ class Session:
         print("replaying the run")
         gdb.flush()
         variables = {**os.environ, **dict(REPLAYING["variables"]), "TUMULT_DEBUG": str(folder)}
+        program, *arguments = REPLAYING["command"]
+        # The keeper ends the replay if gdb is killed.
+        keeper = ["--as-keeper", str(os.getpid())] if REPLAYING["has_keeper"] else []
         with open(folder / "output", "w") as log:
             streams = {"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log}
-            replay = subprocess.Popen(REPLAYING["command"], env=variables, start_new_session=True, **streams)
+            replay = subprocess.Popen([program, *keeper, *arguments], env=variables, start_new_session=True, **streams)
         try:
             stopped = wait_for_stop(replay, folder)
         except BaseException:

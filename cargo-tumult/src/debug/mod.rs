@@ -49,6 +49,13 @@ pub(crate) struct Debugging {
     origin: Origin,
 }
 
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+impl Debugging {
+    pub(crate) fn starts_gdb(&self) -> bool {
+        self.disk.is_none() && self.core.is_none()
+    }
+}
+
 fn moment(text: &str) -> Result<String, String> {
     text.parse::<At>().map(|_| text.to_owned())
 }
@@ -60,6 +67,8 @@ struct Replaying {
     command: Vec<String>,
     variables: Vec<(&'static str, String)>,
     request: Request,
+    /// Whether this build has the role of the keeper.
+    has_keeper: bool,
 }
 
 /// A temporary folder, which is removed when this value is dropped.
@@ -94,7 +103,9 @@ pub(crate) fn debug(args: &Debugging) -> Result<ExitCode, Error> {
         variables.push(("TUMULT_HANDOVER", "futex".to_owned()));
     }
     let request = Request { at: args.at.clone(), process: args.process.clone(), output };
-    let replaying = Replaying { command: [&command[..], &args.origin.options()].concat(), variables, request };
+    let has_keeper = cfg!(all(target_os = "linux", target_env = "gnu"));
+    let replaying =
+        Replaying { command: [&command[..], &args.origin.options()].concat(), variables, request, has_keeper };
     match &replaying.request.output {
         Output::Debugger => start_gdb(args, &replaying, &path),
         Output::Core(to) | Output::Disk(to) => write_state(&replaying, &path, to).map(|()| ExitCode::SUCCESS),

@@ -4,12 +4,10 @@ use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::io::{self, Read as _, Seek as _};
 use std::process::{Command, ExitStatus, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::request::Request;
 
-/// Time between two checks whether the test has ended.
-const POLL: Duration = Duration::from_millis(5);
 /// Maximum number of lines of output in a report.
 const LINES_MAX: usize = 20;
 
@@ -44,21 +42,27 @@ fn execute(request: &Request, limit: Option<Duration>) -> io::Result<(Option<Exi
     fs::remove_file(path)?;
     let mut command = Command::new(&request.program);
     command.args(&request.arguments).envs(request.variables.iter().cloned()).current_dir(&request.directory);
-    let mut child = command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file.try_clone()?).spawn()?;
-    let begun = Instant::now();
-    let mut status = None;
-    while status.is_none() && limit.is_none_or(|limit| begun.elapsed() < limit) {
-        std::thread::sleep(POLL);
-        status = child.try_wait()?;
-    }
-    if status.is_none() {
-        child.kill()?;
-        child.wait()?;
-    }
+    let status =
+        run_and_clean_up(command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file.try_clone()?), limit)?;
     let mut output = vec![];
     file.rewind()?;
     file.read_to_end(&mut output)?;
     Ok((status, output))
+}
+
+/// Runs a command until its end or the `limit`, and ends all processes that it leaves.
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+fn run_and_clean_up(command: &mut Command, limit: Option<Duration>) -> io::Result<Option<ExitStatus>> {
+    let (descendants, begun) = (tumult_interpose::descendants::Descendants::adopt(), std::time::Instant::now());
+    let status = descendants.wait(&mut command.spawn()?, || limit.is_none_or(|limit| begun.elapsed() < limit));
+    descendants.end();
+    status
+}
+
+/// A native run follows simulated ones, which these systems lack.
+#[cfg(not(all(target_os = "linux", target_env = "gnu")))]
+fn run_and_clean_up(_: &mut Command, _: Option<Duration>) -> io::Result<Option<ExitStatus>> {
+    Err(io::ErrorKind::Unsupported.into())
 }
 
 impl Native {
