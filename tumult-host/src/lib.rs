@@ -15,6 +15,9 @@ use std::io::Write as _;
 use std::path::Path;
 use std::process::ExitCode;
 
+/// The variable with the request of `ordinary`. Workers inherit it, unlike standard input.
+const REQUEST: &str = "TUMULT_REQUEST";
+
 // The feature `protocols` of tumult-sim does the same, but would also apply to all tests that are built with the command.
 #[linkme::distributed_slice(tumult_runner::protocols::DECODERS)]
 static DECODER: tumult_runner::protocols::Decoder = tumult_protocols::describe;
@@ -23,6 +26,8 @@ static DECODER: tumult_runner::protocols::Decoder = tumult_protocols::describe;
 pub fn run(arguments: &[OsString]) -> ExitCode {
     let passed = match arguments {
         [command, file] if command == "run" => experiment_file::run(Path::new(file)),
+        [command] if command == "ordinary" => ordinary::run(&std::env::var(REQUEST).unwrap_or_default()),
+        // Earlier releases of cargo-tumult pass the request as an argument.
         [command, request] if command == "ordinary" => ordinary::run(&request.to_string_lossy()),
         _ => {
             Err("invalid arguments: expected `run FILE` or `ordinary REQUEST`; `cargo tumult` starts this command"

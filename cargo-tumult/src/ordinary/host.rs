@@ -144,7 +144,8 @@ impl<'a> Host<'a> {
     fn command(&self, request: &Request) -> Result<Command, Error> {
         let json = serde_json::to_string(request).map_err(|e| Error::new(format!("run {}: {e}", request.name)))?;
         let mut command = self.simulator.command()?;
-        command.args(["ordinary", &json]).envs(self.variables.iter().cloned()).stdin(Stdio::null());
+        // All users can read the arguments of a process, and the request contains the values of `--env`.
+        command.arg("ordinary").env("TUMULT_REQUEST", json).envs(self.variables.iter().cloned()).stdin(Stdio::null());
         Ok(command)
     }
 }

@@ -41,6 +41,7 @@ fn execute(request: &Request, limit: Option<Duration>) -> io::Result<(Option<Exi
     let mut file = File::options().read(true).append(true).create_new(true).open(&path)?;
     fs::remove_file(path)?;
     let mut command = Command::new(&request.program);
+    command.env_remove(crate::REQUEST);
     command.args(&request.arguments).envs(request.variables.iter().cloned()).current_dir(&request.directory);
     let status =
         run_and_clean_up(command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file.try_clone()?), limit)?;
