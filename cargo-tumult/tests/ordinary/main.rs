@@ -2,6 +2,7 @@
 
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
+mod endings;
 mod instrumented;
 mod programs;
 
@@ -27,6 +28,7 @@ static PACKAGE: LazyLock<PathBuf> = LazyLock::new(|| {
         ("macros/src/lib.rs", "#[test] fn needs_the_libraries_of_the_compiler() {}"),
         ("tests/bare.rs", "fn main() {}"),
         ("tests/counters.rs", include_str!("suite/counters.rs")),
+        ("tests/daemon.rs", include_str!("suite/daemon.rs")),
         ("tests/signals.rs", include_str!("suite/signals.rs")),
         ("tests/other.rs", "mod planted { #[test] fn is_broken() {} }"),
     ] {
@@ -52,8 +54,8 @@ impl User {
         Self(PACKAGE.join("target/users").join(name))
     }
 
-    /// Runs a line in a shell. `$OWN` is the folder of this user.
-    fn run(&self, line: &str) -> Ran {
+    /// Returns a shell that runs a line. `$OWN` is the folder of this user.
+    fn shell(&self, line: &str) -> Command {
         let commands = Path::new(COMMAND).parent().unwrap();
         let mut shell = Command::new("sh");
         let is_inherited =
@@ -65,7 +67,12 @@ impl User {
         shell.args(["-c", &line.replace("cargo tumult", "cargo-tumult")]).current_dir(&*PACKAGE);
         shell.env("PATH", format!("{}:{}", commands.display(), std::env::var("PATH").unwrap()));
         shell.env("TUMULT_OUT", self.0.join("out")).env("TUMULT_REGRESSIONS", self.0.join("pinned"));
-        let output = shell.env("TUMULT_EXPLAIN", "off").env("FROM_SHELL", "1").env("OWN", &self.0).output().unwrap();
+        shell.env("TUMULT_EXPLAIN", "off").env("FROM_SHELL", "1").env("OWN", &self.0);
+        shell
+    }
+
+    fn run(&self, line: &str) -> Ran {
+        let output = self.shell(line).output().unwrap();
         let [stdout, stderr] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
         let dense = |line: &str| line.split_whitespace().collect::<Vec<_>>().join(" ") + "\n";
         Ran {

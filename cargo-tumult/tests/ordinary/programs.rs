@@ -29,3 +29,20 @@ fn flaky_program_is_replayed_and_pinned() {
     user.run(found.pin()).has(0, &["pinned in "]);
     user.run(search).has(1, &[", pinned in "]);
 }
+
+#[test]
+fn printed_commands_of_tumult_work_without_cargo_and_outside_of_the_path() {
+    let user = User::new("own name");
+    user.run(r#"mkdir -p "$OWN/my tools" && ln -s "$(command -v tumult)" "$OWN/my tools""#).has(0, &[]);
+    let run = |line: &str| {
+        let ran = user.run(&format!("cd \"$OWN\"; unset CARGO TUMULT_OUT; PATH=/nowhere; {line}"));
+        assert!(!ran.text.contains("cargo tumult"), "{}", ran.text);
+        ran
+    };
+    run("'my tools/tumult' --help").has(0, &["Usage: 'my tools/tumult' <COMMAND>"]);
+    run("'my tools/tumult' report").has(1, &["run `'my tools/tumult' run` first"]);
+    let found = run("'my tools/tumult' exec --seeds 1 /bin/false");
+    run(found.line("REPLAY ")).has(1, &["fails with seed"]);
+    run(run("'my tools/tumult' merge target/tumult --output merged").line("REPLAY ")).has(1, &["fails with seed"]);
+    run(found.pin()).has(0, &["pinned in "]);
+}
