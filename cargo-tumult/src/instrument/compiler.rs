@@ -20,7 +20,9 @@ pub(super) fn check_flags() -> Result<(), Error> {
              toolchain that has them, for example `cargo +1.95.0 tumult …`, or remove `{OPTION}`"
         ))
     };
-    let options = ["--emit=asm", "-o", "-"].into_iter().chain(FLAGS).map(OsStr::new);
+    // rustc writes a temporary file with the name of the crate, and other commands may run in the same folder.
+    let name = format!("--crate-name=probe_{}", std::process::id());
+    let options = [&name, "--emit=asm", "-o", "-"].into_iter().chain(FLAGS).map(OsStr::new);
     let code = compile(PROBE, options)?.map_err(|said| refused(&format!("rejects the instrumentation: {said}")))?;
     match PROBED.iter().find(|hook| !code.contains(*hook)) {
         Some(hook) => Err(refused(&format!("accepts the instrumentation, but its code never calls `{hook}`"))),
