@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Uses an experiment file as a user without a Cargo project does: runs it, reads its results, replays and pins a failure.
+# Uses an experiment file as a user without Rust does: runs it, reads its results, replays and pins a failure.
 #
-# Requires redis-server in PATH, and the built command.
+# Requires redis-server in PATH, and the command `tumult` in the folder that the argument names (default: target/debug).
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-export PATH=${CARGO_TARGET_DIR:-$PWD/target}/debug:$PATH TUMULT_EXPLAIN=off
+export PATH=${1:-${CARGO_TARGET_DIR:-$PWD/target}/debug}:$PATH TUMULT_EXPLAIN=off
 unset TUMULT_OUT
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
@@ -12,6 +12,9 @@ file="my files/redis.toml"
 mkdir "$folder/my files"
 cp tumult-host/tests/files/redis.toml "$folder/$file"
 cd "$folder"
+# Neither the command nor a line that it prints can use cargo.
+ln -s /bin/false cargo
+export PATH=$folder:$PATH CARGO=$folder/missing
 
 # expect STATUS TEXT COMMAND...: the command must exit with STATUS, and print TEXT.
 expect() {
@@ -24,23 +27,23 @@ expect() {
   fi
 }
 
-expect 0 '1 experiment: all passed' cargo tumult run "$file" --seeds 1
-expect 0 'redis survives a power loss' cargo tumult evidence --framework DORA
-expect 0 'storage' cargo tumult estimates
-expect 0 'report.html' cargo tumult report
+expect 0 '1 experiment: all passed' tumult run "$file" --seeds 1
+expect 0 'redis survives a power loss' tumult evidence --framework DORA
+expect 0 'storage' tumult estimates
+expect 0 'report.html' tumult report
 expect 0 'redis_survives_a_power_loss' cat target/tumult/report.html
 
 sed --in-place 's/--appendonly yes/--appendonly no/' "$file"
-expect 1 '1 experiment: 1 failed' cargo tumult run "$file"
+expect 1 '1 experiment: 1 failed' tumult run "$file"
 replay=$(sed --quiet 's/^ REPLAY  //p' output)
 pin=$(sed --quiet 's/^ PIN  *\(.*[^ ]\)  *(writes.*/\1/p' output)
 expect 1 'redis_survives_a_power_loss fails with seed' sh -c "$replay"
-expect 1 "--file 'my files/redis.toml'" cargo tumult merge target/tumult --output merged
+expect 1 "--file 'my files/redis.toml'" tumult merge target/tumult --output merged
 expect 1 'redis_survives_a_power_loss fails with seed' sh -c "$(sed --quiet 's/^REPLAY  //p' output)"
 expect 1 'name this file with `--file`' sh -c "${replay% --file *}"
 expect 0 'pinned in my files/tumult-regressions/' sh -c "$pin"
-expect 1 ', pinned in my files/tumult-regressions/' cargo tumult run "$file"
+expect 1 ', pinned in my files/tumult-regressions/' tumult run "$file"
 
 sed --in-place 's/--appendonly no/--appendonly yes/' "$file"
 expect 0 'redis_survives_a_power_loss passes with seed' sh -c "$replay"
-echo 'experiment files work without a Cargo project'
+echo 'experiment files work without Rust'
