@@ -22,6 +22,8 @@ use crate::workspace::{Package, Workspace};
 const TRIPLES: [&str; 2] = ["x86_64-unknown-linux-gnu", "x86_64-unknown-linux-musl"];
 /// The beginnings of the variables that cargo sets also for a command that it starts, such as this one.
 const OF_CARGO: [&str; 4] = ["CARGO_PKG_", "CARGO_MANIFEST_", "OUT_DIR", libraries::PATH];
+/// The same for rustup. `cargo tumult` already has them and `tumult` does not, but both must make the same runs.
+const OF_RUSTUP: [&str; 3] = ["RUSTUP_", "CARGO_HOME", "RUST_RECURSION_COUNT"];
 
 /// A test binary.
 #[derive(Debug)]
@@ -111,7 +113,7 @@ fn runner_variable(triple: &str) -> String {
 /// Returns whether a variable of a test comes from cargo. The others differ between shells, and so would a replay.
 fn is_set_by_cargo(name: &str, value: &str) -> bool {
     let is_new = std::env::var_os(name).is_none_or(|own| own != value);
-    let is_incidental = name == "RUST_RECURSION_COUNT"
+    let is_incidental = OF_RUSTUP.iter().any(|prefix| name.starts_with(prefix))
         || instrument::VARIABLES.contains(&name)
         || TRIPLES.iter().any(|triple| name == runner_variable(triple));
     name == "CARGO" || OF_CARGO.iter().any(|prefix| name.starts_with(prefix)) || is_new && !is_incidental
@@ -148,6 +150,12 @@ pub(super) fn target_options(package: &Package, wanted: &str) -> Option<Vec<Stri
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn test_gets_new_variables_unless_rustup_has_set_them() {
+        assert!(is_set_by_cargo("FROM_CONFIG", "new"));
+        assert!(!is_set_by_cargo("RUSTUP_TOOLCHAIN", "new") && !is_set_by_cargo("CARGO_HOME", "new"));
+    }
 
     #[test]
     fn each_target_has_a_label_of_its_own_that_selects_it() {
