@@ -155,8 +155,8 @@ impl Workspace {
         selected.sort();
         if selected.is_empty() {
             return Err(Error::new(format!(
-                "find simulation tests: no package in {} depends on {LIBRARY}; add it with `cargo add --dev {LIBRARY}`, \
-                 or name a package of the workspace with `--package`",
+                "find simulation tests: no package in {} depends on {LIBRARY}; add it with `cargo add --dev {LIBRARY} \
+                 --path CLONE/{LIBRARY}`, or name a package of the workspace with `--package`",
                 manifest.display()
             )));
         }

@@ -150,7 +150,7 @@ fn invalid_requests_are_rejected_without_changing_files() {
 #[test]
 fn package_without_the_library_or_a_crate_is_rejected() {
     let without = Folder::package("without", "");
-    without.refuses(&["FM_001", "a"], "depends on tumult-sim; add it with `cargo add --dev tumult-sim`");
+    without.refuses(&["FM_001", "a"], "depends on tumult-sim; add it with `cargo add --dev tumult-sim --path");
     without.refuses(&["FM_001", "a", "-p", "kv"], "the package `kv` does not depend on tumult-sim; add it with");
     let tests = manifest("kv", WITH) + "[workspace]\n";
     let no_crate = Folder::new("no-crate", &[("Cargo.toml", &tests), ("tests/a.rs", "")]);

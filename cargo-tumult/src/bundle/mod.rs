@@ -61,7 +61,8 @@ pub(crate) fn new(args: &New) -> Result<ExitCode, Error> {
     catalogue.check_is_next(args.id)?;
     let library = package.library().ok_or_else(|| {
         Error::new(format!(
-            "create {}: the package `{}` does not depend on tumult-sim; add it with `cargo add --dev tumult-sim`",
+            "create {}: the package `{}` does not depend on tumult-sim; add it with `cargo add --dev tumult-sim \
+             --path CLONE/tumult-sim`",
             args.id,
             package.name()
         ))
