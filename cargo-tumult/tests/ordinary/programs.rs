@@ -46,3 +46,12 @@ fn printed_commands_of_tumult_work_without_cargo_and_outside_of_the_path() {
     run(run("'my tools/tumult' merge target/tumult --output merged").line("REPLAY ")).has(1, &["fails with seed"]);
     run(found.pin()).has(0, &["pinned in "]);
 }
+
+#[test]
+fn debug_stops_the_run_of_a_program() {
+    let user = User::new("debug");
+    let found = user.run("cargo tumult exec --seeds 1 -- sh -c 'echo last >/tmp/words; exit 1'");
+    let debug = found.line("REPLAY ").replace(" replay ", " debug ");
+    user.run(&format!("{debug} --disk \"$OWN/disk\"")).has(0, &["wrote the disk of program"]);
+    assert_eq!(user.read("disk/tmp/words"), "last\n");
+}

@@ -91,7 +91,11 @@ impl<'a> Census<'a> {
         }
         let position = SearchPosition::next(&search.subject, true);
         let runner = search.runner(test, position.clone());
+        search.debugs.as_deref().inspect(|folder| super::debug::use_folder(folder));
         assert!(worker_action(&position, &runner).is_none(), "a process takes only one census");
+        if let Some(folder) = &search.debugs {
+            search.debug(&runner, folder);
+        }
         let begun = Instant::now();
         let repeated =
             if session.is_single() { Some(search.run_all(&runner, begun)) } else { search.replay_pinned(&runner) };
