@@ -3,6 +3,9 @@
 
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
+#[path = "common/checked_allocator.rs"]
+mod checked_allocator;
+
 use std::arch::asm;
 use std::collections::{BTreeSet, HashMap};
 use std::hint::black_box;

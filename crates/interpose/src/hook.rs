@@ -146,13 +146,14 @@ pub fn refuse_sleep(ns: u64, call: &'static str) {
 /// Returns the hooks of this thread, for a definition of a libc function; `None` outside of simulated code.
 #[inline]
 pub(super) fn current() -> Option<&'static Hooks> {
+    super::linux::forbid_in_handler("calls a simulated function of libc");
     HAS_CALLED.set(true);
     CURRENT.get()
 }
 
-/// Sets or removes the hooks of the calling thread.
-pub(super) fn set(hooks: Option<&'static Hooks>) {
-    CURRENT.set(hooks);
+/// Sets or removes the hooks of the calling thread, and returns the previous ones.
+pub(super) fn replace(hooks: Option<&'static Hooks>) -> Option<&'static Hooks> {
+    CURRENT.replace(hooks)
 }
 
 /// Calls a hook outside of simulated code. Returns `None` if it panicked; the panic is kept.

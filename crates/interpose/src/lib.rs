@@ -39,8 +39,8 @@ pub use linux::image::{
 };
 #[cfg(answers_libc)]
 pub use linux::{
-    FloatEnvironment, Hosting, Real, ReturnAddresses, RobustList, StartRoutine, ThreadEnd, audit, check_each, errno,
-    heap_is_from_glibc, hosting, pthread_create, reals as real,
+    FloatEnvironment, Hosting, Interruption, Real, ReturnAddresses, RobustList, StartRoutine, ThreadEnd, audit,
+    check_each, errno, forbid_in_handler, heap_is_from_glibc, hosting, in_handler, pthread_create, reals as real,
 };
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
 pub use mappings::{Mapping, for_each_mapping};
@@ -86,6 +86,8 @@ mod linux {
     pub(super) fn frames(into: &mut Vec<usize>) {
         into.clear();
     }
+
+    pub(super) const fn forbid_in_handler(_: &str) {}
 
     pub(super) const fn hide_time() -> u32 {
         0

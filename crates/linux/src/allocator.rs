@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use super::calls::counted;
 use super::thread::{Thread, simulated};
 use super::wait;
-use tumult_interpose::in_original;
+use tumult_interpose::{forbid_in_handler, in_original};
 use tumult_runtime::runtime;
 
 /// The system allocator with preemption points: it sometimes lets other threads of the same process run first, if
@@ -66,6 +66,7 @@ unsafe impl GlobalAlloc for Preempting {
 /// Preempts only code of the user. The simulator may have borrowed the world, and libc allocates internally.
 #[inline]
 fn preempt() {
+    forbid_in_handler("allocates");
     match simulated() {
         Some(me) => may_yield(me),
         None if !IN_USE.load(Ordering::Relaxed) => IN_USE.store(true, Ordering::Relaxed),

@@ -6,6 +6,8 @@
 mod atomics;
 mod busy;
 mod c11;
+#[path = "../common/checked_allocator.rs"]
+mod checked_allocator;
 mod clocks;
 mod deadlock;
 mod ends;
@@ -14,6 +16,8 @@ mod epoll;
 mod executable;
 mod extremes;
 mod files;
+#[cfg(target_arch = "x86_64")]
+mod handlers;
 mod hints;
 mod identity;
 mod leaks;

@@ -41,7 +41,7 @@ pub(super) fn overdue_signal() -> libc::c_int {
 }
 
 extern "C" fn on_overdue(_: libc::c_int) {
-    IS_OVERDUE.store(true, Ordering::Relaxed);
+    crate::outside(|| IS_OVERDUE.store(true, Ordering::Relaxed));
 }
 
 /// Prepares the child: its standard input is empty, its output goes to the parent, and it is killed when the parent

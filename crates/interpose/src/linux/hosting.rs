@@ -33,12 +33,12 @@ pub fn is_current() -> bool {
 
 /// Answers the calling thread's libc calls by `hooks`, until [`leave`].
 pub fn enter(hooks: &'static Hooks) {
-    hook::set(Some(hooks));
+    hook::replace(Some(hooks));
 }
 
 /// Makes the calling thread's libc calls real again.
 pub fn leave() {
-    hook::set(None);
+    hook::replace(None);
 }
 
 /// The cached value of the monotonic clock. No time passes between two switches of threads, so a runtime that reads the

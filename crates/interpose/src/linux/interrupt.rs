@@ -9,8 +9,8 @@ use std::ptr;
 use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
-use super::{errno, reals as real};
-use crate::{for_each_mapping, is_hosting, outside};
+use super::{Interruption, in_handler, reals as real};
+use crate::for_each_mapping;
 
 /// By default, this signal is ignored.
 pub const INTERRUPT: c_int = libc::SIGWINCH;
@@ -23,17 +23,12 @@ static PENDING_CALL: AtomicUsize = AtomicUsize::new(0);
 /// Number of calls that have returned true.
 static COMPLETED_CALLS: AtomicU32 = AtomicU32::new(0);
 
-/// The place at which a thread was interrupted.
-#[derive(Clone, Copy, Debug)]
-pub struct Interrupted {
-    /// In the code of libc or of the dynamic linker.
-    pub in_libc: bool,
-    /// In an unmodified program, not in the simulation of one of its calls.
-    pub in_program: bool,
-}
+/// A function for an interrupted thread. It keeps the rules of handlers, and learns whether the thread was in the code of
+/// libc or of the dynamic linker. It returns false to be called again at another place.
+pub type OnInterrupt = fn(&mut Interruption, is_in_libc: bool) -> bool;
 
-/// Calls `f` on the kernel thread, until it returns true. Returns whether it did.
-pub fn call_on(kernel_thread: i32, f: fn(Interrupted) -> bool) -> bool {
+/// Calls `f` on a kernel thread of this process until it returns true. Returns false if it never has.
+pub fn call_on(kernel_thread: i32, f: OnInterrupt) -> bool {
     static ONE_CALLER: Mutex<()> = Mutex::new(());
     let _one = ONE_CALLER.lock().unwrap_or_else(PoisonError::into_inner);
     libc_code();
@@ -53,7 +48,7 @@ pub fn call_on(kernel_thread: i32, f: fn(Interrupted) -> bool) -> bool {
     done
 }
 
-fn attempt(kernel_thread: i32, f: fn(Interrupted) -> bool) -> bool {
+fn attempt(kernel_thread: i32, f: OnInterrupt) -> bool {
     let before = COMPLETED_CALLS.load(Ordering::Acquire);
     PENDING_CALL.store(f as usize, Ordering::Release);
     #[expect(clippy::disallowed_methods, reason = "the real ID, for a real signal")]
@@ -102,15 +97,15 @@ fn interrupted_at(context: *mut c_void) -> usize {
 /// # Safety
 /// Called by the kernel only.
 unsafe extern "C" fn on_signal(_: c_int, _: *mut libc::siginfo_t, context: *mut c_void) {
-    let at = interrupted_at(context);
-    let in_libc = libc_code().iter().any(|(from, to)| (*from..*to).contains(&at));
-    let interrupted = Interrupted { in_libc, in_program: is_hosting() };
-    let call = PENDING_CALL.swap(0, Ordering::AcqRel);
-    if call != 0 {
-        // SAFETY: `attempt` has stored a function of this type.
-        let f = unsafe { std::mem::transmute::<usize, fn(Interrupted) -> bool>(call) };
-        if errno::preserved(|| outside(|| f(interrupted))) {
-            COMPLETED_CALLS.fetch_add(1, Ordering::Release);
+    in_handler(|interruption| {
+        let at = interrupted_at(context);
+        let call = PENDING_CALL.swap(0, Ordering::AcqRel);
+        if call != 0 {
+            // SAFETY: `attempt` has stored a function of this type.
+            let f = unsafe { std::mem::transmute::<usize, OnInterrupt>(call) };
+            if f(interruption, libc_code().iter().any(|(from, to)| (*from..*to).contains(&at))) {
+                COMPLETED_CALLS.fetch_add(1, Ordering::Release);
+            }
         }
-    }
+    });
 }

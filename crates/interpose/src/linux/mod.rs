@@ -7,6 +7,7 @@ mod entropy;
 pub mod errno;
 mod frames;
 mod futex;
+mod handlers;
 mod heap;
 pub mod hosting;
 pub(crate) mod image;
@@ -30,7 +31,7 @@ use tumult_base::{Error, Kind};
 pub mod reals {
     #[cfg(target_arch = "x86_64")]
     pub use super::interrupt::INTERRUPT;
-    pub use super::interrupt::{Interrupted, call_on, libc_code};
+    pub use super::interrupt::{OnInterrupt, call_on, libc_code};
     pub use super::objects::executable_object;
     pub use super::pthread::sigaction;
     pub use super::pthread::{
@@ -41,6 +42,7 @@ pub mod reals {
 }
 pub use frames::ReturnAddresses;
 pub(super) use frames::frames;
+pub use handlers::{Interruption, forbid_in_handler, in_handler};
 pub use heap::heap_is_from_glibc;
 pub use hosting::Hosting;
 pub(crate) use hosting::hide_time;

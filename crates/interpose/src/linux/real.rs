@@ -7,7 +7,7 @@ use std::ptr;
 use std::sync::atomic::{AtomicPtr, Ordering};
 
 use super::errno;
-use crate::in_original;
+use crate::{in_original, outside};
 
 /// libc's own definition of the function `name`, of type `F`. It is the next definition after that of the executable,
 /// so preloaded libraries still take effect. The address is looked up at the first call.
@@ -36,9 +36,10 @@ impl<F: Copy> Real<F> {
     /// Returns the function, or `None` with `errno` set to `ENOSYS` if this libc does not have it.
     #[inline]
     pub fn get(&self) -> Option<F> {
-        let mut address = self.address.load(Ordering::Relaxed);
+        // The load is no atomic operation of a program.
+        let mut address = outside(|| self.address.load(Ordering::Relaxed));
         if address.is_null() {
-            address = self.find();
+            address = outside(|| self.find());
             if address.is_null() {
                 errno::set(libc::ENOSYS);
                 return None;
@@ -53,6 +54,7 @@ impl<F: Copy> Real<F> {
     /// reads the time.
     #[cold]
     fn find(&self) -> *mut c_void {
+        super::forbid_in_handler("looks up a symbol");
         let address = errno::preserved(|| next(self.name));
         self.address.store(address, Ordering::Relaxed);
         address

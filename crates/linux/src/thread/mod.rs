@@ -278,6 +278,7 @@ impl Thread {
     #[expect(clippy::inline_always, reason = "same as for `handover::give`")]
     #[inline(always)]
     fn leave(&self) {
+        interpose::forbid_in_handler("switches threads");
         interpose::hide_time();
         // SAFETY: the resuming context is suspended in `resume`, and both contexts exist meanwhile.
         unsafe { handover::give(&raw const self.context, self.carrier.get()) };
@@ -349,7 +350,8 @@ impl Thread {
     pub(crate) fn record_call(&self, name: &'static CStr) {
         self.calls.current.set(name);
         if let Some(turns) = self.watched.get() {
-            turns.call(name);
+            // The store is no atomic operation of the program.
+            interpose::outside(|| turns.call(name));
         }
     }
 

@@ -1,14 +1,14 @@
 //! System calls that bypass libc. Syscall User Dispatch (Linux 5.11) traps them: it sends SIGSYS for each `syscall`
 //! instruction outside of libc's own code.
 
-use std::ffi::{c_int, c_long, c_void};
+use std::ffi::{c_int, c_long};
 use std::ops::Range;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::audit::is_harmless;
-use super::handler::Handler;
-use tumult_interpose::{audit, errno, hosting, real};
+use super::handler::{Handler, Signal};
+use tumult_interpose::{audit, errno, outside, real};
 
 const PR_SET_SYSCALL_USER_DISPATCH: usize = 59;
 const PR_SYS_DISPATCH_OFF: usize = 0;
@@ -25,7 +25,7 @@ static ALWAYS: bool = true;
 static ARE_TRAPPED: AtomicBool = AtomicBool::new(false);
 static LIBC_CODE: OnceLock<Option<Range<usize>>> = OnceLock::new();
 
-pub(super) static HANDLER: Handler = Handler::new(libc::SIGSYS, 0, on_call);
+pub(super) static HANDLER: Handler = Handler::new(libc::SIGSYS, 0);
 
 /// Traps system calls of the calling kernel thread that do not come from libc.
 pub(super) fn trap() {
@@ -87,27 +87,20 @@ fn libc_code() -> Option<Range<usize>> {
 }
 
 /// Handles a trapped call like libc's `syscall`, on the stack of the caller.
-///
-/// # Safety
-/// Called by the kernel only.
-unsafe extern "C" fn on_call(_: c_int, info: *mut libc::siginfo_t, context: *mut c_void) {
-    // SAFETY: the kernel passes valid pointers.
-    let (info, context) = unsafe { (&*info, &mut *context.cast::<libc::ucontext_t>()) };
+pub(super) fn on_call(Signal { info, context, interruption }: Signal<'_>) {
     if info.si_code != SYS_USER_DISPATCH {
         // Another source has sent the signal, for example a sandbox: abort, as without a handler.
-        // SAFETY: the call has no precondition.
-        unsafe { libc::abort() };
+        interruption.as_call(|| outside(std::process::abort));
     }
     let registers = &mut context.uc_mcontext.gregs;
     let register = |at: c_int| registers[at as usize] as usize;
     let arguments =
         [libc::REG_RDI, libc::REG_RSI, libc::REG_RDX, libc::REG_R10, libc::REG_R8, libc::REG_R9].map(register);
     let number = registers[libc::REG_RAX as usize] as c_long;
-    let before = errno::get();
     let is_raw = trapped_outside().is_some_and(|libc_code| !libc_code.contains(&register(libc::REG_RIP)));
-    let answer = if is_raw && hosting::is_current() {
+    let answer = if is_raw && interruption.is_in_program() {
         // SAFETY: the code that made the call keeps its contract.
-        unsafe { real::answered_syscall(number, arguments) }
+        interruption.as_call(|| unsafe { real::answered_syscall(number, arguments) })
     } else if !audit::is_on() || is_harmless(number, arguments) {
         // SAFETY: the kernel gets the call that the code has made, with the same arguments.
         audit::untrapped(|| unsafe { real::syscall(number, arguments) })
@@ -116,9 +109,8 @@ unsafe extern "C" fn on_call(_: c_int, info: *mut libc::siginfo_t, context: *mut
         audit::set(false);
         apply();
         registers[libc::REG_RIP as usize] -= INSTRUCTION;
-        return errno::set(before);
+        return;
     };
     // The kernel returns errors as negative numbers.
     registers[libc::REG_RAX as usize] = if answer == -1 { -i64::from(errno::get()) } else { answer };
-    errno::set(before);
 }

@@ -6,10 +6,41 @@ use std::mem::MaybeUninit;
 use std::ptr;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use tumult_interpose::{self as interpose, real};
+use tumult_interpose::{self as interpose, Interruption, real};
 
 /// The type of a handler with `SA_SIGINFO`.
-pub(super) type OnSignal = unsafe extern "C" fn(c_int, *mut libc::siginfo_t, *mut c_void);
+type OnSignal = unsafe extern "C" fn(c_int, *mut libc::siginfo_t, *mut c_void);
+
+/// A signal that the kernel has delivered.
+pub(super) struct Signal<'a> {
+    pub(super) info: &'a mut libc::siginfo_t,
+    /// The registers of the interrupted code.
+    pub(super) context: &'a mut libc::ucontext_t,
+    pub(super) interruption: &'a mut Interruption,
+}
+
+/// The function of each signal, which only [`on_signal`] calls.
+fn function_of(signal: c_int) -> fn(Signal<'_>) {
+    match signal {
+        libc::SIGSYS => super::calls::on_call,
+        libc::SIGSEGV => super::tsc::on_fault,
+        libc::SIGTRAP => super::steps::on_step,
+        super::steps::REQUEST => super::steps::on_request,
+        _ => unreachable!("no other signal has this handler"),
+    }
+}
+
+/// The entry of all handlers, so that none of them runs with hooks.
+///
+/// # Safety
+/// Called by the kernel only.
+unsafe extern "C" fn on_signal(signal: c_int, info: *mut libc::siginfo_t, context: *mut c_void) {
+    interpose::in_handler(|interruption| {
+        // SAFETY: the kernel passes valid pointers, which only this handler uses.
+        let (info, context) = unsafe { (&mut *info, &mut *context.cast()) };
+        function_of(signal)(Signal { info, context, interruption });
+    });
+}
 
 /// The handler of one signal.
 pub(super) struct Handler {
@@ -17,7 +48,6 @@ pub(super) struct Handler {
     flags: c_int,
     /// Signals that are blocked while the handler runs.
     blocked: &'static [c_int],
-    function: OnSignal,
     is_installed: AtomicBool,
     /// The previous action, while this one is installed. It is not on the heap, whose addresses would then depend on
     /// the time at which the handler is removed.
@@ -29,10 +59,10 @@ unsafe impl Sync for Handler {}
 
 impl Handler {
     /// `SA_NODEFER` is always set, because a hosted thread may wait within the handler while other threads continue.
-    pub(super) const fn new(signal: c_int, flags: c_int, function: OnSignal) -> Self {
+    pub(super) const fn new(signal: c_int, flags: c_int) -> Self {
         let flags = flags | libc::SA_SIGINFO | libc::SA_NODEFER;
         let before = UnsafeCell::new(MaybeUninit::zeroed());
-        Self { signal, flags, blocked: &[], function, is_installed: AtomicBool::new(false), before }
+        Self { signal, flags, blocked: &[], is_installed: AtomicBool::new(false), before }
     }
 
     /// Blocks signals while the handler runs.
@@ -49,7 +79,7 @@ impl Handler {
         let mut action = MaybeUninit::<libc::sigaction>::zeroed();
         // SAFETY: zeroed values are valid, and the handler has the type that SA_SIGINFO requires.
         unsafe {
-            (*action.as_mut_ptr()).sa_sigaction = self.function as usize;
+            (*action.as_mut_ptr()).sa_sigaction = on_signal as OnSignal as usize;
             (*action.as_mut_ptr()).sa_flags = self.flags;
             for signal in self.blocked {
                 libc::sigaddset(&raw mut (*action.as_mut_ptr()).sa_mask, *signal);
@@ -68,31 +98,29 @@ impl Handler {
         // SAFETY: zeroed values are valid.
         unsafe {
             real::sigaction(self.signal, ptr::null(), now.as_mut_ptr());
-            if now.assume_init().sa_sigaction == self.function as usize {
+            if now.assume_init().sa_sigaction == on_signal as OnSignal as usize {
                 real::sigaction(self.signal, self.before.get().cast(), ptr::null_mut());
             }
         }
     }
 
     /// Handles a signal that has another cause than those of this handler, as without it.
-    ///
-    /// # Safety
-    /// The arguments are those that the kernel has passed to this handler.
-    pub(super) unsafe fn pass_on(&self, signal: c_int, info: *mut libc::siginfo_t, context: *mut c_void) {
+    pub(super) fn pass_on(&self, Signal { info, context, interruption }: Signal<'_>) {
         // SAFETY: zeros are a valid action, and it changes only when no program runs.
         let before = unsafe { (*self.before.get()).assume_init_ref() };
         // SAFETY: a previous handler has the type that its flags state. std's takes three arguments; otherwise there was
         // none.
-        unsafe {
+        let handle = || unsafe {
             if before.sa_sigaction > 1 {
                 let before: OnSignal = std::mem::transmute(before.sa_sigaction);
-                // std's restores the default action and returns. If that call were simulated, the fault would repeat forever.
-                return interpose::outside(|| before(signal, info, context));
+                return before(self.signal, info, ptr::from_mut(context).cast());
             }
             // A breakpoint, unlike a fault, would not occur again.
             let default = MaybeUninit::<libc::sigaction>::zeroed();
-            real::sigaction(signal, default.as_ptr(), ptr::null_mut());
-            interpose::outside(|| libc::raise(signal));
-        }
+            real::sigaction(self.signal, default.as_ptr(), ptr::null_mut());
+            libc::raise(self.signal);
+        };
+        // std's handler restores the default action and returns. If that call were simulated, the fault would repeat forever.
+        interruption.as_call(|| interpose::outside(handle));
     }
 }

@@ -5,20 +5,20 @@
 //! 2. Steps end before the return from a signal handler, which would replace the trap flag by that of the interrupted code.
 //! 3. A step that no search expects only clears the trap flag.
 
-use std::ffi::{c_int, c_void};
+use std::ffi::c_int;
 use std::mem::MaybeUninit;
 
 use libc::ucontext_t;
 
-use super::handler::Handler;
+use super::handler::{Handler, Signal};
 use super::spins;
-use tumult_interpose::{self as interpose, errno};
+use tumult_interpose::{self as interpose, Interruption};
 
 /// Requests the search for a spin. By default, this signal is ignored.
 pub(super) const REQUEST: c_int = libc::SIGURG;
 /// Both handlers block the request, which would lead to steps within them.
-pub(super) static REQUESTED: Handler = Handler::new(REQUEST, libc::SA_RESTART, on_request).blocking(&[REQUEST]);
-pub(super) static STEPPED: Handler = Handler::new(libc::SIGTRAP, 0, on_step).blocking(&[REQUEST]);
+pub(super) static REQUESTED: Handler = Handler::new(REQUEST, libc::SA_RESTART).blocking(&[REQUEST]);
+pub(super) static STEPPED: Handler = Handler::new(libc::SIGTRAP, 0).blocking(&[REQUEST]);
 
 /// The flag that makes the processor execute a single step.
 const TRAP_FLAG: i64 = 0x100;
@@ -26,7 +26,7 @@ const TRAP_FLAG: i64 = 0x100;
 const TRAP_TRACE: c_int = 2;
 
 /// Calls `switches`, which lets other threads run, from the handler of a step. They need the requests meanwhile.
-pub(super) fn while_suspended<R>(switches: impl FnOnce() -> R) -> R {
+pub(super) fn while_suspended<R>(interruption: &mut Interruption, switches: impl FnOnce() -> R) -> R {
     let with_requests = || {
         mask_requests(libc::SIG_UNBLOCK);
         interpose::hide_time();
@@ -34,7 +34,7 @@ pub(super) fn while_suspended<R>(switches: impl FnOnce() -> R) -> R {
         mask_requests(libc::SIG_BLOCK);
         result
     };
-    let result = errno::preserved(|| interpose::outside(with_requests));
+    let result = interruption.as_call(|| interpose::outside(with_requests));
     // The calls of the simulation on this thread are not those of the program, which end its steps.
     interpose::take_has_called();
     result
@@ -50,29 +50,19 @@ fn set_trap_flag(context: &mut ucontext_t, is_set: bool) {
     *flags = if is_set { *flags | TRAP_FLAG } else { *flags & !TRAP_FLAG };
 }
 
-/// # Safety
-/// Called by the kernel only.
-unsafe extern "C" fn on_request(_: c_int, _: *mut libc::siginfo_t, context: *mut c_void) {
-    if interpose::is_hosting() && !spins::is_stepping() {
-        // SAFETY: the kernel passes the context of the interrupted code, which only this handler uses.
-        let context = unsafe { &mut *context.cast() };
-        let steps = spins::begin(context);
+pub(super) fn on_request(Signal { context, interruption, .. }: Signal<'_>) {
+    if interruption.is_in_program() && !spins::is_stepping() {
+        let steps = spins::begin(context, interruption);
         set_trap_flag(context, steps);
     }
 }
 
-/// # Safety
-/// Called by the kernel only.
-unsafe extern "C" fn on_step(signal: c_int, info: *mut libc::siginfo_t, context: *mut c_void) {
-    // SAFETY: the kernel passes a valid description of the signal.
-    if unsafe { (*info).si_code } != TRAP_TRACE {
-        // SAFETY: the arguments are those of the kernel.
-        return unsafe { STEPPED.pass_on(signal, info, context) };
+pub(super) fn on_step(signal: Signal<'_>) {
+    if signal.info.si_code != TRAP_TRACE {
+        return STEPPED.pass_on(signal);
     }
-    // SAFETY: the kernel passes the context of the interrupted code, which only this handler uses.
-    let context = unsafe { &mut *context.cast() };
-    let continues = spins::on_step(context);
-    set_trap_flag(context, continues);
+    let continues = spins::on_step(signal.context, signal.interruption);
+    set_trap_flag(signal.context, continues);
 }
 
 /// Blocks or unblocks the request until the handler returns. `how` is that of `pthread_sigmask`.

@@ -1,27 +1,30 @@
 //! `rdtsc` and `rdtscp`. `PR_SET_TSC` makes them fault; the fault handler returns the nanoseconds of the process's
 //! monotonic clock, like a counter that runs at 1 GHz.
 
-use std::ffi::{c_int, c_void};
+use std::ffi::c_int;
 
-use super::handler::Handler;
-use crate::thread::me;
-use tumult_interpose::{audit, hosting, real};
+use super::handler::{Handler, Signal};
+use crate::thread;
+use tumult_interpose::{audit, real};
 
 /// Replaces std's handler, which reports stack overflows. It uses the alternate stack like that one, so that a stack
 /// overflow is still reported. That stack is too small for the watchdog's signals, which therefore wait.
 pub(super) static HANDLER: Handler =
-    Handler::new(libc::SIGSEGV, libc::SA_ONSTACK, on_fault).blocking(&[super::steps::REQUEST, real::INTERRUPT]);
+    Handler::new(libc::SIGSEGV, libc::SA_ONSTACK).blocking(&[super::steps::REQUEST, real::INTERRUPT]);
 
 /// Traps the instructions on the calling kernel thread.
 pub(super) fn trap() {
-    // SAFETY: the call changes the effect of two instructions on this thread, and their handler is installed.
-    unsafe { libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV) };
+    set_mode(libc::PR_TSC_SIGSEGV);
 }
 
 /// Ends the trapping on the calling kernel thread.
 pub(super) fn release() {
-    // SAFETY: the call restores the effect of the two instructions.
-    unsafe { libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_ENABLE) };
+    set_mode(libc::PR_TSC_ENABLE);
+}
+
+fn set_mode(mode: c_int) {
+    // SAFETY: the call changes the effect of two instructions on this thread, and accesses no memory.
+    unsafe { real::syscall(libc::SYS_prctl, [libc::PR_SET_TSC as usize, mode as usize, 0, 0, 0, 0]) };
 }
 
 /// Returns the length of the instruction at `at` if it is one of the two, and whether it is `rdtscp`.
@@ -37,18 +40,15 @@ unsafe fn reads_counter(at: *const u8) -> Option<(i64, bool)> {
     }
 }
 
-/// # Safety
-/// Called by the kernel only.
-unsafe extern "C" fn on_fault(signal: c_int, info: *mut libc::siginfo_t, context: *mut c_void) {
-    // SAFETY: the kernel passes a valid pointer.
-    let registers = unsafe { &mut (*context.cast::<libc::ucontext_t>()).uc_mcontext.gregs };
+pub(super) fn on_fault(signal: Signal<'_>) {
+    let registers = &mut signal.context.uc_mcontext.gregs;
     let at = registers[libc::REG_RIP as usize] as *const u8;
     // A general protection fault, unlike an access to an unmapped address, guarantees that the instruction can be read.
-    // SAFETY: the kernel passes a valid pointer.
-    let protection = unsafe { (*info).si_code } == SI_KERNEL;
+    let protection = signal.info.si_code == SI_KERNEL;
     // SAFETY: the processor has just read the instruction there.
     if protection && let Some((length, with_core)) = unsafe { reads_counter(at) } {
-        let count = if hosting::is_current() { simulated() } else { counter() };
+        let count =
+            if signal.interruption.is_in_program() { signal.interruption.as_call(simulated) } else { counter() };
         registers[libc::REG_RAX as usize] = (count & 0xffff_ffff) as i64;
         registers[libc::REG_RDX as usize] = (count >> 32) as i64;
         if with_core {
@@ -57,24 +57,23 @@ unsafe extern "C" fn on_fault(signal: c_int, info: *mut libc::siginfo_t, context
         registers[libc::REG_RIP as usize] += length;
         return;
     }
-    // SAFETY: the arguments are those of the kernel.
-    unsafe { HANDLER.pass_on(signal, info, context) };
+    HANDLER.pass_on(signal);
 }
 
 /// The `si_code` of a fault without an address, sent by the kernel itself.
 const SI_KERNEL: c_int = 0x80;
 
 fn simulated() -> u64 {
-    me().map_or(0, |me| tumult_interpose::outside(|| me.process.read_counter()))
+    thread::simulated().map_or(0, |me| tumult_interpose::outside(|| me.process.read_counter()))
 }
 
 /// Returns the real counter, mainly for the vDSO's clocks, which the simulator itself reads.
 fn counter() -> u64 {
-    // SAFETY: the instruction is enabled only during this call.
-    audit::untrapped(|| unsafe {
-        libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_ENABLE);
-        let count = std::arch::x86_64::_rdtsc();
-        libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV);
+    audit::untrapped(|| {
+        release();
+        // SAFETY: each x86-64 processor has the instruction.
+        let count = unsafe { std::arch::x86_64::_rdtsc() };
+        trap();
         count
     })
 }

@@ -1,7 +1,8 @@
 //! Finds out what another thread computes: a run that never waits cannot report itself.
 //!
 //! The thread is interrupted, and captures its own stack. That allocates memory, and so would move the addresses that an
-//! isolated run gets afterwards. Such a run is therefore examined only when it is given up.
+//! isolated run gets afterwards. Such a run is therefore examined only when it is given up. The same holds with another
+//! allocator than glibc's, whose code cannot be told from that of the program.
 
 use std::backtrace::Backtrace;
 use std::fmt;
@@ -11,8 +12,8 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 use super::isolation::isolated;
 use super::{Locator, Run, stack_frames, try_current};
 use tumult_base::VecMap;
-use tumult_interpose::fork;
-use tumult_interpose::real::{self, Interrupted};
+use tumult_interpose::real::{self, OnInterrupt};
+use tumult_interpose::{Interruption, fork, heap_is_from_glibc, outside};
 
 const DEFAULT_LIMITS_S: (u64, u64) = (5, 60);
 /// Interval in milliseconds at which the threads of unmodified programs are checked.
@@ -58,7 +59,7 @@ pub fn polls(kernel_thread: i32) -> Option<u64> {
     const NONE: u64 = u64::MAX;
     static POLLS: AtomicU64 = AtomicU64::new(NONE);
     // Allocates nothing, because the run continues.
-    let store_polls = |_| {
+    let store_polls: OnInterrupt = |_, _| {
         let is_native = |run: &&Run| run.programs.try_borrow().is_ok_and(|programs| programs.is_none());
         let run = try_current().filter(|run| run.is_here() && run.executes.get()).filter(is_native);
         let world = run.and_then(|run| run.world.try_borrow().ok()).filter(|world| world.actor().is_some());
@@ -72,7 +73,7 @@ pub fn polls(kernel_thread: i32) -> Option<u64> {
 /// Warns of a run that makes no progress on the kernel thread, and prints its lines unless that could change it.
 pub fn warn(kernel_thread: i32, warning: fmt::Arguments<'_>) {
     fork::print_now(warning);
-    if !isolated() {
+    if can_sample_harmlessly() {
         print_lines(kernel_thread, sample_outside_libc);
     }
 }
@@ -80,10 +81,14 @@ pub fn warn(kernel_thread: i32, warning: fmt::Arguments<'_>) {
 /// Prints the lines that the run on the kernel thread executes, and ends the process.
 pub fn give_up(kernel_thread: i32) -> ! {
     // A thread that never leaves libc is probably blocked there. If it holds a lock of libc, the parent kills the process.
-    if isolated() && !print_lines(kernel_thread, sample_outside_libc) {
-        print_lines(kernel_thread, |at| sample_calling_thread(at).is_some_and(store_sample));
+    if !can_sample_harmlessly() && !print_lines(kernel_thread, sample_outside_libc) && isolated() {
+        print_lines(kernel_thread, |interruption, _| take_sample(interruption));
     }
     fork::exit_unfinished()
+}
+
+fn can_sample_harmlessly() -> bool {
+    !isolated() && heap_is_from_glibc()
 }
 
 /// A process or one of its threads, and its stack.
@@ -93,7 +98,7 @@ type Sample = (String, Backtrace);
 static TAKEN: Mutex<Option<Sample>> = Mutex::new(None);
 
 /// Prints each process or thread that `take` finds at work, with its lines. Returns whether there is any.
-fn print_lines(kernel_thread: i32, take: fn(Interrupted) -> bool) -> bool {
+fn print_lines(kernel_thread: i32, take: OnInterrupt) -> bool {
     /// Several threads may be busy, and some instructions have no line, so that the innermost function would be missing.
     const SAMPLES: u32 = 16;
     /// Maximum number of lines of one stack.
@@ -117,8 +122,13 @@ fn print_lines(kernel_thread: i32, take: fn(Interrupted) -> bool) -> bool {
     !busy.entries().is_empty()
 }
 
-fn sample_outside_libc(at: Interrupted) -> bool {
-    !at.in_libc && sample_calling_thread(at).is_some_and(store_sample)
+fn sample_outside_libc(interruption: &mut Interruption, is_in_libc: bool) -> bool {
+    !is_in_libc && !interruption.is_in_handler() && take_sample(interruption)
+}
+
+fn take_sample(interruption: &mut Interruption) -> bool {
+    let is_in_program = interruption.is_in_program();
+    interruption.as_call(|| outside(|| sample_calling_thread(is_in_program).is_some_and(store_sample)))
 }
 
 fn store_sample(sample: Sample) -> bool {
@@ -126,14 +136,14 @@ fn store_sample(sample: Sample) -> bool {
 }
 
 /// Takes a sample of the calling thread, unless the simulator itself is at work.
-fn sample_calling_thread(at: Interrupted) -> Option<Sample> {
+fn sample_calling_thread(is_in_program: bool) -> Option<Sample> {
     let run = try_current()?;
     let world = run.world.try_borrow().ok()?;
     let actor = world.actor()?;
     let process = format!("process `{}`", world.processes.get(actor.process).name);
     let programs = run.programs.try_borrow().ok()?;
     let name = match programs.as_ref().and_then(|programs| programs.calling_thread()) {
-        Some(thread) => at.in_program.then(|| format!("{thread} of {process}"))?,
+        Some(thread) => is_in_program.then(|| format!("{thread} of {process}"))?,
         // The stack cannot be unwound during the switch to a thread.
         None if programs.as_ref().zip(actor.task).is_some_and(|(programs, task)| programs.may_be_thread(task)) => {
             return None;

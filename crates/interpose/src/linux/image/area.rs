@@ -64,7 +64,8 @@ impl Area {
 
     /// Returns the area if an image has been created.
     pub(super) fn existing() -> Option<&'static Self> {
-        AREA.get()?.as_ref().ok()
+        // The unwinder asks on the threads of programs, but the load is no atomic operation of theirs.
+        crate::outside(|| AREA.get())?.as_ref().ok()
     }
 
     /// Returns the distances of the images whose code is mapped.

@@ -116,7 +116,9 @@ impl Observed {
 
 /// Reports an operation, and returns the address of the original function in the image of the caller.
 extern "C" fn report(table: usize, function: usize, task: *const ()) -> usize {
-    let observed = original_static(&OBSERVED).get().expect("it was set before the functions were replaced");
+    // Observing must add no atomic operation to the program.
+    let observed =
+        crate::outside(|| original_static(&OBSERVED).get()).expect("it was set before the functions were replaced");
     (observed.observer)(task.addr(), function == CLONE);
     let here: extern "C" fn(usize, usize, *const ()) -> usize = report;
     let distance = here as usize - original_function(here).unwrap_or(here) as usize;

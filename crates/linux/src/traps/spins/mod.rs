@@ -22,7 +22,7 @@ use self::round::{Inputs, Proof};
 use super::steps::{register, while_suspended};
 use crate::thread::{Thread, me};
 use crate::{busy, races};
-use tumult_interpose as interpose;
+use tumult_interpose::{self as interpose, Interruption};
 
 pub(crate) use round::prepare;
 
@@ -68,25 +68,25 @@ pub(super) fn is_stepping() -> bool {
 }
 
 /// Begins a search at a request. Returns whether steps follow.
-pub(super) fn begin(context: &ucontext_t) -> bool {
+pub(super) fn begin(context: &ucontext_t, interruption: &mut Interruption) -> bool {
     let (left, trusts_pause) = (NEXT_STEPS.load(Ordering::Relaxed), NEXT_TRUSTS_PAUSE.load(Ordering::Relaxed));
     interpose::take_has_called();
     round::clear();
     SEARCH.set(Some(Search { skip: 0, left, proof: None, trusts_pause, waited_us: 0 }));
-    on_step(context)
+    on_step(context, interruption)
 }
 
 /// Handles the moment before an instruction. Returns whether another step follows.
-pub(super) fn on_step(context: &ucontext_t) -> bool {
-    let me = me().filter(|_| interpose::is_hosting() && !interpose::take_has_called());
-    let next = SEARCH.take().zip(me).and_then(|(search, me)| search.step(me, context));
+pub(super) fn on_step(context: &ucontext_t, interruption: &mut Interruption) -> bool {
+    let me = me().filter(|_| interruption.is_in_program() && !interpose::take_has_called());
+    let next = SEARCH.take().zip(me).and_then(|(search, me)| search.step(me, context, interruption));
     SEARCH.set(next);
     next.is_some()
 }
 
 impl Search {
     /// Returns the state for the next step; `None` ends the search.
-    fn step(mut self, me: &Thread, context: &ucontext_t) -> Option<Self> {
+    fn step(mut self, me: &Thread, context: &ucontext_t, interruption: &mut Interruption) -> Option<Self> {
         // SAFETY: the thread is about to execute this instruction.
         let instruction = unsafe { Instruction::decode(context, Program(me.process.statics())) }?;
         if self.skip == 0 && self.proof.is_none() {
@@ -104,7 +104,7 @@ impl Search {
         let is_in_stub = interpose::is_in_stub(register(context, libc::REG_RIP));
         if (self.proof.is_some() || is_trusted) && !is_in_stub && busy::can_be_suspended() {
             // SAFETY: the thread has executed nothing but the loop since the proof.
-            self = while_suspended(|| unsafe { self.suspend(me) });
+            self = while_suspended(interruption, || unsafe { self.suspend(me) });
         }
         Some(self)
     }

@@ -67,3 +67,11 @@ pub fn refusal_of_own_statics() -> String {
     let panic = catch_unwind(AssertUnwindSafe(run)).expect_err("the allocator is shared");
     panic.downcast_ref::<String>().expect("a message").clone()
 }
+
+/// Two threads allocate so much that the allocator asks the kernel for memory.
+pub fn heaps_grow(sim: &mut Sim) {
+    let allocate = || std::hint::black_box([(); 3].map(|()| vec![0_u8; 4 << 20])).len();
+    let main = move || [spawn(allocate), spawn(allocate)].map(|thread| thread.join().unwrap());
+    let client = sim.client("client", program(main).shares_statics());
+    assert_eq!(sim.run().output::<[usize; 2]>(client), Some(&[3, 3]));
+}

@@ -81,6 +81,11 @@ pub fn set_watcher(watcher: Option<Watcher>) {
     WATCHER.set(watcher);
 }
 
+/// Behaves like [`set_watcher`], and returns the previous watcher.
+pub(crate) fn replace_watcher(watcher: Option<Watcher>) -> Option<Watcher> {
+    WATCHER.replace(watcher)
+}
+
 /// Returns whether the calling thread has a watcher.
 #[inline]
 pub fn has_watcher() -> bool {
