@@ -6,7 +6,10 @@ use std::env;
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
-    println!("cargo::rustc-check-cfg=cfg(answers_libc)");
+    println!("cargo::rustc-check-cfg=cfg(answers_libc, unoptimised)");
+    if env::var("OPT_LEVEL").is_ok_and(|level| level == "0") {
+        println!("cargo::rustc-cfg=unoptimised");
+    }
     if env::var_os("CARGO_FEATURE_HOST").is_some() && defines_libc() {
         println!("cargo::rustc-cfg=answers_libc");
         println!("cargo::metadata=answers_libc=true");

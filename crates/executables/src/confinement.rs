@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use libc::{BPF_ABS, BPF_JEQ, BPF_JMP, BPF_K, BPF_LD, BPF_RET, BPF_W};
 
+use crate::emulators;
 use crate::space::{self, OWN_PAGES, PAGE};
 use crate::tracee::{CALL_AND_TRAP, Tracee};
 
@@ -33,6 +34,10 @@ const HOW_TO_ALLOW: &str = "allow `ptrace`, `process_vm_readv`, `process_vm_writ
 
 /// Starts the executable at `path`, and stops it before its first instruction.
 pub(crate) fn start(path: &str) -> Result<Tracee, String> {
+    start_confined(path).map_err(|error| emulators::obstacle().map_or(error, str::to_owned))
+}
+
+fn start_confined(path: &str) -> Result<Tracee, String> {
     let mut command = Command::new(path);
     command.env_clear().current_dir("/").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
     #[expect(clippy::disallowed_methods, reason = "the real ID, for a real child")]

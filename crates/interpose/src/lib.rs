@@ -13,6 +13,7 @@
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "the tests compare simulated with real values"))]
 
+mod assumptions;
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
 mod boundary;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
@@ -34,17 +35,19 @@ mod testing;
 pub use linux::defined_names;
 #[cfg(answers_libc)]
 pub use linux::image::{
-    Image, atomics, is_in_image, is_in_stub, observe_wakers, offset_in_program, original_function, original_static,
-    prepare, prepare_image,
+    Image, atomics, has_symbols, is_in_image, is_in_stub, observe_wakers, offset_in_program, original_function,
+    original_static, prepare, prepare_image,
 };
 #[cfg(answers_libc)]
 pub use linux::{
     FloatEnvironment, Hosting, Interruption, Real, ReturnAddresses, RobustList, StartRoutine, ThreadEnd, audit,
     check_each, errno, forbid_in_handler, heap_is_from_glibc, hosting, in_handler, pthread_create, reals as real,
+    verify_malloc,
 };
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
 pub use mappings::{Mapping, for_each_mapping};
 
+pub use assumptions::Assumption;
 pub use hook::{Guard, Hooks, enter, outside, refuse_sleep, take_panic};
 pub use hook::{is_hosting, take_has_called};
 pub use linux::ReusableThread;

@@ -8,12 +8,14 @@ use std::ffi::{c_int, c_void};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use libc::dl_phdr_info;
+use tumult_interpose::Assumption;
 
 /// The address of the static, once it was found. It has no symbol, so it is found by its value.
 static FOUND: AtomicUsize = AtomicUsize::new(0);
 
 /// Clears std's mark of the exiting thread. There is no mark when libc's `exit` was called without std.
-pub(super) fn clear_mark() {
+/// Returns false if std may have left another kind of mark.
+pub(super) fn clear_mark() -> bool {
     // SAFETY: the call has no precondition.
     let mark = unsafe { libc::__errno_location() } as usize;
     let found = FOUND.load(Ordering::Relaxed);
@@ -22,6 +24,17 @@ pub(super) fn clear_mark() {
         // SAFETY: the callback gets the argument type that it expects.
         unsafe { libc::dl_iterate_phdr(Some(search), (&raw mut mark).cast()) };
     }
+    Assumption::ExitMark.verify(FOUND.load(Ordering::Relaxed) != 0 || !is_called_by_std())
+}
+
+/// Returns whether `std::process::exit` is on the calling thread's stack.
+fn is_called_by_std() -> bool {
+    unsafe extern "C" {
+        safe fn _Unwind_FindEnclosingFunction(return_address: usize) -> *const ();
+    }
+    let mut frames = vec![];
+    tumult_interpose::frames(&mut frames);
+    frames.into_iter().any(|at| _Unwind_FindEnclosingFunction(at) == std::process::exit as *const ())
 }
 
 /// Clears the word if it contains the mark.

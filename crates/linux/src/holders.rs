@@ -6,7 +6,9 @@
 use std::backtrace::Backtrace;
 use std::collections::BTreeMap;
 use std::rc::Rc;
+use std::sync::{Mutex, OnceLock, RwLock};
 
+use tumult_interpose::{Assumption, has_symbols, outside};
 use tumult_runtime::runtime::StackFrame;
 
 use crate::known_stacks::KnownStacks;
@@ -16,10 +18,21 @@ use crate::thread::Thread;
 
 /// The bits of the state of std's `Mutex` and `RwLock` that are zero while it is free. A writer sets all of them.
 const TAKEN: u32 = (1 << 30) - 1;
-/// The functions of std that wait for a lock, each with the distance of its futex from the state, and whether the lock can
-/// have several holders.
-const WAITS: [(&str, usize, bool); 3] =
-    [("Mutex::lock_contended", 0, false), ("RwLock::read_contended", 0, true), ("RwLock::write_contended", 4, true)];
+
+/// A function of std that waits for a lock.
+struct Wait {
+    method: &'static str,
+    /// The distance of its futex from the state.
+    distance: usize,
+    /// Whether the lock can have several holders.
+    is_shared: bool,
+}
+
+const WAITS: [Wait; 3] = [
+    Wait { method: "Mutex::lock_contended", distance: 0, is_shared: false },
+    Wait { method: "RwLock::read_contended", distance: 0, is_shared: true },
+    Wait { method: "RwLock::write_contended", distance: 4, is_shared: true },
+];
 
 /// The last thread that has taken each lock of a machine.
 #[derive(Debug, Default)]
@@ -67,7 +80,11 @@ impl Holders {
     /// Returns the only holder of the lock of std for which a thread with this `stack` waits.
     pub(crate) fn of_futex(&self, waiter: &Thread, stack: &[StackFrame]) -> Option<&Holder> {
         let is_called = |name: &str| stack.iter().any(|frame| frame.is_of_std(name));
-        let (_, distance, is_shared) = WAITS.into_iter().find(|(name, ..)| is_called(name))?;
+        // Only the run for a report has a stack, and may spend time on the examination.
+        if stack.is_empty() || !are_locks_known() {
+            return None;
+        }
+        let Wait { distance, is_shared, .. } = WAITS.into_iter().find(|wait| is_called(wait.method))?;
         let address = waiter.waits_at.get().checked_sub(distance)?;
         let has_one_holder =
             state(waiter, address).is_some_and(|state| if is_shared { state == TAKEN } else { state != 0 });
@@ -78,4 +95,22 @@ impl Holders {
 /// Returns the bits [`TAKEN`] of a word.
 fn state(me: &Thread, address: usize) -> Option<u32> {
     address.is_multiple_of(4).then(|| Ptr::<u32>::new(address).load(me).ok()).flatten().map(|word| word & TAKEN)
+}
+
+/// Returns whether std's locks have the expected states and functions.
+fn are_locks_known() -> bool {
+    fn state<T>(lock: &T) -> u32 {
+        const { assert!(size_of::<T>() >= 4) };
+        // SAFETY: the word is within the lock, which no other thread knows.
+        unsafe { std::ptr::from_ref(lock).cast::<u32>().read_unaligned() & TAKEN }
+    }
+    static ARE_KNOWN: OnceLock<bool> = OnceLock::new();
+    let examine = || {
+        let (mutex, rwlock) = (Mutex::new([0_u8; 3]), RwLock::new([0_u8; 3]));
+        let were_free = state(&mutex) == 0 && state(&rwlock) == 0;
+        let _guards = (mutex.lock(), rwlock.write());
+        let symbols = [c"5Mutex14lock_contended", c"6RwLock14read_contended", c"6RwLock15write_contended"];
+        were_free && state(&mutex) != 0 && state(&rwlock) == TAKEN && has_symbols(&symbols)
+    };
+    outside(|| *ARE_KNOWN.get_or_init(|| Assumption::StdLocks.verify(examine())))
 }

@@ -10,8 +10,8 @@ use tumult_runtime::runtime::{self, Cause};
 /// Ends the calling thread's process with an exit status. A client process that exits with 0 has finished; with another
 /// status, it fails the run.
 pub(super) fn exit(me: &Thread, call: &str, status: c_int) -> ! {
-    if me.process.shares_statics() {
-        exit_guard::clear_mark();
+    if me.process.shares_statics() && !exit_guard::clear_mark() {
+        super::calls::refuse(me, "`exit` with `shares_statics` and an unknown version of Rust");
     }
     // Only the lower eight bits count, as for a parent process.
     match status & 0xff {

@@ -20,6 +20,17 @@ fn threads_are_not_suspended_within_malloc(sim: &mut Sim) {
     assert_eq!(sim.run().output::<[usize; 2]>(main), Some(&[3, 3]));
 }
 
+/// The watchdog's requests arrive during the computations, at moments that real time decides.
+#[tumult_sim::test(seeds = 4, checked)]
+fn requests_of_the_watchdog_add_no_atomic_operations(sim: &mut Sim) {
+    let main = program(|| {
+        let compute = || (0..1_000_000_u64).fold(0, |sum, n| black_box(sum + n));
+        [thread::spawn(compute), thread::spawn(compute)].map(|thread| thread.join().unwrap())
+    });
+    let main = sim.client("main", main.shares_statics());
+    assert_eq!(sim.run().output::<[u64; 2]>(main), Some(&[499_999_500_000; 2]));
+}
+
 /// Returns the cause for which an isolated run of `main` fails.
 fn cause_of(name: &str, main: impl Fn() + Copy + Send + Sync + 'static) -> Option<Cause> {
     let found = Search::new(name).seeds(1).isolation(Isolation::Process).run(move |sim| {

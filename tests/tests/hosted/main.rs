@@ -3,11 +3,15 @@
 #![allow(unused_must_use, reason = "the results of a case are compared between the arms before they are dropped")]
 #![allow(clippy::needless_for_each, reason = "threads are joined in one line")]
 
+#[cfg(target_arch = "x86_64")]
+mod assumptions;
 mod atomics;
 mod busy;
 mod c11;
 #[path = "../common/checked_allocator.rs"]
 mod checked_allocator;
+#[path = "../common/child.rs"]
+mod child;
 mod clocks;
 mod deadlock;
 mod ends;

@@ -124,3 +124,22 @@ fn missing_features_return_the_errors_of_linux() {
     let expected = [libc::ENOSYS, libc::ENOSYS, libc::ENOTSUP, libc::ECHILD, libc::EPERM, libc::ENOTTY];
     assert_eq!(super::threads::alone(1, errors).0, expected.map(|number| (-1, Some(number))));
 }
+
+/// Stands for a C library that defines a function of a newer glibc itself.
+#[unsafe(no_mangle)]
+extern "C" fn sched_setattr() -> libc::c_int {
+    7
+}
+
+#[test]
+fn functions_of_a_newer_glibc_reach_no_real_file_and_give_way_to_those_of_the_program() {
+    unsafe extern "C" {
+        fn openat2(from: libc::c_int, path: *const libc::c_char, how: &[u64; 3], len: usize) -> libc::c_int;
+    }
+    let calls = || {
+        // SAFETY: the path is a literal, and zeros open it for reading.
+        let opened = unsafe { openat2(libc::AT_FDCWD, c"/".as_ptr(), &[0; 3], 24) };
+        (super::os::result(opened).err(), sched_setattr())
+    };
+    assert_eq!(super::threads::alone(1, calls).0, (Some(libc::ENOSYS), 7));
+}

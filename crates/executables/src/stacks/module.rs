@@ -8,6 +8,7 @@ use addr2line::gimli::{self, Dwarf, EndianSlice};
 use object::LittleEndian as LE;
 use object::elf::{self, FileHeader64, ProgramHeader64};
 use object::read::elf::{FileHeader as _, SectionHeader as _, SectionTable, Sym as _, SymbolTable};
+use tumult_runtime::runtime::normal_form;
 
 use super::unwind::Rule;
 use super::{Frame, Origin, go};
@@ -19,8 +20,8 @@ const SYSTEM_LIBRARIES: [&str; 8] = ["ld-", "libc.", "libc-", "libm.", "libdl", 
 const SYSTEM_FUNCTIONS: [&str; 9] =
     ["_", "std::", "core::", "alloc::", "<std::", "<core::", "<alloc::", "start_thread", "clone"];
 /// Parts of the paths of the system's source files, and of those of packages.
-const SYSTEM_SOURCES: [&str; 7] =
-    ["/rustc/", "/rust/deps/", "/rustlib/", "/usr/include/", "/sysdeps/", "/nptl/", "/csu/"];
+const SYSTEM_SOURCES: [&str; 8] =
+    ["/rustc/", "/src/rustc-", "/rust/deps/", "/rustlib/", "/usr/include/", "/sysdeps/", "/nptl/", "/csu/"];
 const PACKAGE_SOURCES: [&str; 4] = ["/registry/src/", "/git/checkouts/", "/vendor/", "tumult-marks/src/"];
 
 pub(super) type Slice = EndianSlice<'static, gimli::LittleEndian>;
@@ -127,7 +128,10 @@ impl Module {
         }
         let is_system = SYSTEM_LIBRARIES.iter().any(|name| self.name.starts_with(name));
         let frame = |(name, source): Found| {
-            let name = name.map(|name| format!("{:#}", rustc_demangle::demangle(&name)));
+            let name = name.map(|name| {
+                rustc_demangle::try_demangle(&name)
+                    .map_or_else(|_| name.clone(), |rust| normal_form(&format!("{rust:#}")))
+            });
             let has = |file: &str, parts: &[&str]| parts.iter().any(|part| file.contains(part));
             let origin = match (&source, &name) {
                 _ if is_system => Origin::System,

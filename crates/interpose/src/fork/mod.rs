@@ -44,6 +44,14 @@ pub use shared::SharedMemory;
 #[cfg(answers_libc)]
 pub use urgent::{exit_unfinished, is_overdue, print_now};
 
+/// Prints a line that the user sees even if the test passes.
+pub(crate) fn print_uncaptured(text: std::fmt::Arguments<'_>) {
+    use std::io::Write as _;
+    let _ = writeln!(std::io::stderr(), "{text}");
+    #[cfg(answers_libc)]
+    urgent::print_for_child(text);
+}
+
 /// Whether this system supports a process for each run.
 pub const FORKS: bool = cfg!(all(target_os = "linux", target_env = "gnu", not(miri)));
 

@@ -14,6 +14,11 @@ use super::layout::TEST_STDERR;
 /// Prints a line that cannot wait for the end of the run.
 pub fn print_now(text: fmt::Arguments<'_>) {
     eprintln!("{text}");
+    print_for_child(text);
+}
+
+/// In a process for isolated runs, prints a line to the standard error of the test.
+pub(super) fn print_for_child(text: fmt::Arguments<'_>) {
     if IS_CHILD.load(Ordering::Relaxed) {
         // SAFETY: `fix_addresses` has opened the descriptor, and nothing closes it. Without it, the write fails.
         let terminal = ManuallyDrop::new(unsafe { File::from_raw_fd(TEST_STDERR) });

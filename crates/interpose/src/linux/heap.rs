@@ -4,6 +4,8 @@ use std::ffi::c_void;
 use std::hint::black_box;
 use std::mem::MaybeUninit;
 
+use crate::Assumption;
+
 /// The lengths of the blocks by which an allocator is recognized.
 const LENGTHS: [usize; 3] = [1_000, 2_000, 5_000];
 /// Number of blocks of each length. With glibc, only one in 256 begins a page.
@@ -11,11 +13,12 @@ const BLOCKS: usize = 4;
 
 /// Returns whether the memory of Rust's heap comes from glibc.
 pub fn heap_is_from_glibc() -> bool {
-    LENGTHS.into_iter().all(|n| {
-        let blocks: [Vec<u8>; BLOCKS] = std::array::from_fn(|_| black_box(Vec::with_capacity(n)));
-        // SAFETY: the vectors own these blocks.
-        unsafe { have_header(blocks.each_ref().map(|block| block.as_ptr().cast()), n) }
-    })
+    Assumption::MallocHeader.holds()
+        && LENGTHS.into_iter().all(|n| {
+            let blocks: [Vec<u8>; BLOCKS] = std::array::from_fn(|_| black_box(Vec::with_capacity(n)));
+            // SAFETY: the vectors own these blocks.
+            unsafe { have_header(blocks.each_ref().map(|block| block.as_ptr().cast()), n) }
+        })
 }
 
 /// Returns whether the memory of Rust's heap comes from a shared library: from glibc, or from one that replaces its
@@ -31,6 +34,17 @@ pub(crate) fn is_in_library() -> bool {
 
 /// Returns whether `malloc` belongs neither to glibc nor to the executable.
 fn is_malloc_replaced() -> bool {
+    !malloc_has_headers() && file_of(libc::malloc as _) != file_of(is_malloc_replaced as _)
+}
+
+/// Examines glibc's `malloc`, if the program uses it. An unknown one is treated like that of another library.
+pub fn verify_malloc() {
+    let is_of_glibc = file_of(libc::malloc as _) == file_of(libc::gnu_get_libc_version as _);
+    // valgrind, which needs this setting, replaces the function in place.
+    Assumption::MallocHeader.verify(!is_of_glibc || !crate::is_strict() || malloc_has_headers());
+}
+
+fn malloc_has_headers() -> bool {
     // SAFETY: the blocks are allocated while they are examined, and freed once.
     let is_of_libc = |length| unsafe {
         let blocks: [*mut c_void; BLOCKS] = std::array::from_fn(|_| black_box(libc::malloc(length)));
@@ -40,7 +54,7 @@ fn is_malloc_replaced() -> bool {
         }
         is_of_libc
     };
-    !LENGTHS.into_iter().all(is_of_libc) && file_of(libc::malloc as _) != file_of(is_malloc_replaced as _)
+    Assumption::MallocHeader.holds() && LENGTHS.into_iter().all(is_of_libc)
 }
 
 /// Returns the address of the executable or the library that contains a function.

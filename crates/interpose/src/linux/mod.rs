@@ -43,7 +43,7 @@ pub mod reals {
 pub use frames::ReturnAddresses;
 pub(super) use frames::frames;
 pub use handlers::{Interruption, forbid_in_handler, in_handler};
-pub use heap::heap_is_from_glibc;
+pub use heap::{heap_is_from_glibc, verify_malloc};
 pub use hosting::Hosting;
 pub(crate) use hosting::hide_time;
 pub use pthread::StartRoutine;

@@ -14,6 +14,7 @@ use super::objects::visit_objects;
 use super::real::{Real, next};
 use super::syscall::real_syscall;
 use super::{errno, reals as real};
+use crate::Assumption;
 
 /// Number of keys that glibc has.
 const PTHREAD_KEYS_MAX: usize = 1024;
@@ -46,7 +47,11 @@ impl ThreadEnd {
     /// Returns `None` if this glibc does not have them.
     pub fn get() -> Option<&'static Self> {
         static FOUND: OnceLock<Option<ThreadEnd>> = OnceLock::new();
-        FOUND.get_or_init(|| Self::find().filter(Self::has_known_key_layout)).as_ref()
+        let verified = || {
+            let found = Self::find().filter(Self::has_known_key_layout);
+            Assumption::ThreadEnd.verify(found.is_some()).then_some(found)?
+        };
+        FOUND.get_or_init(verified).as_ref()
     }
 
     fn find() -> Option<Self> {

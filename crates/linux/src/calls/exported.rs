@@ -57,7 +57,8 @@ fn unlisted(defined: &BTreeSet<String>) -> Vec<String> {
 fn each_exported_function_of_libc_is_in_a_list() {
     let name = |name: &CStr| name.to_string_lossy().into_owned();
     let host = tumult_interpose::defined_names().into_iter().map(name);
-    let mut defined: BTreeSet<String> = super::defined().into_iter().map(|(n, _)| name(n)).chain(host).collect();
+    let own = [super::defined(), super::functions::recent::defined()].concat();
+    let mut defined: BTreeSet<String> = own.into_iter().map(|(n, _)| name(n)).chain(host).collect();
     let missing = unlisted(&defined);
     assert!(missing.is_empty(), "define these functions, or add them to calls/passed.txt: {missing:?}");
     for removed in ["connect", "execl", "utime", "read"] {

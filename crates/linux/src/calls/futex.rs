@@ -14,6 +14,7 @@ use tumult_kernel::task::{TaskId, Waiter};
 use tumult_runtime::runtime;
 use tumult_runtime::runtime::isolation::isolated;
 
+use super::parker::may_be_parked;
 use super::time::nanoseconds;
 use crate::descriptors::fail_for_shared_statics;
 use crate::errno::Errno;
@@ -24,9 +25,6 @@ use crate::wait::{self, Deadline};
 
 /// The reason of a wait in reports, if the function that has called the futex is unknown.
 pub(crate) const WAITS: &str = "a futex (a lock, a channel, a parked thread)";
-
-/// The value of the word at which a thread waits in std's `thread::park`.
-const PARKED: u32 = u32::MAX;
 
 /// The waiters, with the address of the word at which each waits.
 #[derive(Debug, Default)]
@@ -185,7 +183,7 @@ fn wait_at(
         wait_for_real_threads(me, word, expected)?;
     }
     if wait::draw_spurious_wake(me) {
-        if expected == PARKED && me.process.remote.is_none() {
+        if may_be_parked(expected) && me.process.remote.is_none() {
             // std's `park` waits again unless it was notified. Any other wait returns early in any case, and the next
             // `park` of this thread too, which is also permitted.
             std::thread::current().unpark();

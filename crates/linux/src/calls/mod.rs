@@ -24,6 +24,7 @@ mod handler;
 mod identity;
 mod ioctl;
 pub(super) mod limits;
+mod parker;
 mod pipe;
 mod poll;
 pub(super) mod process;
@@ -39,7 +40,7 @@ mod timerfd;
 mod timers;
 mod usage;
 
-use tumult_interpose::{self as interpose, Hooks, Hosting};
+use tumult_interpose::{self as interpose, Assumption, Hooks, Hosting};
 use tumult_runtime::runtime::{self, Cause};
 
 use super::busy;
@@ -103,7 +104,7 @@ fn defined() -> Vec<entry::Definition> {
     [table::defined(), functions::defined()].concat()
 }
 
-/// Checks that the whole program uses the functions defined here.
+/// Checks that the whole program uses the functions defined here, and examines the details on which they rely.
 ///
 /// # Errors
 /// Names a function for which the program uses another definition.
@@ -112,7 +113,25 @@ pub fn check() -> Result<(), tumult_base::Error> {
     static CHECKED: AtomicBool = AtomicBool::new(false);
     if !interpose::original_static(&CHECKED).load(Ordering::Relaxed) {
         interpose::check_each(&defined())?;
+        std::hint::black_box(functions::recent::defined());
+        interpose::outside(verify_assumptions);
         CHECKED.store(true, Ordering::Relaxed);
     }
     Ok(())
+}
+
+/// Makes the examinations that would change a run, or that a simulated thread cannot make.
+fn verify_assumptions() {
+    Assumption::Parker.verify(parker::value_while_parked() == Some(parker::PARKED));
+    Assumption::LibcLocks.verify(functions::locks::layout::is_known());
+    Assumption::SpawnActions.verify(functions::spawn::has_known_layout());
+    interpose::verify_malloc();
+    crate::traps::verify_assumptions();
+}
+
+/// Fails the run like [`refuse`] if `call` relies on an assumption about glibc that does not hold.
+fn require(me: &Thread, assumption: Assumption, call: &str) {
+    if !assumption.holds() {
+        interpose::outside(|| refuse(me, &format!("{call} of an unknown version of glibc")));
+    }
 }

@@ -9,7 +9,7 @@ use std::ptr;
 use std::sync::OnceLock;
 
 use super::calls;
-use tumult_interpose::{self as interpose, real};
+use tumult_interpose::{self as interpose, Assumption, real};
 
 /// Size of the stack for handlers of faults, in bytes. A trapped call of such a handler needs room for a second signal.
 const HANDLER_STACK: usize = 64 << 10;
@@ -43,12 +43,23 @@ pub(crate) fn prepare_audit() {
         return;
     }
     calls::HANDLER.install();
-    let returns = action(libc::SIGSYS).sa_restorer;
+    let returns = signal_return(libc::SIGSYS);
     calls::HANDLER.remove();
     if let Some(returns) = returns {
         let handler_stack = Box::leak(Box::<[u8]>::new_uninit_slice(HANDLER_STACK)).as_mut_ptr() as usize;
-        PREPARED.get_or_init(|| Prepared { returns: returns as usize, handler_stack });
+        PREPARED.get_or_init(|| Prepared { returns, handler_stack });
     }
+}
+
+/// Returns the address of libc's code that returns from a signal handler, if its call is within [`RETURN_LEN`]. libc
+/// must have set the action of `signal`.
+pub(super) fn signal_return(signal: c_int) -> Option<usize> {
+    const SYSCALL: [u8; 2] = [0x0f, 0x05];
+    let address = action(signal).sa_restorer.map(|code| code as usize);
+    // SAFETY: these bytes are code of libc.
+    let code = address.map(|at| unsafe { (at as *const [u8; RETURN_LEN - 1]).read() });
+    let has_call = code.is_some_and(|code| code.windows(2).any(|bytes| bytes == SYSCALL));
+    Assumption::SignalReturn.verify(has_call).then_some(address)?
 }
 
 fn action(signal: c_int) -> libc::sigaction {

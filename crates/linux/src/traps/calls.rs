@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::audit::is_harmless;
 use super::handler::{Handler, Signal};
-use tumult_interpose::{audit, errno, outside, real};
+use tumult_interpose::{Assumption, audit, errno, outside, real};
 
 const PR_SET_SYSCALL_USER_DISPATCH: usize = 59;
 const PR_SYS_DISPATCH_OFF: usize = 0;
@@ -52,8 +52,13 @@ fn apply() {
     if let Some(libc_code) = trapped_outside() {
         trap_outside(libc_code.clone(), &raw const ALWAYS);
     } else {
-        dispatch([PR_SYS_DISPATCH_OFF, 0, 0, 0]);
+        turn_off();
     }
+}
+
+/// Tells the kernel to trap no calls. Returns false if it never could.
+pub(super) fn turn_off() -> bool {
+    dispatch([PR_SYS_DISPATCH_OFF, 0, 0, 0])
 }
 
 /// Returns libc's code if other calls are trapped.
@@ -68,8 +73,9 @@ pub(super) fn trap_outside(code: Range<usize>, selector: *const bool) -> bool {
 
 /// Configures Syscall User Dispatch. libc's `prctl` would be simulated in the handler of a hosted thread.
 fn dispatch([mode, begin, len, selector]: [usize; 4]) -> bool {
+    let arguments = [PR_SET_SYSCALL_USER_DISPATCH, mode, begin, len, selector, 0];
     // SAFETY: the kernel checks the address of the selector whenever it reads it.
-    unsafe { real::syscall(libc::SYS_prctl, [PR_SET_SYSCALL_USER_DISPATCH, mode, begin, len, selector, 0]) == 0 }
+    Assumption::CallTraps.holds() && unsafe { real::syscall(libc::SYS_prctl, arguments) == 0 }
 }
 
 /// Returns the mapped code range that contains libc's own `syscall`. Before glibc 2.34, libpthread makes system calls

@@ -27,6 +27,16 @@ pub(crate) use audit::prepare_audit;
 #[cfg(target_arch = "x86_64")]
 pub use audit::{audit, can_be_undone};
 
+/// Examines the parts of the kernel and of glibc that the traps need. The calling thread has no traps.
+pub(super) fn verify_assumptions() {
+    #[cfg(target_arch = "x86_64")]
+    if tumult_interpose::is_strict() {
+        tumult_interpose::Assumption::CallTraps.verify(calls::turn_off());
+        // std ignores this signal before `main`.
+        audit::signal_return(libc::SIGPIPE);
+    }
+}
+
 /// Enables the traps for the calling kernel thread, until [`end`]. On older kernels the operations stay real;
 /// docs/reference/linux.md lists the required versions.
 #[cfg(target_arch = "x86_64")]

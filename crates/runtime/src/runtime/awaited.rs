@@ -17,18 +17,11 @@ pub(super) fn awaited(frames: &[StackFrame]) -> Option<String> {
 }
 
 /// Returns the type, or the function if there is none, in a name such as `<tokio::sync::notify::Notified as Future>::poll`
-/// or `tokio::sync::mutex::Mutex<T>::lock`. `None` if the name has no path.
+/// or `tokio::sync::mutex::Mutex::lock`. `None` if the name has no path.
 fn type_in(name: &str) -> Option<String> {
     let name = name.strip_prefix('<').map_or(name, |implementation| implementation.split(" as ").next().unwrap_or(""));
-    let mut depth = 0_u32;
-    let is_outside = |c: &char| {
-        let is_outside = depth == 0 && *c != '<';
-        depth = (depth + u32::from(*c == '<')).saturating_sub(u32::from(*c == '>'));
-        is_outside
-    };
-    let path: String = name.chars().filter(is_outside).collect();
     let is_type = |part: &str| part.starts_with(|c: char| c.is_ascii_uppercase());
-    let mut parts: Vec<&str> = path.split("::").take_while(|part| !part.starts_with('{')).collect();
+    let mut parts: Vec<&str> = name.split("::").take_while(|part| !part.starts_with('{')).collect();
     parts.truncate(parts.iter().position(|part| is_type(part)).map_or(parts.len(), |at| at + 1));
     (parts.len() > 1).then(|| parts.join("::"))
 }

@@ -2,7 +2,7 @@
 //!
 //! The thread is interrupted, and captures its own stack. That allocates memory, and so would move the addresses that an
 //! isolated run gets afterwards. Such a run is therefore examined only when it is given up. The same holds with another
-//! allocator than glibc's, whose code cannot be told from that of the program.
+//! allocator than glibc's, whose code looks like that of the program.
 
 use std::backtrace::Backtrace;
 use std::fmt;

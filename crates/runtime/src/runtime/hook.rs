@@ -1,9 +1,8 @@
 //! The panic hook of the program. It is replaced while runs exist, because they need the messages of their panics.
 
-use std::mem;
 use std::panic::{PanicHookInfo, set_hook, take_hook};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
 use std::thread::panicking;
 
 use parking_lot::Mutex;
@@ -20,11 +19,12 @@ struct Replaced {
     runs: usize,
     /// The hook of the program.
     before: Option<Arc<Box<Hook>>>,
-    /// The address of our hook's functions, by which it is recognized.
-    functions: usize,
+    /// The address of our hook, and its number, which shows that no other hook has taken its memory.
+    address: usize,
+    number: Weak<u64>,
 }
 
-static REPLACED: Mutex<Replaced> = Mutex::new(Replaced { runs: 0, before: None, functions: 0 });
+static REPLACED: Mutex<Replaced> = Mutex::new(Replaced { runs: 0, before: None, address: 0, number: Weak::new() });
 /// The number of the current replacement. An earlier one, which code of the user may have kept, only calls the hook
 /// before it.
 static CURRENT: AtomicU64 = AtomicU64::new(0);
@@ -45,7 +45,7 @@ pub(super) fn remove() {
     // A panicking thread cannot change the hook. The next run then finds ours.
     if replaced.runs == 0 && !panicking() {
         let hook = take_hook();
-        if functions_of(&*hook) == replaced.functions {
+        if replaced.is_ours(&*hook) {
             drop(hook);
             replaced.end();
         } else {
@@ -61,7 +61,7 @@ pub fn repair() {
         return;
     }
     let hook = take_hook();
-    if functions_of(&*hook) == replaced.functions {
+    if replaced.is_ours(&*hook) {
         set_hook(hook);
     } else {
         drop(hook);
@@ -71,19 +71,24 @@ pub fn repair() {
 }
 
 impl Replaced {
+    fn is_ours(&self, hook: &Hook) -> bool {
+        std::ptr::from_ref(hook).addr() == self.address && self.number.strong_count() > 0
+    }
+
     fn begin(&mut self) {
         let hook = take_hook();
-        if functions_of(&*hook) == self.functions {
+        if self.is_ours(&*hook) {
             return set_hook(hook);
         }
         let before = Arc::new(hook);
         self.before = Some(Arc::clone(&before));
-        let number = CURRENT.fetch_add(1, Ordering::Relaxed) + 1;
+        let number = Arc::new(CURRENT.fetch_add(1, Ordering::Relaxed) + 1);
+        self.number = Arc::downgrade(&number);
         let ours: Box<Hook> = Box::new(move |info| match try_current() {
-            Some(run) if CURRENT.load(Ordering::Relaxed) == number => on_panic(run, info, &**before),
+            Some(run) if CURRENT.load(Ordering::Relaxed) == *number => on_panic(run, info, &**before),
             _ => before(info),
         });
-        self.functions = functions_of(&*ours);
+        self.address = (&raw const *ours).addr();
         set_hook(ours);
     }
 
@@ -95,11 +100,4 @@ impl Replaced {
             None => {}
         }
     }
-}
-
-/// Returns the address of the hook's functions, which are the same for all hooks of one type.
-fn functions_of(hook: &Hook) -> usize {
-    // SAFETY: a pointer to a trait object consists of two addresses, of the value and of its functions.
-    let [_, functions] = unsafe { mem::transmute::<*const Hook, [usize; 2]>(&raw const *hook) };
-    functions
 }

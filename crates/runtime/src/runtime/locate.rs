@@ -260,8 +260,17 @@ const CRATES: [&str; 9] =
     ["base", "executables", "interpose", "journal", "kernel", "linux", "runner", "runtime", "scenario"];
 
 /// Parts of the paths of std, of packages from a registry, and of libc.
-const LIBRARIES: [&str; 8] =
-    ["/rustc/", "/rust/deps/", PACKAGES, "/library/std/", "/library/core/", "/library/alloc/", "/nptl/", "/sysdeps/"];
+const LIBRARIES: [&str; 9] = [
+    "/rustc/",
+    "/src/rustc-",
+    "/rust/deps/",
+    PACKAGES,
+    "/library/std/",
+    "/library/core/",
+    "/library/alloc/",
+    "/nptl/",
+    "/sysdeps/",
+];
 
 /// Returns a line of source code, with the lines before it if it continues a chain of calls.
 fn expression(text: &str, line: usize) -> Option<String> {

@@ -32,6 +32,7 @@ pub use answers::{ANSWERS, read_clock};
 pub use edges::{Edge, Edges};
 pub use entered::{Guard, adopt, current, try_current, with};
 pub use failure::{Cause, Failure, Stuck};
+pub use function_names::normal_form;
 pub(crate) use futures::catch;
 pub use intern::{Interner, intern_str};
 pub use locate::{CodeLine, Locator, within_packages};

@@ -1,9 +1,13 @@
 //! Reads the frames of a backtrace from its text, because stable Rust has no other access to them.
 //!
-//! The text is no stable format, so only this module knows it, and a test notices when it changes. The crate `backtrace`
+//! The text is no stable format, so only this module knows it, and notices when it changes. The crate `backtrace`
 //! has an interface for frames, but users would build it without optimisation: that is slow to build and to run.
 
-use std::backtrace::Backtrace;
+use std::backtrace::{Backtrace, BacktraceStatus};
+
+use tumult_interpose::Assumption;
+
+use super::function_names::normal_form;
 
 /// A frame of a stack. The debug information of the code decides how complete it is.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -17,30 +21,31 @@ pub struct StackFrame {
 impl StackFrame {
     /// Returns whether this is a frame of the method `Type::name` of std.
     pub fn is_of_std(&self, method: &str) -> bool {
-        // One of the two forms of symbols has the type in brackets.
-        let function = self.function.replace(['<', '>'], "");
-        function.starts_with("std::") && function.ends_with(method)
+        self.function.starts_with("std::") && self.function.ends_with(method)
     }
 }
 
 /// Resolves the frames of a backtrace, innermost first. Takes about a millisecond, and more stack than a small thread has.
 pub fn stack_frames(backtrace: &Backtrace) -> Vec<StackFrame> {
-    parse(&backtrace.to_string())
+    let frames =
+        if backtrace.status() == BacktraceStatus::Captured { parse(&backtrace.to_string()) } else { Some(vec![]) };
+    if Assumption::BacktraceText.verify(frames.is_some()) { frames.unwrap_or_default() } else { vec![] }
 }
 
 /// Parses frames, each of which is a line `NUMBER: FUNCTION`, and a line `at FILE:LINE:COLUMN` if its location is known.
-fn parse(text: &str) -> Vec<StackFrame> {
+/// Returns `None` if the text has any other line.
+fn parse(text: &str) -> Option<Vec<StackFrame>> {
     let mut frames: Vec<StackFrame> = vec![];
-    for line in text.lines().map(str::trim) {
+    for line in text.lines().map(str::trim_start) {
         if let Some(location) = line.strip_prefix("at ") {
-            if let (Some(frame), Some((file, line))) = (frames.last_mut(), file_and_line(location)) {
-                (frame.file, frame.line) = (file.strip_prefix("./").unwrap_or(file).to_owned(), line);
-            }
-        } else if let Some((_, function)) = line.split_once(": ") {
-            frames.push(StackFrame { function: function.to_owned(), file: String::new(), line: 0 });
+            let (frame, (file, line)) = (frames.last_mut()?, file_and_line(location)?);
+            (frame.file, frame.line) = (file.strip_prefix("./").unwrap_or(file).to_owned(), line);
+        } else {
+            let (_, function) = line.split_once(": ").filter(|(number, _)| number.parse::<u32>().is_ok())?;
+            frames.push(StackFrame { function: normal_form(function), file: String::new(), line: 0 });
         }
     }
-    frames
+    Some(frames)
 }
 
 /// Splits a location, whose column may be missing.
@@ -56,7 +61,7 @@ fn file_and_line(location: &str) -> Option<(&str, u32)> {
 #[cfg(test)]
 impl StackFrame {
     pub(super) fn new(function: &str, file: &str, line: u32) -> Self {
-        Self { function: function.to_owned(), file: file.to_owned(), line }
+        Self { function: normal_form(function), file: file.to_owned(), line }
     }
 }
 
@@ -84,6 +89,13 @@ mod tests {
     fn location_and_column_may_be_missing() {
         let text = "   0: kv::lock\n             at ./src/a.rs:12:3\n   1: start\n   2: f\n             at C:\\b.c:7\n";
         let expected = [("kv::lock", "src/a.rs", 12), ("start", "", 0), ("f", "C:\\b.c", 7)];
-        assert_eq!(parse(text), expected.map(|(function, file, line)| StackFrame::new(function, file, line)));
+        assert_eq!(parse(text).unwrap(), expected.map(|(function, file, line)| StackFrame::new(function, file, line)));
+    }
+
+    #[test]
+    fn other_forms_are_not_misread() {
+        for text in ["#0 kv::lock at src/a.rs:12", "0: f\n  in src/a.rs:12", "0: f\n  at src/a.rs(12)", "fn: f"] {
+            assert_eq!(parse(text), None, "{text}");
+        }
     }
 }

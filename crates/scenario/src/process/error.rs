@@ -43,17 +43,30 @@ fn shown<E: Debug + 'static>(output: &dyn Any) -> Option<String> {
 /// Returns whether `output` is a `Result` that is an `Err`.
 ///
 /// The output may have any type, so this function cannot require a trait. It recognizes a `Result` by the name of its
-/// type, and an `Err` by its discriminant.
+/// type, and an `Err` by its discriminant. std promises the form of neither, so both are compared with known values.
+///
+/// # Panics
+/// Panics if that fails for known values, because an error would then pass unnoticed.
 fn is_err<T: 'static>(output: &T) -> bool {
-    if !std::any::type_name::<T>().starts_with("core::result::Result<") {
-        return false;
-    }
-    let mut number = Number(0);
-    std::mem::discriminant(output).hash(&mut number);
-    number.0 != 0
+    assert!(
+        resembles_err(&Err::<u8, &str>("")) && !resembles_err(&Ok::<u8, &str>(0)) && !resembles_err(&Some(0)),
+        "cannot tell whether a process has returned an `Err` with this version of Rust: update tumult, or use an older Rust"
+    );
+    resembles_err(output)
 }
 
-/// A hasher that keeps the number of a discriminant: 0 for `Ok`, 1 for `Err`.
+fn resembles_err<T>(value: &T) -> bool {
+    variant_of(value) == variant_of(&Err::<(), ()>(()))
+}
+
+/// Returns the name of a value's type without its parameters, and a number for its variant.
+fn variant_of<T>(value: &T) -> (Option<&'static str>, u64) {
+    let mut number = Number(0);
+    std::mem::discriminant(value).hash(&mut number);
+    (std::any::type_name::<T>().split('<').next(), number.0)
+}
+
+/// A hasher that keeps the number of a discriminant.
 struct Number(u64);
 
 impl Hasher for Number {

@@ -14,6 +14,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use super::atomics::Code;
 use super::executable::{Executable, load, unreadable};
 use super::{counters, file, original, unwind};
+use crate::Assumption;
 use crate::linux::audit;
 use crate::linux::heap::is_in_library;
 
@@ -80,6 +81,9 @@ impl Area {
             return Err("the test program has its own definitions of the unwinder's functions".into());
         }
         let executable = Executable::read()?;
+        if !Assumption::PanicLayout.verify(unwind::panics_have_canary(&executable)) {
+            return Err("tumult does not know the layout of panics in this version of Rust".into());
+        }
         let code = Code::of(&executable);
         let pages = code.as_ref().map_or(executable.pages.start, |code| code.stubs.start)..executable.pages.end;
         let (begin, stride) = reserve(&pages, ALIGNMENTS[0]).or_else(|_| reserve(&pages, ALIGNMENTS[1]))?;

@@ -65,6 +65,14 @@ impl ProgramFile {
     }
 }
 
+/// Returns whether each of `parts` is in the name of a symbol of the running program.
+pub fn has_symbols(parts: &[&CStr]) -> bool {
+    let mut are_found = vec![false; parts.len()];
+    let searched =
+        ProgramFile::open().and_then(|file| file.find_symbols(parts, &mut |index, _| are_found[index] = true));
+    searched.is_ok() && !are_found.contains(&false)
+}
+
 /// Opens the file of the running program.
 pub(super) fn open() -> io::Result<File> {
     File::open("/proc/self/exe")

@@ -27,6 +27,7 @@ mod wakers;
 use std::ffi::{CString, c_char, c_int};
 
 use area::Area;
+pub use file::has_symbols;
 pub use original::{original_function, original_static};
 pub use wakers::observe_wakers;
 

@@ -159,6 +159,14 @@ const CANARY_OFFSET: usize = 32;
 thread_local! {
     /// Whether the panic of [`hand_over`] itself is unwinding.
     static IS_HANDING_OVER: Cell<bool> = const { Cell::new(false) };
+    /// The canary of the last panic.
+    static LAST_CANARY: Cell<usize> = const { Cell::new(0) };
+}
+
+/// Returns whether a panic has its canary at the expected place. The unwinder's functions must be defined here.
+pub(super) fn panics_have_canary(executable: &Executable) -> bool {
+    cfg!(panic = "abort")
+        || catch_unwind(|| resume_unwind(Box::new(()))).is_err() && executable.pages.contains(&LAST_CANARY.get())
 }
 
 /// Makes a panic belong to the image with the distance `to`.
@@ -174,7 +182,8 @@ unsafe fn hand_over(exception: usize, to: usize) {
         (exception + CANARY_OFFSET) as *mut usize
     };
     // SAFETY: the exception is a panic of Rust, so it has the canary.
-    let from = unsafe { distance_of(canary.read()) };
+    LAST_CANARY.set(unsafe { canary.read() });
+    let from = distance_of(LAST_CANARY.get());
     if from == to {
         return;
     }

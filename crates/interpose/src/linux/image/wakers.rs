@@ -1,25 +1,26 @@
 //! Observes the wakers of the program's async runtimes.
 //!
 //! A future that waits clones the waker of its task. When the wait has ended, the clone is called or dropped. The
-//! functions for this are in constants of the program, one [`RawWakerVTable`](std::task::RawWakerVTable) for each kind
+//! functions for this are in constants of the program, one [`RawWakerVTable`] for each kind
 //! of task. This module replaces them by its own, which report the operation and continue with the original one.
 //!
 //! A table is found by the names of its functions, which std and all common runtimes call alike.
 
 use std::collections::BTreeSet;
 use std::ffi::CStr;
+use std::hint::black_box;
 use std::io;
 use std::ops::Range;
 
 use std::sync::OnceLock;
-#[cfg(not(target_arch = "x86_64"))]
-use std::task::RawWaker;
+use std::task::{RawWaker, RawWakerVTable};
 
 use super::Image;
 use super::area::{READ_WRITE, map, mapped_address};
 use super::executable::{Executable, load};
 use super::file::ProgramFile;
 use super::original::{original_function, original_static};
+use crate::Assumption;
 
 /// Receives the address of a task and whether its waker is cloned. Otherwise a clone is called or dropped.
 pub(crate) type Observer = fn(usize, bool);
@@ -39,6 +40,27 @@ struct Tables {
     addresses: Vec<usize>,
 }
 
+impl Tables {
+    /// Returns whether one of the tables is a sample, which the search must find in each program.
+    fn includes_sample(&self) -> bool {
+        static SAMPLE: RawWakerVTable = RawWakerVTable::new(clone, wake, wake_by_ref, drop);
+        fn clone(task: *const ()) -> RawWaker {
+            RawWaker::new(task, &SAMPLE)
+        }
+        // Equal functions would be merged, and lose their names.
+        fn wake(_: *const ()) {
+            black_box("wake");
+        }
+        fn wake_by_ref(_: *const ()) {
+            black_box("wake_by_ref");
+        }
+        fn drop(_: *const ()) {
+            black_box("drop");
+        }
+        self.addresses.contains(&(&raw const SAMPLE).addr())
+    }
+}
+
 #[derive(Debug)]
 struct Observed {
     observer: Observer,
@@ -54,6 +76,7 @@ pub fn observe_wakers(observer: Observer) {
     if OBSERVED.get().is_none()
         && let Ok(executable) = Executable::read()
         && let Ok(tables) = find(&executable)
+        && Assumption::WakerFunctions.verify(tables.iter().any(Tables::includes_sample))
     {
         OBSERVED.get_or_init(|| Observed { observer, constants: executable.constants, tables }).replace(0);
     }

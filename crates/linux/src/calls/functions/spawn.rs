@@ -4,10 +4,12 @@ use std::ffi::c_int;
 use std::mem::offset_of;
 
 use libc::{pid_t, posix_spawn_file_actions_t, posix_spawnattr_t, rusage, sigset_t};
+use tumult_interpose::Assumption;
 use tumult_kernel::disk::Last;
 
 use super::environment::for_child;
 use crate::calls::files::{current, open::open_location, read_path};
+use crate::calls::require;
 use crate::calls::{children, descriptors};
 use crate::errno::Errno;
 use crate::files::{Flags, resolve_path};
@@ -176,10 +178,13 @@ enum Action {
     TakeTerminal,
 }
 
-/// Reads the list that glibc's own functions have built. It has no function to do that, but has never changed the layout:
+/// Reads the list that glibc's own functions have built. It has no function to do that, so this one knows the layout:
 /// the count and the address of entries, each with a word for its kind and three for its operands.
 fn read_actions(me: &Thread, list: Ptr<posix_spawn_file_actions_t>) -> Result<Vec<Action>, Errno> {
     let Some([counts, entries]) = list.cast::<[usize; 2]>().read_optional(me)? else { return Ok(vec![]) };
+    if [counts, entries] != [0, 0] {
+        require(me, Assumption::SpawnActions, "`posix_spawn`");
+    }
     let read = |&[kind, first, second, third]: &[usize; 4]| {
         let (fd, path) = (first as c_int, |address| read_path(me, Ptr::new(address)));
         Ok(match kind as c_int {
@@ -196,8 +201,30 @@ fn read_actions(me: &Thread, list: Ptr<posix_spawn_file_actions_t>) -> Result<Ve
     Ptr::new(entries).read_slice(me, counts >> 32)?.iter().map(read).collect()
 }
 
+/// Lets glibc build a list, and returns whether it has the layout that [`read_actions`] expects.
+pub(in crate::calls) fn has_known_layout() -> bool {
+    // SAFETY: glibc initialises the list. Its entries are read only if the count is right, and only their written parts.
+    unsafe {
+        let mut list = std::mem::zeroed();
+        libc::posix_spawn_file_actions_init(&raw mut list);
+        libc::posix_spawn_file_actions_addclose(&raw mut list, 3);
+        libc::posix_spawn_file_actions_adddup2(&raw mut list, 4, 5);
+        libc::posix_spawn_file_actions_addopen(&raw mut list, 6, c"/".as_ptr(), 7, 8);
+        let [counts, entries] = (&raw const list).cast::<[usize; 2]>().read();
+        let half = |entry: usize, number: usize| (entries as *const c_int).add(8 * entry + number).read();
+        let is_known = counts >> 32 == 3
+            && entries != 0
+            && [0, 2].map(|number| half(0, number)) == [0, 3]
+            && [0, 2, 3].map(|number| half(1, number)) == [1, 4, 5]
+            && [0, 2, 6, 7].map(|number| half(2, number)) == [2, 6, 7, 8];
+        libc::posix_spawn_file_actions_destroy(&raw mut list);
+        is_known
+    }
+}
+
 /// Adds an action like glibc, which rejects the high numbers of a process that shares statics.
 pub(super) fn adddup2(me: &Thread, list: Ptr<posix_spawn_file_actions_t>, fd: c_int, to: c_int) -> Result<(), Errno> {
+    require(me, Assumption::SpawnActions, "`posix_spawn`");
     if fd < 0 {
         return Err(Errno(libc::EBADF));
     }

@@ -203,7 +203,7 @@ fn own_stream(me: &Thread, fd: c_int, mode: &CStr) -> Result<Ptr<FILE>, Errno> {
 pub(crate) fn flush(me: &Thread) {
     let all: Vec<usize> = me.process.files.streams.borrow().iter().map(|(stream, _)| *stream).collect();
     let shared = STANDARD.iter().map(|stream| stream.load(Ordering::Relaxed) as usize).filter(|s| *s != 0).skip(1);
-    let shared: Vec<usize> = shared.collect();
+    let shared: Vec<usize> = tumult_interpose::outside(|| shared.collect());
     if all.is_empty() && shared.is_empty() {
         return;
     }
@@ -276,7 +276,7 @@ static FILENO: Real<Fileno> = unsafe { Real::new(c"fileno") };
 #[unsafe(no_mangle)]
 pub(crate) unsafe extern "C" fn fileno(stream: *mut FILE) -> c_int {
     in_original!(fileno(stream): Fileno);
-    if let Some(fd) = STANDARD.iter().position(|s| s.load(Ordering::Relaxed) == stream) {
+    if let Some(fd) = tumult_interpose::outside(|| STANDARD.iter().position(|s| s.load(Ordering::Relaxed) == stream)) {
         return fd as c_int;
     }
     if let Some(me) = simulated() {

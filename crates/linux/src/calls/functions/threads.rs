@@ -180,7 +180,7 @@ pub(super) unsafe extern "C-unwind" fn pthread_exit(result: *mut c_void) -> ! {
             let _: Result<(), _> = counted(me, || exit_after_other_threads(me));
         }
         me.set_result(result);
-        prepare_unwinder();
+        tumult_interpose::outside(prepare_unwinder);
     }
     match REAL.get() {
         // SAFETY: the caller allows the unwinding, and this frame has no destructor.
@@ -212,13 +212,11 @@ fn prepare_unwinder() {
     if PREPARED.swap(true, Ordering::Relaxed) {
         return;
     }
-    tumult_interpose::outside(|| {
-        let mut thread = 0;
-        // SAFETY: the handle is a local variable, the other pointers are optional, and the thread is joined once.
-        unsafe {
-            if real::pthread_create(&raw mut thread, ptr::null(), ends, ptr::null_mut()) == 0 {
-                real::pthread_join(thread, ptr::null_mut());
-            }
+    let mut thread = 0;
+    // SAFETY: the handle is a local variable, the other pointers are optional, and the thread is joined once.
+    unsafe {
+        if real::pthread_create(&raw mut thread, ptr::null(), ends, ptr::null_mut()) == 0 {
+            real::pthread_join(thread, ptr::null_mut());
         }
-    });
+    }
 }

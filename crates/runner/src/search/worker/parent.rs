@@ -59,6 +59,8 @@ impl Worker {
         command.args(arguments).env(CHILD, parent_marker(std::process::id())).env("TERM", "dumb");
         command.stdin(OwnedFd::from(theirs)).stdout(outputs.0).stderr(outputs.1);
         if forks {
+            // Nobody would see the worker's own notes on missing features. Its runs report an error.
+            let _ = linux::check();
             fork::fix_addresses(&mut command);
         }
         let process = command.spawn().map_err(|e| format!("{}: {e}", exe.display()))?;

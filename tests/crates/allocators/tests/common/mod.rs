@@ -68,7 +68,7 @@ pub fn refusal_of_own_statics() -> String {
     panic.downcast_ref::<String>().expect("a message").clone()
 }
 
-/// Two threads allocate so much that the allocator asks the kernel for memory.
+/// Two threads allocate 24 MiB, for which the allocator asks the kernel for memory.
 pub fn heaps_grow(sim: &mut Sim) {
     let allocate = || std::hint::black_box([(); 3].map(|()| vec![0_u8; 4 << 20])).len();
     let main = move || [spawn(allocate), spawn(allocate)].map(|thread| thread.join().unwrap());

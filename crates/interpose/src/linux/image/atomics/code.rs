@@ -15,6 +15,7 @@ use super::super::file::ProgramFile;
 use super::Operation;
 use super::scan::{Program, Window};
 use super::stubs::{self, Stubs};
+use crate::Assumption;
 use crate::fork::page_size;
 
 /// Parts of the symbols of std's functions that make one atomic load or store.
@@ -159,6 +160,11 @@ impl Parts {
         program.find_symbols(&ACCESSORS.map(|(name, _)| name), &mut |index, value| {
             accessors.push(((executable.base + value).wrapping_sub(pages.start), ACCESSORS[index].1));
         })?;
+        // This crate has both operations itself, and only optimisation removes the functions.
+        let has_both = ACCESSORS.iter().all(|(_, wanted)| accessors.iter().any(|(_, found)| found == wanted));
+        if !Assumption::AtomicFunctions.verify(has_both || !cfg!(unoptimised)) {
+            accessors.clear();
+        }
         accessors.sort_unstable_by_key(|(at, _)| *at);
         let functions =
             functions(executable.frames, pages).ok_or_else(|| io::Error::other("the program has no unwind tables"))?;

@@ -5,6 +5,7 @@ use std::ffi::c_int;
 
 use libc::pthread_barrier_t;
 
+use super::layout::BARRIER_COUNT;
 use super::{field, wait_at, wake_at};
 use crate::errno::Errno;
 use crate::memory::Ptr;
@@ -13,13 +14,10 @@ use crate::wait;
 
 const WAITS: &str = "the others at a barrier (pthread_barrier_wait)";
 
-/// Index of the word in glibc's barrier that contains the number of threads to wait for.
-const COUNT: usize = 2;
-
 /// Waits until all threads have arrived. The last one gets `PTHREAD_BARRIER_SERIAL_THREAD`.
 pub(in crate::calls) fn pthread_barrier_wait(me: &Thread, barrier: Ptr<pthread_barrier_t>) -> Result<c_int, Errno> {
     wait::interleave(me);
-    let (at, expected) = (barrier.address(), field(me, barrier, COUNT)?.cast_unsigned());
+    let (at, expected) = (barrier.address(), field(me, barrier, BARRIER_COUNT)?.cast_unsigned());
     let arrived = me.process.barriers.borrow_mut().remove(&at).unwrap_or(0) + 1;
     if arrived >= expected {
         wake_at(me, at, usize::MAX);

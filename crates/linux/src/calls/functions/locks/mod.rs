@@ -7,6 +7,7 @@
 
 pub(super) mod barriers;
 pub(super) mod conditions;
+pub(in crate::calls) mod layout;
 pub(crate) mod mutexes;
 pub(super) mod once;
 pub(crate) mod rwlocks;
@@ -16,9 +17,10 @@ pub(super) mod spins;
 use std::ffi::c_int;
 
 use libc::{clockid_t, timespec};
-use tumult_interpose::{errno, outside};
+use tumult_interpose::{Assumption, errno, outside};
 
 use crate::calls::futex::{self, wait_for};
+use crate::calls::require;
 use crate::calls::time::nanoseconds;
 use crate::errno::Errno;
 use crate::memory::Ptr;
@@ -38,6 +40,7 @@ fn in_glibc<T>(operation: unsafe extern "C" fn(*mut T) -> c_int, primitive: Ptr<
 
 /// Reads the field of a primitive that is its word number `index`.
 fn field<T>(me: &Thread, primitive: Ptr<T>, index: usize) -> Result<i32, Errno> {
+    require(me, Assumption::LibcLocks, "locks");
     primitive.cast().add(index).read(me)
 }
 

@@ -4,6 +4,7 @@
 use libc::{clockid_t, pthread_mutex_t, timespec};
 use tumult_runtime::runtime;
 
+use super::layout::{MUTEX_KIND, MUTEX_KIND_BITS, MUTEX_OWNER};
 use super::{acquire, end_of_wait, field, in_glibc, note_taken, wake_at};
 use crate::errno::Errno;
 use crate::memory::Ptr;
@@ -13,11 +14,6 @@ use crate::wait::{self, Deadline};
 
 /// The description, in reports, of the object that a thread waits for.
 pub(crate) const WAITS: &str = "a mutex (pthread_mutex_lock)";
-
-/// Words of glibc's mutex: word 2 is the thread ID of the owner, and the lowest bits of word 4 are the kind.
-const OWNER: usize = 2;
-const KIND: usize = 4;
-const KIND_BITS: i32 = 3;
 
 type Mutex = Ptr<pthread_mutex_t>;
 
@@ -87,10 +83,11 @@ pub(super) fn unlock(me: &Thread, mutex: Mutex) -> Result<(), Errno> {
 
 /// Returns whether the mutex is an error-checking one that the calling thread holds.
 fn reports_deadlock(me: &Thread, mutex: Mutex) -> Result<bool, Errno> {
-    Ok(field(me, mutex, KIND)? & KIND_BITS == libc::PTHREAD_MUTEX_ERRORCHECK && holder(me, mutex) == me.real_tid.get())
+    Ok(field(me, mutex, MUTEX_KIND)? & MUTEX_KIND_BITS == libc::PTHREAD_MUTEX_ERRORCHECK
+        && holder(me, mutex) == me.real_tid.get())
 }
 
 /// Returns the kernel's ID of the thread that holds a mutex for which `waiter` waits, or 0 if none does.
 pub(crate) fn holder(waiter: &Thread, mutex: Mutex) -> i32 {
-    field(waiter, mutex, OWNER).unwrap_or(0)
+    field(waiter, mutex, MUTEX_OWNER).unwrap_or(0)
 }

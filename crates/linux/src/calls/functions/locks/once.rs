@@ -4,11 +4,13 @@
 use std::sync::atomic::{AtomicI32, Ordering};
 
 use libc::pthread_once_t;
-use tumult_interpose::real;
+use tumult_interpose::{Assumption, outside, real};
 
+use super::layout::{BEGUN, DONE, FRESH};
 use super::{wait_at, wake_at};
 use crate::calls::entry::counted;
 use crate::calls::handler::Callback;
+use crate::calls::require;
 use crate::errno::Errno;
 use crate::memory::Ptr;
 use crate::thread::Thread;
@@ -16,17 +18,13 @@ use crate::wait;
 
 const WAITS: &str = "another thread's initialisation (pthread_once)";
 
-/// States of the word, with glibc's values.
-const FRESH: i32 = 0;
-const BEGUN: i32 = 1;
-const DONE: i32 = 2;
-
 /// Calls `routine` once, on the calling thread. It runs as the program's own code, so its libc calls are simulated.
 pub(in crate::calls) fn pthread_once(me: &Thread, once: Ptr<pthread_once_t>, routine: Callback) -> Result<(), Errno> {
+    require(me, Assumption::LibcLocks, "`pthread_once`");
     let at = once.non_null()?.address();
     // SAFETY: the program has passed a `pthread_once_t`, which is an aligned word that all threads access atomically.
     let word = unsafe { AtomicI32::from_ptr(once.as_raw()) };
-    if word.load(Ordering::Acquire) & DONE != 0 {
+    if outside(|| word.load(Ordering::Acquire)) & DONE != 0 {
         return Ok(());
     }
     let is_first = counted(me, || {

@@ -2,6 +2,7 @@
 
 use libc::{CLOCK_REALTIME, clockid_t, pthread_rwlock_t, timespec};
 
+use super::layout::{PREFERS_WRITERS, RWLOCK_KIND, RWLOCK_WRITER};
 use super::{acquire, end_of_wait, field, in_glibc, note_taken, wake_at};
 use crate::errno::Errno;
 use crate::memory::Ptr;
@@ -10,14 +11,6 @@ use crate::wait::{self, Deadline};
 
 /// The description, in reports, of the object that a thread waits for.
 pub(crate) const WAITS: &str = "a read-write lock (pthread_rwlock)";
-
-/// Index of the word in glibc's lock that contains the thread ID of the writer.
-const WRITER: usize = 6;
-/// Index of the word in glibc's lock that contains its kind.
-const KIND: usize = 12;
-/// The kind of a lock that readers cannot take while a writer waits (`PTHREAD_RWLOCK_PREFER_WRITER_NONRECURSIVE_NP`).
-/// All other kinds prefer readers.
-const PREFERS_WRITERS: i32 = 2;
 
 type Lock = Ptr<pthread_rwlock_t>;
 
@@ -83,7 +76,7 @@ pub(in crate::calls) fn unlock(me: &Thread, lock: Lock) -> Result<(), Errno> {
 fn attempt(me: &Thread, lock: Lock, side: Side) -> Result<(), Errno> {
     let writers_wait = || me.process.writers.borrow().contains_key(&lock.address());
     match side {
-        Side::Reader if field(me, lock, KIND)? == PREFERS_WRITERS && writers_wait() => Err(Errno(libc::EBUSY)),
+        Side::Reader if field(me, lock, RWLOCK_KIND)? == PREFERS_WRITERS && writers_wait() => Err(Errno(libc::EBUSY)),
         Side::Reader => in_glibc(libc::pthread_rwlock_tryrdlock, lock),
         Side::Writer => in_glibc(libc::pthread_rwlock_trywrlock, lock),
     }
@@ -113,5 +106,5 @@ fn take(me: &Thread, lock: Lock, side: Side, limit: Option<Deadline>) -> Result<
 
 /// Returns the kernel's ID of the thread that writes under a lock for which `waiter` waits, or 0 if none does.
 pub(crate) fn writer(waiter: &Thread, lock: Lock) -> i32 {
-    field(waiter, lock, WRITER).unwrap_or(0)
+    field(waiter, lock, RWLOCK_WRITER).unwrap_or(0)
 }

@@ -1,0 +1,107 @@
+//! The private details of std and glibc, and the optional parts of the kernel, on which features rely.
+//!
+//! The code that relies on a detail examines it at run time. If it differs, that code does without the feature, and a line
+//! on standard error says so. `docs/contributing/architecture.md` lists the places.
+
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use crate::{fork, original_static, outside};
+
+/// A detail that no interface promises.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Assumption {
+    /// The text of a backtrace has a line for each function, and another for its location.
+    BacktraceText,
+    /// Unoptimised code calls functions of std with known names for atomic loads and stores.
+    AtomicFunctions,
+    /// The functions of wakers have known names.
+    WakerFunctions,
+    /// std's locks have a known state, and wait in functions with known names.
+    StdLocks,
+    /// A parked thread waits at a futex with a known value.
+    Parker,
+    /// A panic has the address of one of std's statics at a known offset.
+    PanicLayout,
+    /// std marks the thread that calls `exit` by the address of its `errno`.
+    ExitMark,
+    /// glibc's locks have their owners, kinds and counts in known words.
+    LibcLocks,
+    /// glibc's list of actions for `posix_spawn` has a known layout.
+    SpawnActions,
+    /// glibc exports the function and the table with which it ends a thread.
+    ThreadEnd,
+    /// glibc's `malloc` stores the length before each block.
+    MallocHeader,
+    /// glibc's code that returns from a signal handler has a known length.
+    SignalReturn,
+    /// The kernel has Syscall User Dispatch.
+    CallTraps,
+}
+
+/// One bit for each assumption that was found not to hold.
+static BROKEN: AtomicU32 = AtomicU32::new(0);
+
+impl Assumption {
+    /// Records the result of an examination, and returns whether the assumption holds. Reports its first failure.
+    pub fn verify(self, holds: bool) -> bool {
+        outside(|| {
+            let is_broken = self.is_broken_by_test() || !holds;
+            if is_broken && original_static(&BROKEN).fetch_or(self.bit(), Ordering::Relaxed) & self.bit() == 0 {
+                let (finding, consequence) = self.words();
+                fork::print_uncaptured(format_args!("tumult: {finding}, so {consequence}"));
+            }
+        });
+        self.holds()
+    }
+
+    /// Returns false if an examination has failed.
+    pub fn holds(self) -> bool {
+        outside(|| original_static(&BROKEN).load(Ordering::Relaxed)) & self.bit() == 0
+    }
+
+    const fn bit(self) -> u32 {
+        1 << self as u32
+    }
+
+    /// Returns what a failed examination has found, and what the user loses.
+    const fn words(self) -> (&'static str, &'static str) {
+        match self {
+            Self::BacktraceText => ("the backtraces of this Rust have an unknown form", "reports lack source lines"),
+            Self::AtomicFunctions => {
+                ("this program has no known symbols for atomic loads and stores", "threads do not switch at them")
+            }
+            Self::WakerFunctions => ("this program has no known symbols for wakers", "reports list no async tasks"),
+            Self::StdLocks => ("std's locks have an unknown layout or no known symbols", "reports name no holders"),
+            Self::Parker => ("this Rust parks threads in an unknown way", "`thread::park` never returns spuriously"),
+            Self::PanicLayout => ("the panics of this Rust have an unknown layout", "programs need `shares_statics`"),
+            Self::ExitMark => {
+                ("this Rust guards `exit` in an unknown way", "programs with `shares_statics` cannot call it")
+            }
+            Self::LibcLocks => ("the locks of this glibc have an unknown layout", "only executables can wait for them"),
+            Self::SpawnActions => {
+                ("`posix_spawn` of this glibc has an unknown layout", "only executables can redirect their children")
+            }
+            Self::ThreadEnd => ("this glibc ends threads in an unknown way", "runs need new threads and are slower"),
+            Self::MallocHeader => (
+                "`malloc` of this glibc has an unknown layout",
+                "threads do not switch at atomic operations and mutexes",
+            ),
+            Self::SignalReturn => {
+                ("this glibc returns from signal handlers in an unknown way", "runs need new processes and are slower")
+            }
+            Self::CallTraps => (
+                "this kernel lacks Syscall User Dispatch (Linux 5.11)",
+                "system calls of programs that bypass libc reach the real system",
+            ),
+        }
+    }
+
+    /// Returns whether a test of the fallback has named this assumption.
+    fn is_broken_by_test(self) -> bool {
+        static NAMED: OnceLock<Option<String>> = OnceLock::new();
+        #[allow(clippy::disallowed_methods, reason = "only the tests of tumult set the variable")]
+        let named = original_static(&NAMED).get_or_init(|| std::env::var("TUMULT_TEST_BROKEN").ok());
+        named.as_ref().is_some_and(|name| *name == format!("{self:?}"))
+    }
+}

@@ -1,0 +1,55 @@
+//! Functions that came after glibc 2.36, and would reach the real system.
+//!
+//! C libraries bring their own definitions of such names for older systems. So these are weak, and give way to them.
+
+use super::stubs::Answer::{Deny, Refuse};
+use super::stubs::{Stub, jump};
+use crate::calls::entry::{Definition, c_name};
+
+#[cfg(target_arch = "x86_64")]
+macro_rules! jump_to_entry {
+    () => {
+        "jmp {}"
+    };
+}
+
+#[cfg(target_arch = "aarch64")]
+macro_rules! jump_to_entry {
+    () => {
+        "b {}"
+    };
+}
+
+/// Defines weak functions with a fixed answer. Stable Rust can do that only in assembly.
+macro_rules! weak_stubs {
+    ($($answer:expr => $($name:ident)+;)+) => {
+        $($(
+            #[unsafe(naked)]
+            unsafe extern "C" fn $name() {
+                static STUB: Stub = Stub::new(c_name!($name), $answer);
+                jump!(STUB)
+            }
+            std::arch::global_asm!(
+                ".pushsection .text",
+                ".balign 4",
+                concat!(".weak ", stringify!($name)),
+                concat!(".type ", stringify!($name), ", %function"),
+                concat!(stringify!($name), ":"),
+                jump_to_entry!(),
+                ".popsection",
+                sym $name,
+            );
+        )+)+
+
+        /// Returns the names, and the functions to which they jump. A use of the result keeps them in the program.
+        pub(in crate::calls) fn defined() -> Vec<Definition> {
+            vec![$($((c_name!($name), $name as *const std::ffi::c_void)),+),+]
+        }
+    };
+}
+
+weak_stubs! {
+    Deny(libc::ENOSYS) => mseal openat2 pidfd_getpid sched_getattr sched_setattr;
+    Refuse("use `posix_spawn`") => pidfd_spawn pidfd_spawnp;
+    Refuse("let the thread call `gettid`") => pthread_gettid_np;
+}
