@@ -111,6 +111,10 @@ unsafe impl Remote for Process {
         line
     }
 
+    fn auxiliary_vector(&self) -> Vec<[u64; 2]> {
+        self.image().launch.borrow().auxiliary.clone()
+    }
+
     fn environment(&self) -> Vec<u8> {
         self.image().launch.borrow().environment.clone()
     }

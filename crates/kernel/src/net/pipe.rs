@@ -15,7 +15,7 @@ use crate::task::{Waiter, Waiters};
 use crate::trace::NO_EVENT;
 use tumult_base::ProcessId;
 
-/// The capacity of a pipe: 16 pages, as on Linux. That of a Unix socket depends on its writes.
+/// The initial capacity of a pipe: 16 pages, as on Linux. That of a Unix socket depends on its writes.
 pub(crate) const CAPACITY: usize = 64 << 10;
 /// The longest write that is atomic: it is accepted as a whole or not at all. POSIX requires at least 512 bytes; Linux
 /// uses one page.
@@ -58,6 +58,7 @@ struct Pipe {
     /// The unread writes of a Unix socket. A pipe has none: its short writes are atomic, and only its bytes count.
     writes: Option<Writes>,
     bytes: VecDeque<u8>,
+    capacity: usize,
     /// The trace event of the last write.
     written: u32,
     /// Whether the reading end and the writing end are open.
@@ -88,6 +89,7 @@ impl Pipes {
             process,
             writes: (!atomic).then(Writes::default),
             bytes: VecDeque::new(),
+            capacity: CAPACITY,
             written: NO_EVENT,
             reader: true,
             writer: true,
@@ -151,7 +153,7 @@ impl Pipes {
         if !pipe.reader || !pipe.writer {
             return Err(io::ErrorKind::BrokenPipe.into());
         }
-        let room = CAPACITY.saturating_sub(pipe.bytes.len());
+        let room = pipe.capacity.saturating_sub(pipe.bytes.len());
         let n = match &mut pipe.writes {
             Some(writes) => writes.add(data.len()),
             None if data.len() <= PIPE_BUF && data.len() > room => 0,
@@ -172,10 +174,18 @@ impl Pipes {
     pub fn readiness(&mut self, id: PipeId) -> PipeReadiness {
         let Ok(pipe) = self.get(id) else { return PipeReadiness::default() };
         let unread = pipe.bytes.len();
-        let left = CAPACITY.saturating_sub(unread);
+        let left = pipe.capacity.saturating_sub(unread);
         // A pipe is writable if a write of `PIPE_BUF` bytes would succeed without waiting.
         let (room, writable) = pipe.writes.as_ref().map_or((left, left >= PIPE_BUF), |w| (w.room(), w.is_writable()));
         PipeReadiness { unread, room, writable, reader: pipe.reader, writer: pipe.writer, failed: pipe.error.is_some() }
+    }
+
+    /// Sets the capacity of a pipe, unless it has more bytes. Returns whether that has succeeded.
+    pub fn resize(&mut self, core: &mut Core, id: PipeId, capacity: usize) -> bool {
+        let Some(pipe) = self.get(id).ok().filter(|pipe| pipe.bytes.len() <= capacity) else { return false };
+        pipe.capacity = capacity;
+        core.wake_all(&mut pipe.writers);
+        true
     }
 
     /// Copies bytes without removing them from the pipe, and returns their number.

@@ -123,6 +123,10 @@ pub(super) fn fcntl(me: &Thread, fd: c_int, command: c_int, argument: usize) -> 
         }
         libc::F_GETFL => Ok(me.process.open_at(fd)?.status.get()),
         libc::F_SETFL => set_status(me, fd, number).map(|()| 0),
+        libc::F_GETPIPE_SZ => Ok(me.process.open_at(fd)?.downcast::<pipe::End>(libc::EBADF)?.capacity() as c_int),
+        libc::F_SETPIPE_SZ => {
+            Ok(me.process.open_at(fd)?.downcast::<pipe::End>(libc::EBADF)?.resize(argument as u32)? as c_int)
+        }
         // No SIGIO is sent. Servers such as nginx ask for it, but also wait for the descriptor.
         libc::F_SETOWN => me.process.open_at(fd).map(|_| 0),
         _ if locks::is_lock_command(command) => {

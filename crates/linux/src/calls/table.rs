@@ -52,6 +52,7 @@ table! {
     [SYS_sync] sync => io::sync;
     [SYS_copy_file_range] copy_file_range => copy::copy_file_range;
     [SYS_splice] splice => copy::splice;
+    [SYS_tee] tee => copy::tee;
     [SYS_sendfile] sendfile sendfile64 => copy::sendfile;
     [SYS_fallocate] fallocate fallocate64 => space::fallocate;
     [SYS_fadvise64] posix_fadvise posix_fadvise64 => ErrorNumber(space::fadvise);

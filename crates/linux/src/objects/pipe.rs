@@ -6,9 +6,12 @@ use crate::object::{Events, Object, WaitMode};
 use crate::thread::Thread;
 use crate::wait;
 use tumult_kernel::core::Core;
-use tumult_kernel::net::{PipeEnd, PipeId, Pipes};
+use tumult_kernel::net::{PIPE_BUF, PipeEnd, PipeId, Pipes};
 use tumult_kernel::task::Waiter;
 use tumult_runtime::runtime;
+
+/// The greatest capacity that an ordinary user can set: the default of Linux's `fs.pipe-max-size`.
+const CAPACITY_MAX: usize = 1 << 20;
 
 /// One end of a pipe. That of a named pipe can both read and write.
 #[derive(Debug)]
@@ -48,6 +51,44 @@ impl End {
     /// Returns the free space of the pipe in bytes.
     pub(crate) fn room(&self) -> usize {
         call(|pipes, _| pipes.readiness(self.id)).room
+    }
+
+    /// Returns the number of bytes that the pipe can hold.
+    pub(crate) fn capacity(&self) -> usize {
+        let now = call(|pipes, _| pipes.readiness(self.id));
+        now.unread + now.room
+    }
+
+    /// Lets the pipe hold at least `wanted` bytes, and returns its new capacity.
+    pub(crate) fn resize(&self, wanted: u32) -> Result<usize, Errno> {
+        let capacity = (wanted.checked_next_power_of_two().ok_or(Errno(libc::EINVAL))? as usize).max(PIPE_BUF);
+        if capacity > CAPACITY_MAX {
+            return Err(Errno(libc::EPERM));
+        }
+        call(|pipes, core| pipes.resize(core, self.id, capacity)).then_some(capacity).ok_or(Errno(libc::EBUSY))
+    }
+
+    /// Copies up to `len` bytes to another pipe, and keeps them in this one.
+    pub(crate) fn tee(&self, me: &Thread, to: &Self, len: usize, how: WaitMode) -> Result<usize, Errno> {
+        if !self.reads || !to.writes {
+            return Err(Errno(libc::EBADF));
+        }
+        if self.id == to.id {
+            return Err(Errno(libc::EINVAL));
+        }
+        let attempt = |me: &Thread| {
+            call(|pipes, core| {
+                let source = pipes.readiness(self.id);
+                if source.unread == 0 && source.writer {
+                    pipes.watch(core, self.id, PipeEnd::Reader, me.waiter());
+                    return None;
+                }
+                let mut bytes = vec![0; len.min(source.unread)];
+                pipes.peek(self.id, &mut bytes);
+                pipes.write(core, to.id, &bytes, || me.waiter()).transpose()
+            })
+        };
+        Ok(wait::attempt_or_wait(me, "bytes or room in a pipe (tee)", how, attempt)??)
     }
 }
 

@@ -131,3 +131,14 @@ CASE(processes_share_an_epoll_instance) {
     SHOW(killed(child));
     SHOW(epoll_wait(epoll, &event, 1, 0));
 }
+
+CASE(proc_has_the_auxiliary_vector_of_the_stack) {
+    unsigned long entries[64][2] = {0};
+    SHOW(read(open("/proc/self/auxv", O_RDONLY), entries, sizeof entries) > 0);
+    unsigned long kinds[] = {AT_EXECFN, AT_PHDR, AT_ENTRY, AT_BASE, AT_RANDOM, AT_PAGESZ, AT_SYSINFO_EHDR, AT_NULL};
+    for (unsigned long *kind = kinds; *kind != AT_NULL; kind++) {
+        int n = 0;
+        while (entries[n][0] != AT_NULL && entries[n][0] != *kind) n++;
+        SHOW(entries[n][0] == *kind && entries[n][1] == getauxval(*kind));
+    }
+}

@@ -15,6 +15,7 @@ mod programs;
 #[path = "../../../tests/common/shrinking.rs"]
 mod shrinking;
 mod spawned;
+mod system_programs;
 
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
@@ -38,7 +39,11 @@ fn c_program(linking: usize) -> &'static Path {
 /// Compiles a file of `c`, unless the result is up to date.
 fn compile(source: &str, name: &str, flags: &[&str]) -> PathBuf {
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("c/{source}.c"));
-    let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
+    // The same tests also run in roots with other versions of glibc.
+    // SAFETY: the function returns a static C string.
+    let glibc = unsafe { std::ffi::CStr::from_ptr(libc::gnu_get_libc_version()) }.to_string_lossy();
+    let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("glibc-{glibc}/{name}"));
+    std::fs::create_dir_all(path.parent().unwrap()).unwrap();
     let modified = |path: &Path| path.metadata().and_then(|metadata| metadata.modified()).ok();
     if modified(&path) < modified(&source) {
         let new = path.with_extension(std::process::id().to_string());

@@ -214,12 +214,15 @@ fn usual_paths() -> Vec<bool> {
     let texts = ["/etc/hosts", "/etc/resolv.conf"].map(|path| !fs::read(path).unwrap().is_empty());
     let own = fs::read_dir("/proc/self/fd").unwrap().any(|entry| entry.unwrap().file_name() == "0");
     let written = File::options().write(true).open("/dev/stderr").and_then(|mut error| error.write_all(b""));
+    // After `su` or under systemd, the real stream belongs to another user or is a socket, and cannot be opened again.
+    let is_foreign = written.as_ref().is_err_and(|e| matches!(e.raw_os_error(), Some(libc::EACCES | libc::ENXIO)));
+    let is_written = written.is_ok() || is_foreign && !tumult_interpose::is_hosting();
     let mine = File::create(std::env::temp_dir().join(format!("tumult-owned-{}", std::process::id()))).unwrap();
     // SAFETY: the function has no precondition.
     let user = unsafe { libc::geteuid() };
     let owned = mine.metadata().unwrap().uid() == user;
     fs::remove_file(std::env::temp_dir().join(format!("tumult-owned-{}", std::process::id()))).unwrap();
-    [&directories[..], &texts, &[own, written.is_ok(), owned]].concat()
+    [&directories[..], &texts, &[own, is_written, owned]].concat()
 }
 
 #[test]
@@ -234,4 +237,35 @@ fn programs_can_replace_the_fixed_texts() {
         fs::read_to_string("/etc/hosts").unwrap()
     });
     assert_eq!(text, "10.0.0.9 nine\n");
+}
+
+#[test]
+fn pipes_change_their_capacity_and_share_their_bytes() {
+    use crate::os::{both, pipe, result};
+    // SAFETY: the buffer has the given length, and the other calls take only numbers.
+    let results = both(|| unsafe {
+        let ([from, input], [output, to]) = (pipe(0), pipe(0));
+        let mut bytes = vec![7_u8; 100_000];
+        let results = [
+            result(libc::fcntl(from, libc::F_GETPIPE_SZ)),
+            result(libc::tee(from, to, 5, libc::SPLICE_F_NONBLOCK) as i32),
+            result(libc::fcntl(input, libc::F_SETPIPE_SZ, 100_000)),
+            result(libc::write(input, bytes.as_ptr().cast(), bytes.len()) as i32),
+            result(libc::fcntl(input, libc::F_SETPIPE_SZ, 1)),
+            result(libc::fcntl(to, libc::F_SETPIPE_SZ, 1)),
+            result(libc::tee(from, to, 9_000, 0) as i32),
+            result(libc::tee(input, to, 1, 0) as i32),
+            result(libc::read(output, bytes.as_mut_ptr().cast(), bytes.len()) as i32),
+            result(libc::read(from, bytes.as_mut_ptr().cast(), bytes.len()) as i32),
+        ];
+        for fd in [from, input, output, to] {
+            libc::close(fd);
+        }
+        results
+    });
+    let [again, busy, bad] = [libc::EAGAIN, libc::EBUSY, libc::EBADF].map(Err);
+    assert_eq!(
+        results,
+        [Ok(65_536), again, Ok(131_072), Ok(100_000), busy, Ok(4096), Ok(4096), bad, Ok(4096), Ok(100_000)]
+    );
 }

@@ -65,6 +65,7 @@ const FILES: &[Case] = cases! {
     SYS_fadvise64 "file 0 10 99" EINVAL;
     SYS_readahead "file 0 10";
     SYS_copy_file_range "file [4990]? new_file [3]? 20 0";
+    SYS_tee "reader writer 20 0";
     SYS_splice "reader 0 file [3]? 20 0";
     SYS_sendfile "writer file [4990]? 20";
     SYS_flock "file 2";

@@ -1,4 +1,4 @@
-//! Copies between descriptors: `copy_file_range`, `splice` and `sendfile`.
+//! Copies between descriptors: `copy_file_range`, `splice`, `tee` and `sendfile`.
 //!
 //! Each offset is passed by its address, and is advanced. Null stands for the file position.
 
@@ -17,6 +17,8 @@ use crate::thread::Thread;
 
 /// Maximum number of bytes that one call copies. Callers repeat the call for the rest.
 const COPY_LEN_MAX: usize = 1 << 20;
+/// The flags of `splice` and `tee`.
+const SPLICE_FLAGS: c_uint = libc::SPLICE_F_MOVE | libc::SPLICE_F_NONBLOCK | libc::SPLICE_F_MORE | libc::SPLICE_F_GIFT;
 
 /// Copies from one file to another.
 pub(crate) fn copy_file_range(
@@ -63,8 +65,7 @@ pub(crate) fn splice(
     len: usize,
     flags: c_uint,
 ) -> Result<usize, Errno> {
-    const KNOWN: c_uint = libc::SPLICE_F_MOVE | libc::SPLICE_F_NONBLOCK | libc::SPLICE_F_MORE | libc::SPLICE_F_GIFT;
-    if flags & !KNOWN != 0 {
+    if flags & !SPLICE_FLAGS != 0 {
         return Err(Errno(libc::EINVAL));
     }
     let (source, target) = (me.process.open_at(from)?, me.process.open_at(to)?);
@@ -89,6 +90,20 @@ pub(crate) fn splice(
     // A descriptor that is ready for writing accepts at least this much.
     let len = len.min(target_pipe.map_or(PIPE_BUF, End::room).max(PIPE_BUF));
     transfer(me, (&source, from_at), (&target, to_at), len)
+}
+
+/// Copies bytes from one pipe to another, without removing them.
+pub(crate) fn tee(me: &Thread, from: c_int, to: c_int, len: usize, flags: c_uint) -> Result<usize, Errno> {
+    if flags & !SPLICE_FLAGS != 0 {
+        return Err(Errno(libc::EINVAL));
+    }
+    if len == 0 {
+        return Ok(0);
+    }
+    let (source, target) = (me.process.open_at(from)?, me.process.open_at(to)?);
+    let mut how = source.wait_mode();
+    how.nonblocking |= target.wait_mode().nonblocking || flags & libc::SPLICE_F_NONBLOCK != 0;
+    source.downcast::<End>(libc::EINVAL)?.tee(me, target.downcast(libc::EINVAL)?, len, how)
 }
 
 /// Copies from a file to any descriptor.

@@ -66,7 +66,7 @@ stubs! {
         aio_cancel aio_cancel64 aio_error aio_error64 aio_return aio_return64 lio_listio lio_listio64;
     Refuse(WATCHES) => fanotify_init fanotify_mark;
     Refuse(TEXT) => dprintf vdprintf __dprintf_chk __vdprintf_chk backtrace_symbols_fd __backtrace_symbols_fd;
-    Refuse(PIPES) => tee vmsplice;
+    Refuse(PIPES) => vmsplice;
     Refuse(ENDS) => err errx verr verrx error error_at_line argp_error argp_failure argp_help argp_parse
         argp_state_help argp_usage;
     Refuse(MACHINE) => unshare setns chroot personality sethostname setdomainname getdate getdate_r getfsent

@@ -41,7 +41,7 @@ const MACHINE: [(&str, Text); 14] = [
 
 /// The files in the directory of the process and in those of its threads, by name.
 const TASK: [(&str, Text); 9] = [
-    ("auxv", |_, _| process::auxiliary_vector()),
+    ("auxv", |me, _| process::auxiliary_vector(me)),
     ("cmdline", |me, _| {
         me.process.remote.as_ref().map_or_else(|| format!("{}\0", executable()).into(), |remote| remote.command_line())
     }),

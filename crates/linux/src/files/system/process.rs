@@ -117,12 +117,18 @@ pub(super) fn limits(me: &Thread) -> String {
     [row("Limit", "Soft Limit", "Hard Limit", "Units")].into_iter().chain(rows).collect()
 }
 
-/// Returns `auxv`, from which rustix takes the page size and the length of a tick. It lacks the address of the vDSO,
-/// whose clocks are real.
-pub(super) fn auxiliary_vector() -> Vec<u8> {
+/// Returns `auxv`, which rustix reads in place of the vector on the stack.
+pub(super) fn auxiliary_vector(me: &Thread) -> Vec<u8> {
+    let entries = me.process.remote.as_ref().map_or_else(vector_without_addresses, |remote| remote.auxiliary_vector());
+    entries.into_iter().flatten().flat_map(u64::to_ne_bytes).collect()
+}
+
+/// Returns the vector for a program in the simulator's address space. There, addresses differ between runs that are not
+/// isolated, and the clocks of the vDSO are real.
+fn vector_without_addresses() -> Vec<[u64; 2]> {
     // SAFETY: `getauxval` only reads the vector that the kernel passed to the program.
     let page = unsafe { libc::getauxval(libc::AT_PAGESZ) };
     let ids = [libc::AT_UID, libc::AT_EUID, libc::AT_GID, libc::AT_EGID].map(|kind| [kind, USER.into()]);
     let others = [[libc::AT_PAGESZ, page], [libc::AT_CLKTCK, 100], [libc::AT_SECURE, 0], [libc::AT_NULL, 0]];
-    ids.into_iter().chain(others).flatten().flat_map(u64::to_ne_bytes).collect()
+    [ids, others].concat()
 }
