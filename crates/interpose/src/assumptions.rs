@@ -78,7 +78,7 @@ impl Assumption {
             Self::ExitMark => {
                 ("this Rust guards `exit` in an unknown way", "programs with `shares_statics` cannot call it")
             }
-            Self::LibcLocks => ("the locks of this glibc have an unknown layout", "only executables can wait for them"),
+            Self::LibcLocks => ("the locks of this glibc have an unknown layout", "only executables can use them"),
             Self::SpawnActions => {
                 ("`posix_spawn` of this glibc has an unknown layout", "only executables can redirect their children")
             }

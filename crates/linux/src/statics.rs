@@ -22,7 +22,7 @@ pub use tumult_interpose::prepare_image;
 
 /// Returns whether the global allocator lets processes have their own statics.
 pub fn allows_own_statics() -> bool {
-    interpose::heap_is_from_glibc()
+    interpose::Assumption::PanicLayout.holds() && interpose::heap_is_from_glibc()
 }
 
 /// The statics of one process.

@@ -81,12 +81,13 @@ fn correct_program_passes_with_a_note_on_the_missing_feature() {
     for (assumption, loss) in [
         ("AtomicFunctions", "threads do not switch at them"),
         ("Parker", "never returns spuriously"),
+        ("PanicLayout", "programs need `shares_statics`"),
         ("ThreadEnd", "runs need new threads"),
         ("MallocHeader", "threads do not switch at atomic operations"),
         ("SignalReturn", "runs need new processes"),
         ("CallTraps", "reach the real system"),
         ("SpawnActions", "only executables can redirect"),
-        ("LibcLocks", "only executables can wait"),
+        ("LibcLocks", "only executables can use"),
     ] {
         let (has_passed, notes, _) = without(assumption, CORRECT);
         assert!(has_passed && notes.matches(loss).count() == 1, "{assumption}: {notes}");

@@ -31,8 +31,15 @@ pub fn is_overdue() -> bool {
     IS_OVERDUE.load(Ordering::Relaxed)
 }
 
-/// Ends this process, because a computation does not end.
-pub fn exit_unfinished() -> ! {
+/// Calls `explain` and ends this process, because a computation does not end. If `explain` waits for a lock that the
+/// computation holds, an alarm ends the process.
+pub fn exit_unfinished(explain: impl FnOnce()) -> ! {
+    const EXPLAIN_S_MAX: u32 = 120;
+    if !IS_CHILD.load(Ordering::Relaxed) {
+        // SAFETY: the call takes only a number. A child needs none, because its parent kills it.
+        unsafe { libc::alarm(EXPLAIN_S_MAX) };
+    }
+    explain();
     if !IS_CHILD.load(Ordering::Relaxed) {
         std::process::abort();
     }

@@ -58,7 +58,7 @@ fn malloc_has_headers() -> bool {
 }
 
 /// Returns the address of the executable or the library that contains a function.
-fn file_of(function: *const c_void) -> Option<*mut c_void> {
+pub(super) fn file_of(function: *const c_void) -> Option<*mut c_void> {
     let mut info = MaybeUninit::<libc::Dl_info>::uninit();
     // SAFETY: the call fills `info` if it succeeds.
     unsafe { (libc::dladdr(function, info.as_mut_ptr()) != 0).then(|| info.assume_init().dli_fbase) }

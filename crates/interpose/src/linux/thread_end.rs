@@ -49,7 +49,9 @@ impl ThreadEnd {
         static FOUND: OnceLock<Option<ThreadEnd>> = OnceLock::new();
         let verified = || {
             let found = Self::find().filter(Self::has_known_key_layout);
-            Assumption::ThreadEnd.verify(found.is_some()).then_some(found)?
+            // glibc 2.34 added this function. Earlier versions are known to lack the parts, and get no note.
+            let is_old = next(c"_Fork").is_null();
+            Assumption::ThreadEnd.verify(found.is_some() || is_old).then_some(found)?
         };
         FOUND.get_or_init(verified).as_ref()
     }

@@ -126,6 +126,7 @@ fn verify_assumptions() {
     Assumption::LibcLocks.verify(functions::locks::layout::is_known());
     Assumption::SpawnActions.verify(functions::spawn::has_known_layout());
     interpose::verify_malloc();
+    interpose::verify_panics();
     crate::traps::verify_assumptions();
 }
 

@@ -12,13 +12,15 @@ use libc::ucontext_t;
 
 use super::handler::{Handler, Signal};
 use super::spins;
-use tumult_interpose::{self as interpose, Interruption};
+use tumult_interpose::{self as interpose, Interruption, real};
 
 /// Requests the search for a spin. By default, this signal is ignored.
 pub(super) const REQUEST: c_int = libc::SIGURG;
-/// Both handlers block the request, which would lead to steps within them.
-pub(super) static REQUESTED: Handler = Handler::new(REQUEST, libc::SA_RESTART).blocking(&[REQUEST]);
-pub(super) static STEPPED: Handler = Handler::new(libc::SIGTRAP, 0).blocking(&[REQUEST]);
+/// Both handlers block these signals. A request would lead to steps within them, and an interrupt at their first
+/// instruction would not know that they may have interrupted libc.
+pub(super) const REQUESTS: [c_int; 2] = [REQUEST, real::INTERRUPT];
+pub(super) static REQUESTED: Handler = Handler::new(REQUEST, libc::SA_RESTART).blocking(&REQUESTS);
+pub(super) static STEPPED: Handler = Handler::new(libc::SIGTRAP, 0).blocking(&REQUESTS);
 
 /// The flag that makes the processor execute a single step.
 const TRAP_FLAG: i64 = 0x100;
@@ -65,12 +67,14 @@ pub(super) fn on_step(signal: Signal<'_>) {
     set_trap_flag(signal.context, continues);
 }
 
-/// Blocks or unblocks the request until the handler returns. `how` is that of `pthread_sigmask`.
+/// Blocks or unblocks the requests until the handler returns. `how` is that of `pthread_sigmask`.
 fn mask_requests(how: c_int) {
     let mut set = MaybeUninit::<libc::sigset_t>::zeroed();
     // SAFETY: a zeroed set is empty, and outside of the simulation this is libc's own function.
     unsafe {
-        libc::sigaddset(set.as_mut_ptr(), REQUEST);
+        for signal in REQUESTS {
+            libc::sigaddset(set.as_mut_ptr(), signal);
+        }
         interpose::audit::untrapped(|| libc::pthread_sigmask(how, set.as_ptr(), std::ptr::null_mut()));
     }
 }

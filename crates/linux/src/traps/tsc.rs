@@ -9,8 +9,7 @@ use tumult_interpose::{audit, real};
 
 /// Replaces std's handler, which reports stack overflows. It uses the alternate stack like that one, so that a stack
 /// overflow is still reported. That stack is too small for the watchdog's signals, which therefore wait.
-pub(super) static HANDLER: Handler =
-    Handler::new(libc::SIGSEGV, libc::SA_ONSTACK).blocking(&[super::steps::REQUEST, real::INTERRUPT]);
+pub(super) static HANDLER: Handler = Handler::new(libc::SIGSEGV, libc::SA_ONSTACK).blocking(&super::steps::REQUESTS);
 
 /// Traps the instructions on the calling kernel thread.
 pub(super) fn trap() {

@@ -80,11 +80,12 @@ pub fn warn(kernel_thread: i32, warning: fmt::Arguments<'_>) {
 
 /// Prints the lines that the run on the kernel thread executes, and ends the process.
 pub fn give_up(kernel_thread: i32) -> ! {
-    // A thread that never leaves libc is probably blocked there. If it holds a lock of libc, the parent kills the process.
-    if !can_sample_harmlessly() && !print_lines(kernel_thread, sample_outside_libc) && isolated() {
-        print_lines(kernel_thread, |interruption, _| take_sample(interruption));
-    }
-    fork::exit_unfinished()
+    fork::exit_unfinished(|| {
+        // A thread that never leaves libc is probably blocked there.
+        if !can_sample_harmlessly() && !print_lines(kernel_thread, sample_outside_libc) {
+            print_lines(kernel_thread, |interruption, _| take_sample(interruption));
+        }
+    })
 }
 
 fn can_sample_harmlessly() -> bool {

@@ -81,9 +81,6 @@ impl Area {
             return Err("the test program has its own definitions of the unwinder's functions".into());
         }
         let executable = Executable::read()?;
-        if !Assumption::PanicLayout.verify(unwind::panics_have_canary(&executable)) {
-            return Err("tumult does not know the layout of panics in this version of Rust".into());
-        }
         let code = Code::of(&executable);
         let pages = code.as_ref().map_or(executable.pages.start, |code| code.stubs.start)..executable.pages.end;
         let (begin, stride) = reserve(&pages, ALIGNMENTS[0]).or_else(|_| reserve(&pages, ALIGNMENTS[1]))?;
@@ -120,6 +117,9 @@ impl Area {
 
     /// Reserves a slot, and maps an image there.
     pub(super) fn take(&self) -> Result<usize, String> {
+        if !Assumption::PanicLayout.holds() {
+            return Err("tumult does not know the layout of panics in this version of Rust".into());
+        }
         let slot = self.taken.iter().position(|taken| !taken.swap(true, Ordering::Acquire));
         let slot = slot.ok_or_else(|| format!("{SLOTS} processes have their own already"))?;
         let mapped = if self.ready[slot].swap(false, Ordering::Acquire) { Ok(()) } else { self.map_image(slot) };

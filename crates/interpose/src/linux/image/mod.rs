@@ -29,6 +29,7 @@ use std::ffi::{CString, c_char, c_int};
 use area::Area;
 pub use file::has_symbols;
 pub use original::{original_function, original_static};
+pub use unwind::verify_panics;
 pub use wakers::observe_wakers;
 
 use tumult_base::{Error, Kind};

@@ -13,9 +13,10 @@ use libc::dl_phdr_info;
 use super::area::{Area, distance_of};
 use super::executable::{Executable, load};
 use super::original::{self, call_at};
-use crate::in_original;
+use crate::linux::heap::file_of;
 use crate::linux::objects::{Iterate, Visit, visit_objects};
 use crate::linux::real::{Real, next};
+use crate::{Assumption, in_original};
 
 /// glibc's `struct dl_find_object`.
 #[repr(C)]
@@ -163,10 +164,12 @@ thread_local! {
     static LAST_CANARY: Cell<usize> = const { Cell::new(0) };
 }
 
-/// Returns whether a panic has its canary at the expected place. The unwinder's functions must be defined here.
-pub(super) fn panics_have_canary(executable: &Executable) -> bool {
-    cfg!(panic = "abort")
-        || catch_unwind(|| resume_unwind(Box::new(()))).is_err() && executable.pages.contains(&LAST_CANARY.get())
+/// Examines whether a panic has its canary at the expected place, if this module sees panics at all.
+pub fn verify_panics() {
+    if cfg!(panic = "unwind") && is_defined_here() {
+        drop(catch_unwind(|| resume_unwind(Box::new(()))));
+        Assumption::PanicLayout.verify(file_of(LAST_CANARY.get() as _) == file_of(verify_panics as _));
+    }
 }
 
 /// Makes a panic belong to the image with the distance `to`.

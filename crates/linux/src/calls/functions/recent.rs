@@ -1,8 +1,8 @@
 //! Functions that came after glibc 2.36, and would reach the real system.
 //!
-//! C libraries bring their own definitions of such names for older systems. So these are weak, and give way to them.
+//! C libraries bring their own definitions of such names for older systems. So these are weak, and cause no conflict.
 
-use super::stubs::Answer::{Deny, Refuse};
+use super::stubs::Answer::{By, Deny, Refuse};
 use super::stubs::{Stub, jump};
 use crate::calls::entry::{Definition, c_name};
 
@@ -50,6 +50,11 @@ macro_rules! weak_stubs {
 
 weak_stubs! {
     Deny(libc::ENOSYS) => mseal openat2 pidfd_getpid sched_getattr sched_setattr;
-    Refuse("use `posix_spawn`") => pidfd_spawn pidfd_spawnp;
+    By(|| missing as *const ()) => pidfd_spawn pidfd_spawnp;
     Refuse("let the thread call `gettid`") => pthread_gettid_np;
+}
+
+/// Answers a function that returns its error. Programs then use `posix_spawn`.
+extern "C" fn missing() -> std::ffi::c_int {
+    libc::ENOSYS
 }
