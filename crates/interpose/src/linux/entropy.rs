@@ -112,15 +112,20 @@ mod tests {
 
     #[test]
     fn getrandom_rejects_the_same_arguments_as_the_kernel() {
-        for flags in [8, libc::GRND_RANDOM | libc::GRND_INSECURE] {
-            let refused = || (getrandom(1, flags).0, errno::get());
-            assert_eq!(simulated(refused), (-1, libc::EINVAL));
-            assert_eq!(refused(), (-1, libc::EINVAL));
+        let mut byte = 0_u8;
+        let (valid, contradiction) = (&raw mut byte, libc::GRND_RANDOM | libc::GRND_INSECURE);
+        for (into, flags, error) in
+            [(valid, 8, libc::EINVAL), (valid, contradiction, libc::EINVAL), (ptr::null_mut(), 0, libc::EFAULT)]
+        {
+            // SAFETY: the byte can be written, and the simulation rejects a null pointer.
+            assert_eq!(simulated(|| (unsafe { libc::getrandom(into.cast(), 1, flags) }, errno::get())), (-1, error));
+            // Since glibc 2.41, the real function uses the vDSO, which checks less.
+            // SAFETY: the kernel checks the address.
+            assert_eq!(
+                (unsafe { libc::syscall(libc::SYS_getrandom, into, 1_usize, flags) }, errno::get()),
+                (-1, error)
+            );
         }
-        // SAFETY: a null pointer is rejected.
-        let null = || (unsafe { libc::getrandom(ptr::null_mut(), 1, 0) }, errno::get());
-        assert_eq!(simulated(null), (-1, libc::EFAULT));
-        assert_eq!(null(), (-1, libc::EFAULT));
     }
 
     #[test]

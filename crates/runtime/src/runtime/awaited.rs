@@ -20,6 +20,7 @@ pub(super) fn awaited(frames: &[StackFrame]) -> Option<String> {
 /// or `tokio::sync::mutex::Mutex::lock`. `None` if the name has no path.
 fn type_in(name: &str) -> Option<String> {
     let name = name.strip_prefix('<').map_or(name, |implementation| implementation.split(" as ").next().unwrap_or(""));
+    let name = name.trim_start_matches("&mut ").trim_start_matches('&');
     let is_type = |part: &str| part.starts_with(|c: char| c.is_ascii_uppercase());
     let mut parts: Vec<&str> = name.split("::").take_while(|part| !part.starts_with('{')).collect();
     parts.truncate(parts.iter().position(|part| is_type(part)).map_or(parts.len(), |at| at + 1));
