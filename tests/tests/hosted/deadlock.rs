@@ -170,5 +170,7 @@ fn time_limit_report_lists_the_waiting_threads() {
     };
     sim.client("main", program(forever));
     let text = sim.try_run().unwrap_err().to_string();
-    assert!(text.contains("main thread          waits for clock_nanosleep\n"), "{text}");
+    // The function depends on the version of std.
+    let waits_for = |call: &str| text.contains(&format!("main thread          waits for {call}\n"));
+    assert!(waits_for("clock_nanosleep") || waits_for("nanosleep"), "{text}");
 }

@@ -121,10 +121,8 @@ mod tests {
             assert_eq!(simulated(|| (unsafe { libc::getrandom(into.cast(), 1, flags) }, errno::get())), (-1, error));
             // Since glibc 2.41, the real function uses the vDSO, which checks less.
             // SAFETY: the kernel checks the address.
-            assert_eq!(
-                (unsafe { libc::syscall(libc::SYS_getrandom, into, 1_usize, flags) }, errno::get()),
-                (-1, error)
-            );
+            let real = unsafe { libc::syscall(libc::SYS_getrandom, into, 1_usize, flags) };
+            assert_eq!((real, errno::get()), (-1, error));
         }
     }
 

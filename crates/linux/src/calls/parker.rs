@@ -35,6 +35,7 @@ pub(super) fn value_while_parked() -> Option<u32> {
     static HOOKS: Hooks = Hooks { hosting: Some(&HOSTING), ..Hooks::native(|| 0, || 0, |_| (), |_, _| ()) };
     let park = || {
         let _guard = interpose::enter(&HOOKS);
+        #[expect(clippy::disallowed_methods, reason = "the hooks end the wait at once")]
         thread::park_timeout(Duration::from_nanos(1));
         EXPECTED.take()
     };
@@ -57,6 +58,7 @@ mod tests {
         assert_eq!(value_while_parked(), Some(PARKED));
         thread::current().unpark();
         assert_eq!(value_while_parked(), Some(PARKED));
+        #[expect(clippy::disallowed_methods, reason = "it returns only if the notification was kept")]
         thread::park();
     }
 }

@@ -67,8 +67,10 @@ pub unsafe trait Remote {
     fn command_line(&self) -> Vec<u8>;
     /// Returns the variables with which the program has started, each followed by a zero.
     fn environment(&self) -> Vec<u8>;
-    /// Returns the auxiliary vector with which the program has started.
-    fn auxiliary_vector(&self) -> Vec<[u64; 2]>;
+    /// Returns the auxiliary vector with which the program has started; by default one without entries.
+    fn auxiliary_vector(&self) -> Vec<[u64; 2]> {
+        vec![[libc::AT_NULL, 0]]
+    }
     /// Notes that the program has used a path of the real file system.
     fn note_real_path(&self, path: &str);
     /// Records that the first process of a machine is about to end by itself or by a signal, with a status in the format of

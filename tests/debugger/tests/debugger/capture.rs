@@ -24,7 +24,7 @@ async fn serve() -> Result<(), Box<dyn Error>> {
 }
 
 async fn upload() -> Result<(), Box<dyn Error>> {
-    UdpSocket::bind("0.0.0.0:0").await?.send_to(b"odd", "server:9").await?;
+    UdpSocket::bind("0.0.0.0:0").await?.send_to(b"odd", "server:6").await?;
     let (client, connection) = h2::client::handshake(TcpStream::connect("server:80").await?).await?;
     tokio::spawn(connection);
     let mut client = client.ready().await?;

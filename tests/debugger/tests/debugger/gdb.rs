@@ -23,7 +23,7 @@ fn gdb_shows_variables_at_the_first_panic_and_at_earlier_events() {
         ["print balance", deposits],
         ["tumult events", "tumult goto 100000"],
         ["tumult back 4", "print balance"],
-        ["tumult goto 5ms other", "print amounts.length"],
+        ["tumult goto 5ms other", "print amounts[0]"],
     ];
     let expected = [
         ["a scoped thread panicked: the balance is too high", "assert!(balance < 50", "$1 = 60", "$2 = 3"],
