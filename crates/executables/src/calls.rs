@@ -66,6 +66,7 @@ impl Thread {
             | Sysno::perf_event_open
             | Sysno::capget
             | Sysno::bpf
+            | Sysno::vmsplice
             | Sysno::kcmp => {
                 self.proxy.note_missing(name.to_string());
                 Err(libc::ENOSYS)

@@ -64,6 +64,8 @@ pub(super) use stat::FileStatus;
 pub(super) use system::{Node, OpenLink};
 pub(super) use watches::{Inotify, Watches};
 
+/// The text of `/proc/self/mounts` and of `/etc/mtab`.
+pub(crate) const MOUNT_TABLE: &str = "/dev/root / ext4 rw 0 0\nproc /proc proc rw 0 0\nsysfs /sys sysfs rw 0 0\n";
 /// Directories of a new disk: for temporary files, for shared memory and for sockets, and the home of the user.
 const DIRECTORIES: [&str; 5] = ["/tmp", "/var/tmp", "/dev/shm", "/root", "/run"];
 

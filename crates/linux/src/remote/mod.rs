@@ -150,13 +150,14 @@ fn check_handover() -> Result<(), Error> {
     if thread::is_by_futex() { Err(Error::new(Kind::Environment, message)) } else { Ok(()) }
 }
 
-/// Returns the path and the text of a file from which the libc of a remote program learns the names of machines and users.
+/// Returns the path and the text of a file from which a remote program learns the names of machines, users and mounts.
 pub(crate) fn names_file(path: &str) -> Option<(&'static str, Cow<'static, str>)> {
     Some(match path {
         "/etc/nsswitch.conf" => ("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files\n".into()),
         "/etc/passwd" => {
             ("/etc/passwd", format!("root:x:0:0::/root:/bin/sh\nuser:x:{USER}:{USER}::/root:/bin/sh\n").into())
         }
+        "/etc/mtab" => ("/etc/mtab", crate::files::MOUNT_TABLE.into()),
         "/etc/group" => ("/etc/group", format!("root:x:0:\nuser:x:{USER}:\n").into()),
         "/etc/hosts" => {
             let mut text = "127.0.0.1 localhost\n".to_owned();

@@ -50,7 +50,7 @@ const TASK: [(&str, Text); 9] = [
         me.process.remote.as_ref().map_or_else(|| me.process.identity.borrow().environment.block(), |r| r.environment())
     }),
     ("limits", |me, _| process::limits(me).into()),
-    ("mounts", |_, _| "/dev/root / ext4 rw 0 0\nproc /proc proc rw 0 0\nsysfs /sys sysfs rw 0 0\n".into()),
+    ("mounts", |_, _| super::MOUNT_TABLE.into()),
     ("stat", |_, task| process::stat(task, task.turns.get()).into()),
     ("statm", |_, _| process::pages().into()),
     ("status", |_, task| process::status(task).into()),
