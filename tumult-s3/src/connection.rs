@@ -81,17 +81,21 @@ impl Server {
         let (method, line) = (head.method.clone(), format!("{} {}", head.method, head.uri));
         fault::point(&format!("{}.{}", process::name(), method.as_str().to_ascii_lowercase())).await;
 
-        let before = vec![S3Fault::SlowDown, S3Fault::InternalError, S3Fault::SlowRequest];
+        let mut before = vec![S3Fault::SlowDown, S3Fault::InternalError, S3Fault::SlowRequest];
+        before.extend(can_fail_after_status(&head).then_some(S3Fault::ErrorInBody));
         let result = match self.apply_fault(&line, before).await {
             Some(S3Fault::SlowDown) => Err(s3_error!(SlowDown, "Please reduce your request rate.")),
             Some(S3Fault::InternalError) => Err(internal_error()),
+            Some(S3Fault::ErrorInBody) => Err(error_in_body()),
             _ => self.execute(head, body).await,
         };
+        // The status does not reveal an error in the body.
+        let is_executed = result.is_ok();
         let mut response = buffer(&method, result).await;
         process::note(format!("{line}: {}", response.status()));
 
         let mut after = vec![S3Fault::SlowAnswer];
-        if response.status().is_success() {
+        if is_executed && response.status().is_success() {
             after.extend((!response.body().is_empty()).then_some(S3Fault::CutBody));
             after.extend([S3Fault::LostAnswer, S3Fault::ErrorAfterWrite].into_iter().filter(|_| !method.is_safe()));
         }
@@ -121,6 +125,18 @@ impl Server {
 
 fn internal_error() -> S3Error {
     s3_error!(InternalError, "We encountered an internal error. Please try again.")
+}
+
+/// Returns whether the request is a completion or a copy, whose status S3 sends before it has done the work.
+fn can_fail_after_status(head: &Parts) -> bool {
+    let is_copy = head.method == Method::PUT && head.headers.contains_key("x-amz-copy-source");
+    is_copy || request::is_completion(&head.method, &head.uri)
+}
+
+fn error_in_body() -> S3Error {
+    let mut error = internal_error();
+    error.set_status_code(StatusCode::OK);
+    error
 }
 
 /// Converts the result of an operation to a response with a known length and a date.

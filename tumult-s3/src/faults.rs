@@ -29,6 +29,9 @@ pub enum S3Fault {
     LostAnswer,
     /// A write takes effect, but gets `500 InternalError`.
     ErrorAfterWrite,
+    /// A completion of an upload, or a copy of an object or part, has no effect. It gets the status 200, and
+    /// `InternalError` in the body. [`with_faults`](crate::S3Server::with_faults) does not add this kind.
+    ErrorInBody,
 }
 
 impl S3Fault {
@@ -41,7 +44,11 @@ impl S3Fault {
         Self::CutBody,
         Self::LostAnswer,
         Self::ErrorAfterWrite,
+        Self::ErrorInBody,
     ];
+
+    /// The kinds that `with_faults` adds to a profile. A further one would change the faults that each seed draws.
+    pub(crate) const DRAWN: &[Self] = Self::ALL.split_at(7).0;
 
     pub(crate) fn rule_name(self, server: &str) -> String {
         format!("{server}.{self}")
@@ -58,6 +65,7 @@ impl fmt::Display for S3Fault {
             Self::CutBody => "cut-body",
             Self::LostAnswer => "lost-answer",
             Self::ErrorAfterWrite => "error-after-write",
+            Self::ErrorInBody => "error-in-body",
         })
     }
 }

@@ -37,6 +37,9 @@ const REFUSED_HEADERS: [&str; 8] = [
     "x-amz-write-offset-bytes",
 ];
 
+/// Maximum number of bytes in all names and values of the user's metadata. The prefix `x-amz-meta-` does not count.
+const METADATA_BYTES_MAX: usize = 2048;
+
 /// The verified contents of a request, which it carries as an extension.
 #[derive(Clone, Debug)]
 pub(crate) struct Payload {
@@ -49,6 +52,19 @@ pub(crate) struct Payload {
 impl Payload {
     pub(crate) fn of<T>(request: &S3Request<T>) -> &Self {
         request.extensions.get().expect("each request was prepared")
+    }
+
+    /// Returns the headers to store with a new object, or an error if the user's metadata is too large.
+    pub(crate) fn checked_metadata(&self) -> S3Result<HeaderMap> {
+        let size: usize = self
+            .metadata
+            .iter()
+            .filter_map(|(name, value)| name.as_str().strip_prefix("x-amz-meta-").map(|key| key.len() + value.len()))
+            .sum();
+        if size <= METADATA_BYTES_MAX {
+            return Ok(self.metadata.clone());
+        }
+        Err(s3_error!(MetadataTooLarge, "The metadata has {size} bytes: expected at most {METADATA_BYTES_MAX}."))
     }
 }
 

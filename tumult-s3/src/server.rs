@@ -141,11 +141,13 @@ impl S3Server {
         Fault::rule(kind.rule_name(&self.name))
     }
 
-    /// Lets `profile` also draw each [`S3Fault`] of this server. This sets the weight of [`FaultKind::Rule`] to the
-    /// number of these kinds; [`Profile::weight`] can change it afterwards.
+    /// Lets `profile` also draw each [`S3Fault`] of this server, except [`S3Fault::ErrorInBody`]. This sets the weight
+    /// of [`FaultKind::Rule`] to the number of these kinds; [`Profile::weight`] can change it afterwards.
+    ///
+    /// For a server named `s3`, `s3.with_faults(profile).rule("s3.error-in-body")` draws all kinds.
     pub fn with_faults(&self, profile: Profile) -> Profile {
-        let profile = profile.weight(FaultKind::Rule, S3Fault::ALL.len() as u32);
-        S3Fault::ALL.iter().fold(profile, |profile, kind| profile.rule(kind.rule_name(&self.name)))
+        let profile = profile.weight(FaultKind::Rule, S3Fault::DRAWN.len() as u32);
+        S3Fault::DRAWN.iter().fold(profile, |profile, kind| profile.rule(kind.rule_name(&self.name)))
     }
 
     /// Stores an object without a request, for example before the run.

@@ -18,6 +18,8 @@ const PACKAGE: Package = Package {
 const ENDPOINT: Endpoint = Endpoint { prefix: "redis://", port: 6379, path: "" };
 const SENTINEL: Endpoint = Endpoint { port: 26379, ..ENDPOINT };
 const RESERVED: &[&str] = &["port", "bind", "dir", "daemonize", "replicaof", "slaveof", "logfile", "loglevel"];
+const REPEATABLE: &[&str] = &["save", "client-output-buffer-limit", "rename-command", "user", "loadmodule", "include"];
+const SENTINEL_REPEATABLE: &[&str] = &["rename-command", "known-replica", "known-slave", "known-sentinel"];
 
 /// Redis 6.2 or later. It is ready when each replica has the data of the primary, and each sentinel knows all replicas and
 /// all other sentinels.
@@ -48,8 +50,8 @@ impl Redis {
             sentinels: 0,
             repairs_at_start: false,
             executable: None,
-            options: Options::default(),
-            sentinel_options: Options::default(),
+            options: Options::with_repeatable(REPEATABLE),
+            sentinel_options: Options::with_repeatable(SENTINEL_REPEATABLE),
         };
         redis.option("protected-mode", "no").option("repl-diskless-sync-delay", 0)
     }
@@ -78,6 +80,9 @@ impl Redis {
 
     /// Adds the line `name value` to the configuration file of the primary and of each replica.
     ///
+    /// As in that file, the values of `save`, `client-output-buffer-limit`, `rename-command`, `user`, `loadmodule` and
+    /// `include` accumulate, and an empty `save` removes the earlier ones. For other options, the last value applies.
+    ///
     /// # Panics
     /// Panics if the option is malformed, or sets the address, data folder, primary or log.
     #[track_caller]
@@ -87,7 +92,7 @@ impl Redis {
     }
 
     /// Adds the line `sentinel name NAME value` to the configuration file of each sentinel, for example for
-    /// `down-after-milliseconds`.
+    /// `down-after-milliseconds`. The values of `rename-command`, `known-replica` and `known-sentinel` accumulate.
     ///
     /// # Panics
     /// Panics if the option is malformed, or is `monitor`.
@@ -180,5 +185,44 @@ exec "$@""#;
         let server = tool.with_file_name(executable.file_name().unwrap_or_default());
         let script = command("/bin/sh").args(["-c", SCRIPT]).arg(tool).args([&manifest, file]);
         script.arg(server).read_only(installed.with_file_name(".."))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Options, Redis};
+
+    fn lines(options: &Options) -> Vec<String> {
+        options.written(|name, value| format!("{name} {value}")).collect()
+    }
+
+    #[test]
+    fn repeatable_directive_keeps_each_value_in_order() {
+        for name in ["save", "SAVE", "client-output-buffer-limit", "rename-command", "user", "loadmodule", "include"] {
+            let redis = Redis::new("cache").option(name, "a").option(name, "b").option(name, "a");
+            assert_eq!(lines(&redis.options)[2..], ["a", "b", "a"].map(|value| format!("{name} {value}")));
+        }
+    }
+
+    #[test]
+    fn other_directive_replaces_its_earlier_value_or_default() {
+        let redis = Redis::new("cache").option("hz", 1).option("repl-diskless-sync-delay", 5).option("hz", 2);
+        assert_eq!(lines(&redis.options), ["protected-mode no", "repl-diskless-sync-delay 5", "hz 2"]);
+    }
+
+    #[test]
+    fn last_value_follows_each_line_that_could_override_it() {
+        for name in ["HZ", "include"] {
+            let redis = Redis::new("cache").option("hz", 1).option(name, 2).option("hz", 3);
+            assert_eq!(lines(&redis.options).last().unwrap(), "hz 3", "{name}");
+        }
+    }
+
+    #[test]
+    fn sentinel_keeps_each_value_only_of_a_repeatable_directive() {
+        for (name, count) in [("rename-command", 2), ("known-replica", 2), ("parallel-syncs", 1)] {
+            let redis = Redis::new("cache").sentinel_option(name, 1).sentinel_option(name, 2);
+            assert_eq!(lines(&redis.sentinel_options).len(), count, "{name}");
+        }
     }
 }

@@ -15,7 +15,7 @@ use super::Answer;
 use super::reads::copy_source;
 use super::writes::write;
 use crate::checksum::{Algorithm, Checksum, checksum_field, with_checksum};
-use crate::request::Payload;
+use crate::request::{Payload, header};
 use crate::store::{Content, Object, Store, Upload, UploadChecksum, now};
 
 const PART_NUMBER_MAX: i32 = 10_000;
@@ -27,7 +27,7 @@ pub(super) fn create_multipart_upload(
     let input = &request.input;
     let kind = input.checksum_type.as_ref().map(ChecksumType::as_str);
     let checksum = upload_checksum(Algorithm::requested(&request.headers)?, kind)?;
-    let metadata = Payload::of(request).metadata.clone();
+    let metadata = Payload::of(request).checked_metadata()?;
     let id = format!("upload-{:010}", store.uploads_created);
     let upload = Upload { initiated: now(), metadata, checksum, parts: BTreeMap::new() };
     store.bucket_mut(&input.bucket)?.uploads.insert((input.key.clone(), id.clone()), upload);
@@ -144,15 +144,14 @@ pub(super) fn complete_multipart_upload(
     if parts.is_empty() {
         return Err(s3_error!(InvalidRequest, "You must specify at least one part."));
     }
-    if !parts.is_sorted_by(|a, b| a.part_number < b.part_number) {
-        return Err(s3_error!(InvalidPartOrder, "The list of parts was not in ascending order."));
-    }
+    check_part_order(upload, &parts)?;
     let parts = parts.into_iter().map(|part| find_part(upload, part)).collect::<S3Result<Vec<_>>>()?;
     if let Some(size) = parts.iter().rev().skip(1).map(|part| part.data.len() as u64).find(|size| *size < min_size.0) {
         return Err(s3_error!(EntityTooSmall, "A part has {size} bytes: all but the last need {}.", min_size.0));
     }
 
     let mut content = Content::joined(&parts);
+    check_object_size(headers, content.data.len())?;
     content.checksum = upload.checksum.map(|checksum| match checksum {
         UploadChecksum::FullObject(algorithm) => algorithm.compute(&content.data),
         UploadChecksum::Composite(algorithm) => {
@@ -177,6 +176,33 @@ pub(super) fn complete_multipart_upload(
     write(&mut bucket.objects, key, headers, object)?;
     bucket.uploads.remove(&(key.to_owned(), upload_id.to_owned()));
     Ok(output)
+}
+
+/// Checks that the numbers of `parts` ascend. With a composite checksum, they must also begin at 1 and have no gap.
+fn check_part_order(upload: &Upload, parts: &[CompletedPart]) -> S3Result<()> {
+    if !parts.is_sorted_by(|a, b| a.part_number < b.part_number) {
+        return Err(s3_error!(InvalidPartOrder, "The list of parts was not in ascending order."));
+    }
+    let mut numbers = parts.iter().zip(1..=PART_NUMBER_MAX);
+    if matches!(upload.checksum, Some(UploadChecksum::Composite(_)))
+        && let Some((_, gap)) = numbers.find(|(part, next)| part.part_number.is_some_and(|number| number > *next))
+    {
+        return Err(s3_error!(
+            InvalidPartOrder,
+            "Part {gap} is missing: a composite checksum needs consecutive parts."
+        ));
+    }
+    Ok(())
+}
+
+/// Compares the header `x-amz-mp-object-size`, if there is one, with the `size` of the listed parts.
+fn check_object_size(headers: &HeaderMap, size: usize) -> S3Result<()> {
+    match header(headers, "x-amz-mp-object-size") {
+        Some(sent) if sent.parse::<usize>() != Ok(size) => {
+            Err(s3_error!(InvalidRequest, "Invalid x-amz-mp-object-size `{sent}`: the parts have {size} bytes."))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Returns the stored part with the number, the entity tag and the checksum of `listed`.

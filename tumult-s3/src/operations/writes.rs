@@ -18,7 +18,8 @@ use crate::store::{Content, Object, Objects, Store};
 const DELETED_KEYS_MAX: usize = 1000;
 
 pub(super) fn put_object(store: &mut Store, request: &S3Request<PutObjectInput>) -> Answer<PutObjectOutput> {
-    let Payload { data, checksum, metadata } = Payload::of(request).clone();
+    let Payload { data, checksum, .. } = Payload::of(request).clone();
+    let metadata = Payload::of(request).checked_metadata()?;
     let mut headers = HeaderMap::new();
     if let Some(checksum) = &checksum {
         checksum.add_to(&mut headers);
@@ -36,7 +37,7 @@ pub(super) fn copy_object(store: &mut Store, request: &S3Request<CopyObjectInput
     let changes_storage =
         input.storage_class.is_some() || input.server_side_encryption.is_some() || requested.is_some();
     let metadata = match input.metadata_directive.as_ref().map(MetadataDirective::as_str) {
-        Some(MetadataDirective::REPLACE) => Payload::of(request).metadata.clone(),
+        Some(MetadataDirective::REPLACE) => Payload::of(request).checked_metadata()?,
         None | Some(MetadataDirective::COPY) => {
             if (&source.bucket, &source.key) == (&input.bucket, &input.key) && !changes_storage {
                 return Err(s3_error!(InvalidRequest, "A copy of an object to itself must change its metadata."));

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use tumult_s3::{S3, S3Fault};
-use tumult_sim::fault::{Condition, Profile};
+use tumult_sim::fault::{Condition, FaultKind, Profile};
 use tumult_sim::net::TcpStream;
 use tumult_sim::search::{Found, Search};
 use tumult_sim::time::{Instant, sleep, timeout};
@@ -46,9 +46,24 @@ fn each_fault_affects_only_the_requests_that_it_names() {
         (S3Fault::LostAnswer, refused, "412 `PreconditionFailed` after 0 s, old"),
         (S3Fault::ErrorAfterWrite, write, "500 `InternalError` after 0 s, new"),
         (S3Fault::ErrorAfterWrite, read, "200 `old` after 0 s, old"),
+        (S3Fault::ErrorInBody, write, "200 `` after 0 s, new"),
+        (S3Fault::ErrorInBody, read, "200 `old` after 0 s, old"),
+        (S3Fault::ErrorInBody, "PUT /books/b | x-amz-copy-source: books/a", "200 `InternalError` after 0 s, old"),
     ] {
         assert_eq!(outcome(kind, request), expected, "{kind}: {request}");
     }
+}
+
+#[test]
+fn profile_has_the_rules_and_the_weight_on_which_seeds_depend() {
+    let mut sim = Sim::new(1);
+    let s3 = S3::new("s3").declare(&mut sim);
+    let mut expected = Profile::none().weight(FaultKind::Rule, 7);
+    for kind in "slow-down internal-error slow-request slow-answer cut-body lost-answer error-after-write".split(' ') {
+        expected = expected.rule(format!("s3.{kind}"));
+    }
+    assert_eq!(s3.with_faults(Profile::none()), expected);
+    assert_eq!(S3Fault::ErrorInBody.to_string(), "error-in-body");
 }
 
 #[test]

@@ -5,6 +5,7 @@ mod faults;
 mod http;
 mod requests;
 mod transcript;
+mod uploads;
 
 use std::io;
 use std::time::Duration;

@@ -29,6 +29,30 @@ fn unsupported_request_is_refused_and_has_no_effect() {
 }
 
 #[test]
+fn metadata_is_limited_to_2048_bytes_of_names_and_values() {
+    for (size, status, code, count) in [(2048, 200, None, 1), (2049, 400, Some("MetadataTooLarge"), 0)] {
+        let mut sim = Sim::new(1);
+        let s3 = S3::new("s3").bucket("books").declare(&mut sim);
+        s3.put("books", "a", "old");
+        sim.client("client", async move || {
+            let value = "x".repeat(size - "authorAdanote".len());
+            let headers = format!("cache-control: no-cache | x-amz-meta-author: Ada | x-amz-meta-note: {value}");
+            for request in [
+                "PUT /books/b",
+                "PUT /books/b | x-amz-copy-source: books/a | x-amz-metadata-directive: REPLACE",
+                "POST /books/b?uploads",
+            ] {
+                let answer = send(&format!("{request} | {headers}")).await.unwrap();
+                assert_eq!((answer.status, element(&answer.body, "Code")), (status, code), "{request}");
+            }
+            assert_eq!(send("GET /books?uploads").await.unwrap().body.matches("<Upload>").count(), count);
+        });
+        sim.run();
+        assert_eq!(s3.keys("books").len(), 1 + count);
+    }
+}
+
+#[test]
 fn presigned_url_and_signed_chunks_are_accepted() {
     let mut sim = Sim::new(1);
     let s3 = S3::new("s3").bucket("books").declare(&mut sim);

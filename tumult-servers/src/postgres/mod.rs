@@ -33,6 +33,7 @@ const RESERVED: &[&str] = &[
     "logging_collector",
     "lc_messages",
 ];
+const REPEATABLE: &[&str] = &["include", "include_dir", "include_if_exists"];
 
 /// `PostgreSQL` 11 or later; with a standby, 13 or later. It is ready when it accepts connections, and when its standby
 /// receives the log.
@@ -66,7 +67,8 @@ pub enum Replication {
 impl Postgres {
     /// Describes a server with this host name. Its superuser and its database are called `postgres`.
     pub fn new(name: impl Into<String>) -> Self {
-        Self { name: name.into(), standby: None, executable: None, options: Options::default(), migrations: vec![] }
+        let options = Options::with_repeatable(REPEATABLE);
+        Self { name: name.into(), standby: None, executable: None, options, migrations: vec![] }
     }
 
     /// Adds a standby, which is called `NAME-standby` and answers queries that only read. It becomes a primary when a client

@@ -74,6 +74,25 @@ fn cut_body_fails_the_sdk_and_is_resumed_by_object_store(sim: &mut Sim) {
     sim.run();
 }
 
+#[tumult_sim::test(seeds = 3)]
+fn copy_with_an_error_in_the_body_is_repeated_by_both_clients(sim: &mut Sim) {
+    let s3 = S3::new("s3").bucket(BUCKET).declare(sim);
+    s3.put(BUCKET, "a", "text");
+    for nth in [1, 3] {
+        let first_attempt = Condition::point("s3.put").nth(nth);
+        sim.fault(s3.fault(S3Fault::ErrorInBody).on(first_attempt).lasting(Duration::from_nanos(1)));
+    }
+    let endpoint = s3.endpoint();
+    let copy = async move || {
+        let client = sdk::client(&endpoint);
+        client.copy_object().bucket(BUCKET).key("b").copy_source(format!("{BUCKET}/a")).send().await.unwrap();
+        store::build(store::builder(&endpoint)).copy(&"a".into(), &"c".into()).await.unwrap();
+    };
+    sim.client("client", process::tokio(copy));
+    sim.run();
+    assert_eq!(s3.keys(BUCKET), ["a", "b", "c"]);
+}
+
 #[derive(Clone, Copy, Debug)]
 enum Library {
     Sdk,
