@@ -99,8 +99,8 @@ pub(super) trait Object: Any {
         None
     }
 
-    /// Returns whether other threads may run before a write. This is not allowed while std holds a lock that threads
-    /// outside the run also use.
+    /// Returns whether other threads may run before a write, or before the read of an executable. This is not allowed
+    /// while std holds a lock that threads outside the run also use.
     fn may_interleave(&self) -> bool {
         true
     }

@@ -13,7 +13,7 @@ use tumult_runtime::time::sleep;
 
 use crate::busy;
 use crate::errno::Errno;
-use crate::files::{canonical, copy_to_disk, with_disk};
+use crate::files::{canonical, copy_to_disk, omit_from_hash, with_disk};
 use crate::programs::Programs;
 use crate::stalls;
 use crate::thread::Thread;
@@ -57,13 +57,29 @@ pub fn make_ordinary(
     // This also creates the standard directories if there is no folder.
     copy_to_disk(&mut world, process, "/", None)?;
     for path in &paths {
-        copy_to_disk(&mut world, process, path, None)?;
+        world.disks.get_mut(process).add_mount_points(path);
         world.disks.get_mut(process).attach(path);
+    }
+    for path in paths.iter().chain(&outside(source_folders)) {
+        omit_from_hash(&mut world, path);
     }
     drop(world);
     let ordinary = Ordinary { folders: paths, directory, environment: environment.to_vec() };
     Programs::of(run).ordinary.borrow_mut().insert(process, Rc::new(ordinary));
     Ok(())
+}
+
+/// Returns the folders with the sources of dependencies and of std, which the messages of panics name.
+#[expect(clippy::disallowed_methods, reason = "the result keeps these variables from changing the hash")]
+fn source_folders() -> Vec<String> {
+    let home = |variable: &str, default: &str| {
+        std::env::var_os(variable).map(PathBuf::from).or_else(|| Some(std::env::home_dir()?.join(default)))
+    };
+    let (cargo, rustup) = (home("CARGO_HOME", ".cargo"), home("RUSTUP_HOME", ".rustup"));
+    // The name of a registry's folder depends on the mirror.
+    let registries = cargo.iter().flat_map(|home| home.join("registry/src").read_dir()).flatten().flatten();
+    let all = registries.map(|entry| entry.path()).chain(cargo.clone()).chain(rustup);
+    all.filter_map(|path| path.to_str().map(canonical)).collect()
 }
 
 /// Returns the absolute path of a real folder as it is written, and without symbolic links.

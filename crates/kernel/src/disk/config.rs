@@ -5,6 +5,9 @@ use std::time::Duration;
 
 use tumult_base::{Bytes, Probability, nanos, scale_draw};
 
+/// The data that a disk without a capacity can store. All of it is in the memory of the simulator.
+pub(super) const STORED_MAX: Bytes = Bytes::mib(2048);
+
 /// Parameters of a simulated disk: latency, capacity, throughput, and the behaviour at a power loss.
 ///
 /// The duration of an operation is uniformly distributed within a range. An empty range (`d..d`) always gives `d`.
@@ -32,7 +35,7 @@ pub struct DiskConfig {
 
 impl Default for DiskConfig {
     /// Returns the parameters of a data-centre SSD: 80 to 100 µs for a read, 20 to 25 µs for a write to the page cache,
-    /// and 1 to 1.2 ms for a sync. Capacity and throughput are unlimited, and each pending sector survives a power loss
+    /// and 1 to 1.2 ms for a sync. It stores 2 GiB, at any throughput, and each pending sector survives a power loss
     /// with probability ½.
     fn default() -> Self {
         let micros = |low, high| Latency::new(Duration::from_micros(low)..Duration::from_micros(high));
@@ -77,7 +80,8 @@ impl DiskConfig {
         self
     }
 
-    /// Sets the capacity for file content. Writes beyond it fail with ENOSPC. By default, it is unlimited.
+    /// Sets the capacity for file content. Writes beyond it fail with ENOSPC. By default, programs see a disk of 1 TiB
+    /// and can allocate any space, but can write only 2 GiB.
     pub const fn capacity(mut self, bytes: Bytes) -> Self {
         self.capacity = Some(bytes);
         self

@@ -85,6 +85,16 @@ impl Content {
         self.pages.stored().max(self.reserved)
     }
 
+    /// Returns the number of bytes that the file keeps in memory.
+    pub(super) fn stored(&self) -> u64 {
+        self.pages.stored()
+    }
+
+    /// Does the same as [`fits`](Self::fits), but counts allocated space as not available.
+    pub(super) fn fits_into_memory(&self, offset: u64, len: usize, free: u64) -> usize {
+        self.pages.fits(offset, len, free)
+    }
+
     /// Returns how many of `len` bytes can be written at `offset` if `free` further bytes are available.
     pub(super) fn fits(&self, offset: u64, len: usize, free: u64) -> usize {
         self.pages.fits(offset, len, free.saturating_add(self.charged() - self.pages.stored()))

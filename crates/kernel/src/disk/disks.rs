@@ -8,7 +8,7 @@ use super::{Action, At, CrashPoints, Disk, DiskConfig, DiskError, Fd};
 use crate::core::Core;
 use crate::process::Exit;
 use crate::task::Waiter;
-use crate::trace::{Kind, NO_EVENT};
+use crate::trace::{Hint, Kind, NO_EVENT};
 use tumult_base::{DiskChange, Key, ProcessId, Time};
 
 /// Marks a failed operation in the second word of its trace event. The rest of the word is then the errno.
@@ -144,10 +144,13 @@ impl Disks {
 
     /// Links a failed operation in the trace to the last fault that changed the disk, if faults cause such errors.
     #[inline]
-    fn blame(&self, core: &mut Core, id: ProcessId, error: Option<&DiskError>) {
+    fn blame(&mut self, core: &mut Core, id: ProcessId, error: Option<&DiskError>) {
         if error.is_some_and(|error| matches!(error.cause, Cause::Io | Cause::NoSpace | Cause::ReadOnly)) {
             let failed = core.trace.next_event() - 1;
             core.trace.add_cause_of(failed, self.slots[id.index()].changed);
+            if error.is_some_and(|error| matches!(error.cause, Cause::NoSpace)) && self.get_mut(id).room().0.is_none() {
+                core.trace.hint(core.now, id, Hint::DiskLimit);
+            }
         }
     }
 

@@ -20,7 +20,7 @@ use std::time::Duration;
 
 use tumult_base::{Bytes, DiskChange, Probability, Time};
 
-use super::config::{DiskConfig, Latency};
+use super::config::{DiskConfig, Latency, STORED_MAX};
 use super::error::Cause;
 use super::latent::{Damage, LatentLayer};
 use super::losses::Files;
@@ -198,7 +198,7 @@ impl Faulty {
 
     /// Returns how many of the bytes from `offset` to `end` fit on the disk.
     fn fit(&mut self, fd: Fd, offset: u64, end: u64) -> Result<u64, Cause> {
-        let Some(Bytes(capacity)) = self.config.capacity else { return Ok(end - offset) };
+        let Some(Bytes(capacity)) = self.config.capacity else { return self.fit_into_memory(fd, offset, end) };
         let free = capacity.saturating_sub(self.below.used().0);
         let len = usize::try_from(end - offset).unwrap_or(usize::MAX);
         let fits = self.below.content(self.below.node_of(fd)?)?.fits(offset, len, free) as u64;
@@ -206,6 +206,19 @@ impl Faulty {
             self.count_hit(&DiskChange::Capacity(None));
         }
         if fits == 0 && end > offset { Err(Cause::NoSpace) } else { Ok(fits) }
+    }
+
+    /// Does the same as [`fit`](Self::fit) for a disk without a capacity. Space that is only allocated needs no memory.
+    fn fit_into_memory(&self, fd: Fd, offset: u64, end: u64) -> Result<u64, Cause> {
+        let len = end - offset;
+        if self.below.used().0.saturating_add(len) <= STORED_MAX.0 {
+            return Ok(len);
+        }
+        let free = STORED_MAX.0.saturating_sub(self.below.stored().0);
+        match self.below.content(self.below.node_of(fd)?)?.fits_into_memory(offset, len as usize, free) {
+            0 if len > 0 => Err(Cause::NoSpace),
+            fits => Ok(fits as u64),
+        }
     }
 
     pub(crate) fn open(&mut self, path: &str, options: OpenOptions, now: Time) -> Result<Fd, Cause> {

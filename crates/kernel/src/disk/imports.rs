@@ -47,6 +47,31 @@ pub(super) struct Origin {
 }
 
 impl Disk {
+    /// Creates the missing directories of a real path, as if they were imported. All of them get the same random key, so
+    /// no draw depends on their names or their number.
+    pub fn add_mount_points(&mut self, path: &str) {
+        const MOUNT_POINTS: u64 = u64::MAX - 2;
+        let memory = self.device().below_mut();
+        let (mut dir, key) = (Memory::ROOT, memory.at(Memory::ROOT).key.below(MOUNT_POINTS));
+        for name in path.split('/').filter(|name| !name.is_empty()) {
+            dir = match memory.entry(dir, name) {
+                Some(id) if memory.is_dir(id) => id,
+                Some(_) => return,
+                None => {
+                    let id = memory.add_imported(dir, name, &Imported::Directory);
+                    memory.change(id, |node| (node.key, node.is_mount_point) = (key, true));
+                    id
+                }
+            };
+        }
+    }
+
+    /// Returns whether [`add_mount_points`](Self::add_mount_points) has created the directory at `path`.
+    pub fn is_mount_point(&mut self, path: &str) -> bool {
+        let memory = self.device().below();
+        memory.node_at(path).is_some_and(|id| memory.at(id).is_mount_point)
+    }
+
     /// Lets an existing directory show the content that the source has at the same path.
     pub fn attach(&mut self, path: &str) {
         let memory = self.device().below_mut();

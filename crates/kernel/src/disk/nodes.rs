@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tumult_base::{Counter, Time};
+use tumult_base::{Bytes, Counter, Time};
 
 use super::content::Content;
 use super::error::Cause;
@@ -34,6 +34,8 @@ pub(super) struct Node {
     pub(super) set_times: Option<(i64, i64, Time)>,
     /// The place from which its content is imported.
     pub(super) origin: Option<Box<Origin>>,
+    /// Whether it is a directory that exists only because a real path leads through it.
+    pub(super) is_mount_point: bool,
     /// The number of failed syncs. Each descriptor that was open then reports the failure once.
     pub(super) failed_syncs: u32,
 }
@@ -105,6 +107,15 @@ impl Memory {
         self.nodes.iter_mut().flatten().for_each(|node| node.key = node.key.below(salt));
     }
 
+    /// Returns the used space without that which is only allocated.
+    pub(super) fn stored(&self) -> Bytes {
+        let stored = |node: &Node| match &node.kind {
+            Kind::File(content) => content.stored().min(node.charged()),
+            Kind::Dir(_) => 0,
+        };
+        Bytes(self.nodes.iter().flatten().map(stored).sum())
+    }
+
     /// Adds a node without a name. `key` is the source of its randomness.
     pub(super) fn add(&mut self, kind: Kind, key: Counter, created: Time) -> NodeId {
         self.inos += 1;
@@ -124,6 +135,7 @@ impl Memory {
             target,
             set_times,
             origin,
+            is_mount_point: false,
             failed_syncs,
         };
         let id = self.free.pop().unwrap_or_else(|| {

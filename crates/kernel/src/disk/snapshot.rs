@@ -119,6 +119,11 @@ impl Memory {
         let mut all = self.entries();
         // The disk lacks the bytes of a real file that was never opened.
         all.retain(|(_, id)| self.is_dir(*id) || self.at(*id).origin.is_none());
+        // Empty mount points would carry the real paths of this machine into a prepared disk.
+        let mut points: Vec<_> = all.extract_if(.., |(_, id)| self.at(*id).is_mount_point).collect();
+        let is_below = |path: &str, point: &str| path.strip_prefix(point).is_some_and(|rest| rest.starts_with('/'));
+        points.retain(|(point, _)| all.iter().any(|(path, _)| is_below(path, point)));
+        all.append(&mut points);
         sort::ascending(&mut all);
         let mut entries: Vec<(Box<str>, Saved)> = vec![];
         let mut first: Vec<(NodeId, Box<str>)> = vec![];

@@ -266,6 +266,11 @@ impl Processes {
         all
     }
 
+    /// Returns the incarnations that have ended, in the order of their ends.
+    pub fn ended_incarnations(&self) -> &[IncarnationSpan] {
+        &self.past
+    }
+
     /// Returns the process that has this name.
     pub fn named(&self, name: &str) -> Option<ProcessId> {
         self.by_name.get(name).copied().map(ProcessId)

@@ -45,6 +45,8 @@ pub enum Hint {
         /// The port at which it listens.
         port: u16,
     },
+    /// A write failed, because a disk without a capacity stores no more.
+    DiskLimit,
 }
 
 /// A hint with its last occurrence.
@@ -74,6 +76,15 @@ impl Hints {
             self.0.remove(oldest);
         }
         self.0.push(Entry { hint, count: 1, process, at, place });
+    }
+
+    /// Returns the feature that was refused last.
+    pub fn last_refusal(&self) -> Option<&str> {
+        let refusals = self.0.iter().filter_map(|entry| match &entry.hint {
+            Hint::Refused { what, .. } => Some((entry.at, &**what)),
+            _ => None,
+        });
+        refusals.max_by_key(|(at, _)| *at).map(|(_, what)| what)
     }
 
     /// Returns the hints that are relevant.
@@ -114,6 +125,10 @@ impl Entry {
             Hint::ListensElsewhere { server, port } => (
                 format!("{process} could not connect to port {port} of its own loopback"),
                 format!("each process has its own loopback; to reach {0}, connect to \"{0}:{port}\"", name(*server)),
+            ),
+            Hint::DiskLimit => (
+                format!("{process} has filled its disk"),
+                "a simulated disk stores 2 GiB, unless a Rust test sets `DiskConfig::capacity`".into(),
             ),
         };
         let times =

@@ -12,6 +12,7 @@ mod headers;
 mod hints;
 mod kind;
 mod logs;
+mod places;
 mod recorder;
 mod sites;
 
@@ -41,6 +42,7 @@ pub use sites::Locate;
 pub use tumult_base::{Counter, Key, Site, Stream};
 
 use features::Features;
+use places::Places;
 use tumult_base::{ProcessId, Time};
 
 /// The trace of a run in progress.
@@ -61,6 +63,7 @@ pub struct Trace {
     /// Finds the user code that causes an event, for a recording.
     locate: Option<Box<dyn Locate>>,
     hints: Hints,
+    places: Places,
     /// An event, and the function that is called directly after it.
     stop: Option<(u64, fn())>,
 }
@@ -78,6 +81,7 @@ impl Trace {
             echo: None,
             locate: None,
             hints: Hints::default(),
+            places: Places::default(),
             stop: None,
         }
     }
@@ -123,7 +127,13 @@ impl Trace {
     /// pays for a branch.
     #[inline(never)]
     fn keep(&mut self, cause: u32, at: Time, kind: Kind, (a, b): (u64, u64), bytes: &[u8]) {
-        self.count(kind, (a, b), bytes);
+        // The second word can be the length of the payload, which depends on the places in it.
+        let (mut hashed_b, mut rest) = (b, bytes);
+        while let Some((before, after)) = self.places.split(rest) {
+            self.hash.fold(kind, a, 0, before);
+            (hashed_b, rest) = (0, after);
+        }
+        self.count(kind, (a, hashed_b), rest);
         let record = Record { at, kind, a, b, bytes, hash: self.hash };
         if let Some(features) = &mut self.features {
             features.note(at, kind, (a, b), bytes);
@@ -230,6 +240,12 @@ impl Trace {
     /// Returns the cause of the next timer at this end of a stream.
     pub(crate) fn timer_cause(&self, end: u32) -> u32 {
         if self.records { self.recording.timer_cause(end) } else { NO_EVENT }
+    }
+
+    /// Leaves a real path out of the hash of later payloads, so that a run has the same hash in each checkout.
+    pub fn omit_from_hash(&mut self, path: &str) {
+        self.places.add(path);
+        self.keeps = true;
     }
 
     /// Starts to collect the features of the run.

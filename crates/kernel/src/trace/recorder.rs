@@ -11,6 +11,10 @@ use super::sites::{Locate, Sites};
 use super::{Header, Hint, Hints, Kind, TraceHash};
 use tumult_base::{Site, Time};
 
+/// When the payloads have this length in bytes, further operations of disks keep only the beginning of their data.
+const WHOLE_PAYLOADS_LEN: usize = 128 << 20;
+const CUT_PAYLOAD_LEN: usize = 256;
+
 /// All events of a run, in order, with their causes. Each event takes 44 bytes plus its payload.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recording {
@@ -222,7 +226,9 @@ impl Recording {
             self.add_cause(self.records.len() as u32, end);
         }
         let [start @ .., _] = (self.payloads.len() as u64).to_le_bytes();
-        self.payloads.extend_from_slice(bytes);
+        // A program that fills its disk would need the same memory again for each recording.
+        let is_cut = kind == Kind::Disk && self.payloads.len() > WHOLE_PAYLOADS_LEN;
+        self.payloads.extend_from_slice(if is_cut { &bytes[..bytes.len().min(CUT_PAYLOAD_LEN)] } else { bytes });
         self.records.push(Packed { at, a, b, hash, start, kind });
     }
 

@@ -13,7 +13,10 @@ use crate::wait;
 
 /// Reads from the object behind the descriptor.
 pub(super) fn read(me: &Thread, fd: c_int, into: Ptr<u8>, len: usize) -> Result<usize, Errno> {
-    wait::interleave(me);
+    // Each Rust program reads its mappings. Their paths decide the number of these calls, so they must draw nothing.
+    if me.process.remote.is_none() || me.process.open_at(fd).is_ok_and(|open| open.object.may_interleave()) {
+        wait::interleave(me);
+    }
     let open = me.process.open_at(fd)?;
     open.check_alignment(into.address())?;
     into.fill(me, len, |room| open.object.read(me, room, open.wait_mode()))

@@ -8,7 +8,7 @@ use super::lock::{Locks, Owner, Range};
 use super::maps::Maps;
 use super::position::Position;
 use super::watches::Watches;
-use super::{Flags, with_disk_of};
+use super::{Flags, mounts, with_disk_of};
 use crate::descriptors::Open;
 use crate::errno::Errno;
 use crate::object::{Object, WaitMode};
@@ -58,7 +58,15 @@ pub(crate) fn perform_at_path<R>(
     action: Action,
     f: impl FnOnce(&mut Disk, Time) -> Result<R, DiskError>,
 ) -> Result<R, Errno> {
-    let operation = perform(me.process.id, At::Entry(path), action, path.as_bytes(), f);
+    let is_on_the_way = mounts::may_lead_to_real_path(me, path);
+    // `realpath` looks at each part of a path, and the depth of a checkout must not change the run.
+    if is_on_the_way && action == Action::Metadata {
+        let now = runtime::with(|w| w.wall_clock_of(me.process.id));
+        return with_disk(me, |disk| f(disk, now)).map_err(|error| Errno(error.errno()));
+    }
+    // The draws of an entry belong to its parent, which is another one on each machine.
+    let at = if is_on_the_way { At::Dir(path) } else { At::Entry(path) };
+    let operation = perform(me.process.id, at, action, path.as_bytes(), f);
     Ok(block_on("the disk", operation)?)
 }
 

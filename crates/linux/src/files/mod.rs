@@ -17,7 +17,7 @@
 //! | `lock.rs` | `flock` and the locks of `fcntl` |
 //! | `watches.rs` | `inotify` |
 //!
-//! May: do whatever the disk's faults do. Every operation takes the disk's time.
+//! May: do whatever the disk's faults do. Every operation takes the disk's time, except lookups on the way to a real path.
 //!
 //! Must never: write to the real file system, or read a path of it that is not on the list, mounted, or in a
 //! folder of an ordinary machine.
@@ -56,8 +56,8 @@ pub(super) use flags::Flags;
 pub(super) use location::{Location, canonical, resolve_path};
 pub(super) use lock::{Locks, Owner, Range, RangeLock};
 pub(super) use maps::{Maps, PAGE, Region, memory_file};
-pub(super) use mounts::Mounts;
 pub use mounts::SYSTEM;
+pub(super) use mounts::{Mounts, omit_from_hash};
 pub(super) use real::executable;
 pub(super) use real::{RealDirectory, RealFile};
 pub(super) use stat::FileStatus;

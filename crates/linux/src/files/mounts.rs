@@ -1,16 +1,19 @@
 //! The real files and folders that remote processes can read: executables, their libraries and their data.
 //!
 //! They are like the read-only mounts of a container, but a file of the simulated disk hides the real one.
+//!
+//! Real paths differ between machines. Their names and their depth *must never* change a run or its hash.
 
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 
-use tumult_base::{ProcessId, Time};
-use tumult_kernel::disk::{Disk, DiskError, Last, OpenOptions};
+use tumult_base::ProcessId;
+use tumult_kernel::disk::Last;
+use tumult_kernel::world::World;
 use tumult_runtime::runtime;
 
 use super::location::{canonical, parent_and_name};
-use super::with_disk_of;
+use super::{DIRECTORIES, with_disk_of};
 use crate::thread::Thread;
 
 /// The real paths that each executable can read, and each program on an ordinary machine: the system's programs, its
@@ -53,10 +56,13 @@ impl Mounts {
     pub(crate) fn add(&self, paths: &[PathBuf]) {
         for path in paths.iter().filter_map(|path| path.to_str()).map(canonical) {
             if !self.covers(&path) {
+                let (parent, _) = parent_and_name(&path);
                 runtime::with(|w| {
-                    let now = w.wall_clock_of(self.process);
-                    // This fails if a fault has made the disk read-only. The path itself is visible nevertheless.
-                    _ = create_durably(w.disks.get_mut(self.process), &parent_and_name(&path).0, now);
+                    w.disks.get_mut(self.process).add_mount_points(&parent);
+                    if !SYSTEM.contains(&&*path) {
+                        omit_from_hash(w, &parent);
+                        omit_from_hash(w, &path);
+                    }
                 });
                 self.paths.borrow_mut().push(path);
             }
@@ -68,14 +74,20 @@ impl Mounts {
     }
 }
 
-/// Creates a folder and its parents. It makes nothing durable if the folder exists.
-fn create_durably(disk: &mut Disk, path: &str, now: Time) -> Result<(), DiskError> {
-    if disk.metadata(path).is_ok() {
-        return Ok(());
+/// Leaves a real path out of the hash of the trace, unless each disk has it.
+pub(crate) fn omit_from_hash(world: &mut World, path: &str) {
+    if !is_standard(path) {
+        world.core.trace.omit_from_hash(path);
     }
-    let parent = parent_and_name(path).0;
-    create_durably(disk, &parent, now)?;
-    disk.create_dir_all(path, now)?;
-    let fd = disk.open(&parent, OpenOptions { read: true, ..OpenOptions::default() }, now)?;
-    disk.sync_all(fd).and(disk.close(fd))
+}
+
+/// Returns whether a real path leads through a directory of the disk, or could do so on another machine.
+pub(super) fn may_lead_to_real_path(me: &Thread, path: &str) -> bool {
+    let has_real_paths = me.process.remote.is_some() || me.machine().ordinary.is_some();
+    has_real_paths && (is_standard(path) || with_disk_of(me.process.id, |disk| disk.is_mount_point(path)))
+}
+
+/// Returns whether each new disk has this directory.
+fn is_standard(path: &str) -> bool {
+    DIRECTORIES.iter().any(|directory| is_within(&[path.trim_end_matches('/')], directory))
 }

@@ -157,6 +157,9 @@ impl Object for RealFile {
     fn write(&self, _me: &Thread, _from: &[u8], _how: WaitMode) -> Result<usize, Errno> {
         Err(Errno(libc::EBADF))
     }
+    fn may_interleave(&self) -> bool {
+        !matches!(self.source, Source::Text(..))
+    }
     fn can_be_polled(&self) -> bool {
         false
     }
