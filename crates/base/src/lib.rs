@@ -6,6 +6,7 @@ mod cache;
 mod choices;
 pub mod collections;
 mod disk_change;
+mod duration;
 mod effect;
 mod error;
 pub mod fold;
@@ -28,6 +29,7 @@ pub use choices::{
     Branch, Drawn, EARLY_WAKE, Fired, MessageName, Redraw, SPLIT, STALL, STALL_IN_TURN, SUSPENSION, SWITCH, Step,
 };
 pub use disk_change::{DiskChange, Latent};
+pub use duration::parse_duration;
 pub use effect::SmearId;
 pub use effect::{ClockChange, Effect, LinkChange, OverlayId, ProcessSet, Reach, RuleId};
 pub use error::Error;

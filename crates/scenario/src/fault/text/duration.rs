@@ -2,26 +2,17 @@
 
 use std::time::Duration;
 
-use tumult_base::nanos;
+use tumult_base::{nanos, parse_duration};
 
-/// The units with their length in nanoseconds, longest first. Printing uses only those from seconds down.
-const UNITS: [(&str, u64); 8] = [
-    ("d", 86_400_000_000_000),
-    ("h", 3_600_000_000_000),
-    ("min", 60_000_000_000),
-    ("s", 1_000_000_000),
-    ("ms", 1_000_000),
-    ("us", 1_000),
-    ("µs", 1_000),
-    ("ns", 1),
-];
+/// The units that are printed, with their length in nanoseconds, longest first.
+const UNITS: [(&str, u64); 4] = [("s", 1_000_000_000), ("ms", 1_000_000), ("us", 1_000), ("ns", 1)];
 
 /// Formats nanoseconds in the largest of s, ms, us and ns for which the value is at least 1.
 pub(super) fn print(ns: u64) -> String {
     if ns == 0 {
         return "0s".into();
     }
-    let (unit, size) = UNITS[3..].iter().find(|(name, size)| ns >= *size && *name != "µs").expect("ns is at least 1");
+    let (unit, size) = UNITS.iter().find(|(_, size)| ns >= *size).expect("ns is at least 1");
     let digits = size.ilog10() as usize;
     let mut text = format!("{}.{:0digits$}", ns / size, ns % size);
     text.truncate(text.trim_end_matches('0').trim_end_matches('.').len());
@@ -35,39 +26,7 @@ pub(super) fn print_signed(ns: i64) -> String {
 
 /// Parses a number with a unit. The error explains the problem and the expected input.
 pub(super) fn parse(text: &str) -> Result<u64, String> {
-    if text.starts_with('-') {
-        return Err("negative duration: expected a duration from 0, such as 250ms".into());
-    }
-    let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
-    let (number, unit) = text.split_at(end);
-    let Some((_, size)) = UNITS.iter().find(|(name, _)| *name == unit) else {
-        return Err(if unit.is_empty() {
-            "missing unit: expected a number with ns, us, ms, s, min, h or d, such as 250ms".into()
-        } else {
-            format!("unknown unit `{unit}`: expected one of ns, us, ms, s, min, h, d, such as 250ms")
-        });
-    };
-    let malformed = || "invalid duration: expected a number and a unit, such as 250ms".to_owned();
-    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-    if whole.is_empty() || fraction.contains('.') || number.ends_with('.') {
-        return Err(malformed());
-    }
-    let mut ns = whole.parse::<u64>().ok().and_then(|w| w.checked_mul(*size)).ok_or_else(too_long)?;
-    let mut place = u128::from(*size);
-    for digit in fraction.bytes() {
-        let part = place * u128::from(digit - b'0');
-        if part % 10 != 0 {
-            return Err("the value is finer than a nanosecond; remove the last digits".into());
-        }
-        ns = ns.checked_add((part / 10) as u64).ok_or_else(too_long)?;
-        // If the rest of the unit is not divisible by ten, only zeros may follow.
-        place = if place % 10 == 0 { place / 10 } else { 1 };
-    }
-    Ok(ns)
-}
-
-fn too_long() -> String {
-    "the duration is too long: the maximum is 584 years".into()
+    parse_duration(text).map(nanos)
 }
 
 /// Parses a number with a unit and an optional sign.
@@ -155,26 +114,6 @@ mod tests {
         }
         for ns in [0, -1, i64::MIN, i64::MAX, -800_000_000] {
             assert_eq!(parse_signed(&print_signed(ns)), Ok(ns));
-        }
-    }
-
-    #[test]
-    fn invalid_duration_fails_with_a_reason() {
-        for (text, why) in [
-            ("2", "missing unit"),
-            ("2 s", "unknown unit"),
-            ("2fortnights", "unknown unit `fortnights`"),
-            ("-2s", "negative"),
-            ("s", "invalid duration"),
-            ("1.2.3s", "invalid duration"),
-            ("1.s", "invalid duration"),
-            ("0.5ns", "finer than a nanosecond"),
-            ("1.0000000001s", "finer than a nanosecond"),
-            ("600y", "unknown unit"),
-            ("99999999999s", "too long"),
-        ] {
-            let error = parse(text).unwrap_err();
-            assert!(error.contains(why), "{text}: {error}");
         }
         assert!(parse_signed("-18446744073s").unwrap_err().contains("too large"));
     }
