@@ -150,6 +150,10 @@ fn check_file(path: &Path) -> io::Result<()> {
     };
     let file = File::open(path)?;
     if let Some(words) = program::interpreter_of(&file)? {
+        if words.last().is_some_and(|word| word.ends_with(b"\r")) && (words.len() == 1 || words[0].ends_with(b"/env")) {
+            let fix = "save the script with the line ends of Unix";
+            return Err(io::Error::other(format!("its `#!` line ends with a carriage return (CR); {fix}")));
+        }
         let interpreter = Path::new(std::ffi::OsStr::from_bytes(&words[0]));
         return File::open(interpreter)
             .map(drop)

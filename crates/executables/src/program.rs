@@ -69,13 +69,21 @@ pub(crate) fn interpreter_of(file: &File) -> io::Result<Option<Vec<Vec<u8>>>> {
     let len = file.read_at(&mut start, 0)?;
     let Some(rest) = start[..len].strip_prefix(b"#!") else { return Ok(None) };
     let line = rest.split(|byte| [b'\n', 0].contains(byte)).next().unwrap_or_default();
-    let words = line.trim_ascii().splitn(2, |byte| b" \t".contains(byte)).map(<[u8]>::trim_ascii);
+    let words = trim(line).splitn(2, |byte| b" \t".contains(byte)).map(trim);
     let words: Vec<_> = words.filter(|word| !word.is_empty()).map(<[u8]>::to_vec).collect();
     if words.is_empty() {
         Err(io::Error::other("its first line names no interpreter; add one"))
     } else {
         Ok(Some(words))
     }
+}
+
+/// Removes spaces and tabs at both ends. Linux keeps a carriage return.
+fn trim(mut text: &[u8]) -> &[u8] {
+    while let [b' ' | b'\t', rest @ ..] | [rest @ .., b' ' | b'\t'] = text {
+        text = rest;
+    }
+    text
 }
 
 /// Returns the real paths that a real executable needs: its installation, its libraries, its linker and itself.
