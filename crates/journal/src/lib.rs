@@ -48,6 +48,8 @@ pub use measured::{BaselineRecord, DuringRecord, PostRecord, ProbeBaseline, Prob
 pub use record::{Journal, PhaseRecord, RegulatoryRecord};
 pub use run::RunRecord;
 pub use store::{journal as read, run as read_run};
+#[cfg(feature = "toon")]
+pub use toon::check_toon_nesting;
 pub use verify::{VerifyRecord, ViolationRecord};
 pub use vocabulary::{
     BlastRadius, ExitKind, FaultType, MethodName, Outcome, Phase, ProbeMode, Severity, Shape, Status, Trend, Unit,

@@ -31,6 +31,7 @@ impl Journal {
     /// Returns an error that names the field or the line if `toon` is malformed or has a newer schema version.
     pub fn from_toon(toon: &str) -> Result<Self, Error> {
         let fail = |why: String| Error::new(Kind::Journal, format!("read the journal: {why}"));
+        check_toon_nesting(toon).map_err(|(line, why)| fail(format!("it is damaged in line {line}: {why}")))?;
         // Convert to JSON first: the fields of a TOON table are known only after the whole table was read.
         let value: Value = serde_toon::from_str(toon).map_err(|e| fail(format!("it is damaged: {e}")))?;
         let json = value.to_string();
@@ -41,6 +42,31 @@ impl Journal {
             deserialize(&json).map_err(|why| fail(why.split(" at line ").next().unwrap_or(&why).to_owned()))?;
         Ok(journal.with_current_version())
     }
+}
+
+/// Checks that a TOON text is not nested so deeply that the decoder would overflow the stack.
+///
+/// # Errors
+/// Returns the number of the first line that is too deep, and the reason.
+#[doc(hidden)]
+pub fn check_toon_nesting(toon: &str) -> Result<(), (usize, String)> {
+    const LEVELS_MAX: usize = 64;
+    let mut indents: Vec<usize> = vec![];
+    for (number, line) in (1..).zip(toon.lines()) {
+        let content = line.trim_start();
+        if content.is_empty() || content.starts_with('#') {
+            continue;
+        }
+        let indent = line.len() - content.len();
+        indents.retain(|outer| *outer < indent);
+        indents.push(indent);
+        // The header of a table can nest its keys in braces.
+        let braces = content.split_once("]{").map_or(0, |(_, keys)| keys.matches('{').count());
+        if indents.len() + braces > LEVELS_MAX {
+            return Err((number, format!("it is nested too deeply: expected at most {LEVELS_MAX} levels")));
+        }
+    }
+    Ok(())
 }
 
 #[cfg(test)]

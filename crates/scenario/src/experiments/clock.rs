@@ -5,6 +5,7 @@ use std::future::poll_fn;
 use std::rc::Rc;
 use std::task::{Poll, Waker};
 
+use tumult_base::Time;
 use tumult_journal::Phase;
 use tumult_runtime::runtime::stored;
 
@@ -17,6 +18,7 @@ pub struct Phases {
 #[derive(Debug, Default)]
 struct Shared {
     now: Cell<Option<Phase>>,
+    starts: RefCell<Vec<(Phase, Time)>>,
     waiting: RefCell<Vec<Waker>>,
 }
 
@@ -24,6 +26,12 @@ impl Phases {
     /// Returns the current phase; `None` before BASELINE.
     pub fn current(&self) -> Option<Phase> {
         self.shared.now.get()
+    }
+
+    /// Returns the time at which `phase` has begun.
+    #[doc(hidden)]
+    pub fn start_of(&self, phase: Phase) -> Option<Time> {
+        self.shared.starts.borrow().iter().find_map(|(begun, at)| (*begun == phase).then_some(*at))
     }
 
     /// Waits until `phase` has begun. Returns immediately if `phase` has begun or is over.
@@ -43,7 +51,8 @@ impl Phases {
     }
 
     /// Starts `phase` and wakes the waiting tasks.
-    pub(super) fn begin(&self, phase: Phase) {
+    pub(super) fn begin(&self, phase: Phase, at: Time) {
+        self.shared.starts.borrow_mut().push((phase, at));
         self.shared.now.set(Some(phase));
         let waiting = self.shared.waiting.take();
         waiting.into_iter().for_each(Waker::wake);

@@ -5,6 +5,7 @@ use std::ops::{Deref, DerefMut};
 use std::time::Duration;
 
 use super::action::{self, Action};
+use super::hypothesis::Source;
 use super::{
     ActionOutput, BaselineRules, Estimate, Hypothesis, OnAnomaly, Phases, PostRules, Probe, Reading, RollbackPolicy,
     Series, Tolerance,
@@ -216,8 +217,14 @@ impl<'a> Experiment<'a> {
         source: impl Fn() -> V + 'static,
         tolerance: impl Into<Tolerance>,
     ) -> &mut Hypothesis {
-        let source = Box::new(move || source().into());
-        self.declared.hypotheses.push(Hypothesis::new(title.into(), source, tolerance.into()));
+        self.late_hypothesis(title.into(), Box::new(move |_, _| Some(source().into())), tolerance.into())
+    }
+
+    /// Adds a claim whose reading for the check with a mode and a time can be unknown until later. BASELINE and POST last
+    /// until all their readings are known, so `source` must bound that time.
+    #[doc(hidden)]
+    pub fn late_hypothesis(&mut self, title: String, source: Source, tolerance: Tolerance) -> &mut Hypothesis {
+        self.declared.hypotheses.push(Hypothesis::new(title, source, tolerance));
         self.declared.hypotheses.last_mut().expect("just pushed")
     }
 

@@ -1,5 +1,7 @@
 //! A claim about the steady state: the value that it reads, the readings that it accepts, and when it is checked.
 
+use std::collections::VecDeque;
+
 use super::Tolerance;
 use tumult_base::Time;
 use tumult_journal::{Epoch, HypothesisCheck, HypothesisRecord, ProbeMode};
@@ -61,14 +63,19 @@ impl<T: Into<Reading>> From<Option<T>> for Reading {
     }
 }
 
+/// Returns the reading of the check with this mode and time, or `None` if it is not known yet.
+pub(super) type Source = Box<dyn Fn(ProbeMode, Time) -> Option<Reading>>;
+
 /// A claim about the steady state. By default it is checked before the fault, throughout DURING, and after recovery.
 pub struct Hypothesis {
     title: String,
-    source: Box<dyn Fn() -> Reading>,
+    source: Source,
     tolerance: Tolerance,
     modes: Vec<ProbeMode>,
     /// The latest continuous check, unless the record contains it.
     last: Option<HypothesisCheck>,
+    /// The checks whose readings are not known yet, the earliest first.
+    pub(super) open: VecDeque<(ProbeMode, Time)>,
 }
 
 impl std::fmt::Debug for Hypothesis {
@@ -78,8 +85,8 @@ impl std::fmt::Debug for Hypothesis {
 }
 
 impl Hypothesis {
-    pub(super) fn new(title: String, source: Box<dyn Fn() -> Reading>, tolerance: Tolerance) -> Self {
-        Self { title, source, tolerance, modes: ProbeMode::ALL.to_vec(), last: None }
+    pub(super) fn new(title: String, source: Source, tolerance: Tolerance) -> Self {
+        Self { title, source, tolerance, modes: ProbeMode::ALL.to_vec(), last: None, open: VecDeque::new() }
     }
 
     /// Restricts the checks to `modes`. For a claim that the fault is expected to break, use before and after.
@@ -102,9 +109,10 @@ impl Hypothesis {
         self.modes.contains(&mode)
     }
 
-    /// Reads the value once.
-    pub(super) fn read(&self) -> Reading {
-        (self.source)().normalized()
+    /// Returns the earliest open check with its reading, if that is known.
+    pub(super) fn read(&self) -> Option<(ProbeMode, Time, Reading)> {
+        let &(mode, at) = self.open.front()?;
+        Some((mode, at, (self.source)(mode, at)?.normalized()))
     }
 
     /// Adds a check of `reading` to `record`. Of the continuous checks, the record keeps the first one and the failed
@@ -117,6 +125,9 @@ impl Hypothesis {
         now: Time,
         epoch: Epoch,
     ) {
+        if mode == ProbeMode::After {
+            self.end_continuous(record);
+        }
         let held = self.tolerance.accepts(&reading);
         let (value, text) = match reading {
             Reading::Number(x) => (Some(x), None),
@@ -148,7 +159,7 @@ mod tests {
     const EPOCH: Epoch = Epoch::from_nanos(0);
 
     fn hypothesis(tolerance: impl Into<Tolerance>) -> (Hypothesis, HypothesisRecord) {
-        let h = Hypothesis::new("serves".into(), Box::new(|| Reading::Failed), tolerance.into());
+        let h = Hypothesis::new("serves".into(), Box::new(|_, _| None), tolerance.into());
         let record = h.record();
         (h, record)
     }

@@ -52,7 +52,7 @@ pub use experiment::Role;
 pub use experiment::{Experiment, IntoFaults};
 pub use hypothesis::{Hypothesis, Reading};
 #[doc(hidden)]
-pub use pipeline::run;
+pub use pipeline::{run, run_with_epilogue};
 pub use probe::Probe;
 pub use rollback::RollbackPolicy;
 pub use tolerance::Tolerance;

@@ -11,6 +11,7 @@ use super::experiment::Declared;
 use super::experiment::{Experiment, Role};
 use super::{Facts, logging};
 use crate::fault::Outcome;
+use crate::sim::Sim;
 use tumult_base::Time;
 use tumult_journal::{ActionRecord, Epoch, Journal, Phase, ProbeMode, Status};
 use tumult_kernel::trace::Kind;
@@ -44,9 +45,16 @@ struct Pipeline<'x, 'a> {
 /// Runs an experiment to its end and hands its journal to the simulation.
 ///
 /// # Panics
-/// If the run fails for a reason other than a violated invariant, as [`Sim::run`](crate::sim::Sim::run) does.
+/// If the run fails for a reason other than a violated invariant, as [`Sim::run`] does.
 #[track_caller]
 pub fn run(experiment: &mut Experiment<'_>) {
+    run_with_epilogue(experiment, |_| ());
+}
+
+/// Does the same as [`run`], and calls `epilogue` at the end of POST. It can let further time pass, in which no samples
+/// are taken, before the invariants are checked for the last time.
+#[track_caller]
+pub fn run_with_epilogue(experiment: &mut Experiment<'_>, epilogue: impl FnOnce(&mut Sim)) {
     if let Some(message) = length_flaw(&experiment.declared) {
         experiment.fail_at(Time::ZERO, Cause::Setup { message });
     }
@@ -60,7 +68,7 @@ pub fn run(experiment: &mut Experiment<'_>) {
     let span = experiment.outside_any_process(|| logging::experiment(experiment));
     let (facts, times) = (Facts::default(), PhaseTimes::default());
     let mut pipeline = Pipeline { x: experiment, journal, facts, times, epoch, failed: None };
-    pipeline.run_phases();
+    pipeline.run_phases(epilogue);
     let Pipeline { journal, facts, times, failed, .. } = pipeline;
     conclude(experiment, journal, facts, times, epoch);
     experiment.failed_action = failed;
@@ -90,13 +98,16 @@ fn length_flaw(declared: &Declared) -> Option<String> {
 
 impl Pipeline<'_, '_> {
     /// Runs BASELINE, DURING and POST.
-    fn run_phases(&mut self) {
+    fn run_phases(&mut self, epilogue: impl FnOnce(&mut Sim)) {
         self.in_phase(Phase::Baseline, Self::baseline);
         if !self.facts.failed_before_fault && !self.x.has_failed() {
             self.in_phase(Phase::During, Self::during);
             if !self.x.has_failed() {
-                self.in_phase(Phase::Post, Self::post);
+                self.in_phase(Phase::Post, |pipeline| pipeline.post(epilogue));
             }
+        }
+        for (hypothesis, record) in self.x.declared.hypotheses.iter_mut().zip(&mut self.journal.hypotheses) {
+            hypothesis.end_continuous(record);
         }
         if self.journal.rollback_results.is_empty() {
             self.roll_back();
@@ -111,7 +122,7 @@ impl Pipeline<'_, '_> {
         let from = self.x.now();
         self.x.note(Kind::Phase, phase as u64);
         self.x.boundary();
-        self.x.phases.begin(phase);
+        self.x.phases.begin(phase, from);
         let span = self.x.outside_any_process(|| logging::phase(phase));
         go(self);
         self.x.outside_any_process(|| drop(span));
@@ -129,6 +140,7 @@ impl Pipeline<'_, '_> {
         let end = warm + declared.baseline;
         self.sample_until(end);
         self.check_hypotheses(ProbeMode::Before);
+        let end = self.wait_for_readings(end);
         let rules = self.x.declared.rules;
         let of_warm_up = |s: &super::experiment::Sampled| s.series.iter().take_while(|(at, _)| *at <= warm).count();
         let baseline = rules.all(self.x.declared.probes.iter().map(|s| (&s.probe, &s.series, of_warm_up(s))));
@@ -166,9 +178,6 @@ impl Pipeline<'_, '_> {
                 }
             }
         }
-        for (hypothesis, record) in self.x.declared.hypotheses.iter_mut().zip(&mut self.journal.hypotheses) {
-            hypothesis.end_continuous(record);
-        }
         for action in started {
             let record = action.record(self.x, self.epoch);
             self.record_action_failure("action", &record);
@@ -176,7 +185,7 @@ impl Pipeline<'_, '_> {
         }
     }
 
-    fn post(&mut self) {
+    fn post(&mut self, epilogue: impl FnOnce(&mut Sim)) {
         self.times.end = self.times.rollback + self.x.declared.baseline;
         if let Some(record) = self.recover() {
             self.facts.action_failed |= record.error.is_some();
@@ -188,6 +197,20 @@ impl Pipeline<'_, '_> {
         self.times.end = self.times.end.max(self.x.now());
         self.sample_until(self.times.end);
         self.check_hypotheses(ProbeMode::After);
+        self.wait_for_readings(self.times.end);
+        epilogue(self.x);
+        self.times.end = self.times.end.max(self.x.now());
+    }
+
+    /// Prolongs a phase by whole intervals of samples until no check is open. Returns the new `end`.
+    fn wait_for_readings(&mut self, mut end: Time) -> Time {
+        let interval = self.x.declared.probes.iter().map(|s| s.probe.interval()).min();
+        while !self.x.has_failed() && self.x.declared.hypotheses.iter().any(|hypothesis| !hypothesis.open.is_empty()) {
+            end += interval.unwrap_or(self.x.declared.baseline);
+            self.sample_until(end);
+            self.check_hypotheses(ProbeMode::Continuous);
+        }
+        end
     }
 
     /// Advances the time to `until` and samples each probe at its interval. Returns `false` if the run has failed.
@@ -234,17 +257,19 @@ impl Pipeline<'_, '_> {
         }
     }
 
-    /// Checks the hypotheses of `mode`. Continuous checks take place only in DURING.
+    /// Opens a check of the hypotheses of `mode`, and records all checks whose readings are known. Continuous checks are
+    /// opened only in DURING.
     fn check_hypotheses(&mut self, mode: ProbeMode) {
-        if mode == ProbeMode::Continuous && self.x.phases.current() != Some(Phase::During) {
-            return;
-        }
+        let is_due = mode != ProbeMode::Continuous || self.x.phases.current() == Some(Phase::During);
         let now = self.x.now();
         for n in 0..self.x.declared.hypotheses.len() {
-            if self.x.declared.hypotheses[n].is_checked_in(mode) {
-                let reading = self.x.outside_any_process(|| self.x.declared.hypotheses[n].read());
-                let record = &mut self.journal.hypotheses[n];
-                self.x.declared.hypotheses[n].enter(record, mode, reading, now, self.epoch);
+            if is_due && self.x.declared.hypotheses[n].is_checked_in(mode) {
+                self.x.declared.hypotheses[n].open.push_back((mode, now));
+            }
+            while let Some((mode, at, reading)) = self.x.outside_any_process(|| self.x.declared.hypotheses[n].read()) {
+                let hypothesis = &mut self.x.declared.hypotheses[n];
+                hypothesis.open.pop_front();
+                hypothesis.enter(&mut self.journal.hypotheses[n], mode, reading, at, self.epoch);
             }
         }
     }
