@@ -316,16 +316,10 @@ pub(crate) fn at_least_one(text: &str) -> Result<u64, String> {
 /// Checks a duration. The tests parse the text themselves; checking it here reports a mistake once and before the
 /// build.
 pub(crate) fn time(text: &str) -> Result<String, String> {
-    let digits = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
-    let (number, unit) = text.split_at(digits);
-    let known = matches!(unit, "ms" | "s" | "m" | "h");
-    match number.parse::<u32>() {
-        Ok(0) if known => Err("expected a duration above 0, for example 60s".into()),
-        Ok(_) if known => Ok(text.to_owned()),
-        Err(e) if known && *e.kind() == IntErrorKind::PosOverflow => {
-            Err(format!("expected a duration of at most {}{unit}", u32::MAX))
-        }
-        _ => Err("expected a duration with its unit: 500ms, 60s, 5m or 1h".into()),
+    match tumult_base::parse_duration(text) {
+        Ok(duration) if duration.is_zero() => Err("expected a duration above 0, for example 60s".into()),
+        Ok(_) => Ok(text.to_owned()),
+        Err(_) => Err("expected a duration with its unit: 500ms, 60s, 5m or 1h, up to 584 years".into()),
     }
 }
 
@@ -386,7 +380,7 @@ mod tests {
                 arguments: vec![]
             }
         );
-        for time in ["500ms", "5m", "1h"] {
+        for time in ["500ms", "5m", "1.5h", "2min"] {
             assert_eq!(run(&format!("cargo-tumult run --time {time}")).time.as_deref(), Some(time));
         }
     }
@@ -429,14 +423,14 @@ mod tests {
             ("run --seeds -3", "'-3' for '--seeds <N>': expected an integer of at least 1"),
             ("run --seeds 99999999999999999999", "expected an integer of at most 18446744073709551615"),
             ("run --jobs -3", "'-3' for '--jobs <N>': expected an integer of at least 1"),
-            ("run --time 99999999999h", "expected a duration of at most 4294967295h"),
+            ("run --time 99999999999h", "up to 584 years"),
             ("merge", "<DIR>..."),
             ("run --jobs 0", "'--jobs <N>': expected an integer"),
             ("run --time banana", "'banana' for '--time <TIME>': expected a duration with its unit: 500ms, 60s"),
             ("run --time 60", "expected a duration with its unit"),
             ("run --time 0s", "expected a duration above 0, for example 60s"),
             ("run --time -5s", "'-5s' for '--time <TIME>': expected a duration with its unit"),
-            ("run --time 1d", "expected a duration with its unit"),
+            ("run --time 1x", "expected a duration with its unit"),
             ("run --budget 10", "expected a duration with its unit"),
             ("run --budget 10m --seeds 5", "cannot be used with"),
             ("fly", "unrecognized subcommand 'fly'"),

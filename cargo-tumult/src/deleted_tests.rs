@@ -17,7 +17,7 @@ pub(crate) fn split(summaries: &mut Vec<Record>, workspace: &Workspace) -> Vec<R
     summaries
         .extract_if(.., |summary| {
             // The names of ordinary tests can come from any macro or harness.
-            let package = workspace.package(&summary.package).filter(|_| summary.verdict.is_none());
+            let package = workspace.package(&summary.package).filter(|_| !summary.is_ordinary());
             let Some(package) = package else { return false };
             let words = words.entry(summary.package.clone()).or_insert_with(|| words_of(package));
             !exists(summary, words)

@@ -38,6 +38,16 @@ fn is_file(argument: &Path) -> bool {
     argument.extension().is_some_and(|extension| is_known(extension) || argument.is_file())
 }
 
+/// Checks several files and their titles, before the first one runs.
+pub(crate) fn check(files: &[&Path], variables: &[(&str, PathBuf)]) -> Result<(), Error> {
+    if files.len() < 2 {
+        return Ok(());
+    }
+    let status = Simulator::find()?.command()?.arg("check").args(files).envs(variables.iter().cloned()).status();
+    let is_valid = status.map_err(|e| Simulator::not_started(&e))?.success();
+    is_valid.then_some(()).ok_or_else(|| Error::new("run the files: see the message above"))
+}
+
 /// Runs the experiment of a file with these environment variables, and returns whether it passed.
 pub(crate) fn run(file: &Path, variables: &[(&str, PathBuf)]) -> Result<bool, Error> {
     let status = Simulator::find()?.command()?.arg("run").arg(file).envs(variables.iter().cloned()).status();

@@ -47,6 +47,7 @@ mod run;
 mod summaries;
 mod table;
 mod text;
+mod unfinished;
 mod workspace;
 
 use std::process::ExitCode;

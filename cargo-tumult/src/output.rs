@@ -9,7 +9,7 @@ use std::fmt::Display;
 use std::io::{self, ErrorKind, Write as _};
 
 use crate::error::Error;
-use crate::text::visible;
+use crate::text::{visible, visible_in_colour};
 
 /// Writes a text to standard output.
 ///
@@ -42,7 +42,7 @@ pub(crate) fn say(text: impl Display) {
     pass_on(&visible(&text.to_string()));
 }
 
-/// Like [`say`], for a line of cargo or of a test, which looks as it does with `cargo test`.
+/// Like [`say`], for a line of cargo or of a test, which keeps its colours.
 pub(crate) fn pass_on(text: &str) {
-    let _ = writeln!(io::stderr().lock(), "{text}");
+    let _ = writeln!(io::stderr().lock(), "{}", visible_in_colour(text));
 }

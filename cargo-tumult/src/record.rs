@@ -6,10 +6,10 @@ use std::ops::Deref;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use tumult_runner::search::census::{Finding, Verdict};
+use tumult_runner::search::census::{CRATE, Finding, Verdict};
 use tumult_runner::search::{Progress, Status, Summary, command_name};
 
-use crate::text::{shell_words, split_words};
+use crate::text::{printed_words, shell_words};
 
 /// A test with more seeds than this cannot have run: it would take years at a million seeds a second.
 const MOST_SEEDS: u64 = 1 << 48;
@@ -28,6 +28,8 @@ pub(crate) struct Record {
     pub(crate) progress: Option<Progress>,
     /// The judgement of an ordinary test.
     pub(crate) verdict: Option<Verdict>,
+    /// The remarks that the user should see although the test has passed.
+    pub(crate) notes: Vec<String>,
     /// Whether the test started and left no result. Its status is then `Failed`.
     pub(crate) is_unfinished: bool,
     /// Whether another record has the same seeds, so that those of this one do not count.
@@ -87,6 +89,8 @@ impl Record {
             seeds_left: Option<u64>,
             progress: Option<Progress>,
             verdict: Option<Verdict>,
+            #[serde(default)]
+            notes: Vec<String>,
         }
         let text = fs::read_to_string(file).map_err(|e| e.to_string())?;
         let json = text.trim_start_matches('\u{feff}');
@@ -102,7 +106,7 @@ impl Record {
         }
         let damaged = |why: &dyn fmt::Display| format!("it is damaged: {why}; run its test again");
         let summary: Summary = serde_json::from_str(json).map_err(|e| damaged(&e))?;
-        let Invocation { share, features, seeds_left, progress, verdict } =
+        let Invocation { share, features, seeds_left, progress, verdict, notes } =
             serde_json::from_str(json).map_err(|e| damaged(&e))?;
         if summary.seeds > MOST_SEEDS {
             return Err(damaged(&format_args!("no test runs {} seeds", summary.seeds)));
@@ -115,6 +119,7 @@ impl Record {
             seeds_left: seeds_left.unwrap_or(0),
             progress,
             verdict,
+            notes,
             is_unfinished: is_start(file),
             is_repeated: false,
             folder: file.parent().unwrap_or(file).to_owned(),
@@ -141,11 +146,28 @@ impl Record {
         self.verdict.as_ref().map(|verdict| verdict.finding)
     }
 
+    /// Returns whether the simulation does not support the test, and the user has allowed that.
+    pub(crate) fn is_skipped(&self) -> bool {
+        self.finding() == Some(Finding::Unsupported) && !self.is_failed()
+    }
+
+    /// Returns whether the record is that of an ordinary test, which may not have come to a verdict.
+    pub(crate) fn is_ordinary(&self) -> bool {
+        let has_file = |state: &&str| self.folder.join(format!("{state}-{CRATE}.json")).exists();
+        self.verdict.is_some() || ["started", "failed"].iter().any(has_file)
+    }
+
+    /// Returns the notes, each with the name of the test.
+    pub(crate) fn remarks(&self) -> impl Iterator<Item = String> {
+        self.notes.iter().map(|note| format!("{}: {note}", self.full_name()))
+    }
+
     /// Returns the result as a word for a page.
     pub(crate) fn outcome(&self) -> &'static str {
         match (self.finding(), self.status) {
             (Some(Finding::Flaky), _) => "flaky",
             (Some(Finding::Repeated), _) => "failing in a repeated run",
+            (Some(Finding::Broken), _) => "simulator failed",
             (Some(Finding::Failing), _) => "always failing",
             (Some(Finding::Differs), _) => "failing only in the simulation",
             (Some(Finding::Unsupported), _) => "not supported",
@@ -185,6 +207,7 @@ impl From<Summary> for Record {
             seeds_left: 0,
             progress: None,
             verdict: None,
+            notes: vec![],
             is_unfinished: false,
             is_repeated: false,
             folder: PathBuf::new(),
@@ -202,7 +225,7 @@ impl Deref for Record {
 
 /// Returns the command that replays a token. Both parts come from a file, so the words of `options` are quoted again.
 pub(crate) fn replay_command(token: &str, options: Option<&str>) -> String {
-    let options = split_words(options.unwrap_or_default());
+    let options = printed_words(options.unwrap_or_default());
     format!("{} replay {}", command_name(), shell_words([token].into_iter().chain(options.iter().map(String::as_str))))
 }
 

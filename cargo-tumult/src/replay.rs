@@ -177,8 +177,8 @@ pub(crate) fn replay(args: &Replay) -> Result<ExitCode, Error> {
     let place = Place::of(&args.token, &args.origin)?;
     let search::Replay { path, seed, .. } = &args.token.contents;
     let verdict = |passes| format!("{path} {} with seed {seed}", if passes { "passes" } else { "fails" });
-    let mut variables: Vec<_> =
-        args.pcap.iter().map(|file| Ok(("TUMULT_PCAP", empty_capture(file)?))).collect::<Result<_, Error>>()?;
+    let capture = args.pcap.as_deref().map(|file| Capture::begin(file, &place.out()?)).transpose()?;
+    let mut variables: Vec<_> = capture.iter().map(|it| ("TUMULT_PCAP", it.temporary.clone())).collect();
     let passes = if args.trace {
         // The test writes the trace to a file, because its own output contains that of cargo and the harness.
         let out = place.out()?;
@@ -198,19 +198,40 @@ pub(crate) fn replay(args: &Replay) -> Result<ExitCode, Error> {
         output::line(verdict(passes))?;
         passes
     };
-    if let Some(file) = &args.pcap {
-        if !fs::metadata(file).is_ok_and(|file| file.len() > 0) {
-            return Err(Error::new(format!("write the capture to {}: see the output above", file.display())));
-        }
-        say(format_args!("wrote the packets to {}", file.display()));
-    }
+    capture.map_or(Ok(()), Capture::finish)?;
     Ok(if passes { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// Creates the file of `--pcap`, so that a wrong path is reported before the build. Returns its absolute path.
-fn empty_capture(file: &Path) -> Result<PathBuf, Error> {
-    let path = fs::write(file, []).and_then(|()| std::path::absolute(file));
-    path.map_err(|e| Error::new(format!("use `--pcap {}`: {e}; name a file in an existing folder", file.display())))
+/// The file of `--pcap`. The test writes another one first, so that an error leaves an earlier capture whole.
+struct Capture<'a> {
+    file: &'a Path,
+    temporary: PathBuf,
+}
+
+impl<'a> Capture<'a> {
+    /// Reports a wrong path before the build. `out` is the folder of artifacts.
+    fn begin(file: &'a Path, out: &Path) -> Result<Self, Error> {
+        let failed = || Error::new(format!("use `--pcap {}`: name a file in an existing folder", file.display()));
+        let is_valid = !file.is_dir() && file.with_file_name(".").is_dir();
+        let temporary = std::path::absolute(out.join(format!(".capture-{}", std::process::id())));
+        Ok(Self { file, temporary: temporary.ok().filter(|_| is_valid).ok_or_else(failed)? })
+    }
+
+    fn finish(self) -> Result<(), Error> {
+        let file = self.file.display();
+        let failed = |why: &dyn std::fmt::Display| Error::new(format!("write the capture to {file}: {why}"));
+        let packets = fs::read(&self.temporary).map_err(|_| failed(&"see the output above"))?;
+        // A rename would replace a link or a pipe.
+        fs::write(self.file, packets).map_err(|e| failed(&e))?;
+        say(format_args!("wrote the packets to {file}"));
+        Ok(())
+    }
+}
+
+impl Drop for Capture<'_> {
+    fn drop(&mut self) {
+        let _ = fs::remove_file(&self.temporary);
+    }
 }
 
 #[cfg(test)]

@@ -20,6 +20,7 @@ use crate::pictures::{Named, gallery};
 use crate::record::{Record, total};
 use crate::summaries::Summaries;
 use crate::text::visible;
+use crate::unfinished::Unfinished;
 use crate::workspace::{self, Workspace};
 
 /// The template of the page. It escapes the text that comes from tests.
@@ -30,6 +31,10 @@ struct Page {
     /// Number of tests that failed or did not finish, and of the latter alone.
     failed: usize,
     unfinished: usize,
+    /// Number of tests that the simulation does not support.
+    skipped: usize,
+    /// The message about a command that did not finish.
+    outdated: Option<String>,
     seeds: u64,
     virtual_time: String,
     signatures: Vec<Signature>,
@@ -95,6 +100,7 @@ pub(crate) fn report() -> Result<ExitCode, Error> {
     for test in unfinished {
         say(format_args!("note: {test} did not finish: it is still running, or its process was killed or crashed"));
     }
+    Unfinished::message(&out).inspect(|message| say(format_args!("note: {message}")));
     line(file.display())?;
     Ok(ExitCode::SUCCESS)
 }
@@ -143,6 +149,8 @@ impl Page {
         Self {
             failed: summaries.iter().filter(|s| s.is_failed()).count(),
             unfinished: summaries.iter().filter(|s| s.is_unfinished).count(),
+            skipped: summaries.iter().filter(|s| s.is_skipped()).count(),
+            outdated: Unfinished::message(out),
             seeds: total(summaries.iter().map(|s| s.seeds)),
             virtual_time: duration(Duration::from_nanos(total(summaries.iter().map(|s| s.virtual_ns)))),
             signatures: signatures.into_iter().map(|(text, tests)| Signature { text, tests }).collect(),

@@ -22,6 +22,7 @@ use crate::replay::Token;
 use crate::summaries::{Since, Summaries};
 use crate::table;
 use crate::text::shell_words;
+use crate::unfinished::Unfinished;
 use crate::workspace::{self, Workspace};
 
 /// Runs the tests.
@@ -40,7 +41,7 @@ pub(crate) fn run(args: &Run) -> Result<ExitCode, Error> {
     campaign::refuse(args)?;
     let packages = workspace.select(&manifest, &args.packages)?;
     let out = workspace.out()?;
-    let since = Since::now(&out)?;
+    let (since, mark) = (Since::now(&out)?, Unfinished::begin(&out));
     let modes = bundle::modes(packages.iter().filter_map(|name| workspace.package(name)));
     let filters = args.filter.as_ref().map_or_else(Vec::new, |filter| filters(filter, &modes));
     let mut tested = cargo::test(&arguments(args, &packages, &filters), &variables(args, &out))?;
@@ -49,7 +50,7 @@ pub(crate) fn run(args: &Run) -> Result<ExitCode, Error> {
     }
     if let Some(budget) = &args.budget {
         let suite = Suite { arguments: arguments(args, &packages, &[]), variables: variables(args, &out), out: &out };
-        let budget = humantime::parse_duration(budget).expect("the option was checked");
+        let budget = tumult_base::parse_duration(budget).expect("the option was checked");
         suite.spend(budget, Summaries::worst(&out, &packages, since).read, &mut tested)?;
     }
     let mut summaries = Summaries::worst(&out, &packages, since);
@@ -60,6 +61,7 @@ pub(crate) fn run(args: &Run) -> Result<ExitCode, Error> {
     if tested.success && tested.lines.ran == 0 && summaries.read.is_empty() {
         return Err(nothing_ran(args.filter.as_deref(), &packages, &modes));
     }
+    mark.finish()?;
     budget::note_failures(&summaries.read);
     let command = |s: &Record| {
         let token = s.token.as_ref()?;
@@ -75,11 +77,13 @@ pub(crate) fn run(args: &Run) -> Result<ExitCode, Error> {
 /// Runs experiment files, one after the other.
 fn run_files(args: &Run, files: &[&Path], begun: Instant) -> Result<ExitCode, Error> {
     let out = workspace::artifacts_of_files();
-    let since = Since::now(&out)?;
+    let (since, mark) = (Since::now(&out)?, Unfinished::begin(&out));
     let mut tested = Tested { success: true, lines: Lines::default() };
+    files::check(files, &variables(args, &out))?;
     for file in files {
         tested.success &= files::run(file, &variables(args, &out))?;
     }
+    mark.finish()?;
     let summaries = Summaries::worst(&out, &[files::PACKAGE.to_owned()], since);
     tested.lines.failed.extend(summaries.read.iter().filter(|s| s.is_failed()).map(|s| s.test.clone()));
     conclude(&summaries, &tested, Record::replay, &out, begun)

@@ -35,7 +35,7 @@ pub(crate) fn render(
     let several = others.iter().any(|s| s.package != others[0].package);
     let others: Vec<Row> = others.into_iter().map(|s| other(s, several)).collect();
     let failures = failures(summaries, failed, command);
-    let parts = [columns(modes), columns(others), budgets(summaries), failures];
+    let parts = [columns(modes), columns(others), budgets(summaries) + &notes(summaries), failures];
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n")
 }
 
@@ -109,6 +109,11 @@ fn budgets(summaries: &[Record]) -> String {
         format!("note: the time budget ended {} after {} seeds\n", one_line(&s.full_name()), s.seeds_of_all())
     };
     summaries.iter().filter(|s| s.seeds_left > 0).map(note).collect()
+}
+
+/// Lists the remarks of the tests.
+pub(crate) fn notes(summaries: &[Record]) -> String {
+    summaries.iter().flat_map(Record::remarks).map(|remark| ["note: ", &one_line(&remark), "\n"].concat()).collect()
 }
 
 fn wall_time(s: &Record) -> Duration {

@@ -2,21 +2,22 @@
 //!
 //! *Must never* let such text act as a command or as markup.
 
-use std::fmt::Write as _;
+pub(crate) use tumult_runner::text::{shell_words, visible};
 
-/// Replaces the characters that control a terminal, reorder text or are forbidden in XML by escapes such as `\u001b`,
-/// which are also valid in the strings of JSON. Line breaks and tabs stay.
-pub(crate) fn visible(text: &str) -> String {
-    let mut shown = String::with_capacity(text.len());
-    for c in text.chars() {
-        let is_special = matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{fffe}' | '\u{ffff}');
-        if is_special || (c.is_control() && !matches!(c, '\n' | '\t')) {
-            let _ = write!(shown, "\\u{:04x}", u32::from(c));
-        } else {
-            shown.push(c);
-        }
-    }
-    shown
+/// Like [`visible`], but the sequences that only choose colours stay.
+pub(crate) fn visible_in_colour(text: &str) -> String {
+    const START: &str = "\u{1b}[";
+    let mut parts = text.split(START);
+    let first = visible(parts.next().unwrap_or_default());
+    parts.fold(first, |shown, part| {
+        let is_colour = part.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';').starts_with('m');
+        shown + &if is_colour { START.to_owned() } else { visible(START) } + &visible(part)
+    })
+}
+
+/// Returns the words of a line of [`shell_words`].
+pub(crate) fn printed_words(line: &str) -> Vec<String> {
+    split_words(&tumult_runner::text::without_substitutions(line))
 }
 
 /// Like [`visible`], for text that must not begin another line.
@@ -40,16 +41,6 @@ pub(crate) fn markdown(text: &str) -> String {
     escaped
 }
 
-/// Joins words to a line that a POSIX shell splits into the same words.
-pub(crate) fn shell_words<S: AsRef<str>>(words: impl IntoIterator<Item = S>) -> String {
-    let quoted = |word: S| {
-        let word = one_line(word.as_ref());
-        let is_plain = !word.is_empty() && word.chars().all(|c| c.is_alphanumeric() || "-_:,./+=@".contains(c));
-        if is_plain { word } else { format!("'{}'", word.replace('\'', r"'\''")) }
-    };
-    words.into_iter().map(quoted).collect::<Vec<_>>().join(" ")
-}
-
 /// Splits a line as a POSIX shell does, or at its spaces if a quotation mark is not closed.
 pub(crate) fn split_words(line: &str) -> Vec<String> {
     shlex::split(line).unwrap_or_else(|| line.split_whitespace().map(str::to_owned).collect())
@@ -64,6 +55,7 @@ mod tests {
         assert_eq!(visible("a\u{1b}[2J\u{7}\r\u{9b}\u{202e}\u{ffff}"), r"a\u001b[2J\u0007\u000d\u009b\u202e\uffff");
         assert_eq!(visible("größe\t名前\n"), "größe\t名前\n");
         assert_eq!(one_line("a\r\nb\nREPLAY"), "a b REPLAY");
+        assert_eq!(visible_in_colour("\u{1b}[1;31mred\u{1b}[2J"), "\u{1b}[1;31mred\\u001b[2J");
     }
 
     #[test]
@@ -82,10 +74,14 @@ mod tests {
     #[cfg(unix)]
     #[test]
     fn shell_reads_the_same_words() {
-        let words = ["tm1:A-_", "x; echo two", "it's $(echo a) `echo b`", "", "*", "~"];
-        let line = shell_words(words);
-        assert!(line.starts_with("tm1:A-_ '"), "{line}");
-        let output = std::process::Command::new("sh").args(["-c", &format!("printf '%s\\n' {line}")]).output().unwrap();
-        assert_eq!(String::from_utf8(output.stdout).unwrap().lines().collect::<Vec<_>>(), words);
+        let plain = ["tm1:A-_", "x; echo two", "it's $(echo a) `echo b`", "", "*", "~", r#""$(printf 'a')" $'\n'"#];
+        let special = ["-a\tb\n1%s'\\n", "\u{1b}[2J größe\u{202e}\r"];
+        for (shell, words) in [("sh", &plain[..]), ("sh", &special), ("bash", &["key\n\n", "\n"])] {
+            let line = shell_words(words);
+            assert!(line == one_line(&line) && printed_words(&line) == words, "{line}");
+            let output = std::process::Command::new(shell).args(["-c", &format!("printf '%s\\0' {line}")]).output();
+            assert_eq!(String::from_utf8(output.unwrap().stdout).unwrap(), words.join("\0") + "\0");
+        }
+        assert!(shell_words(plain).starts_with("tm1:A-_ '"));
     }
 }

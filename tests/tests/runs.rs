@@ -285,3 +285,16 @@ fn receiver_in_another_process_learns_that_its_sender_was_killed() {
     });
     assert_eq!(sim.run().output::<bool>(receiver), Some(&true));
 }
+
+#[test]
+fn report_names_a_declared_fault_that_was_skipped() {
+    let surprises = |server_ms: u64| {
+        let mut sim = Sim::new(1);
+        let server = sim.process("server", move || sleep(MS(server_ms)));
+        sim.client("client", || sleep(MS(30)));
+        sim.fault(Fault::pause(server).at(MS(10)));
+        sim.run().surprises().iter().map(ToString::to_string).collect::<Vec<_>>()
+    };
+    assert!(matches!(&surprises(1)[..], [one] if one.starts_with("the fault `pause server` was skipped: ")));
+    assert_eq!(surprises(20), [""; 0]);
+}

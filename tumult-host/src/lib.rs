@@ -15,6 +15,9 @@ use std::io::Write as _;
 use std::path::Path;
 use std::process::ExitCode;
 
+use tumult_runner::search::check_environment;
+use tumult_runner::text::visible;
+
 /// The variable with the request of `ordinary`. Workers inherit it, unlike standard input.
 const REQUEST: &str = "TUMULT_REQUEST";
 
@@ -24,8 +27,24 @@ static DECODER: tumult_runner::protocols::Decoder = tumult_protocols::describe;
 
 /// Runs the simulations that `arguments` ask for. The main thread must call it, as workers repeat the command line.
 pub fn run(arguments: &[OsString]) -> ExitCode {
-    let passed = match arguments {
+    let passed = check_environment().map_err(|error| error.to_string()).and_then(|()| dispatch(arguments));
+    match passed {
+        Ok(true) => ExitCode::SUCCESS,
+        Ok(false) => ExitCode::FAILURE,
+        Err(message) => {
+            // There is no other place to report a write error.
+            let _ = writeln!(std::io::stderr(), "error: {}", visible(&message));
+            ExitCode::from(2)
+        }
+    }
+}
+
+fn dispatch(arguments: &[OsString]) -> Result<bool, String> {
+    match arguments {
         [command, file] if command == "run" => experiment_file::run(Path::new(file)),
+        [command, files @ ..] if command == "check" => {
+            experiment_file::check_all(files.iter().map(Path::new)).map(|()| true)
+        }
         [command] if command == "ordinary" => ordinary::run(&std::env::var(REQUEST).unwrap_or_default()),
         // Earlier releases of cargo-tumult pass the request as an argument.
         [command, request] if command == "ordinary" => ordinary::run(&request.to_string_lossy()),
@@ -33,14 +52,13 @@ pub fn run(arguments: &[OsString]) -> ExitCode {
             Err("invalid arguments: expected `run FILE` or `ordinary REQUEST`; `cargo tumult` starts this command"
                 .into())
         }
-    };
-    match passed {
-        Ok(true) => ExitCode::SUCCESS,
-        Ok(false) => ExitCode::FAILURE,
-        Err(message) => {
-            // There is no other place to report a write error.
-            let _ = writeln!(std::io::stderr(), "error: {message}");
-            ExitCode::from(2)
-        }
     }
+}
+
+/// Returns the error for a `variable` that asks for a search which only Rust tests can make.
+fn other_search(variable: &str, subject: &str) -> String {
+    format!(
+        "{variable} asks for a search that {subject} cannot have; unset it, or start the program with \
+         `process::command` in a `#[tumult_sim::test]`"
+    )
 }

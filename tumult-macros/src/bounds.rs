@@ -78,10 +78,9 @@ impl Bounds {
     }
 }
 
-/// Returns whether the text is a number with a unit that the library knows.
+/// Returns whether the text has a number and a unit. The library knows the units, and checks them before any run.
 fn is_duration(text: &str) -> bool {
-    let digits = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
-    digits.parse::<u64>().is_ok() && ["ms", "s", "m", "h"].contains(&&text[digits.len()..])
+    text.starts_with(|c: char| c.is_ascii_digit()) && text.ends_with(char::is_alphabetic)
 }
 
 #[cfg(test)]

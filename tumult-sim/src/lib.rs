@@ -127,7 +127,7 @@ pub use tumult_scenario::history;
 #[doc(inline)]
 pub use tumult_scenario::invariant::{Invariant, InvariantInfo, Observed, Verdict};
 #[doc(inline)]
-pub use tumult_scenario::sim::{AliasSetter, LinkSetter, MachineSetter, Process, Report, Sim, SimConfig};
+pub use tumult_scenario::sim::{AliasSetter, LinkSetter, MachineSetter, Process, Report, Sim, SimConfig, Surprise};
 #[doc(inline)]
 pub use tumult_scenario::{buggify, reachable, sometimes, unreachable, violated};
 #[doc(inline)]

@@ -16,7 +16,7 @@ use crate::args::Origin;
 use crate::error::Error;
 use crate::output::{line, say};
 use crate::replay::{Place, Token};
-use crate::text::split_words;
+use crate::text::{shell_words, split_words};
 
 const SCRIPT: &str = include_str!("commands.py");
 /// The file with the output of the replay.
@@ -120,6 +120,9 @@ fn output(args: &Debugging) -> Result<Output, Error> {
             Err(Error::new(format!("write the disk to `{}`: it exists; name a new or empty folder", to.display())))
         }
         (Some(to), _) => absolute(to).map(Output::Disk),
+        (_, Some(_)) if !args.token.contents.has_executables => {
+            Err(Error::new("use `--core`: only an executable has a core file, and this token names none; remove it"))
+        }
         (_, Some(to)) => absolute(to).map(Output::Core),
         _ if cfg!(target_os = "linux") => Ok(Output::Debugger),
         _ => Err(Error::new("start a debugger: this needs Linux; `--disk` works on each system")),
@@ -164,7 +167,10 @@ fn write_state(replaying: &Replaying, folder: &Path, to: &Path) -> Result<(), Er
     let (to, moment) = (to.display(), position.text);
     match state {
         State::Disk(process) => line(format_args!("wrote the disk of {process} to {to}, after {moment}")),
-        State::Core(executable, _) => line(format_args!("stopped at {moment}\ngdb {} {to}", executable.display())),
+        State::Core(executable, _) => line(format_args!(
+            "stopped at {moment}\ngdb {}",
+            shell_words([executable.display().to_string(), to.to_string()])
+        )),
         State::Error(error) => Err(Error::new(error)),
         State::Waiting(..) => unreachable!("a run waits only for a debugger"),
     }

@@ -1,13 +1,41 @@
 //! Combines the summaries of each test. The result of shares equals that of one machine with all seeds, except for the
 //! real time.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use tumult_runner::search::census::Finding;
+use tumult_runner::search::Status;
+use tumult_runner::search::census::{Finding, Tally};
 
 use super::failures::size;
 use super::{Machine, shares};
 use crate::record::{Record, total};
+
+/// Corrects the verdicts of shares in all of whose seeds a test fails or hangs, if it does not on another machine.
+pub(super) fn find_flaky_tests(machines: &mut [Machine]) {
+    let records = machines.iter().flat_map(|machine| &machine.records);
+    let good: BTreeSet<String> = records.filter(|it| tally(it).has_good_seed()).map(Record::full_name).collect();
+    for record in machines.iter_mut().flat_map(|machine| &mut machine.records) {
+        let name = record.full_name();
+        if tally(record).has_bad_seed()
+            && good.contains(&name)
+            && let Some(verdict) = &mut record.verdict
+        {
+            (verdict.finding, record.summary.status) = (Finding::Flaky, Status::Failed);
+            record.summary.signature.get_or_insert_with(|| format!("{name}: {}", verdict.reason));
+        }
+    }
+}
+
+/// Returns the results of the seeds of an ordinary test. The files of earlier versions count only failures.
+fn tally(record: &Record) -> Tally {
+    record.verdict.as_ref().and_then(|verdict| verdict.seeds).unwrap_or_else(|| match record.finding() {
+        Some(Finding::Flaky | Finding::Failing | Finding::Differs) => {
+            Tally { passed: record.seeds.saturating_sub(record.failures), failed: record.failures, ..Tally::default() }
+        }
+        Some(Finding::Passed) => Tally { passed: record.seeds, ..Tally::default() },
+        _ => Tally::default(),
+    })
+}
 
 /// Returns one record for each test, sorted by package and test.
 pub(super) fn join(machines: &[Machine]) -> Vec<Record> {
@@ -16,7 +44,10 @@ pub(super) fn join(machines: &[Machine]) -> Vec<Record> {
 
 fn of(shares: &[&Record]) -> Record {
     // The smallest failing run represents the test. A share without seeds only says that another machine ran the test.
-    let failing = shares.iter().filter(|s| s.is_failed()).min_by_key(|s| (s.is_unfinished, size(s.token.as_deref())));
+    let failing = shares
+        .iter()
+        .filter(|s| s.is_failed())
+        .min_by_key(|s| (s.is_unfinished, s.finding(), size(s.token.as_deref())));
     let unsupported = shares.iter().find(|s| s.finding() == Some(Finding::Unsupported));
     let first = *failing.or(unsupported).or_else(|| shares.iter().find(|s| s.seeds > 0)).unwrap_or(&shares[0]);
     let mut joined = first.summary.clone();
@@ -37,21 +68,13 @@ fn of(shares: &[&Record]) -> Record {
     joined.score = (weight > 0.0).then(|| scored.iter().map(|(score, seeds)| score * seeds).sum::<f64>() / weight);
     // A site is unreached only if no share reached it.
     joined.gaps.retain(|gap| ran.iter().all(|s| s.gaps.contains(gap)));
-    let mut verdict = first.verdict.clone();
-    // A flaky test can fail in all seeds of one share.
-    if let Some(verdict) = &mut verdict
-        && matches!(verdict.finding, Finding::Failing | Finding::Differs)
-        && joined.failures < joined.seeds
-        && ran.iter().any(|s| matches!(s.finding(), Some(Finding::Passed | Finding::Flaky)))
-    {
-        verdict.finding = Finding::Flaky;
-    }
-    Record { share: None, verdict, seeds_left: sum(|s| s.seeds_left), summary: joined, ..first.clone() }
+    let notes = shares.iter().flat_map(|s| s.notes.clone()).collect::<BTreeSet<_>>().into_iter().collect();
+    Record { share: None, notes, seeds_left: sum(|s| s.seeds_left), summary: joined, ..first.clone() }
 }
 
 #[cfg(test)]
 mod tests {
-    use tumult_runner::search::{Status, Summary};
+    use tumult_runner::search::Summary;
 
     use super::*;
     use crate::table::tests::summary;

@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 
 use askama::Template;
-use tumult_runner::search::census::Finding;
 
 use super::Failure;
 use crate::record::Record;
@@ -48,11 +47,7 @@ impl<'a> JUnit<'a> {
             suites.entry(&test.package).or_default().push(Case {
                 name: &test.test,
                 seconds: format!("{:.3}", test.wall_ms as f64 / 1000.0),
-                unsupported: test
-                    .verdict
-                    .as_ref()
-                    .filter(|it| it.finding == Finding::Unsupported)
-                    .map(|it| &*it.reason),
+                unsupported: test.verdict.as_ref().filter(|_| test.is_skipped()).map(|it| &*it.reason),
                 failures: own.map(|failure| (failure, text(test, failure))).collect(),
             });
         }

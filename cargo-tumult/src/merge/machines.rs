@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use crate::error::Error;
 use crate::record::Record;
 use crate::summaries::{Since, Summaries};
+use crate::unfinished::Unfinished;
 
 /// The results of one machine.
 #[derive(Debug, Default)]
@@ -16,7 +17,7 @@ pub(crate) struct Machine {
     pub(super) name: String,
     pub(super) folder: PathBuf,
     pub(super) records: Vec<Record>,
-    /// An error message for each summary that could not be read.
+    /// An error message for each summary that could not be read, and for a command that did not finish.
     pub(super) damaged: Vec<String>,
 }
 
@@ -24,7 +25,8 @@ impl Machine {
     fn read(folder: &Path) -> Self {
         let name_of = |path: PathBuf| Some(path.file_name()?.to_str()?.to_owned());
         let packages: Vec<String> = subfolders(folder).into_iter().flatten().filter_map(name_of).collect();
-        let Summaries { read: records, skipped: damaged, .. } = Summaries::worst(folder, &packages, Since::EVER);
+        let Summaries { read: records, skipped: mut damaged, .. } = Summaries::worst(folder, &packages, Since::EVER);
+        damaged.extend(Unfinished::message(folder));
         let whole = folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
         let name = whole.file_name().unwrap_or_default().to_string_lossy().into_owned();
         Self { name, folder: folder.to_owned(), records, damaged }

@@ -28,7 +28,7 @@ use crate::human::{count, duration};
 use crate::output::{line, say};
 use crate::record::{Record, total};
 use crate::text::{one_line, visible};
-use crate::{ordinary, table, workspace};
+use crate::{ordinary, table, unfinished, workspace};
 
 use failures::Failure;
 use junit::JUnit;
@@ -55,13 +55,16 @@ pub(crate) fn merge(args: &Merge) -> Result<ExitCode, Error> {
         Some(out) => out.clone(),
         None => workspace::artifacts()?.with_file_name("tumult-merged"),
     };
+    unfinished::remove(&out.join("junit.xml"))?;
     let (mut machines, mut missing) = machines::read(&args.folders)?;
     for note in shares::count_once(&mut machines) {
         say(format_args!("note: {}", one_line(&note)));
     }
     missing.extend(shares::missing(&machines));
     missing.extend(machines.iter().flat_map(|machine| machine.damaged.clone()));
+    joined::find_flaky_tests(&mut machines);
     let tests = joined::join(&machines);
+    missing.extend(ordinary::nothing_simulated(&tests).map(|error| error.to_string()));
     let last = Night::read(&args.last.clone().unwrap_or_else(|| out.join("merged.json")), args.last.is_some())?;
     let mut night = Night::of(&machines, last);
     fs::create_dir_all(&out).map_err(|e| failed("create", &out, &e))?;
@@ -93,7 +96,8 @@ pub(crate) fn write_junit(file: &Path, records: &[Record]) -> Result<(), Error> 
     let failures: Vec<Failure> = failures::group(&[machine]).into_values().collect();
     let folder = file.parent().unwrap_or(file);
     fs::create_dir_all(folder).map_err(|e| failed("create", folder, &e))?;
-    replace(file, &rendered(JUnit::of(records, &failures, &[]).render())?)
+    let missing = ordinary::nothing_simulated(records).map(|error| error.to_string());
+    replace(file, &rendered(JUnit::of(records, &failures, missing.as_slice()).render())?)
 }
 
 /// Returns the text of a template. XML forbids most control characters even as entities.
@@ -130,6 +134,8 @@ impl Merged<'_> {
         let failed = self.tests.iter().filter(|test| test.is_failed()).count() - unfinished;
         let mut problems = table::problems(failed, unfinished);
         problems.extend((!self.missing.is_empty()).then(|| "results are missing".to_owned()));
+        let skipped = self.tests.iter().filter(|test| test.is_skipped()).count();
+        problems.extend((skipped > 0).then(|| format!("{skipped} not supported")));
         let verdict = if problems.is_empty() { "all passed".to_owned() } else { problems.join(", ") };
         let (tests, machines) = (count(self.tests.len() as u64, "test"), count(self.machines as u64, "machine"));
         line(format_args!("{tests} with {} on {machines}: {verdict}", count(self.seeds, "seed")))

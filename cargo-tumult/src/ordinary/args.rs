@@ -118,6 +118,9 @@ pub(super) struct Search {
     #[arg(long, short, visible_alias = "test-threads", value_name = "N")]
     #[arg(value_parser = at_least_one, allow_negative_numbers = true)]
     jobs: Option<u64>,
+    /// Fail for each test that the simulation does not support.
+    #[arg(long)]
+    pub(super) deny_unsupported: bool,
 }
 
 impl Search {
@@ -149,7 +152,8 @@ pub(crate) struct Machine {
     /// Faults to inject, separated by commas [default: none].
     #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = fault_names())]
     pub(super) faults: Vec<String>,
-    /// Virtual time after which a run fails as hung, and real time for a native run [default: 5m].
+    /// Virtual time after which a run fails as hung, and real time for a native run [default: a run
+    /// hangs if it makes no progress].
     #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
     pub(super) timeout: Option<String>,
     /// Set an environment variable, or pass on the real one; can be repeated.

@@ -16,8 +16,6 @@ use crate::text::shell_words;
 
 /// The package of all programs, in tokens and in the folder of artifacts.
 pub(crate) const PROGRAMS: &str = "executed-programs";
-/// The default of `--timeout`.
-const TIMEOUT: &str = "5m";
 
 /// A test or a program, with its machine. tumult-host documents the fields.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -33,9 +31,10 @@ pub(super) struct Request {
     directory: PathBuf,
     folders: Vec<PathBuf>,
     faults: Vec<String>,
-    timeout: Duration,
+    timeout: Option<Duration>,
     is_test: bool,
     pub(super) runs_natively: bool,
+    pub(super) denies_unsupported: bool,
 }
 
 impl Request {
@@ -46,7 +45,7 @@ impl Request {
         }
         let all = machine.faults.iter().any(|name| name == ALL_FAULTS);
         let faults = OrdinaryFault::ALL.iter().map(ToString::to_string).filter(|it| all || machine.faults.contains(it));
-        let timeout = humantime::parse_duration(machine.timeout.as_deref().unwrap_or(TIMEOUT));
+        let timeout = machine.timeout.as_deref().map(tumult_base::parse_duration).transpose();
         Ok(Self {
             version: env!("CARGO_PKG_VERSION"),
             options: shell_words(machine.options()),
@@ -70,7 +69,7 @@ impl Request {
             name_in_harness: test.name_in_harness().to_owned(),
             options: format!("{} {}", shell_words(build), self.options),
             program: start.program.clone(),
-            arguments: test.arguments(),
+            arguments: test.arguments.clone(),
             variables: [&start.variables[..], &self.variables].concat(),
             directory: start.directory.clone(),
             folders: folders.filter(|folder| folder.is_absolute() && folder.is_dir()).collect(),
@@ -85,7 +84,7 @@ impl Request {
         let line = shlex::try_join(command.iter().map(String::as_str)).expect("an argument has no zero byte");
         let name = Path::new(program).file_name().unwrap_or_default().to_string_lossy();
         let words: Vec<&str> = [&*name].into_iter().chain(arguments.iter().map(String::as_str)).collect();
-        let quoted = shlex::try_quote(&line).expect("an argument has no zero byte");
+        let quoted = shell_words([line]);
         Ok(Self {
             package: PROGRAMS.to_owned(),
             name: file_name(&words.join(" ")),

@@ -17,6 +17,8 @@ pub(super) struct Listed<'a> {
     /// The name in the harness; `None` if the binary has no harness.
     in_harness: Option<String>,
     pub(super) is_ignored: bool,
+    /// The arguments that run only this test.
+    pub(super) arguments: Vec<String>,
 }
 
 impl Listed<'_> {
@@ -29,38 +31,59 @@ impl Listed<'_> {
     pub(super) fn name(&self) -> String {
         file_name(&format!("{}::{}", self.binary.label, self.name_in_harness()))
     }
-
-    /// Returns the arguments that run only this test. Captured output would be lost if the test hangs or aborts.
-    pub(super) fn arguments(&self) -> Vec<String> {
-        let options = ["--exact", "--include-ignored", "--nocapture", "--quiet", "--test-threads=1"].map(str::to_owned);
-        self.in_harness.iter().flat_map(|name| [name.clone()].into_iter().chain(options.clone())).collect()
-    }
 }
 
 /// Returns the tests of a binary. Without a harness, the binary runs once natively, because it ignores `--list`.
 pub(super) fn list(binary: &Binary) -> Result<Vec<Listed<'_>>, Error> {
-    let Some(all) = ask(binary, &["--list"])? else {
-        return Ok(vec![Listed { binary, in_harness: None, is_ignored: false }]);
-    };
-    let ignored = if all.is_empty() { vec![] } else { ask(binary, &["--list", "--ignored"])?.unwrap_or_default() };
-    Ok(all
-        .into_iter()
-        .map(|name| Listed { binary, is_ignored: ignored.contains(&name), in_harness: Some(name) })
-        .collect())
+    let whole = || vec![Listed { binary, in_harness: None, is_ignored: false, arguments: vec![] }];
+    let text = ask(binary, &[])?;
+    let Some(all) = names(&text) else { return Ok(whole()) };
+    // Only the standard harness ends its list with the numbers of tests and benchmarks.
+    let is_standard = text.lines().last().is_some_and(|last| last.contains(" benchmark") && !last.contains(':'));
+    let ignored = if all.is_empty() { vec![] } else { names(&ask(binary, &["--ignored"])?).unwrap_or_default() };
+    let mut tests = vec![];
+    for name in &all {
+        let is_ignored = ignored.contains(name);
+        // Captured output would be lost if the test hangs or aborts.
+        let standard = vec![name, "--exact", "--include-ignored", "--nocapture", "--quiet", "--test-threads=1"];
+        let Some(arguments) = (if is_standard { Some(standard) } else { selection(binary, name, is_ignored)? }) else {
+            return Ok(whole());
+        };
+        let arguments = arguments.into_iter().map(str::to_owned).collect();
+        tests.push(Listed { binary, in_harness: Some(name.clone()), is_ignored, arguments });
+    }
+    Ok(tests)
 }
 
-/// Returns the names that the binary prints, or `None` if its output is no list.
-fn ask(binary: &Binary, arguments: &[&str]) -> Result<Option<Vec<String>>, Error> {
+/// Returns the arguments with which another harness selects a test. They are those of nextest, which most support.
+fn selection<'a>(binary: &Binary, name: &'a str, is_ignored: bool) -> Result<Option<Vec<&'a str>>, Error> {
+    // Older versions of libtest-mimic list a test as `[kind] name`, but find it only by the name.
+    let without_kind = name.strip_prefix('[').and_then(|rest| Some(rest.split_once("] ")?.1));
+    for filter in [name].into_iter().chain(without_kind) {
+        let arguments: Vec<&str> =
+            [filter, "--exact", "--nocapture"].into_iter().chain(is_ignored.then_some("--ignored")).collect();
+        if names(&ask(binary, &arguments)?).is_some_and(|listed| listed.iter().any(|it| it == name)) {
+            return Ok(Some(arguments));
+        }
+    }
+    Ok(None)
+}
+
+/// Returns the output of `--list` with these arguments; nothing if the binary fails.
+fn ask(binary: &Binary, arguments: &[&str]) -> Result<String, Error> {
     let start = &binary.start;
     let mut command = Command::new(&start.program);
-    command.args(arguments).envs(start.variables.iter().cloned()).current_dir(&start.directory).stdin(Stdio::null());
+    command.arg("--list").args(arguments).stdin(Stdio::null());
+    command.envs(start.variables.iter().cloned()).current_dir(&start.directory);
     let output = command.output().map_err(|e| Error::new(format!("start {}: {e}", start.program.display())))?;
-    Ok(names(&String::from_utf8_lossy(&output.stdout)).filter(|_| output.status.success()))
+    Ok(if output.status.success() { String::from_utf8_lossy(&output.stdout).into_owned() } else { String::new() })
 }
 
 /// Parses a list. Other test runners read it too, so its form is stable. `cargo test` runs a benchmark once, as a test.
 fn names(list: &str) -> Option<Vec<String>> {
-    let name = |line: &str| line.strip_suffix(": test").or_else(|| line.strip_suffix(": benchmark")).map(str::to_owned);
+    let name = |line: &str| {
+        [": test", ": benchmark", ": bench"].iter().find_map(|end| line.strip_suffix(end)).map(str::to_owned)
+    };
     let names: Vec<String> = list.lines().filter_map(name).collect();
     (!names.is_empty() || list.contains("0 tests, 0 benchmarks")).then_some(names)
 }

@@ -27,25 +27,49 @@ use crate::output::{line, print};
 use crate::record::Record;
 use crate::summaries::{self, Since};
 use crate::text::{one_line, split_words};
+use crate::unfinished::{self, Unfinished};
 use crate::workspace::{self, Workspace};
 
 pub(crate) use args::{Build, Exec, Machine, Test};
 pub(crate) use binaries::describe;
 pub(crate) use host::PROGRAMS;
 use host::{Host, Request};
-pub(crate) use results::table;
+pub(crate) use results::{nothing_simulated, table};
 use schedule::Schedule;
 
 /// Builds and runs the tests, and prints the table.
 pub(crate) fn test(args: &Test) -> Result<ExitCode, Error> {
-    let (mut machine, jobs) = (Request::on(&args.machine)?, args.search.jobs()?);
-    machine.runs_natively = !args.no_native;
-    let workspace = args.build.workspace()?;
+    let workspace = args.build.workspace();
+    if args.list {
+        let print = |request: &Request| line(format_args!("{} {}", request.package, request.name));
+        return requests(args, &workspace?)?.iter().try_for_each(print).map(|()| ExitCode::SUCCESS);
+    }
+    let out = workspace.as_ref().map_or_else(|_| Ok(workspace::artifacts_of_files()), Workspace::out)?;
+    let junit = args.junit.clone().unwrap_or_else(|| out.join("junit.xml"));
+    unfinished::remove(&junit)?;
+    let (workspace, mark) = (workspace?, Unfinished::begin(&out));
+    let (jobs, requests) = (args.search.jobs()?, requests(args, &workspace)?);
+    // With few tests, the seeds of each run in parallel.
+    let variables = args.search.variables(jobs.div_ceil(requests.len()), out.clone());
+    let host = Host::find(&variables)?;
+    let begun = Instant::now();
+    let (jobs, stops_at_failure, shows_output) = (jobs.min(requests.len()), args.fail_fast, args.search.seed.is_some());
+    let records =
+        Schedule { host: &host, requests: &requests, jobs, stops_at_failure, shows_output, out: &out }.run()?;
+    merge::write_junit(&junit, &records)?;
+    mark.finish()?;
+    conclude(&records, requests.len() - records.len(), begun)
+}
+
+/// Builds the tests, and returns the requests of those that the options select.
+fn requests(args: &Test, workspace: &Workspace) -> Result<Vec<Request>, Error> {
+    let mut machine = Request::on(&args.machine)?;
+    (machine.runs_natively, machine.denies_unsupported) = (!args.no_native, args.search.deny_unsupported);
     let options = args.build.options_or(workspace.default_selection());
-    let binaries = binaries::build(&workspace, &args.build, &options, &args.targets.options())?;
+    let binaries = binaries::build(workspace, &args.build, &options, &args.targets.options())?;
     let tests: Vec<_> =
         binaries.iter().map(listing::list).collect::<Result<Vec<_>, _>>()?.into_iter().flatten().collect();
-    let folders = folders(&workspace, &args.build);
+    let folders = folders(workspace, &args.build);
     let selected = tests.iter().filter(|test| args.filter.selects(test.name_in_harness(), test.is_ignored));
     let requests: Vec<Request> = selected.map(|test| machine.for_test(test, &options, &folders)).collect();
     if requests.is_empty() {
@@ -56,25 +80,13 @@ pub(crate) fn test(args: &Test) -> Result<ExitCode, Error> {
         };
         return Err(Error::new(format!("find a test: {why}; `--list --include-ignored` prints all")));
     }
-    if args.list {
-        requests.iter().try_for_each(|request| line(format_args!("{} {}", request.package, request.name)))?;
-        return Ok(ExitCode::SUCCESS);
-    }
-    let out = workspace.out()?;
-    // With few tests, the seeds of each run in parallel.
-    let variables = args.search.variables(jobs.div_ceil(requests.len()), out.clone());
-    let host = Host::find(&variables)?;
-    let begun = Instant::now();
-    let (jobs, stops_at_failure, shows_output) = (jobs.min(requests.len()), args.fail_fast, args.search.seed.is_some());
-    let records =
-        Schedule { host: &host, requests: &requests, jobs, stops_at_failure, shows_output, out: &out }.run()?;
-    merge::write_junit(&args.junit.clone().unwrap_or_else(|| out.join("junit.xml")), &records)?;
-    conclude(&records, requests.len() - records.len(), begun)
+    Ok(requests)
 }
 
 /// Runs a program, and prints the table if it has run with several seeds.
 pub(crate) fn exec(args: &Exec) -> Result<ExitCode, Error> {
-    let request = Request::on(&args.machine)?.for_program(&args.command)?;
+    let mut request = Request::on(&args.machine)?.for_program(&args.command)?;
+    request.denies_unsupported = args.search.deny_unsupported;
     let out = workspace::artifacts_of_files();
     let variables = args.search.variables(args.search.jobs()?, out.clone());
     let host = Host::find(&variables)?;
@@ -145,8 +157,6 @@ fn conclude(records: &[Record], not_run: usize, begun: Instant) -> Result<ExitCo
     }
     let not_run = if not_run > 0 { format!(", {not_run} not run") } else { String::new() };
     line(format_args!("\n{}{not_run} in {}", results::closing(records), duration(begun.elapsed())))?;
-    if records.iter().all(|record| record.finding() == Some(Finding::Unsupported)) {
-        return Err(Error::new("simulate any test: see the table above"));
-    }
+    nothing_simulated(records).map_or(Ok(()), Err)?;
     Ok(if records.iter().any(Record::is_failed) { ExitCode::FAILURE } else { ExitCode::SUCCESS })
 }

@@ -2,9 +2,10 @@
 
 use tumult_runner::search::census::Finding;
 
+use crate::error::Error;
 use crate::human::count;
 use crate::record::{Record, total};
-use crate::table::columns;
+use crate::table::{columns, notes};
 
 /// Maximum length of the reason in the table, in characters. The report has all of it.
 const REASON_LEN_MAX: usize = 100;
@@ -14,7 +15,7 @@ pub(crate) fn table(records: &[Record]) -> String {
     let several = records.iter().any(|record| record.package != records[0].package);
     let row = |record: &Record| {
         let share = match record.finding() {
-            Some(Finding::Flaky) => {
+            Some(Finding::Flaky | Finding::Broken) if record.failures > 0 => {
                 let percent = 100.0 * record.failures as f64 / record.seeds as f64;
                 let digits = usize::from(percent < 10.0) + usize::from(percent < 1.0);
                 format!("{} of {} seeds ({percent:.digits$} %)", record.failures, record.seeds)
@@ -28,7 +29,13 @@ pub(crate) fn table(records: &[Record]) -> String {
         vec![record.outcome().to_owned(), name, share, reason + rest.next().map_or("", |_| "…")]
     };
     let notable = |record: &&Record| record.is_failed() || record.finding() == Some(Finding::Unsupported);
-    columns(by_urgency(records).into_iter().filter(notable).map(row).collect())
+    columns(by_urgency(records).into_iter().filter(notable).map(row).collect()) + &notes(records)
+}
+
+/// Returns the error for results of which none has a verdict of the simulation.
+pub(crate) fn nothing_simulated(records: &[Record]) -> Option<Error> {
+    let is_nothing = !records.is_empty() && records.iter().all(Record::is_skipped);
+    is_nothing.then(|| Error::new("simulate any test: the simulation supports none of them"))
 }
 
 /// Returns the closing line, such as `12 tests with 240 seeds: 1 flaky, 11 passed`.

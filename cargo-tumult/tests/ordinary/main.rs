@@ -5,6 +5,8 @@
 mod endings;
 mod instrumented;
 mod programs;
+mod tokens;
+mod verdicts;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -19,7 +21,7 @@ static PACKAGE: LazyLock<PathBuf> = LazyLock::new(|| {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("ordinary shop");
     let _ = fs::remove_dir_all(&folder);
     let manifest = "[package]\nname = 'shop'\nedition = '2024'\n[workspace]\nmembers = ['macros']\n[features]\nmore = []\n\
-                    [[test]]\nname = 'bare'\nharness = false\n";
+                    [[test]]\nname = 'bare'\nharness = false\n[[test]]\nname = 'custom'\nharness = false\n";
     for (path, text) in [
         ("Cargo.toml", manifest),
         (".cargo/config.toml", "[env]\nFROM_CONFIG = 'yes'\n"),
@@ -28,6 +30,8 @@ static PACKAGE: LazyLock<PathBuf> = LazyLock::new(|| {
         ("macros/src/lib.rs", "#[test] fn needs_the_libraries_of_the_compiler() {}"),
         ("tests/bare.rs", "fn main() {}"),
         ("tests/counters.rs", include_str!("suite/counters.rs")),
+        ("tests/custom.rs", include_str!("suite/custom.rs")),
+        ("tests/outcomes.rs", include_str!("suite/outcomes.rs")),
         ("tests/daemon.rs", include_str!("suite/daemon.rs")),
         ("tests/signals.rs", include_str!("suite/signals.rs")),
         ("tests/other.rs", "mod planted { #[test] fn is_broken() {} }"),
@@ -117,6 +121,7 @@ fn sound_tests_pass_and_change_no_real_file() {
     assert!(!PACKAGE.join("written").exists());
     assert!(user.read("out/junit.xml").contains(r#"<testsuites name="tumult" tests="4" failures="0""#));
     user.run("cargo tumult test --lib --ignored --env FROM_SHELL --time 1h --seeds 2").has(0, &["2 seeds: 1 passed"]);
+    user.run("FROM_CONFIG=yes cargo tumult test --lib uses_the --seeds 1").has(0, &["1 passed"]);
     user.run("cd macros && cargo tumult test --seeds 1").has(0, &["1 test with 1 seed: 1 passed"]);
     user.run("cargo tumult test --lib --exact sound::sleeps --time 1ms").has(0, &["1 passed"]);
 }
@@ -239,6 +244,10 @@ fn invalid_input_is_refused_with_a_fix() {
         ("cargo tumult test no_such_name", 1, "the filters select none"),
         ("TUMULT_SHARD=3/2 cargo tumult test sleeps", 1, "TUMULT_SHARD=`3/2`"),
         ("cd / && cargo tumult test", 1, "could not find `Cargo.toml`"),
+        ("TUMULT_WATCHDOG=5s cargo tumult exec true", 1, "TUMULT_WATCHDOG=`5s`: expected two durations"),
+        ("TUMULT_CRASH_STATES=4 cargo tumult exec true", 1, "TUMULT_CRASH_STATES asks for a search that `exec`"),
+        ("TUMULT_SEARCH=guided cargo tumult test --lib sleeps", 1, "TUMULT_SEARCH asks for a search"),
+        (r#"cd "$OWN"; printf '#!/bin/sh\r\n' >dos; chmod +x dos; cargo tumult exec ./dos"#, 1, "carriage return"),
         ("cargo tumult exec", 2, "<PROGRAM>"),
         ("cargo tumult exec -- no-such-program", 1, "no folder of PATH has this executable"),
     ] {

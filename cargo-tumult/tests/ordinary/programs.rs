@@ -50,8 +50,15 @@ fn printed_commands_of_tumult_work_without_cargo_and_outside_of_the_path() {
 #[test]
 fn debug_stops_the_run_of_a_program() {
     let user = User::new("debug");
-    let found = user.run("cargo tumult exec --seeds 1 -- sh -c 'echo last >/tmp/words; exit 1'");
+    let script = "echo last >/tmp/words; ln -s ../../../tmp/words /tmp/up; ln /tmp/up /up; exit 1";
+    let found = user.run(&format!("cargo tumult exec --seeds 1 -- sh -c '{script}'"));
     let debug = found.line("REPLAY ").replace(" replay ", " debug ");
     user.run(&format!("{debug} --disk \"$OWN/disk\"")).has(0, &["wrote the disk of program"]);
-    assert_eq!(user.read("disk/tmp/words"), "last\n");
+    assert_eq!(["tmp/words", "tmp/up", "up"].map(|path| user.read(&format!("disk/{path}"))), ["last\n"; 3]);
+}
+
+#[test]
+fn endless_writer_fills_its_disk() {
+    let script = "fallocate -l 3G /all && dd if=/dev/zero of=/all bs=1M conv=notrunc 2>&1 | grep ^2147483648";
+    User::new("writer").run(&format!("cargo tumult exec --seeds 1 -- sh -c '{script}'")).has(0, &["1 passed"]);
 }

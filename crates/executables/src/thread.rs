@@ -10,6 +10,7 @@ use tumult_interpose::fork;
 use tumult_linux::inspection;
 use tumult_linux::remote::{Proxy, Remote as _};
 use tumult_runtime::runtime::busy_thread;
+use tumult_runtime::runtime::executables::Limit;
 
 use crate::confinement::TICK;
 use crate::cpuid;
@@ -115,7 +116,8 @@ impl Thread {
     /// Warns of a thread that has `computed` without a call for long, and fails the run at the limit of the watchdog.
     fn check_limits(&self, computed: Duration) {
         let Some((warn, abort)) = busy_thread::limits() else { return };
-        let describe = |seconds| {
+        let describe = |limit: Duration| {
+            let seconds = limit.as_secs_f64();
             format!(
                 "a thread of `{}` has made no system call for {seconds} s of CPU time, and is at {}; a loop that \
                  counts while it waits for another thread must yield or sleep (TUMULT_WATCHDOG sets the limit)",
@@ -123,11 +125,11 @@ impl Thread {
                 self.place()
             )
         };
-        if computed >= Duration::from_secs(abort).max(TICK) {
-            inspection::note_failure(true);
+        if computed >= abort.max(TICK) {
+            inspection::note_failure(Limit::Watchdog(abort));
             self.proxy.fail(describe(abort));
         }
-        if computed == Duration::from_secs(warn).max(TICK) {
+        if computed.checked_sub(warn.max(TICK)).is_some_and(|late| late < TICK) {
             fork::print_now(format_args!("tumult: {}", describe(warn)));
         }
     }
@@ -185,7 +187,7 @@ impl Thread {
 
     /// Fails the run, because the thread has used `what`.
     pub(crate) fn refuse(&self, what: &str) -> ! {
-        inspection::note_failure(false);
+        inspection::note_failure(Limit::Unsupported(what.to_owned()));
         self.proxy.fail(format!(
             "`{}` used {what}, which the simulation does not support; docs/testing-executables.md lists the limits",
             self.process.executable()

@@ -126,9 +126,9 @@ pub fn is_strict() -> bool {
     *IS_STRICT.get_or_init(|| {
         #[allow(clippy::disallowed_methods, reason = "the variable makes no difference for calls through libc")]
         let asked = outside(|| std::env::var("TUMULT_STRICT"));
-        match asked.as_deref() {
+        match asked.as_deref().map(str::trim) {
             Ok("off") => false,
-            Ok("on") | Err(_) => true,
+            Ok("on" | "") | Err(_) => true,
             Ok(other) => panic!("invalid value `{other}` of TUMULT_STRICT: expected `on` or `off`"),
         }
     })

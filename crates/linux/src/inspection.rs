@@ -5,9 +5,10 @@
 use std::ffi::c_int;
 use std::io;
 use std::path::Path;
+use std::time::Duration;
 
 use tumult_base::ProcessId;
-use tumult_runtime::runtime::executables::{Crash, ForeignStack};
+use tumult_runtime::runtime::executables::{Crash, ForeignStack, LONG_WAITS, Limit};
 use tumult_runtime::runtime::{self, Moment, ThreadRow};
 
 use crate::process::Process;
@@ -47,17 +48,20 @@ pub fn note_file(path: &str) {
     me().inspect(|me| runtime::current().executables.borrow_mut().add_file(me.process.id, path));
 }
 
-/// Notes that the thread of the calling proxy is about to fail the run, with its stack, and perhaps those of the others.
-pub fn note_failure(with_other_threads: bool) {
+/// Notes that the thread of the calling proxy is about to fail the run at a limit, with its stack. A thread that computes
+/// without end may wait for the others, so their stacks are noted too.
+pub fn note_failure(limit: Limit) {
     let Some(me) = me() else { return };
     me.process.flush_streams();
     let mut crash = crash(me, "failed the run".to_owned());
-    if with_other_threads {
+    if matches!(limit, Limit::Watchdog(_)) {
         let threads = me.process.threads.borrow().clone();
         let others = threads.iter().filter(|other| other.number != me.number);
         crash.stacks.extend(others.filter_map(|other| named_stack(other)).take(THREADS_MAX - 1));
     }
-    runtime::current().executables.borrow_mut().add_crash(crash, false);
+    let mut all = runtime::current().executables.borrow_mut();
+    all.add_crash(crash, false);
+    all.limit = Some(limit);
 }
 
 /// Notes that the process of `me` is about to end with a status in the format of `waitpid`. Children exit with an error, or
@@ -70,6 +74,25 @@ pub(crate) fn note_end(me: &Thread, status: c_int) {
         let how = if signal == 0 { format!("exit({code})") } else { signals::name(signal) };
         let crash = crash(me, format!("ended by {how}"));
         runtime::current().executables.borrow_mut().add_crash(crash, code == PANICKED || signal == libc::SIGABRT);
+    }
+}
+
+/// A wait of a test's own thread that lasts long, but has an end. The test does not hang meanwhile.
+pub(crate) struct LongWait;
+
+impl LongWait {
+    pub(crate) fn begin(me: &Thread, limit: Duration) -> Option<Self> {
+        // The harness runs a test on the first thread after the main one.
+        (LONG_WAITS.contains(&limit) && me.number <= 1 && me.process.is_first()).then(|| {
+            runtime::current().executables.borrow_mut().long_waits_begun += 1;
+            Self
+        })
+    }
+}
+
+impl Drop for LongWait {
+    fn drop(&mut self) {
+        runtime::try_current().inspect(|run| run.executables.borrow_mut().long_waits_ended += 1);
     }
 }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use super::busy;
 use super::errno::Errno;
+use super::inspection::LongWait;
 use super::object::WaitMode;
 use super::signals;
 use super::thread::{Thread, me};
@@ -65,6 +66,7 @@ pub(super) fn interruptible<T>(
     interrupts: Interrupts,
     mut ready: impl FnMut(&Thread) -> Option<T>,
 ) -> Result<Option<T>, Errno> {
+    let _long = limit.filter(|_| me.process.remote.is_some()).and_then(|limit| LongWait::begin(me, limit));
     if let Some(value) = ready(me) {
         return Ok(Some(value));
     }

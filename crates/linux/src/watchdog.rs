@@ -210,7 +210,8 @@ pub fn check_threads() {
             continue;
         }
         let before_ms = turns.spent_ms.fetch_add(new_ms, Ordering::Relaxed);
-        let passes = |s: u64| (before_ms + 1..=before_ms + new_ms).contains(&(s * 1_000));
+        let (warn, abort) = (warn.as_secs_f64(), abort.as_secs_f64());
+        let passes = |seconds: f64| (before_ms + 1..=before_ms + new_ms).contains(&((seconds * 1e3).ceil() as u64));
         if passes(abort) {
             fork::print_now(format_args!("tumult: {turns} has not yielded for {abort} s: aborting"));
             busy_thread::give_up(thread);

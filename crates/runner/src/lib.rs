@@ -7,3 +7,4 @@ pub mod ordinary;
 pub mod protocols;
 mod report;
 pub mod search;
+pub mod text;

@@ -143,9 +143,16 @@ fn failure_without_a_power_cycle_is_reported_as_such() {
 }
 
 #[test]
-fn search_that_its_time_budget_ends_has_no_verdict() {
-    let found = search(8).time_budget(Duration::ZERO).run(replacing(Missing::FileSync));
-    assert!(found.failure().is_none() && found.crash_states().is_none());
+fn search_that_its_time_budget_ends_has_no_verdict_but_advances() {
+    let folder = tempfile::tempdir().unwrap();
+    let short = |missing| search(8).time_budget(Duration::ZERO).out(folder.path()).run(replacing(missing));
+    let whole = search(8).run(replacing(Missing::Nothing)).crash_states().unwrap();
+    for _ in 1..whole.points {
+        let found = short(Missing::Nothing);
+        assert!(found.failure().is_none() && found.crash_states().is_none());
+    }
+    assert_eq!(short(Missing::Nothing).crash_states(), Some(whole));
+    assert!((0..whole.points).any(|_| short(Missing::FileSync).failure().is_some()));
 }
 
 #[test]

@@ -97,6 +97,7 @@ fn interrupted_search_continues_unless_its_bounds_have_changed() {
     assert_eq!(result(&run(search(1))), (1 + 4, Some(1)), "a finished search is not continued");
     assert_eq!(result(&interrupt()), (2, Some(0)));
     assert_eq!(result(&run(search(2))), (11, Some(2)), "other bounds");
+    assert_eq!([(); 4].map(|()| interrupt().faults_tolerated()), [0, 0, 0, 1].map(Some), "each start advances");
 }
 
 #[test]

@@ -2,21 +2,26 @@
 
 use std::time::Duration;
 
-use tumult_sim::fault::{self, PlannedFault};
+use tumult_sim::fault::{self, FaultKind, PlannedFault};
 
 use super::definition::{Client, Definition, Estimate, Hypothesis, Machine, Measure, Request, When, keyed};
+use super::placeholders::{self, Number, Placeholders};
 use super::problem::Problem;
-use super::values::Placeholders;
 
 /// Maximum number of requests that a client starts in one run. All results are kept until its end.
 const REQUESTS_MAX: u128 = 1_000_000;
 /// Maximum number of requests of a client that wait at the same time. Each has a thread and a connection.
 const WAITING_MAX: u128 = 300;
+/// Maximum number of machines and clients. Each machine has real processes and descriptors.
+const PROCESSES_MAX: usize = 256;
 
 /// Returns the first problem of a definition.
 pub(super) fn check(definition: &Definition) -> Result<(), Problem> {
     require(definition.title.contains(char::is_alphanumeric), "title", "the title has no words; write one")?;
     require(!definition.machines.is_empty(), "machines", "the list is empty; add a machine")?;
+    let count = definition.machine_names().count() + definition.clients().count();
+    let reason = format!("there are {count} machines and clients: expected at most {PROCESSES_MAX}");
+    require(count <= PROCESSES_MAX, "machines", reason)?;
     is_positive(definition.phases.baseline.0, "phases.baseline")?;
     is_positive(definition.phases.during.0, "phases.during")?;
     definition.estimate.as_ref().map_or(Ok(()), estimate)?;
@@ -96,9 +101,26 @@ fn machine(key: &str, machine: &Machine) -> Result<(), Problem> {
         require(is_line, format!("{key}.ready.output"), "expected a part of one line")?;
         ready.within.map_or(Ok(()), |within| is_positive(within.0, format!("{key}.ready.within")))?;
     }
+    let probe = machine.ready.iter().flat_map(|ready| &ready.command).map(|words| ("ready.command", words));
+    let commands = machine.prepare.iter().map(|words| ("prepare", words)).chain([("command", &machine.command)]);
+    let texts = commands.chain(probe).flat_map(|(name, words)| words.0.iter().map(move |word| (name, word)));
+    are_spelt_right(key, texts.chain(machine.env.values().map(|value| ("env", value))), Number::Unneeded)?;
     machine.env.keys().try_for_each(|name| {
         let reason = format!("invalid name `{name}`: expected a word without `=`");
         require(!name.is_empty() && !name.contains('='), format!("{key}.env"), reason)
+    })
+}
+
+/// Checks the placeholders of texts, each of which has the name of its key below `key`.
+fn are_spelt_right<'a>(
+    key: &str,
+    mut texts: impl Iterator<Item = (&'static str, &'a String)>,
+    number: Number,
+) -> Result<(), Problem> {
+    texts.try_for_each(|(name, text)| {
+        let Some(word) = placeholders::misspelt(text, number) else { return Ok(()) };
+        let reason = format!("unknown placeholder `{{{word}}}`: expected `{{n}}`, `{{n:08}}` or `{{machine}}`");
+        Err(Problem::at(format!("{key}.{name}"), reason))
     })
 }
 
@@ -118,12 +140,21 @@ fn client(key: &str, client: &Client, definition: &Definition) -> Result<(), Pro
                   `timeout`, or lengthen the phase";
     require(longest <= phases.baseline.0, key_of("request.timeout"), reason)?;
 
-    let requests = keyed(&key_of("setup"), &client.setup).chain([(key_of("request"), &client.request)]);
-    let mut requests = requests.chain(client.verify.iter().map(|verify| (key_of("verify"), verify)));
-    requests.try_for_each(|(key, it)| request(&key, it, definition))
+    keyed(&key_of("setup"), &client.setup).try_for_each(|(key, it)| request(&key, it, Number::Unneeded, definition))?;
+    let Some(verify) = &client.verify else {
+        return request(&key_of("request"), &client.request, Number::Missing, definition);
+    };
+    let reason = "without `expect`, a request over TCP reads no answer, and so verifies nothing; add `expect`";
+    require(verify.tcp.is_none() || verify.expect.is_some(), key_of("verify"), reason)?;
+    let pattern = verify.expect.as_ref().and_then(|expect| regex_lite::Regex::new(expect).ok());
+    let accepts_all = pattern.is_some_and(|pattern| pattern.is_match("") && pattern.is_match("?"));
+    require(!accepts_all, key_of("verify.expect"), "each answer matches, so this verifies nothing; expect the data")?;
+    request(&key_of("request"), &client.request, Number::MissingForVerify, definition)?;
+    request(&key_of("verify"), verify, Number::MissingForVerify, definition)
 }
 
-fn request(key: &str, request: &Request, definition: &Definition) -> Result<(), Problem> {
+/// Checks a request. `without_number` applies if none of its texts has `{n}`.
+fn request(key: &str, request: &Request, without_number: Number, definition: &Definition) -> Result<(), Problem> {
     let key_of = |name: &str| format!("{key}.{name}");
     let kinds = [request.http.is_some(), request.tcp.is_some(), request.command.is_some()];
     require(kinds.iter().filter(|is| **is).count() == 1, key, "expected exactly one of `http`, `tcp` and `command`")?;
@@ -140,11 +171,15 @@ fn request(key: &str, request: &Request, definition: &Definition) -> Result<(), 
     require(is_status, key_of("status"), "expected a status of HTTP, such as 204")?;
     is_positive(request.timeout.0, key_of("timeout"))?;
 
-    let texts = [&request.http, &request.tcp, &request.send, &request.expect].into_iter().flatten();
-    let mut texts = texts.chain(request.headers.values()).chain(request.command.iter().flat_map(|words| &words.0));
+    let has_number = request.texts().any(|(_, text)| Number::is_in(text));
+    are_spelt_right(key, request.texts(), if has_number { Number::Unneeded } else { without_number })?;
+    if let Some((name, _)) = request.texts().find(|(name, text)| *name != "command" && text.contains("${n}")) {
+        require(has_number, key_of(name), "`${n}` stays as it is, for shells; write `{n}`")?;
+    }
+    let has_machine = request.texts().any(|(_, text)| text.contains(Placeholders::MACHINE));
     let machines = &request.machines.0;
     let reason = "`machines` gives the values of `{machine}`; write both, or neither";
-    require(texts.any(|text| text.contains(Placeholders::MACHINE)) != machines.is_empty(), key_of("machines"), reason)?;
+    require(has_machine != machines.is_empty(), key_of("machines"), reason)?;
     for machine in machines {
         is_among(machine, definition.machine_names(), "machine", &key_of("machines"))?;
     }
@@ -162,11 +197,25 @@ fn fault(key: &str, line: &str, definition: &Definition) -> Result<(), Problem> 
     let fault::When::At(at) = fault.when else {
         return Err(Problem::at(key, "a fault of an experiment file needs a time; write `at` and a time"));
     };
+    let kind = fault.what.kind();
+    if let Some(why) = why_unusable(kind) {
+        return Err(Problem::at(key, format!("an experiment file cannot use `{kind}`: {why}; choose another fault")));
+    }
     let during = definition.phases.during.0;
     let reason = format!("DURING ends after {during:?}, before this fault; move it, or lengthen `phases.during`");
     require(at.since_start() < during, key, reason)?;
     let processes = || definition.machine_names().chain(definition.clients().map(|(_, client)| &*client.name));
     fault.what.processes().into_iter().try_for_each(|name| is_among(name, processes(), "machine or client", key))
+}
+
+fn why_unusable(kind: FaultKind) -> Option<&'static str> {
+    Some(match kind {
+        FaultKind::NameFailure | FaultKind::StaleName | FaultKind::NameChange => "its machines use no name server",
+        FaultKind::Rule => "only a Rust test can declare a rule",
+        FaultKind::Upgrade | FaultKind::Rollback => "only a Rust test can declare a new release",
+        FaultKind::CpuTheft | FaultKind::MemoryPressure => "executables use no simulated processor and memory",
+        _ => return None,
+    })
 }
 
 fn hypothesis(key: &str, hypothesis: &Hypothesis, definition: &Definition) -> Result<(), Problem> {
@@ -176,6 +225,9 @@ fn hypothesis(key: &str, hypothesis: &Hypothesis, definition: &Definition) -> Re
     let clients = definition.clients().map(|(_, client)| &*client.name);
     is_among(of, clients, "probe or workload", &key_of("of"))?;
     require(!when.is_empty(), key_of("when"), "the list is empty; choose from `before`, `during` and `after`")?;
+    let is_rare = definition.clients().any(|(_, it)| it.name == *of && it.every.0 > definition.phases.during.0);
+    let reason = "DURING could have no request of this client; shorten its `every`, or lengthen `phases.during`";
+    require(!is_rare || !when.contains(&When::During), key_of("of"), reason)?;
 
     for (name, limit) in [("min", *min), ("max", *max)] {
         require(limit.is_none_or(f64::is_finite), key_of(name), "expected a finite number")?;

@@ -5,16 +5,20 @@ use std::time::Duration;
 
 use tumult_sim::experiments::{self, Estimate, Role, Unit};
 use tumult_sim::process::{self, Command};
-use tumult_sim::{Cause, Experiment, Fault, Observed, Sim, time};
+use tumult_sim::{Cause, Experiment, Fault, InvariantInfo, Observed, Sim, time};
 
 use super::check::parse_fault;
 use super::client;
 use super::definition::{self, Client, Definition, Machine};
 use super::hypothesis::{FirstViolation, Judge};
-use super::results::{READ_BACK, Recent, Results};
-use super::values::{Placeholders, Words};
+use super::placeholders::Placeholders;
+use super::results::{Recent, Results};
+use super::surprises::{self, AS_PLANNED};
+use super::values::Words;
+use super::verify::{self, READ_BACK};
 
-/// Runs the experiment with the seed of `sim`. The run fails if a hypothesis or a `verify` does not hold.
+/// Runs the experiment with the seed of `sim`. The run fails if a hypothesis or a `verify` does not hold, or at a
+/// surprise.
 pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static str) {
     let mut x = Experiment::new(sim, &definition.title, Role::Plain);
     describe(&mut x, definition);
@@ -29,7 +33,7 @@ pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static
     }
     let post = definition.phases.baseline.0;
     let clients: BTreeMap<&str, _> =
-        definition.clients().map(|(_, it)| (&*it.name, (add_client(&mut x, it, post), it.every.0))).collect();
+        definition.clients().map(|(_, it)| (&*it.name, add_client(&mut x, it, post))).collect();
     for line in &definition.faults {
         let fault = parse_fault(line).expect("the faults were checked");
         let fault = Fault::from_planned(&fault, |name| x.process_named(name));
@@ -37,19 +41,29 @@ pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static
     }
     let first = FirstViolation::default();
     for (number, hypothesis) in (1..).zip(&definition.hypotheses) {
-        let (results, every) = clients[&*hypothesis.of].clone();
-        Judge { hypothesis, number, file, results, every }.declare(&mut x, first.clone());
+        let (results, durations) = (clients[&*hypothesis.of].clone(), &definition.phases);
+        Judge { hypothesis, number, file, results, durations }.declare(&mut x, first.clone());
     }
+    let unplanned = x.observe("surprises", vec![]);
+    x.at_end(AS_PLANNED, &unplanned);
 
-    experiments::run(&mut x);
-    // Lost data weighs more than a hypothesis.
-    let lost = x.violations().first().map(|violation| match Cause::from(violation) {
-        Cause::Violation { id, title, what, .. } => {
-            (violation.at, Cause::Violation { id, title, what, site: file.to_owned() })
+    experiments::run_with_epilogue(&mut x, |sim| {
+        for results in clients.values() {
+            results.update(|results| results.is_over = true);
         }
-        other => (violation.at, other),
+        for results in clients.values() {
+            verify::wait(sim, results, post);
+        }
+        let found = surprises::forbidden(sim, definition);
+        unplanned.update(|lines| *lines = found);
     });
-    if let Some((at, cause)) = lost.or_else(|| first.get().cloned()) {
+    let violation = |InvariantInfo { id, title, .. }: &InvariantInfo| {
+        let found = x.violations().into_iter().find(|violation| violation.invariant.id == *id)?;
+        Some((found.at, Cause::Violation { id, title, what: found.what, site: file.to_owned() }))
+    };
+    // Lost data weighs more than a hypothesis, and their reports show a crash too.
+    let failure = violation(READ_BACK.info).or_else(|| first.get().cloned()).or_else(|| violation(AS_PLANNED.info));
+    if let Some((at, cause)) = failure {
         x.fail_at(at, cause);
     }
 }
@@ -113,7 +127,6 @@ fn command(machine: &Machine, name: &str, words: &Words) -> Command {
 }
 
 /// Declares the process of a client, its probes and its invariant.
-#[expect(clippy::redundant_closure_for_method_calls, reason = "the path of a method has only one lifetime")]
 fn add_client(x: &mut Experiment<'_>, client: &'static Client, post: Duration) -> Observed<Results> {
     let (name, every) = (&client.name, client.every.0);
     let results = x.observe(name, Results::new(client));

@@ -41,6 +41,9 @@ pub(super) struct Definition {
     /// The faults in the text form of plans, such as `at 5s kill db for 2s`. Times count from the start of DURING.
     #[serde(default)]
     pub(super) faults: Vec<String>,
+    /// The events that do not fail a run.
+    #[serde(default)]
+    pub(super) allow: Vec<Allowed>,
     /// The claims about the answers that clients get.
     #[serde(default)]
     pub(super) hypotheses: Vec<Hypothesis>,
@@ -61,6 +64,17 @@ impl Definition {
 pub(super) fn keyed<I: IntoIterator>(key: &str, items: I) -> impl Iterator<Item = (String, I::Item)> + use<I> {
     let key = key.to_owned();
     items.into_iter().enumerate().map(move |(n, item)| (format!("{key}[{n}]"), item))
+}
+
+/// An event that fails a run by default.
+#[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
+#[serde(rename_all = "snake_case")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) enum Allowed {
+    /// A process of a machine crashes, or its command exits with an error, although no fault has hit the machine.
+    Crashes,
+    /// A fault cannot be injected, for example because its machine is down.
+    SkippedFaults,
 }
 
 /// A regulatory requirement.
@@ -176,7 +190,7 @@ pub(super) struct Client {
     pub(super) setup: Vec<Request>,
     /// The request. Its number `{n}` counts from 1.
     pub(super) request: Request,
-    /// A request that must succeed in the second half of POST, for each `{n}` for which `request` has succeeded.
+    /// A request that must succeed from the middle of POST, for each `{n}` for which `request` has succeeded.
     pub(super) verify: Option<Request>,
     /// The unit of the value that the answers contain. With it, the journal has a probe of this value.
     #[serde(default)]
@@ -231,6 +245,14 @@ impl Request {
         self.attempts.map_or(1, u32::from)
     }
 
+    /// Returns the texts that can have placeholders, each with the name of its key.
+    pub(super) fn texts(&self) -> impl Iterator<Item = (&'static str, &String)> {
+        let single = [("http", &self.http), ("tcp", &self.tcp), ("send", &self.send), ("expect", &self.expect)];
+        let words = self.command.iter().flat_map(|words| &words.0).map(|word| ("command", word));
+        let single = single.into_iter().filter_map(|(name, text)| Some((name, text.as_ref()?)));
+        single.chain(self.headers.values().map(|value| ("headers", value))).chain(words)
+    }
+
     /// Returns the time after which all attempts have ended.
     pub(super) fn longest(&self) -> Duration {
         self.timeout.0.saturating_mul(self.attempts())
@@ -254,7 +276,7 @@ pub(super) struct Hypothesis {
     pub(super) max: Option<f64>,
     /// The text that the value must be.
     pub(super) equals: Option<String>,
-    /// Each check judges the requests that have ended within this time before it. Default: `every` of the client.
+    /// Each check judges the requests that have begun within this time before it. Default and minimum: `every` of the client.
     pub(super) over: Option<Span>,
     /// The checks. Default: all three.
     #[serde(default = "When::all")]

@@ -2,14 +2,13 @@
 
 use std::cell::OnceCell;
 use std::rc::Rc;
-use std::time::Duration;
 
 use tumult_sim::experiments::{Phase, Reading, Tolerance};
 use tumult_sim::journal::ProbeMode;
 use tumult_sim::{Cause, Experiment, Observed, Time, time, trace};
 
-use super::definition::{Hypothesis, Measure, When};
-use super::results::{Recent, Results};
+use super::definition::{Hypothesis, Measure, Phases, When};
+use super::results::{Recent, Results, Window};
 
 /// The first violation of any hypothesis of a run.
 pub(super) type FirstViolation = Rc<OnceCell<(Time, Cause)>>;
@@ -22,41 +21,64 @@ pub(super) struct Judge {
     pub(super) number: usize,
     pub(super) file: &'static str,
     pub(super) results: Observed<Results>,
-    /// The interval of the client.
-    pub(super) every: Duration,
+    pub(super) durations: &'static Phases,
 }
 
 impl Judge {
     pub(super) fn declare(self, x: &mut Experiment<'_>, first: FirstViolation) {
         let (hypothesis, phases, run) = (self.hypothesis, x.phases(), Rc::clone(x.inner()));
-        let check = move || {
-            let now = time::now();
+        let check = move |mode, at| {
+            let phase = match mode {
+                ProbeMode::Before => Phase::Baseline,
+                ProbeMode::After => Phase::Post,
+                ProbeMode::Continuous => Phase::During,
+            };
+            let (now, start) = (time::now(), phases.start_of(phase).expect("a check belongs to a phase"));
             self.results.read(|results| {
-                let recent = results.recent(now, hypothesis.over.map_or(self.every, |over| over.0));
-                let reading = reading(hypothesis, recent);
+                let recent = self.requests(results, (phase, start), at)?;
+                let reading = reading(hypothesis, &recent);
                 if first.get().is_none() && !tolerance(hypothesis).accepts(&reading) {
                     // The run goes on for the journal. This event makes the report explain this moment, and not the end.
                     let text = format!("not true: {}", hypothesis.title);
                     run.world.borrow_mut().core.trace.note(now, trace::Kind::Violation, 0, 0, text.as_bytes());
-                    first.get_or_init(|| (now, self.violation(&reading, recent, phases.current())));
+                    first.get_or_init(|| (now, self.violation(&reading, &recent, phase)));
                 }
-                reading
+                Some(reading)
             })
         };
-        x.hypothesis(&hypothesis.title, check, tolerance(hypothesis)).only(hypothesis.when.iter().map(
-            |when| match when {
+        x.late_hypothesis(hypothesis.title.clone(), Box::new(check), tolerance(hypothesis)).only(
+            hypothesis.when.iter().map(|when| match when {
                 When::Before => ProbeMode::Before,
                 When::During => ProbeMode::Continuous,
                 When::After => ProbeMode::After,
-            },
-        ));
+            }),
+        );
     }
 
-    fn violation(&self, reading: &Reading, recent: Recent<'_>, phase: Option<Phase>) -> Cause {
+    /// Returns the requests that the check at `end` judges, in a phase with its start. `None` while one of them waits.
+    fn requests<'a>(&self, results: &'a Results, (phase, start): (Phase, Time), end: Time) -> Option<Recent<'a>> {
+        let (every, during, baseline) = (results.client.every.0, self.durations.during.0, self.durations.baseline.0);
+        // A client that runs ends each request within `baseline`.
+        if time::now() > end + during + 2 * baseline {
+            return Some(Recent::default());
+        }
+        let length = self.hypothesis.over.map_or(every, |over| over.0.max(every));
+        let mut recent = results.within(Window { phase: start, end, length })?;
+        if recent.availability().is_none() {
+            // The clock of the client can be slow.
+            recent = results.within(Window { phase: start, end, length: length + every / 2 })?;
+        }
+        // Requests that succeed only because the faults have ended say nothing about DURING.
+        let is_observed = || results.ended.iter().any(|it| (start..=end).contains(&(it.begun + it.took)));
+        let is_last = phase == Phase::During && end == start + during;
+        Some(if is_last && recent.value().is_some() && !is_observed() { Recent::default() } else { recent })
+    }
+
+    fn violation(&self, reading: &Reading, recent: &Recent<'_>, phase: Phase) -> Cause {
         let Hypothesis { title, of, measure, min, max, equals, .. } = self.hypothesis;
         let when = match phase {
-            Some(Phase::During) => "during",
-            Some(Phase::Post) => "after",
+            Phase::During => "during",
+            Phase::Post => "after",
             _ => "before",
         };
         let measure = match measure {
@@ -93,7 +115,7 @@ fn tolerance(hypothesis: &Hypothesis) -> Tolerance {
     }
 }
 
-fn reading(hypothesis: &Hypothesis, recent: Recent<'_>) -> Reading {
+fn reading(hypothesis: &Hypothesis, recent: &Recent<'_>) -> Reading {
     match (hypothesis.measure, recent.value()) {
         (Measure::Availability, _) => recent.availability().into(),
         (Measure::LatencyMs, _) => recent.latency().map(|took| took.as_secs_f64() * 1e3).into(),

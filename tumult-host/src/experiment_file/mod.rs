@@ -3,11 +3,11 @@
 //! | module | job |
 //! |---|---|
 //! | `encoding`, `syntax` | turn the bytes into a `definition`, and find the line of a `problem` |
-//! | `definition`, `values` | the keys of a file and their types, from which the published schema is derived |
+//! | `definition`, `values`, `placeholders` | the keys of a file and their types, from which the published schema is derived |
 //! | `check`, `real_files` | the rules between keys; the executables and files that the keys name |
 //! | `declare` | turns the definition into an `Experiment`, and runs it |
-//! | `client`, `request`, `results` | the processes of workloads and probes, their requests, and the answers |
-//! | `hypothesis` | judges the answers |
+//! | `client`, `request`, `tcp`, `results` | the processes of workloads and probes, their requests, and the answers |
+//! | `hypothesis`, `verify`, `surprises` | judge the answers, the data and the faults |
 //!
 //! *Must never* ignore a key, or pass an experiment that has checked nothing.
 
@@ -17,16 +17,21 @@ mod declare;
 mod definition;
 mod encoding;
 mod hypothesis;
+mod placeholders;
 mod problem;
 mod real_files;
 mod request;
 mod results;
+mod surprises;
 mod syntax;
+mod tcp;
 #[cfg(test)]
 mod tests;
 mod values;
+mod verify;
 
-use std::path::Path;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 
 use tumult_sim::failure_modes::run_standalone;
 use tumult_sim::search::{TestDecl, TestKind};
@@ -47,16 +52,13 @@ const NAME_LEN_MAX: usize = 50;
 /// # Errors
 /// Returns the message for a file that is unreadable or invalid.
 pub(crate) fn run(path: &Path) -> Result<bool, String> {
-    let shown = path.to_str().ok_or_else(|| format!("the path `{}` is not UTF-8; rename the file", path.display()))?;
-    let unreadable = |error| format!("failed to read `{shown}`: {error}; pass the path of an experiment file");
-    let bytes = std::fs::read(path).map_err(unreadable)?;
-    let absolute = std::path::absolute(path).map_err(unreadable)?;
-    let folder = absolute.parent().unwrap_or(&absolute);
-    let definition = read(shown, &bytes, |definition| real_files::resolve(definition, folder))?;
-
+    let (shown, folder, definition) = load(path)?;
+    if std::env::var("TUMULT_CRASH_STATES").is_ok_and(|states| !states.trim().is_empty()) {
+        return Err(crate::other_search("TUMULT_CRASH_STATES", "an experiment file"));
+    }
     // The declaration of a test is static, and this process runs only one.
     let definition: &Definition = Box::leak(Box::new(definition));
-    let file = shlex::try_quote(shown).expect("a path that could be read has no zero byte");
+    let file = tumult_runner::text::shell_words([shown]);
     let declaration: &TestDecl = Box::leak(Box::new(TestDecl {
         package: format!("{PACKAGE} --file {file}").leak(),
         module: "experiment",
@@ -72,6 +74,35 @@ pub(crate) fn run(path: &Path) -> Result<bool, String> {
     }));
     let test = |sim: &mut tumult_sim::Sim| declare::run(sim, definition, declaration.file);
     Ok(std::panic::catch_unwind(|| run_standalone(declaration, TestKind::Experiment, &test)).is_ok())
+}
+
+/// Checks files that are about to run together.
+///
+/// # Errors
+/// Returns the message for the first invalid file, or for two files whose results would replace each other.
+pub(crate) fn check_all<'a>(paths: impl Iterator<Item = &'a Path>) -> Result<(), String> {
+    let mut files = BTreeMap::new();
+    for path in paths {
+        let (shown, _, Definition { title, .. }) = load(path)?;
+        if let Some(first) = files.insert(name(&title), shown) {
+            return Err(format!(
+                "{shown}: the title `{title}` has the same words as that of {first}, and they identify an experiment; \
+                 change one of the titles"
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// Returns the path of a file as text, its folder and its definition.
+fn load(path: &Path) -> Result<(&str, PathBuf, Definition), String> {
+    let shown = path.to_str().ok_or_else(|| format!("the path `{}` is not UTF-8; rename the file", path.display()))?;
+    let unreadable = |error| format!("failed to read `{shown}`: {error}; pass the path of an experiment file");
+    let bytes = std::fs::read(path).map_err(unreadable)?;
+    let absolute = std::path::absolute(path).map_err(unreadable)?;
+    let folder = absolute.parent().unwrap_or(&absolute);
+    let definition = read(shown, &bytes, |definition| real_files::resolve(definition, folder))?;
+    Ok((shown, folder.to_owned(), definition))
 }
 
 /// Parses and checks the contents of the file `name`, and then applies `complete` to the definition.

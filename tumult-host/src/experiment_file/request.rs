@@ -1,7 +1,6 @@
 //! Sends a request by HTTP, by TCP or with a command. This code runs in a simulated process, as an unmodified program.
 
-use std::io::{self, ErrorKind, Read, Write as _};
-use std::net::{TcpStream, ToSocketAddrs as _};
+use std::io::{self, ErrorKind, Read};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::mpsc;
 use std::thread;
@@ -11,16 +10,25 @@ use regex_lite::Regex;
 use ureq::http;
 
 use super::definition::Request;
+use super::placeholders::Placeholders;
 use super::problem::printable;
-use super::values::Placeholders;
+use super::tcp;
 
 /// Maximum length of an answer that is read, in bytes.
-const ANSWER_LEN_MAX: u64 = 1 << 20;
+pub(super) const ANSWER_LEN_MAX: u64 = 1 << 20;
 /// Maximum number of characters of an answer that an error quotes.
 const QUOTED_LEN_MAX: usize = 200;
 
+/// The answer to a request, or the value in it.
+#[derive(Debug)]
+pub(super) struct Answer {
+    pub(super) text: String,
+    /// The time for which the client has waited in vain for more of it. That is no part of the latency.
+    pub(super) silence: Duration,
+}
+
 /// Makes the attempts of the request with this number. Returns the value in the answer, or why the last attempt failed.
-pub(super) fn send(request: &Request, number: u64) -> Result<String, String> {
+pub(super) fn send(request: &Request, number: u64) -> Result<Answer, String> {
     let machines = request.machines.0.iter().map(String::as_str);
     let mut machines = machines.cycle().skip((number - 1) as usize % request.machines.0.len().max(1));
     let mut attempts_left = request.attempts();
@@ -61,20 +69,21 @@ fn pattern(request: &Request, values: Placeholders<'_>) -> Result<Option<Regex>,
     compiled.map_err(|error| format!("invalid regular expression: {error}; put a backslash before a plain ([{{+*?"))
 }
 
-fn attempt(request: &Request, values: Placeholders<'_>, deadline: Instant) -> Result<String, String> {
+fn attempt(request: &Request, values: Placeholders<'_>, deadline: Instant) -> Result<Answer, String> {
     let pattern = pattern(request, values)?;
-    let answer = match (&request.http, &request.tcp, &request.command) {
-        (Some(url), ..) => by_http(request, url, values)?,
+    let whole = |text| Answer { text, silence: Duration::ZERO };
+    let Answer { text, silence } = match (&request.http, &request.tcp, &request.command) {
+        (Some(url), ..) => whole(by_http(request, url, values)?),
         (_, Some(address), _) => {
             let sent = values.fill(request.send.as_deref().unwrap_or_default());
-            by_tcp(&values.fill(address), &sent, pattern.as_ref(), deadline).map_err(|error| error.to_string())?
+            tcp::ask(&values.fill(address), &sent, pattern.as_ref(), deadline).map_err(|error| error.to_string())?
         }
-        (.., Some(command)) => by_command(command.0.iter().map(|word| values.fill(word)), deadline)?,
+        (.., Some(command)) => whole(by_command(command.0.iter().map(|word| values.fill(word)), deadline)?),
         _ => unreachable!("each request was checked to have a kind"),
     };
-    let Some(pattern) = pattern else { return Ok(answer.trim().to_owned()) };
-    let groups = pattern.captures(&answer).ok_or_else(|| format!("no `{pattern}` in {}", quoted(&answer)))?;
-    Ok(groups.get(1).map_or(answer.trim(), |group| group.as_str()).to_owned())
+    let groups = pattern.map(|it| it.captures(&text).ok_or_else(|| format!("no `{it}` in {}", quoted(&text))));
+    let value = groups.transpose()?.and_then(|groups| groups.get(1)).map_or(text.trim(), |group| group.as_str());
+    Ok(Answer { text: value.to_owned(), silence })
 }
 
 /// Returns the end of an answer for an error.
@@ -138,30 +147,6 @@ fn read_all(source: impl Read) -> io::Result<String> {
     let mut bytes = vec![];
     source.take(ANSWER_LEN_MAX).read_to_end(&mut bytes)?;
     Ok(String::from_utf8_lossy(&bytes).into_owned())
-}
-
-/// Connects, sends a text, and reads until the answer matches `pattern`, the peer closes, or the time is over.
-fn by_tcp(address: &str, sent: &str, pattern: Option<&Regex>, deadline: Instant) -> io::Result<String> {
-    let time_left = || deadline.checked_duration_since(Instant::now()).filter(|left| !left.is_zero());
-    let address = address.to_socket_addrs()?.next().ok_or(ErrorKind::NotFound)?;
-    let mut stream = TcpStream::connect_timeout(&address, time_left().ok_or(ErrorKind::TimedOut)?)?;
-    stream.set_write_timeout(Some(time_left().ok_or(ErrorKind::TimedOut)?))?;
-    stream.write_all(sent.as_bytes())?;
-    let (mut answer, mut buffer) = (vec![], [0; 4096]);
-    while pattern.is_some_and(|pattern| !pattern.is_match(&String::from_utf8_lossy(&answer)))
-        && (answer.len() as u64) < ANSWER_LEN_MAX
-        && let Some(left) = time_left()
-    {
-        stream.set_read_timeout(Some(left))?;
-        match stream.read(&mut buffer) {
-            Ok(0) => break,
-            Ok(len) => answer.extend_from_slice(&buffer[..len]),
-            Err(error) if error.kind() != ErrorKind::WouldBlock => return Err(error),
-            Err(_) if answer.is_empty() => return Err(ErrorKind::TimedOut.into()),
-            Err(_) => break,
-        }
-    }
-    Ok(String::from_utf8_lossy(&answer).into_owned())
 }
 
 /// Runs a command, and returns its standard output.

@@ -5,6 +5,7 @@ use std::path::Path;
 use serde_json::Value;
 use serde_toon::{DecodeOptions, Indent};
 use toml::de::{DeTable, DeValue};
+use tumult_sim::journal::check_toon_nesting;
 
 use super::definition::Definition;
 use super::problem::Problem;
@@ -136,11 +137,14 @@ impl<'a> Toon<'a> {
         serde_toon::decode_to_value_with_options(&self.lines[..count].join("\n"), &options)
     }
 
+    /// Finds by bisection the first line from which `is_reached` holds.
     fn first_line(&self, is_reached: impl Fn(usize) -> bool) -> usize {
-        (1..=self.lines.len()).find(|count| is_reached(*count)).unwrap_or(1)
+        let counts: Vec<usize> = (1..=self.lines.len()).collect();
+        counts.get(counts.partition_point(|count| !is_reached(*count))).copied().unwrap_or(1)
     }
 
     fn value(&self) -> Result<Value, Problem> {
+        check_toon_nesting(&self.lines.join("\n")).map_err(|(line, reason)| Problem::in_line(line, reason))?;
         for (number, line) in (1..).zip(&self.lines).filter(|(_, line)| !line.trim_start().starts_with('#')) {
             surprise(line).map_or(Ok(()), |reason| Err(Problem::in_line(number, reason)))?;
         }
@@ -183,7 +187,9 @@ impl<'a> Toon<'a> {
     }
 
     fn line_of(&self, steps: &[&str]) -> usize {
-        let depth = |count| self.decode(count, false).map_or(0, |value| depth(&value, steps));
+        // A text that ends with the header of a list may be invalid.
+        let decoded = |count| (1..=count).rev().find_map(|count| self.decode(count, false).ok());
+        let depth = |count| decoded(count).map_or(0, |value| depth(&value, steps));
         let deepest = depth(self.lines.len());
         self.first_line(|count| depth(count) == deepest)
     }

@@ -22,10 +22,10 @@ impl<'de> Deserialize<'de> for Span {
         let TextOrList::Text(text) = deserializer.deserialize_any(Expecting(EXPECTED))? else {
             return Err(de::Error::invalid_type(de::Unexpected::Seq, &EXPECTED));
         };
-        match humantime::parse_duration(&text) {
+        match tumult_base::parse_duration(&text) {
             Ok(duration) if duration <= SPAN_MAX => Ok(Self(duration)),
             Ok(_) => Err(de::Error::custom(format!("`{text}` is too long: expected at most 365 days"))),
-            Err(_) => Err(de::Error::custom(format!("invalid duration `{text}`: expected {EXPECTED}"))),
+            Err(why) => Err(de::Error::custom(format!("invalid duration `{text}`: {why}"))),
         }
     }
 }
@@ -119,31 +119,5 @@ impl<'de> Visitor<'de> for Expecting {
 
     fn visit_seq<A: SeqAccess<'de>>(self, items: A) -> Result<TextOrList, A::Error> {
         Vec::deserialize(de::value::SeqAccessDeserializer::new(items)).map(TextOrList::List)
-    }
-}
-
-/// The values of the placeholders in a text.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Placeholders<'a> {
-    pub(super) machine: Option<&'a str>,
-    /// The number of a request.
-    pub(super) number: Option<u64>,
-}
-
-impl Placeholders<'_> {
-    pub(super) const MACHINE: &'static str = "{machine}";
-
-    /// Replaces `{machine}`, `{n}` and `{n:08}`, as far as they have values. A shell's `${n}` stays.
-    pub(super) fn fill(self, text: &str) -> String {
-        let values = [
-            (Self::MACHINE, self.machine.map(str::to_owned)),
-            ("{n}", self.number.map(|n| n.to_string())),
-            ("{n:08}", self.number.map(|n| format!("{n:08}"))),
-        ];
-        values.into_iter().fold(text.to_owned(), |text, (placeholder, value)| {
-            let Some(value) = value else { return text };
-            let variable = format!("${placeholder}");
-            text.split(&variable).map(|part| part.replace(placeholder, &value)).collect::<Vec<_>>().join(&variable)
-        })
     }
 }

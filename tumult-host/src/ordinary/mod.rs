@@ -1,25 +1,41 @@
 //! Runs one ordinary test, or one program, with many seeds, and judges it.
 //!
-//! `request` is the input, `simulation` makes a run, `limits` recognizes the failures that are not those of the test, and
-//! `native` runs the test without the simulation.
+//! `request` is the input, which `cargo_config` completes. `simulation` makes a run, `nested` recognizes the tests that are
+//! simulations themselves, and `native` runs a test without the simulation.
 //!
-//! *Must never* call a test flaky because of a limit of the simulation, or pass a test that has passed nowhere.
+//! *Must never* pass a test that fails or hangs in only some of its seeds, or in whose run the simulator has failed.
 
-mod limits;
+mod cargo_config;
 mod native;
+mod nested;
 mod request;
 mod simulation;
 
 use std::io::Write as _;
 use std::panic::AssertUnwindSafe;
 use std::path::Path;
+use std::time::Duration;
 
-use tumult_sim::Sim;
-use tumult_sim::search::census::{Census, Finding, Verdict, headline};
+use tumult_runner::text::visible;
+use tumult_sim::search::census::{Census, Ending, Finding, Verdict, headline};
 use tumult_sim::search::{Found, Summary};
+use tumult_sim::{Cause, Failure, Sim, Time};
 
-use limits::Limit;
+use native::Native;
 use request::Request;
+
+/// The default limits of a native run: if it decides whether a test passes, and if it only says more about a failure.
+const NATIVE_LIMIT: Duration = Duration::from_secs(300);
+const COMPARISON_LIMIT: Duration = Duration::from_secs(30);
+
+/// A verdict with its report.
+struct Judged {
+    finding: Finding,
+    reason: String,
+    report: Option<String>,
+    /// The result of the search, with the token of the reported run.
+    found: Option<Found>,
+}
 
 /// Runs the test of a request, and returns whether it counts as passed. The report of a failure goes to standard error.
 ///
@@ -29,60 +45,86 @@ pub(crate) fn run(request: &str) -> Result<bool, String> {
     let request = Request::parse(request)?;
     let machine = simulation::machine(&request)?;
     let test = |sim: &mut Sim| simulation::run(sim, &request, &machine);
-    // The library reports invalid variables and pinned runs by a panic.
-    let take = || Census::take(request.declaration(), &test, |failure| Limit::of(failure).is_some());
-    let census = std::panic::catch_unwind(AssertUnwindSafe(take)).map_err(|_| "the test could not start")?;
-    let limit = census.failures().next().and_then(Limit::of);
-    match limit {
-        Some(Limit::NoStart(message)) => Err(message),
-        Some(Limit::Nested) if request.is_test => run_as_usual(census, &request),
-        Some(Limit::Unsupported(what)) if !census.is_repetition() => judge_unsupported(census, &request, what),
-        _ => judge(census, &request),
+    // The library reports invalid pinned runs by a panic.
+    let take = || Census::take(request.declaration(), &test, |failure| why_not_started(failure).is_some());
+    let mut census = std::panic::catch_unwind(AssertUnwindSafe(take)).map_err(|_| "the test could not start")?;
+    if let Some(message) = census.failures().find_map(why_not_started) {
+        return Err(message.to_owned());
     }
-}
-
-/// Judges a test that the simulation can run.
-fn judge(mut census: Census<'_>, request: &Request) -> Result<bool, String> {
-    let (is_repetition, fails_always) = (census.is_repetition(), census.failures().count() as u64 == census.runs());
+    if nested::is_simulation(&census, &request) {
+        return run_as_usual(census, &request);
+    }
+    if let Some(variable) = census.other_search() {
+        return Err(crate::other_search(variable, if request.is_test { "an ordinary test" } else { "`exec`" }));
+    }
     for (stream, line) in census.output() {
-        let line = [&line[..], b"\n"].concat();
+        let line = visible(&String::from_utf8_lossy(&line));
         // The verdict does not depend on the output, whose reader may have left.
-        let _ = if stream == 1 { std::io::stdout().write_all(&line) } else { std::io::stderr().write_all(&line) };
+        let _ = if stream == 1 { writeln!(std::io::stdout(), "{line}") } else { writeln!(std::io::stderr(), "{line}") };
     }
-    let found = census.examine();
-    let (Some(failure), Some(report)) = (found.failure(), found.report()) else {
-        return finish(census, Some(&found), Finding::Passed, String::new(), None);
+    let has_seeds = !census.is_repetition();
+    let judged = match census.tally().finding() {
+        _ if !has_seeds => examine(&mut census, Finding::Repeated),
+        Some(Finding::Broken) => examine(&mut census, Finding::Broken),
+        // Seeds that have passed can still turn out not to be deterministic.
+        Some(_) => examine(&mut census, Finding::Flaky),
+        None => judge_by_native_run(&mut census, &request)?,
     };
-    let (mut reason, mut report) = (headline(failure), report.to_owned());
-    let finding = if is_repetition {
-        Finding::Repeated
-    } else if !fails_always {
-        Finding::Flaky
-    } else if request.runs_natively {
-        let native = native::run(request, Some(request.timeout))?;
-        report += &native.report();
-        match limits::refused_call(&report).filter(|_| native.has_passed && request.faults.is_empty()) {
-            Some(call) => return finish(census, None, Finding::Unsupported, call, Some(report)),
-            None if native.has_passed => Finding::Differs,
-            None => Finding::Failing,
-        }
-    } else {
-        reason.insert_str(0, if request.is_test { "(not run natively) " } else { "" });
-        Finding::Failing
-    };
-    finish(census, Some(&found), finding, reason, Some(report))
+    finish(census, &request, judged, has_seeds)
 }
 
-/// Judges a test that uses `what` the simulation lacks, by its native run.
-fn judge_unsupported(census: Census<'_>, request: &Request, what: String) -> Result<bool, String> {
-    let native = request.runs_natively.then(|| native::run(request, Some(request.timeout))).transpose()?;
-    match native.filter(|native| !native.has_passed) {
-        Some(native) => {
-            let reason = format!("the native run fails; the simulation does not support {what}");
-            finish(census, None, Finding::Failing, reason, Some(native.report()))
-        }
-        None => finish(census, None, Finding::Unsupported, what, None),
+/// Returns the error message if no test can run, for example because the system forbids tracing.
+fn why_not_started(failure: &Failure) -> Option<&str> {
+    match &failure.cause {
+        Cause::Setup { message } => Some(message),
+        // The panics of the test come after its start, and belong to no process: see `simulation::run`.
+        Cause::Panic { message, .. } if failure.process.is_some() || failure.at == Time::ZERO => Some(message),
+        _ => None,
     }
+}
+
+/// Reports the failure of a census with this `finding`. Without a failure, the test has passed.
+fn examine(census: &mut Census<'_>, finding: Finding) -> Judged {
+    let found = census.examine();
+    let (finding, reason) = found.failure().map_or((Finding::Passed, String::new()), |it| (finding, headline(it)));
+    let overrun = census.endings().iter().find_map(|ending| match ending {
+        Ending::Overran(limit) if census.tally().failed == 0 && finding != Finding::Broken => Some(limit.clone()),
+        _ => None,
+    });
+    Judged { finding, reason: overrun.unwrap_or(reason), report: found.report().map(str::to_owned), found: Some(found) }
+}
+
+/// Judges a test whose seeds all fail, or that has met a gap of the simulation and has failed in no seed.
+fn judge_by_native_run(census: &mut Census<'_>, request: &Request) -> Result<Judged, String> {
+    let (tally, gap) = (census.tally(), gap(census.endings(), request));
+    let limit = request.timeout.unwrap_or(if gap.is_some() { NATIVE_LIMIT } else { COMPARISON_LIMIT });
+    let native = request.runs_natively.then(|| native::run(request, Some(limit))).transpose()?;
+    let (passes, native_report) = (native.as_ref().map(|it| it.has_passed), native.as_ref().map(Native::report));
+    let without_run = |finding, reason| Judged { finding, reason, report: native_report.clone(), found: None };
+    Ok(match (gap, passes, tally.has_bad_seed()) {
+        (Some(what), Some(true), _) | (Some(what), None, false) => without_run(Finding::Unsupported, what),
+        (Some(what), Some(false), false) => without_run(
+            if tally.passed > 0 { Finding::Flaky } else { Finding::Failing },
+            format!("the native run fails; the simulation does not support {what}"),
+        ),
+        _ => {
+            let mut judged = examine(census, if passes == Some(true) { Finding::Differs } else { Finding::Failing });
+            judged.reason.insert_str(0, if passes.is_none() && request.is_test { "(not run natively) " } else { "" });
+            judged.report.get_or_insert_default().extend(native_report);
+            judged
+        }
+    })
+}
+
+/// Returns the first thing that the simulation lacks, if such things can explain each seed that has not passed.
+fn gap(endings: &[Ending], request: &Request) -> Option<String> {
+    let gaps = endings.iter().filter(|ending| **ending != Ending::Passed).map(|ending| match ending {
+        Ending::Unsupported(what) | Ending::Overran(what) => Some(what),
+        // The native run has no faults, so its success would not show that the simulation is to blame.
+        Ending::Failed { refused: Some(what) } if request.faults.is_empty() => Some(what),
+        _ => None,
+    });
+    gaps.collect::<Option<Vec<_>>>()?.first().copied().cloned()
 }
 
 /// Runs a test that is a simulation itself. Most of these write their own result.
@@ -91,29 +133,25 @@ fn run_as_usual(census: Census<'_>, request: &Request) -> Result<bool, String> {
     let own = Summary::path(Path::new(&out), &request.package, &request.name_in_harness);
     let written = || own.metadata().and_then(|file| file.modified()).ok();
     let before = written();
-    let native = native::run(request, None)?;
+    let Native { has_passed, output, .. } = native::run(request, None)?;
     if written() != before {
         census.discard();
-        let _ = write!(std::io::stderr(), "{}", native.output);
-        return Ok(native.has_passed);
+        let _ = write!(std::io::stderr(), "{}", visible(&output));
+        return Ok(has_passed);
     }
-    if native.has_passed {
-        return finish(census, None, Finding::Passed, String::new(), None);
-    }
-    finish(census, None, Finding::Failing, "it is a simulation itself, and fails".into(), Some(native.output))
+    let (finding, reason) =
+        if has_passed { (Finding::Passed, "") } else { (Finding::Failing, "it is a simulation itself, and fails") };
+    let judged = Judged { finding, reason: reason.to_owned(), report: (!has_passed).then_some(output), found: None };
+    finish(census, request, judged, false)
 }
 
 /// Prints the report, writes the result, and returns whether the test counts as passed.
-fn finish(
-    census: Census<'_>,
-    found: Option<&Found>,
-    finding: Finding,
-    reason: String,
-    report: Option<String>,
-) -> Result<bool, String> {
+fn finish(census: Census<'_>, request: &Request, judged: Judged, has_seeds: bool) -> Result<bool, String> {
+    let Judged { finding, reason, report, found } = judged;
     // The result file has the report too.
-    let _ = write!(std::io::stderr(), "{}", report.as_deref().unwrap_or_default());
-    let written = census.finish(found, &Verdict { finding, reason }, report);
-    written.map_err(|error| format!("{error}; set TUMULT_OUT to a writable folder"))?;
-    Ok(finding >= Finding::Unsupported)
+    let _ = write!(std::io::stderr(), "{}", visible(report.as_deref().unwrap_or_default()));
+    let has_passed = finding == Finding::Passed || finding == Finding::Unsupported && !request.denies_unsupported;
+    let verdict = Verdict { finding, reason, seeds: has_seeds.then(|| census.tally()) };
+    let written = census.finish(found.as_ref(), &verdict, report, has_passed);
+    written.map(|()| has_passed).map_err(|error| format!("{error}; set TUMULT_OUT to a writable folder"))
 }

@@ -29,7 +29,7 @@ pub(super) fn run(request: &Request, limit: Option<Duration>) -> Result<Native, 
     let ending = match status {
         Some(_) if has_passed => "passes".to_owned(),
         Some(status) => format!("fails too, with {status}"),
-        None => format!("does not end within {}", humantime::format_duration(request.timeout)),
+        None => format!("does not end within {:?} (`--timeout`)", limit.unwrap_or_default()),
     };
     Ok(Native { has_passed, output: String::from_utf8_lossy(&output).into_owned(), ending })
 }

@@ -30,11 +30,14 @@ pub(super) struct Request {
     /// Further real folders that the program can read.
     pub(super) folders: Vec<PathBuf>,
     pub(super) faults: Vec<String>,
-    /// The limit of virtual time for a run, and of real time for the native run.
-    pub(super) timeout: Duration,
+    /// The limit of virtual time for a run, and of real time for the native run, if the user has set one.
+    pub(super) timeout: Option<Duration>,
     pub(super) is_test: bool,
     /// Whether a test that fails in all seeds runs once without the simulation.
     pub(super) runs_natively: bool,
+    /// Whether a test that the simulation cannot run counts as failed.
+    #[serde(default)]
+    pub(super) denies_unsupported: bool,
 }
 
 impl Request {

@@ -2,13 +2,26 @@
 
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
+mod drawn;
+mod verdicts;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::LazyLock;
 
 use tumult_sim::journal::{self, Journal, Outcome, ProbeMode, Status};
 
 const REDIS: &str = include_str!("redis.toml");
+
+/// The path of the server in `store/`.
+static STORE: LazyLock<String> = LazyLock::new(|| {
+    let path = format!("{}/store", env!("CARGO_TARGET_TMPDIR"));
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/files/store/main.rs");
+    let built = Command::new("rustc").args(["--edition=2024", "-Cstrip=debuginfo", source, "-o", &path]).status();
+    assert!(built.unwrap().success());
+    path
+});
 
 /// The result of one start of the command.
 #[derive(Debug)]

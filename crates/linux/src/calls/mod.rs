@@ -90,6 +90,9 @@ static HOSTING: Hosting = Hosting {
 
 /// Fails the run because the simulation does not support a call. The thread does not continue.
 pub(super) fn refuse(me: &Thread, call: &str) -> ! {
+    if me.process.remote.is_some() {
+        crate::inspection::note_failure(runtime::executables::Limit::Unsupported(call.to_owned()));
+    }
     let of = if me.process.remote.is_some() { "" } else { "libc's " };
     let message = format!(
         "the program called {of}{call}, which the simulation does not support; docs/reference/linux.md lists the \
@@ -113,6 +116,7 @@ pub fn check() -> Result<(), tumult_base::Error> {
     static CHECKED: AtomicBool = AtomicBool::new(false);
     if !interpose::original_static(&CHECKED).load(Ordering::Relaxed) {
         interpose::check_each(&defined())?;
+        // Without a use, the linker would drop these weak definitions.
         std::hint::black_box(functions::recent::defined());
         interpose::outside(verify_assumptions);
         CHECKED.store(true, Ordering::Relaxed);

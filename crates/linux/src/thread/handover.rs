@@ -22,14 +22,11 @@ fn method() -> Method {
     *METHOD.get_or_init(|| {
         #[expect(clippy::disallowed_methods, reason = "a run cannot observe which way is used")]
         let asked = interpose::outside(|| std::env::var("TUMULT_HANDOVER"));
-        match asked.as_deref() {
-            Ok("futex") => Method::Futex,
-            Ok("switch") => Method::Switch,
-            Ok(other) => {
-                panic!("invalid value `{other}` of TUMULT_HANDOVER: expected `switch` or `futex`")
-            }
-            Err(_) if cfg!(target_arch = "x86_64") => Method::Switch,
-            Err(_) => Method::Futex,
+        match asked.as_deref().unwrap_or_default().trim() {
+            "" if cfg!(target_arch = "x86_64") => Method::Switch,
+            "" | "futex" => Method::Futex,
+            "switch" => Method::Switch,
+            other => panic!("invalid value `{other}` of TUMULT_HANDOVER: expected `switch` or `futex`"),
         }
     })
 }

@@ -345,6 +345,8 @@ impl Diagnosis<'_> {
         let page = page.flatten();
         let open = page.as_deref().map(artifacts::shown).unwrap_or_default();
         let report = FailureText { warnings: &warnings, open: &open, ..text }.render();
+        // Under `cargo test`, the message of an assertion keeps its colours.
+        let report = if subject.is_standalone { crate::text::visible(&report) } else { report };
         let (token, seed) = (token.to_string(), case.found);
         Box::new(Failed { case: case.number, seed, config: None, failure, token, report, page })
     }

@@ -33,7 +33,8 @@ impl WatchedRun {
     /// watchdog of unmodified programs does the same for these.
     pub(super) fn until_end(&self, has_ended: &dyn Fn(Duration) -> bool) {
         let Some((warn, abort)) = limits() else { return };
-        let interval_ms = warn * 500;
+        let [warn_ms, abort_ms] = [warn, abort].map(|limit| limit.as_millis() as u64);
+        let (warn, abort, interval_ms) = (warn.as_secs_f64(), abort.as_secs_f64(), (warn_ms / 2).max(INTERVAL_MS));
         // The number of polls at the last check, and the time that the thread has spent since it changed.
         let (mut last, mut cpu_ms, mut all_ms) = (None, 0, 0);
         let mut last_runs = 1;
@@ -51,10 +52,10 @@ impl WatchedRun {
             }
             let before_ms = all_ms;
             all_ms += spent.1;
-            if all_ms >= abort * 1_000 {
+            if all_ms >= abort_ms {
                 fork::print_now(format_args!("tumult: seed {seed} has not awaited anything for {abort} s: aborting"));
                 busy_thread::give_up(thread);
-            } else if before_ms < warn * 1_000 && all_ms >= warn * 1_000 {
+            } else if before_ms < warn_ms && all_ms >= warn_ms {
                 busy_thread::warn(
                     thread,
                     format_args!(

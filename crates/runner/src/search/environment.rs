@@ -16,8 +16,9 @@ use super::portfolio::Strategy;
 use super::seeds::Shard;
 use super::shard::shard;
 use super::token::Token;
-use tumult_base::{Error, Kind, Seed};
+use tumult_base::{Error, Kind, Seed, parse_duration};
 use tumult_kernel::trace::LogFilter;
+use tumult_runtime::runtime::busy_thread;
 
 /// The runs that are repeated to check that they are deterministic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -82,6 +83,7 @@ impl Environment {
     }
 
     pub(crate) fn from_lookup(lookup: Lookup<'_>) -> Result<Self, Error> {
+        check_variables_of_runs(lookup)?;
         let env = Self {
             seed: parse(lookup, "TUMULT_SEED", |v| {
                 v.parse().map_err(|_| "expected a 64-bit number, for example `0x5eed1f3a`".into())
@@ -207,17 +209,26 @@ fn explain(value: &str) -> Result<Duration, String> {
 }
 
 pub(super) fn duration(value: &str) -> Result<Duration, String> {
-    let fix = || "expected a duration with a unit: `500ms`, `60s`, `5m` or `1h`".to_owned();
-    let digits = value.find(|c: char| !c.is_ascii_digit()).ok_or_else(fix)?;
-    let n: u64 = value[..digits].parse().ok().filter(|n| *n > 0).ok_or_else(fix)?;
-    let unit_ms: u64 = match &value[digits..] {
-        "ms" => 1,
-        "s" => 1_000,
-        "m" => 60_000,
-        "h" => 3_600_000,
-        _ => return Err(fix()),
-    };
-    n.checked_mul(unit_ms).map(Duration::from_millis).ok_or_else(fix)
+    let duration = parse_duration(value).ok().filter(|duration| !duration.is_zero());
+    duration.ok_or_else(|| "expected a duration with a unit: `500ms`, `60s`, `5m` or `1h`".to_owned())
+}
+
+/// Checks the variables that a run reads itself, where a mistake would look like a failure of the test.
+fn check_variables_of_runs(lookup: Lookup<'_>) -> Result<(), Error> {
+    for (name, [one, other]) in [("TUMULT_STRICT", ["on", "off"]), ("TUMULT_HANDOVER", ["switch", "futex"])] {
+        let fix = || format!("expected `{one}` or `{other}`");
+        parse(lookup, name, |value| [one, other].contains(&value).then_some(()).ok_or_else(fix))?;
+    }
+    parse(lookup, "TUMULT_WATCHDOG", busy_thread::parse_limits).map(drop)
+}
+
+/// Checks all variables of this process.
+///
+/// # Errors
+/// Names the first invalid variable and the fix.
+#[doc(hidden)]
+pub fn check_environment() -> Result<(), Error> {
+    Environment::of_process().map(drop)
 }
 
 #[cfg(test)]
@@ -261,6 +272,7 @@ mod tests {
             ("TUMULT_SEARCH", "portfolio"),
             ("TUMULT_LOG", "info,raft=debug"),
             ("TUMULT_TRACE", "1"),
+            ("TUMULT_WATCHDOG", "500ms, 2min"),
             ("CI", "1"),
         ])
         .unwrap();
@@ -280,7 +292,7 @@ mod tests {
         assert_eq!(env.regressions, Some("/tmp/pinned".into()));
         assert_eq!((env.isolation, env.patience), (Some(Isolation::Process), Some(Duration::from_secs(9))));
         assert_eq!(read(&[("TUMULT_SEED", "0x5eed")]).unwrap().seed, Some(Seed(0x5eed)));
-        for (text, ms) in [("500ms", 500), ("60s", 60_000), ("1h", 3_600_000)] {
+        for (text, ms) in [("500ms", 500), ("1.5min", 90_000), ("1h", 3_600_000)] {
             let env = read(&[("TUMULT_TIME_BUDGET", text)]).unwrap();
             assert_eq!(env.time_budget, Some(Duration::from_millis(ms)));
         }
@@ -310,7 +322,10 @@ mod tests {
             ("TUMULT_EXPLAIN", "on", "expected a duration with a unit, for example `60s`, or `off`"),
             ("TUMULT_TIME_BUDGET", "60", "expected a duration with a unit: `500ms`, `60s`, `5m` or `1h`"),
             ("TUMULT_TIME_BUDGET", "0s", "with a unit: `500ms`"),
-            ("TUMULT_TIME_BUDGET", "1d", "with a unit: `500ms`"),
+            ("TUMULT_TIME_BUDGET", "1x", "with a unit: `500ms`"),
+            ("TUMULT_WATCHDOG", "5s,soon", "expected two durations"),
+            ("TUMULT_STRICT", "no", "expected `on` or `off`"),
+            ("TUMULT_HANDOVER", "pipe", "expected `switch` or `futex`"),
             ("TUMULT_TIME_BUDGET", "s", "with a unit: `500ms`"),
             ("TUMULT_TIME_BUDGET", "99999999999999999999h", "with a unit: `500ms`"),
         ] {

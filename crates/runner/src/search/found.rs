@@ -26,6 +26,8 @@ pub struct Found {
     pub(super) tolerated: Option<u32>,
     /// The extent of a search of crash points that has found no failure.
     pub(super) crash_states: Option<CrashStates>,
+    /// The pinned runs that pass, and the surprises of passing runs.
+    pub(super) notes: Vec<String>,
     /// If the runs are isolated: the position of the search in its program, for further runs of it.
     pub(super) isolated: Option<SearchPosition>,
 }
@@ -90,6 +92,7 @@ impl Found {
             failed: None,
             tolerated: None,
             crash_states: None,
+            notes: vec![],
             isolated: None,
         }
     }

@@ -1,5 +1,6 @@
 //! The main loop of a search: runs all cases, then diagnoses the first failure or checks determinism.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -20,12 +21,14 @@ use tumult_base::{Seed, Time};
 use tumult_kernel::trace::{Feature, TraceHash};
 use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::invariant::{Coverage, SiteCounts};
-use tumult_scenario::sim::{RunOutcome, SimConfig, nested};
+use tumult_scenario::sim::{RunOutcome, SimConfig, Surprise, nested};
 
 /// Number of seeds that `Check::Sample` repeats.
 const SAMPLE: usize = 4;
 /// `Check::Light` repeats one seed if at least this many ran, so that the check costs at most an eighth.
 const LIGHT_FROM: usize = 8;
+/// Maximum number of different surprises that a result names.
+const SURPRISES_MAX: usize = 4;
 
 /// The summary that is kept of every run. It is small, since there may be a million runs.
 #[derive(Debug)]
@@ -37,6 +40,7 @@ pub(super) struct RunDigest {
     killed_by: Option<i32>,
     passed: PassedRun,
     sites: SiteCounts,
+    surprises: Box<[Surprise]>,
     /// The paths of its executables and libraries, if it is a replay.
     files: Box<[String]>,
     /// The settings of the run, if they differ from the search's settings with this seed.
@@ -52,6 +56,7 @@ impl RunDigest {
             killed_by: outcome.killed_by,
             passed: PassedRun::of(&outcome),
             sites: outcome.sites,
+            surprises: outcome.surprises.into(),
             files: Box::default(),
             config: None,
             failure: outcome.failure.map(Box::new),
@@ -81,7 +86,9 @@ impl Search {
         }
         runner.stops_at_failure = true;
         let begun = Instant::now();
-        let mut found = self.replay_pinned(&runner).unwrap_or_else(|| self.run_all(&runner, begun));
+        let mut notes = vec![];
+        let mut found = self.replay_pinned(&runner, &mut notes).unwrap_or_else(|| self.run_all(&runner, begun));
+        found.notes.append(&mut notes);
         if runner.isolator.is_on() {
             position.record(&found);
             found.isolated = Some(position);
@@ -129,7 +136,9 @@ impl Search {
         let determinism = DeterminismCheck { runner, subject: &self.subject, new_process, took: wall };
         let virtual_time = digests.iter().fold(Duration::ZERO, |sum, b| sum.saturating_add(b.1.virtual_time));
         let diverged = self.trace_warning(digests);
-        let files = digests.first().map_or(&[][..], |(_, digest)| &digest.files);
+        // A test binary contains the path of its checkout, so it differs on each machine.
+        let compares_files = diverged.is_some() || self.subject.own_crate() != super::census::CRATE;
+        let files = digests.first().filter(|_| compares_files).map_or(&[][..], |(_, digest)| &digest.files);
         let changes = self.expected_files.changes(files, diverged.is_some());
         let warnings: Vec<String> = self.warnings.iter().cloned().chain(diverged).chain(changes).collect();
         let diagnosis = Diagnosis {
@@ -172,8 +181,14 @@ impl Search {
         if failed.is_none() {
             self.print_passing_run(runner, digests);
         }
-        if failed.is_none() && self.replays {
-            self.print_replay_notes(&warnings);
+        let mut notes = surprises(digests);
+        match &self.pinned_at {
+            _ if failed.is_some() || !self.replays => {}
+            Some(place) => {
+                let held = format!("passed: {place} no longer fails and stays pinned");
+                notes.push([&[held], &warnings[..]].concat().join("; "));
+            }
+            None => warnings.iter().for_each(|warning| eprintln!("note: {warning}")),
         }
         Found {
             passed,
@@ -184,6 +199,7 @@ impl Search {
             failed,
             tolerated: None,
             crash_states: None,
+            notes,
             isolated: None,
         }
     }
@@ -200,18 +216,6 @@ impl Search {
             eprintln!("note: {note}");
         }
         self.logs.print(&recorded);
-    }
-
-    /// Prints notes about a replayed run that passes now.
-    fn print_replay_notes(&self, warnings: &[String]) {
-        let Some(position) = &self.pinned_at else {
-            for warning in warnings {
-                eprintln!("note: {warning}");
-            }
-            return;
-        };
-        let held = format!("passed: {position} no longer fails and stays pinned");
-        eprintln!("{}", [&[held], warnings].concat().join("; "));
     }
 
     /// Runs the cases as a portfolio: the results of each generation guide the next one.
@@ -283,6 +287,15 @@ impl Search {
         let (number, digest) = digests.get(n)?;
         Some((digest.case(*number, n as u64, determinism.runner), Failure { cause, at: Time::ZERO, process: None }))
     }
+}
+
+/// Describes the different surprises of passing runs, each with its first seed.
+fn surprises(digests: &[(u64, RunDigest)]) -> Vec<String> {
+    let passing = digests.iter().map(|(_, digest)| digest).filter(|digest| digest.failure.is_none());
+    let all = passing.flat_map(|digest| digest.surprises.iter().map(|it| (it.to_string(), digest.seed)));
+    let mut seen = BTreeSet::new();
+    let different = all.filter(|(text, _)| seen.insert(text.clone())).take(SURPRISES_MAX);
+    different.map(|(text, seed)| format!("{text} (seed {seed})")).collect()
 }
 
 /// In a worker process, returns the known result of an earlier search, or serves runs if this is the requested search.

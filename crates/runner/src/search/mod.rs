@@ -53,7 +53,7 @@ mod trials;
 mod worker;
 
 pub use builder::Search;
-pub use environment::Check;
+pub use environment::{Check, check_environment};
 pub use exhaust::CrashStates;
 pub use found::Found;
 pub(crate) use found::PassedRun;

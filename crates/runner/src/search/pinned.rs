@@ -22,9 +22,9 @@ impl Search {
     }
 
     /// Replays the pinned runs and returns the result of the first one that fails. They use the same isolation as the
-    /// other runs of the search.
+    /// other runs of the search. Each one that passes adds to the `notes`.
     #[track_caller]
-    pub(super) fn replay_pinned(&self, runner: &Runner<'_>) -> Option<Found> {
+    pub(super) fn replay_pinned(&self, runner: &Runner<'_>, notes: &mut Vec<String>) -> Option<Found> {
         self.pinned.iter().find_map(|(place, token)| {
             let one = self.of_pinned(place, token).or_panic();
             let runner = Runner {
@@ -36,7 +36,8 @@ impl Search {
                 stops_at_failure: true,
                 isolator: Arc::clone(&runner.isolator),
             };
-            let found = one.run_all(&runner, Instant::now());
+            let mut found = one.run_all(&runner, Instant::now());
+            notes.append(&mut found.notes);
             found.failure().is_some().then_some(found)
         })
     }

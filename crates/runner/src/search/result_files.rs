@@ -41,9 +41,6 @@ pub struct Progress {
     pub can_be_guided: bool,
 }
 
-/// The number of seeds that the time budget of a search left out, and the progress of that search.
-pub(super) type Extent = (Option<u64>, Option<Progress>);
-
 /// The content of a file.
 #[derive(Debug, Serialize)]
 struct Written<'a> {
@@ -55,15 +52,25 @@ struct Written<'a> {
     /// The options of cargo that select the features of the test, for the command that replays it.
     #[serde(skip_serializing_if = "str::is_empty")]
     features: &'a str,
+    #[serde(flatten)]
+    extras: &'a Extras<'a>,
+}
+
+/// The parts of a result that only `cargo tumult` reads.
+#[derive(Debug, Default, Serialize)]
+pub(super) struct Extras<'a> {
+    /// The remarks that the user should see although the test has passed.
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    pub(super) notes: &'a [String],
     /// The number of seeds that did not run because the time budget ended the search.
     #[serde(skip_serializing_if = "Option::is_none")]
-    seeds_left: Option<u64>,
+    pub(super) seeds_left: Option<u64>,
     /// Only a search of numbered seeds has it.
     #[serde(skip_serializing_if = "Option::is_none")]
-    progress: Option<Progress>,
+    pub(super) progress: Option<Progress>,
     /// Only the ordinary tests of `cargo tumult test` have one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    verdict: Option<&'a Verdict>,
+    pub(super) verdict: Option<&'a Verdict>,
 }
 
 impl ResultFiles {
@@ -79,14 +86,14 @@ impl ResultFiles {
 
     /// Records the start. `unfinished` is the result that applies until [`finish`](Self::finish) is called.
     pub(super) fn start(&self, unfinished: &Summary) -> Result<(), Error> {
-        atomic_file::replace(&self.of_crate("started"), &self.json(unfinished, (None, None), None))?;
+        atomic_file::replace(&self.of_crate("started"), &self.json(unfinished, &Extras::default()))?;
         let _ = fs::remove_file(self.of_crate("failed"));
         Ok(())
     }
 
     /// Records the result.
-    pub(super) fn finish(&self, summary: &Summary, extent: Extent, verdict: Option<&Verdict>) -> Result<(), Error> {
-        let json = self.json(summary, extent, verdict);
+    pub(super) fn finish(&self, summary: &Summary, extras: &Extras<'_>) -> Result<(), Error> {
+        let json = self.json(summary, extras);
         atomic_file::replace(&self.folder.join("summary.json"), &json)?;
         if summary.status == Status::Failed {
             atomic_file::replace(&self.of_crate("failed"), &json)?;
@@ -108,9 +115,9 @@ impl ResultFiles {
         self.folder.join(format!("{state}-{}.json", self.own_crate))
     }
 
-    fn json(&self, summary: &Summary, (seeds_left, progress): Extent, verdict: Option<&Verdict>) -> Vec<u8> {
+    fn json(&self, summary: &Summary, extras: &Extras<'_>) -> Vec<u8> {
         let share = self.share.map(|Shard { index, count }| format!("{index}/{count}"));
-        let written = Written { summary, share, features: self.features, seeds_left, progress, verdict };
+        let written = Written { summary, share, features: self.features, extras };
         serde_json::to_vec_pretty(&written).expect("a summary is serializable")
     }
 }

@@ -61,13 +61,18 @@ impl<'a> Runner<'a> {
 
     /// Returns a copy that does not stop at a failure, but at `deadline`.
     pub(super) fn without_stopping(&self, deadline: Instant) -> Self {
+        Self { deadline: Some(deadline), stops_at_failure: false, ..self.without_deadline() }
+    }
+
+    /// Returns a copy that makes its runs even if the time budget is spent.
+    pub(super) fn without_deadline(&self) -> Self {
         Self {
             test: self.test,
             config: self.config.clone(),
             strategy: self.strategy,
             jobs: self.jobs,
-            deadline: Some(deadline),
-            stops_at_failure: false,
+            deadline: None,
+            stops_at_failure: self.stops_at_failure,
             isolator: Arc::clone(&self.isolator),
         }
     }

@@ -8,7 +8,6 @@ use std::time::{Instant, SystemTime};
 
 use super::artifacts;
 use super::builder::Search;
-use super::census::Verdict;
 use super::diagnose::{gaps, with_explicit_plan};
 use super::environment::Environment;
 use super::exhaust::Bounds;
@@ -16,13 +15,14 @@ use super::found::{Found, PassedRun};
 use super::isolation::{Isolation, Isolator, PATIENCE};
 use super::padding::Padding;
 use super::portfolio::Strategy;
-use super::result_files::{Extent, Progress, ResultFiles};
+use super::result_files::{Extras, Progress, ResultFiles};
 use super::runner::{Runner, Test};
 use super::seeds::Shard;
 use super::subject::{Subject, TestDecl};
 use super::summary::{Status, Summary, TestKind};
 use super::token::Token;
 use super::worker;
+use crate::text::visible;
 use tumult_base::{Error, OrPanic as _};
 use tumult_journal::recoveries::recoveries;
 use tumult_journal::{Journal, RunRecord};
@@ -127,7 +127,7 @@ impl Session {
         if !self.runs_on_another_machine {
             return false;
         }
-        if let Err(error) = self.write_results(&self.summary(&Found::nothing(), None, true), (None, None), None) {
+        if let Err(error) = self.write_results(&self.summary(&Found::nothing(), None, true), &Extras::default(), None) {
             eprintln!("note: {error}");
         }
         if let Some(expected) = self.expected_panic {
@@ -184,7 +184,11 @@ impl Session {
             // The harness would hide captured output of passing tests.
             let _ = std::io::stderr().write_all(note.as_bytes());
         }
-        let written = self.write_results(&summary, (seeds_left, self.progress(found)), evidence);
+        for note in &found.notes {
+            let _ = std::io::stderr().write_all(visible(&format!("note: {}: {note}\n", self.subject.path)).as_bytes());
+        }
+        let extras = Extras { seeds_left, progress: self.progress(found), notes: &found.notes, verdict: None };
+        let written = self.write_results(&summary, &extras, evidence);
         // Failures of the runs come first: a file that could not be written must not hide them.
         found.assert_held();
         if let Err(what) = together {
@@ -312,18 +316,17 @@ impl Session {
     }
 
     /// Writes the summary, and the journal of the representative run.
-    fn write_results(&self, summary: &Summary, extent: Extent, evidence: Option<Evidence>) -> Result<(), Error> {
+    pub(super) fn write_results(
+        &self,
+        summary: &Summary,
+        extras: &Extras<'_>,
+        evidence: Option<Evidence>,
+    ) -> Result<(), Error> {
         self.has_written_summary.store(true, Ordering::Relaxed);
-        self.files.finish(summary, extent, None)?;
+        self.files.finish(summary, extras)?;
         let Some(Evidence { token, journal: Some(mut journal) }) = evidence else { return Ok(()) };
         journal.replay_token = Some(token);
         self.add_journal(self.files.folder(), &journal)
-    }
-
-    /// Writes the summary of an ordinary test.
-    pub(super) fn write_verdict(&self, summary: &Summary, verdict: &Verdict) -> Result<(), Error> {
-        self.has_written_summary.store(true, Ordering::Relaxed);
-        self.files.finish(summary, (None, None), Some(verdict))
     }
 
     /// Adds a journal to the history of its test. The record beside it has what a journal must not contain: the run's
@@ -345,7 +348,7 @@ impl Drop for Session {
     fn drop(&mut self) {
         if std::thread::panicking() && !*self.has_written_summary.get_mut() && !worker::is_worker() {
             // The panic of the test is the more important error.
-            let _ = self.write_results(&self.without_runs("panicked outside its runs"), (None, None), None);
+            let _ = self.write_results(&self.without_runs("panicked outside its runs"), &Extras::default(), None);
         }
     }
 }

@@ -8,37 +8,44 @@ use std::backtrace::Backtrace;
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
+use std::time::Duration;
 
 use super::isolation::isolated;
 use super::{Locator, Run, stack_frames, try_current};
-use tumult_base::VecMap;
+use tumult_base::{VecMap, parse_duration};
 use tumult_interpose::real::{self, OnInterrupt};
 use tumult_interpose::{Interruption, fork, heap_is_from_glibc, outside};
 
-const DEFAULT_LIMITS_S: (u64, u64) = (5, 60);
+const DEFAULT_LIMITS: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(60));
 /// Interval in milliseconds at which the threads of unmodified programs are checked.
 pub const INTERVAL_MS: u64 = 5;
 
-/// Returns the seconds after which a computation is reported and after which the program is aborted; `None` when
+/// Returns the times after which a computation is reported and after which the program is aborted; `None` when
 /// disabled.
-pub fn limits() -> Option<(u64, u64)> {
-    static LIMITS: OnceLock<Option<(u64, u64)>> = OnceLock::new();
+pub fn limits() -> Option<(Duration, Duration)> {
+    static LIMITS: OnceLock<Option<(Duration, Duration)>> = OnceLock::new();
     *LIMITS.get_or_init(|| {
         #[expect(
             clippy::disallowed_methods,
             reason = "the variable makes no difference unless a thread computes forever"
         )]
         let text = std::env::var("TUMULT_WATCHDOG").unwrap_or_default();
-        if text == "off" {
-            return None;
-        }
-        let set = text.split_once(',').and_then(|(warn, abort)| Some((warn.parse().ok()?, abort.parse().ok()?)));
-        assert!(
-            text.is_empty() || set.is_some(),
-            "invalid value `{text}` of TUMULT_WATCHDOG: expected two numbers of seconds, such as `5,60`, or `off`"
-        );
-        Some(set.unwrap_or(DEFAULT_LIMITS_S))
+        parse_limits(text.trim()).unwrap_or_else(|fix| panic!("invalid value `{text}` of TUMULT_WATCHDOG: {fix}"))
     })
+}
+
+/// Parses the value of `TUMULT_WATCHDOG`. A number without a unit counts seconds.
+///
+/// # Errors
+/// Describes the expected value.
+pub fn parse_limits(text: &str) -> Result<Option<(Duration, Duration)>, String> {
+    let duration = |text: &str| text.trim().parse().map(Duration::from_secs).or_else(|_| parse_duration(text)).ok();
+    let both = || text.split_once(',').and_then(|(warn, abort)| duration(warn).zip(duration(abort)));
+    match text {
+        "" => Ok(Some(DEFAULT_LIMITS)),
+        "off" => Ok(None),
+        _ => both().map(Some).ok_or_else(|| "expected two durations, such as `5s,1min`, or `off`".to_owned()),
+    }
 }
 
 /// Returns the number by which the kernel knows the calling thread.

@@ -4,6 +4,7 @@
 
 use std::collections::VecDeque;
 use std::fmt::Debug;
+use std::ops::Range;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -13,6 +14,8 @@ use tumult_base::{ProcessId, Time, VecMap};
 
 /// Stands for the real processor among the files of a run.
 pub const PROCESSOR: &str = "/proc/cpuinfo";
+/// The time limits of waits that are no polling. A longer one stands for a wait without end.
+pub const LONG_WAITS: Range<Duration> = Duration::from_secs(120)..Duration::from_secs(10 * 365 * 86_400);
 
 /// Maximum number of different crashes. A further one replaces the last.
 const CRASHES_MAX: usize = 4;
@@ -57,10 +60,22 @@ pub struct Crash {
     pub stacks: Vec<(String, Box<dyn ForeignStack>)>,
 }
 
+/// A limit of the simulation at which a run has failed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Limit {
+    /// The program has used this, which ends a run.
+    Unsupported(String),
+    /// The program has got an error for this, and has failed later, perhaps for that reason.
+    Refused(String),
+    /// A thread has made no system call for this CPU time.
+    Watchdog(Duration),
+}
+
 /// The last of equal crashes.
 #[derive(Debug)]
 struct Entry {
     crash: Crash,
+    is_panic: bool,
     count: u64,
     output: Vec<Line>,
     /// The index in `output` at which the message of a panic begins.
@@ -74,6 +89,12 @@ type Line = (Time, String);
 /// The facts, during the run.
 #[derive(Debug, Default)]
 pub struct Executables {
+    /// The limit that has ended the run.
+    pub limit: Option<Limit>,
+    /// The number of [long waits](LONG_WAITS) that the first two threads of executables have begun.
+    pub long_waits_begun: u64,
+    /// The number of those that have ended.
+    pub long_waits_ended: u64,
     files: Vec<String>,
     /// For each process with executables, the last lines that belong to no crash.
     output: VecMap<ProcessId, VecDeque<Line>>,
@@ -93,6 +114,8 @@ pub struct ExecutablesOutcome {
     pub crashed: Vec<(u32, Time)>,
     /// The last output of each process, if the run also hangs.
     pub output: Vec<String>,
+    /// The limit at which the run has failed.
+    pub limit: Option<Limit>,
 }
 
 impl Executables {
@@ -124,7 +147,7 @@ impl Executables {
 
     /// Adds a panic of a Rust program, whose message follows.
     pub fn add_panic(&mut self, panic: Crash) {
-        self.panic = Some((self.insert(panic), MESSAGE_LINES));
+        self.panic = Some((self.insert(panic, true), MESSAGE_LINES));
     }
 
     /// Adds a crash. If a panic `may_be_the_cause`, and the same process has just panicked, that stack says more.
@@ -132,19 +155,19 @@ impl Executables {
         let panic = self.panic.take().map(|(index, _)| &mut self.crashes[index]).filter(|_| may_be_the_cause);
         match panic.filter(|panic| (panic.crash.process, panic.crash.pid) == (crash.process, crash.pid)) {
             Some(panic) if panic.crash.at + Duration::from_secs(1) > crash.at => panic.end = Some(crash.what),
-            _ => drop(self.insert(crash)),
+            _ => drop(self.insert(crash, false)),
         }
     }
 
     /// Gives a crash the last output of its process, and returns its index.
-    fn insert(&mut self, crash: Crash) -> usize {
+    fn insert(&mut self, crash: Crash, is_panic: bool) -> usize {
         let output = self.output.get_mut(&crash.process).map(std::mem::take).unwrap_or_default();
         let equal =
             self.crashes.iter().position(|other| (&other.crash.who, &other.crash.what) == (&crash.who, &crash.what));
         let count = equal.map_or(0, |index| self.crashes.remove(index).count) + 1;
         self.crashes.truncate(CRASHES_MAX - 1);
         let output: Vec<Line> = shown(&output).cloned().collect();
-        self.crashes.push(Entry { crash, count, message: output.len(), output, end: None });
+        self.crashes.push(Entry { crash, is_panic, count, message: output.len(), output, end: None });
         self.crashes.len() - 1
     }
 
@@ -158,6 +181,16 @@ impl Executables {
     /// Returns the real paths of the executables and libraries.
     pub fn files(&self) -> &[String] {
         &self.files
+    }
+
+    /// Returns the crashes that have ended a process, unlike a panic that was caught.
+    pub fn fatal_crashes(&self) -> impl Iterator<Item = &Crash> {
+        self.crashes.iter().filter(|entry| !entry.is_panic || entry.end.is_some()).map(|entry| &entry.crash)
+    }
+
+    /// Returns the last line that a process has printed.
+    pub fn last_line(&self, process: ProcessId) -> Option<&str> {
+        Some(&self.output.get(&process)?.back()?.1)
     }
 
     /// Returns the number of the process and the time of each crash.

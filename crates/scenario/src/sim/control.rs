@@ -200,6 +200,7 @@ impl Sim {
             return Err(failure);
         }
         let verdicts = (self.budget_excess(), self.liveness.excused.take());
-        Ok(Report::new(&self.run.world.borrow(), self.hooks.checks.found(), self.outputs.take(), verdicts))
+        let surprises = self.surprises();
+        Ok(Report::new(&self.run.world.borrow(), self.hooks.checks.found(), self.outputs.take(), verdicts, surprises))
     }
 }

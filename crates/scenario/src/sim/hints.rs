@@ -4,7 +4,7 @@ use super::{RunOutcome, Sim};
 use tumult_base::{EARLY_WAKE, Fired};
 use tumult_kernel::trace::Hint;
 use tumult_runtime::runtime::Failure;
-use tumult_runtime::runtime::executables::ExecutablesOutcome;
+use tumult_runtime::runtime::executables::{ExecutablesOutcome, Limit};
 
 impl RunOutcome {
     /// Describes the hints of a recorded run. Most long runs have short reads, so the caller decides whether they matter.
@@ -31,7 +31,9 @@ impl Sim {
     pub(super) fn executables_outcome(&self, reported: Option<&Failure>) -> ExecutablesOutcome {
         let all = self.run.executables.borrow();
         let hang = reported.filter(|failure| failure.is_hang());
+        let refusal = || Some(Limit::Refused(self.run.world.borrow().core.trace.hints().last_refusal()?.to_owned()));
         ExecutablesOutcome {
+            limit: all.limit.clone().or_else(refusal),
             files: all.files().to_vec(),
             crashes: reported.map(|_| all.describe_crashes()).unwrap_or_default(),
             crashed: reported.map(|_| all.crashed()).unwrap_or_default(),

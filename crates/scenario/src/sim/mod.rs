@@ -28,6 +28,7 @@ mod network;
 mod preempt;
 #[cfg(feature = "executables")]
 mod prepared;
+mod progress;
 mod report;
 mod roles;
 mod run_once;
@@ -38,6 +39,7 @@ mod startup_tests;
 mod states;
 mod stepwise;
 mod stub;
+mod surprises;
 mod target_folder;
 mod upgrades;
 mod workload;
@@ -54,7 +56,7 @@ use crate::process::{InitialFile, ProcessFunction, error_of, error_of_any};
 use tumult_base::{Bytes, OrPanic, ProcessId, Redraw, Seed, Site, Time};
 use tumult_kernel::trace::Recording;
 use tumult_kernel::world::WorldConfig;
-use tumult_runtime::runtime::{Cause, Factory, Failure, Guard, Locator, Run};
+use tumult_runtime::runtime::{Cause, Factory, Guard, Locator, Run};
 
 pub use config::SimConfig;
 pub use config::{SearchOptions, SourceLines};
@@ -65,8 +67,10 @@ pub use machines::MachineSetter;
 pub use names::AliasSetter;
 pub use report::Report;
 pub use roles::Roles;
+pub(crate) use run_once::RunFailed;
 pub use run_once::{RunOutcome, RunServices, run_once};
 pub(crate) use slow_threads::LONGEST_STALL;
+pub use surprises::Surprise;
 pub use target_folder::output_folder;
 pub use workload::DrawnWorkload;
 
@@ -481,18 +485,5 @@ fn finish(outputs: &RefCell<Outputs>, process: Process, output: Box<dyn Any>, er
 impl std::fmt::Debug for Sim {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Sim").field("seed", &self.config.seed).finish_non_exhaustive()
-    }
-}
-
-/// The panic payload with which [`Sim::run`] unwinds in a search.
-pub(crate) struct RunFailed(pub(crate) Failure);
-
-impl RunFailed {
-    /// Returns the failure behind a caught panic: the run's own failure, or a panic of the test function.
-    pub(crate) fn of(payload: &(dyn Any + Send), at: Time, message: String, site: String) -> Failure {
-        match payload.downcast_ref::<Self>() {
-            Some(Self(failure)) => failure.clone(),
-            None => Failure { cause: Cause::Panic { message, site }, at, process: None },
-        }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::Surprise;
 use crate::invariant::{SiteCounts, Violation};
 use tumult_base::{Bytes, ProcessId, Time};
 use tumult_kernel::trace::TraceHash;
@@ -22,6 +23,7 @@ pub struct Report {
     outputs: super::Outputs,
     over_budget: Option<String>,
     excused: Option<String>,
+    surprises: Vec<Surprise>,
 }
 
 impl Report {
@@ -30,6 +32,7 @@ impl Report {
         violations: Vec<Violation>,
         outputs: super::Outputs,
         (over_budget, excused): (Option<String>, Option<String>),
+        surprises: Vec<Surprise>,
     ) -> Self {
         Self {
             trace: world.core.trace.hash(),
@@ -43,6 +46,7 @@ impl Report {
             outputs,
             over_budget,
             excused,
+            surprises,
         }
     }
 
@@ -55,6 +59,12 @@ impl Report {
     /// Returns why the run was not required to recover: the declared quorum was lost. `None` if it was required to.
     pub fn excused(&self) -> Option<&str> {
         self.excused.as_deref()
+    }
+
+    /// Returns the servers that have crashed although no fault hit them, and the declared faults that were skipped: at most
+    /// eight of each. A test that allows neither asserts that this is empty.
+    pub fn surprises(&self) -> &[Surprise] {
+        &self.surprises
     }
 
     /// Returns the output of a process function. `None` if the process has not finished.

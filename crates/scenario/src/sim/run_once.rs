@@ -1,10 +1,11 @@
 //! One run of a test function, from its seed to its outcome. A search calls it on a separate thread for each run.
 
+use std::any::Any;
 use std::panic::AssertUnwindSafe;
 
 use super::roles::Roles;
 use super::workload::DrawnWorkload;
-use super::{HistoryFile, RunFailed, Sim, SimConfig};
+use super::{HistoryFile, Sim, SimConfig, Surprise};
 use crate::fault::{Outcome, Plan};
 use crate::invariant::{SiteCounts, Violation};
 use tumult_base::{Fired, Seed, Time};
@@ -35,6 +36,8 @@ pub struct RunOutcome {
     pub plan: Plan,
     /// The outcome of each fault.
     pub faults: Vec<Outcome>,
+    /// The events that the test has probably not meant.
+    pub surprises: Vec<Surprise>,
     /// The `buggify!` sites that fired.
     pub fired: Vec<Fired>,
     /// The features of the run, if the search asked for them.
@@ -81,6 +84,7 @@ impl RunOutcome {
             violations: vec![],
             plan: Plan::new(),
             faults: vec![],
+            surprises: vec![],
             fired: vec![],
             features: vec![],
             edges: vec![],
@@ -156,6 +160,7 @@ impl Sim {
         let results = std::mem::take(&mut self.results);
         self.settle_plan();
         let faults = self.fault_outcomes();
+        let surprises = self.surprises();
         let roles = self.roles();
         let budget = self.budget_verdict();
         let executables = self.executables_outcome(failure.as_ref().filter(|_| recording.is_some()));
@@ -176,6 +181,7 @@ impl Sim {
             violations: self.hooks.checks.found(),
             plan: self.plan().clone(),
             faults,
+            surprises,
             fired: world.sites.fired.clone(),
             features,
             edges,
@@ -189,6 +195,19 @@ impl Sim {
             budget,
             executables,
             recording,
+        }
+    }
+}
+
+/// The panic payload with which [`Sim::run`] unwinds in a search.
+pub(crate) struct RunFailed(pub(crate) Failure);
+
+impl RunFailed {
+    /// Returns the failure behind a caught panic: the run's own failure, or a panic of the test function.
+    pub(crate) fn of(payload: &(dyn Any + Send), at: Time, message: String, site: String) -> Failure {
+        match payload.downcast_ref::<Self>() {
+            Some(Self(failure)) => failure.clone(),
+            None => Failure { cause: Cause::Panic { message, site }, at, process: None },
         }
     }
 }

@@ -72,7 +72,7 @@ fn core_file_is_written_only_of_an_executable() {
 
     let run = Failing::of("planted::task_panics");
     let (is_written, text) = run.tumult("debug", &["--core", &run.path("core")]);
-    assert!(!is_written && text.contains("bank runs no executable"), "{text}");
+    assert!(!is_written && text.contains("only an executable has a core file"), "{text}");
 }
 
 #[test]

@@ -37,7 +37,7 @@ fn mistakes_in_keys_and_values_of_toml_are_reported() {
         ("name = \"ping\"\n", "", 15, "the key `name` is missing"),
         ("\"1.5s\"", "2", 17, "a number with a unit"),
         ("\"1.5s\"", "\"2\"", 17, "invalid duration `2`"),
-        ("\"1.5s\"", "\"9999years\"", 17, "at most 365 days"),
+        ("\"1.5s\"", "\"99years\"", 17, "at most 365 days"),
         ("--save ''", "--save '", 11, "add the closing mark"),
         ("--save ''", "> log", 11, "`>` needs a shell"),
         ("--save ''", "--dir $HOME", 11, "`$` needs a shell"),
@@ -70,6 +70,14 @@ fn contradictions_between_keys_are_reported() {
     let cases = [
         ("the café stays open", "?", 1, "no words"),
         ("kill db1", "explode db1", 3, "at `explode`: unknown fault: expected one of"),
+        ("kill db1", "name-failure db1 timeout", 3, "cannot use `name-failure`: its machines use no name server"),
+        ("kill db1", "upgrade db1", 3, "cannot use `upgrade`"),
+        ("PING", "GET k${n}", 19, "write `{n}`"),
+        ("request.send", "verify = { tcp = 'db1:1', expect = '.*' }\nrequest.send", 19, "each answer matches"),
+        ("PING", "GET k{N}", 19, "unknown placeholder `{N}`"),
+        ("--save ''", "--dir {machien}", 11, "unknown placeholder `{machien}`"),
+        ("request.send", "verify.tcp = \"db1:6379\"\nrequest.send", 19, "verifies nothing; add `expect`"),
+        ("faults = [", "phases.during = \"1s\" # [", 23, "DURING could have no request"),
         ("at 5s", "at 30s", 3, "DURING ends after 30s"),
         ("at 5s", "on point commit", 3, "needs a time"),
         ("\"db2\"]", "\"db1\"]", 10, "`db1` is taken"),
@@ -98,6 +106,21 @@ fn contradictions_between_keys_are_reported() {
         ("[[hypotheses]]\ntitle = \"it answers\"\nof = \"ping\"\nmin = 1", "", 1, "checks nothing"),
     ];
     assert_reported("x.toml", TOML, &cases);
+}
+
+#[test]
+fn large_files_are_refused_with_their_line() {
+    let deep: Vec<String> = (0..3_000).map(|level| "  ".repeat(level) + "a:\n").collect();
+    let braces = format!("a[1]{}b{}:\n  1\n", "{a".repeat(3_000), "}".repeat(3_000));
+    let faults = format!("faults[3002]:\n{}  - at 1s kill bd\n", "  - at 1s pause db1 for 1ms\n".repeat(2_999));
+    let names: Vec<String> = (0..300).map(|n| format!("db{n}")).collect();
+    let cases = [
+        ("seeds: 2\n", &*deep.concat(), 66, "nested too deeply: expected at most 64 levels"),
+        ("seeds: 2\n", &braces, 2, "nested too deeply"),
+        ("faults[2]:\n", &faults, 3_003, "no machine or client `bd`"),
+        ("[2]: db1,db2", &format!("[300]: {}", names.join(",")), 9, "301 machines and clients: expected at most 256"),
+    ];
+    assert_reported("x.toon", TOON, &cases);
 }
 
 #[test]

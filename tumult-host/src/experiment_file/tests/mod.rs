@@ -6,7 +6,7 @@ mod mistakes;
 use std::path::Path;
 
 use super::definition::Definition;
-use super::values::Placeholders;
+use super::placeholders::Placeholders;
 
 const TOML: &str = r#"title = "the café stays open"
 seeds = 2

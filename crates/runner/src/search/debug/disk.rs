@@ -1,5 +1,6 @@
 //! Writes a simulated disk to a real folder.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::{fs, io};
 
@@ -9,11 +10,19 @@ use tumult_kernel::disk::{Snapshot, SnapshotEntry as Entry};
 pub(super) fn write(snapshot: &Snapshot, to: &Path) -> io::Result<()> {
     let real = |path: &str| to.join(path.trim_start_matches('/'));
     fs::create_dir_all(to)?;
+    let mut links: BTreeMap<&str, &str> = BTreeMap::new();
     for (path, entry) in snapshot.entries() {
         match entry {
             Entry::Dir(_) => fs::create_dir_all(real(path))?,
             Entry::File(_, bytes) => fs::write(real(path), bytes)?,
-            Entry::Symlink(target) => symlink(&within_folder(path, target), &real(path))?,
+            Entry::Symlink(target) => {
+                links.insert(path, target);
+                symlink(&within_folder(path, target), &real(path))?;
+            }
+            // The target of a symbolic link depends on the depth of each of its names.
+            Entry::HardLink(first) if links.contains_key(first) => {
+                symlink(&within_folder(path, links[first]), &real(path))?;
+            }
             Entry::HardLink(first) if real(first).symlink_metadata().is_ok() => fs::hard_link(real(first), real(path))?,
             Entry::HardLink(_) | Entry::Other => {}
         }
@@ -27,12 +36,20 @@ pub(super) fn write(snapshot: &Snapshot, to: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Returns the target of the link at `path` so that an absolute one does not lead to the real file system.
+/// Returns the target of the link at `path` so that it does not lead out of the folder: it goes up at most to the root,
+/// and then only down. After another link, `..` could lead anywhere.
 fn within_folder(path: &str, target: &str) -> String {
-    match target.strip_prefix('/') {
-        Some(from_root) => format!("./{}{from_root}", "../".repeat(path.matches('/').count().saturating_sub(1))),
-        None => target.to_owned(),
+    let depth = path.matches('/').count().saturating_sub(1);
+    let (mut up, mut down) = (if target.starts_with('/') { depth } else { 0 }, vec![]);
+    for name in target.split('/').filter(|name| !matches!(*name, "" | ".")) {
+        if name != ".." {
+            down.push(name);
+        } else if down.pop().is_none() {
+            up = depth.min(up + 1);
+        }
     }
+    let relative = "../".repeat(up) + &down.join("/");
+    if relative == target { relative } else { format!("./{relative}") }
 }
 
 #[cfg(unix)]
@@ -61,9 +78,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn absolute_link_stays_within_the_folder() {
+    fn link_stays_within_the_folder() {
         assert_eq!(within_folder("/data/pg_wal", "/wal"), "./../wal");
         assert_eq!(within_folder("/current", "/data/1"), "./data/1");
         assert_eq!(within_folder("/data/current", "1"), "1");
+        assert_eq!(within_folder("/data/up", "../wal"), "../wal");
+        assert_eq!(within_folder("/data/out", "../../../etc"), "./../etc");
+        assert_eq!(within_folder("/out", "/../etc"), "./etc");
+        assert_eq!(within_folder("/out", "link-to-the-root/../.."), "./");
     }
 }

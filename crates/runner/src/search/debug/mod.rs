@@ -14,7 +14,6 @@ mod stop;
 
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
-use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -75,14 +74,7 @@ impl FromStr for At {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        const UNITS: [(&str, u32); 4] = [("ns", 0), ("us", 3), ("ms", 6), ("s", 9)];
-        let time = || {
-            let (number, places) = UNITS.iter().find_map(|(unit, places)| Some((text.strip_suffix(unit)?, *places)))?;
-            let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-            let scale = 10_u64.pow(places.checked_sub(u32::try_from(fraction.len()).ok()?)?);
-            let nanos = format!("{whole}{fraction}").parse::<u64>().ok()?.checked_mul(scale)?;
-            Some(Self::Time(Time::ZERO + Duration::from_nanos(nanos)))
-        };
+        let time = || Some(Self::Time(Time::ZERO + tumult_base::parse_duration(text).ok()?));
         let moment = if text == "failure" { Some(Self::Failure) } else { text.parse().ok().map(Self::Event) };
         moment.or_else(time).ok_or_else(|| {
             "expected the number of an event, a virtual time such as `1.25s` or `30ms`, or `failure`".to_owned()
@@ -155,7 +147,7 @@ impl Search {
         if !position::is_cut_short(&recorded) {
             self.logs.add_to_recording(runner, &config, &mut recorded);
         }
-        let (moment, mut position) = position::find(&recorded, &request)?;
+        let (moment, mut position) = position::find(&recorded, &request, self.subject.is_standalone)?;
         position.warnings.clone_from(&self.warnings);
         if self.expected.is_some_and(|expected| expected != recorded.trace) {
             position.warnings.push("this run differs from that of the token: the code or its build has changed".into());
@@ -205,7 +197,7 @@ mod tests {
             ["0.106382663s", "2s", "1.5ms"].map(At::from_str),
             [106_382_663, 2_000_000_000, 1_500_000].map(time)
         );
-        for text in ["", "s", "1.5", "-1s", "1.5ns", "1h", "99999999999999999s"] {
+        for text in ["", "s", "1.5", "-1s", "1.5ns", "1x", "99999999999999999s"] {
             assert!(At::from_str(text).is_err_and(|error| error.starts_with("expected the number")), "{text}");
         }
     }

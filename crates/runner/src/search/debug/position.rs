@@ -17,8 +17,9 @@ pub(super) fn is_cut_short(run: &RunOutcome) -> bool {
     run.failure.as_ref().is_some_and(|failure| matches!(failure.cause, Cause::Crashed { .. } | Cause::Hung { .. }))
 }
 
-/// Returns the moment at which the run must stop, and its description.
-pub(super) fn find(run: &RunOutcome, request: &Request) -> Result<(Moment, Position), String> {
+/// Returns the moment at which the run must stop, and its description. The failure of a test that `is_standalone` may
+/// name no process. It then belongs to one that has crashed, or else to the first: the test, or the first server.
+pub(super) fn find(run: &RunOutcome, request: &Request, is_standalone: bool) -> Result<(Moment, Position), String> {
     let at: At = request.at.parse().map_err(|fix| format!("stop at `{}`: {fix}", request.at))?;
     let names = &run.process_names;
     let number = |name: &String| names.iter().position(|known| known == name).map(|n| n as u32);
@@ -34,6 +35,7 @@ pub(super) fn find(run: &RunOutcome, request: &Request) -> Result<(Moment, Posit
     let events = Events(recording);
     let is_for_disk = matches!(request.output, Output::Disk(_));
     let failed = failure.and_then(|failure| number(failure.process.as_ref()?));
+    let failed = failed.or(is_standalone.then(|| run.executables.crashed.last().map_or(0, |(process, _)| *process)));
     let (moment, event) = match at {
         At::Failure => {
             let failure = failure.ok_or("stop at the failure: the run passes; name an event or a time with `--at`")?;
@@ -70,7 +72,8 @@ pub(super) fn find(run: &RunOutcome, request: &Request) -> Result<(Moment, Posit
     };
     let moment = match at {
         _ if !is_for_disk => moment,
-        At::Failure => Moment::Failure,
+        // An experiment goes on after its failure.
+        At::Failure if failure.is_some_and(|failure| failure.at >= run.ended_at) => Moment::Failure,
         // The run continues to the end of the step, which must not contain a later change of the disk.
         _ => Moment::Event(events.last_change_of_disk(event, process).unwrap_or(0) as u64),
     };

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::search::builder::Search;
 use crate::search::environment::{self, Environment};
 use crate::search::subject::TestDecl;
-use tumult_base::{Error, Kind, Time};
+use tumult_base::{Error, Kind, Time, parse_duration};
 
 /// The bounds as they were set.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -57,7 +57,9 @@ impl Bounds {
             match key {
                 "max_faults" => bounds.faults = Some(number()?),
                 "max_crashes" => bounds.crashes = Some(number()?),
-                "losses_until" if matches!(value, "0s" | "0ms") => bounds.losses_until = Some(Duration::ZERO),
+                "losses_until" if parse_duration(value) == Ok(Duration::ZERO) => {
+                    bounds.losses_until = Some(Duration::ZERO);
+                }
                 "losses_until" => bounds.losses_until = Some(environment::duration(value).map_err(error)?),
                 "crash_states" => bounds.crash_states = Some(environment::crash_states(value).map_err(error)?),
                 _ => {

@@ -122,43 +122,54 @@ impl CrashSearch<'_> {
         let mut progress = Progress::new(search.folder.as_deref(), &identity, "crash points", begun);
         let key = Key::root(*seed).child("crash states");
         let resumed = progress.resume(1, points.len());
-        let (mut batch, mut next) = (vec![], self.passed);
+        // For each point of the batch: the number of runs, and the extent of the search, at its end.
+        let (mut batch, mut ends, mut next) = (vec![], vec![], self.passed);
+        let (limited, unlimited) = (self.runner, self.runner.without_deadline());
         for (n, point) in points.iter().enumerate() {
             let states = states(&point.pending, self.limit, &mut key.numbered(n as u64).stream());
             next.points += 1;
             next.sampled_points += u64::from(point.pending.versions.is_none());
             next.states += states.len() as u64;
-            if n >= resumed {
-                batch.extend(states.into_iter().map(|lost| (point, lost)));
-                if batch.len() < BATCH && n + 1 < points.len() {
-                    continue;
-                }
-                match self.run_batch(&std::mem::take(&mut batch)) {
-                    End::Passed => progress.update(1, n + 1, points.len(), true, false),
-                    End::Failed => {
-                        progress.clear();
-                        return End::Failed;
-                    }
-                    End::Interrupted => {
-                        progress.update(1, self.passed.points as usize, points.len(), true, true);
-                        return End::Interrupted;
-                    }
-                }
+            if n < resumed {
+                self.passed = next;
+                continue;
             }
-            self.passed = next;
+            batch.extend(states.into_iter().map(|lost| (point, lost)));
+            ends.push((self.digests.len() + batch.len(), next));
+            // The first point ignores the time budget, so that each search checks something, and the next one goes on.
+            let is_first = n == resumed;
+            if !is_first && batch.len() < BATCH && n + 1 < points.len() {
+                continue;
+            }
+            let end = self.run_batch(if is_first { &unlimited } else { limited }, &std::mem::take(&mut batch));
+            if end == End::Failed {
+                progress.clear();
+                return end;
+            }
+            let complete = ends.drain(..).rfind(|(runs, _)| *runs <= self.complete_runs());
+            self.passed = complete.map_or(self.passed, |(_, extent)| extent);
+            progress.update(1, self.passed.points as usize, points.len(), true, end == End::Interrupted);
+            if end == End::Interrupted {
+                return end;
+            }
         }
         progress.clear();
         End::Passed
     }
 
-    fn run_batch(&mut self, batch: &[(&CrashPoint, Lost)]) -> End {
+    /// Returns the number of runs before the first one that the time budget has left out. A later one may have begun.
+    fn complete_runs(&self) -> usize {
+        (0..).zip(&self.digests).take_while(|(n, (number, _))| n == number).count()
+    }
+
+    fn run_batch(&mut self, runner: &Runner<'_>, batch: &[(&CrashPoint, Lost)]) -> End {
         let before = self.digests.len() as u64;
         let case = |n: u64| {
             let (point, lost) = &batch[(n - before) as usize];
             (n, self.config_of(point, lost.clone()))
         };
         let keep = |config: &SimConfig, outcome| self.search.digest(before, config, outcome);
-        let made = self.runner.run_each(before..before + batch.len() as u64, &case, &keep);
+        let made = runner.run_each(before..before + batch.len() as u64, &case, &keep);
         let is_complete = made.len() == batch.len();
         self.digests.extend(made);
         let (number, last) = self.digests.last().expect("the first run has a digest");

@@ -137,8 +137,11 @@ impl ExhaustiveSearch<'_> {
         let total = level.plans.len();
         // Levels before the last one run again: their runs show which faults can follow. They are a small part.
         let mut done = if is_last { self.progress.resume(faults, total) } else { 0 };
+        let (first, unlimited) = (done, self.runner.without_deadline());
         while done < total {
-            let until = total.min(done + BATCH);
+            // The first plan ignores the time budget, so that a continued search always advances.
+            let (runner, len) = if done == first { (&unlimited, 1) } else { (self.runner, BATCH) };
+            let until = total.min(done + len);
             let before = self.digests.len() as u64;
             let case = |n: u64| {
                 let plan = plan(&self.declared, &level.plans[n as usize], &self.first.process_names);
@@ -149,7 +152,7 @@ impl ExhaustiveSearch<'_> {
                 let steps = outcome.recording.take().map(|recording| steps(&recording, &outcome.roles, &self.bounds));
                 (self.search.digest(before, config, outcome), steps)
             };
-            let made = self.runner.run_each(done as u64..until as u64, &case, &keep);
+            let made = runner.run_each(done as u64..until as u64, &case, &keep);
             let complete = made.len() == until - done;
             for (plan, (number, (digest, steps))) in level.plans[done..].iter().zip(made) {
                 let failed = digest.failure.is_some();

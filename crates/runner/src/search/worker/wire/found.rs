@@ -97,6 +97,7 @@ impl FoundWire {
             failed: self.failed.map(failed),
             tolerated: self.tolerated,
             crash_states: self.crash_states,
+            notes: vec![],
             isolated: None,
         }
     }

@@ -14,7 +14,7 @@ use tumult_runtime::runtime::executables::ExecutablesOutcome;
 use tumult_runtime::runtime::{Edge, Failure};
 use tumult_scenario::fault::{Outcome, Plan};
 use tumult_scenario::invariant::SiteCounts;
-use tumult_scenario::sim::{DrawnWorkload, HistoryFile, Roles, RunOutcome};
+use tumult_scenario::sim::{DrawnWorkload, HistoryFile, Roles, RunOutcome, Surprise};
 
 /// A [`RunOutcome`] without its recording.
 #[derive(Debug, Serialize, Deserialize)]
@@ -40,6 +40,7 @@ struct OutcomeWire {
     crash_points: Option<CrashPoints>,
     budget: Option<String>,
     executables: ExecutablesOutcome,
+    surprises: Vec<Surprise>,
 }
 
 /// Writes an outcome.
@@ -47,7 +48,7 @@ pub(in crate::search::worker) fn write(to: &mut impl io::Write, outcome: RunOutc
     let RunOutcome { seed, failure, trace, ended_at, process_names, violations, faults, journal, .. } = outcome;
     let RunOutcome { recovery_from, sites, recording, plan, fired, features, workloads, histories, roles, .. } =
         outcome;
-    let RunOutcome { crash_points, budget, executables, edges, .. } = outcome;
+    let RunOutcome { crash_points, budget, executables, edges, surprises, .. } = outcome;
 
     let violations = violations.iter().map(ViolationWire::from).collect();
     // Indented like the file of a journal, so that the compiler generates one serializer for both.
@@ -55,7 +56,7 @@ pub(in crate::search::worker) fn write(to: &mut impl io::Write, outcome: RunOutc
     #[rustfmt::skip]
     let wire = OutcomeWire {
         seed, failure, trace, ended_at, process_names, violations, plan, faults, fired, features, edges, workloads,
-        histories, journal, recovery_from, sites, roles, crash_points, budget, executables,
+        histories, journal, recovery_from, sites, roles, crash_points, budget, executables, surprises,
     };
     link::send(to, &wire)?;
     let recording = recording.map(|recording| postcard::to_allocvec(&recording).expect("the value is serializable"));
@@ -79,6 +80,7 @@ pub(in crate::search::worker) fn read(mut from: &[u8]) -> io::Result<Option<RunO
         violations: wire.violations.into_iter().map(Into::into).collect(),
         plan: wire.plan,
         faults: wire.faults,
+        surprises: wire.surprises,
         fired: wire.fired,
         features: wire.features,
         edges: wire.edges,

@@ -2,15 +2,16 @@
 //!
 //! A suite has thousands of tests, so a passing test costs only its seeds, and only a flaky one is shrunk.
 
-use std::time::Instant;
+mod verdict;
 
-use serde::{Deserialize, Serialize};
+use std::time::Instant;
 
 use super::builder::Search;
 use super::environment::Check;
 use super::found::Found;
 use super::main_loop::{RunDigest, worker_action};
 use super::padding::Padding;
+use super::result_files::Extras;
 use super::runner::{Runner, Test};
 use super::seeds::Cases;
 use super::session::Session;
@@ -22,44 +23,20 @@ use tumult_kernel::trace::Kind;
 use tumult_runtime::runtime::{Cause, Failure};
 pub use tumult_scenario::sim::nested::{NESTED_EXIT_CODE, SIMULATED};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
+pub use verdict::{Ending, Finding, Tally, Verdict};
 
 /// Stands for the crate in the names and tokens of these tests. No crate can have this name.
 pub const CRATE: &str = "ordinary-test";
 
 /// Number of failing seeds that suffice to estimate their share.
-const FAILURES_MAX: usize = 16;
+const FAILURES_MAX: u64 = 16;
+/// The same for seeds that reach a limit of time, each of which can take minutes.
+const SLOW_FAILURES_MAX: u64 = 4;
 /// Maximum number of seeds that start together. The census ends only between such rounds, so its result does not depend on
 /// the number of jobs.
 const ROUND_MAX: u64 = 256;
 /// Maximum number of other failures that a report names.
 const OTHERS_MAX: usize = 3;
-
-/// The judgement of an ordinary test, in its result file.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Verdict {
-    /// The class of the result.
-    pub finding: Finding,
-    /// The failure or the missing call, in one line; empty if the test passed.
-    pub reason: String,
-}
-
-/// The classes of results, from the most to the least urgent.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Finding {
-    /// Some seeds fail.
-    Flaky,
-    /// The run that was pinned or asked for fails.
-    Repeated,
-    /// All seeds fail, and so does the native run, if there was one.
-    Failing,
-    /// All seeds fail, but the native run passes.
-    Differs,
-    /// The simulation cannot run the test. It does not count as failed.
-    Unsupported,
-    /// All seeds pass.
-    Passed,
-}
 
 /// The runs of one test.
 #[derive(Debug)]
@@ -69,6 +46,11 @@ pub struct Census<'a> {
     runner: Runner<'a>,
     begun: Instant,
     digests: Vec<(u64, RunDigest)>,
+    /// The ending of each of the digests, and their numbers.
+    endings: Vec<Ending>,
+    tally: Tally,
+    /// The notes about pinned runs.
+    notes: Vec<String>,
     /// The result of the only run that was asked for, or of a pinned run that fails.
     repeated: Option<Found>,
 }
@@ -97,16 +79,35 @@ impl<'a> Census<'a> {
             search.debug(&runner, folder);
         }
         let begun = Instant::now();
-        let repeated =
-            if session.is_single() { Some(search.run_all(&runner, begun)) } else { search.replay_pinned(&runner) };
-        let mut census = Self { session, search, runner, begun, digests: vec![], repeated };
-        while census.repeated.is_none() && census.failures().count() < FAILURES_MAX && !census.failures().any(is_final)
-        {
-            if !census.run_round() {
-                break;
-            }
-        }
+        let mut notes = vec![];
+        let repeated = if session.is_single() {
+            Some(search.run_all(&runner, begun))
+        } else {
+            search.replay_pinned(&runner, &mut notes)
+        };
+        let (digests, endings, tally) = (vec![], vec![], Tally::default());
+        let mut census = Self { session, search, runner, begun, digests, endings, tally, notes, repeated };
+        while census.needs_more_seeds() && !census.failures().any(is_final) && census.run_round() {}
         census
+    }
+
+    fn needs_more_seeds(&self) -> bool {
+        let at_limit = self.failures().filter(|failure| matches!(failure.cause, Cause::TimeLimit { .. })).count();
+        self.repeated.is_none()
+            && self.tally.failures() < FAILURES_MAX
+            && self.tally.overran + (at_limit as u64) < SLOW_FAILURES_MAX
+            && (self.tally.overran == 0 || self.tally.finding().is_none())
+            // One seed shows whether the test is a simulation itself, which can make that search.
+            && (self.digests.is_empty() || self.other_search().is_none())
+    }
+
+    /// Returns the variable that asks for another search than that of seeds, which a census cannot make.
+    pub fn other_search(&self) -> Option<&'static str> {
+        let asked = [
+            (self.search.bounds.is_exhaustive(), "TUMULT_CRASH_STATES"),
+            (self.search.strategy.learns(), "TUMULT_SEARCH"),
+        ];
+        asked.into_iter().find_map(|(is_asked, variable)| is_asked.then_some(variable))
     }
 
     /// Runs as many seeds as have run so far. Returns `false` if no seed or no time is left.
@@ -117,7 +118,14 @@ impl<'a> Census<'a> {
             let (case, seed) = cases.get(n);
             (case, runner.config_of(seed))
         };
-        self.digests.extend(runner.run_each(first..end, &case, &|config, outcome| digest(config, outcome)));
+        let keep = |config: &SimConfig, mut outcome: RunOutcome| {
+            (Ending::of(outcome.failure.as_ref(), outcome.executables.limit.take()), digest(config, outcome))
+        };
+        for (case, (ending, digest)) in runner.run_each(first..end, &case, &keep) {
+            self.tally.count(&ending);
+            self.endings.push(ending);
+            self.digests.push((case, digest));
+        }
         self.runs() == end && end < cases.len()
     }
 
@@ -130,6 +138,21 @@ impl<'a> Census<'a> {
     pub fn failures(&self) -> impl Iterator<Item = &Failure> {
         let repeated = self.repeated.as_ref().and_then(Found::failure);
         self.digests.iter().filter_map(|(_, digest)| digest.failure.as_deref()).chain(repeated)
+    }
+
+    /// Returns the result of each seed. A repetition has none.
+    pub fn endings(&self) -> &[Ending] {
+        &self.endings
+    }
+
+    /// Returns the numbers of these results.
+    pub const fn tally(&self) -> Tally {
+        self.tally
+    }
+
+    /// Returns whether the run of a token was repeated, which the user has passed or pinned.
+    pub fn is_replay(&self) -> bool {
+        self.is_repetition() && self.session.env.seed.is_none()
     }
 
     /// Returns whether a single run was repeated instead of the seeds: a token, a given seed, or a pinned run that fails.
@@ -146,59 +169,76 @@ impl<'a> Census<'a> {
         lines.map(|record| (record.b, record.bytes.to_vec())).collect()
     }
 
-    /// Returns the result, with the report of the first failure.
+    /// Returns the result, with the report of the first failure that shows the finding.
     pub fn examine(&mut self) -> Found {
         if let Some(found) = self.repeated.take() {
             return found;
         }
-        let Some(first) = self.digests.iter().position(|(_, digest)| digest.failure.is_some()) else {
+        let is_broken = self.tally.finding() == Some(Finding::Broken);
+        let first = self.endings.iter().position(|ending| match ending {
+            Ending::Broken => is_broken,
+            Ending::Failed { .. } => !is_broken,
+            Ending::Overran(_) => !is_broken && self.tally.failed == 0,
+            Ending::Passed | Ending::Unsupported(_) => false,
+        });
+        let Some(first) = first else {
             return self.search.conclude(&self.runner, &self.digests, None, self.begun.elapsed());
         };
         let (wall, (case, found)) = (self.begun.elapsed(), &self.digests[first]);
         let config = found.config.as_deref().expect("a failing run keeps its settings");
         // With its faults in its settings, a run can have another trace.
-        let again = [(*case, digest(config, self.runner.run_one(config, false, Padding::NONE)))];
-        let failing = if again[0].1.failure.is_some() { &again } else { &self.digests[first..=first] };
+        let is_of_test = matches!(self.endings[first], Ending::Failed { .. });
+        let again = is_of_test.then(|| (*case, digest(config, self.runner.run_one(config, false, Padding::NONE))));
+        let again = again.filter(|(_, again)| again.failure.is_some());
+        let failing = std::slice::from_ref(again.as_ref().unwrap_or(&self.digests[first]));
         let has_faults = config.plan.as_ref().is_some_and(|plan| !plan.is_empty());
-        let is_flaky = self.failures().count() < self.digests.len();
+        let at_limit = found.failure.as_ref().filter(|failure| matches!(failure.cause, Cause::TimeLimit { .. }));
+        let advice = at_limit.map(|_| "if the test only needs more virtual time, allow it with `--timeout`".to_owned());
         let one = Search {
-            explains: self.search.explains.filter(|_| is_flaky || has_faults),
-            warnings: self.other_failures(),
+            explains: self.search.explains.filter(|_| is_of_test && (self.tally.has_good_seed() || has_faults)),
+            warnings: self.other_failures(found).into_iter().chain(advice).collect(),
             ..self.search.clone().seed(config.seed)
         };
         one.conclude(&self.runner, failing, None, wall)
     }
 
-    /// Describes the first seed of each further kind of failure.
-    fn other_failures(&self) -> Vec<String> {
-        let (mut signatures, mut lines) = (vec![], vec![]);
+    /// Describes the first seed of each other kind of failure than the `reported` one.
+    fn other_failures(&self, reported: &RunDigest) -> Vec<String> {
+        let (mut signatures, mut lines) = (Vec::from_iter(reported.failure.as_deref().map(Failure::signature)), vec![]);
         for (digest, failure) in self.digests.iter().filter_map(|(_, it)| Some((it, it.failure.as_ref()?))) {
             if !signatures.contains(&failure.signature()) {
                 signatures.push(failure.signature());
                 lines.push(format!("`--seed {}` fails in another way: {}", digest.seed, headline(failure)));
             }
         }
-        lines.into_iter().skip(1).take(OTHERS_MAX).collect()
+        lines.into_iter().take(OTHERS_MAX).collect()
     }
 
     /// Writes the result files. `found` is the result of [`examine`](Self::examine), if that was called, and `report`
-    /// replaces its report.
+    /// replaces its report. `held` is whether the test counts as passed.
     ///
     /// # Errors
     /// Returns an error if the folder of artifacts cannot be written.
-    pub fn finish(self, found: Option<&Found>, verdict: &Verdict, report: Option<String>) -> Result<(), Error> {
-        let held = verdict.finding >= Finding::Unsupported;
+    pub fn finish(
+        self,
+        found: Option<&Found>,
+        verdict: &Verdict,
+        report: Option<String>,
+        held: bool,
+    ) -> Result<(), Error> {
         let mut summary = self.session.summary(found.unwrap_or(&Found::nothing()), None, held);
         if !self.digests.is_empty() {
             let virtual_ns = self.digests.iter().map(|(_, digest)| digest.virtual_time.as_nanos()).sum::<u128>();
             summary.virtual_ns = u64::try_from(virtual_ns).unwrap_or(u64::MAX);
-            summary.seeds = self.digests.len() as u64;
-            summary.failures = self.failures().count() as u64;
+            // A test that is a simulation itself has run once.
+            summary.seeds = verdict.seeds.map_or(1, |_| self.digests.len() as u64);
+            summary.failures = verdict.seeds.map_or(0, Tally::failures);
         }
         // Equal failures of two tests of a suite, such as a deadlock, rarely have the same cause.
         let signature = self.session.signature(summary.signature.as_ref().unwrap_or(&verdict.reason));
         let signature = (summary.status == Status::Failed).then_some(signature);
-        self.session.write_verdict(&Summary { signature, report, ..summary }, verdict)
+        let extras = Extras { verdict: Some(verdict), notes: &self.notes, ..Extras::default() };
+        self.session.write_results(&Summary { signature, report, ..summary }, &extras, None)
     }
 
     /// Removes the result files, because the test has written its own.
@@ -219,7 +259,11 @@ pub fn headline(failure: &Failure) -> String {
 /// Returns the digest of a run. A failing one keeps its faults in its settings, so that its token does not depend on the
 /// faults that a later command asks for.
 fn digest(config: &SimConfig, outcome: RunOutcome) -> RunDigest {
-    let explicit = outcome.failure.is_some().then(|| {
+    let explicit = outcome.failure.as_ref().map(|failure| {
+        // The faults of these runs were lost with their processes.
+        if matches!(failure.cause, Cause::Hung { .. } | Cause::Crashed { .. }) {
+            return Box::new(config.clone());
+        }
         let mut config = SimConfig { plan: Some(outcome.plan.clone()), ..config.clone() };
         config.choices.buggify = Some(outcome.fired.clone());
         Box::new(config)

@@ -1,0 +1,123 @@
+//! [`Verdict`]: the judgement of an ordinary test, and the results of the seeds from which it follows.
+
+use serde::{Deserialize, Serialize};
+
+use tumult_runtime::runtime::executables::Limit;
+use tumult_runtime::runtime::{Cause, Failure};
+
+/// The judgement of an ordinary test, in its result file.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Verdict {
+    /// The class of the result.
+    pub finding: Finding,
+    /// The failure or the missing call, in one line; empty if the test passed.
+    pub reason: String,
+    /// The results of the seeds. Repeated runs, simulations and the files of earlier versions have none.
+    pub seeds: Option<Tally>,
+}
+
+/// The classes of results, from the most to the least urgent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Finding {
+    /// Some seeds fail or hang, and others do not.
+    Flaky,
+    /// The run that was pinned or asked for fails.
+    Repeated,
+    /// The simulator itself has failed in a seed.
+    Broken,
+    /// No seed passes, and neither does the native run, if there was one.
+    Failing,
+    /// All seeds fail, but the native run passes.
+    Differs,
+    /// The simulation cannot run the test. It counts as failed only on request.
+    Unsupported,
+    /// All seeds pass.
+    Passed,
+}
+
+/// The result of one seed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Ending {
+    /// The test has passed.
+    Passed,
+    /// The test has failed.
+    Failed {
+        /// The last feature for which the simulation had returned an error.
+        refused: Option<String>,
+    },
+    /// The run has exceeded this limit of real time: the test hangs, or is too slow for the simulation.
+    Overran(String),
+    /// The test has used this, which the simulation lacks.
+    Unsupported(String),
+    /// The simulator has failed.
+    Broken,
+}
+
+impl Ending {
+    pub(super) fn of(failure: Option<&Failure>, limit: Option<Limit>) -> Self {
+        let Some(failure) = failure else { return Self::Passed };
+        match (&failure.cause, limit) {
+            (Cause::Error { .. }, Some(Limit::Unsupported(what))) => Self::Unsupported(what),
+            (Cause::Error { .. }, Some(Limit::Watchdog(time))) => {
+                Self::Overran(format!("a thread without a system call for {time:?} (TUMULT_WATCHDOG sets the limit)"))
+            }
+            (Cause::Hung { patience, .. }, _) => {
+                Self::Overran(format!("a run of more than {patience:?} of real time (TUMULT_PATIENCE sets the limit)"))
+            }
+            // An executable returns no errors, and its crash does not end the process of the run.
+            (Cause::Error { .. } | Cause::Simulator { .. } | Cause::Crashed { .. } | Cause::Tainted { .. }, _) => {
+                Self::Broken
+            }
+            (_, Some(Limit::Refused(what))) => Self::Failed { refused: Some(what) },
+            _ => Self::Failed { refused: None },
+        }
+    }
+}
+
+/// The number of seeds with each [`Ending`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the variants of `Ending` describe the fields")]
+pub struct Tally {
+    pub passed: u64,
+    pub failed: u64,
+    pub overran: u64,
+    pub unsupported: u64,
+    pub broken: u64,
+}
+
+impl Tally {
+    pub(super) const fn count(&mut self, ending: &Ending) {
+        *match ending {
+            Ending::Passed => &mut self.passed,
+            Ending::Failed { .. } => &mut self.failed,
+            Ending::Overran(_) => &mut self.overran,
+            Ending::Unsupported(_) => &mut self.unsupported,
+            Ending::Broken => &mut self.broken,
+        } += 1;
+    }
+
+    /// Returns whether the test has failed or hung in a seed.
+    pub const fn has_bad_seed(self) -> bool {
+        self.failed > 0 || self.overran > 0
+    }
+
+    /// Returns whether the test has done nothing wrong in a seed.
+    pub const fn has_good_seed(self) -> bool {
+        self.passed > 0 || self.unsupported > 0
+    }
+
+    /// Returns the finding, unless it depends on a native run.
+    pub const fn finding(self) -> Option<Finding> {
+        match self {
+            _ if self.has_bad_seed() && self.has_good_seed() => Some(Finding::Flaky),
+            Self { broken: 1.., .. } => Some(Finding::Broken),
+            Self { failed: 0, overran: 0, unsupported: 0, .. } => Some(Finding::Passed),
+            _ => None,
+        }
+    }
+
+    pub(super) const fn failures(self) -> u64 {
+        self.failed + self.overran + self.broken
+    }
+}

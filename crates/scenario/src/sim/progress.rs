@@ -1,0 +1,40 @@
+//! Decides when a test hangs that was not written for a simulation, and so has no limit of virtual time.
+//!
+//! Virtual time is free, so neither sleeping nor working is a hang. A test that wakes again and again does hang.
+
+use std::rc::Rc;
+use std::time::Duration;
+
+use super::Sim;
+use tumult_base::Time;
+use tumult_runtime::runtime::executables::LONG_WAITS;
+use tumult_runtime::task::{Until, run_until};
+
+/// A test hangs when it has exceeded both this time and this number of wake-ups.
+const FREE_TIME: Duration = Duration::from_secs(300);
+const FREE_WAKE_UPS: u64 = 50_000;
+/// A wake-up follows at least this time in which nothing runs. Threads that work together pause for less.
+const IDLE_MIN: Duration = Duration::from_micros(500);
+
+impl Sim {
+    /// Runs until the clients have finished or hang. This sets the time limit, so [`try_run`](Self::try_run) then returns
+    /// the result.
+    #[doc(hidden)]
+    pub fn run_while_progressing(&mut self) {
+        self.start();
+        let run = Rc::clone(&self.run);
+        let (mut wake_ups, mut last) = (0, Time::ZERO);
+        let mut is_over = || {
+            let (world, waits) = (run.world.borrow(), run.executables.borrow());
+            let idle = world.now().saturating_since(std::mem::replace(&mut last, world.now()));
+            // A long wait counts once, whatever other threads do meanwhile.
+            wake_ups += u64::from(idle >= IDLE_MIN && waits.long_waits_begun == waits.long_waits_ended);
+            let hangs = last.since_start() > FREE_TIME && wake_ups + waits.long_waits_ended > FREE_WAKE_UPS;
+            world.clients_left == 0 || hangs
+        };
+        if !self.has_failed() {
+            run_until(&run, Time::ZERO + LONG_WAITS.end, Until::Condition(&mut is_over));
+        }
+        self.time_limit(self.now().since_start());
+    }
+}
