@@ -4,6 +4,7 @@
 
 mod capture;
 mod gdb;
+mod kinds;
 mod planted;
 
 use std::fs;

@@ -76,3 +76,19 @@ fn executable_panics(sim: &mut Sim) {
     sim.client("ledger", command(env!("CARGO_BIN_EXE_ledger")));
     sim.run();
 }
+
+#[tumult_sim::test(seeds = 1)]
+#[ignore = "planted failure, run by another test"]
+fn ordinary_test_panics() {
+    deposit(&[60]);
+}
+
+#[tumult_sim::test(crash_states = 4)]
+#[ignore = "planted failure, run by another test"]
+fn file_is_torn(sim: &mut Sim) {
+    sim.client(
+        "bank",
+        command("sh").args(["-c", "if [ -e /balance ]; then test -s /balance; else echo 1 >/balance; fi"]),
+    );
+    sim.run();
+}
