@@ -90,7 +90,7 @@ fn pinned_run_fails_until_the_defect_is_fixed() {
 
     let (passed, text) = run("planted_rare_defect_fails_if_enabled", &vars[..1]);
     assert!(passed, "{text}");
-    let held = text.lines().find(|line| line.starts_with("passed: ")).expect("a line that reports the passing run");
+    let held = text.lines().find(|line| line.contains(": passed: ")).expect("a line that reports the passing run");
     assert!(held.contains(&place) && held.contains("no longer fails"), "{held}");
     // The fixed code no longer panics, so its trace differs.
     assert!(held.contains("stays pinned; the token was made from a run with trace "), "{held}");

@@ -100,6 +100,20 @@ mod tests {
     }
 
     #[test]
+    fn verdicts_of_earlier_versions_are_joined_too() {
+        let machine = |finding: &str, failures| {
+            let verdict = serde_json::from_str(&format!(r#"{{ "finding": "{finding}", "reason": "" }}"#)).unwrap();
+            let record = Record { verdict, ..Summary { seeds: 1, failures, ..summary() }.into() };
+            Machine { records: vec![record], ..Machine::default() }
+        };
+        for (finding, expected) in [("differs", Finding::Flaky), ("unsupported", Finding::Unsupported)] {
+            let mut machines = [machine("passed", 0), machine(finding, 1)];
+            find_flaky_tests(&mut machines);
+            assert_eq!(join(&machines)[0].finding(), Some(expected));
+        }
+    }
+
+    #[test]
     fn test_fails_if_it_fails_on_one_machine() {
         let failed = Summary { status: Status::Failed, signature: Some("panic".into()), ..summary() };
         let elsewhere = Summary { seeds: 0, gaps: vec![], ..summary() };

@@ -51,6 +51,6 @@ fn invalid_times_of_the_watchdog_are_an_error() {
         .env("TUMULT_WATCHDOG", "soon");
     let output = command.output().unwrap();
     let said = String::from_utf8_lossy(&output.stderr);
-    assert!(said.contains("invalid value `soon` of TUMULT_WATCHDOG: expected two numbers of seconds"), "{said}");
+    assert!(said.contains("invalid value `soon` of TUMULT_WATCHDOG: expected two durations"), "{said}");
     assert_eq!(output.status.code(), Some(101));
 }
