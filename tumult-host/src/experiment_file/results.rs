@@ -74,7 +74,7 @@ impl Results {
         let since = |age: Duration| &self.ended[self.ended.partition_point(|ended| ended.at + age <= now)..];
         match since(over) {
             [] => {
-                let fresh = since(2 * self.client.every.0 + self.client.request.longest());
+                let fresh = since(2 * self.client.every.0);
                 fresh.last().into_iter().collect()
             }
             within => within.iter().collect(),

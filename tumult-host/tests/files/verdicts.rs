@@ -30,6 +30,7 @@ fn experiment(keys: &str, tables: &str) -> String {
 fn requests_that_end_after_during_count_for_it() {
     let outage = run("outage.toml", experiment("faults = ['at 0s pause db']", ""), &[]);
     outage.assert_fails_with(&["(during the faults)", "no request has ended"]);
+    assert!(outage.journal(1).during.unwrap().availability < Some(0.5));
     let late = changed(&experiment("faults = ['at 1500ms isolate db']", ""), "timeout = \"3s", "timeout = \"900ms");
     let late = run("outage.toml", late, &[]);
     late.assert_fails_with(&["(during the faults)", "timed out"]);
