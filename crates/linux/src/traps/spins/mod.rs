@@ -30,6 +30,8 @@ pub(crate) use round::prepare;
 /// quarter at most; and the least and the greatest number.
 const STEPS_PER_INTERVAL: u32 = 128;
 const STEPS: (u32, u32) = (512, 2 * round::CAPACITY as u32);
+/// The least steps for a search that meets `pause`. That loop is probably a wait, and a back-off has long rounds.
+const STEPS_AFTER_PAUSE: u32 = 8 << 10;
 /// Steps that a thread may need to get from one loop into the next.
 const EXIT_STEPS: u32 = 256;
 
@@ -44,6 +46,8 @@ struct Search {
     skip: u32,
     /// Further steps until the search ends without a result.
     left: u32,
+    /// The steps that the first `pause` adds.
+    reserve: u32,
     proof: Option<Proof>,
     trusts_pause: bool,
     /// The virtual time that the thread has spent in this wait.
@@ -72,7 +76,8 @@ pub(super) fn begin(context: &ucontext_t, interruption: &mut Interruption) -> bo
     let (left, trusts_pause) = (NEXT_STEPS.load(Ordering::Relaxed), NEXT_TRUSTS_PAUSE.load(Ordering::Relaxed));
     interpose::take_has_called();
     round::clear();
-    SEARCH.set(Some(Search { skip: 0, left, proof: None, trusts_pause, waited_us: 0 }));
+    let reserve = if trusts_pause { 0 } else { STEPS_AFTER_PAUSE.saturating_sub(left) };
+    SEARCH.set(Some(Search { skip: 0, left, reserve, proof: None, trusts_pause, waited_us: 0 }));
     on_step(context, interruption)
 }
 
@@ -90,6 +95,9 @@ impl Search {
         // SAFETY: the thread is about to execute this instruction.
         let instruction = unsafe { Instruction::decode(context, Program(me.process.statics())) }?;
         if self.skip == 0 && self.proof.is_none() {
+            if instruction.is_pause {
+                self.left += std::mem::take(&mut self.reserve);
+            }
             self.left = self.left.checked_sub(1)?;
             // SAFETY: each step since the last `clear` was added, after those that were skipped.
             self.proof = unsafe { round::add(&instruction, context) };
@@ -123,7 +131,7 @@ impl Search {
         races::end_watch();
         let round = self.proof.map_or(0, |proof| proof.steps);
         let (left, trusts_pause) = (2 * (round + EXIT_STEPS), self.proof.is_none());
-        let search = Self { skip: 0, left, proof: None, trusts_pause, waited_us };
+        let search = Self { skip: 0, left, reserve: 0, proof: None, trusts_pause, waited_us };
         let may_leave = inputs.as_ref().is_some_and(has_changed);
         round::clear();
         if may_leave { Self { skip: round + EXIT_STEPS, waited_us: 0, ..search } } else { search }
