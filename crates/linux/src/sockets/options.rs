@@ -14,6 +14,10 @@ use crate::errno::{Errno, note_ignored};
 use table::Value;
 use tumult_base::VecMap;
 
+/// The names of the algorithms of Linux.
+const CONGESTION_CONTROLS: &str =
+    "bbr bic cdg cubic dctcp highspeed htcp hybla illinois lp nv reno scalable vegas veno westwood yeah";
+
 /// The options that were set on a socket.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SocketOptions {
@@ -49,6 +53,11 @@ impl SocketOptions {
             }
             Value::Linger => value.get(..8).ok_or(Errno(libc::EINVAL))?.to_vec(),
         };
+        if of == (IPPROTO_TCP, libc::TCP_CONGESTION)
+            && !CONGESTION_CONTROLS.split(' ').any(|name| name.as_bytes() == value)
+        {
+            return Err(Errno(libc::ENOENT));
+        }
         if let Some(row) = table::row(of).filter(|row| matches!(row.level, Level::Ignored(_)))
             && value != self.get(kind, of)?
         {
