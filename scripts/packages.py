@@ -1,6 +1,6 @@
 """Fetches published packages for the scripts that run their tests."""
 
-import json
+import os
 import shutil
 import subprocess
 from pathlib import Path
@@ -11,14 +11,10 @@ def fetch(name, version, parent, adapt):
     folder = parent / f"{name}-{version}"
     if folder.exists():
         return folder
-    user = parent / "user"
-    shutil.rmtree(user, ignore_errors=True)
-    user.mkdir(parents=True)
-    manifest = '[package]\nname = "user"\nedition = "2024"\n[lib]\npath = "lib.rs"\n[workspace]\n'
-    (user / "Cargo.toml").write_text(f'{manifest}[dependencies]\n{name} = "={version}"\n')
-    metadata = json.loads(subprocess.check_output(["cargo", "metadata", "--quiet", "--format-version=1"], cwd=user))
-    package = next(it for it in metadata["packages"] if (it["name"], it["version"]) == (name, version))
-    shutil.copytree(Path(package["manifest_path"]).parent, folder)
+    # Unlike a dependency, this also downloads a package that has no library.
+    subprocess.run(["cargo", "info", "--quiet", f"{name}@{version}"], cwd="/", check=True, stdout=subprocess.DEVNULL)
+    home = Path(os.environ.get("CARGO_HOME", Path.home() / ".cargo"))
+    shutil.copytree(next(home.glob(f"registry/src/*/{name}-{version}")), folder)
     # Without these files, the packages share the builds of their dependencies.
     for pinned in ["Cargo.lock", "rust-toolchain", "rust-toolchain.toml"]:
         (folder / pinned).unlink(missing_ok=True)

@@ -13,6 +13,7 @@ use crate::copied;
 use crate::debug::Debugging;
 use crate::frameworks::Framework;
 use crate::instrument;
+use crate::messages;
 use crate::ordinary::{Build, Exec, Machine, Test};
 use crate::replay::Token;
 
@@ -32,7 +33,7 @@ pub(crate) enum Command {
     /// The package needs no dependency on tumult. A flaky test gets a report, and a command that replays its failure. A test
     /// that fails in all seeds runs once without the simulation. See docs/flaky-tests.md.
     ///
-    /// Exit status: 0 if each test passed or is not supported, otherwise 1.
+    /// Exit status: 0 if each test passed, is not supported, or fails only with slow threads; otherwise 1.
     Test(Box<Test>),
     /// Run a program in the simulation, with one seed or with many.
     ///
@@ -161,6 +162,9 @@ pub(crate) struct Run {
     /// Model of all disks at a power loss [default: as declared, or ext4 for experiment files and posix for tests].
     #[arg(long, value_name = "MODEL", value_parser = ["ext4", "posix"])]
     pub(crate) disk: Option<String>,
+    /// Form of the results on standard output.
+    #[arg(long, value_name = "FORMAT", value_enum, default_value_t)]
+    pub(crate) message_format: messages::Format,
     /// Run only this package of the workspace; can be repeated.
     #[arg(long = "package", short, value_name = "NAME")]
     pub(crate) packages: Vec<String>,

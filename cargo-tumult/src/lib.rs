@@ -34,6 +34,7 @@ mod instrument;
 mod keeper;
 mod lines;
 mod merge;
+mod messages;
 mod ordinary;
 mod output;
 mod pictures;

@@ -166,6 +166,8 @@ impl Record {
     pub(crate) fn outcome(&self) -> &'static str {
         match (self.finding(), self.status) {
             (Some(Finding::Flaky), _) => "flaky",
+            (Some(Finding::Together), _) => "failing together",
+            (Some(Finding::Slow), _) => "failing with slow threads",
             (Some(Finding::Repeated), _) => "failing in a repeated run",
             (Some(Finding::Broken), _) => "simulator failed",
             (Some(Finding::Failing), _) => "always failing",

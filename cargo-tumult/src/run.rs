@@ -16,6 +16,7 @@ use crate::error::Error;
 use crate::files;
 use crate::human::{self, duration};
 use crate::lines::Lines;
+use crate::messages::{self, Format};
 use crate::output::{line, print_styled, say};
 use crate::record::Record;
 use crate::replay::Token;
@@ -71,7 +72,7 @@ pub(crate) fn run(args: &Run) -> Result<ExitCode, Error> {
         let arguments = shell_words(["-p", &s.package, "--", "--exact", &s.test]);
         Some(format!("TUMULT_REPLAY={} cargo test {arguments}", shell_words([token])))
     };
-    conclude(&summaries, &tested, command, &out, begun)
+    conclude(&summaries, &tested, command, &out, begun, args.message_format)
 }
 
 /// Runs experiment files, one after the other.
@@ -86,7 +87,7 @@ fn run_files(args: &Run, files: &[&Path], begun: Instant) -> Result<ExitCode, Er
     mark.finish()?;
     let summaries = Summaries::worst(&out, &[files::PACKAGE.to_owned()], since);
     tested.lines.failed.extend(summaries.read.iter().filter(|s| s.is_failed()).map(|s| s.test.clone()));
-    conclude(&summaries, &tested, Record::replay, &out, begun)
+    conclude(&summaries, &tested, Record::replay, &out, begun, args.message_format)
 }
 
 /// Prints the table of the results. `command` returns the command that replays a failed test.
@@ -96,9 +97,14 @@ fn conclude(
     command: impl Fn(&Record) -> Option<String>,
     out: &Path,
     begun: Instant,
+    format: Format,
 ) -> Result<ExitCode, Error> {
     for skipped in &summaries.skipped {
         say(format_args!("note: skipped {skipped}"));
+    }
+    let code = if tested.success { ExitCode::SUCCESS } else { ExitCode::FAILURE };
+    if format == Format::Json {
+        return messages::print(&summaries.read, &command, &tested.lines.failed, tested.success).map(|()| code);
     }
     let table = table::render(&summaries.read, &tested.lines.failed, command);
     if !table.is_empty() {
@@ -112,7 +118,7 @@ fn conclude(
     if summaries.journals > 0 {
         line(format_args!("journals in {}", relative_path(out).display()))?;
     }
-    Ok(if tested.success { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    Ok(code)
 }
 
 /// Returns the arguments of `cargo test`: all tests of the packages except doctests, which produce no summaries and

@@ -204,6 +204,18 @@ impl Workspace {
         self.packages.iter().find_map(of)
     }
 
+    /// Returns the tables `metadata.tumult.test` of the workspace and of a package, each with its manifest.
+    pub(crate) fn test_settings(&self, package: &str) -> Vec<(PathBuf, &serde_json::Value)> {
+        let of_package = self.package(package).map(|it| (it.0.manifest_path.clone().into(), &it.0.metadata));
+        let all = [(self.root_manifest(), &self.metadata.workspace_metadata)].into_iter().chain(of_package);
+        all.filter_map(|(manifest, metadata)| Some((manifest, metadata.pointer("/tumult/test")?))).collect()
+    }
+
+    /// Returns whether the project has settings for nextest, which runs each test in its own process.
+    pub(crate) fn uses_nextest(&self) -> bool {
+        self.metadata.workspace_root.join(".config/nextest.toml").exists()
+    }
+
     /// Returns the package called `name`.
     pub(crate) fn package(&self, name: &str) -> Option<&Package> {
         self.packages.iter().find(|p| p.name() == name)

@@ -2,8 +2,8 @@
 //! `ordinary` one test of an existing suite, or one program.
 //!
 //! `cargo tumult` calls [`run`] in a new process, passes its options in the `TUMULT_…` variables, and reads the results from the
-//! folder of artifacts, as it does with a test. The exit status is 0 if the test passed, 1 if it failed, and 2 if it
-//! could not start.
+//! folder of artifacts, as it does with a test. The exit status is 0 if the test passed, 1 if it failed, 2 if it
+//! could not start, and 3 if it needs an instrumented build.
 //!
 //! This crate has no stable interface of its own.
 
@@ -25,12 +25,24 @@ const REQUEST: &str = "TUMULT_REQUEST";
 #[linkme::distributed_slice(tumult_runner::protocols::DECODERS)]
 static DECODER: tumult_runner::protocols::Decoder = tumult_protocols::describe;
 
+/// The result of a request.
+#[derive(Clone, Copy, Debug)]
+enum Ended {
+    Passed = 0,
+    Failed = 1,
+    NeedsInstrumentation = 3,
+}
+
+impl From<bool> for Ended {
+    fn from(has_passed: bool) -> Self {
+        if has_passed { Self::Passed } else { Self::Failed }
+    }
+}
+
 /// Runs the simulations that `arguments` ask for. The main thread must call it, as workers repeat the command line.
 pub fn run(arguments: &[OsString]) -> ExitCode {
-    let passed = check_environment().map_err(|error| error.to_string()).and_then(|()| dispatch(arguments));
-    match passed {
-        Ok(true) => ExitCode::SUCCESS,
-        Ok(false) => ExitCode::FAILURE,
+    match check_environment().map_err(|error| error.to_string()).and_then(|()| dispatch(arguments)) {
+        Ok(ended) => ExitCode::from(ended as u8),
         Err(message) => {
             // There is no other place to report a write error.
             let _ = writeln!(std::io::stderr(), "error: {}", visible(&message));
@@ -39,11 +51,11 @@ pub fn run(arguments: &[OsString]) -> ExitCode {
     }
 }
 
-fn dispatch(arguments: &[OsString]) -> Result<bool, String> {
+fn dispatch(arguments: &[OsString]) -> Result<Ended, String> {
     match arguments {
-        [command, file] if command == "run" => experiment_file::run(Path::new(file)),
+        [command, file] if command == "run" => experiment_file::run(Path::new(file)).map(Ended::from),
         [command, files @ ..] if command == "check" => {
-            experiment_file::check_all(files.iter().map(Path::new)).map(|()| true)
+            experiment_file::check_all(files.iter().map(Path::new)).map(|()| Ended::Passed)
         }
         [command] if command == "ordinary" => ordinary::run(&std::env::var(REQUEST).unwrap_or_default()),
         // Earlier releases of cargo-tumult pass the request as an argument.

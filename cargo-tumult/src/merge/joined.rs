@@ -17,6 +17,7 @@ pub(super) fn find_flaky_tests(machines: &mut [Machine]) {
     for record in machines.iter_mut().flat_map(|machine| &mut machine.records) {
         let name = record.full_name();
         if tally(record).has_bad_seed()
+            && record.finding() != Some(Finding::Together)
             && good.contains(&name)
             && let Some(verdict) = &mut record.verdict
         {
@@ -48,8 +49,9 @@ fn of(shares: &[&Record]) -> Record {
         .iter()
         .filter(|s| s.is_failed())
         .min_by_key(|s| (s.is_unfinished, s.finding(), size(s.token.as_deref())));
-    let unsupported = shares.iter().find(|s| s.finding() == Some(Finding::Unsupported));
-    let first = *failing.or(unsupported).or_else(|| shares.iter().find(|s| s.seeds > 0)).unwrap_or(&shares[0]);
+    let with = |finding| shares.iter().find(|s| s.finding() == Some(finding));
+    let notable = with(Finding::Unsupported).or_else(|| with(Finding::Slow));
+    let first = *failing.or(notable).or_else(|| shares.iter().find(|s| s.seeds > 0)).unwrap_or(&shares[0]);
     let mut joined = first.summary.clone();
     let ran: Vec<&&Record> = shares.iter().filter(|s| s.seeds > 0 && !s.is_repeated).collect();
     let sum = |of: fn(&Record) -> u64| total(ran.iter().map(|s| of(s)));

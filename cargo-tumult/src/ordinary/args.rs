@@ -3,12 +3,14 @@
 use std::path::PathBuf;
 
 use clap::builder::PossibleValuesParser;
-use clap::{Args, ValueEnum};
+use clap::{Args, ColorChoice, ValueEnum};
 use tumult_base::Seed;
 use tumult_scenario::process::OrdinaryFault;
 
+use super::kinds::Kind;
 use crate::args::{Features, at_least_one, time};
 use crate::error::Error;
+use crate::messages::Format;
 use crate::workspace::Workspace;
 
 /// The value of `--faults` that stands for all others.
@@ -37,6 +39,11 @@ pub(crate) struct Test {
     /// Build the tests and print their names, but do not run them.
     #[arg(long, visible_alias = "no-run", help_heading = "Tests")]
     pub(super) list: bool,
+    /// Run only a part of the tests: `count:1/3` takes turns, and `hash:1/3` divides them by their names.
+    #[arg(long, value_name = "PART", value_parser = Partition::parse, help_heading = "Tests")]
+    pub(super) partition: Option<Partition>,
+    #[command(flatten)]
+    pub(super) shown: Shown,
     #[command(flatten)]
     pub(super) machine: Machine,
     #[command(flatten)]
@@ -55,6 +62,61 @@ pub(crate) struct Exec {
     pub(super) search: Search,
     #[command(flatten)]
     pub(super) machine: Machine,
+}
+
+/// The options that choose what is printed.
+#[derive(Clone, Copy, Debug, Default, Args)]
+#[command(next_help_heading = "Output")]
+pub(super) struct Shown {
+    /// Show the output of the first seed of each test.
+    #[arg(long, visible_alias = "no-capture", alias = "show-output")]
+    pub(super) nocapture: bool,
+    /// Print only the tests that fail the command, and no messages of cargo.
+    #[arg(long, short, conflicts_with = "verbose")]
+    pub(super) quiet: bool,
+    /// Print each test and each report in full, and the commands of cargo.
+    #[arg(long, short)]
+    pub(super) verbose: bool,
+    /// When to use colours.
+    #[arg(long, value_name = "WHEN", default_value_t)]
+    pub(super) color: ColorChoice,
+}
+
+impl Shown {
+    /// Returns the options for cargo.
+    pub(super) fn options(self) -> Vec<String> {
+        let mut all = Words::default();
+        all.flag("--quiet", self.quiet).flag("--verbose", self.verbose);
+        all.flag(&format!("--color={}", self.color), self.color != ColorChoice::Auto);
+        all.0
+    }
+}
+
+/// The value of `--partition`: part `index` of `count`, from 1.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Partition {
+    by_hash: bool,
+    index: u64,
+    count: u64,
+}
+
+impl Partition {
+    fn parse(text: &str) -> Result<Self, &'static str> {
+        let parsed = || {
+            let (kind, share) = text.split_once(':').filter(|(kind, _)| ["count", "slice", "hash"].contains(kind))?;
+            let (index, count) = share.split_once('/')?;
+            Some(Self { by_hash: kind == "hash", index: index.parse().ok()?, count: count.parse().ok()? })
+        };
+        parsed()
+            .filter(|it| (1..=it.count).contains(&it.index))
+            .ok_or("expected `count:M/N` or `hash:M/N`, with M from 1 to N")
+    }
+
+    /// Returns whether the part has the test with this position among the selected ones.
+    pub(super) fn contains(self, position: usize, name: &str) -> bool {
+        let number = if self.by_hash { tumult_base::stable_hash(name.as_bytes()) } else { position as u64 };
+        number % self.count + 1 == self.index
+    }
 }
 
 /// The options that select tests by their names.
@@ -90,6 +152,11 @@ enum Ignored {
 }
 
 impl Filter {
+    /// Returns whether a doctest could be selected. As in `cargo test`, they do not run with a filter, unless `--doc` asks for them.
+    pub(super) fn allows_doctests(&self) -> bool {
+        self.names.is_empty() && self.selects("", false)
+    }
+
     /// Returns whether the test with this name in its harness runs.
     pub(super) fn selects(&self, name: &str, is_ignored: bool) -> bool {
         let matches = |filter: &String| if self.exact { name == filter } else { name.contains(filter) };
@@ -121,6 +188,18 @@ pub(super) struct Search {
     /// Fail for each test that the simulation does not support.
     #[arg(long)]
     pub(super) deny_unsupported: bool,
+    /// Fail for each test that fails only with slow threads.
+    #[arg(long)]
+    pub(super) deny_slow_threads: bool,
+    /// Vary these things too, separated by commas [default: all for `test`, none for `exec`].
+    #[arg(long, value_name = "KINDS", value_delimiter = ',')]
+    pub(super) vary: Vec<Kind>,
+    /// Do not vary these things.
+    #[arg(long, value_name = "KINDS", value_delimiter = ',', hide_possible_values = true)]
+    pub(super) no_vary: Vec<Kind>,
+    /// Form of the results on standard output.
+    #[arg(long, value_name = "FORMAT", value_enum, default_value_t, help_heading = "Output")]
+    pub(super) message_format: Format,
 }
 
 impl Search {
@@ -146,7 +225,7 @@ impl Search {
 }
 
 /// The options that describe the simulated machine of an ordinary test. A replay needs them too.
-#[derive(Debug, Args)]
+#[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Machine")]
 pub(crate) struct Machine {
     /// Faults to inject, separated by commas [default: none].
@@ -195,7 +274,7 @@ pub(super) struct Targets {
     /// Test only this integration test; can be repeated.
     #[arg(long, value_name = "NAME")]
     test: Vec<String>,
-    /// Test all targets with `test = true`, which is the default.
+    /// Test all targets with `test = true`. By default, doctests run too.
     #[arg(long)]
     tests: bool,
     /// Test only this example; can be repeated.
@@ -213,6 +292,9 @@ pub(super) struct Targets {
     /// Test all targets.
     #[arg(long = "all-targets")]
     every: bool,
+    /// Test only the documentation.
+    #[arg(long, conflicts_with_all = ["lib", "bin", "bins", "test", "tests", "example", "examples", "bench", "benches", "every"])]
+    pub(super) doc: bool,
 }
 
 impl Targets {
@@ -258,6 +340,9 @@ pub(crate) struct Build {
     /// Path of Cargo.toml.
     #[arg(long, value_name = "PATH")]
     manifest_path: Option<String>,
+    /// Override a value of cargo's configuration; can be repeated.
+    #[arg(long, value_name = "KEY=VALUE|PATH")]
+    config: Vec<String>,
     /// Fail if Cargo.lock would change.
     #[arg(long)]
     locked: bool,
@@ -277,6 +362,7 @@ impl Build {
         all.0.extend(self.features.options());
         all.flag("--release", self.release).each("--profile", &self.profile).each("--target", &self.target);
         all.each("--target-dir", &self.target_dir).each("--manifest-path", &self.manifest_path);
+        all.each("--config", &self.config);
         all.flag("--locked", self.locked).flag("--offline", self.offline).flag("--frozen", self.frozen);
         all.0
     }
@@ -284,6 +370,11 @@ impl Build {
     /// Returns the options for cargo, with the `default` selection of packages if they have none.
     pub(super) fn options_or(&self, default: Vec<String>) -> Vec<String> {
         if self.workspace || !self.packages.is_empty() { self.options() } else { [default, self.options()].concat() }
+    }
+
+    /// Returns whether `--instrument` was given.
+    pub(super) const fn is_instrumented(&self) -> bool {
+        self.features.instrument
     }
 
     /// Reads the workspace.

@@ -4,13 +4,13 @@
 //! it. So a test gets exactly the variables of `cargo test`, also those of build scripts and of cargo's configuration.
 
 use std::path::PathBuf;
-use std::process::{ExitCode, Stdio};
+use std::process::{Command, ExitCode, Stdio};
 
 use cargo_metadata::{Message, Target};
 use serde::{Deserialize, Serialize};
 
-use super::args::Build;
-use super::libraries;
+use super::args::{Build, Shown};
+use super::{doctests, libraries};
 use crate::args::Passed;
 use crate::cargo;
 use crate::error::Error;
@@ -54,7 +54,10 @@ pub(crate) fn describe(args: &Passed) -> Result<ExitCode, Error> {
         directory,
         variables: std::env::vars_os().filter_map(text).collect(),
     };
-    output::line(serde_json::to_string(&start).map_err(|e| failed(&e))?)?;
+    match std::env::var_os(doctests::FOLDER) {
+        Some(folder) => doctests::keep(start, folder.as_ref()).map_err(|e| failed(&e))?,
+        None => output::line(serde_json::to_string(&start).map_err(|e| failed(&e))?)?,
+    }
     Ok(ExitCode::SUCCESS)
 }
 
@@ -64,24 +67,19 @@ pub(super) fn build(
     build: &Build,
     options: &[String],
     targets: &[String],
+    shown: Shown,
 ) -> Result<Vec<Binary>, Error> {
     if let Some(target) = build.target.as_deref().filter(|target| !TRIPLES.contains(target)) {
         return Err(Error::new(format!("simulate tests for `{target}`: choose {}", TRIPLES.join(" or "))));
     }
-    let test = |more: &[&str]| {
-        let mut command = cargo::test_command(options)?;
-        // Both calls must have the same variables, or build scripts could run again. The path has no space, unlike the real one.
-        let runner = format!("/proc/{}/exe describe-test", std::process::id());
-        command.envs(TRIPLES.map(|triple| (runner_variable(triple), &runner)));
-        command.args(targets).args(more).stdin(Stdio::null());
-        Ok::<_, Error>(command)
-    };
-    if !test(&["--no-run"])?.status().map_err(|e| cargo::not_started(&e))?.success() {
+    let test = || test_command(&[options, targets].concat());
+    if !test()?.arg("--no-run").args(shown.options()).status().map_err(|e| cargo::not_started(&e))?.success() {
         return Err(Error::new("build the tests: see cargo's message above"));
     }
     // Doctests have no binaries. If another runner has precedence, a harness only lists its tests.
     let arguments = ["--tests", "--message-format=json", "--quiet", "--", "--list"];
-    let output = test(&arguments[usize::from(!targets.is_empty())..])?.output().map_err(|e| cargo::not_started(&e))?;
+    let output =
+        test()?.args(&arguments[usize::from(!targets.is_empty())..]).output().map_err(|e| cargo::not_started(&e))?;
     let (mut built, mut starts) = (vec![], vec![]);
     for message in Message::parse_stream(&output.stdout[..]).flatten() {
         match message {
@@ -96,14 +94,34 @@ pub(super) fn build(
     }
     let binary = |mut start: Start| {
         let artifact = built.iter().find(|it| it.executable.as_ref().is_some_and(|path| *path == start.program))?;
-        let package = start.variables.iter().find(|(name, _)| name == "CARGO_PKG_NAME")?.1.clone();
-        start.variables.retain(|(name, value)| is_set_by_cargo(name, value));
-        start.variables.sort();
+        let package = start.keep_variables_of_cargo()?;
         libraries::shorten_path(&mut start);
         Some(Binary { label: label(workspace.package(&package), &artifact.target), package, start })
     };
     let unknown = || Error::new("find the target of a test binary in the messages of cargo; please report this");
     starts.into_iter().map(|start| binary(start).ok_or_else(unknown)).collect()
+}
+
+/// Returns `cargo test` with this command as the runner. All calls must have the same variables, or build scripts could run again.
+pub(super) fn test_command(options: &[String]) -> Result<Command, Error> {
+    let mut command = cargo::test_command(options)?;
+    // The path has no space, unlike the real one.
+    let runner = format!("/proc/{}/exe describe-test", std::process::id());
+    command.envs(TRIPLES.map(|triple| (runner_variable(triple), &runner))).stdin(Stdio::null());
+    Ok(command)
+}
+
+impl Start {
+    /// Removes the variables of the shell, and returns the name of the package.
+    pub(super) fn keep_variables_of_cargo(&mut self) -> Option<String> {
+        self.variables.retain(|(name, value)| is_set_by_cargo(name, value));
+        self.variables.sort();
+        self.variable("CARGO_PKG_NAME").map(str::to_owned)
+    }
+
+    pub(super) fn variable(&self, name: &str) -> Option<&str> {
+        self.variables.iter().find(|(other, _)| other == name).map(|(_, value)| &**value)
+    }
 }
 
 fn runner_variable(triple: &str) -> String {
@@ -114,6 +132,7 @@ fn runner_variable(triple: &str) -> String {
 fn is_set_by_cargo(name: &str, value: &str) -> bool {
     let is_new = std::env::var_os(name).is_none_or(|own| own != value);
     let is_incidental = OF_RUSTUP.iter().any(|prefix| name.starts_with(prefix))
+        || name == doctests::FOLDER
         || instrument::VARIABLES.contains(&name)
         || TRIPLES.iter().any(|triple| name == runner_variable(triple));
     name == "CARGO" || OF_CARGO.iter().any(|prefix| name.starts_with(prefix)) || is_new && !is_incidental

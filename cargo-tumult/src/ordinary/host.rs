@@ -7,7 +7,8 @@ use std::time::Duration;
 use serde::Serialize;
 use tumult_scenario::process::OrdinaryFault;
 
-use super::args::{ALL_FAULTS, Machine};
+use super::args::{ALL_FAULTS, Machine, Search};
+use super::kinds::Kind;
 use super::libraries;
 use super::listing::{Listed, file_name};
 use crate::companion::Simulator;
@@ -16,15 +17,18 @@ use crate::text::shell_words;
 
 /// The package of all programs, in tokens and in the folder of artifacts.
 pub(crate) const PROGRAMS: &str = "executed-programs";
+/// The exit status with which the host asks for an instrumented build.
+const NEEDS_INSTRUMENTATION: i32 = 3;
 
 /// A test or a program, with its machine. tumult-host documents the fields.
 #[derive(Clone, Debug, Default, Serialize)]
+#[expect(clippy::struct_excessive_bools, reason = "each is an option of the command")]
 pub(super) struct Request {
     version: &'static str,
     pub(super) package: String,
     pub(super) name: String,
     pub(super) name_in_harness: String,
-    options: String,
+    pub(super) options: String,
     program: PathBuf,
     arguments: Vec<String>,
     variables: Vec<(String, String)>,
@@ -32,11 +36,25 @@ pub(super) struct Request {
     folders: Vec<PathBuf>,
     #[serde(skip_serializing_if = "Option::is_none")]
     user: Option<String>,
-    faults: Vec<String>,
+    pub(super) faults: Vec<String>,
     timeout: Option<Duration>,
     is_test: bool,
     pub(super) runs_natively: bool,
     pub(super) denies_unsupported: bool,
+    pub(super) denies_slow_threads: bool,
+    pub(super) varies: Vec<Kind>,
+    pub(super) group: Vec<Member>,
+    pub(super) may_instrument: bool,
+    pub(super) seeds: Option<u64>,
+    must_fail: bool,
+    pub(super) shows_output: bool,
+}
+
+/// A test of a group.
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct Member {
+    pub(super) name: String,
+    pub(super) has_passed: bool,
 }
 
 impl Request {
@@ -60,8 +78,35 @@ impl Request {
         })
     }
 
+    /// Applies the options of a search, which take precedence over the stored settings.
+    pub(super) fn apply(&mut self, search: &Search) {
+        self.denies_unsupported |= search.deny_unsupported;
+        self.denies_slow_threads |= search.deny_slow_threads;
+        self.varies = Kind::changed(&self.varies, &search.vary, &search.no_vary);
+        let is_fault = self.has_slow_threads();
+        self.varies.retain(|kind| *kind != Kind::SlowThreads || !is_fault && search.seed.is_none());
+    }
+
+    /// Returns whether each seed has slow threads, as a fault.
+    pub(super) fn has_slow_threads(&self) -> bool {
+        self.faults.contains(&OrdinaryFault::SlowThreads.to_string())
+    }
+
+    /// Returns whether both requests start the same program on the same machine, with the same variations.
+    pub(super) fn has_machine_of(&self, other: &Self) -> bool {
+        let is_varied_alike = |kind: &Kind| *kind == Kind::SlowThreads || self.varies.contains(kind);
+        (&self.program, &self.variables, &self.folders, &self.user)
+            == (&other.program, &other.variables, &other.folders, &other.user)
+            && other.varies.iter().all(is_varied_alike)
+    }
+
+    /// Returns the name of the target of a test.
+    pub(super) fn label(&self) -> &str {
+        self.name.split("::").next().unwrap_or_default()
+    }
+
     /// Returns the request for a test on this machine. `build` are the options of cargo, and `folders` those of the workspace.
-    pub(super) fn for_test(&self, test: &Listed<'_>, build: &[String], folders: &[PathBuf]) -> Self {
+    pub(super) fn for_test(&self, test: &Listed, build: &[String], folders: &[PathBuf]) -> Self {
         let start = &test.binary.start;
         let libraries = start.variables.iter().filter(|(name, _)| name == libraries::PATH);
         let libraries = libraries.flat_map(|(_, folders)| std::env::split_paths(folders));
@@ -77,6 +122,10 @@ impl Request {
             directory: start.directory.clone(),
             folders: folders.filter(|folder| folder.is_absolute() && folder.is_dir()).collect(),
             is_test: true,
+            must_fail: test.must_fail,
+            // The limit is that of one test.
+            timeout: self.timeout.map(|limit| limit.saturating_mul(test.members.len().max(1) as u32)),
+            group: test.members.iter().map(|name| Member { name: name.clone(), has_passed: false }).collect(),
             ..self.clone()
         }
     }
@@ -130,17 +179,20 @@ impl<'a> Host<'a> {
     }
 
     /// Runs a request, shows its output, and returns whether it counts as passed.
-    pub(super) fn run(&self, request: &Request) -> Result<bool, Error> {
-        let status = self.command(request)?.status().map_err(|e| Simulator::not_started(&e))?;
+    pub(super) fn run(&self, request: &Request, stdout: Stdio) -> Result<bool, Error> {
+        let status = self.command(request)?.stdout(stdout).status().map_err(|e| Simulator::not_started(&e))?;
         has_passed(request, status, "see the message above")
     }
 
-    /// Runs a request, and returns whether it counts as passed, and its output.
-    pub(super) fn run_quietly(&self, request: &Request) -> Result<(bool, String), Error> {
+    /// Runs a request, and returns whether it counts as passed, and its output; `None` if it needs an instrumented build.
+    pub(super) fn run_quietly(&self, request: &Request) -> Result<Option<(bool, String)>, Error> {
         let output = self.command(request)?.output().map_err(|e| Simulator::not_started(&e))?;
         let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
         let message = text.trim().trim_start_matches("error: ");
-        Ok((has_passed(request, output.status, message)?, text))
+        if output.status.code() == Some(NEEDS_INSTRUMENTATION) {
+            return Ok(None);
+        }
+        Ok(Some((has_passed(request, output.status, message)?, text)))
     }
 
     fn command(&self, request: &Request) -> Result<Command, Error> {

@@ -1,27 +1,47 @@
 //! Asks a test binary for its tests.
 
 use std::process::{Command, Stdio};
+use std::rc::Rc;
 
 use super::binaries::Binary;
 use crate::error::Error;
 
 /// The name of the only test of a binary without a harness.
 const WHOLE: &str = "main";
+/// The name of the test that runs the others of its binary together, and the maximum number of those.
+const TOGETHER: &str = "all-together";
+const GROUP_LEN_MAX: usize = 250;
 /// Maximum length of the name of a test in results, in bytes. It is a part of the names of files.
 const NAME_LEN_MAX: usize = 180;
 
 /// A test of a binary.
 #[derive(Debug)]
-pub(super) struct Listed<'a> {
-    pub(super) binary: &'a Binary,
+pub(super) struct Listed {
+    pub(super) binary: Rc<Binary>,
     /// The name in the harness; `None` if the binary has no harness.
-    in_harness: Option<String>,
+    pub(super) in_harness: Option<String>,
     pub(super) is_ignored: bool,
     /// The arguments that run only this test.
     pub(super) arguments: Vec<String>,
+    /// Whether it passes if its process fails.
+    pub(super) must_fail: bool,
+    /// The names of the tests that it runs together, if it is no test of the harness itself.
+    pub(super) members: Vec<String>,
 }
 
-impl Listed<'_> {
+impl Listed {
+    /// Returns the test that runs a whole binary.
+    pub(super) fn whole(binary: &Rc<Binary>) -> Self {
+        Self {
+            binary: Rc::clone(binary),
+            in_harness: None,
+            is_ignored: false,
+            arguments: vec![],
+            must_fail: false,
+            members: vec![],
+        }
+    }
+
     /// Returns the name to which filters apply.
     pub(super) fn name_in_harness(&self) -> &str {
         self.in_harness.as_deref().unwrap_or(WHOLE)
@@ -34,8 +54,9 @@ impl Listed<'_> {
 }
 
 /// Returns the tests of a binary. Without a harness, the binary runs once natively, because it ignores `--list`.
-pub(super) fn list(binary: &Binary) -> Result<Vec<Listed<'_>>, Error> {
-    let whole = || vec![Listed { binary, in_harness: None, is_ignored: false, arguments: vec![] }];
+pub(super) fn list(binary: Binary) -> Result<Vec<Listed>, Error> {
+    let binary = &Rc::new(binary);
+    let whole = || vec![Listed::whole(binary)];
     let text = ask(binary, &[])?;
     let Some(all) = names(&text) else { return Ok(whole()) };
     // Only the standard harness ends its list with the numbers of tests and benchmarks.
@@ -50,9 +71,20 @@ pub(super) fn list(binary: &Binary) -> Result<Vec<Listed<'_>>, Error> {
             return Ok(whole());
         };
         let arguments = arguments.into_iter().map(str::to_owned).collect();
-        tests.push(Listed { binary, in_harness: Some(name.clone()), is_ignored, arguments });
+        tests.push(Listed { in_harness: Some(name.clone()), is_ignored, arguments, ..Listed::whole(binary) });
+    }
+    for (index, members) in all.chunks(GROUP_LEN_MAX).enumerate().filter(|_| is_standard) {
+        let name = if index == 0 { TOGETHER.to_owned() } else { format!("{TOGETHER}-{}", index + 1) };
+        // With captured output, the harness prints only the panics of the tests that fail. Without any name, all would run.
+        let arguments = ["--exact", "--include-ignored", "--quiet", ""].map(str::to_owned).into();
+        tests.push(Listed { in_harness: Some(name), arguments, members: members.to_vec(), ..Listed::whole(binary) });
     }
     Ok(tests)
+}
+
+/// Returns whether the test with this name in results runs others together.
+pub(super) fn is_group(name: &str) -> bool {
+    name.split_once("::").is_some_and(|(_, test)| test.starts_with(TOGETHER))
 }
 
 /// Returns the arguments with which another harness selects a test. They are those of nextest, which most support.

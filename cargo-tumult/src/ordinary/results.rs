@@ -2,6 +2,9 @@
 
 use tumult_runner::search::census::Finding;
 
+use super::host::Request;
+use super::kinds::Kind;
+use super::listing::is_group;
 use crate::error::Error;
 use crate::human::count;
 use crate::record::{Record, total};
@@ -15,7 +18,7 @@ pub(crate) fn table(records: &[Record]) -> String {
     let several = records.iter().any(|record| record.package != records[0].package);
     let row = |record: &Record| {
         let share = match record.finding() {
-            Some(Finding::Flaky | Finding::Broken) if record.failures > 0 => {
+            Some(Finding::Flaky | Finding::Together | Finding::Broken) if record.failures > 0 => {
                 let percent = 100.0 * record.failures as f64 / record.seeds as f64;
                 let digits = usize::from(percent < 10.0) + usize::from(percent < 1.0);
                 format!("{} of {} seeds ({percent:.digits$} %)", record.failures, record.seeds)
@@ -28,18 +31,20 @@ pub(crate) fn table(records: &[Record]) -> String {
         let reason: String = rest.by_ref().take(REASON_LEN_MAX).collect();
         vec![record.outcome().to_owned(), name, share, reason + rest.next().map_or("", |_| "…")]
     };
-    let notable = |record: &&Record| record.is_failed() || record.finding() == Some(Finding::Unsupported);
+    let notable =
+        |record: &&Record| record.is_failed() || matches!(record.finding(), Some(Finding::Unsupported | Finding::Slow));
     columns(by_urgency(records).into_iter().filter(notable).map(row).collect()) + &notes(records)
 }
 
 /// Returns the error for results of which none has a verdict of the simulation.
 pub(crate) fn nothing_simulated(records: &[Record]) -> Option<Error> {
-    let is_nothing = !records.is_empty() && records.iter().all(Record::is_skipped);
+    let is_nothing = !records.is_empty() && records.iter().all(|it| it.is_skipped() || is_passing_group(it));
     is_nothing.then(|| Error::new("simulate any test: the simulation supports none of them"))
 }
 
 /// Returns the closing line, such as `12 tests with 240 seeds: 1 flaky, 11 passed`.
 pub(super) fn closing(records: &[Record]) -> String {
+    let records: &[Record] = &records.iter().filter(|it| !is_passing_group(it)).cloned().collect::<Vec<_>>();
     let mut outcomes: Vec<(&str, usize)> = vec![];
     for outcome in by_urgency(records).into_iter().map(Record::outcome) {
         match outcomes.iter_mut().find(|(known, _)| *known == outcome) {
@@ -50,6 +55,33 @@ pub(super) fn closing(records: &[Record]) -> String {
     let outcomes: Vec<String> = outcomes.into_iter().map(|(outcome, tests)| format!("{tests} {outcome}")).collect();
     let seeds = count(total(records.iter().map(|record| record.seeds)), "seed");
     format!("{} with {seeds}: {}", count(records.len() as u64, "test"), outcomes.join(", "))
+}
+
+/// Returns the lines that say what the seeds of these requests have varied, and what they have not.
+pub(super) fn varied(requests: &[Request], has_groups: bool, is_instrumented: bool) -> String {
+    let (mut varied, mut fixed) = (vec!["the order of threads".to_owned(), "random bytes".to_owned()], vec![]);
+    for kind in Kind::EACH {
+        let has = |it: &&Request| it.varies.contains(&kind) || kind == Kind::SlowThreads && it.has_slow_threads();
+        match requests.iter().filter(has).count() {
+            _ if kind == Kind::Tests && requests.len() == 1 => {}
+            tests if tests == 0 || kind == Kind::Tests && !has_groups => fixed.push(kind.words().to_owned()),
+            tests if tests == requests.len() => varied.push(kind.words().to_owned()),
+            tests => varied.push(format!("{} (for {})", kind.words(), count(tests as u64, "test"))),
+        }
+    }
+    let has_faults = requests.iter().any(|request| !request.faults.is_empty());
+    for (is_on, words) in
+        [(is_instrumented, "races of plain loads and stores (--instrument)"), (has_faults, "faults (--faults)")]
+    {
+        if is_on { &mut varied } else { &mut fixed }.push(words.to_owned());
+    }
+    fixed.push("weak orders of memory".to_owned());
+    format!("varied: {}\nnot varied: {}", varied.join(", "), fixed.join(", "))
+}
+
+/// Returns whether a record only says that tests also pass together. It does not count as a test.
+fn is_passing_group(record: &Record) -> bool {
+    is_group(&record.test) && record.finding() == Some(Finding::Passed)
 }
 
 fn by_urgency(records: &[Record]) -> Vec<&Record> {

@@ -4,6 +4,8 @@
 
 mod endings;
 mod instrumented;
+mod kinds;
+mod options;
 mod programs;
 mod tokens;
 mod verdicts;
@@ -34,6 +36,8 @@ static PACKAGE: LazyLock<PathBuf> = LazyLock::new(|| {
         ("tests/outcomes.rs", include_str!("suite/outcomes.rs")),
         ("tests/daemon.rs", include_str!("suite/daemon.rs")),
         ("tests/signals.rs", include_str!("suite/signals.rs")),
+        ("kinds/Cargo.toml", "[package]\nname = 'kinds'\nedition = '2024'\n[workspace]\n"),
+        ("kinds/tests/kinds.rs", kinds::SOURCE),
         ("tests/other.rs", "mod planted { #[test] fn is_broken() {} }"),
     ] {
         fs::create_dir_all(folder.join(path).parent().unwrap()).unwrap();
@@ -119,7 +123,7 @@ fn sound_tests_pass_and_change_no_real_file() {
     user.run("cargo tumult test sound main --seeds 3")
         .has(0, &["4 tests with 12 seeds: 4 passed", "bare::main: passed"]);
     assert!(!PACKAGE.join("written").exists());
-    assert!(user.read("out/junit.xml").contains(r#"<testsuites name="tumult" tests="4" failures="0""#));
+    assert!(user.read("out/junit.xml").contains(r#"<testsuites name="tumult" tests="5" failures="0""#));
     user.run("cargo tumult test --lib --ignored --env FROM_SHELL --time 1h --seeds 2").has(0, &["2 seeds: 1 passed"]);
     user.run("FROM_CONFIG=yes cargo tumult test --lib uses_the --seeds 1").has(0, &["1 passed"]);
     user.run("cd macros && cargo tumult test --seeds 1").has(0, &["1 test with 1 seed: 1 passed"]);
@@ -163,11 +167,11 @@ fn each_kind_of_problem_is_classified() {
             "\nfailing only in the simulation shop::planted::needs_the_shell",
             "\nnot supported shop::planted::needs_a_missing_call the system call `remap_file_pages`",
             "\nnot supported shop::planted::needs_a_refused_flag urgent data (MSG_OOB)",
-            ": 1 flaky, 1 always failing, 1 failing only in the simulation, 2 not supported, 2 passed in ",
+            ": 1 flaky, 1 always failing, 1 failing only in the simulation, 1 failing with slow threads, 2 not supported, 1 passed in ",
         ],
     );
     let junit = user.read("out/junit.xml");
-    assert!(junit.contains(r#"tests="7" failures="3""#) && junit.matches("<skipped ").count() == 2, "{junit}");
+    assert!(junit.contains(r#"tests="8" failures="3""#) && junit.matches("<skipped ").count() == 2, "{junit}");
     user.run("cargo tumult report").has(0, &[]);
     assert!(user.read("out/report.html").contains(">flaky<"));
 
@@ -196,7 +200,7 @@ fn flaky_test_is_explained_replayed_and_pinned() {
 #[test]
 fn fault_is_named_and_its_pinned_run_needs_no_option() {
     let user = User::new("faults");
-    user.run("cargo tumult test hopes").has(0, &["1 passed"]);
+    user.run("cargo tumult test hopes --no-vary slow-threads").has(0, &["1 passed"]);
     let found = user.run("TUMULT_EXPLAIN=10s cargo tumult test hopes --faults all");
     let why = found.has(1, &["the worker is late"]).text.split_once("\nWHY ").unwrap().1.split("\nHOW").next().unwrap();
     assert!(why.contains("slow-threads") && !why.contains("disk") && !why.contains("no fault"), "{}", found.text);

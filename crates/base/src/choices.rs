@@ -85,6 +85,9 @@ impl Fired {
 
     /// Describes the hit in a report.
     pub fn words(&self) -> String {
+        if let Some(variation) = super::Variation::of(self) {
+            return variation.words().to_owned();
+        }
         let by = if self.process.is_empty() { "the test" } else { &self.process };
         if self.site == EARLY_WAKE {
             return format!("wait {} of {by} on a condition returns early (a spurious wake-up)", self.hit);

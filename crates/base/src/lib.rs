@@ -20,6 +20,7 @@ mod signal;
 pub mod sort;
 mod time;
 mod traffic;
+mod variation;
 mod vec_map;
 mod zone;
 
@@ -45,5 +46,6 @@ pub use signal::Signal;
 pub use time::{Bytes, Time};
 pub use time::{nanos, saturating_secs};
 pub use traffic::{Bandwidth, BurstLoss};
+pub use variation::Variation;
 pub use vec_map::VecMap;
 pub use zone::{Part, Zone};

@@ -4,6 +4,8 @@ use std::ffi::{c_int, c_long};
 use std::io;
 
 use syscalls::Sysno;
+use tumult_linux::steps;
+use tumult_runtime::runtime::steps::Act;
 
 use crate::children::{FORK, VFORK};
 use crate::thread::Thread;
@@ -26,6 +28,7 @@ impl Thread {
             return crate::marks::call(&self.process.image().tracee, arguments);
         }
         let Some(name) = Sysno::new(number as usize) else { return self.proxy.system_call(number, arguments) };
+        steps::note(|| act_of(name, a));
         match name {
             Sysno::clone => self.clone(a as c_int, b, [c, d], e),
             Sysno::fork => self.clone(FORK, 0, [0; 2], 0),
@@ -126,6 +129,28 @@ impl Thread {
 
     fn store(&self, address: usize, bytes: &[u8]) -> Answer {
         self.process.store(address, bytes).map(|()| 0).map_err(|error| number_of(&error))
+    }
+}
+
+/// Returns the step of a call with this `first` argument. Some calls concern no other thread, and some note their own step.
+fn act_of(call: Sysno, first: usize) -> Option<Act> {
+    match call {
+        Sysno::time | Sysno::gettimeofday => Some(Act::Clock),
+        Sysno::clock_gettime if [libc::CLOCK_REALTIME, libc::CLOCK_REALTIME_COARSE].contains(&(first as c_int)) => {
+            Some(Act::Clock)
+        }
+        Sysno::brk
+        | Sysno::mmap
+        | Sysno::munmap
+        | Sysno::mprotect
+        | Sysno::madvise
+        | Sysno::rt_sigprocmask
+        | Sysno::rt_sigaction
+        | Sysno::sigaltstack
+        | Sysno::getrandom
+        | Sysno::clone
+        | Sysno::clone3 => None,
+        _ => Some(Act::Call(call.name().to_owned())),
     }
 }
 

@@ -4,6 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::io;
 use std::rc::Rc;
 
+use crate::atomics::Breakpoints;
 use crate::confinement;
 use crate::instrumentation::Hooks;
 use crate::space::{self, Space};
@@ -30,6 +31,7 @@ pub(crate) struct Image {
     pub(crate) launch: RefCell<Launch>,
     /// `None` unless the program is instrumented.
     pub(crate) hooks: Cell<Option<Hooks>>,
+    pub(crate) breakpoints: RefCell<Breakpoints>,
     pub(crate) has_fixed_cpuid: Cell<bool>,
     /// `None` after the end of the real process.
     clocks: RefCell<Option<Rc<Clocks>>>,
@@ -52,6 +54,7 @@ impl Image {
             space: space.into(),
             launch: launch.into(),
             hooks: Cell::new(None),
+            breakpoints: RefCell::default(),
             has_fixed_cpuid: Cell::new(false),
             clocks,
             users: Cell::new(1),
@@ -67,6 +70,7 @@ impl Image {
             self.clocks(),
         );
         copy.hooks.set(self.hooks.get());
+        copy.breakpoints.replace(self.breakpoints.borrow().clone());
         copy.has_fixed_cpuid.set(self.has_fixed_cpuid.get());
         Ok(copy)
     }

@@ -1,11 +1,13 @@
 //! The hooks of an executable that `cargo tumult` has built with `--instrument`.
 //!
 //! A system call takes microseconds, so the hooks make one only for a few executions of each load and store. Their section
-//! has three words: the address of a table, whether edges are reported, and whether accesses are. The table has an [`Entry`]
+//! has four words: the address of a table, whether edges are reported, whether accesses are, and the *fuel*: the number of edges
+//! after which the thread reports that it computes, or 0. The table has an [`Entry`]
 //! for each four bytes of code. A hook whose entry skips nothing makes the call [`CALL`] with the address, the operation and
 //! its own return address, and stores the result as the new entry.
 
 use std::io;
+use std::ops::Range;
 use std::rc::Rc;
 
 use libc::{MAP_ANONYMOUS, MAP_NORESERVE, MAP_PRIVATE, PROT_READ, PROT_WRITE};
@@ -14,6 +16,7 @@ use tumult_linux::Access;
 use tumult_linux::inspection::Inspector as _;
 use tumult_linux::remote::{Pages, Remote as _};
 use tumult_runtime::runtime;
+use tumult_runtime::runtime::steps::Act;
 
 use crate::process::Process;
 use crate::stacks::InspectedThread;
@@ -22,14 +25,20 @@ use crate::tracee::Registers;
 
 /// The name of the section. Its number changes with the format.
 pub(crate) const SECTION: &str = "tumult_hooks_1";
-/// The offset of its third word.
+/// The offsets of its third and fourth word. The hooks of earlier versions lack the fourth.
 const REPORTS_ACCESSES: usize = 16;
+const FUEL: usize = 24;
+/// The edges after a call that take no time, those of each further slice, and its duration. An edge takes a nanosecond.
+const FREE_EDGES: u64 = 1_000_000;
+const SLICE_EDGES: u64 = 50_000;
+const SLICE_US: u64 = SLICE_EDGES / 1000;
 const TABLE_LEN: usize = 32 << 20;
 /// The number of the system call, which Linux does not have.
 pub(crate) const CALL: libc::c_long = 0x746e;
-/// The operations before a store, and at an edge.
+/// The operations before a store, at an edge, and at the end of the fuel.
 const WRITE: u64 = 1;
 const EDGE: u64 = 2;
+const COMPUTES: u64 = 3;
 
 /// The hooks of a loaded program.
 #[derive(Clone, Copy, Debug)]
@@ -37,6 +46,7 @@ pub(crate) struct Hooks {
     /// The address of the section.
     section: usize,
     reports_accesses: bool,
+    has_fuel: bool,
 }
 
 /// The number of reports of a place in the upper four bits, and the number of executions to skip in the others.
@@ -59,12 +69,12 @@ impl Entry {
     }
 }
 
-/// Enables the hooks whose section is at this address.
-pub(crate) fn enable(process: &Process, section: usize) -> io::Result<Hooks> {
+/// Enables the hooks whose section is at these addresses.
+pub(crate) fn enable(process: &Process, Range { start: section, end }: Range<usize>) -> io::Result<Hooks> {
     let (pages, flags) = (Pages { address: 0, len: TABLE_LEN }, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE);
     let table = process.map(pages, PROT_READ | PROT_WRITE, flags, None)?;
     process.image().tracee.write_words(section, &[table as u64, runtime::current().edges.are_collected().into()])?;
-    Ok(Hooks { section, reports_accesses: false })
+    Ok(Hooks { section, reports_accesses: false, has_fuel: end > section + FUEL })
 }
 
 impl Thread {
@@ -80,6 +90,17 @@ impl Thread {
         Ok(())
     }
 
+    /// Gives the thread of an ordinary test the fuel with which it begins after a call.
+    pub(crate) fn begin_computation(&self) -> io::Result<()> {
+        self.set_fuel(FREE_EDGES)
+    }
+
+    fn set_fuel(&self, edges: u64) -> io::Result<()> {
+        let image = self.process.image();
+        let hooks = image.hooks.get().filter(|hooks| hooks.has_fuel && self.proxy.is_ordinary_program());
+        hooks.map_or(Ok(()), |hooks| image.tracee.write_words(hooks.section + FUEL, &[edges]))
+    }
+
     /// Handles the call of a hook if it is at an edge, and returns whether it is. This *must never* change the run.
     pub(crate) fn on_edge(&self) -> bool {
         let Registers { rsi: EDGE, rdx: place, .. } = self.context.registers.get() else { return false };
@@ -91,14 +112,22 @@ impl Thread {
         true
     }
 
-    /// Handles the call of a hook before a load or a store. Other threads may run meanwhile.
-    pub(crate) fn on_access(&self) {
+    /// Handles the call of a hook before a load or a store, or at the end of the fuel. Other threads may run meanwhile.
+    pub(crate) fn on_hook(&self) -> io::Result<()> {
         // The hook keeps its entry in `r10`.
         let Registers { rdi: address, rsi: operation, rdx: place, r10: entry, .. } = self.context.registers.get();
+        if operation == COMPUTES {
+            // The threads share the word, and one that was suspended at an access continues with its value.
+            self.set_fuel(SLICE_EDGES)?;
+            self.proxy.compute_for(SLICE_US);
+            return if self.proxy.is_dismissed() { Ok(()) } else { self.set_fuel(SLICE_EDGES) };
+        }
         let next = Entry(entry as u16).after_report(self.proxy.draw());
         self.update(|registers| registers.rax = next.0.into());
         let access = if operation == WRITE { Access::Write } else { Access::Read };
         self.proxy.before_access(place as usize, address as usize, access);
+        tumult_linux::steps::note(|| Some(if operation == WRITE { Act::Writes(address) } else { Act::Reads(address) }));
+        Ok(())
     }
 }
 

@@ -21,7 +21,7 @@
 //! - `cpuid`: the fixed processor; `entropy`: its random numbers
 //! - `libraries`: the real files that the dynamic linker needs
 //! - `marks`: the marks of `tumult-marks` inside an executable
-//! - `instrumentation`: the hooks of an instrumented build
+//! - `atomics`: breakpoints at atomic operations; `instrumentation`: the hooks of an instrumented build
 //! - `stacks`: the stacks of threads, with symbols and lines, for reports
 //! - `core_file`: the memory and the threads of a process, for debuggers
 //!
@@ -30,6 +30,8 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod atomics;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod calls;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]

@@ -7,6 +7,7 @@ use std::os::fd::AsRawFd as _;
 use libc::{MAP_ANONYMOUS, MAP_FIXED, MAP_PRIVATE, PROT_READ, PROT_WRITE};
 use tumult_linux::remote::{Pages, Proxy, Remote as _};
 
+use crate::atomics::Breakpoints;
 use crate::confinement::VDSO;
 use crate::elf::{Elf, Segment};
 use crate::image::Launch;
@@ -31,7 +32,10 @@ pub(crate) fn load(process: &Process, proxy: &Proxy, program: &Program, context:
         crate::marks::enable(tracee, base + records.start..base + records.end)?;
     }
     let hooks = program.elf.section(instrumentation::SECTION);
-    image.hooks.set(hooks.map(|hooks| instrumentation::enable(process, base + hooks.start)).transpose()?);
+    image
+        .hooks
+        .set(hooks.map(|hooks| instrumentation::enable(process, base + hooks.start..base + hooks.end)).transpose()?);
+    image.breakpoints.replace(Breakpoints::of_program_at(base));
 
     let pages = Pages { address: STACK_END - STACK_LEN, len: STACK_LEN };
     process.map(pages, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, None)?;

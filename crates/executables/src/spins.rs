@@ -64,7 +64,8 @@ impl Thread {
         };
         let (extended, mut pages) = (tracee.extended(&self.context)?.clone(), BTreeMap::new());
         let mut keep_pages = || {
-            let Some(addresses) = self.next_addresses() else { return false };
+            let code = tracee.code_at(self.context.registers.get().rip as usize);
+            let Some(addresses) = self.addresses_of(&code) else { return false };
             // No access is longer than a page.
             for page in addresses.into_iter().flat_map(|at| [0, PAGE].map(|more| (at - at % PAGE).wrapping_add(more))) {
                 pages.entry(page).or_insert_with(|| contents(page));
@@ -121,11 +122,9 @@ impl Thread {
         saved(&mut registers).map(|register| *register)
     }
 
-    /// Returns the addresses at which the next instruction may write, or `None` if they are unknown.
-    fn next_addresses(&self) -> Option<Vec<usize>> {
-        let registers = self.context.registers.get();
-        let it =
-            InstDecoder::default().decode_slice(&self.process.image().tracee.code_at(registers.rip as usize)).ok()?;
+    /// Returns the addresses at which the next instruction may write, or `None` if they are unknown. It begins `code`.
+    pub(crate) fn addresses_of(&self, code: &[u8]) -> Option<Vec<usize>> {
+        let (registers, it) = (self.context.registers.get(), InstDecoder::default().decode_slice(code).ok()?);
         let value = |register: RegSpec| match register {
             _ if register == RegSpec::rip() => Some(registers.rip + it.len().to_const()),
             _ if register.width() == 8 => {

@@ -23,6 +23,10 @@ use crate::tracee::{Context, Registers, Stop};
 
 /// The length of the instruction `syscall`.
 const SYSCALL_LEN: u64 = 2;
+/// The limit for a computation if an instrumented build can follow, and if there are more threads than those of the harness and
+/// the test. The thread may be waiting for one of them.
+const SHORT_LIMIT: Duration = Duration::from_secs(2);
+const THREADS_OF_HARNESS: u64 = 2;
 
 /// One thread of an executable.
 pub(crate) struct Thread {
@@ -33,15 +37,18 @@ pub(crate) struct Thread {
     pub(crate) end_word: Cell<usize>,
     /// The address of the list of its robust mutexes, or 0.
     pub(crate) robust_list: Cell<usize>,
+    /// The stack pointer at its start.
+    pub(crate) first_stack: Cell<u64>,
 }
 
 impl Thread {
     pub(crate) const fn new(process: Rc<Process>, proxy: Proxy, context: Rc<Context>) -> Self {
-        Self { process, proxy, context, end_word: Cell::new(0), robust_list: Cell::new(0) }
+        Self { process, proxy, context, end_word: Cell::new(0), robust_list: Cell::new(0), first_stack: Cell::new(0) }
     }
 
     /// Runs the thread until it is dismissed. If the whole machine ends, this never returns.
     pub(crate) fn run(&self) {
+        self.first_stack.set(self.context.registers.get().rsp);
         inspection::inspect_by(Box::new(InspectedThread(Rc::clone(&self.process), Rc::clone(&self.context))));
         self.start_handlers(None);
         while let Some(number) = self.run_until_call().unwrap_or_else(|error| self.lose_control(&error)) {
@@ -79,19 +86,27 @@ impl Thread {
 
     /// Lets the thread compute, and returns the number of its next system call, or `None` if it was dismissed.
     fn run_until_call(&self) -> io::Result<Option<c_long>> {
-        let mut spin = Spin::default();
+        // The first tick can come at once, so it counts for nothing.
+        let (mut spin, mut ticks) = (Spin::default(), 0);
+        if !self.proxy.is_dismissed() {
+            self.begin_computation()?;
+        }
         while !self.proxy.is_dismissed() {
             self.prepare_hooks()?;
-            let stop = self.process.image().clocks().during(&self.proxy, || self.compute(&mut spin))?;
+            self.prepare_breakpoints()?;
+            let stop = self.process.image().clocks().during(&self.proxy, || self.compute(&mut spin, &mut ticks))?;
             match stop {
                 Stop::Call(instrumentation::CALL) => {
-                    self.on_access();
+                    self.on_hook()?;
                     self.start_handlers(None);
                 }
                 Stop::Call(number) => return Ok(Some(number)),
+                Stop::Fault { signal: libc::SIGTRAP, code: libc::SI_KERNEL, .. } if self.is_after_breakpoint() => {
+                    self.pass_breakpoint()?;
+                }
                 Stop::Fault { signal, code, address } => self.on_fault(signal, code, address),
                 Stop::Tick => {
-                    spin.waited_us = self.proxy.spin(spin.waited_us);
+                    (spin.waited_us, ticks) = (self.proxy.spin(spin.waited_us), 0);
                     self.start_handlers(None);
                 }
             }
@@ -101,28 +116,31 @@ impl Thread {
 
     /// Lets the thread compute until it stops at a place that does not depend on real time. So it returns a tick only if the
     /// thread is spinning.
-    fn compute(&self, spin: &mut Spin) -> io::Result<Stop> {
+    fn compute(&self, spin: &mut Spin, ticks: &mut u32) -> io::Result<Stop> {
         if self.still_spins(spin)? {
             return Ok(Stop::Tick);
         }
-        // The first tick can come at once, so it counts for nothing.
-        let mut ticks = 0;
         loop {
             let stop = self.proxy.while_remote_runs(|| self.process.image().tracee.run(&self.context))?;
             if matches!(stop, Stop::Call(instrumentation::CALL)) && self.on_edge() {
                 continue;
             }
-            if !matches!(stop, Stop::Tick) || self.proxy.while_remote_runs(|| self.is_spinning(ticks as usize, spin))? {
+            if !matches!(stop, Stop::Tick)
+                || self.proxy.while_remote_runs(|| self.is_spinning(*ticks as usize, spin))?
+            {
                 return Ok(stop);
             }
-            self.check_limits(TICK * ticks);
-            ticks += 1;
+            self.check_limits(TICK * *ticks);
+            *ticks += 1;
         }
     }
 
     /// Warns of a thread that has `computed` without a call for long, and fails the run at the limit of the watchdog.
     fn check_limits(&self, computed: Duration) {
         let Some((warn, abort)) = busy_thread::limits() else { return };
+        let may_instrument = tumult_runtime::runtime::current().executables.borrow().may_instrument;
+        let abort =
+            if may_instrument && self.proxy.threads() > THREADS_OF_HARNESS { abort.min(SHORT_LIMIT) } else { abort };
         let describe = |limit: Duration| {
             let seconds = limit.as_secs_f64();
             format!(

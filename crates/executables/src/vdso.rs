@@ -221,6 +221,8 @@ impl Clocks {
         // The library does not carry nanoseconds over to seconds.
         let ticks = (999_999_999 - wall.nanoseconds.max(monotonic.nanoseconds)).checked_div(tick_ns);
         let limit = ticks.unwrap_or(i64::MAX).min(now.reads.into()).cast_unsigned();
+        // Only a system call shows the line that reads a clock.
+        let limit = if tumult_linux::steps::are_wanted() { 0 } else { limit };
         let before = Readings { wall, monotonic, limit, tick_ns, tick_us: tick_ns / 1_000 };
         // SAFETY: the page is mapped until `self` is dropped, and the processes that share it are stopped.
         unsafe { self.0.write_volatile(before) };

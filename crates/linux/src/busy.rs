@@ -5,10 +5,11 @@
 //! |---|---|---|
 //! | calls of a process | `microstep_limit` | 1 µs, and 5 µs for each switch of threads |
 //! | reads of the clock in one turn | 256 | 1 µs |
+//! | edges of an instrumented test between two calls | a million | 1 ns |
 //! | yields and empty polls of a thread | 16 | 1 µs, and more the longer the thread has polled |
 //! | a loop without calls that cannot end by itself (`traps::spins`) | none | until the memory that it reads changes |
 //!
-//! The first two durations are about those of a real machine, so that long work which ends exceeds no time-out that it
+//! The first three durations are about those of a real machine, so that long work which ends exceeds no time-out that it
 //! would keep there. The last two rows are usually waits. Their time passes faster and faster, so that an endless one
 //! reaches the time limit of the run. Yields speed up only slowly, because a thread that works can yield too, as does an
 //! async runtime with a paused clock.
@@ -230,7 +231,7 @@ pub(super) fn can_be_delayed(me: &Thread) -> bool {
 }
 
 /// Lets `span_us` microseconds pass for the thread's work.
-fn suspend(me: &Thread, span_us: u64) {
+pub(super) fn suspend(me: &Thread, span_us: u64) {
     pass_time(me, "the passing of time (a busy wait)", sleep(Duration::from_micros(span_us)));
 }
 

@@ -7,7 +7,7 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use tumult_base::ProcessId;
+use tumult_base::{ProcessId, Time, Variation};
 use tumult_runtime::runtime::executables::{Crash, ForeignStack, LONG_WAITS, Limit};
 use tumult_runtime::runtime::{self, Moment, ThreadRow};
 
@@ -82,8 +82,9 @@ pub(crate) struct LongWait;
 
 impl LongWait {
     pub(crate) fn begin(me: &Thread, limit: Duration) -> Option<Self> {
-        // The harness runs a test on the first thread after the main one.
-        (LONG_WAITS.contains(&limit) && me.number <= 1 && me.process.is_first()).then(|| {
+        // The harness runs a test on the first thread after the main one, unless it runs several.
+        let has_several = || runtime::current().executables.borrow().varies(Variation::Test);
+        (LONG_WAITS.contains(&limit) && (me.number <= 1 || has_several()) && me.process.is_first()).then(|| {
             runtime::current().executables.borrow_mut().long_waits_begun += 1;
             Self
         })
@@ -103,9 +104,25 @@ pub(crate) fn note_line(process: ProcessId, line: &[u8]) {
     run.executables.borrow_mut().add_line(process, now, line);
     if let Some(me) = me().filter(|me| me.process.remote.is_some() && line.starts_with(b"thread '"))
         && let Some((_, place)) = String::from_utf8_lossy(line).split_once(" panicked at ")
+        && !follows_panic_of_test(me, now)
     {
         let panic = crash(me, format!("panicked at {}", place.trim_end_matches(':')));
         run.executables.borrow_mut().add_panic(panic);
+    }
+}
+
+/// Notes the time of a panic of a test's own thread, and returns whether the panic of another one has just followed it. The end
+/// of a test closes the channels and sockets of its threads, whose panics must not replace the cause.
+fn follows_panic_of_test(me: &Thread, now: Time) -> bool {
+    let last = &mut runtime::current().executables.borrow_mut().test_panicked_at;
+    match me.number {
+        _ if me.machine().ordinary.is_none() || !me.process.is_first() => false,
+        0 => false,
+        1 => {
+            *last = Some(now);
+            false
+        }
+        _ => last.is_some_and(|at| now.saturating_since(at) < Duration::from_millis(1)),
     }
 }
 

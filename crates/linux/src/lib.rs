@@ -78,6 +78,7 @@ mod signals;
 mod sockets;
 mod stalls;
 mod statics;
+pub mod steps;
 mod streams;
 mod termination;
 mod thread;

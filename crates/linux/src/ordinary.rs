@@ -5,19 +5,20 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
-use tumult_base::{Error, Kind, ProcessId, scale_draw, sort};
+use tumult_base::{Error, Key, Kind, ProcessId, Seed, Variation, scale_draw, sort};
 use tumult_interpose::outside;
 use tumult_kernel::disk::{Imported, Source};
+use tumult_runtime::runtime::steps::Act;
 use tumult_runtime::runtime::{self, Run};
 use tumult_runtime::time::sleep;
 
 use crate::busy;
 use crate::errno::Errno;
-use crate::files::{canonical, copy_to_disk, names, omit_from_hash, with_disk};
+use crate::files::{Entry, canonical, copy_to_disk, names, omit_from_hash, with_disk};
 use crate::programs::Programs;
-use crate::stalls;
 use crate::thread::Thread;
 use crate::wait::block_on;
+use crate::{stalls, steps};
 
 /// One of this many turns begins late, by less than 2 to this power in microseconds. The mean for all turns is 3 µs, about
 /// the time of a real switch of threads.
@@ -174,6 +175,27 @@ pub(crate) fn import_bytes(me: &Thread, path: &str) -> Result<(), Errno> {
     Ok(())
 }
 
+/// Orders the entries of a directory by a hash of their names, as ext4 does, if the run varies that.
+pub(crate) fn vary_order(path: &str, entries: &mut [Entry]) {
+    steps::note(|| (entries.len() > 1).then(|| Act::Lists(path.to_owned())));
+    for variation in &runtime::current().executables.borrow().variations {
+        if let Variation::DirectoryOrder(salt) = variation {
+            let key = Key::root(Seed(*salt));
+            entries.sort_by_cached_key(|entry| key.child(&entry.name).counter().draw(0, 0));
+        }
+    }
+}
+
+/// Notes the lookup of a path of the disk, if only the real machine has it.
+pub(crate) fn note_lookup(me: &Thread, path: &str) {
+    steps::note(|| {
+        let is_missing = with_disk(me, |disk| disk.metadata(path).is_err());
+        let is_hidden =
+            !me.machine().ordinary.as_ref()?.folders.iter().any(|folder| Path::new(path).starts_with(folder));
+        (is_missing && is_hidden && names::to_real(path).exists()).then(|| Act::Misses(canonical(path)))
+    });
+}
+
 /// Begins a turn of a thread. It may stall, and on an ordinary machine it sometimes waits for a core first.
 #[inline]
 pub(crate) fn may_be_late(me: &Thread) {
@@ -185,7 +207,8 @@ pub(crate) fn may_be_late(me: &Thread) {
 
 #[inline(never)]
 fn draw_delay(me: &Thread) {
-    if !busy::can_be_delayed(me) {
+    // A thread that is late would miss the suspensions of the others.
+    if !busy::can_be_delayed(me) || runtime::current().executables.borrow().varies(Variation::Atomics) {
         return;
     }
     let draw = |number: u64| me.choices.draw(3 * me.turns.get() + number, DELAY_SLOT);
@@ -193,6 +216,15 @@ fn draw_delay(me: &Thread) {
         // Each power of two is equally likely.
         let least_us = 1 << scale_draw(draw(0), DELAY_BITS);
         busy::delay(me, Duration::from_micros(least_us + scale_draw(draw(1), least_us)), "a core", || false);
+    }
+}
+
+/// Lets the start of a thread take time if its process has had many, so that a loop which starts them until a deadline ends.
+pub(crate) fn begin_thread(me: &Thread) {
+    const FREE_THREADS: u32 = 1_000;
+    const START_US: u64 = 100;
+    if me.number > FREE_THREADS && me.machine().ordinary.is_some() {
+        busy::suspend(me, START_US);
     }
 }
 

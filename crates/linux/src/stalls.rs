@@ -10,16 +10,19 @@ use std::time::Duration;
 use crate::busy;
 use crate::races::Name;
 use crate::thread::Thread;
-use tumult_base::{Fired, VecMap, nanos, scale_draw, stable_hash};
+use tumult_base::{Fired, Variation, VecMap, nanos, scale_draw, stable_hash};
 use tumult_kernel::process::StallPlace;
 use tumult_kernel::trace::Kind;
 use tumult_runtime::runtime;
+use tumult_runtime::runtime::steps::Act;
 
 /// The longest stall of a fault is 2 to this power times its shortest. Each power of two is equally likely.
 const RANGE_BITS: u64 = 7;
 /// The slots of a thread's draws for the durations of stalls, and for their places. No other decision uses them.
 const SPAN_SLOT: u64 = 6;
 const PLACE_SLOT: u64 = 5;
+/// As a variation, a stall has the probability of the first number, divided by the sum of the second and the thread's turns.
+const VARIED_ODDS: (u64, u64) = (3, 8);
 
 /// The calls of a thread, as places for stalls.
 #[derive(Debug, Default)]
@@ -28,14 +31,30 @@ pub(crate) struct Calls {
     pub(crate) current: Cell<&'static CStr>,
     /// Number of calls during the fault, by the hash of their name.
     visits: RefCell<VecMap<u64, u64>>,
+    /// Number of turns that could begin with a stall of a variation.
+    turns: Cell<u64>,
 }
 
 /// Begins a turn of a thread, which sometimes stalls first.
 #[inline]
 pub(crate) fn may_stall_at_switch(me: &Thread) {
-    if is_slow(me) {
-        may_stall(me, StallPlace::Switch, format_args!("at the start of its turn"));
+    if is_slow(me)
+        && let Some(place) = place_of_switch(me)
+    {
+        may_stall(me, place, format_args!("at the start of its turn"));
     }
+}
+
+/// Returns the place at the start of a turn. As a variation, slow threads have only a few seeds, so stalls are more likely. Each
+/// thread then counts its own turns, so that shrinking can remove one stall without moving the others.
+fn place_of_switch(me: &Thread) -> Option<StallPlace> {
+    if !runtime::current().executables.borrow().varies(Variation::SlowThreads) {
+        return Some(StallPlace::Switch);
+    }
+    let turn = busy::can_be_delayed(me).then(|| me.calls.turns.replace(me.calls.turns.get() + 1))?;
+    let draw = me.choices.draw(turn, PLACE_SLOT);
+    (scale_draw(draw, VARIED_ODDS.1 + turn) < VARIED_ODDS.0)
+        .then_some(StallPlace::Drawn { hit: Fired::hit_of_suspension(me.number, draw) })
 }
 
 /// Returns whether the thread can stall within its turn. With shared statics, it could hold a lock that the test needs.
@@ -93,7 +112,11 @@ fn may_stall(me: &Thread, place: StallPlace, moment: fmt::Arguments<'_>) {
     }
     let Some(longest) = runtime::with(|w| w.draw_stall(me.process.id, place)) else { return };
     // A stall within a turn keeps its duration when shrinking removes earlier ones.
-    let number = if let StallPlace::InTurn { draw, .. } = place { draw >> 16 } else { me.turns.get() };
+    let number = match place {
+        StallPlace::InTurn { draw, .. } => draw >> 16,
+        StallPlace::Drawn { hit } => hit >> 16,
+        StallPlace::Switch => me.turns.get(),
+    };
     let draws = me.choices.draw(number, SPAN_SLOT);
     let least_us = (nanos(longest) / 1000) >> (1 + scale_draw(draws, RANGE_BITS));
     let span = Duration::from_micros((least_us + scale_draw(draws << 32, least_us)).max(1));
@@ -102,6 +125,7 @@ fn may_stall(me: &Thread, place: StallPlace, moment: fmt::Arguments<'_>) {
         let word = w.core.pair(me.process.id.0, 0);
         w.core.trace.note(w.core.now, Kind::Note, word, 0, text.as_bytes());
     });
+    crate::steps::note(|| Some(Act::Stalls(span)));
     busy::delay(me, span, "a core (the fault slow-threads)", || has_ended(me));
 }
 

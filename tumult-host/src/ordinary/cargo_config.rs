@@ -1,4 +1,4 @@
-//! Finds the variables of cargo's table `[env]`.
+//! Finds the files of cargo's configuration, and the variables of its table `[env]`.
 //!
 //! If the shell sets one of them too, cargo passes on that value. It then looks like any other variable of the shell, which
 //! a test does not get.
@@ -10,12 +10,27 @@ const DEPTH_MAX: usize = 8;
 
 /// Returns the variables of the shell that cargo's configuration for the current folder names.
 pub(super) fn variables() -> Vec<(String, String)> {
-    let here = std::env::current_dir().unwrap_or_default();
-    let home = std::env::var_os("CARGO_HOME").map(PathBuf::from).or_else(|| Some(std::env::home_dir()?.join(".cargo")));
-    let folders = here.ancestors().map(|folder| folder.join(".cargo")).chain(home);
-    let files = folders.flat_map(|folder| ["config", "config.toml"].map(|name| folder.join(name)));
-    let names = files.flat_map(|file| names_in(&file, DEPTH_MAX));
+    let names = files().into_iter().flat_map(|file| names_in(&file, DEPTH_MAX));
     names.filter_map(|name| std::env::var(&name).ok().map(|value| (name, value))).collect()
+}
+
+/// Returns cargo's home.
+pub(super) fn home() -> Option<PathBuf> {
+    std::env::var_os("CARGO_HOME").map(PathBuf::from).or_else(|| Some(std::env::home_dir()?.join(".cargo")))
+}
+
+/// Returns the files in which cargo looks for the configuration of the current folder.
+pub(super) fn files() -> Vec<PathBuf> {
+    let here = std::env::current_dir().unwrap_or_default();
+    let folders = here.ancestors().map(|folder| folder.join(".cargo")).chain(home());
+    folders.flat_map(|folder| ["config", "config.toml"].map(|name| folder.join(name))).collect()
+}
+
+/// Returns whether a file has the token of a registry, a provider of tokens, or a URL with a user.
+pub(super) fn has_credentials(file: &Path) -> bool {
+    let secret = regex_lite::Regex::new(r#"(token|secret-key)["']?\s*=|https?://[^/\s]*@|proxy.*@|credential-"#)
+        .expect("it is valid");
+    std::fs::read_to_string(file).is_ok_and(|text| secret.is_match(&text))
 }
 
 /// Returns the names in a file and in those that it includes. Cargo has already reported any mistake in them.

@@ -1,6 +1,7 @@
 //! Runs one ordinary test, or one program, with many seeds, and judges it.
 //!
-//! `request` is the input, which `cargo_config` completes. `simulation` makes a run, `nested` recognizes the tests that are
+//! `request` is the input, which `cargo_config` and `tools` complete. `simulation` makes a run with its `variations`,
+//! `nested` recognizes the tests that are
 //! simulations themselves, and `native` runs a test without the simulation.
 //!
 //! *Must never* pass a test that fails or hangs in only some of its seeds, or in whose run the simulator has failed.
@@ -10,6 +11,8 @@ mod native;
 mod nested;
 mod request;
 mod simulation;
+mod tools;
+mod variations;
 
 use std::io::Write as _;
 use std::panic::AssertUnwindSafe;
@@ -17,16 +20,20 @@ use std::path::Path;
 use std::time::Duration;
 
 use tumult_runner::text::visible;
-use tumult_sim::search::census::{Census, Ending, Finding, Verdict, headline};
+use tumult_sim::search::census::{Census, Ending, Finding, Settings, Verdict, headline};
 use tumult_sim::search::{Found, Summary};
 use tumult_sim::{Cause, Failure, Sim, Time};
 
+use crate::Ended;
 use native::Native;
 use request::Request;
 
 /// The default limits of a native run: if it decides whether a test passes, and if it only says more about a failure.
 const NATIVE_LIMIT: Duration = Duration::from_secs(300);
 const COMPARISON_LIMIT: Duration = Duration::from_secs(30);
+
+/// Maximum number of missing paths that a report names.
+const PATHS_MAX: usize = 3;
 
 /// A verdict with its report.
 struct Judged {
@@ -37,40 +44,93 @@ struct Judged {
     found: Option<Found>,
 }
 
-/// Runs the test of a request, and returns whether it counts as passed. The report of a failure goes to standard error.
+/// Runs the test of a request. The report of a failure goes to standard error.
 ///
 /// # Errors
 /// Returns the message for an invalid request, and for a test that could not start.
-pub(crate) fn run(request: &str) -> Result<bool, String> {
+pub(crate) fn run(request: &str) -> Result<Ended, String> {
     let request = Request::parse(request)?;
     let machine = simulation::machine(&request)?;
     let test = |sim: &mut Sim| simulation::run(sim, &request, &machine);
+    let settings = Settings {
+        vary: &|seed| variations::draw(seed, &request),
+        is_final: &|census| {
+            census.failures().find_map(why_not_started).is_some() || request.may_instrument && computes_too_long(census)
+        },
+        shows_output: request.shows_output,
+    };
     // The library reports invalid pinned runs by a panic.
-    let take = || Census::take(request.declaration(), &test, |failure| why_not_started(failure).is_some());
+    let take = || Census::take(request.declaration(), &test, settings);
     let mut census = std::panic::catch_unwind(AssertUnwindSafe(take)).map_err(|_| "the test could not start")?;
     if let Some(message) = census.failures().find_map(why_not_started) {
         return Err(message.to_owned());
     }
     if nested::is_simulation(&census, &request) {
-        return run_as_usual(census, &request);
+        return run_as_usual(census, &request).map(Ended::from);
+    }
+    if request.may_instrument && !request.is_group() && computes_too_long(&census) {
+        census.discard();
+        return Ok(Ended::NeedsInstrumentation);
     }
     if let Some(variable) = census.other_search() {
         return Err(crate::other_search(variable, if request.is_test { "an ordinary test" } else { "`exec`" }));
     }
-    for (stream, line) in census.output() {
-        let line = visible(&String::from_utf8_lossy(&line));
-        // The verdict does not depend on the output, whose reader may have left.
-        let _ = if stream == 1 { writeln!(std::io::stdout(), "{line}") } else { writeln!(std::io::stderr(), "{line}") };
-    }
     let has_seeds = !census.is_repetition();
-    let judged = match census.tally().finding() {
+    let mut judged = match census.tally().finding() {
         _ if !has_seeds => examine(&mut census, Finding::Repeated),
-        Some(Finding::Broken) => examine(&mut census, Finding::Broken),
+        Some(finding @ (Finding::Broken | Finding::Slow)) => examine(&mut census, finding),
+        _ if request.is_group() => judge_group(&mut census, &request)?,
         // Seeds that have passed can still turn out not to be deterministic.
         Some(_) => examine(&mut census, Finding::Flaky),
         None => judge_by_native_run(&mut census, &request)?,
     };
-    finish(census, &request, judged, has_seeds)
+    let may_differ = judged.finding == Finding::Differs || judged.finding == Finding::Failing && !request.runs_natively;
+    if may_differ && request.is_test && census.tally().overran == 0 {
+        let missing = missing_parts(&census, &machine);
+        // The test may expect that its computation takes time.
+        if missing.is_empty() && request.may_instrument && judged.finding == Finding::Differs {
+            census.discard();
+            return Ok(Ended::NeedsInstrumentation);
+        }
+        judged.report.get_or_insert_default().push_str(&missing);
+    }
+    finish(census, &request, judged, has_seeds).map(Ended::from)
+}
+
+/// Returns whether a thread has reached the limit for a computation, and nothing else has gone wrong.
+fn computes_too_long(census: &Census<'_>) -> bool {
+    let is_at_limit =
+        |it: &Failure| matches!(&it.cause, Cause::Error { message } if message.contains("TUMULT_WATCHDOG"));
+    census.tally().failed + census.tally().broken == 0 && census.failures().any(is_at_limit)
+}
+
+/// Returns the part MISSING of a report: the variables and the paths that only the real machine has.
+fn missing_parts(census: &Census<'_>, machine: &simulation::Machine) -> String {
+    let names = || machine.withheld.iter().map(|(name, _)| name);
+    let needed = census.passes_with(names().map(|name| variations::of_variable(name)).collect());
+    let variables = names().filter(|name| needed.contains(&variations::of_variable(name)));
+    let variables = variables
+        .map(|name| format!(" MISSING the variable {name} of your shell: the test passes with `--env {name}`\n"));
+    let paths = census.missing_paths().into_iter().take(PATHS_MAX).map(|path| {
+        let folder = Path::new(&path).ancestors().find(|it| it.is_dir()).unwrap_or(Path::new("/")).display();
+        format!(" MISSING {path}, which only the real machine has: `--folder {folder}` makes it readable\n")
+    });
+    variables.chain(paths).collect()
+}
+
+/// Judges tests that have run together. Their sum can exceed a limit that each of them keeps, and one can leave a thread that
+/// computes, so a native run decides whether they hang.
+fn judge_group(census: &mut Census<'_>, request: &Request) -> Result<Judged, String> {
+    let Some(reason) = gap(census.endings(), request).filter(|_| census.tally().failed == 0) else {
+        let judged = examine(census, Finding::Together);
+        // A flaky test can have passed its own seeds by luck.
+        let is_alone = judged.finding == Finding::Together && census.needs_one_test();
+        return Ok(Judged { finding: if is_alone { Finding::Flaky } else { judged.finding }, ..judged });
+    };
+    let native =
+        request.runs_natively.then(|| native::run(request, request.timeout.or(Some(NATIVE_LIMIT)))).transpose()?;
+    let finding = if native.as_ref().is_none_or(|it| it.has_passed) { Finding::Unsupported } else { Finding::Together };
+    Ok(Judged { finding, reason, report: native.as_ref().map(Native::report), found: None })
 }
 
 /// Returns the error message if no test can run, for example because the system forbids tracing.
@@ -150,7 +210,11 @@ fn finish(census: Census<'_>, request: &Request, judged: Judged, has_seeds: bool
     let Judged { finding, reason, report, found } = judged;
     // The result file has the report too.
     let _ = write!(std::io::stderr(), "{}", visible(report.as_deref().unwrap_or_default()));
-    let has_passed = finding == Finding::Passed || finding == Finding::Unsupported && !request.denies_unsupported;
+    let has_passed = match finding {
+        Finding::Unsupported => !request.denies_unsupported,
+        Finding::Slow => !request.denies_slow_threads,
+        _ => finding == Finding::Passed,
+    };
     let verdict = Verdict { finding, reason, seeds: has_seeds.then(|| census.tally()) };
     let written = census.finish(found.as_ref(), &verdict, report, has_passed);
     written.map(|()| has_passed).map_err(|error| format!("{error}; set TUMULT_OUT to a writable folder"))

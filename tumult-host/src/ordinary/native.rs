@@ -25,7 +25,7 @@ pub(super) struct Native {
 pub(super) fn run(request: &Request, limit: Option<Duration>) -> Result<Native, String> {
     let (status, output) =
         execute(request, limit).map_err(|error| format!("failed to run `{}`: {error}", request.program.display()))?;
-    let has_passed = status.is_some_and(|status| status.success());
+    let has_passed = status.is_some_and(|status| status.success() != request.must_fail);
     let ending = match status {
         Some(_) if has_passed => "passes".to_owned(),
         Some(status) => format!("fails too, with {status}"),
@@ -43,6 +43,7 @@ fn execute(request: &Request, limit: Option<Duration>) -> io::Result<(Option<Exi
     let mut command = Command::new(&request.program);
     command.env_remove(crate::REQUEST);
     command.args(&request.arguments).envs(request.variables.iter().cloned()).current_dir(&request.directory);
+    command.args(request.group.iter().filter(|member| member.has_passed).map(|member| &member.name));
     let status =
         run_and_clean_up(command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file.try_clone()?), limit)?;
     let mut output = vec![];

@@ -6,6 +6,8 @@ use std::time::Duration;
 use serde::Deserialize;
 use tumult_sim::search::{TestDecl, census};
 
+use super::variations::Kind;
+
 /// The default number of seeds, and that of a search which a time budget ends.
 const SEEDS: u64 = 20;
 const SEEDS_WITH_BUDGET: u64 = 1_000_000;
@@ -13,6 +15,7 @@ const SEEDS_WITH_BUDGET: u64 = 1_000_000;
 /// A test or a program, with its machine. cargo-tumult writes it as JSON.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[expect(clippy::struct_excessive_bools, reason = "each is an option of the command")]
 pub(super) struct Request {
     /// The version of cargo-tumult.
     version: String,
@@ -39,9 +42,39 @@ pub(super) struct Request {
     /// Whether a test that the simulation cannot run counts as failed.
     #[serde(default)]
     pub(super) denies_unsupported: bool,
+    /// The same for a test that fails only with slow threads.
+    #[serde(default)]
+    pub(super) denies_slow_threads: bool,
+    #[serde(default)]
+    pub(super) varies: Vec<Kind>,
+    /// The tests that can run together, if the request is not for a single one.
+    #[serde(default)]
+    pub(super) group: Vec<Member>,
+    /// Whether the command would repeat the request with an instrumented build.
+    #[serde(default)]
+    pub(super) may_instrument: bool,
+    /// The number of seeds that the project has stored, which applies unless the user asks for another.
+    pub(super) seeds: Option<u64>,
+    /// Whether the program must fail, as a doctest with `should_panic` does.
+    #[serde(default)]
+    pub(super) must_fail: bool,
+    /// Whether the output of the first seed is printed.
+    #[serde(default)]
+    pub(super) shows_output: bool,
+}
+
+/// A test of a group. Only those that have passed alone take part in new runs, but a token can name any.
+#[derive(Debug, Deserialize)]
+pub(super) struct Member {
+    pub(super) name: String,
+    pub(super) has_passed: bool,
 }
 
 impl Request {
+    pub(super) const fn is_group(&self) -> bool {
+        !self.group.is_empty()
+    }
+
     pub(super) fn parse(json: &str) -> Result<Self, String> {
         const FIX: &str = "install the same version of cargo-tumult and tumult-host";
         let request: Self = serde_json::from_str(json).map_err(|error| format!("invalid request: {error}; {FIX}"))?;
@@ -61,7 +94,7 @@ impl Request {
             file: "",
             line: 1,
             manifest_dir: self.directory.display().to_string().leak(),
-            seeds: Some(if has_budget { SEEDS_WITH_BUDGET } else { SEEDS }),
+            seeds: Some(if has_budget { SEEDS_WITH_BUDGET } else { self.seeds.unwrap_or(SEEDS) }),
             schedule: None,
             search: Some("seeds"),
             isolated: true,

@@ -1,39 +1,85 @@
 //! One run of an ordinary test or program.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
+use tumult_base::Variation;
 use tumult_sim::process::{self, OrdinaryFault, OrdinaryMachine};
 use tumult_sim::search::census::SIMULATED;
 use tumult_sim::{Cause, Failure, Process, Sim};
 
-use super::cargo_config;
 use super::request::Request;
+use super::tools::{Tools, variables_of_shell};
+use super::{cargo_config, variations};
 
 /// The lines with which std and the test harness continue after the message of a panic.
-const AFTER_MESSAGE: [&str; 5] = ["note: run with `RUST_BACKTRACE", "stack backtrace:", "test ", "failures:", "FAILED"];
+const AFTER_MESSAGE: [&str; 6] =
+    ["thread '", "note: run with `RUST_BACKTRACE", "stack backtrace:", "test ", "failures:", "FAILED"];
 /// The last line of a harness that has not found the test. It exits with 0.
 const NO_TEST: &str = "test result: ok. 0 passed; 0 failed; 0 ignored; 0 measured;";
 
+/// The machine of a request.
+#[derive(Debug)]
+pub(super) struct Machine {
+    ordinary: OrdinaryMachine,
+    /// The real paths that can be read, but not changed.
+    readable: Vec<PathBuf>,
+    /// The variables of the shell that the test does not get.
+    pub(super) withheld: Vec<(String, String)>,
+}
+
 /// Returns the machine of the request.
-pub(super) fn machine(request: &Request) -> Result<OrdinaryMachine, String> {
+pub(super) fn machine(request: &Request) -> Result<Machine, String> {
+    let cargo = request.variables.iter().find(|(name, _)| name == "CARGO").filter(|_| request.is_test);
+    let Tools { readable, variables } = cargo.map(|(_, path)| Tools::beside(path.as_ref())).unwrap_or_default();
     let faults: Result<Vec<OrdinaryFault>, _> = request.faults.iter().map(|name| name.parse()).collect();
     // The order of the variables must not depend on their source.
     let configured = if request.is_test { cargo_config::variables() } else { vec![] };
-    let variables: BTreeMap<_, _> = configured.into_iter().chain(request.variables.iter().cloned()).collect();
+    let variables: BTreeMap<_, _> =
+        variables.into_iter().chain(configured).chain(request.variables.iter().cloned()).collect();
+    let withheld = variables_of_shell()
+        .filter(|(name, _)| !variables.contains_key(name) && !name.starts_with("TUMULT_"))
+        .collect();
     let machine = OrdinaryMachine::new()
         .current_dir(&request.directory)
         .envs(variables)
         .envs(request.is_test.then_some((SIMULATED, "1")))
         .faults(faults.map_err(|error| error.to_string())?);
-    Ok(request.folders.iter().fold(machine, OrdinaryMachine::folder))
+    Ok(Machine { ordinary: request.folders.iter().fold(machine, OrdinaryMachine::folder), readable, withheld })
+}
+
+/// Declares the program with the variations of this run.
+fn declare(sim: &mut Sim, request: &Request, machine: &Machine) -> Process {
+    let chosen = sim.variations();
+    let mut command = if request.must_fail {
+        process::command("/bin/sh").args(["-c", r#"! "$0""#]).arg(&request.program)
+    } else {
+        process::command(&request.program).args(&request.arguments)
+    };
+    if request.is_group() {
+        let names = request.group.iter().map(|member| member.name.clone());
+        let names: Vec<String> = names.filter(|name| chosen.contains(&variations::of_test(name))).collect();
+        let threads = chosen.iter().find_map(|it| if let Variation::TestThreads(n) = it { Some(*n) } else { None });
+        command = command.arg(format!("--test-threads={}", threads.unwrap_or(1))).args(&names);
+        sim.inner().executables.borrow_mut().tests = names;
+    }
+    command =
+        command.envs(machine.withheld.iter().filter(|it| chosen.contains(&variations::of_variable(&it.0))).cloned());
+    command = machine.readable.iter().fold(command, process::Command::read_only);
+    let name = if request.is_test { "test" } else { "program" };
+    let process = sim.client(name, request.user.iter().fold(command, process::Command::user));
+    sim.ordinary_machine(process, &machine.ordinary);
+    sim.apply_variations(process);
+    sim.inner().executables.borrow_mut().may_instrument = request.may_instrument;
+    if request.is_test {
+        sim.protect_root_folder(process);
+    }
+    process
 }
 
 /// Runs the program with the seed of `sim`.
-pub(super) fn run(sim: &mut Sim, request: &Request, machine: &OrdinaryMachine) {
-    let name = if request.is_test { "test" } else { "program" };
-    let command = process::command(&request.program).args(&request.arguments);
-    let process = sim.client(name, request.user.iter().fold(command, process::Command::user));
-    sim.ordinary_machine(process, machine);
+pub(super) fn run(sim: &mut Sim, request: &Request, machine: &Machine) {
+    let process = declare(sim, request, machine);
     match request.timeout {
         Some(limit) => sim.time_limit(limit),
         None => sim.run_while_progressing(),
@@ -41,7 +87,7 @@ pub(super) fn run(sim: &mut Sim, request: &Request, machine: &OrdinaryMachine) {
     let cause = match sim.try_run() {
         // Each failing test exits with the same code. Its panic tells one failure from another, which shrinking must know.
         Err(Failure { cause: Cause::Ended { .. }, .. }) => fatal_panic(sim),
-        Ok(_) if request.is_test && !request.arguments.is_empty() => missing_test(sim, process),
+        Ok(_) if request.is_test && !request.arguments.is_empty() && !request.is_group() => missing_test(sim, process),
         _ => None,
     };
     // The tests of verdicts crash the simulator with this.
@@ -59,8 +105,20 @@ fn missing_test(sim: &Sim, process: Process) -> Option<Cause> {
 }
 
 fn fatal_panic(sim: &Sim) -> Option<Cause> {
-    let executables = sim.inner().executables.borrow();
+    let mut executables = sim.inner().executables.borrow_mut();
     let (site, lines) = executables.fatal_panic()?;
-    let message: Vec<&str> = lines.take_while(|line| !AFTER_MESSAGE.iter().any(|it| line.starts_with(it))).collect();
-    Some(Cause::Panic { message: message.join("\n"), site: site.to_owned() })
+    let message: Vec<&str> = lines
+        .take_while(|line| !line.ends_with("--- FAILED") && !AFTER_MESSAGE.iter().any(|it| line.starts_with(it)))
+        .collect();
+    let cause = Cause::Panic { message: message.join("\n"), site: site.to_owned() };
+    executables.trim_fatal_panic(|line| !is_of_harness(line));
+    Some(cause)
+}
+
+fn is_of_harness(line: &str) -> bool {
+    let count = line.strip_prefix("running ").and_then(|rest| rest.trim_end_matches('s').strip_suffix(" test"));
+    count.is_some()
+        || line == "failures:"
+        || ["--- FAILED", " stdout ----"].iter().any(|end| line.ends_with(end))
+        || line.chars().all(|c| ".F /".contains(c) || c.is_ascii_digit()) && line.starts_with('.')
 }

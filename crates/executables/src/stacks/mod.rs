@@ -15,8 +15,10 @@ use std::io;
 use std::path::Path;
 use std::rc::Rc;
 
+use tumult_interpose::atomics::Operation;
 use tumult_linux::inspection::Inspector;
 use tumult_runtime::runtime::executables::ForeignStack;
+use tumult_runtime::runtime::steps::Caller;
 use tumult_runtime::runtime::{CodeLine, Locator, ThreadRow};
 
 use crate::core_file;
@@ -87,6 +89,11 @@ impl Inspector for InspectedThread {
     }
 }
 
+/// Returns the address, the kind and the first byte of the atomic operations of a real executable.
+pub(crate) fn atomic_operations(path: &str) -> &'static [(usize, Operation, u8)] {
+    Module::open(path).map(Module::atomic_operations).unwrap_or_default()
+}
+
 /// Describes the waiting goroutines of a Go program that are in its own code. Equal ones are counted.
 fn goroutines(tracee: &Tracee) -> Vec<ThreadRow> {
     let locator = Locator::new();
@@ -142,6 +149,31 @@ impl ForeignStack for Stack {
             Some(CodeLine { function: frame.function, location: source_line(&file, line, locator), file, line })
         });
         lines.collect()
+    }
+
+    fn caller(&self, locator: &Locator) -> Caller {
+        let frames: Vec<Frame> = self.frames().collect();
+        let has_line =
+            |frame: &Frame, origin| frame.origin == origin && frame.source.as_ref().is_some_and(|it| it.1 > 0);
+        let first = |origin| frames.iter().position(|frame| has_line(frame, origin));
+        let (inner, outer) =
+            frames.split_at(first(Origin::Program).or_else(|| first(Origin::Package)).unwrap_or(frames.len()));
+        let calls = |names: &[&str]| inner.iter().any(|frame| names.iter().any(|name| frame.function.contains(name)));
+        // The main function of a test binary is generated, and has a line of the program.
+        if calls(&["test::test_main"]) {
+            return Caller::default();
+        }
+        let callers = outer.iter().skip(1).take_while(|frame| !frame.function.starts_with("test::__rust_begin"));
+        // So has the closure around a test.
+        let callers = callers.filter(|frame| has_line(frame, Origin::Program) && !frame.function.ends_with('}'));
+        let sources = outer.first().into_iter().chain(callers).filter_map(|frame| frame.source.as_ref());
+        Caller {
+            lines: sources.map(|(file, line)| source_line(file, *line, locator)).collect(),
+            is_own: first(Origin::Program).is_some(),
+            called: inner.last().map(|frame| frame.function.clone()).unwrap_or_default(),
+            seeds_map: calls(&["RandomState", "hashmap_random_keys"]),
+            panics: calls(&["rust_begin_unwind", "panicking::begin_panic"]),
+        }
     }
 
     fn lines(&self, locator: &Locator) -> Vec<String> {

@@ -8,6 +8,7 @@ use addr2line::gimli::{self, Dwarf, EndianSlice};
 use object::LittleEndian as LE;
 use object::elf::{self, FileHeader64, ProgramHeader64};
 use object::read::elf::{FileHeader as _, SectionHeader as _, SectionTable, Sym as _, SymbolTable};
+use tumult_interpose::atomics::{Operation, operations_of};
 use tumult_runtime::runtime::normal_form;
 
 use super::unwind::Rule;
@@ -36,6 +37,7 @@ pub(super) struct Module {
     sections: SectionTable<'static, Header>,
     /// The start, the end and the index in the symbol table of each function, sorted.
     functions: OnceLock<Vec<(u64, u64, usize)>>,
+    atomics: OnceLock<Vec<(usize, Operation, u8)>>,
     go: OnceLock<Option<go::Table>>,
     dwarf: OnceLock<Option<Mutex<addr2line::Context<Slice>>>>,
     frames: Mutex<BTreeMap<u64, Vec<Frame>>>,
@@ -61,6 +63,7 @@ impl Module {
             segments: header.and_then(|header| header.program_headers(LE, bytes).ok()).unwrap_or_default(),
             sections: header.and_then(|header| header.sections(LE, bytes).ok()).unwrap_or_default(),
             functions: OnceLock::new(),
+            atomics: OnceLock::new(),
             go: OnceLock::new(),
             dwarf: OnceLock::new(),
             frames: Mutex::default(),
@@ -101,6 +104,19 @@ impl Module {
         let table = self.symbols();
         let is_wanted = |symbol: &&elf::Sym64<LE>| symbol.name(LE, table.strings()) == Ok(name.as_bytes());
         table.iter().find(is_wanted).map(|symbol| symbol.st_value(LE))
+    }
+
+    /// Returns the address, the kind and the first byte of each atomic operation in a function with a symbol.
+    pub(super) fn atomic_operations(&self) -> &[(usize, Operation, u8)] {
+        let table = self.symbols();
+        let of_function = |symbol: &elf::Sym64<LE>| {
+            let (start, name) = (symbol.st_value(LE), str::from_utf8(symbol.name(LE, table.strings()).ok()?).ok()?);
+            let code = self.bytes_at(start)?;
+            let found = operations_of(name, code, symbol.st_size(LE) as usize).into_iter();
+            Some(found.map(move |(at, operation)| (start as usize + at, operation, code[at])))
+        };
+        let functions = table.iter().filter(|symbol| symbol.st_type() == elf::STT_FUNC && symbol.st_size(LE) > 0);
+        self.atomics.get_or_init(|| functions.filter_map(of_function).flatten().collect())
     }
 
     /// Returns the tables of a Go program.

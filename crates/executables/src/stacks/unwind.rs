@@ -78,7 +78,11 @@ impl<'a> Unwinder<'a> {
     /// Returns the frames of the thread with these registers.
     pub(super) fn of_thread(&self, r: &Registers) -> Vec<Address> {
         #[rustfmt::skip]
-        let state = [r.rax, r.rdx, r.rcx, r.rbx, r.rsi, r.rdi, r.rbp, r.rsp, r.r8, r.r9, r.r10, r.r11, r.r12, r.r13, r.r14, r.r15, r.rip];
+        let mut state = [r.rax, r.rdx, r.rcx, r.rbx, r.rsi, r.rdi, r.rbp, r.rsp, r.r8, r.r9, r.r10, r.r11, r.r12, r.r13, r.r14, r.r15, r.rip];
+        // The tables of glibc's `clone` end before its call, because the new thread has no caller.
+        if r.orig_rax == libc::SYS_clone as u64 && r.rax != 0 {
+            state[RIP] = state[RIP].wrapping_sub(2);
+        }
         // A thread that has made a call is already at the next instruction.
         self.unwind(state, r.orig_rax.cast_signed() >= 0)
     }

@@ -31,6 +31,11 @@ pub enum StallPlace {
         /// Random bits for the decision.
         draw: u64,
     },
+    /// A place for which the caller has drawn a stall.
+    Drawn {
+        /// Names the thread and the place in a token.
+        hit: u64,
+    },
 }
 
 /// The stalls of the threads of a process.

@@ -27,7 +27,7 @@ impl World {
             let (latency, edges) = (choices.latency, choices.edges);
             self.net.choose(Some(DrawSelection { messages, latency, edges }));
         }
-        self.sites.chosen.clone_from(&choices.buggify);
+        self.sites.chosen = choices.allowed_hits().cloned();
         if choices.schedule != Drawn::Always {
             self.core.tasks.draw_order(choices.schedule.at(self.core.now));
         }

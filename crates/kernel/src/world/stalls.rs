@@ -21,6 +21,7 @@ impl World {
         let slow = process.slow_threads.as_mut().filter(|slow| !slow.longest.is_zero())?;
         let stalls = match place {
             StallPlace::Switch => self.sites.draw_stall(slow.odds.pass_switch(), (id, &process.name)),
+            StallPlace::Drawn { hit } => self.sites.allows(STALL_IN_TURN, &process.name, hit),
             StallPlace::InTurn { hit, visit, draw } => {
                 let stalls = slow.odds.in_turn(visit).hit(draw) && self.sites.allows(STALL_IN_TURN, &process.name, hit);
                 slow.odds.stalls_in_turns += u64::from(stalls);

@@ -77,7 +77,9 @@ pub(super) fn getrandom(me: &Thread, into: Ptr<u8>, len: usize, flags: c_uint) -
     into.fill(me, len, |room| {
         // SAFETY: the pointer and the length are those of one slice.
         let filled = unsafe { libc::getrandom(room.as_mut_ptr().cast(), room.len(), flags) };
-        usize::try_from(filled).map_err(|_| Errno(errno::get()))
+        let filled = usize::try_from(filled).map_err(|_| Errno(errno::get()))?;
+        crate::steps::on_random(&mut room[..filled]);
+        Ok(filled)
     })
 }
 

@@ -98,7 +98,10 @@ impl Device {
         match self {
             Self::Zero | Self::Full => into.fill(0),
             Self::Random | Self::Urandom if into.is_empty() => {}
-            Self::Random | Self::Urandom => (ANSWERS.fill)(into),
+            Self::Random | Self::Urandom => {
+                (ANSWERS.fill)(into);
+                crate::steps::on_random(into);
+            }
             _ => return 0,
         }
         into.len()

@@ -93,6 +93,10 @@ pub(crate) fn resolve_path(me: &Thread, dir: c_int, path: &str, last: Last) -> R
             return Err(Errno(libc::EACCES));
         }
         match resolve_step(me, resolved.into_owned(), last)? {
+            Step::Found(Location::Disk(path)) if last != Last::Entry => {
+                ordinary::note_lookup(me, &path);
+                return Ok(Location::Disk(path));
+            }
             Step::Found(location) => return Ok(location),
             Step::Link(next) => path = next,
         }
@@ -115,7 +119,7 @@ fn resolve_step(me: &Thread, path: String, last: Last) -> Result<Step, Errno> {
                 None => Device::at(me, &plain).map_or(Location::Disk(path), Location::Device),
             }
         }
-        Some("var") if mounts::is_former_run_path(me, &plain) => match (&plain["/var".len()..], last) {
+        Some("var") if mounts::is_in_var_run(me, &plain) => match (&plain["/var".len()..], last) {
             // A program can create its own.
             ("/run", Last::Entry) => Location::Disk(path),
             ("/run", Last::Kept) => Location::Link("/run".into()),

@@ -94,7 +94,7 @@ fn is_standard(path: &str) -> bool {
 }
 
 /// Returns whether a path without dots lies in `/var/run`, which stands for `/run` unless the disk has its own.
-pub(super) fn is_former_run_path(me: &Thread, path: &str) -> bool {
+pub(super) fn is_in_var_run(me: &Thread, path: &str) -> bool {
     const FOLDER: &str = "/var/run";
     me.process.remote.is_some()
         && is_within(&[FOLDER], path)

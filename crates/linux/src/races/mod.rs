@@ -123,10 +123,18 @@ pub(crate) fn watches_remote(me: &Thread) -> bool {
 
 /// Behaves like [`before_access`] for the thread of an executable, whose hooks report only a sample of the accesses.
 pub(crate) fn before_remote_access(me: &'static Thread, place: usize, address: usize, access: Access) {
-    me.machine().suspensions.odds.salt.set(tumult_runtime::runtime::with(|w| w.sites.salt));
+    visit_remote(me, Action::Plain(access), place, address);
+}
+
+/// The same for an atomic operation.
+pub(crate) fn before_remote_atomic(me: &'static Thread, place: usize, address: usize, operation: Operation) {
+    visit_remote(me, Action::Atomic(operation), place, address);
+}
+
+fn visit_remote(me: &'static Thread, action: Action, place: usize, address: usize) {
+    me.machine().suspensions.odds.salt.set(runtime::with(|w| w.sites.salt));
     me.watch.renew();
-    // The depth of the stack is unknown.
-    visit(me, Point { action: Action::Plain(access), address, instruction: place as u32, stack: 0 });
+    visit(me, Point { action, address, instruction: place as u32, stack: 0 });
     if me.watch.is_ending.get() {
         me.stop();
     }

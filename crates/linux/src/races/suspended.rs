@@ -17,6 +17,7 @@ use crate::machine::Machine;
 use crate::thread::Thread;
 use tumult_base::{Counter, Fired, SWITCH};
 use tumult_kernel::world::Actor;
+use tumult_runtime::runtime::steps::Act;
 use tumult_runtime::runtime::{self, Run};
 use tumult_runtime::task::{before_next_step, poll_any, poll_now};
 
@@ -166,6 +167,7 @@ impl Suspensions {
     fn wait(&self, suspended: Suspended) {
         let me = suspended.thread;
         trace(me, format_args!("is suspended before {}", suspended.point.action.words()));
+        crate::steps::note(|| Some(Act::Suspended(suspended.point.address as u64)));
         self.threads.borrow_mut().push(suspended);
         if self.phase.get() == Phase::Idle {
             self.phase.set(Phase::Interleaving);

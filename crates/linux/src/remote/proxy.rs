@@ -7,6 +7,7 @@ use std::rc::Rc;
 use tumult_base::Site;
 use tumult_interpose as interpose;
 use tumult_kernel::time::Clock;
+use tumult_runtime::runtime::steps::Act;
 use tumult_runtime::runtime::{self, Cause};
 
 use super::{Pages, SignalInfo};
@@ -15,7 +16,7 @@ use crate::errno::Errno;
 use crate::process::Process;
 use crate::signals::{self, Origin, bit};
 use crate::thread::{Thread, me};
-use crate::{busy, calls, inspection, races, termination, wait};
+use crate::{busy, calls, inspection, races, steps, termination, wait};
 
 /// The code of a proxy. It must return soon after the thread [was dismissed](Proxy::is_dismissed).
 pub type Body = Box<dyn FnOnce(Proxy)>;
@@ -30,6 +31,7 @@ fn spawn(process: &Rc<Process>, body: Body) -> Result<c_int, c_int> {
     });
     let thread = Thread::spawn(process, entry, std::ptr::null(), Site::caller())?;
     thread.detached.set(true);
+    steps::note(|| Some(Act::Starts(steps::id_of(&thread))));
     process.family.proxies.set(process.family.proxies.get() + 1);
     Ok(thread.tid.get())
 }
@@ -48,6 +50,7 @@ pub(super) fn run(body: Body) {
     // That stack is in the address space of the simulator.
     me.alternate_stack.set(None);
     let run = || {
+        crate::ordinary::begin_thread(me);
         body(Proxy(me));
         Proxy(me).leave();
     };
@@ -158,6 +161,26 @@ impl Proxy {
     /// Handles the moment at which the instruction at `place` is about to access `address`. Other threads may run meanwhile.
     pub fn before_access(&self, place: usize, address: usize, access: races::Access) {
         races::before_remote_access(self.0, place, address, access);
+    }
+
+    /// The same for an atomic operation. `place` distinguishes it from others.
+    pub fn before_atomic(&self, place: usize, address: usize, operation: interpose::atomics::Operation) {
+        races::before_remote_atomic(self.0, place, address, operation);
+    }
+
+    /// Returns the number of the threads of the process.
+    pub fn threads(&self) -> u64 {
+        self.0.process.family.proxies.get().into()
+    }
+
+    /// Returns whether the process is the first of an ordinary machine.
+    pub fn is_ordinary_program(&self) -> bool {
+        self.0.process.is_first() && self.0.machine().ordinary.is_some()
+    }
+
+    /// Lets the time of a computation pass. Other threads may run meanwhile.
+    pub fn compute_for(&self, span_us: u64) {
+        busy::suspend(self.0, span_us);
     }
 
     /// Returns the next random number of the thread.

@@ -12,6 +12,7 @@ mod suspects;
 #[cfg(test)]
 mod tests;
 mod text;
+pub(crate) mod threads;
 mod words;
 
 pub(crate) use event::{EventView, RunView};

@@ -40,6 +40,10 @@ pub(crate) struct FailureText<'a> {
 /// The results of examining a failure. Lists have one line for each entry.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Details {
+    /// The source of variation that decides about an ordinary test. It replaces `why`.
+    pub(crate) source: Vec<String>,
+    /// The threads of such a test, for the page.
+    pub(crate) lanes: Vec<super::threads::Lanes>,
     /// The crashes of executables, with their stacks.
     pub(crate) crashes: Vec<String>,
     /// The last output of executables, if the run hangs.
@@ -90,6 +94,7 @@ impl FailureText<'_> {
         put("FOUND", &self.found(), "");
         let (what, waits) = self.what();
         put("WHAT", &what, "  ");
+        put("WHY", &self.details.source.join("\n"), "");
         put("CRASH", &self.details.crashes.join("\n"), "");
         put("HINT", &self.details.hints.join("\n"), "");
         put("WHY", &self.details.why.join("\n"), "");

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use super::subject::Subject;
 use super::summary::Summary;
-use crate::report::{PageData, RunData, RunView, Suspects, page};
+use crate::report::{Details, PageData, RunData, RunView, page};
 use tumult_base::{Error, Seed, sort};
 use tumult_journal::atomic_file;
 use tumult_scenario::sim::{RunOutcome, SimConfig, output_folder};
@@ -40,7 +40,7 @@ pub(super) fn write_failure_files(
     folder: &Path,
     subject: &Subject,
     config: &SimConfig,
-    (text, suspects): (&str, &Suspects),
+    (text, details): (&str, &Details),
     runs: &[(&str, &RunOutcome)],
 ) -> Result<Option<PathBuf>, Error> {
     let recorded = runs.iter().filter(|(_, run)| run.recording.is_some());
@@ -54,8 +54,14 @@ pub(super) fn write_failure_files(
     if runs.is_empty() {
         return Ok(None);
     }
-    let suspects = suspects.excerpts(|file| fs::read_to_string(file).ok());
-    let page = page(&PageData { title: subject.path.clone(), text: text.to_owned(), suspects, runs });
+    let suspects = details.suspects.excerpts(|file| fs::read_to_string(file).ok());
+    let page = page(&PageData {
+        title: subject.path.clone(),
+        text: text.to_owned(),
+        suspects,
+        lanes: details.lanes.clone(),
+        runs,
+    });
     let path = write(folder, config.seed, &page)?;
     if let Some(view) = exported {
         atomic_file::replace(&path.with_file_name(SHIVIZ), view.shiviz().as_bytes())?;

@@ -5,7 +5,8 @@ use std::time::{Duration, Instant};
 
 use super::artifacts;
 use super::determinism::{DeterminismCheck, interruption};
-use super::explain::{Near, Other, Scope, explain, scope, suspects};
+use super::explain::source::{self, Source};
+use super::explain::{Explained, Near, Other, Scope, explain, scope, suspects};
 use super::found::Failed;
 use super::logs::Logs;
 use super::padding::Padding;
@@ -124,13 +125,16 @@ impl Diagnosis<'_> {
             self.logs.print(&recorded);
             let plan = describe_faults(&recorded.faults);
             let details = Details { plan, ..self.describe_causes(&case.config, &recorded, failure) };
+            let details = with_source(details, self.source(&case.config, failure, None));
             return self.replay_and_report(case, failure, Details { note, ..details }, &[("as found", &recorded)]);
         };
         let signature = failure.signature();
         let failure = shrunk.outcome.failure.clone().expect("shrinking keeps only failing runs");
         // The other failures come first, because the explanation may use all of the remaining time.
         let scope = scope(runner, self.cases, self.portfolio, case.position, &signature, &limit);
-        let explained = explain(runner, &shrunk, &signature, &limit);
+        let source = self.source(&shrunk.config, &failure, Some(&limit));
+        let explained =
+            if source.why.is_empty() { explain(runner, &shrunk, &signature, &limit) } else { Explained::default() };
         drop(limit);
         let suspects = self.suspects(case, &shrunk, first_run);
         let note = self.logs.add_to_recording(runner, &shrunk.config, &mut shrunk.outcome);
@@ -144,7 +148,9 @@ impl Diagnosis<'_> {
         let details = Details {
             why: explained.why,
             suspects,
-            suspects_advice: suspects::advice(self.determinism.subject, self.cases).unwrap_or_default(),
+            suspects_advice: suspects::advice(self.determinism.subject, self.cases)
+                .filter(|_| shrunk.outcome.executables.tests.is_empty())
+                .unwrap_or_default(),
             turn: explained.turn,
             near: explained.near.map(|near| self.near(near)).unwrap_or_default(),
             scope: self.scope(&scope),
@@ -157,7 +163,18 @@ impl Diagnosis<'_> {
         let mut runs = vec![("shrunk", &shrunk.outcome)];
         // If shrinking removed nothing, both are the same run.
         runs.extend((shrunk.outcome.trace != recorded.trace).then_some(("as found", &recorded)));
-        self.replay_and_report(&case, &failure, details, &runs)
+        self.replay_and_report(&case, &failure, with_source(details, source), &runs)
+    }
+
+    /// Explains the failure of an ordinary test by the steps of its threads.
+    fn source(&self, config: &SimConfig, failure: &Failure, limit: Option<&TimeLimit<'_>>) -> Source {
+        let DeterminismCheck { runner, subject, .. } = self.determinism;
+        if subject.own_crate() != super::census::CRATE
+            || limit.is_none() && !matches!(failure.cause, Cause::Panic { .. })
+        {
+            return Source::default();
+        }
+        source::find(runner, config, &failure.signature(), limit)
     }
 
     /// Describes how a failure came about, with source locations. These are collected in a separate run, which is used
@@ -181,7 +198,7 @@ impl Diagnosis<'_> {
         let same = |found: &Failure| found.signature() == failure.signature();
         // Until a run is shrunk, most of its switches have nothing to do with the failure.
         let recording =
-            located.as_ref().unwrap_or(recorded).recording.as_ref().filter(|_| config.choices.buggify.is_some());
+            located.as_ref().unwrap_or(recorded).recording.as_ref().filter(|_| config.choices.allowed_hits().is_some());
         Details {
             located: hangs.filter(same),
             race: recording
@@ -336,7 +353,7 @@ impl Diagnosis<'_> {
             open: "",
         };
         let left = self.folder.map(|folder| {
-            artifacts::write_failure_files(folder, subject, &case.config, (&text.render(), &details.suspects), runs)
+            artifacts::write_failure_files(folder, subject, &case.config, (&text.render(), details), runs)
         });
         let page = left.transpose().unwrap_or_else(|error| {
             warnings.push(error.to_string());
@@ -350,6 +367,18 @@ impl Diagnosis<'_> {
         let (token, seed) = (token.to_string(), case.found);
         Box::new(Failed { case: case.number, seed, config: None, failure, token, report, page })
     }
+}
+
+/// Replaces the general parts of a report by those that the `source` has.
+fn with_source(mut details: Details, Source { why, how, lanes }: Source) -> Details {
+    // The general HOW shows the effects of the faults that the general WHY names.
+    if !how.is_empty() && details.why.is_empty() {
+        (details.how, details.last) = (how, vec![]);
+    }
+    if !why.is_empty() {
+        details.race.clear();
+    }
+    Details { source: why, lanes, ..details }
 }
 
 /// Returns the settings of a run with its fault plan included, unless the plan follows from the seed and the profiles.

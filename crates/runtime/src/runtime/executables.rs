@@ -9,8 +9,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::steps::{Caller, Step, Steps};
 use super::{CodeLine, Locator};
-use tumult_base::{ProcessId, Time, VecMap};
+use tumult_base::{ProcessId, Time, Variation, VecMap};
 
 /// Stands for the real processor among the files of a run.
 pub const PROCESSOR: &str = "/proc/cpuinfo";
@@ -41,6 +42,10 @@ pub trait ForeignStack: Debug {
     fn code_lines(&self, locator: &Locator) -> Vec<CodeLine>;
     /// Describes the frames that matter to a reader, innermost first.
     fn lines(&self, locator: &Locator) -> Vec<String>;
+    /// Returns the place in the program from which the thread has come.
+    fn caller(&self, _locator: &Locator) -> Caller {
+        Caller::default()
+    }
 }
 
 /// A crash, a panic or a failing exit of an executable, or the state in which it has failed the run.
@@ -95,6 +100,16 @@ pub struct Executables {
     pub long_waits_begun: u64,
     /// The number of those that have ended.
     pub long_waits_ended: u64,
+    /// The variations of an ordinary test.
+    pub variations: Vec<Variation>,
+    /// The names of the tests, if several run in one process.
+    pub tests: Vec<String>,
+    /// The time of the last panic of a test's own thread.
+    pub test_panicked_at: Option<Time>,
+    /// Whether the command turns to an instrumented build if a thread computes for long.
+    pub may_instrument: bool,
+    /// The steps of the threads.
+    pub steps: Steps,
     files: Vec<String>,
     /// For each process with executables, the last lines that belong to no crash.
     output: VecMap<ProcessId, VecDeque<Line>>,
@@ -116,9 +131,18 @@ pub struct ExecutablesOutcome {
     pub output: Vec<String>,
     /// The limit at which the run has failed.
     pub limit: Option<Limit>,
+    /// The steps of the threads, if the run has observed them.
+    pub steps: Vec<Step>,
+    /// The names of the tests, if several have run in one process.
+    pub tests: Vec<String>,
 }
 
 impl Executables {
+    /// Returns whether the run has a variation of this kind.
+    pub fn varies(&self, kind: fn(u64) -> Variation) -> bool {
+        self.variations.iter().any(|it| std::mem::discriminant(it) == std::mem::discriminant(&kind(0)))
+    }
+
     /// Notes that `process` executes the code of a real file.
     pub fn add_file(&mut self, process: ProcessId, path: &str) {
         self.output.get_or_insert(process, VecDeque::new());
@@ -176,6 +200,15 @@ impl Executables {
         let entry = self.crashes.last().filter(|entry| entry.end.is_some())?;
         let lines = entry.output[entry.message..].iter().map(|(_, text)| text.as_str());
         Some((entry.crash.what.strip_prefix("panicked at ")?, lines))
+    }
+
+    /// Of the output of the last crash, keeps only the lines before its panic that `is_relevant` accepts.
+    pub fn trim_fatal_panic(&mut self, is_relevant: impl Fn(&str) -> bool) {
+        if let Some(entry) = self.crashes.last_mut() {
+            entry.output.truncate(entry.message.saturating_sub(1));
+            entry.output.retain(|(_, text)| is_relevant(text));
+            entry.message = entry.output.len();
+        }
     }
 
     /// Returns the real paths of the executables and libraries.

@@ -23,6 +23,7 @@ mod panics;
 mod rules;
 mod run;
 mod stack_frames;
+pub mod steps;
 mod stop;
 mod taint;
 mod waits;

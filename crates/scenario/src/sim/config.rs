@@ -10,6 +10,7 @@ use tumult_kernel::disk::DiskModel;
 use tumult_kernel::task::Schedule;
 use tumult_kernel::trace::LogFilter;
 use tumult_runtime::runtime::Moment;
+use tumult_runtime::runtime::steps::Inquiry;
 
 /// Settings that apply from the start of a simulation.
 #[derive(Clone, Debug, PartialEq)]
@@ -67,6 +68,8 @@ pub struct SearchOptions {
     pub stop: Option<Moment>,
     /// The model that overrides those of all disks.
     pub disk: Option<DiskModel>,
+    /// The changes with which the explanation of an ordinary test repeats a run.
+    pub inquiry: Inquiry,
 }
 
 /// The code locations that are found during a run.

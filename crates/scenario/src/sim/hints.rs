@@ -34,6 +34,8 @@ impl Sim {
         let refusal = || Some(Limit::Refused(self.run.world.borrow().core.trace.hints().last_refusal()?.to_owned()));
         ExecutablesOutcome {
             limit: all.limit.clone().or_else(refusal),
+            steps: all.steps.resolve(),
+            tests: all.tests.clone(),
             files: all.files().to_vec(),
             crashes: reported.map(|_| all.describe_crashes()).unwrap_or_default(),
             crashed: reported.map(|_| all.crashed()).unwrap_or_default(),

@@ -42,6 +42,7 @@ mod stub;
 mod surprises;
 mod target_folder;
 mod upgrades;
+mod variations;
 mod workload;
 mod zones;
 

@@ -62,7 +62,7 @@ fn encode(entries: &[Entry], mut position: u64, into: &mut [u8], name_at: usize)
     if filled == 0 && has_more { Err(Errno(libc::EINVAL)) } else { Ok((filled, position)) }
 }
 
-/// Returns the entries of an open directory: `.` and `..`, and then the others, sorted by name.
+/// Returns the entries of an open directory: `.` and `..`, and then the others, sorted by name unless the run varies that.
 pub(crate) fn list_entries(me: &Thread, open: &Open) -> Result<Vec<Entry>, Errno> {
     let dots = [".", ".."].map(|name| Entry { name: name.into(), kind: libc::DT_DIR, ino: 1 });
     let mut all = Vec::from(dots);
@@ -91,5 +91,6 @@ pub(crate) fn list_entries(me: &Thread, open: &Open) -> Result<Vec<Entry>, Errno
             all.insert(2 + at, Entry { name, kind, ino: 1 });
         }
     }
+    ordinary::vary_order(&path, &mut all[2..]);
     Ok(all)
 }

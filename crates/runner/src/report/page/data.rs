@@ -6,6 +6,7 @@ use super::columns::Columns;
 use super::probes::Experiment;
 use crate::report::event::RunView;
 use crate::report::suspects::Excerpt;
+use crate::report::threads::Lanes;
 use tumult_scenario::fault::{FaultKind, Outcome};
 use tumult_scenario::sim::{HistoryFile, RunOutcome};
 
@@ -18,6 +19,8 @@ pub(crate) struct PageData {
     pub(crate) text: String,
     /// The suspect lines.
     pub(crate) suspects: Vec<Excerpt>,
+    /// The threads of an ordinary test, in the failing run and in a passing one.
+    pub(crate) lanes: Vec<Lanes>,
     /// The runs, from top to bottom; the first is the most important one.
     pub(crate) runs: Vec<RunData>,
 }

@@ -26,6 +26,7 @@ const SCRIPT: &[&str] = &[
     include_str!("script/probes.js"),
     include_str!("script/tables.js"),
     include_str!("script/suspects.js"),
+    include_str!("script/threads.js"),
     include_str!("script/main.js"),
 ];
 
@@ -64,7 +65,7 @@ mod tests {
     fn run_data_is_escaped_in_the_page() {
         let title = "</title><script>{{data}}".to_owned();
         let text = "</script><!-- /*{{script}}*/".to_owned();
-        let page = page(&PageData { title, text, suspects: vec![], runs: vec![] });
+        let page = page(&PageData { title, text, suspects: vec![], lanes: vec![], runs: vec![] });
         assert!(page.contains("&lt;/title&gt;&lt;script&gt;{{data}}"), "the title is escaped and otherwise unchanged");
         assert!(page.contains(r"\u003c/script>\u003c!-- /*{{script}}*/"), "the text is escaped within the data");
         assert_eq!(page.matches("</script>").count(), 2, "one for the data and one for the script");
@@ -72,7 +73,8 @@ mod tests {
 
     #[test]
     fn page_refers_to_no_other_file() {
-        let page = page(&PageData { title: "t".into(), text: String::new(), suspects: vec![], runs: vec![] });
+        let page =
+            page(&PageData { title: "t".into(), text: String::new(), suspects: vec![], lanes: vec![], runs: vec![] });
         for outside in ["http://", "https://", "src=", "@import", "url(", "fetch(", "<link"] {
             assert!(!page.contains(outside), "{outside}");
         }

@@ -2,6 +2,8 @@
 //!
 //! A suite has thousands of tests, so a passing test costs only its seeds, and only a flaky one is shrunk.
 
+mod echo;
+mod needs;
 mod verdict;
 
 use std::time::Instant;
@@ -18,8 +20,7 @@ use super::session::Session;
 use super::subject::{Subject, TestDecl};
 use super::summary::{Status, Summary, TestKind};
 use super::worker::SearchPosition;
-use tumult_base::Error;
-use tumult_kernel::trace::Kind;
+use tumult_base::{Choices, Error, Seed, Variation};
 use tumult_runtime::runtime::{Cause, Failure};
 pub use tumult_scenario::sim::nested::{NESTED_EXIT_CODE, SIMULATED};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
@@ -38,6 +39,18 @@ const ROUND_MAX: u64 = 256;
 /// Maximum number of other failures that a report names.
 const OTHERS_MAX: usize = 3;
 
+/// The settings of a census that do not come from the environment.
+#[derive(Clone, Copy)]
+#[expect(missing_debug_implementations, reason = "it has closures")]
+pub struct Settings<'a> {
+    /// Returns the variations of a seed.
+    pub vary: &'a (dyn Fn(Seed) -> Vec<Variation> + Sync),
+    /// Returns whether the results so far make further seeds pointless.
+    pub is_final: &'a dyn Fn(&Census<'_>) -> bool,
+    /// Whether the output of the first seed is printed. That of a token or of a given seed always is.
+    pub shows_output: bool,
+}
+
 /// The runs of one test.
 #[derive(Debug)]
 pub struct Census<'a> {
@@ -49,6 +62,10 @@ pub struct Census<'a> {
     /// The ending of each of the digests, and their numbers.
     endings: Vec<Ending>,
     tally: Tally,
+    /// The first run that fails only because its threads are slow.
+    slow: Option<(u64, RunDigest)>,
+    /// Whether the failure of several tests was shrunk to one of them.
+    needs_one_test: bool,
     /// The notes about pinned runs.
     notes: Vec<String>,
     /// The result of the only run that was asked for, or of a pinned run that fails.
@@ -56,13 +73,13 @@ pub struct Census<'a> {
 }
 
 impl<'a> Census<'a> {
-    /// Runs the seeds that the environment asks for, until enough have failed or one fails in a way that `is_final`. It must
+    /// Runs the seeds that the environment asks for, until enough have failed or the results are final. It must
     /// be called on the main thread. The words after the name in the package of `decl` are the options with which `cargo
     /// tumult replay` finds the test.
     ///
     /// # Panics
     /// Panics if a `TUMULT_…` variable or a pinned run is invalid.
-    pub fn take(decl: &'static TestDecl, test: Test<'a>, is_final: fn(&Failure) -> bool) -> Self {
+    pub fn take(decl: &'static TestDecl, test: Test<'a>, settings: Settings<'_>) -> Self {
         let mut subject = Subject::of(decl);
         subject.is_standalone = true;
         let session = Session::begin(subject, decl, TestKind::Test, None, None);
@@ -71,12 +88,23 @@ impl<'a> Census<'a> {
             // A passing test that depends on something real is not flaky.
             search.check = session.env.check.unwrap_or(Check::Off);
         }
+        if let Some(seed) = session.env.seed.filter(|_| !search.replays) {
+            search.config.choices = Choices::varied(&without_stalls((settings.vary)(seed)));
+        }
         let position = SearchPosition::next(&search.subject, true);
         let runner = search.runner(test, position.clone());
         search.debugs.as_deref().inspect(|folder| super::debug::use_folder(folder));
         assert!(worker_action(&position, &runner).is_none(), "a process takes only one census");
         if let Some(folder) = &search.debugs {
             search.debug(&runner, folder);
+        }
+        match &search.cases {
+            Cases::Given(seeds) => echo::print_output(&runner, runner.config_of(seeds[0])),
+            cases if settings.shows_output && cases.len() > 0 => {
+                let (_, seed) = cases.get(0);
+                echo::print_output(&runner, varied(&runner, seed, &without_stalls((settings.vary)(seed))));
+            }
+            Cases::Numbered { .. } => {}
         }
         let begun = Instant::now();
         let mut notes = vec![];
@@ -86,8 +114,23 @@ impl<'a> Census<'a> {
             search.replay_pinned(&runner, &mut notes)
         };
         let (digests, endings, tally) = (vec![], vec![], Tally::default());
-        let mut census = Self { session, search, runner, begun, digests, endings, tally, notes, repeated };
-        while census.needs_more_seeds() && !census.failures().any(is_final) && census.run_round() {}
+        let mut census = Self {
+            session,
+            search,
+            runner,
+            begun,
+            digests,
+            endings,
+            tally,
+            slow: None,
+            needs_one_test: false,
+            notes,
+            repeated,
+        };
+        while census.needs_more_seeds() && !(settings.is_final)(&census) && census.run_round(settings) {}
+        if census.tally.finding() == Some(Finding::Slow) {
+            census.try_without_stalls(settings);
+        }
         census
     }
 
@@ -111,17 +154,27 @@ impl<'a> Census<'a> {
     }
 
     /// Runs as many seeds as have run so far. Returns `false` if no seed or no time is left.
-    fn run_round(&mut self) -> bool {
+    fn run_round(&mut self, Settings { vary, .. }: Settings<'_>) -> bool {
         let (first, cases, runner) = (self.runs(), &self.search.cases, &self.runner);
         let end = cases.len().min(first + first.clamp(1, ROUND_MAX));
         let case = |n| {
             let (case, seed) = cases.get(n);
-            (case, runner.config_of(seed))
+            (case, varied(runner, seed, &vary(seed)))
         };
         let keep = |config: &SimConfig, mut outcome: RunOutcome| {
             (Ending::of(outcome.failure.as_ref(), outcome.executables.limit.take()), digest(config, outcome))
         };
-        for (case, (ending, digest)) in runner.run_each(first..end, &case, &keep) {
+        for (case, (mut ending, mut digest)) in runner.run_each(first..end, &case, &keep) {
+            let others = without_stalls(variations(&digest));
+            if others != variations(&digest) && ![Ending::Passed, Ending::Broken].contains(&ending) {
+                let config = varied(runner, digest.seed, &others);
+                let (has_failed, with_stalls) = (matches!(ending, Ending::Failed { .. }), digest);
+                (ending, digest) = keep(&config, runner.run_one(&config, false, Padding::NONE));
+                if has_failed && ending == Ending::Passed {
+                    self.tally.slow += 1;
+                    self.slow.get_or_insert((case, with_stalls));
+                }
+            }
             self.tally.count(&ending);
             self.endings.push(ending);
             self.digests.push((case, digest));
@@ -160,42 +213,43 @@ impl<'a> Census<'a> {
         self.repeated.is_some()
     }
 
-    /// Returns the lines that the run of a token or of a given seed prints, each with the number of its stream.
-    pub fn output(&self) -> Vec<(u64, Vec<u8>)> {
-        let Cases::Given(seeds) = &self.search.cases else { return vec![] };
-        let outcome = self.runner.run_one(&self.runner.config_of(seeds[0]), true, Padding::NONE);
-        let Some(recording) = &outcome.recording else { return vec![] };
-        let lines = recording.iter().filter(|record| record.kind == Kind::Output);
-        lines.map(|record| (record.b, record.bytes.to_vec())).collect()
-    }
-
     /// Returns the result, with the report of the first failure that shows the finding.
     pub fn examine(&mut self) -> Found {
         if let Some(found) = self.repeated.take() {
             return found;
         }
         let is_broken = self.tally.finding() == Some(Finding::Broken);
-        let first = self.endings.iter().position(|ending| match ending {
+        let shows_finding = |ending: &Ending| match ending {
             Ending::Broken => is_broken,
             Ending::Failed { .. } => !is_broken,
             Ending::Overran(_) => !is_broken && self.tally.failed == 0,
             Ending::Passed | Ending::Unsupported(_) => false,
-        });
-        let Some(first) = first else {
+        };
+        let all = self.endings.iter().zip(&self.digests).filter(|(ending, _)| shows_finding(ending));
+        // An order of threads is easier to follow than a switch within a turn.
+        let has_atomics = |digest: &RunDigest| variations(digest).iter().any(|it| matches!(it, Variation::Atomics(_)));
+        let first = all.min_by_key(|(_, (_, digest))| has_atomics(digest));
+        let first = first.map(|(ending, run)| (matches!(ending, Ending::Failed { .. }), run));
+        let Some((is_of_test, first @ (case, found))) = first.or(self.slow.as_ref().map(|run| (true, run))) else {
             return self.search.conclude(&self.runner, &self.digests, None, self.begun.elapsed());
         };
-        let (wall, (case, found)) = (self.begun.elapsed(), &self.digests[first]);
-        let config = found.config.as_deref().expect("a failing run keeps its settings");
+        let wall = self.begun.elapsed();
+        let fewer = is_of_test.then(|| self.with_fewest_tests(found)).flatten();
+        let config = fewer.as_ref().unwrap_or(found).config.as_deref().expect("a failing run keeps its settings");
+        self.needs_one_test =
+            config.choices.variations().iter().filter(|it| matches!(it, Variation::Test(_))).count() == 1;
         // With its faults in its settings, a run can have another trace.
-        let is_of_test = matches!(self.endings[first], Ending::Failed { .. });
         let again = is_of_test.then(|| (*case, digest(config, self.runner.run_one(config, false, Padding::NONE))));
         let again = again.filter(|(_, again)| again.failure.is_some());
-        let failing = std::slice::from_ref(again.as_ref().unwrap_or(&self.digests[first]));
+        let failing = std::slice::from_ref(again.as_ref().unwrap_or(first));
         let has_faults = config.plan.as_ref().is_some_and(|plan| !plan.is_empty());
         let at_limit = found.failure.as_ref().filter(|failure| matches!(failure.cause, Cause::TimeLimit { .. }));
         let advice = at_limit.map(|_| "if the test only needs more virtual time, allow it with `--timeout`".to_owned());
         let one = Search {
-            explains: self.search.explains.filter(|_| is_of_test && (self.tally.has_good_seed() || has_faults)),
+            explains: self
+                .search
+                .explains
+                .filter(|_| is_of_test && (self.tally.has_good_seed() || has_faults || has_tests(found))),
             warnings: self.other_failures(found).into_iter().chain(advice).collect(),
             ..self.search.clone().seed(config.seed)
         };
@@ -204,11 +258,18 @@ impl<'a> Census<'a> {
 
     /// Describes the first seed of each other kind of failure than the `reported` one.
     fn other_failures(&self, reported: &RunDigest) -> Vec<String> {
-        let (mut signatures, mut lines) = (Vec::from_iter(reported.failure.as_deref().map(Failure::signature)), vec![]);
+        let kind = |failure: &Failure| match &failure.cause {
+            Cause::Panic { site, .. } => site.clone(),
+            _ => failure.signature(),
+        };
+        let (mut signatures, mut lines) = (Vec::from_iter(reported.failure.as_deref().map(kind)), vec![]);
         for (digest, failure) in self.digests.iter().filter_map(|(_, it)| Some((it, it.failure.as_ref()?))) {
-            if !signatures.contains(&failure.signature()) {
-                signatures.push(failure.signature());
-                lines.push(format!("`--seed {}` fails in another way: {}", digest.seed, headline(failure)));
+            if !signatures.contains(&kind(failure)) {
+                signatures.push(kind(failure));
+                // `--seed` runs each test alone.
+                let run =
+                    if has_tests(digest) { "another seed".to_owned() } else { format!("`--seed {}`", digest.seed) };
+                lines.push(format!("{run} fails in another way: {}", headline(failure)));
             }
         }
         lines.into_iter().take(OTHERS_MAX).collect()
@@ -256,6 +317,27 @@ pub fn headline(failure: &Failure) -> String {
     text.lines().next().unwrap_or_default().to_owned()
 }
 
+/// Returns the variations of a run.
+fn variations(digest: &RunDigest) -> Vec<Variation> {
+    digest.config.as_ref().map(|config| config.choices.variations()).unwrap_or_default()
+}
+
+/// Returns whether a failing run has tests that run together.
+fn has_tests(digest: &RunDigest) -> bool {
+    variations(digest).iter().any(|it| matches!(it, Variation::Test(_)))
+}
+
+/// Leaves out slow threads. A seed that fails only with them does not count as failed.
+fn without_stalls(mut variations: Vec<Variation>) -> Vec<Variation> {
+    variations.retain(|it| !matches!(it, Variation::SlowThreads(_)));
+    variations
+}
+
+/// Returns the settings of the run with this seed and these variations.
+fn varied(runner: &Runner<'_>, seed: Seed, variations: &[Variation]) -> SimConfig {
+    SimConfig { choices: Choices::varied(variations), ..runner.config_of(seed) }
+}
+
 /// Returns the digest of a run. A failing one keeps its faults in its settings, so that its token does not depend on the
 /// faults that a later command asks for.
 fn digest(config: &SimConfig, outcome: RunOutcome) -> RunDigest {
@@ -269,6 +351,7 @@ fn digest(config: &SimConfig, outcome: RunOutcome) -> RunDigest {
         Box::new(config)
     });
     let mut digest = RunDigest::of(outcome);
-    digest.config = explicit;
+    // The check of determinism repeats a passing run.
+    digest.config = explicit.or_else(|| Some(Box::new(config.clone())));
     digest
 }

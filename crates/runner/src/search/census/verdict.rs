@@ -22,6 +22,8 @@ pub struct Verdict {
 pub enum Finding {
     /// Some seeds fail or hang, and others do not.
     Flaky,
+    /// Tests that pass alone fail in one process.
+    Together,
     /// The run that was pinned or asked for fails.
     Repeated,
     /// The simulator itself has failed in a seed.
@@ -30,6 +32,8 @@ pub enum Finding {
     Failing,
     /// All seeds fail, but the native run passes.
     Differs,
+    /// Seeds fail only if threads stall. It counts as failed only on request.
+    Slow,
     /// The simulation cannot run the test. It counts as failed only on request.
     Unsupported,
     /// All seeds pass.
@@ -84,6 +88,9 @@ pub struct Tally {
     pub overran: u64,
     pub unsupported: u64,
     pub broken: u64,
+    /// The number of passing seeds that fail with slow threads.
+    #[serde(default)]
+    pub slow: u64,
 }
 
 impl Tally {
@@ -112,6 +119,7 @@ impl Tally {
         match self {
             _ if self.has_bad_seed() && self.has_good_seed() => Some(Finding::Flaky),
             Self { broken: 1.., .. } => Some(Finding::Broken),
+            Self { failed: 0, overran: 0, unsupported: 0, slow: 1.., .. } => Some(Finding::Slow),
             Self { failed: 0, overran: 0, unsupported: 0, .. } => Some(Finding::Passed),
             _ => None,
         }

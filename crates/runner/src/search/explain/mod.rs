@@ -1,12 +1,15 @@
 //! Explains a failing run: the necessary faults ([`why`]), the event that made it inevitable ([`turn`]), the nearest
-//! run that passes ([`near`]), and the other failures of the test ([`scope`]).
+//! run that passes ([`near`]), and the other failures of the test ([`scope`]). For an ordinary test, [`source`] names what
+//! varies between its failing and its passing runs.
 //!
 //! All statements are measured, on runs of the same seed that differ in one thing, and on runs with the same past and
 //! another future.
 
 mod changes;
 mod near;
+mod order;
 mod scope;
+pub(super) mod source;
 pub(super) mod suspects;
 mod turn;
 mod why;
@@ -27,7 +30,7 @@ pub(super) use near::Near;
 pub(super) use scope::{Other, Scope, scope};
 
 /// The explanation of a failing run, as the report shows it.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Explained {
     pub(super) why: Vec<String>,
     pub(super) turn: String,

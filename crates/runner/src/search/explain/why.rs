@@ -169,7 +169,7 @@ fn drawn(choices: &Choices) -> Vec<String> {
         lines.push("loss, duplication, damage and reordering of messages random".into());
     }
     let (suspensions, others): (Vec<_>, Vec<_>) =
-        choices.buggify.iter().flatten().partition(|hit| hit.site == SUSPENSION);
+        choices.allowed_hits().into_iter().flatten().partition(|hit| hit.site == SUSPENSION);
     lines.extend(others.into_iter().map(Fired::words));
     match suspensions[..] {
         [] => {}

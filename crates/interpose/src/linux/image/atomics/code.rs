@@ -1,6 +1,5 @@
 //! The changed code of the program, as a file in memory that all images map.
 
-use std::ffi::CStr;
 use std::fmt::Write as _;
 use std::fs::File;
 use std::io::{self, Write as _};
@@ -13,14 +12,11 @@ use super::super::area::map;
 use super::super::executable::{Executable, Segment, load};
 use super::super::file::ProgramFile;
 use super::Operation;
-use super::scan::{Program, Window};
+use super::scan::{ACCESSORS, Program, Window};
 use super::stubs::{self, Stubs};
 use crate::Assumption;
 use crate::fork::page_size;
 
-/// Parts of the symbols of std's functions that make one atomic load or store.
-const ACCESSORS: [(&CStr, Operation); 2] =
-    [(c"6atomic11atomic_load", Operation::Load), (c"6atomic12atomic_store", Operation::Store)];
 /// The version and the encodings with which linkers write the index of the unwind tables.
 const INDEX_FORMAT: i32 = i32::from_le_bytes([1, 0x1b, 0x03, 0x3b]);
 

@@ -32,6 +32,8 @@ pub use code::{adopt_code, code_descriptor};
 pub(super) use elsewhere::Code;
 #[cfg(not(target_arch = "x86_64"))]
 pub use elsewhere::{adopt_code, code_descriptor};
+#[cfg(target_arch = "x86_64")]
+pub use scan::operations_of;
 
 /// The kinds of atomic operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

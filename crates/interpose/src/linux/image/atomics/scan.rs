@@ -1,5 +1,6 @@
 //! Finds the atomic operations in the code, and for each one the instructions that a jump to its stub can replace.
 
+use std::ffi::CStr;
 use std::ops::Range;
 
 use super::Operation;
@@ -8,6 +9,28 @@ use super::decode::{Instruction, decode};
 /// The length of the jump to a stub.
 pub(super) const JUMP_LEN: usize = 5;
 const LEA: u16 = 0x8d;
+/// Parts of the symbols of std's functions that make one atomic load or store.
+pub(super) const ACCESSORS: [(&CStr, Operation); 2] =
+    [(c"6atomic11atomic_load", Operation::Load), (c"6atomic12atomic_store", Operation::Store)];
+
+/// Returns the offsets of the atomic operations in a function with this `symbol`, whose `len` bytes begin `code`. A load or a
+/// store is at the start of its function, and has its address as the first argument.
+pub fn operations_of(symbol: &str, code: &[u8], len: usize) -> Vec<(usize, Operation)> {
+    if let Some((_, operation)) = ACCESSORS.iter().find(|(part, _)| symbol.contains(&*part.to_string_lossy())) {
+        return vec![(0, *operation)];
+    }
+    let (mut at, mut found) = (0, vec![]);
+    while at < len
+        && let Some(instruction) = decode(code, at)
+    {
+        if let Some(operation) = Operation::of(&instruction, code) {
+            found.push((at, operation));
+        }
+        at = instruction.end;
+    }
+    // Otherwise the function does not consist of instructions alone.
+    if at == len { found } else { vec![] }
+}
 
 /// The code of a program. Positions are offsets in it, and wrap around for the constants before it.
 pub(super) struct Program<'a> {

@@ -150,6 +150,7 @@ function refresh() {
 
 function start() {
   fillHead();
+  fillThreads(page.lanes);
   fillSuspects(page.suspects);
   state.runs = page.runs.filter((data) => data.events.kind.length).map(readRun);
   readColours();
@@ -166,7 +167,7 @@ function start() {
     tab.addEventListener("click", () => { state.listed = run.number; search(); });
     byId("tabs").append(tab);
   }
-  for (const part of ["report", "suspects", "histories", "diagram", "probes", "faults", "processes-part"]) {
+  for (const part of ["report", "threads", "suspects", "histories", "diagram", "probes", "faults", "processes-part"]) {
     const section = byId(part);
     if (!section.hidden) byId("parts").append(element("a", { href: `#${part}` }, section.getAttribute("aria-label")));
   }

@@ -1,0 +1,49 @@
+//! The option `--message-format`: the results of `test`, `exec` and `run` for other programs.
+
+use std::collections::BTreeSet;
+
+use clap::ValueEnum;
+use serde_json::json;
+
+use crate::error::Error;
+use crate::output::print_styled;
+use crate::record::Record;
+
+/// The form of the results on standard output.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Format {
+    /// A table.
+    #[default]
+    Human,
+    /// A line for each test, and a last one for the command.
+    Json,
+}
+
+/// Prints the results as JSON. `replay` returns the command that repeats a failing run, and `failed` names tests that have failed,
+/// perhaps without a record.
+pub(crate) fn print(
+    records: &[Record],
+    replay: &dyn Fn(&Record) -> Option<String>,
+    failed: &BTreeSet<String>,
+    success: bool,
+) -> Result<(), Error> {
+    let tests = records.iter().map(|record| {
+        json!({
+            "type": "test",
+            "package": record.package,
+            "name": record.test,
+            "result": record.outcome(),
+            "success": !record.is_failed(),
+            "seeds": record.seeds,
+            "failures": record.failures,
+            "wall_ms": record.wall_ms,
+            "reason": record.verdict.as_ref().map(|it| &it.reason).or(record.signature.as_ref()).filter(|it| !it.is_empty()),
+            "replay": replay(record),
+            "report": record.report,
+        })
+    });
+    let others = failed.iter().filter(|name| records.iter().all(|record| record.test != **name));
+    let others = others.map(|name| json!({ "type": "test", "name": name, "result": "failed", "success": false }));
+    let last = json!({ "type": "finished", "success": success });
+    tests.chain(others).chain([last]).try_for_each(|message| print_styled(&format!("{message}\n")))
+}

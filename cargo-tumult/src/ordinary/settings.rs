@@ -1,0 +1,82 @@
+//! The settings that a project stores in `[workspace.metadata.tumult.test]` and `[package.metadata.tumult.test]`.
+
+use std::path::Path;
+
+use serde::Deserialize;
+
+use super::args::Machine;
+use super::kinds::Kind;
+use crate::error::Error;
+use crate::workspace::Workspace;
+
+/// A table of settings. Its keys have the names of the options.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
+pub(super) struct Settings {
+    /// The table applies to the tests whose name contains this.
+    filter: String,
+    pub(super) skip: Option<bool>,
+    pub(super) seeds: Option<std::num::NonZero<u64>>,
+    pub(super) vary: Vec<Kind>,
+    pub(super) no_vary: Vec<Kind>,
+    pub(super) deny_unsupported: Option<bool>,
+    pub(super) deny_slow_threads: Option<bool>,
+    faults: Vec<String>,
+    timeout: Option<String>,
+    env: Vec<String>,
+    folders: Vec<String>,
+    user: Option<String>,
+    overrides: Vec<Self>,
+}
+
+impl Settings {
+    /// Returns the tables that apply to a test. Later ones take precedence.
+    pub(super) fn of_test(workspace: &Workspace, package: &str, test: &str) -> Result<Vec<Self>, Error> {
+        let mut all = vec![];
+        for (manifest, table) in workspace.test_settings(package) {
+            let invalid = |why: String| {
+                Error::new(format!(
+                    "read `metadata.tumult.test` in {}: {why}; docs/flaky-tests.md lists the keys",
+                    manifest.display()
+                ))
+            };
+            let mut first = Self::deserialize(table).map_err(|e| invalid(e.to_string()))?;
+            let overrides = std::mem::take(&mut first.overrides);
+            for mut table in [first].into_iter().chain(overrides) {
+                table.resolve(&manifest).map_err(invalid)?;
+                all.extend(Some(table).filter(|table| test.contains(&table.filter)));
+            }
+        }
+        Ok(all)
+    }
+
+    /// Checks the values, and makes the folders absolute.
+    fn resolve(&mut self, manifest: &Path) -> Result<(), String> {
+        if !self.overrides.is_empty() {
+            return Err("an override cannot have `overrides`".into());
+        }
+        if let Some(text) = &self.timeout {
+            crate::args::time(text).map_err(|fix| format!("the timeout is `{text}`, {fix}"))?;
+        }
+        for name in self.faults.iter().filter(|name| *name != super::args::ALL_FAULTS) {
+            name.parse::<tumult_scenario::process::OrdinaryFault>().map_err(|e| e.to_string())?;
+        }
+        for folder in &mut self.folders {
+            *folder = manifest.with_file_name(&folder).display().to_string();
+        }
+        // A stored name must not stop the tests of a user who lacks that variable.
+        self.env.retain(|it| it.contains('=') || std::env::var_os(it).is_some());
+        Ok(())
+    }
+
+    /// Returns a `machine` with these settings, where it has none of its own.
+    pub(super) fn below(&self, machine: Machine) -> Machine {
+        Machine {
+            faults: [self.faults.clone(), machine.faults].concat(),
+            timeout: machine.timeout.or_else(|| self.timeout.clone()),
+            variables: [self.env.clone(), machine.variables].concat(),
+            folders: [self.folders.clone(), machine.folders].concat(),
+            user: machine.user.or_else(|| self.user.clone()),
+        }
+    }
+}

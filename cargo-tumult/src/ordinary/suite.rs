@@ -1,0 +1,172 @@
+//! [`Suite`]: builds the tests of a workspace, and makes their requests.
+
+use std::path::PathBuf;
+
+use tumult_runner::search::census::Finding;
+
+use super::args::{Build, Machine, Shown, Test};
+use super::host::Request;
+use super::kinds::Kind;
+use super::listing::{self, Listed};
+use super::settings::Settings;
+use super::{binaries, doctests};
+use crate::error::Error;
+use crate::instrument;
+use crate::output::say;
+use crate::record::Record;
+use crate::text::shell_words;
+use crate::workspace::Workspace;
+
+/// A workspace with the options that build and start its tests.
+#[derive(Debug)]
+pub(super) struct Suite<'a> {
+    pub(super) workspace: &'a Workspace,
+    pub(super) build: &'a Build,
+    pub(super) machine: &'a Machine,
+    /// The options of `build`, with a selection of packages.
+    pub(super) options: Vec<String>,
+    pub(super) shown: Shown,
+}
+
+impl Suite<'_> {
+    /// Builds the tests, and returns the requests of those that the options select, and of their groups.
+    pub(super) fn select(&self, args: &Test) -> Result<(Vec<Request>, Vec<Request>), Error> {
+        Request::on(self.machine)?;
+        let targets = args.targets.options();
+        let mut tests = if args.targets.doc { vec![] } else { self.tests(&targets)? };
+        if args.targets.doc || targets.is_empty() && args.filter.allows_doctests() && !self.build.is_instrumented() {
+            tests.extend(self.doctests(&|name| args.filter.selects(name, false))?);
+        }
+        let (mut single, mut groups) = (vec![], vec![]);
+        for test in
+            tests.iter().filter(|it| !it.members.is_empty() || args.filter.selects(it.name_in_harness(), it.is_ignored))
+        {
+            if self.settings(test)?.iter().rev().find_map(|it| it.skip) != Some(true) {
+                if test.members.is_empty() { &mut single } else { &mut groups }.push(self.search_request(test, args)?);
+            }
+        }
+        if single.is_empty() {
+            let why = if tests.is_empty() { "the targets have none" } else { "the filters select none" };
+            return Err(Error::new(format!("find a test: {why}; `--list --include-ignored` prints all")));
+        }
+        let is_in_part = |(n, it): &(usize, Request)| args.partition.is_none_or(|part| part.contains(*n, &it.name));
+        let single: Vec<Request> =
+            single.into_iter().enumerate().filter(is_in_part).map(|(_, request)| request).collect();
+        if single.is_empty() {
+            return Err(Error::new("find a test: this part has none; divide the tests into fewer parts"));
+        }
+        groups.retain(|group| {
+            args.search.seed.is_none() && group.varies.contains(&Kind::Tests) && members(group, &single).count() > 1
+        });
+        Ok((single, groups))
+    }
+
+    /// Builds the target of the test with this `name` in results, and returns its tests; none if there is no such target.
+    pub(super) fn tests_beside(&self, package: &str, name: &str) -> Result<Vec<Listed>, Error> {
+        let label = name.split("::").next().unwrap_or(name);
+        let mut tests = match self.workspace.package(package).and_then(|found| binaries::target_options(found, label)) {
+            Some(target) => self.tests(&target)?,
+            None if label == doctests::LABEL => self.doctests(&|_| false)?,
+            None => vec![],
+        };
+        tests.retain(|test| test.binary.package == package);
+        Ok(tests)
+    }
+
+    /// Returns the same requests for an instrumented build. Those whose build fails stay as they are.
+    pub(super) fn instrumented(&self, plain: &[Request], args: &Test) -> Result<Vec<Request>, Error> {
+        let suite = Self { options: [&self.options[..], &[instrument::OPTION.to_owned()]].concat(), ..*self };
+        let mut all = vec![];
+        for of_target in plain.chunk_by(|a, b| (&a.package, a.label()) == (&b.package, b.label())) {
+            let tests = suite.tests_beside(&of_target[0].package, &of_target[0].name);
+            let tests = tests.inspect_err(|error| say(format_args!("note: {error}"))).unwrap_or_default();
+            for old in of_target {
+                let test = tests.iter().find(|test| test.name() == old.name);
+                let mut new = test.map_or_else(|| Ok(old.clone()), |test| suite.search_request(test, args))?;
+                new.may_instrument = false;
+                all.push(new);
+            }
+        }
+        Ok(all)
+    }
+
+    fn tests(&self, targets: &[String]) -> Result<Vec<Listed>, Error> {
+        let binaries = binaries::build(self.workspace, self.build, &self.options, targets, self.shown)?;
+        Ok(binaries.into_iter().map(listing::list).collect::<Result<Vec<_>, _>>()?.into_iter().flatten().collect())
+    }
+
+    fn doctests(&self, is_selected: &dyn Fn(&str) -> bool) -> Result<Vec<Listed>, Error> {
+        if !self.shown.quiet {
+            say("    Building doctests");
+        }
+        // Commands that run at the same time have different folders of artifacts.
+        let name = tumult_base::stable_hash(self.workspace.out()?.as_os_str().as_encoded_bytes()) as u32;
+        doctests::build(&self.options, &self.target_folder().join(format!("tumult-doctests/{name:08x}")), is_selected)
+    }
+
+    fn target_folder(&self) -> PathBuf {
+        self.build
+            .target_dir
+            .iter()
+            .flat_map(std::path::absolute)
+            .next()
+            .unwrap_or_else(|| self.workspace.target_folder())
+    }
+
+    fn settings(&self, test: &Listed) -> Result<Vec<Settings>, Error> {
+        Settings::of_test(
+            self.workspace,
+            &test.binary.package,
+            &format!("{}::{}", test.binary.label, test.name_in_harness()),
+        )
+    }
+
+    /// Returns the request of a test with its machine, which suffices for a replay.
+    pub(super) fn request(&self, test: &Listed) -> Result<Request, Error> {
+        let mut machine =
+            Request::on(&self.settings(test)?.iter().rfold(self.machine.clone(), |above, it| it.below(above)))?;
+        // A replay reads the stored settings again.
+        machine.options = shell_words(self.machine.options());
+        let mut folders = self.workspace.folders();
+        folders.extend(self.build.target_dir.iter().map(|_| self.target_folder()));
+        Ok(machine.for_test(test, &self.options, &folders))
+    }
+
+    fn search_request(&self, test: &Listed, args: &Test) -> Result<Request, Error> {
+        let mut request = self.request(test)?;
+        // The tests of such a project may rely on running alone.
+        let is_serial =
+            test.binary.start.variable(THREADS) == Some("1") || std::env::var(THREADS).is_ok_and(|it| it == "1");
+        let is_isolated = is_serial || self.workspace.uses_nextest();
+        request.varies = Kind::EACH.into_iter().filter(|kind| *kind != Kind::Tests || !is_isolated).collect();
+        for stored in self.settings(test)? {
+            request.varies = Kind::changed(&request.varies, &stored.vary, &stored.no_vary);
+            request.seeds = stored.seeds.map(u64::from).or(request.seeds);
+            request.denies_unsupported = stored.deny_unsupported.unwrap_or(request.denies_unsupported);
+            request.denies_slow_threads = stored.deny_slow_threads.unwrap_or(request.denies_slow_threads);
+        }
+        request.apply(&args.search);
+        (request.runs_natively, request.shows_output) =
+            (!args.no_native, args.shown.nocapture && test.members.is_empty());
+        request.may_instrument = !self.build.is_instrumented() && test.binary.label != doctests::LABEL;
+        Ok(request)
+    }
+}
+
+/// The variable with the number of tests that the harness runs at a time.
+const THREADS: &str = "RUST_TEST_THREADS";
+
+/// Returns the `single` tests that can run in a group, each with its index there.
+fn members<'a>(group: &'a Request, single: &'a [Request]) -> impl Iterator<Item = (usize, &'a Request)> {
+    let fitting = single.iter().filter(|test| test.has_machine_of(group) && test.varies.contains(&Kind::Tests));
+    fitting.filter_map(|test| Some((group.group.iter().position(|it| it.name == test.name_in_harness)?, test)))
+}
+
+/// Lets those members take part in a group that have passed alone, and are no simulations themselves.
+pub(super) fn admit(group: &mut Request, single: &[Request], records: &[Record]) {
+    for (index, test) in members(&group.clone(), single) {
+        let record = records.iter().find(|it| (&it.package, &it.test) == (&test.package, &test.name));
+        let verdict = record.and_then(|it| it.verdict.as_ref()).filter(|it| it.seeds.is_some());
+        group.group[index].has_passed = verdict.is_some_and(|it| matches!(it.finding, Finding::Passed | Finding::Slow));
+    }
+}

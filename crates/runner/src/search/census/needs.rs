@@ -1,0 +1,87 @@
+//! Finds what the failure of a census needs: stalls, other tests, or the absence of something that the real machine has.
+
+use std::time::Instant;
+
+use super::{Census, Ending, Settings, digest, variations, varied, without_stalls};
+use crate::search::explain::source::observe;
+use crate::search::main_loop::RunDigest;
+use crate::search::padding::Padding;
+use crate::search::shrink::ddmin;
+use tumult_base::{Seed, Variation};
+use tumult_runtime::runtime::steps::Act;
+
+/// Number of seeds that are tried for a set of tests, because each set has other schedules.
+const SEEDS_PER_SET: u64 = 6;
+/// The same for each test of the smallest set alone, which may have passed its own seeds by luck.
+const SEEDS_ALONE: u64 = 64;
+/// Number of further seeds that must pass without stalls, before stalls count as the cause of a failure.
+const SEEDS_WITHOUT_STALLS: u64 = 16;
+
+impl Census<'_> {
+    /// Tries further seeds for a test that has failed only with stalls, which also bring out ordinary races. The first one that
+    /// fails joins the census.
+    pub(super) fn try_without_stalls(&mut self, Settings { vary, .. }: Settings<'_>) {
+        let Some((case, slow)) = &self.slow else { return };
+        let failing = (1..=SEEDS_WITHOUT_STALLS).map(|n| Seed(slow.seed.0.wrapping_add(n))).find_map(|seed| {
+            let config = varied(&self.runner, seed, &without_stalls(vary(seed)));
+            let mut outcome = self.runner.run_one(&config, false, Padding::NONE);
+            let ending = Ending::of(outcome.failure.as_ref(), outcome.executables.limit.take());
+            (ending != Ending::Passed).then(|| (ending, digest(&config, outcome)))
+        });
+        if let Some((ending, run)) = failing {
+            self.tally.count(&ending);
+            self.endings.push(ending);
+            self.digests.push((*case, run));
+        }
+    }
+
+    /// Returns whether [`examine`](Self::examine) has shrunk the failure of several tests to one of them.
+    pub const fn needs_one_test(&self) -> bool {
+        self.needs_one_test
+    }
+
+    /// Returns a run with the same failure and the fewest tests, if `found` has more than it needs.
+    pub(super) fn with_fewest_tests(&self, found: &RunDigest) -> Option<RunDigest> {
+        let (signature, limit, begun) = (found.failure.as_ref()?.signature(), self.search.explains?, Instant::now());
+        let (tests, others): (Vec<_>, Vec<_>) =
+            variations(found).into_iter().partition(|it| matches!(it, Variation::Test(_)));
+        let mut best = None;
+        let mut fails = |part: &[Variation], seeds: u64| {
+            let seeds = (0..seeds).take_while(|_| begun.elapsed() < limit);
+            let configs =
+                seeds.map(|n| varied(&self.runner, Seed(found.seed.0.wrapping_add(n)), &[part, &others].concat()));
+            let mut runs = configs.map(|config| digest(&config, self.runner.run_one(&config, false, Padding::NONE)));
+            let same = runs.find(|run| run.failure.as_ref().is_some_and(|failure| failure.signature() == signature));
+            same.map(|run| best = Some(run)).is_some()
+        };
+        let fewest = ddmin(tests, &mut |part| !part.is_empty() && fails(part, SEEDS_PER_SET));
+        if fewest.len() > 1 {
+            _ = fewest.chunks(1).any(|one| fails(one, SEEDS_ALONE));
+        }
+        best
+    }
+
+    /// Returns the fewest of the `offered` variations with which the first seed passes; none if it fails with all of them.
+    pub fn passes_with(&self, offered: Vec<Variation>) -> Vec<Variation> {
+        let Some((_, first)) = self.digests.first() else { return vec![] };
+        let mut passes = |part: &[Variation]| {
+            self.runner.run_one(&varied(&self.runner, first.seed, part), false, Padding::NONE).failure.is_none()
+        };
+        if passes(&offered) { ddmin(offered, &mut passes) } else { vec![] }
+    }
+
+    /// Returns the paths that the first failing seed looks for, and that only the real machine has. The last one comes first.
+    pub fn missing_paths(&self) -> Vec<String> {
+        let first = self.digests.iter().find_map(|(_, run)| run.config.as_ref().zip(run.failure.as_ref()));
+        let run = first.and_then(|(config, failure)| observe(&self.runner, config, Some(&failure.signature())));
+        let mut paths = vec![];
+        for step in run.unwrap_or_default().steps.into_iter().rev() {
+            if let Act::Misses(path) = step.act
+                && !paths.contains(&path)
+            {
+                paths.push(path);
+            }
+        }
+        paths
+    }
+}
