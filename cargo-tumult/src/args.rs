@@ -377,6 +377,7 @@ mod tests {
         assert_eq!(
             all,
             Run {
+                message_format: messages::Format::Human,
                 filter,
                 seeds: Some(10_000),
                 time,
