@@ -3,7 +3,6 @@
 //! *Must never* name a source unless a run has passed in which only that source differs.
 
 use std::cell::RefCell;
-use std::time::{Duration, UNIX_EPOCH};
 
 use super::order::deciding_pair;
 use super::{End, end};
@@ -72,6 +71,17 @@ fn has_other_faults(config: &SimConfig) -> bool {
         |hit: &Fired| Variation::of(hit).is_some() || [STALL, STALL_IN_TURN, SUSPENSION].contains(&&*hit.site);
     config.plan.iter().flatten().any(|fault| fault.what.kind() != FaultKind::SlowThreads)
         || !config.choices.buggify.iter().flatten().all(is_known)
+}
+
+/// Describes a calendar time in nanoseconds.
+fn time_of_day(ns: u64) -> String {
+    let (seconds, micros) = (ns / 1_000_000_000, ns / 1_000 % 1_000_000);
+    format!(
+        "{:02}:{:02}:{:02}.{micros:06} UTC (Unix time {seconds})",
+        seconds / 3_600 % 24,
+        seconds / 60 % 60,
+        seconds % 60
+    )
 }
 
 /// Returns the suspension with which the steps begin, a step of another thread during it, and whether that uses the same address.
@@ -266,9 +276,8 @@ impl Trials<'_> {
         let is_present = self.variations().contains(&variation);
         let (headline, steps) = match variation {
             Variation::StartTime(ns) => {
-                let usual = UNIX_EPOCH + Duration::from_nanos(self.config.epoch_ns.cast_unsigned());
                 let [fails, passes] = if is_present { [ns, 0] } else { [0, ns] }
-                    .map(|ns| humantime::format_rfc3339_micros(usual + Duration::from_nanos(ns)));
+                    .map(|ns| time_of_day(self.config.epoch_ns.cast_unsigned() + ns));
                 (
                     format!("the clock: it fails if it starts at {fails}, and passes at {passes}"),
                     self.last(|act| *act == Act::Clock),
