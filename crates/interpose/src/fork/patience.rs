@@ -34,7 +34,7 @@ impl Patience {
             let cpu = cpu_time(self.child);
             let used = cpu.zip(self.cpu).map(|(now, before)| now.saturating_sub(before));
             // A shorter interval is the last one, so that the limit is reached.
-            let counted = used.filter(|_| self.left > INTERVAL).map_or(passed, |used| counted(passed, used));
+            let counted = used.filter(|_| self.left > INTERVAL).map_or(passed, |used| counted(passed, used, load_per_core()));
             *self = Self { left: self.left.saturating_sub(counted), begun: Instant::now(), cpu, ..*self };
             passed = Duration::ZERO;
         }
@@ -42,9 +42,22 @@ impl Patience {
     }
 }
 
-/// Returns the part of `passed` that counts, if the child has `used` this much CPU time meanwhile.
-fn counted(passed: Duration, used: Duration) -> Duration {
-    if used < passed / BLOCKED_DIVISOR { passed } else { used.clamp(passed / SLOWDOWN_MAX, passed) }
+/// Returns the part of `passed` that counts, if the child has `used` this much CPU time meanwhile. A child that seems blocked
+/// may be starving, or waiting for an executable that is, so its time is divided by the `load` of a core.
+fn counted(passed: Duration, used: Duration, load: u32) -> Duration {
+    let own = if used < passed / BLOCKED_DIVISOR { passed / load.max(1) } else { used };
+    own.clamp(passed / SLOWDOWN_MAX, passed)
+}
+
+/// Returns the number of threads that have competed for each core in the last minute.
+fn load_per_core() -> u32 {
+    let mut load = 0.0;
+    // SAFETY: there is room for one number, which stays 0 if the call fails.
+    let cores = unsafe {
+        libc::getloadavg(&raw mut load, 1);
+        libc::sysconf(libc::_SC_NPROCESSORS_ONLN)
+    };
+    load as u32 / cores.max(1) as u32
 }
 
 fn cpu_time(process: libc::pid_t) -> Option<Duration> {
@@ -62,7 +75,9 @@ mod tests {
 
     #[test]
     fn waiting_for_a_core_does_not_count_but_being_blocked_does() {
-        let of_second = |used_ms| counted(Duration::from_secs(1), Duration::from_millis(used_ms)).as_millis();
+        let of_second = |used_ms| counted(Duration::from_secs(1), Duration::from_millis(used_ms), 0).as_millis();
         assert_eq!([2_000, 1_000, 250, 50, 10, 0].map(of_second), [1_000, 1_000, 250, 100, 1_000, 1_000]);
+        let under_load = |load| counted(Duration::from_secs(1), Duration::ZERO, load).as_millis();
+        assert_eq!([1, 4, 40].map(under_load), [1_000, 250, 100]);
     }
 }

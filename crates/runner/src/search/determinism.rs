@@ -1,5 +1,6 @@
 //! Checks that a seed makes the same run again: in the same process, with other addresses, and in a new process.
 
+use std::panic::resume_unwind;
 use std::time::Duration;
 
 use super::culprit::{Circumstance, Divergence, without_visible_difference};
@@ -16,6 +17,8 @@ use tumult_scenario::sim::{RunOutcome, SimConfig};
 
 /// Number of attempts to reproduce a difference with both runs recorded.
 const TRIES: u64 = 4;
+/// Minimum number of runs that a job repeats, because each job starts a new process.
+const PART_LEN_MIN: usize = 16;
 /// Minimum time limit for a new process, even if the runs are short: a large binary starts slowly under load.
 const NEW_PROCESS_PATIENCE: Duration = Duration::from_secs(60);
 
@@ -41,6 +44,23 @@ impl DeterminismCheck<'_> {
     /// # Errors
     /// Returns an error if the new process failed.
     pub(super) fn differs(&self, runs: &[(SimConfig, TraceHash)]) -> Result<Option<(usize, Cause)>, Error> {
+        let len = runs.len().div_ceil(self.runner.jobs.max(1)).max(PART_LEN_MIN);
+        // Runs in this process could disturb each other through the state that the check looks for.
+        if runs.len() <= len || !self.runner.isolator.is_on() {
+            return self.part_differs(runs);
+        }
+        std::thread::scope(|scope| {
+            let jobs: Vec<_> = runs.chunks(len).map(|part| scope.spawn(|| self.part_differs(part))).collect();
+            for (part, job) in jobs.into_iter().enumerate() {
+                if let Some((n, cause)) = job.join().unwrap_or_else(|payload| resume_unwind(payload))? {
+                    return Ok(Some((part * len + n, cause)));
+                }
+            }
+            Ok(None)
+        })
+    }
+
+    fn part_differs(&self, runs: &[(SimConfig, TraceHash)]) -> Result<Option<(usize, Cause)>, Error> {
         for (n, (config, before)) in runs.iter().enumerate() {
             let again = self.runner.run_one(config, false, Padding::number(n as u64 + 1));
             if let Some(Cause::Setup { message }) = again.failure.as_ref().map(|f| &f.cause) {
