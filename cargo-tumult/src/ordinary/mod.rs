@@ -70,11 +70,21 @@ pub(crate) fn test(args: &Test) -> Result<ExitCode, Error> {
         results::varied(&tests, !groups.is_empty() && args.partition.is_none(), args.build.is_instrumented()),
         Instant::now(),
     );
-    let records = run_suite(&suite, args, (&tests, groups), &out)?;
+    let records = with_scans(&out, || run_suite(&suite, args, (&tests, groups), &out))?;
     merge::write_junit(&junit, &records)?;
     mark.finish()?;
     let not_run = tests.len() - records.iter().filter(|record| !listing::is_group(&record.test)).count();
     conclude(&records, not_run, begun, &varied, args.search.message_format)
+}
+
+/// Calls `run` while an empty folder for scans exists. Without it, runs are only slower.
+fn with_scans<T>(out: &Path, run: impl FnOnce() -> T) -> T {
+    let folder = out.join(tumult_runner::search::census::SCANS);
+    _ = std::fs::remove_dir_all(&folder);
+    _ = std::fs::create_dir_all(&folder);
+    let result = run();
+    _ = std::fs::remove_dir_all(&folder);
+    result
 }
 
 fn suite<'a>(args: &'a Test, workspace: &'a Workspace) -> Suite<'a> {

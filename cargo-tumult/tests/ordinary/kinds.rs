@@ -62,6 +62,13 @@ fn tests_that_fail_together_are_shrunk_replayed_and_pinned() {
 }
 
 #[test]
+fn shared_file_is_named_with_the_whole_names_of_its_tests() {
+    let found = User::new("file").run(&format!("{TEST} sharing --seeds 1 --no-vary atomics"));
+    let said = ["and both use the file /tmp/shared-by-two-tests", "1 `writer_one` calls", "2 `writer_two` calls"];
+    explains(found.has(1, &said), "another test", "file");
+}
+
+#[test]
 fn repaired_twins_pass_and_repeat_their_traces() {
     let user = User::new("twins");
     user.run(&format!("export TUMULT_CHECK=all; {TEST} repaired --seeds 8 --deny-slow-threads"))
@@ -82,7 +89,7 @@ fn machine_has_the_toolchain_but_no_credentials_and_names_what_it_lacks() {
         echo 'registry.token = "secret"' | tee "$CARGO_HOME/credentials.toml" >"$CARGO_HOME/config.toml""#;
     let user = User::new("tools");
     let ran = user.run(&format!("{home} && {TEST} machine --seeds 1"));
-    ran.has(1, &["MISSING /var/lib, which only the real machine has: `--folder /var/lib`", ", 2 passed"]);
+    ran.has(1, &["MISSING /var/lib, which only the real machine has: `--folder /var/lib`", ", 3 passed"]);
     user.run(&format!("{TEST} lacks --seeds 1 --folder /var/lib")).has(0, &["1 passed"]);
     user.run("cargo tumult test --lib needs_the_shell --seeds 1").has(1, &["the test passes with `--env FROM_SHELL`"]);
 }

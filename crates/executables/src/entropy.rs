@@ -33,7 +33,7 @@ const CARRY: u64 = 1;
 pub(crate) fn trap(tracee: &Tracee, elf: &Elf, pages: Pages, offset: usize) -> io::Result<()> {
     static FOUND: Mutex<BTreeMap<Stamp, Vec<usize>>> = Mutex::new(BTreeMap::new());
     let (mut found, version) = (FOUND.lock().unwrap_or_else(PoisonError::into_inner), stamp(&elf.file.metadata()?));
-    let all = found.entry(version).or_insert_with(|| search(elf));
+    let all = found.entry(version).or_insert_with(|| crate::scans::shared("entropy", version, || search(elf)));
     let mut mapped = all.iter().filter_map(|at| at.checked_sub(offset)).filter(|at| *at < pages.len);
     mapped.try_for_each(|at| tracee.write_code(pages.address + at, UD1))
 }

@@ -16,7 +16,7 @@
 //! - `calls`: the system calls that only executables make
 //! - `vdso`: reads of the clocks without a call
 //! - `spins`: loops that wait for another thread without a call
-//! - `real_files`: the real files that a preparation has used, for its cache
+//! - `real_files`: the real files that a preparation has used, for its cache; `scans`: the results of searches in them
 //! - `frames`: the stack frames of signal handlers
 //! - `cpuid`: the fixed processor; `entropy`: its random numbers
 //! - `libraries`: the real files that the dynamic linker needs
@@ -72,6 +72,8 @@ mod program;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod ranges;
 pub mod real_files;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod scans;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod space;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]

@@ -71,6 +71,7 @@ pub(super) struct Work {
     time: Cell<BusyTime>,
     /// Number of turns that have ended in a loop without calls.
     spins: Cell<u64>,
+    suspensions: Cell<u64>,
 }
 
 /// The polling of a thread since it last waited for something else than the passing of time.
@@ -83,6 +84,11 @@ pub(super) struct Polling {
 }
 
 impl Work {
+    /// Returns the number of times that a thread was suspended for its work.
+    pub(super) fn suspensions(&self) -> u64 {
+        self.suspensions.get()
+    }
+
     #[inline]
     fn is_busy(&self) -> bool {
         self.calls.get() > self.free_until.get()
@@ -232,6 +238,9 @@ pub(super) fn can_be_delayed(me: &Thread) -> bool {
 
 /// Lets `span_us` microseconds pass for the thread's work.
 pub(super) fn suspend(me: &Thread, span_us: u64) {
+    let work = &me.machine().work;
+    work.suspensions.set(work.suspensions() + 1);
+    crate::stalls::after_busy_work(me);
     pass_time(me, "the passing of time (a busy wait)", sleep(Duration::from_micros(span_us)));
 }
 

@@ -114,6 +114,7 @@ pub(crate) fn note_line(process: ProcessId, line: &[u8]) {
 /// Notes the time of a panic of a test's own thread, and returns whether the panic of another one has just followed it. The end
 /// of a test closes the channels and sockets of its threads, whose panics must not replace the cause.
 fn follows_panic_of_test(me: &Thread, now: Time) -> bool {
+    let window = runtime::current().executables.borrow().panic_window(Duration::from_millis(1));
     let last = &mut runtime::current().executables.borrow_mut().test_panicked_at;
     match me.number {
         _ if me.machine().ordinary.is_none() || !me.process.is_first() => false,
@@ -122,7 +123,7 @@ fn follows_panic_of_test(me: &Thread, now: Time) -> bool {
             *last = Some(now);
             false
         }
-        _ => last.is_some_and(|at| now.saturating_since(at) < Duration::from_millis(1)),
+        _ => last.is_some_and(|at| now.saturating_since(at) < window),
     }
 }
 

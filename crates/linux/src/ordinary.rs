@@ -1,11 +1,12 @@
 //! Ordinary machines, on which tests run that were not written for a simulation: real folders, and threads that are late.
 
+use std::cell::Cell;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
-use tumult_base::{Error, Key, Kind, ProcessId, Seed, Variation, scale_draw, sort};
+use tumult_base::{Error, Key, Kind, ProcessId, Seed, Time, Variation, scale_draw, sort};
 use tumult_interpose::outside;
 use tumult_kernel::disk::{Imported, Source};
 use tumult_runtime::runtime::steps::Act;
@@ -38,6 +39,8 @@ pub(crate) struct Ordinary {
     pub(crate) environment: Vec<(String, String)>,
     /// The calendar time at the start of the run.
     start_ns: i64,
+    /// The instant of the last write to a TCP stream, and the bytes of all writes then.
+    sent: Cell<(Time, usize)>,
 }
 
 /// Lets the next incarnations of a process run on an ordinary machine. `directory` is also one of the real folders.
@@ -68,7 +71,13 @@ pub fn make_ordinary(
     }
     let start_ns = world.config().epoch_ns;
     drop(world);
-    let ordinary = Ordinary { folders: paths, directory, environment: environment.to_vec(), start_ns };
+    let ordinary = Ordinary {
+        folders: paths,
+        directory,
+        environment: environment.to_vec(),
+        start_ns,
+        sent: Cell::new((Time::ZERO, 0)),
+    };
     Programs::of(run).ordinary.borrow_mut().insert(process, Rc::new(ordinary));
     Ok(())
 }
@@ -186,13 +195,17 @@ pub(crate) fn vary_order(path: &str, entries: &mut [Entry]) {
     }
 }
 
-/// Notes the lookup of a path of the disk, if only the real machine has it.
-pub(crate) fn note_lookup(me: &Thread, path: &str) {
+/// Notes the lookup of a path of the disk if the real machine lacks it, or if only that has it and the call `needs` a file.
+pub(crate) fn note_lookup(me: &Thread, path: &str, needs: bool) {
     steps::note(|| {
-        let is_missing = with_disk(me, |disk| disk.metadata(path).is_err());
+        let exists = with_disk(me, |disk| disk.metadata(path).is_ok());
         let is_hidden =
             !me.machine().ordinary.as_ref()?.folders.iter().any(|folder| Path::new(path).starts_with(folder));
-        (is_missing && is_hidden && names::to_real(path).exists()).then(|| Act::Misses(canonical(path)))
+        if names::to_real(path).exists() {
+            (needs && !exists && is_hidden).then(|| Act::Misses(canonical(path)))
+        } else {
+            Some(Act::Uses { path: canonical(path), exists })
+        }
     });
 }
 
@@ -228,11 +241,22 @@ pub(crate) fn begin_thread(me: &Thread) {
     }
 }
 
-/// Waits until the last segment of a handshake has arrived. On Linux, a listener on the loopback has a connection when
-/// `connect` returns, and tests rely on that.
-pub(crate) fn finish_handshake(me: &Thread) {
+/// Waits until the last packet has arrived. On the loopback of Linux, a listener has a connection when `connect` returns, and a
+/// datagram arrives during `send`. Tests rely on both.
+pub(crate) fn await_arrival(me: &Thread, why: &'static str) {
     if me.machine().ordinary.is_some() {
-        block_on("a connection to be made", sleep(LAST_SEGMENT));
+        block_on(why, sleep(LAST_SEGMENT));
+    }
+}
+
+/// Lets bulk data on TCP take time. Otherwise a thread could fill its buffers before a reset arrives.
+pub(crate) fn count_sent(me: &Thread, len: usize) {
+    const BATCH: usize = 64 << 10;
+    let Some(sent) = me.machine().ordinary.as_ref().map(|it| &it.sent) else { return };
+    let (now, (instant, before)) = (runtime::with(|w| w.now()), sent.get());
+    sent.set((now, len + if instant == now { before } else { 0 }));
+    if sent.get().1 > BATCH {
+        await_arrival(me, "bytes to be sent");
     }
 }
 

@@ -23,6 +23,9 @@ const SPAN_SLOT: u64 = 6;
 const PLACE_SLOT: u64 = 5;
 /// As a variation, a stall has the probability of the first number, divided by the sum of the second and the thread's turns.
 const VARIED_ODDS: (u64, u64) = (3, 8);
+/// Such a stall ends after one to two times this many suspensions of busy threads. A second of their work takes far longer to
+/// simulate.
+const BUSY_SUSPENSIONS: u64 = 128;
 
 /// The calls of a thread, as places for stalls.
 #[derive(Debug, Default)]
@@ -126,7 +129,21 @@ fn may_stall(me: &Thread, place: StallPlace, moment: fmt::Arguments<'_>) {
         w.core.trace.note(w.core.now, Kind::Note, word, 0, text.as_bytes());
     });
     crate::steps::note(|| Some(Act::Stalls(span)));
-    busy::delay(me, span, "a core (the fault slow-threads)", || has_ended(me));
+    let rounds = || me.machine().work.suspensions() / BUSY_SUSPENSIONS;
+    let end = matches!(place, StallPlace::Drawn { .. }).then(|| rounds() + 2);
+    busy::delay(me, span, "a core (the fault slow-threads)", || {
+        end.is_some_and(|end| rounds() >= end) || has_ended(me)
+    });
+    crate::steps::end_stall(me);
+}
+
+/// Handles the suspension of a busy thread, which may end the stalls of a variation.
+pub(crate) fn after_busy_work(me: &Thread) {
+    if me.machine().work.suspensions().is_multiple_of(BUSY_SUSPENSIONS)
+        && runtime::current().executables.borrow().varies(Variation::SlowThreads)
+    {
+        runtime::with(|w| w.wake_stalled_threads(me.process.id));
+    }
 }
 
 /// Returns whether the fault has ended. Otherwise the thread is woken at its end.

@@ -36,6 +36,11 @@ fn add(me: &Thread, act: Act) {
     }
 }
 
+/// Notes the end of a stall, which can come early.
+pub(crate) fn end_stall(me: &Thread) {
+    runtime::current().executables.borrow_mut().steps.end_stall(id_of(me), runtime::with(|w| w.now()));
+}
+
 pub(crate) fn id_of(thread: &Thread) -> ThreadId {
     (thread.process.pid() - thread.machine().first_pid, thread.number)
 }

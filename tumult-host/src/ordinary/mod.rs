@@ -86,7 +86,9 @@ pub(crate) fn run(request: &str) -> Result<Ended, String> {
     };
     let may_differ = judged.finding == Finding::Differs || judged.finding == Finding::Failing && !request.runs_natively;
     if may_differ && request.is_test && census.tally().overran == 0 {
-        let missing = missing_parts(&census, &machine);
+        // Each further run up to the time limit takes seconds.
+        let hangs = census.failures().any(|it| matches!(it.cause, Cause::TimeLimit { .. }));
+        let missing = if hangs { String::new() } else { missing_parts(&census, &machine) };
         // The test may expect that its computation takes time.
         if missing.is_empty() && request.may_instrument && judged.finding == Finding::Differs {
             census.discard();

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use tumult_base::Variation;
 use tumult_sim::process::{self, OrdinaryFault, OrdinaryMachine};
-use tumult_sim::search::census::SIMULATED;
+use tumult_sim::search::census::{SCANS, SIMULATED};
 use tumult_sim::{Cause, Failure, Process, Sim};
 
 use super::request::Request;
@@ -24,6 +24,8 @@ pub(super) struct Machine {
     ordinary: OrdinaryMachine,
     /// The real paths that can be read, but not changed.
     readable: Vec<PathBuf>,
+    /// The folder [`SCANS`], if the command has created it.
+    scans: Option<PathBuf>,
     /// The variables of the shell that the test does not get.
     pub(super) withheld: Vec<(String, String)>,
 }
@@ -45,7 +47,8 @@ pub(super) fn machine(request: &Request) -> Result<Machine, String> {
         .envs(variables)
         .envs(request.is_test.then_some((SIMULATED, "1")))
         .faults(faults.map_err(|error| error.to_string())?);
-    Ok(Machine { ordinary: request.folders.iter().fold(machine, OrdinaryMachine::folder), readable, withheld })
+    let scans = std::env::var_os("TUMULT_OUT").map(|out| PathBuf::from(out).join(SCANS)).filter(|it| it.is_dir());
+    Ok(Machine { ordinary: request.folders.iter().fold(machine, OrdinaryMachine::folder), readable, scans, withheld })
 }
 
 /// Declares the program with the variations of this run.
@@ -62,6 +65,8 @@ fn declare(sim: &mut Sim, request: &Request, machine: &Machine) -> Process {
         let threads = chosen.iter().find_map(|it| if let Variation::TestThreads(n) = it { Some(*n) } else { None });
         command = command.arg(format!("--test-threads={}", threads.unwrap_or(1))).args(&names);
         sim.inner().executables.borrow_mut().tests = names;
+    } else if request.is_test {
+        sim.inner().executables.borrow_mut().tests = vec![request.name_in_harness.clone()];
     }
     command =
         command.envs(machine.withheld.iter().filter(|it| chosen.contains(&variations::of_variable(&it.0))).cloned());
@@ -71,6 +76,7 @@ fn declare(sim: &mut Sim, request: &Request, machine: &Machine) -> Process {
     sim.ordinary_machine(process, &machine.ordinary);
     sim.apply_variations(process);
     sim.inner().executables.borrow_mut().may_instrument = request.may_instrument;
+    sim.inner().executables.borrow_mut().scans.clone_from(&machine.scans);
     if request.is_test {
         sim.protect_root_folder(process);
     }

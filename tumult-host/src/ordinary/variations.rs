@@ -25,7 +25,7 @@ pub(super) enum Kind {
 
 /// Returns the variations of a seed. Leaving one kind out changes no other.
 pub(super) fn draw(seed: Seed, request: &Request) -> Vec<Variation> {
-    // Stalls keep threads apart, and races need them together, so no seed has both.
+    // Stalls keep threads apart, and races need them together, so no seed has both. Groups have no stalls.
     let fifth = Key::root(seed).child("threads").stream().below(5) as usize;
     let of_kind = |kind: &Kind| {
         let mut draws = Key::root(seed).child("variations").numbered(*kind as u64).stream();
@@ -36,7 +36,8 @@ pub(super) fn draw(seed: Seed, request: &Request) -> Vec<Variation> {
             Kind::Clock => start_ns(&mut draws).map(Variation::StartTime),
             Kind::Directories => (draws.below(2) == 0).then(|| Variation::DirectoryOrder(draws.below(1 << 14))),
             // The main thread of a harness only waits.
-            Kind::Atomics => (fifth > STALLS_MS.len()).then_some(Variation::Atomics(2 + u64::from(request.is_test))),
+            Kind::Atomics => (fifth > STALLS_MS.len() || fifth > 0 && request.is_group())
+                .then_some(Variation::Atomics(2 + u64::from(request.is_test))),
             Kind::SlowThreads if request.is_group() => None,
             Kind::SlowThreads => STALLS_MS.get(fifth).copied().map(Variation::SlowThreads),
         }

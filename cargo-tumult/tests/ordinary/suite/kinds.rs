@@ -154,6 +154,25 @@ mod repaired {
     }
 }
 
+mod sharing {
+    use super::*;
+
+    fn use_file(text: &str) {
+        let path = std::env::temp_dir().join("shared-by-two-tests");
+        fs::File::create_new(path).expect(text); // file
+    }
+
+    #[test]
+    fn writer_one() {
+        use_file("one");
+    }
+
+    #[test]
+    fn writer_two() {
+        use_file("two");
+    }
+}
+
 mod computing {
     use super::*;
 
@@ -176,6 +195,8 @@ mod computing {
 
 mod machine {
     use super::*;
+    use std::io::Write as _;
+    use std::net::{TcpListener, TcpStream, UdpSocket};
     use std::process::Command;
 
     #[test]
@@ -189,6 +210,18 @@ mod machine {
         let home = std::env::var("CARGO_HOME").unwrap();
         assert!(["credentials.toml", "config.toml"].iter().all(|name| fs::read(format!("{home}/{name}")).is_err()));
         assert_eq!(fs::create_dir("/new").unwrap_err().kind(), std::io::ErrorKind::PermissionDenied);
+    }
+
+    #[test]
+    fn has_a_prompt_loopback() {
+        let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
+        socket.set_nonblocking(true).unwrap();
+        socket.send_to(b"a", socket.local_addr().unwrap()).unwrap();
+        assert_eq!(socket.recv(&mut [0]).unwrap(), 1);
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let mut stream = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+        drop(listener.accept());
+        assert!((0..8).any(|_| stream.write_all(&[0; 64 << 10]).is_err()));
     }
 
     #[test]

@@ -205,6 +205,7 @@ fn describe(frames: &[Frame], locator: &Locator) -> Vec<String> {
 
 /// Returns `FILE:LINE`. Of a file that was compiled on another machine, only the last folder is shown.
 fn source_line(file: &str, line: u32, locator: &Locator) -> String {
+    let file = &file.replace("/./", "/");
     match file.rmatch_indices('/').nth(1) {
         _ if !file.starts_with('/') => format!("{file}:{line}"),
         Some((at, _)) if !std::path::Path::new(file).exists() => format!("…{}:{line}", &file[at..]),

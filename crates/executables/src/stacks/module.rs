@@ -14,6 +14,7 @@ use tumult_runtime::runtime::normal_form;
 use super::unwind::Rule;
 use super::{Frame, Origin, go};
 use crate::real_files::{self, Stamp};
+use crate::scans;
 
 /// The beginnings of the names of the system's libraries.
 const SYSTEM_LIBRARIES: [&str; 8] = ["ld-", "libc.", "libc-", "libm.", "libdl", "libpthread", "libgcc_s", "libstdc++"];
@@ -115,8 +116,17 @@ impl Module {
             let found = operations_of(name, code, symbol.st_size(LE) as usize).into_iter();
             Some(found.map(move |(at, operation)| (start as usize + at, operation, code[at])))
         };
-        let functions = table.iter().filter(|symbol| symbol.st_type() == elf::STT_FUNC && symbol.st_size(LE) > 0);
-        self.atomics.get_or_init(|| functions.filter_map(of_function).flatten().collect())
+        let has_any = |symbol: &elf::Sym64<LE>| {
+            symbol.st_type() == elf::STT_FUNC
+                && symbol.st_size(LE) > 0
+                && of_function(symbol).is_some_and(|it| it.len() > 0)
+        };
+        self.atomics.get_or_init(|| {
+            let symbols = table.symbols();
+            let search = || (0..symbols.len()).filter(|n| has_any(&symbols[*n])).collect();
+            let functions = scans::shared("atomics", self.version, search);
+            functions.into_iter().filter_map(|n| of_function(symbols.get(n)?)).flatten().collect()
+        })
     }
 
     /// Returns the tables of a Go program.

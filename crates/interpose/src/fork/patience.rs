@@ -34,7 +34,8 @@ impl Patience {
             let cpu = cpu_time(self.child);
             let used = cpu.zip(self.cpu).map(|(now, before)| now.saturating_sub(before));
             // A shorter interval is the last one, so that the limit is reached.
-            let counted = used.filter(|_| self.left > INTERVAL).map_or(passed, |used| counted(passed, used, load_per_core()));
+            let counted =
+                used.filter(|_| self.left > INTERVAL).map_or(passed, |used| counted(passed, used, load_per_core()));
             *self = Self { left: self.left.saturating_sub(counted), begun: Instant::now(), cpu, ..*self };
             passed = Duration::ZERO;
         }

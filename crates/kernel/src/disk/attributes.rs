@@ -152,7 +152,8 @@ impl Memory {
         }
         // Usually the file is still at the path by which it was opened.
         let opened = self.path(fd).filter(|path| self.find(path).is_ok_and(|found| found == Some(id)));
-        let opened = opened.filter(|path| path.starts_with('/') && !path.contains("/.") && !path.contains("//"));
+        let has_dots = |path: &str| path.split('/').any(|name| name == "." || name == "..");
+        let opened = opened.filter(|path| path.starts_with('/') && !has_dots(path) && !path.contains("//"));
         let opened = opened.map(|path| path.trim_end_matches('/').to_owned());
         opened.or_else(|| self.entries().into_iter().find(|(_, other)| *other == id).map(|(path, _)| path))
     }

@@ -9,10 +9,17 @@ use tumult_base::{ProcessId, STALL_IN_TURN};
 impl World {
     /// Sets the limit for the stalls of a process, and wakes its stalled threads. Returns `false` if nothing changed.
     pub(super) fn slow_threads(&mut self, id: ProcessId, longest: Duration) -> bool {
+        self.wake_stalled_threads(id);
         let slow = self.processes.get_mut(id).slow_threads.get_or_insert_default();
         slow.odds = StallOdds::default();
-        slow.waiters.wake(|waiter| self.core.wake(waiter));
         std::mem::replace(&mut slow.longest, longest) != longest
+    }
+
+    /// Lets the stalled threads of a process check whether they go on.
+    pub fn wake_stalled_threads(&mut self, id: ProcessId) {
+        if let Some(slow) = &mut self.processes.get_mut(id).slow_threads {
+            slow.waiters.wake(|waiter| self.core.wake(waiter));
+        }
     }
 
     /// Decides whether a thread of the process stalls at this place. If so, returns the limit for the duration.

@@ -93,8 +93,8 @@ pub(crate) fn resolve_path(me: &Thread, dir: c_int, path: &str, last: Last) -> R
             return Err(Errno(libc::EACCES));
         }
         match resolve_step(me, resolved.into_owned(), last)? {
-            Step::Found(Location::Disk(path)) if last != Last::Entry => {
-                ordinary::note_lookup(me, &path);
+            Step::Found(Location::Disk(path)) => {
+                ordinary::note_lookup(me, &path, last != Last::Entry);
                 return Ok(Location::Disk(path));
             }
             Step::Found(location) => return Ok(location),

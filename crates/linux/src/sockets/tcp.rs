@@ -129,7 +129,7 @@ impl TcpSocket {
             Ok(()) => {
                 self.state.set(State::Stream { id, known: true });
                 if !how.nonblocking {
-                    ordinary::finish_handshake(me);
+                    ordinary::await_arrival(me, "a connection to be made");
                 }
             }
             // The connection was not established within the time that the program allows.

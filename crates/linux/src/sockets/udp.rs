@@ -288,12 +288,14 @@ impl Socket for UdpSocket {
         };
         if segment == 0 || segment >= what.bytes.len() {
             send(what.bytes)?;
-            return Ok(what.bytes.len());
-        }
-        if what.bytes.len().div_ceil(segment) > SEGMENTS_MAX {
+        } else if what.bytes.len().div_ceil(segment) > SEGMENTS_MAX {
             return Err(Errno(libc::EINVAL));
+        } else {
+            what.bytes.chunks(segment).try_for_each(send)?;
         }
-        what.bytes.chunks(segment).try_for_each(send)?;
+        if to.ip().is_loopback() {
+            crate::ordinary::await_arrival(me, "a datagram to arrive");
+        }
         Ok(what.bytes.len())
     }
 

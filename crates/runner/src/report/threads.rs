@@ -13,7 +13,7 @@ const ROWS_MAX: usize = 200;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Threads {
     pub(crate) steps: Vec<Step>,
-    /// The names of the tests, if several have run in one process.
+    /// The names of the tests that have run in the process.
     pub(crate) tests: Vec<String>,
 }
 
@@ -45,10 +45,23 @@ impl Threads {
     /// Returns the name of a thread, or its number and the line that has started it.
     pub(crate) fn name(&self, thread: ThreadId) -> String {
         let name = self.steps.iter().rfind(|step| step.thread == thread).map_or("a thread", |step| &step.name);
+        if let Some(test) = self.test_of(thread, name) {
+            return format!("thread {} `{test}`", thread.1);
+        }
         match self.steps.iter().find(|step| step.act == Act::Starts(thread)).and_then(|it| it.caller.lines.first()) {
             Some(line) if !name.contains('`') => format!("{name} (started at {line})"),
             _ => name.to_owned(),
         }
+    }
+
+    /// Returns the test of a thread, without its module if that is clear. Linux keeps only 15 bytes of the thread's `name`, but
+    /// the harness starts the tests in their order.
+    fn test_of(&self, thread: ThreadId, name: &str) -> Option<&str> {
+        let mut starts = self.steps.iter().filter(|step| step.thread == (0, 0) && matches!(step.act, Act::Starts(_)));
+        let test = self.tests.get(starts.position(|step| step.act == Act::Starts(thread))?)?;
+        let short =
+            test.rsplit("::").next().filter(|it| self.tests.iter().filter(|test| test.ends_with(it)).count() == 1);
+        test.starts_with(name.split('`').nth(1)?).then_some(short.unwrap_or(test))
     }
 
     /// Returns the thread of a step with `words`, and its lines.
@@ -63,7 +76,8 @@ impl Threads {
         let mut all: Vec<&Step> =
             self.steps.iter().filter(|it| has_line(it) || matches!(it.act, Act::Stalls(_))).collect();
         all.dedup_by(|later, earlier| {
-            let is_routine = matches!(later.act, Act::Call(_) | Act::Reads(_) | Act::Writes(_)) && !later.caller.panics;
+            let is_routine = matches!(later.act, Act::Call(_) | Act::Reads(_) | Act::Writes(_) | Act::Uses { .. })
+                && !later.caller.panics;
             let adds_nothing =
                 later.caller.called == earlier.caller.called || later.caller.called.contains("drop_in_place");
             (later.thread, &later.caller.lines) == (earlier.thread, &earlier.caller.lines)
@@ -119,7 +133,7 @@ pub(crate) fn words(step: &Step) -> String {
         }
         Act::Reads(_) if is_plain(step) => "reads memory".to_owned(),
         Act::Writes(_) if is_plain(step) => "writes memory".to_owned(),
-        Act::Call(_) | Act::Reads(_) | Act::Writes(_) => format!("calls {}", operation(step)),
+        Act::Call(_) | Act::Reads(_) | Act::Writes(_) | Act::Uses { .. } => format!("calls {}", operation(step)),
     }
 }
 

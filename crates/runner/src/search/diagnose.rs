@@ -149,7 +149,7 @@ impl Diagnosis<'_> {
             why: explained.why,
             suspects,
             suspects_advice: suspects::advice(self.determinism.subject, self.cases)
-                .filter(|_| shrunk.outcome.executables.tests.is_empty())
+                .filter(|_| shrunk.outcome.executables.tests.len() < 2)
                 .unwrap_or_default(),
             turn: explained.turn,
             near: explained.near.map(|near| self.near(near)).unwrap_or_default(),

@@ -5,6 +5,7 @@
 use std::collections::VecDeque;
 use std::fmt::Debug;
 use std::ops::Range;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -102,12 +103,14 @@ pub struct Executables {
     pub long_waits_ended: u64,
     /// The variations of an ordinary test.
     pub variations: Vec<Variation>,
-    /// The names of the tests, if several run in one process.
+    /// The names of the tests that run in the process.
     pub tests: Vec<String>,
     /// The time of the last panic of a test's own thread.
     pub test_panicked_at: Option<Time>,
     /// Whether the command turns to an instrumented build if a thread computes for long.
     pub may_instrument: bool,
+    /// The real folder in which runs share the results of searches in code.
+    pub scans: Option<PathBuf>,
     /// The steps of the threads.
     pub steps: Steps,
     files: Vec<String>,
@@ -143,6 +146,11 @@ impl Executables {
         self.variations.iter().any(|it| std::mem::discriminant(it) == std::mem::discriminant(&kind(0)))
     }
 
+    /// Returns the time within which one step of a panic follows another: the `usual` one, unless threads stall.
+    pub fn panic_window(&self, usual: Duration) -> Duration {
+        if self.varies(Variation::SlowThreads) { Duration::from_secs(60) } else { usual }
+    }
+
     /// Notes that `process` executes the code of a real file.
     pub fn add_file(&mut self, process: ProcessId, path: &str) {
         self.output.get_or_insert(process, VecDeque::new());
@@ -153,12 +161,13 @@ impl Executables {
 
     /// Keeps a line of output, if `process` has executables.
     pub fn add_line(&mut self, process: ProcessId, at: Time, line: &[u8]) {
+        let window = self.panic_window(MESSAGE_TIME);
         let Some(output) = self.output.get_mut(&process).filter(|_| !line.trim_ascii().is_empty()) else { return };
         let line = (at, String::from_utf8_lossy(line).into_owned());
         if let Some((index, left @ 1..)) = &mut self.panic
             && let entry = &mut self.crashes[*index]
             && entry.crash.process == process
-            && at.saturating_since(entry.crash.at) <= MESSAGE_TIME
+            && at.saturating_since(entry.crash.at) <= window
         {
             *left -= 1;
             return entry.output.push(line);
@@ -176,9 +185,10 @@ impl Executables {
 
     /// Adds a crash. If a panic `may_be_the_cause`, and the same process has just panicked, that stack says more.
     pub fn add_crash(&mut self, crash: Crash, may_be_the_cause: bool) {
+        let window = self.panic_window(Duration::from_secs(1));
         let panic = self.panic.take().map(|(index, _)| &mut self.crashes[index]).filter(|_| may_be_the_cause);
         match panic.filter(|panic| (panic.crash.process, panic.crash.pid) == (crash.process, crash.pid)) {
-            Some(panic) if panic.crash.at + Duration::from_secs(1) > crash.at => panic.end = Some(crash.what),
+            Some(panic) if panic.crash.at + window > crash.at => panic.end = Some(crash.what),
             _ => drop(self.insert(crash, false)),
         }
     }

@@ -47,6 +47,13 @@ pub enum Act {
     Lists(String),
     /// A lookup of this path, which only the real machine has.
     Misses(String),
+    /// A lookup of a path that the real machine lacks, so that only the run can create it.
+    Uses {
+        /// The path.
+        path: String,
+        /// Whether there is a file.
+        exists: bool,
+    },
     /// A stall for this time.
     Stalls(Duration),
     /// A suspension before an access to this address.
@@ -100,7 +107,7 @@ impl Steps {
     /// Returns whether a step with this action would be kept.
     pub fn wants(&self, act: &Act) -> bool {
         match act {
-            Act::Call(_) | Act::Reads(_) | Act::Writes(_) | Act::Clock => self.wants_routine(),
+            Act::Call(_) | Act::Reads(_) | Act::Writes(_) | Act::Clock | Act::Uses { .. } => self.wants_routine(),
             _ => self.inquiry.observes && self.all.len() < STEPS_MAX,
         }
     }
@@ -108,6 +115,15 @@ impl Steps {
     /// Adds a step.
     pub fn add(&mut self, step: Step, stack: Option<Box<dyn ForeignStack>>) {
         self.all.push((step, stack));
+    }
+
+    /// Shortens the stall of a thread that goes on `now`.
+    pub fn end_stall(&mut self, thread: ThreadId, now: Time) {
+        if let Some((Step { act: Act::Stalls(span), at, .. }, _)) =
+            self.all.iter_mut().rfind(|it| it.0.thread == thread)
+        {
+            *span = (*span).min(now - *at);
+        }
     }
 
     /// Returns the steps with their callers. This reads the symbols of the executables.

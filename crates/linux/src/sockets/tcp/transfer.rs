@@ -33,6 +33,7 @@ impl TcpSocket {
             )]
             with_stream(id, |s| s.join_next_write());
         }
+        ordinary::count_sent(me, done);
         Ok(done)
     }
 

@@ -28,6 +28,8 @@ pub use verdict::{Ending, Finding, Tally, Verdict};
 
 /// Stands for the crate in the names and tokens of these tests. No crate can have this name.
 pub const CRATE: &str = "ordinary-test";
+/// The folder among the artifacts in which the runs of one command share the results of searches in code.
+pub const SCANS: &str = ".scans";
 
 /// Number of failing seeds that suffice to estimate their share.
 const FAILURES_MAX: u64 = 16;
@@ -161,25 +163,31 @@ impl<'a> Census<'a> {
             let (case, seed) = cases.get(n);
             (case, varied(runner, seed, &vary(seed)))
         };
-        let keep = |config: &SimConfig, mut outcome: RunOutcome| {
-            (Ending::of(outcome.failure.as_ref(), outcome.executables.limit.take()), digest(config, outcome))
-        };
-        for (case, (mut ending, mut digest)) in runner.run_each(first..end, &case, &keep) {
+        for (case, (mut ending, mut digest)) in runner.run_each(first..end, &case, &judge) {
             let others = without_stalls(variations(&digest));
             if others != variations(&digest) && ![Ending::Passed, Ending::Broken].contains(&ending) {
-                let config = varied(runner, digest.seed, &others);
                 let (has_failed, with_stalls) = (matches!(ending, Ending::Failed { .. }), digest);
-                (ending, digest) = keep(&config, runner.run_one(&config, false, Padding::NONE));
+                (ending, digest) = self.run_varied(with_stalls.seed, &others);
                 if has_failed && ending == Ending::Passed {
                     self.tally.slow += 1;
                     self.slow.get_or_insert((case, with_stalls));
                 }
             }
-            self.tally.count(&ending);
-            self.endings.push(ending);
-            self.digests.push((case, digest));
+            self.add(case, ending, digest);
         }
-        self.runs() == end && end < cases.len()
+        self.runs() == end && end < self.search.cases.len()
+    }
+
+    /// Makes one run with this seed and these variations.
+    fn run_varied(&self, seed: Seed, variations: &[Variation]) -> (Ending, RunDigest) {
+        let config = varied(&self.runner, seed, variations);
+        judge(&config, self.runner.run_one(&config, false, Padding::NONE))
+    }
+
+    fn add(&mut self, case: u64, ending: Ending, digest: RunDigest) {
+        self.tally.count(&ending);
+        self.endings.push(ending);
+        self.digests.push((case, digest));
     }
 
     /// Returns the number of runs.
@@ -336,6 +344,10 @@ fn without_stalls(mut variations: Vec<Variation>) -> Vec<Variation> {
 /// Returns the settings of the run with this seed and these variations.
 fn varied(runner: &Runner<'_>, seed: Seed, variations: &[Variation]) -> SimConfig {
     SimConfig { choices: Choices::varied(variations), ..runner.config_of(seed) }
+}
+
+fn judge(config: &SimConfig, mut outcome: RunOutcome) -> (Ending, RunDigest) {
+    (Ending::of(outcome.failure.as_ref(), outcome.executables.limit.take()), digest(config, outcome))
 }
 
 /// Returns the digest of a run. A failing one keeps its faults in its settings, so that its token does not depend on the

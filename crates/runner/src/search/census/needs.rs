@@ -2,10 +2,9 @@
 
 use std::time::Instant;
 
-use super::{Census, Ending, Settings, digest, variations, varied, without_stalls};
+use super::{Census, Ending, Settings, variations, without_stalls};
 use crate::search::explain::source::observe;
 use crate::search::main_loop::RunDigest;
-use crate::search::padding::Padding;
 use crate::search::shrink::ddmin;
 use tumult_base::{Seed, Variation};
 use tumult_runtime::runtime::steps::Act;
@@ -22,16 +21,11 @@ impl Census<'_> {
     /// fails joins the census.
     pub(super) fn try_without_stalls(&mut self, Settings { vary, .. }: Settings<'_>) {
         let Some((case, slow)) = &self.slow else { return };
-        let failing = (1..=SEEDS_WITHOUT_STALLS).map(|n| Seed(slow.seed.0.wrapping_add(n))).find_map(|seed| {
-            let config = varied(&self.runner, seed, &without_stalls(vary(seed)));
-            let mut outcome = self.runner.run_one(&config, false, Padding::NONE);
-            let ending = Ending::of(outcome.failure.as_ref(), outcome.executables.limit.take());
-            (ending != Ending::Passed).then(|| (ending, digest(&config, outcome)))
-        });
-        if let Some((ending, run)) = failing {
-            self.tally.count(&ending);
-            self.endings.push(ending);
-            self.digests.push((*case, run));
+        let seeds = (1..=SEEDS_WITHOUT_STALLS).map(|n| Seed(slow.seed.0.wrapping_add(n)));
+        let in_time = seeds.take_while(|_| self.runner.deadline.is_none_or(|at| Instant::now() < at));
+        let mut runs = in_time.map(|seed| self.run_varied(seed, &without_stalls(vary(seed))));
+        if let Some((ending, run)) = runs.find(|(ending, _)| *ending != Ending::Passed) {
+            self.add(*case, ending, run);
         }
     }
 
@@ -48,9 +42,8 @@ impl Census<'_> {
         let mut best = None;
         let mut fails = |part: &[Variation], seeds: u64| {
             let seeds = (0..seeds).take_while(|_| begun.elapsed() < limit);
-            let configs =
-                seeds.map(|n| varied(&self.runner, Seed(found.seed.0.wrapping_add(n)), &[part, &others].concat()));
-            let mut runs = configs.map(|config| digest(&config, self.runner.run_one(&config, false, Padding::NONE)));
+            let mut runs =
+                seeds.map(|n| self.run_varied(Seed(found.seed.0.wrapping_add(n)), &[part, &others].concat()).1);
             let same = runs.find(|run| run.failure.as_ref().is_some_and(|failure| failure.signature() == signature));
             same.map(|run| best = Some(run)).is_some()
         };
@@ -64,9 +57,7 @@ impl Census<'_> {
     /// Returns the fewest of the `offered` variations with which the first seed passes; none if it fails with all of them.
     pub fn passes_with(&self, offered: Vec<Variation>) -> Vec<Variation> {
         let Some((_, first)) = self.digests.first() else { return vec![] };
-        let mut passes = |part: &[Variation]| {
-            self.runner.run_one(&varied(&self.runner, first.seed, part), false, Padding::NONE).failure.is_none()
-        };
+        let mut passes = |part: &[Variation]| self.run_varied(first.seed, part).0 == Ending::Passed;
         if passes(&offered) { ddmin(offered, &mut passes) } else { vec![] }
     }
 

@@ -197,6 +197,27 @@ impl Trials<'_> {
             let is_parallel = self.variations().iter().any(|it| matches!(it, Variation::TestThreads(_)));
             let manner = if is_parallel { "in parallel" } else { "in this order" };
             self.state(format!("another test: `{}` pass alone, but not {manner}", tests.join("`, `")), vec![]);
+            self.shared_file();
+        }
+    }
+
+    /// Names the last file of the failing thread that the run has created, and that another test has used before.
+    fn shared_file(&self) {
+        let steps = &self.failing.steps;
+        let of_tests = steps.iter().filter(|step| step.thread.0 == 0 && step.name.contains('`') && !step.caller.panics);
+        let uses: Vec<_> = of_tests
+            .filter_map(
+                |step| if let Act::Uses { path, exists } = &step.act { Some((step, path, *exists)) } else { None },
+            )
+            .collect();
+        let own = uses.iter().enumerate().filter(|(_, it)| steps.last().is_some_and(|last| last.thread == it.0.thread));
+        let found = own.rev().find_map(|(position, &(step, path, exists))| {
+            let other =
+                uses[..position].iter().rfind(|it| it.0.thread != step.thread && it.1 == path && (exists || it.2))?;
+            Some((path, [other.0, step]))
+        });
+        if let Some((path, pair)) = found {
+            self.state(format!("both use the file {path}"), pair.map(|step| self.row(step)).into());
         }
     }
 
