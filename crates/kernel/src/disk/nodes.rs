@@ -71,6 +71,8 @@ impl Memory {
     pub(super) fn metadata_at(&self, id: NodeId) -> Metadata {
         let node = self.at(id);
         let (is_dir, len, charged, modified) = match &node.kind {
+            // The bytes of a real file are imported when it is opened.
+            Kind::File(content) if node.origin.is_some() => (false, content.len(), content.len(), content.modified()),
             Kind::File(content) => (false, content.len(), content.charged(), content.modified()),
             Kind::Dir(dir) => (true, 0, 0, dir.modified),
         };

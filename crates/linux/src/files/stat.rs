@@ -142,7 +142,7 @@ impl FileStatus {
                 stat.st_mode = mode(&metadata);
                 stat.st_size = size(&metadata);
                 let stored = if metadata.is_dir { BLOCK } else { metadata.charged.cast_signed() };
-                stat.st_blocks = stored.cast_unsigned().div_ceil(512).cast_signed();
+                stat.st_blocks = stored.cast_unsigned().div_ceil(BLOCK.cast_unsigned()).cast_signed() * (BLOCK / 512);
                 (stat.st_atime, stat.st_atime_nsec) = split(times.accessed);
                 (stat.st_mtime, stat.st_mtime_nsec) = split(times.modified);
                 (stat.st_ctime, stat.st_ctime_nsec) = split(times.changed);
