@@ -80,7 +80,10 @@ fn repaired_twins_pass_and_repeat_their_traces() {
 #[test]
 fn computing_tests_get_an_instrumented_build() {
     let line = format!("export TUMULT_CHECK=all; {TEST} computing --seeds 3 --no-vary slow-threads");
-    User::new("computing").run(&line).has(0, &["building with `--instrument`", ": 2 passed"]);
+    let user = User::new("computing");
+    user.run(&line).has(0, &["building with `--instrument`", ": 2 passed"]);
+    let endless = user.run(&format!("export TUMULT_WATCHDOG=1h,200ms; {TEST} endless --no-native --no-vary all"));
+    explains(endless.has(1, &["SOUND replayed"]), "a loop", "endless");
 }
 
 #[test]
@@ -89,7 +92,7 @@ fn machine_has_the_toolchain_but_no_credentials_and_names_what_it_lacks() {
         echo 'registry.token = "secret"' | tee "$CARGO_HOME/credentials.toml" >"$CARGO_HOME/config.toml""#;
     let user = User::new("tools");
     let ran = user.run(&format!("{home} && {TEST} machine --seeds 1"));
-    ran.has(1, &["MISSING /var/lib, which only the real machine has: `--folder /var/lib`", ", 3 passed"]);
+    ran.has(1, &["MISSING /var/lib, which only the real machine has: `--folder /var/lib`", ", 4 passed"]);
     user.run(&format!("{TEST} lacks --seeds 1 --folder /var/lib")).has(0, &["1 passed"]);
     user.run("cargo tumult test --lib needs_the_shell --seeds 1").has(1, &["the test passes with `--env FROM_SHELL`"]);
 }

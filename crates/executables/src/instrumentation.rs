@@ -9,6 +9,7 @@
 use std::io;
 use std::ops::Range;
 use std::rc::Rc;
+use std::time::Duration;
 
 use libc::{MAP_ANONYMOUS, MAP_NORESERVE, MAP_PRIVATE, PROT_READ, PROT_WRITE};
 use tumult_base::{scale_draw, stable_hash};
@@ -32,6 +33,8 @@ const FUEL: usize = 24;
 const FREE_EDGES: u64 = 1_000_000;
 const SLICE_EDGES: u64 = 50_000;
 const SLICE_US: u64 = SLICE_EDGES / 1000;
+/// The CPU time for which a slice counts. The hooks make code about ten times slower.
+pub(crate) const SLICE_CPU_TIME: Duration = Duration::from_micros(10 * SLICE_US);
 const TABLE_LEN: usize = 32 << 20;
 /// The number of the system call, which Linux does not have.
 pub(crate) const CALL: libc::c_long = 0x746e;
@@ -112,11 +115,16 @@ impl Thread {
         true
     }
 
+    /// Returns whether the call of a hook reports the end of the fuel.
+    pub(crate) fn is_out_of_fuel(&self) -> bool {
+        self.context.registers.get().rsi == COMPUTES
+    }
+
     /// Handles the call of a hook before a load or a store, or at the end of the fuel. Other threads may run meanwhile.
     pub(crate) fn on_hook(&self) -> io::Result<()> {
         // The hook keeps its entry in `r10`.
         let Registers { rdi: address, rsi: operation, rdx: place, r10: entry, .. } = self.context.registers.get();
-        if operation == COMPUTES {
+        if self.is_out_of_fuel() {
             // The threads share the word, and one that was suspended at an access continues with its value.
             self.set_fuel(SLICE_EDGES)?;
             self.proxy.compute_for(SLICE_US);

@@ -16,6 +16,7 @@
 //! - `calls`: the system calls that only executables make
 //! - `vdso`: reads of the clocks without a call
 //! - `spins`: loops that wait for another thread without a call
+//! - `computation`: the limit for a thread that makes no call
 //! - `real_files`: the real files that a preparation has used, for its cache; `scans`: the results of searches in them
 //! - `frames`: the stack frames of signal handlers
 //! - `cpuid`: the fixed processor; `entropy`: its random numbers
@@ -36,6 +37,8 @@ mod atomics;
 mod calls;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod children;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod computation;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod confinement;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]

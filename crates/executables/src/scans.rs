@@ -38,6 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[expect(clippy::disallowed_methods, reason = "the test needs a real file")]
     fn whole_file_is_used_and_a_part_is_not() {
         let path = std::env::temp_dir().join(format!("tumult-scan-{}", std::process::id()));
         assert_eq!(read_or_write(&path, || vec![1, 2]), [1, 2]);

@@ -4,13 +4,9 @@ use std::cell::Cell;
 use std::ffi::{c_int, c_long};
 use std::io;
 use std::rc::Rc;
-use std::time::Duration;
 
-use tumult_interpose::fork;
 use tumult_linux::inspection;
 use tumult_linux::remote::{Proxy, Remote as _};
-use tumult_runtime::runtime::busy_thread;
-use tumult_runtime::runtime::executables::Limit;
 
 use crate::confinement::TICK;
 use crate::cpuid;
@@ -18,15 +14,11 @@ use crate::frames::Origin;
 use crate::instrumentation;
 use crate::process::Process;
 use crate::spins::Spin;
-use crate::stacks::InspectedThread;
+use crate::stacks::{InspectedThread, Samples};
 use crate::tracee::{Context, Registers, Stop};
 
 /// The length of the instruction `syscall`.
 const SYSCALL_LEN: u64 = 2;
-/// The limit for a computation if an instrumented build can follow, and if there are more threads than those of the harness and
-/// the test. The thread may be waiting for one of them.
-const SHORT_LIMIT: Duration = Duration::from_secs(2);
-const THREADS_OF_HARNESS: u64 = 2;
 
 /// One thread of an executable.
 pub(crate) struct Thread {
@@ -88,15 +80,25 @@ impl Thread {
     fn run_until_call(&self) -> io::Result<Option<c_long>> {
         // The first tick can come at once, so it counts for nothing.
         let (mut spin, mut ticks) = (Spin::default(), 0);
+        let (mut slices, mut samples) = (0, Samples::default());
         if !self.proxy.is_dismissed() {
             self.begin_computation()?;
         }
         while !self.proxy.is_dismissed() {
             self.prepare_hooks()?;
             self.prepare_breakpoints()?;
-            let stop = self.process.image().clocks().during(&self.proxy, || self.compute(&mut spin, &mut ticks))?;
+            let stop = self
+                .process
+                .image()
+                .clocks()
+                .during(&self.proxy, || self.compute(&mut spin, &mut ticks, &mut samples))?;
             match stop {
                 Stop::Call(instrumentation::CALL) => {
+                    // Slices take virtual time, so real time must not decide in which of them the run ends.
+                    if self.is_out_of_fuel() {
+                        (slices, ticks) = (slices + 1, 0);
+                        self.check_limits(slices, instrumentation::SLICE_CPU_TIME, &mut samples);
+                    }
                     self.on_hook()?;
                     self.start_handlers(None);
                 }
@@ -116,7 +118,7 @@ impl Thread {
 
     /// Lets the thread compute until it stops at a place that does not depend on real time. So it returns a tick only if the
     /// thread is spinning.
-    fn compute(&self, spin: &mut Spin, ticks: &mut u32) -> io::Result<Stop> {
+    fn compute(&self, spin: &mut Spin, ticks: &mut u32, samples: &mut Samples) -> io::Result<Stop> {
         if self.still_spins(spin)? {
             return Ok(Stop::Tick);
         }
@@ -130,32 +132,8 @@ impl Thread {
             {
                 return Ok(stop);
             }
-            self.check_limits(TICK * *ticks);
+            self.check_limits(*ticks, TICK, samples);
             *ticks += 1;
-        }
-    }
-
-    /// Warns of a thread that has `computed` without a call for long, and fails the run at the limit of the watchdog.
-    fn check_limits(&self, computed: Duration) {
-        let Some((warn, abort)) = busy_thread::limits() else { return };
-        let may_instrument = tumult_runtime::runtime::current().executables.borrow().may_instrument;
-        let abort =
-            if may_instrument && self.proxy.threads() > THREADS_OF_HARNESS { abort.min(SHORT_LIMIT) } else { abort };
-        let describe = |limit: Duration| {
-            let seconds = limit.as_secs_f64();
-            format!(
-                "a thread of `{}` has made no system call for {seconds} s of CPU time; a loop that \
-                 counts while it waits for another thread must yield or sleep (TUMULT_WATCHDOG sets the limit)",
-                self.process.executable()
-            )
-        };
-        if computed >= abort.max(TICK) {
-            inspection::note_failure(Limit::Watchdog(abort));
-            self.proxy.fail(describe(abort));
-        }
-        if computed.checked_sub(warn.max(TICK)).is_some_and(|late| late < TICK) {
-            // The place depends on real time, so the failure, which a replay compares, must not name it.
-            fork::print_now(format_args!("tumult: {}; it is at {}", describe(warn), self.place()));
         }
     }
 

@@ -64,6 +64,11 @@ pub fn note_failure(limit: Limit) {
     all.limit = Some(limit);
 }
 
+/// Notes the frames in which the thread of the calling proxy computes without end.
+pub fn note_loop(frames: Box<dyn ForeignStack>) {
+    runtime::current().executables.borrow_mut().endless_loop = me().map(|me| (name_in_reports(me), frames));
+}
+
 /// Notes that the process of `me` is about to end with a status in the format of `waitpid`. Children exit with an error, or
 /// get a signal to end, in the normal course of many programs.
 pub(crate) fn note_end(me: &Thread, status: c_int) {

@@ -154,6 +154,12 @@ mod repaired {
     }
 }
 
+#[test]
+fn endless() {
+    let step = |n: u64| n.wrapping_add(2);
+    _ = std::iter::successors(Some(u64::from(byte())), |n| Some(step(*n))).find(|n| n % 2 == 0); // endless
+}
+
 mod sharing {
     use super::*;
 
@@ -222,6 +228,12 @@ mod machine {
         let mut stream = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
         drop(listener.accept());
         assert!((0..8).any(|_| stream.write_all(&[0; 64 << 10]).is_err()));
+    }
+
+    #[test]
+    fn has_files_of_whole_blocks() {
+        let blocks = || std::os::unix::fs::MetadataExt::blocks(&fs::metadata("Cargo.toml").unwrap());
+        assert_eq!((blocks(), fs::read("Cargo.toml").is_ok(), blocks()), (8, true, 8));
     }
 
     #[test]

@@ -23,6 +23,7 @@ use tumult_runtime::runtime::{CodeLine, Locator, ThreadRow};
 
 use crate::core_file;
 use crate::process::Process;
+use crate::thread::Thread;
 use crate::tracee::{Context, Tracee};
 use module::Module;
 use unwind::Unwinder;
@@ -72,8 +73,7 @@ pub(crate) struct InspectedThread(pub(crate) Rc<Process>, pub(crate) Rc<Context>
 
 impl Inspector for InspectedThread {
     fn stack(&self) -> Box<dyn ForeignStack> {
-        let (image, registers) = (self.0.image(), self.1.registers.get());
-        Box::new(Stack(Unwinder::new(&image.tracee).map(|unwinder| unwinder.of_thread(&registers)).unwrap_or_default()))
+        Box::new(Stack::of(&self.0, &self.1))
     }
 
     fn tasks(&self) -> Vec<ThreadRow> {
@@ -116,7 +116,36 @@ fn goroutines(tracee: &Tracee) -> Vec<ThreadRow> {
     stacks.iter().filter_map(row).collect()
 }
 
+/// Stacks of a thread that computes.
+#[derive(Default)]
+pub(crate) struct Samples(Vec<Stack>);
+
+impl Samples {
+    pub(crate) fn add(&mut self, thread: &Thread) {
+        self.0.push(Stack::of(&thread.process, &thread.context));
+    }
+
+    /// Returns the frames that the thread has not left. The innermost one has the loop, or is called by it.
+    pub(crate) fn take_common(&mut self) -> Box<dyn ForeignStack> {
+        let all = std::mem::take(&mut self.0);
+        let deepest = all.iter().map(|it| &it.0[..]).max_by_key(|it| it.len()).unwrap_or_default();
+        let shared = |it: &Stack| it.0.iter().rev().zip(deepest.iter().rev()).take_while(|(a, b)| a == b).count();
+        // A stack that shares nothing could not be unwound.
+        let callers = all.iter().map(shared).filter(|count| *count > 0).min().unwrap_or(0);
+        // The calls of hooks often have no line.
+        let lacks_line = |it: &Address| Stack(vec![*it]).frames().any(|frame| matches!(frame.source, Some((_, 0))));
+        Box::new(Stack(
+            deepest[deepest.len().saturating_sub(callers + 1)..].iter().copied().skip_while(lacks_line).collect(),
+        ))
+    }
+}
+
 impl Stack {
+    fn of(process: &Process, context: &Context) -> Self {
+        let (image, registers) = (process.image(), context.registers.get());
+        Self(Unwinder::new(&image.tracee).map(|unwinder| unwinder.of_thread(&registers)).unwrap_or_default())
+    }
+
     fn frames(&self) -> impl Iterator<Item = Frame> {
         self.0.iter().flat_map(|address| {
             let unknown = || Frame { function: format!("{:#x}", address.value), source: None, origin: Origin::Unknown };

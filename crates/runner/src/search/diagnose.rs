@@ -125,7 +125,9 @@ impl Diagnosis<'_> {
             self.logs.print(&recorded);
             let plan = describe_faults(&recorded.faults);
             let details = Details { plan, ..self.describe_causes(&case.config, &recorded, failure) };
-            let details = with_source(details, self.source(&case.config, failure, None));
+            let source =
+                Source { why: recorded.executables.endless_loop.clone(), ..self.source(&case.config, failure, None) };
+            let details = with_source(details, source);
             return self.replay_and_report(case, failure, Details { note, ..details }, &[("as found", &recorded)]);
         };
         let signature = failure.signature();

@@ -30,6 +30,8 @@ const GO_LINES: usize = 20;
 /// The message of a panic follows it in at most this many lines, within this time.
 const MESSAGE_LINES: usize = 4;
 const MESSAGE_TIME: Duration = Duration::from_millis(1);
+/// Maximum number of frames of an endless loop in a report.
+const LOOP_FRAMES_MAX: usize = 4;
 /// Maximum number of characters of a line of output in a report.
 const LINE_LEN_MAX: usize = 200;
 
@@ -109,6 +111,8 @@ pub struct Executables {
     pub test_panicked_at: Option<Time>,
     /// Whether the command turns to an instrumented build if a thread computes for long.
     pub may_instrument: bool,
+    /// The name of a thread that computes without end, and the frames that it does not leave.
+    pub endless_loop: Option<(String, Box<dyn ForeignStack>)>,
     /// The real folder in which runs share the results of searches in code.
     pub scans: Option<PathBuf>,
     /// The steps of the threads.
@@ -132,11 +136,13 @@ pub struct ExecutablesOutcome {
     pub crashed: Vec<(u32, Time)>,
     /// The last output of each process, if the run also hangs.
     pub output: Vec<String>,
+    /// The lines that describe an endless computation.
+    pub endless_loop: Vec<String>,
     /// The limit at which the run has failed.
     pub limit: Option<Limit>,
     /// The steps of the threads, if the run has observed them.
     pub steps: Vec<Step>,
-    /// The names of the tests, if several have run in one process.
+    /// The names of the tests that have run in the process.
     pub tests: Vec<String>,
 }
 
@@ -245,6 +251,15 @@ impl Executables {
     pub fn describe_crashes(&self) -> Vec<String> {
         let describe = |entry: &Entry| tumult_interpose::outside(|| entry.describe(&Locator::new()));
         self.crashes.iter().flat_map(describe).collect()
+    }
+
+    /// Describes the endless loop, if there is one with lines.
+    pub fn describe_loop(&self) -> Vec<String> {
+        let Some((thread, frames)) = &self.endless_loop else { return vec![] };
+        let lines = tumult_interpose::outside(|| frames.code_lines(&Locator::new()));
+        let headline = lines.first().map(|_| format!("a loop: {thread} keeps computing within these functions"));
+        let rows = lines.iter().take(LOOP_FRAMES_MAX).map(|it| format!("  {}   {}", it.function, it.location));
+        headline.into_iter().chain(rows).collect()
     }
 
     /// Describes the last output of each process. `names` are those of all processes.

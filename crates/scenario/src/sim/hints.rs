@@ -38,6 +38,7 @@ impl Sim {
             tests: all.tests.clone(),
             files: all.files().to_vec(),
             crashes: reported.map(|_| all.describe_crashes()).unwrap_or_default(),
+            endless_loop: reported.map(|_| all.describe_loop()).unwrap_or_default(),
             crashed: reported.map(|_| all.crashed()).unwrap_or_default(),
             output: hang.map(|_| all.describe_output(&self.process_names())).unwrap_or_default(),
         }
