@@ -55,6 +55,7 @@ pub(super) struct Request {
 pub(super) struct Member {
     pub(super) name: String,
     pub(super) has_passed: bool,
+    pub(super) is_stress_test: bool,
 }
 
 impl Request {
@@ -125,7 +126,11 @@ impl Request {
             must_fail: test.must_fail,
             // The limit is that of one test.
             timeout: self.timeout.map(|limit| limit.saturating_mul(test.members.len().max(1) as u32)),
-            group: test.members.iter().map(|name| Member { name: name.clone(), has_passed: false }).collect(),
+            group: test
+                .members
+                .iter()
+                .map(|name| Member { name: name.clone(), has_passed: false, is_stress_test: false })
+                .collect(),
             ..self.clone()
         }
     }

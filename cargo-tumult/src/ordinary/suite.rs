@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use tumult_runner::search::census::Finding;
+use tumult_runner::search::census::{Finding, Tally};
 
 use super::args::{Build, Machine, Shown, Test};
 use super::host::Request;
@@ -168,5 +168,6 @@ pub(super) fn admit(group: &mut Request, single: &[Request], records: &[Record])
         let record = records.iter().find(|it| (&it.package, &it.test) == (&test.package, &test.name));
         let verdict = record.and_then(|it| it.verdict.as_ref()).filter(|it| it.seeds.is_some());
         group.group[index].has_passed = verdict.is_some_and(|it| matches!(it.finding, Finding::Passed | Finding::Slow));
+        group.group[index].is_stress_test = verdict.and_then(|it| it.seeds).is_some_and(Tally::is_stress_test);
     }
 }

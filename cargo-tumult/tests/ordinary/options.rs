@@ -93,3 +93,38 @@ fn tests_that_hang_only_together_fail() {
     let line = "TUMULT_WATCHDOG=1h,200ms RUST_TEST_THREADS=1 cargo tumult test --lib --seeds 1 --timeout 1s --no-vary all --vary tests";
     run_in(&User::new("hanging group"), "", source, line).has(1, &["1 failing together, 2 passed"]);
 }
+
+#[test]
+fn run_at_the_limit_of_real_time_shows_its_loop_and_its_output() {
+    let source = r#"fn step() { (0..99_999).for_each(drop); std::thread::yield_now() }
+        #[test] fn polls() { println!("begun"); loop { step() } }"#;
+    let line = "TUMULT_PATIENCE=1s cargo tumult test --lib --seeds 1 --no-native --no-vary all";
+    let said = ["`polls` of test keeps computing", "own::step src/lib.rs:1", "test begun", "the run has reached "];
+    run_in(&User::new("overdue"), "", source, line).has(1, &said);
+}
+
+#[test]
+fn alignment_of_the_stack_does_not_depend_on_the_variables() {
+    let (user, source) =
+        (User::new("aligned"), r#"fn main() { let a = 0; println!("at {}", &raw const a as usize % 128) }"#);
+    let [short, long] = [1, 50].map(|len: usize| {
+        let line = format!("cargo tumult test --lib --seed 1 --env PAD={}", "a".repeat(len));
+        run_in(&user, "[lib]\nharness = false", source, &line).line("at ").to_owned()
+    });
+    assert_eq!(short, long);
+}
+
+#[test]
+fn failure_with_thousands_of_stalls_replays_from_a_short_token() {
+    let source = "use std::{thread, time}; #[test] fn hopes() { let begun = time::Instant::now();
+        let work = || (0..20).for_each(|_| thread::sleep(time::Duration::from_millis(1)));
+        thread::scope(|scope| (0..300).for_each(|_| _ = scope.spawn(work))); assert!(begun.elapsed().as_millis() < 200) }";
+    let run = |user: &User, line: &str| {
+        run_in(user, "edition = '2021'", source, &format!("export TUMULT_EXPLAIN=off; {line}"))
+    };
+    let user = User::new("many stalls");
+    let found = run(&user, "cargo tumult test --lib --seeds 8 --no-vary atomics --deny-slow-threads");
+    let replay = found.has(1, &["1 failing with slow threads"]).line("REPLAY ");
+    assert!(replay.len() < 1000, "{replay}");
+    run(&user, replay).has(1, &["fails with seed", "SOUND replayed"]);
+}

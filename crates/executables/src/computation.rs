@@ -5,27 +5,76 @@ use std::time::Duration;
 use tumult_interpose::fork;
 use tumult_linux::inspection;
 use tumult_linux::remote::Remote as _;
-use tumult_runtime::runtime::busy_thread;
 use tumult_runtime::runtime::executables::Limit;
+use tumult_runtime::runtime::{self, busy_thread};
 
 use crate::confinement::TICK;
+use crate::spins::Spin;
 use crate::stacks::Samples;
 use crate::thread::Thread;
 
-/// The limit for a computation if an instrumented build can follow, and if there are more threads than those of the harness and
-/// the test. The thread may be waiting for one of them.
-const SHORT_LIMIT: Duration = Duration::from_secs(2);
-const THREADS_OF_HARNESS: u64 = 2;
-/// Number of stacks before the limit that are compared to find the loop.
-const SAMPLES: u32 = 32;
+/// The factor by which the hooks of an instrumented build slow code down, roughly.
+const SLOWDOWN: u64 = 10;
+
+/// The work of a thread since the last system call that has [ended](Thread::computes_beyond) a computation.
+#[derive(Default)]
+pub(crate) struct Computation {
+    pub(crate) spin: Spin,
+    /// Number of ticks since virtual time has last passed. The first one can come at once, so it counts for nothing.
+    pub(crate) ticks: u32,
+    /// Number of ticks before earlier waits in a loop.
+    earlier_ticks: u32,
+    /// The CPU time for which the slices of an instrumented program count.
+    slices: Duration,
+    samples: Samples,
+}
+
+impl Computation {
+    pub(crate) fn count_tick(&mut self, thread: &Thread) {
+        thread.check_limits(TICK * (self.earlier_ticks + self.ticks), TICK, &mut self.samples);
+        self.ticks += 1;
+    }
+
+    /// Suspends a spinning thread. It takes ticks to notice each wait, so threads that take many turns in this way are faster in
+    /// an instrumented build.
+    pub(crate) fn wait(&mut self, thread: &Thread) {
+        let ticks = std::mem::take(&mut self.ticks);
+        self.earlier_ticks = thread.short_limit().map_or(0, |_| self.earlier_ticks + ticks);
+        self.spin.waited_us = thread.proxy.spin(self.spin.waited_us);
+    }
+
+    /// Slices take virtual time, so real time must not decide in which of them the run ends.
+    pub(crate) fn count_slice(&mut self, thread: &Thread) {
+        let step = Duration::from_micros(SLOWDOWN * thread.slice_us());
+        (self.slices, self.ticks) = (self.slices + step, 0);
+        thread.check_limits(self.slices, step, &mut self.samples);
+    }
+}
 
 impl Thread {
-    /// Warns of a thread that has computed without a call for many `steps`, and fails the run at the limit of the watchdog.
-    pub(crate) fn check_limits(&self, steps: u32, step: Duration, samples: &mut Samples) {
+    /// Returns whether the process has more threads than those of a harness and its test.
+    pub(crate) fn may_wait_for_others(&self) -> bool {
+        self.proxy.threads() > 2
+    }
+
+    /// Returns whether a computation goes on after this call. The loop of a test that waits for another thread may allocate
+    /// memory and draw random numbers.
+    pub(crate) fn computes_beyond(&self, call: libc::c_long) -> bool {
+        use libc::{SYS_brk, SYS_getrandom, SYS_madvise, SYS_mmap, SYS_mprotect, SYS_mremap, SYS_munmap};
+        [SYS_brk, SYS_getrandom, SYS_madvise, SYS_mmap, SYS_mprotect, SYS_mremap, SYS_munmap].contains(&call)
+            && self.may_wait_for_others()
+            && self.proxy.is_ordinary_program()
+            && !runtime::current().executables.borrow().tests.is_empty()
+    }
+
+    fn short_limit(&self) -> Option<Duration> {
+        runtime::current().executables.borrow().short_limit.filter(|_| self.may_wait_for_others())
+    }
+
+    /// Warns of a thread that has `computed` for long, and fails the run at the limit of the watchdog. Call it after each `step`.
+    fn check_limits(&self, computed: Duration, step: Duration, samples: &mut Samples) {
         let Some((warn, abort)) = busy_thread::limits() else { return };
-        let may_instrument = tumult_runtime::runtime::current().executables.borrow().may_instrument;
-        let abort =
-            if may_instrument && self.proxy.threads() > THREADS_OF_HARNESS { abort.min(SHORT_LIMIT) } else { abort };
+        let abort = self.short_limit().map_or(abort, |short| short.min(abort));
         let describe = |limit: Duration| {
             let seconds = limit.as_secs_f64();
             format!(
@@ -34,12 +83,11 @@ impl Thread {
                 self.process.executable()
             )
         };
-        let computed = step * steps;
-        if computed + step * SAMPLES >= abort {
+        if computed + step * Samples::NEEDED >= abort {
             samples.add(self);
         }
         if computed >= abort.max(TICK) {
-            inspection::note_loop(samples.take_common());
+            inspection::note_loop(samples.usual_frames());
             inspection::note_failure(Limit::Watchdog(abort));
             self.proxy.fail(describe(abort));
         }

@@ -9,7 +9,6 @@
 use std::io;
 use std::ops::Range;
 use std::rc::Rc;
-use std::time::Duration;
 
 use libc::{MAP_ANONYMOUS, MAP_NORESERVE, MAP_PRIVATE, PROT_READ, PROT_WRITE};
 use tumult_base::{scale_draw, stable_hash};
@@ -29,12 +28,11 @@ pub(crate) const SECTION: &str = "tumult_hooks_1";
 /// The offsets of its third and fourth word. The hooks of earlier versions lack the fourth.
 const REPORTS_ACCESSES: usize = 16;
 const FUEL: usize = 24;
-/// The edges after a call that take no time, those of each further slice, and its duration. An edge takes a nanosecond.
+/// The edges after a call that take no time. Each further one takes a nanosecond.
 const FREE_EDGES: u64 = 1_000_000;
-const SLICE_EDGES: u64 = 50_000;
-const SLICE_US: u64 = SLICE_EDGES / 1000;
-/// The CPU time for which a slice counts. The hooks make code about ten times slower.
-pub(crate) const SLICE_CPU_TIME: Duration = Duration::from_micros(10 * SLICE_US);
+/// The duration of a slice of these, and the same beside other threads: a wait for one of them wastes the rest of its slice.
+const SLICE_US: u64 = 50;
+const SHARED_SLICE_US: u64 = 5;
 const TABLE_LEN: usize = 32 << 20;
 /// The number of the system call, which Linux does not have.
 pub(crate) const CALL: libc::c_long = 0x746e;
@@ -98,6 +96,11 @@ impl Thread {
         self.set_fuel(FREE_EDGES)
     }
 
+    /// Returns the virtual time for which the thread computes until it is out of fuel again.
+    pub(crate) fn slice_us(&self) -> u64 {
+        if self.may_wait_for_others() { SHARED_SLICE_US } else { SLICE_US }
+    }
+
     fn set_fuel(&self, edges: u64) -> io::Result<()> {
         let image = self.process.image();
         let hooks = image.hooks.get().filter(|hooks| hooks.has_fuel && self.proxy.is_ordinary_program());
@@ -126,9 +129,10 @@ impl Thread {
         let Registers { rdi: address, rsi: operation, rdx: place, r10: entry, .. } = self.context.registers.get();
         if self.is_out_of_fuel() {
             // The threads share the word, and one that was suspended at an access continues with its value.
-            self.set_fuel(SLICE_EDGES)?;
-            self.proxy.compute_for(SLICE_US);
-            return if self.proxy.is_dismissed() { Ok(()) } else { self.set_fuel(SLICE_EDGES) };
+            let span_us = self.slice_us();
+            self.set_fuel(span_us * 1000)?;
+            self.proxy.compute_for(span_us);
+            return if self.proxy.is_dismissed() { Ok(()) } else { self.set_fuel(span_us * 1000) };
         }
         let next = Entry(entry as u16).after_report(self.proxy.draw());
         self.update(|registers| registers.rax = next.0.into());

@@ -16,7 +16,7 @@
 //! - `calls`: the system calls that only executables make
 //! - `vdso`: reads of the clocks without a call
 //! - `spins`: loops that wait for another thread without a call
-//! - `computation`: the limit for a thread that makes no call
+//! - `computation`: the limit for a thread that makes no call; `overdue`: the end of a run at its limit of real time
 //! - `real_files`: the real files that a preparation has used, for its cache; `scans`: the results of searches in them
 //! - `frames`: the stack frames of signal handlers
 //! - `cpuid`: the fixed processor; `entropy`: its random numbers
@@ -68,6 +68,8 @@ mod libraries;
 mod loader;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod marks;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod overdue;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod process;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]

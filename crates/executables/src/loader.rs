@@ -74,7 +74,9 @@ pub(crate) fn load(process: &Process, proxy: &Proxy, program: &Program, context:
     image.launch.borrow_mut().auxiliary = auxiliary.to_vec();
     let words =
         [&[arguments.len() as u64][..], &arguments, &[0], &environment, &[0], auxiliary.as_flattened()].concat();
-    let stack = (top - size_of_val(&*words)) & !15;
+    // The depth of the stack is a part of the name of an atomic operation. Frames that are aligned to cache lines must not make it
+    // depend on the length of the variables.
+    let stack = (top - size_of_val(&*words)) & !255;
     tracee.write_words(stack, &words)?;
     tracee.reset(context, program.linker.as_ref().map_or(entry, |linker| linker_base.wrapping_add(linker.entry)), stack)
 }

@@ -111,9 +111,14 @@ impl Thread {
         let is_readable = tracee.read(self.context.registers.get().rip as usize, &mut code).is_ok();
         // `syscall`, `pushf`, `popf`, and the instructions for interrupts.
         let is_special = matches!(code, [0x0f, 0x05] | [0x9c | 0x9d | 0xcc | 0xcd | 0xf1, _] | [0x66, 0x9c | 0x9d]);
-        Ok(is_readable
-            && !is_special
-            && matches!(tracee.step(&self.context)?, Stop::Fault { signal: libc::SIGTRAP, code: libc::TRAP_TRACE, .. }))
+        if !is_readable || is_special {
+            return Ok(false);
+        }
+        match tracee.step(&self.context)? {
+            // The real thread has only left the last call of another thread.
+            Stop::Fault { signal: libc::SIGTRAP, code: libc::TRAP_BRKPT, .. } => self.step(),
+            stop => Ok(matches!(stop, Stop::Fault { signal: libc::SIGTRAP, code: libc::TRAP_TRACE, .. })),
+        }
     }
 
     fn state(&self) -> State {

@@ -7,14 +7,15 @@ use std::rc::Rc;
 
 use tumult_linux::inspection;
 use tumult_linux::remote::{Proxy, Remote as _};
+use tumult_runtime::runtime;
 
-use crate::confinement::TICK;
+use crate::computation::Computation;
 use crate::cpuid;
 use crate::frames::Origin;
 use crate::instrumentation;
+use crate::overdue;
 use crate::process::Process;
-use crate::spins::Spin;
-use crate::stacks::{InspectedThread, Samples};
+use crate::stacks::InspectedThread;
 use crate::tracee::{Context, Registers, Stop};
 
 /// The length of the instruction `syscall`.
@@ -43,12 +44,15 @@ impl Thread {
         self.first_stack.set(self.context.registers.get().rsp);
         inspection::inspect_by(Box::new(InspectedThread(Rc::clone(&self.process), Rc::clone(&self.context))));
         self.start_handlers(None);
-        while let Some(number) = self.run_until_call().unwrap_or_else(|error| self.lose_control(&error)) {
+        let mut work = None;
+        while let Some(number) = self.run_until_call(&mut work).unwrap_or_else(|error| self.lose_control(&error)) {
+            runtime::current().executables.borrow_mut().calls += u64::from(self.proxy.is_ordinary_program());
             let Registers { rdi, rsi, rdx, r10, r8, r9, .. } = self.context.registers.get();
             let result = self.system_call(number, [rdi, rsi, rdx, r10, r8, r9].map(|argument| argument as usize));
             self.update(|registers| registers.rax = result.unwrap_or_else(|error| -error as usize) as u64);
             self.proxy.finish_call();
             self.start_handlers(Some(number));
+            work.take_if(|_| !self.computes_beyond(number));
         }
         self.release_robust_mutexes();
     }
@@ -77,27 +81,19 @@ impl Thread {
     }
 
     /// Lets the thread compute, and returns the number of its next system call, or `None` if it was dismissed.
-    fn run_until_call(&self) -> io::Result<Option<c_long>> {
-        // The first tick can come at once, so it counts for nothing.
-        let (mut spin, mut ticks) = (Spin::default(), 0);
-        let (mut slices, mut samples) = (0, Samples::default());
-        if !self.proxy.is_dismissed() {
+    fn run_until_call(&self, work: &mut Option<Computation>) -> io::Result<Option<c_long>> {
+        if work.is_none() && !self.proxy.is_dismissed() {
             self.begin_computation()?;
         }
+        let work = work.get_or_insert_default();
         while !self.proxy.is_dismissed() {
             self.prepare_hooks()?;
             self.prepare_breakpoints()?;
-            let stop = self
-                .process
-                .image()
-                .clocks()
-                .during(&self.proxy, || self.compute(&mut spin, &mut ticks, &mut samples))?;
+            let stop = self.process.image().clocks().during(&self.proxy, || self.compute(work))?;
             match stop {
                 Stop::Call(instrumentation::CALL) => {
-                    // Slices take virtual time, so real time must not decide in which of them the run ends.
                     if self.is_out_of_fuel() {
-                        (slices, ticks) = (slices + 1, 0);
-                        self.check_limits(slices, instrumentation::SLICE_CPU_TIME, &mut samples);
+                        work.count_slice(self);
                     }
                     self.on_hook()?;
                     self.start_handlers(None);
@@ -108,7 +104,7 @@ impl Thread {
                 }
                 Stop::Fault { signal, code, address } => self.on_fault(signal, code, address),
                 Stop::Tick => {
-                    (spin.waited_us, ticks) = (self.proxy.spin(spin.waited_us), 0);
+                    work.wait(self);
                     self.start_handlers(None);
                 }
             }
@@ -118,22 +114,22 @@ impl Thread {
 
     /// Lets the thread compute until it stops at a place that does not depend on real time. So it returns a tick only if the
     /// thread is spinning.
-    fn compute(&self, spin: &mut Spin, ticks: &mut u32, samples: &mut Samples) -> io::Result<Stop> {
-        if self.still_spins(spin)? {
+    fn compute(&self, work: &mut Computation) -> io::Result<Stop> {
+        if self.still_spins(&mut work.spin)? {
             return Ok(Stop::Tick);
         }
         loop {
             let stop = self.proxy.while_remote_runs(|| self.process.image().tracee.run(&self.context))?;
+            overdue::on_stop(self, &stop);
             if matches!(stop, Stop::Call(instrumentation::CALL)) && self.on_edge() {
                 continue;
             }
             if !matches!(stop, Stop::Tick)
-                || self.proxy.while_remote_runs(|| self.is_spinning(*ticks as usize, spin))?
+                || self.proxy.while_remote_runs(|| self.is_spinning(work.ticks as usize, &mut work.spin))?
             {
                 return Ok(stop);
             }
-            self.check_limits(*ticks, TICK, samples);
-            *ticks += 1;
+            work.count_tick(self);
         }
     }
 

@@ -136,3 +136,9 @@ pub fn is_strict() -> bool {
 
 /// Whether this build answers libc's clocks and entropy from the simulation.
 pub const ANSWERED: bool = linux::ANSWERED;
+
+/// Skips the search for the atomic operations of this program, which takes as long as several short runs.
+pub fn simulate_only_executables() {
+    #[cfg(all(answers_libc, target_arch = "x86_64"))]
+    atomics::omit_stubs();
+}

@@ -165,11 +165,20 @@ fn named_stack(thread: &Thread) -> Option<(String, Box<dyn ForeignStack>)> {
 
 fn crash(me: &Thread, what: String) -> Crash {
     let process = &me.process;
-    let (machine, at) = runtime::with(|w| (w.processes.get(process.id).name.to_string(), w.now()));
+    let (who, at) = (name_of(process), runtime::with(|w| w.now()));
     runtime::current().stop_if(|moment| moment == Moment::Crash(process.id.0, at));
-    let who = match process.program_name() {
+    Crash { process: process.id, pid: process.pid(), at, who, what, stacks: named_stack(me).into_iter().collect() }
+}
+
+fn name_of(process: &Process) -> String {
+    let machine = runtime::with(|w| w.processes.get(process.id).name.to_string());
+    match process.program_name() {
         Some(program) if !process.is_first() => format!("`{program}` on {machine}"),
         _ => machine,
-    };
-    Crash { process: process.id, pid: process.pid(), at, who, what, stacks: named_stack(me).into_iter().collect() }
+    }
+}
+
+/// Returns the name of the calling thread and of its process.
+pub fn full_name() -> String {
+    me().map(|me| format!("{} of {}", name_in_reports(me), name_of(&me.process))).unwrap_or_default()
 }

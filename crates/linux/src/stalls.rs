@@ -23,6 +23,8 @@ const SPAN_SLOT: u64 = 6;
 const PLACE_SLOT: u64 = 5;
 /// As a variation, a stall has the probability of the first number, divided by the sum of the second and the thread's turns.
 const VARIED_ODDS: (u64, u64) = (3, 8);
+/// Such stalls begin only in this first part of a run. Those of thousands of threads would add up to the limit for a hang.
+const VARIED_SPAN: Duration = Duration::from_secs(120);
 /// Such a stall ends after one to two times this many suspensions of busy threads. A second of their work takes far longer to
 /// simulate.
 const BUSY_SUSPENSIONS: u64 = 128;
@@ -54,7 +56,8 @@ fn place_of_switch(me: &Thread) -> Option<StallPlace> {
     if !runtime::current().executables.borrow().varies(Variation::SlowThreads) {
         return Some(StallPlace::Switch);
     }
-    let turn = busy::can_be_delayed(me).then(|| me.calls.turns.replace(me.calls.turns.get() + 1))?;
+    let is_possible = busy::can_be_delayed(me) && runtime::with(|w| w.now().since_start()) < VARIED_SPAN;
+    let turn = is_possible.then(|| me.calls.turns.replace(me.calls.turns.get() + 1))?;
     let draw = me.choices.draw(turn, PLACE_SLOT);
     (scale_draw(draw, VARIED_ODDS.1 + turn) < VARIED_ODDS.0)
         .then_some(StallPlace::Drawn { hit: Fired::hit_of_suspension(me.number, draw) })

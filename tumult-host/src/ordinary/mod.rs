@@ -49,6 +49,7 @@ struct Judged {
 /// # Errors
 /// Returns the message for an invalid request, and for a test that could not start.
 pub(crate) fn run(request: &str) -> Result<Ended, String> {
+    tumult_interpose::simulate_only_executables();
     let request = Request::parse(request)?;
     let machine = simulation::machine(&request)?;
     let test = |sim: &mut Sim| simulation::run(sim, &request, &machine);
@@ -101,9 +102,7 @@ pub(crate) fn run(request: &str) -> Result<Ended, String> {
 
 /// Returns whether a thread has reached the limit for a computation, and nothing else has gone wrong.
 fn computes_too_long(census: &Census<'_>) -> bool {
-    let is_at_limit =
-        |it: &Failure| matches!(&it.cause, Cause::Error { message } if message.contains("TUMULT_WATCHDOG"));
-    census.tally().failed + census.tally().broken == 0 && census.failures().any(is_at_limit)
+    census.tally().failed + census.tally().broken == 0 && census.failures().any(Failure::is_at_watchdog)
 }
 
 /// Returns the part MISSING of a report: the variables and the paths that only the real machine has.

@@ -68,6 +68,7 @@ pub(super) struct Request {
 pub(super) struct Member {
     pub(super) name: String,
     pub(super) has_passed: bool,
+    pub(super) is_stress_test: bool,
 }
 
 impl Request {

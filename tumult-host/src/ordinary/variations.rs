@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use tumult_base::{Key, Seed, Stream, Variation, stable_hash};
 
-use super::request::Request;
+use super::request::{Member, Request};
 
 const SECOND_NS: u64 = 1_000_000_000;
 const DAY_NS: u64 = 86_400 * SECOND_NS;
@@ -11,6 +11,8 @@ const DAY_NS: u64 = 86_400 * SECOND_NS;
 const STALLS_MS: [u64; 2] = [256, 4096];
 /// The numbers of tests that run at a time, as on machines with that many cores.
 const TEST_THREADS: [u64; 6] = [1, 2, 4, 8, 16, 64];
+/// A stress test is in its group for one of this many seeds. All of them together would exceed the limit of real time.
+const STRESS_ODDS: u64 = 5;
 
 /// The values of `--vary`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
@@ -42,8 +44,13 @@ pub(super) fn draw(seed: Seed, request: &Request) -> Vec<Variation> {
             Kind::SlowThreads => STALLS_MS.get(fifth).copied().map(Variation::SlowThreads),
         }
     };
-    let tests = request.group.iter().filter(|member| member.has_passed).map(|member| of_test(&member.name));
+    let tests = request.group.iter().filter(|member| takes_part(member, seed)).map(|member| of_test(&member.name));
     tests.chain(request.varies.iter().filter_map(of_kind)).collect()
+}
+
+fn takes_part(member: &Member, seed: Seed) -> bool {
+    member.has_passed
+        && (!member.is_stress_test || Key::root(seed).child(&member.name).stream().below(STRESS_ODDS) == 0)
 }
 
 /// Returns the time after the usual start: any in the next week, or one just before a new second or a new day.
@@ -65,4 +72,19 @@ pub(super) fn of_test(name: &str) -> Variation {
 
 pub(super) fn of_variable(name: &str) -> Variation {
     Variation::Variable(stable_hash(name.as_bytes()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stress_test_takes_part_in_some_seeds_and_another_test_in_all() {
+        let seeds = |is_stress_test: bool| {
+            let member = Member { name: "a".into(), has_passed: true, is_stress_test };
+            (0..1000).filter(|n| takes_part(&member, Seed(*n))).count()
+        };
+        assert_eq!(seeds(false), 1000);
+        assert!((150..250).contains(&seeds(true)));
+    }
 }

@@ -192,6 +192,22 @@ mod computing {
     }
 
     #[test]
+    fn loop_allocates_while_it_waits() {
+        let sleeper = thread::spawn(|| thread::sleep(Duration::from_millis(5)));
+        while !sleeper.is_finished() {
+            std::hint::black_box(vec![0_u8; 40 << 20]).iter().take(50_000).for_each(|byte| assert_eq!(*byte, 0));
+        }
+    }
+
+    #[test]
+    fn spinning_threads_take_many_turns() {
+        static IS_ODD: AtomicBool = AtomicBool::new(false);
+        let play = |own: bool| (0..2_000).for_each(|_| while IS_ODD.compare_exchange(own, !own, SeqCst, SeqCst).is_err() {});
+        thread::spawn(move || play(true));
+        play(false);
+    }
+
+    #[test]
     fn takes_time() {
         let begun = Instant::now();
         (0..2_000_000_u64).for_each(|n| _ = std::hint::black_box(n));

@@ -121,22 +121,30 @@ fn goroutines(tracee: &Tracee) -> Vec<ThreadRow> {
 pub(crate) struct Samples(Vec<Stack>);
 
 impl Samples {
+    /// Number of stacks that are compared to find a loop.
+    pub(crate) const NEEDED: u32 = 32;
+
+    pub(crate) const fn count(&self) -> u32 {
+        self.0.len() as u32
+    }
+
     pub(crate) fn add(&mut self, thread: &Thread) {
         self.0.push(Stack::of(&thread.process, &thread.context));
     }
 
-    /// Returns the frames that the thread has not left. The innermost one has the loop, or is called by it.
-    pub(crate) fn take_common(&mut self) -> Box<dyn ForeignStack> {
-        let all = std::mem::take(&mut self.0);
-        let deepest = all.iter().map(|it| &it.0[..]).max_by_key(|it| it.len()).unwrap_or_default();
-        let shared = |it: &Stack| it.0.iter().rev().zip(deepest.iter().rev()).take_while(|(a, b)| a == b).count();
-        // A stack that shares nothing could not be unwound.
-        let callers = all.iter().map(shared).filter(|count| *count > 0).min().unwrap_or(0);
+    /// Returns the frames that most stacks share. The innermost one has the loop, or is called by it. All stacks of a task that
+    /// keeps waking itself share only its executor.
+    pub(crate) fn usual_frames(&self) -> Box<dyn ForeignStack> {
+        // The address in the innermost frame may differ.
+        let is_usual = |frames: &&[Address]| {
+            let callers = &frames[1..];
+            let sharing = self.0.iter().filter(|it| it.0.len() > callers.len() && it.0.ends_with(callers));
+            4 * sharing.count() >= 3 * self.0.len()
+        };
+        let usual = self.0.iter().filter_map(|it| (0..it.0.len()).map(|first| &it.0[first..]).find(is_usual));
         // The calls of hooks often have no line.
         let lacks_line = |it: &Address| Stack(vec![*it]).frames().any(|frame| matches!(frame.source, Some((_, 0))));
-        Box::new(Stack(
-            deepest[deepest.len().saturating_sub(callers + 1)..].iter().copied().skip_while(lacks_line).collect(),
-        ))
+        Box::new(Stack(usual.max_by_key(|it| it.len()).into_iter().flatten().copied().skip_while(lacks_line).collect()))
     }
 }
 

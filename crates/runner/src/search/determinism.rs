@@ -159,7 +159,7 @@ pub(super) fn interruption(failure: Option<&Failure>, killed_by: Option<i32>) ->
     let (failure, is_killed_from_outside) =
         (failure?, killed_by.is_some_and(|signal| OUTSIDE_SIGNALS.contains(&signal)));
     match &failure.cause {
-        Cause::Hung { .. } => Some(failure.cause.clone()),
+        cause if matches!(cause, Cause::Hung { .. }) || failure.is_at_watchdog() => Some(failure.cause.clone()),
         Cause::Crashed { how, .. } if is_killed_from_outside => Some(Cause::Simulator {
             what: format!(
                 "the run's process {how}, but not in another run of the same seed; unless the machine has run out of \

@@ -9,6 +9,9 @@ use tumult_runtime::runtime::busy_thread::{self, INTERVAL_MS, limits, polls, spe
 use tumult_runtime::runtime::isolation::isolated;
 use tumult_scenario::linux;
 
+/// The time in which a run with a busy executable notices that it is overdue, also on a busy machine.
+const NOTICE: Duration = Duration::from_millis(500);
+
 /// The current run of a series, as another thread sees it.
 #[derive(Debug, Default)]
 pub(super) struct WatchedRun {
@@ -78,7 +81,10 @@ impl WatchedRun {
                 return true;
             }
             if fork::is_overdue() {
-                busy_thread::give_up(self.thread.load(Ordering::Relaxed));
+                std::thread::sleep(NOTICE);
+                if !busy_thread::ENDS_ITSELF.load(Ordering::Relaxed) {
+                    busy_thread::give_up(self.thread.load(Ordering::Relaxed));
+                }
             }
             linux::check_threads();
         }

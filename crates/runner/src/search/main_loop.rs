@@ -36,6 +36,8 @@ pub(super) struct RunDigest {
     pub(super) seed: Seed,
     trace: TraceHash,
     pub(super) virtual_time: Duration,
+    /// Number of system calls, if it is an ordinary test.
+    pub(super) calls: u64,
     pub(super) failure: Option<Box<Failure>>,
     killed_by: Option<i32>,
     passed: PassedRun,
@@ -53,6 +55,7 @@ impl RunDigest {
             seed: outcome.seed,
             trace: outcome.trace,
             virtual_time: outcome.ended_at.since_start(),
+            calls: outcome.executables.calls,
             killed_by: outcome.killed_by,
             passed: PassedRun::of(&outcome),
             sites: outcome.sites,

@@ -6,7 +6,7 @@
 
 use std::backtrace::Backtrace;
 use std::fmt;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -19,6 +19,9 @@ use tumult_interpose::{Interruption, fork, heap_is_from_glibc, outside};
 const DEFAULT_LIMITS: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(60));
 /// Interval in milliseconds at which the threads of unmodified programs are checked.
 pub const INTERVAL_MS: u64 = 5;
+
+/// Set by a run that has exceeded its limit of real time, and will describe its executables and end its process.
+pub static ENDS_ITSELF: AtomicBool = AtomicBool::new(false);
 
 /// Returns the times after which a computation is reported and after which the program is aborted; `None` when
 /// disabled.

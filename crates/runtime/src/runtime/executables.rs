@@ -109,8 +109,10 @@ pub struct Executables {
     pub tests: Vec<String>,
     /// The time of the last panic of a test's own thread.
     pub test_panicked_at: Option<Time>,
-    /// Whether the command turns to an instrumented build if a thread computes for long.
-    pub may_instrument: bool,
+    /// The limit for a computation beside other threads, if an instrumented build can follow.
+    pub short_limit: Option<Duration>,
+    /// Number of system calls of an ordinary test, without those of its children.
+    pub calls: u64,
     /// The name of a thread that computes without end, and the frames that it does not leave.
     pub endless_loop: Option<(String, Box<dyn ForeignStack>)>,
     /// The real folder in which runs share the results of searches in code.
@@ -142,6 +144,8 @@ pub struct ExecutablesOutcome {
     pub limit: Option<Limit>,
     /// The steps of the threads, if the run has observed them.
     pub steps: Vec<Step>,
+    /// The last value of [`Executables::calls`].
+    pub calls: u64,
     /// The names of the tests that have run in the process.
     pub tests: Vec<String>,
 }
@@ -220,7 +224,10 @@ impl Executables {
 
     /// Of the output of the last crash, keeps only the lines before its panic that `is_relevant` accepts.
     pub fn trim_fatal_panic(&mut self, is_relevant: impl Fn(&str) -> bool) {
+        let is_captured = self.varies(Variation::Test);
         if let Some(entry) = self.crashes.last_mut() {
+            // The harness prints the panics of several tests at its end, so the stack is its own.
+            entry.crash.stacks.retain(|_| !is_captured);
             entry.output.truncate(entry.message.saturating_sub(1));
             entry.output.retain(|(_, text)| is_relevant(text));
             entry.message = entry.output.len();
@@ -253,13 +260,11 @@ impl Executables {
         self.crashes.iter().flat_map(describe).collect()
     }
 
-    /// Describes the endless loop, if there is one with lines.
+    /// Describes the endless loop, if there is one.
     pub fn describe_loop(&self) -> Vec<String> {
-        let Some((thread, frames)) = &self.endless_loop else { return vec![] };
-        let lines = tumult_interpose::outside(|| frames.code_lines(&Locator::new()));
-        let headline = lines.first().map(|_| format!("a loop: {thread} keeps computing within these functions"));
-        let rows = lines.iter().take(LOOP_FRAMES_MAX).map(|it| format!("  {}   {}", it.function, it.location));
-        headline.into_iter().chain(rows).collect()
+        let describe =
+            |(thread, frames): &(String, Box<dyn ForeignStack>)| describe_loop(&format!("a loop: {thread}"), &**frames);
+        tumult_interpose::outside(|| self.endless_loop.iter().flat_map(describe).collect())
     }
 
     /// Describes the last output of each process. `names` are those of all processes.
@@ -288,6 +293,16 @@ impl Entry {
         lines.extend(self.output.iter().map(|(at, text)| format!("    {:>12}  {}", at.to_string(), cut(text))));
         lines
     }
+}
+
+/// Describes a thread that spends its time in these frames. This reads the symbols of its executable.
+pub fn describe_loop(thread: &str, frames: &dyn ForeignStack) -> Vec<String> {
+    let locator = Locator::new();
+    let located: Vec<_> =
+        frames.code_lines(&locator).iter().map(|it| format!("{}   {}", it.function, it.location)).collect();
+    let lines = if located.is_empty() { frames.lines(&locator) } else { located };
+    let headline = lines.first().map(|_| format!("{thread} keeps computing within these functions"));
+    headline.into_iter().chain(lines.iter().take(LOOP_FRAMES_MAX).map(|line| format!("  {line}"))).collect()
 }
 
 /// Returns the last lines, or the first ones of the crash of a Go program, which name its reason and its goroutine.

@@ -208,6 +208,12 @@ impl Failure {
         }
     }
 
+    /// Returns whether a thread of an executable has reached the limit of CPU time for a computation.
+    #[doc(hidden)]
+    pub fn is_at_watchdog(&self) -> bool {
+        matches!(&self.cause, Cause::Error { message } if message.contains("TUMULT_WATCHDOG"))
+    }
+
     /// Returns whether the same run can be expected to fail again in the same way. This is not so if something outside
     /// the run affected it, or if the simulation did not run.
     #[doc(hidden)]

@@ -15,6 +15,12 @@ impl Sim {
         self.config.choices.variations()
     }
 
+    /// Returns whether the run has the faults of an earlier one, instead of drawing them.
+    #[doc(hidden)]
+    pub const fn is_repeated(&self) -> bool {
+        self.config.plan.is_some()
+    }
+
     /// Records the variations, and applies those that are settings of a process.
     #[doc(hidden)]
     pub fn apply_variations(&mut self, process: Process) {

@@ -38,6 +38,8 @@ const SLOW_FAILURES_MAX: u64 = 4;
 /// Maximum number of seeds that start together. The census ends only between such rounds, so its result does not depend on
 /// the number of jobs.
 const ROUND_MAX: u64 = 256;
+/// A run with more hits draws them again. Their list would not fit a command line, and a very long one is incomplete.
+const HITS_MAX: usize = 1000;
 /// Maximum number of other failures that a report names.
 const OTHERS_MAX: usize = 3;
 
@@ -186,6 +188,7 @@ impl<'a> Census<'a> {
 
     fn add(&mut self, case: u64, ending: Ending, digest: RunDigest) {
         self.tally.count(&ending);
+        self.tally.calls = self.tally.calls.max(digest.calls);
         self.endings.push(ending);
         self.digests.push((case, digest));
     }
@@ -359,7 +362,9 @@ fn digest(config: &SimConfig, outcome: RunOutcome) -> RunDigest {
             return Box::new(config.clone());
         }
         let mut config = SimConfig { plan: Some(outcome.plan.clone()), ..config.clone() };
-        config.choices.buggify = Some(outcome.fired.clone());
+        if outcome.fired.len() <= HITS_MAX {
+            config.choices.buggify = Some(outcome.fired.clone());
+        }
         Box::new(config)
     });
     let mut digest = RunDigest::of(outcome);

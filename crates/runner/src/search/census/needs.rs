@@ -22,8 +22,7 @@ impl Census<'_> {
     pub(super) fn try_without_stalls(&mut self, Settings { vary, .. }: Settings<'_>) {
         let Some((case, slow)) = &self.slow else { return };
         let seeds = (1..=SEEDS_WITHOUT_STALLS).map(|n| Seed(slow.seed.0.wrapping_add(n)));
-        let in_time = seeds.take_while(|_| self.runner.deadline.is_none_or(|at| Instant::now() < at));
-        let mut runs = in_time.map(|seed| self.run_varied(seed, &without_stalls(vary(seed))));
+        let mut runs = seeds.map(|seed| self.run_varied(seed, &without_stalls(vary(seed))));
         if let Some((ending, run)) = runs.find(|(ending, _)| *ending != Ending::Passed) {
             self.add(*case, ending, run);
         }

@@ -91,6 +91,9 @@ pub struct Tally {
     /// The number of passing seeds that fail with slow threads.
     #[serde(default)]
     pub slow: u64,
+    /// The most system calls in one seed.
+    #[serde(default)]
+    pub calls: u64,
 }
 
 impl Tally {
@@ -112,6 +115,11 @@ impl Tally {
     /// Returns whether the test has done nothing wrong in a seed.
     pub const fn has_good_seed(self) -> bool {
         self.passed > 0 || self.unsupported > 0
+    }
+
+    /// Returns whether a seed has made so many calls that it takes about half a second.
+    pub const fn is_stress_test(self) -> bool {
+        self.calls >= 20_000
     }
 
     /// Returns the finding, unless it depends on a native run.

@@ -89,6 +89,11 @@ pub fn adopt_code(descriptor: i32) {
     }
 }
 
+/// Leaves the code of this process unchanged.
+pub fn omit_stubs() {
+    let _ = FILE.set(None);
+}
+
 fn file(executable: &Executable) -> Option<&'static File> {
     let warn = |error: &io::Error| {
         let _ = writeln!(io::stderr(), "tumult: threads do not switch at atomic operations: {error}");

@@ -27,7 +27,7 @@ use std::cell::Cell;
 #[cfg(target_arch = "x86_64")]
 pub(super) use code::Code;
 #[cfg(target_arch = "x86_64")]
-pub use code::{adopt_code, code_descriptor};
+pub use code::{adopt_code, code_descriptor, omit_stubs};
 #[cfg(not(target_arch = "x86_64"))]
 pub(super) use elsewhere::Code;
 #[cfg(not(target_arch = "x86_64"))]
