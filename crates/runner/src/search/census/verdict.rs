@@ -117,7 +117,7 @@ impl Tally {
         self.passed > 0 || self.unsupported > 0
     }
 
-    /// Returns whether a seed has made so many calls that it takes about half a second.
+    /// Returns whether a seed has made enough calls to take about half a second.
     pub const fn is_stress_test(self) -> bool {
         self.calls >= 20_000
     }
