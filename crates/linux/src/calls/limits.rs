@@ -1,6 +1,6 @@
 //! Resource limits. Those of descriptors, of processes and of the size of files take effect.
 
-use std::ffi::c_uint;
+use std::ffi::{c_int, c_uint};
 
 use libc::{pid_t, rlimit};
 
@@ -52,6 +52,13 @@ pub(super) fn prlimit(
         }
     }
     into.write_optional(me, rlimit { rlim_cur: soft, rlim_max: hard })
+}
+
+/// Fails with EAGAIN if a process has set a limit of processes, and the threads of its machine have reached it. Root is exempt.
+pub(crate) fn check_room_for_thread(process: &Process) -> Result<(), c_int> {
+    let limit = process.identity.borrow().limits.get(&libc::RLIMIT_NPROC).map(|(soft, _)| *soft);
+    let is_reached = limit.is_some_and(|limit| u64::from(process.machine.threads.get()) >= limit);
+    if is_reached && process.credentials.borrow().user.real != 0 { Err(libc::EAGAIN) } else { Ok(()) }
 }
 
 /// Returns the soft and the hard limit of a resource: the one that was set, or else the default of Linux.

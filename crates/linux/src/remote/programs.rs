@@ -53,12 +53,7 @@ impl Proxy {
 
     /// Fails with EAGAIN if the user or the machine has its maximum number of processes.
     pub(super) fn check_room_for_child(&self) -> Result<(), c_int> {
-        let is_root = self.0.process.credentials.borrow().user.real == 0;
-        if !is_root
-            && u64::from(self.0.machine().threads.get()) >= limits::current(&self.0.process, libc::RLIMIT_NPROC).0
-        {
-            return Err(libc::EAGAIN);
-        }
+        limits::check_room_for_thread(&self.0.process)?;
         if self.0.machine().processes.borrow().len() < PROCESSES_MAX {
             return Ok(());
         }

@@ -150,6 +150,7 @@ impl Thread {
         attributes: *const libc::pthread_attr_t,
         site: Site,
     ) -> Result<Rc<Self>, i32> {
+        crate::calls::limits::check_room_for_thread(process)?;
         let thread = Self::new(process, entry);
         thread.begin(attributes)?;
         process.add(&thread);

@@ -2,6 +2,7 @@
 #include <dirent.h>
 #include <grp.h>
 #include <linux/capability.h>
+#include <sys/inotify.h>
 #include <sys/syscall.h>
 
 static void become(int id) {
@@ -48,8 +49,24 @@ CASE(permissions_are_enforced) {
     chmod("d", 0600);
     SHOW(access("d/f", F_OK));
     SHOW(chdir("d"));
+    SHOW(inotify_add_watch(inotify_init(), "d", IN_CREATE));
+    chmod("d", 0300);
+    SHOW(inotify_add_watch(inotify_init(), "d", IN_CREATE));
     chmod("d", 0700);
     SHOW(unlink("d/f"));
+}
+
+static void *end_at_once(void *nothing) {
+    return nothing;
+}
+
+CASE(limit_of_processes_counts_threads) {
+    pthread_t thread;
+    become(1000);
+    SHOW(pthread_create(&thread, NULL, end_at_once, NULL) ?: pthread_join(thread, NULL));
+    SHOW(setrlimit(RLIMIT_NPROC, &(struct rlimit){0, 0}));
+    SHOW(pthread_create(&thread, NULL, end_at_once, NULL));
+    SHOW(fork());
 }
 
 CASE(root_gives_up_its_privileges) {

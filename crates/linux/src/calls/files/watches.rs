@@ -6,7 +6,7 @@ use tumult_kernel::disk::Last;
 
 use super::locate;
 use crate::errno::Errno;
-use crate::files::{FileStatus, Inotify};
+use crate::files::{FileStatus, Inotify, permissions};
 use crate::memory::Ptr;
 use crate::thread::Thread;
 
@@ -37,6 +37,9 @@ pub(crate) fn inotify_add_watch(me: &Thread, fd: c_int, path: Ptr<u8>, mask: u32
     let stat = status.stat();
     if mask & libc::IN_ONLYDIR != 0 && stat.st_mode & libc::S_IFMT != libc::S_IFDIR {
         return Err(Errno(libc::ENOTDIR));
+    }
+    if matches!(&status, FileStatus::Disk(file, _) if !permissions::allows(me, file, libc::R_OK)) {
+        return Err(Errno(libc::EACCES));
     }
     // Numbers of files on the disk never have the highest bit.
     let elsewhere = if matches!(status, FileStatus::Disk(..)) { 0 } else { 1 << 63 };
