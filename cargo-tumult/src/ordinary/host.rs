@@ -44,6 +44,7 @@ pub(super) struct Request {
     pub(super) denies_slow_threads: bool,
     pub(super) varies: Vec<Kind>,
     pub(super) group: Vec<Member>,
+    pub(super) earlier: Vec<String>,
     pub(super) may_instrument: bool,
     pub(super) seeds: Option<u64>,
     must_fail: bool,

@@ -66,14 +66,12 @@ pub(crate) fn test(args: &Test) -> Result<ExitCode, Error> {
     args.search.jobs()?;
     let suite = suite(args, &workspace);
     let (tests, groups) = suite.select(args)?;
-    let (varied, begun) = (
-        results::varied(&tests, !groups.is_empty() && args.partition.is_none(), args.build.is_instrumented()),
-        Instant::now(),
-    );
+    let (has_groups, begun) = (!groups.is_empty() && args.partition.is_none(), Instant::now());
     let records = with_scans(&out, || run_suite(&suite, args, (&tests, groups), &out))?;
     merge::write_junit(&junit, &records)?;
     mark.finish()?;
     let not_run = tests.len() - records.iter().filter(|record| !listing::is_group(&record.test)).count();
+    let varied = results::varied(&tests, &records, has_groups, args.build.is_instrumented());
     conclude(&records, not_run, begun, &varied, args.search.message_format)
 }
 
@@ -137,7 +135,7 @@ pub(crate) fn exec(args: &Exec) -> Result<ExitCode, Error> {
     }
     let record = summaries::of_test(&out, PROGRAMS, &request.name, since);
     let record = record.ok_or_else(|| Error::new(format!("read the result in {}", out.display())))?;
-    conclude(&[record], 0, begun, &results::varied(&[request], false, false), format)
+    conclude(&[record], 0, begun, &results::varied(&[request], &[], false, false), format)
 }
 
 /// Repeats the run of a token, and returns whether it passes. A program has no `workspace`.

@@ -1,6 +1,6 @@
 //! Formats the results of a suite: one line for each test that did not pass, and a closing line.
 
-use tumult_runner::search::census::Finding;
+use tumult_runner::search::census::{Finding, Tally};
 
 use super::host::Request;
 use super::kinds::Kind;
@@ -58,7 +58,7 @@ pub(super) fn closing(records: &[Record]) -> String {
 }
 
 /// Returns the lines that say what the seeds of these requests have varied, and what they have not.
-pub(super) fn varied(requests: &[Request], has_groups: bool, is_instrumented: bool) -> String {
+pub(super) fn varied(requests: &[Request], records: &[Record], has_groups: bool, is_instrumented: bool) -> String {
     let (mut varied, mut fixed) = (vec!["the order of threads".to_owned(), "random bytes".to_owned()], vec![]);
     for kind in Kind::EACH {
         let has = |it: &&Request| it.varies.contains(&kind) || kind == Kind::SlowThreads && it.has_slow_threads();
@@ -68,6 +68,14 @@ pub(super) fn varied(requests: &[Request], has_groups: bool, is_instrumented: bo
             tests if tests == requests.len() => varied.push(kind.words().to_owned()),
             tests => varied.push(format!("{} (for {})", kind.words(), count(tests as u64, "test"))),
         }
+    }
+    let is_stress_test = |it: &&Record| {
+        !is_group(&it.test) && it.verdict.as_ref().and_then(|it| it.seeds).is_some_and(Tally::is_stress_test)
+    };
+    if let tests @ 1.. = records.iter().filter(is_stress_test).count()
+        && has_groups
+    {
+        fixed.push(format!("in most seeds, other tests beside {}", count(tests as u64, "stress test")));
     }
     let has_faults = requests.iter().any(|request| !request.faults.is_empty());
     for (is_on, words) in

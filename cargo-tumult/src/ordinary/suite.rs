@@ -50,7 +50,7 @@ impl Suite<'_> {
             return Err(Error::new(format!("find a test: {why}; `--list --include-ignored` prints all")));
         }
         let is_in_part = |(n, it): &(usize, Request)| args.partition.is_none_or(|part| part.contains(*n, &it.name));
-        let single: Vec<Request> =
+        let mut single: Vec<Request> =
             single.into_iter().enumerate().filter(is_in_part).map(|(_, request)| request).collect();
         if single.is_empty() {
             return Err(Error::new("find a test: this part has none; divide the tests into fewer parts"));
@@ -58,6 +58,7 @@ impl Suite<'_> {
         groups.retain(|group| {
             args.search.seed.is_none() && group.varies.contains(&Kind::Tests) && members(group, &single).count() > 1
         });
+        name_earlier_tests(&mut single, &groups);
         Ok((single, groups))
     }
 
@@ -160,6 +161,19 @@ const THREADS: &str = "RUST_TEST_THREADS";
 fn members<'a>(group: &'a Request, single: &'a [Request]) -> impl Iterator<Item = (usize, &'a Request)> {
     let fitting = single.iter().filter(|test| test.has_machine_of(group) && test.varies.contains(&Kind::Tests));
     fitting.filter_map(|test| Some((group.group.iter().position(|it| it.name == test.name_in_harness)?, test)))
+}
+
+/// Tells each test of the `groups` which others run just before it under `cargo test`.
+fn name_earlier_tests(single: &mut [Request], groups: &[Request]) {
+    const EARLIER_MAX: usize = 64;
+    for group in groups {
+        let names: Vec<String> = members(group, single).map(|(_, test)| test.name_in_harness.clone()).collect();
+        for test in single.iter_mut().filter(|test| test.has_machine_of(group)) {
+            if let Some(index) = names.iter().position(|name| *name == test.name_in_harness) {
+                test.earlier = names[index.saturating_sub(EARLIER_MAX)..index].to_vec();
+            }
+        }
+    }
 }
 
 /// Lets those members take part in a group that have passed alone, and are no simulations themselves.

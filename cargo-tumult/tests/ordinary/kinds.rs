@@ -69,6 +69,13 @@ fn shared_file_is_named_with_the_whole_names_of_its_tests() {
 }
 
 #[test]
+fn test_that_needs_an_earlier_one_names_it() {
+    let found = User::new("relying").run(&format!("{TEST} relying --seeds 1"));
+    found.has(1, &["2 always failing", "third_needs_the_first (passes after `relying::first_prepares`) "]);
+    assert_eq!(found.text.matches("MISSING another test").count(), 1, "{}", found.text);
+}
+
+#[test]
 fn repaired_twins_pass_and_repeat_their_traces() {
     let user = User::new("twins");
     user.run(&format!("export TUMULT_CHECK=all; {TEST} repaired --seeds 8 --deny-slow-threads"))

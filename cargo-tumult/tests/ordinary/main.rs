@@ -7,6 +7,7 @@ mod instrumented;
 mod kinds;
 mod options;
 mod programs;
+mod stress;
 mod tokens;
 mod verdicts;
 

@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::{Ran, User};
 
 /// Runs a line in a package of its own, whose manifest ends with `manifest`.
-fn run_in(user: &User, manifest: &str, source: &str, line: &str) -> Ran {
+pub(crate) fn run_in(user: &User, manifest: &str, source: &str, line: &str) -> Ran {
     fs::create_dir_all(user.0.join("src")).unwrap();
     for (path, text) in
         [("Cargo.toml", &*format!("[workspace]\n[package]\nname = 'own'\n{manifest}")), ("src/lib.rs", source)]

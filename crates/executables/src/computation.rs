@@ -22,8 +22,6 @@ pub(crate) struct Computation {
     pub(crate) spin: Spin,
     /// Number of ticks since virtual time has last passed. The first one can come at once, so it counts for nothing.
     pub(crate) ticks: u32,
-    /// Number of ticks before earlier waits in a loop.
-    earlier_ticks: u32,
     /// The CPU time for which the slices of an instrumented program count.
     slices: Duration,
     samples: Samples,
@@ -31,15 +29,19 @@ pub(crate) struct Computation {
 
 impl Computation {
     pub(crate) fn count_tick(&mut self, thread: &Thread) {
-        thread.check_limits(TICK * (self.earlier_ticks + self.ticks), TICK, &mut self.samples);
+        thread.check_limits(TICK * self.ticks, TICK, &mut self.samples);
         self.ticks += 1;
     }
 
-    /// Suspends a spinning thread. It takes ticks to notice each wait, so threads that take many turns in this way are faster in
-    /// an instrumented build.
+    /// Suspends a spinning thread. It takes a tick to notice a wait, and single steps to prove it, so a run with many waits is
+    /// faster in an instrumented build.
     pub(crate) fn wait(&mut self, thread: &Thread) {
-        let ticks = std::mem::take(&mut self.ticks);
-        self.earlier_ticks = thread.short_limit().map_or(0, |_| self.earlier_ticks + ticks);
+        self.ticks = 0;
+        if thread.short_limit().is_some() {
+            let total = runtime::current().executables.borrow().spin_time + TICK + self.spin.time_of_proof();
+            runtime::current().executables.borrow_mut().spin_time = total;
+            thread.check_limits(total, Duration::ZERO, &mut self.samples);
+        }
         self.spin.waited_us = thread.proxy.spin(self.spin.waited_us);
     }
 

@@ -91,9 +91,11 @@ impl Thread {
         Ok(())
     }
 
-    /// Gives the thread of an ordinary test the fuel with which it begins after a call.
+    /// Gives the thread of an ordinary test the fuel with which it begins after a call. One that has used it up before may
+    /// be waiting for another thread again, and would waste all of it.
     pub(crate) fn begin_computation(&self) -> io::Result<()> {
-        self.set_fuel(FREE_EDGES)
+        let may_wait = self.has_computed.get() && self.may_wait_for_others();
+        self.set_fuel(if may_wait { SHARED_SLICE_US * 1000 } else { FREE_EDGES })
     }
 
     /// Returns the virtual time for which the thread computes until it is out of fuel again.
@@ -128,6 +130,7 @@ impl Thread {
         // The hook keeps its entry in `r10`.
         let Registers { rdi: address, rsi: operation, rdx: place, r10: entry, .. } = self.context.registers.get();
         if self.is_out_of_fuel() {
+            self.has_computed.set(true);
             // The threads share the word, and one that was suspended at an access continues with its value.
             let span_us = self.slice_us();
             self.set_fuel(span_us * 1000)?;

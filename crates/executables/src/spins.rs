@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::time::Duration;
 
 use yaxpeax_arch::LengthedInstruction as _;
 use yaxpeax_x86::long_mode::{InstDecoder, Operand, RegSpec};
@@ -13,7 +14,7 @@ use yaxpeax_x86::long_mode::{InstDecoder, Operand, RegSpec};
 use crate::frames::saved;
 use crate::space::PAGE;
 use crate::thread::Thread;
-use crate::tracee::{Stop, numbered};
+use crate::tracee::{STOP, Stop, numbered};
 
 /// Maximum number of instructions in a round.
 const ROUND_LEN_MAX: usize = 4096;
@@ -33,6 +34,13 @@ pub(crate) struct Spin {
     /// The states of its loop, from the one at which it is stopped. Empty if it is not spinning.
     round: Vec<State>,
     pub(crate) waited_us: u64,
+}
+
+impl Spin {
+    /// Returns the CPU time of the two rounds that show that the thread spins.
+    pub(crate) fn time_of_proof(&self) -> Duration {
+        STOP * 2 * self.round.len() as u32
+    }
 }
 
 impl Thread {

@@ -10,13 +10,14 @@ use tumult_linux::remote::{Proxy, Remote as _};
 use tumult_runtime::runtime;
 
 use crate::computation::Computation;
+use crate::confinement::TICK;
 use crate::cpuid;
 use crate::frames::Origin;
 use crate::instrumentation;
 use crate::overdue;
 use crate::process::Process;
 use crate::stacks::InspectedThread;
-use crate::tracee::{Context, Registers, Stop};
+use crate::tracee::{Context, Registers, STOP, Stop};
 
 /// The length of the instruction `syscall`.
 const SYSCALL_LEN: u64 = 2;
@@ -32,11 +33,14 @@ pub(crate) struct Thread {
     pub(crate) robust_list: Cell<usize>,
     /// The stack pointer at its start.
     pub(crate) first_stack: Cell<u64>,
+    /// Whether it has used up the free edges of an instrumented build.
+    pub(crate) has_computed: Cell<bool>,
 }
 
 impl Thread {
     pub(crate) const fn new(process: Rc<Process>, proxy: Proxy, context: Rc<Context>) -> Self {
-        Self { process, proxy, context, end_word: Cell::new(0), robust_list: Cell::new(0), first_stack: Cell::new(0) }
+        let (end_word, robust_list, first_stack) = (Cell::new(0), Cell::new(0), Cell::new(0));
+        Self { process, proxy, context, end_word, robust_list, first_stack, has_computed: Cell::new(false) }
     }
 
     /// Runs the thread until it is dismissed. If the whole machine ends, this never returns.
@@ -120,6 +124,7 @@ impl Thread {
         }
         loop {
             let stop = self.proxy.while_remote_runs(|| self.process.image().tracee.run(&self.context))?;
+            runtime::current().executables.borrow_mut().cost += if matches!(stop, Stop::Tick) { TICK } else { STOP };
             overdue::on_stop(self, &stop);
             if matches!(stop, Stop::Call(instrumentation::CALL)) && self.on_edge() {
                 continue;

@@ -6,6 +6,7 @@ use std::io;
 use std::mem::MaybeUninit;
 use std::ptr;
 use std::rc::Rc;
+use std::time::Duration;
 
 use libc::{iovec, pid_t};
 use tumult_interpose::outside;
@@ -15,6 +16,8 @@ pub(crate) type Registers = libc::user_regs_struct;
 
 /// The instructions `syscall` and `int3`, with which the simulator makes a real call in the process.
 pub(crate) const CALL_AND_TRAP: [u8; 3] = [0x0f, 0x05, 0xcc];
+/// The CPU time of a stop, such as a system call or a single step, roughly.
+pub(crate) const STOP: Duration = Duration::from_micros(20);
 /// The value of `orig_rax` with which the kernel neither executes nor restarts a call.
 const NO_CALL: u64 = u64::MAX;
 /// The register set of `xsave`.

@@ -20,6 +20,7 @@ use std::pin::pin;
 use std::task::Poll;
 use std::time::Duration;
 
+use super::ordinary::is_in_stress_loop;
 use super::thread::Thread;
 use super::wait::{block_on, others_are_ready, yield_now};
 use tumult_base::Time;
@@ -40,6 +41,8 @@ const FREE_READS: u32 = 256;
 const FREE_YIELDS: u32 = 16;
 /// After this many microseconds of yields, a thread gets no more free ones.
 const FREE_YIELDS_END_US: u64 = 256;
+/// Maximum number of times that a yield in the loop of a stress test asks the schedule for another thread.
+const HANDOVER_TRIES: u32 = 8;
 /// Each suspension of a spinning thread lasts for its whole wait so far, divided by this number.
 const SPIN_DIVISOR: u64 = 8;
 
@@ -179,14 +182,16 @@ pub(super) fn yield_to_others(me: &Thread) {
     let mut polling = me.polling.get();
     let (now, limit) = runtime::with(|w| (w.now(), w.config().microstep_limit));
     let has_free_yields = polling.time.total_us < FREE_YIELDS_END_US;
-    let yields = if has_free_yields { me.count_yield(now) } else { u32::MAX };
+    // Only time can end such a wait, so each of its first calls replaces a batch.
+    let is_futile = has_free_yields && is_in_stress_loop(me) && !others_are_ready(me);
+    let yields = if has_free_yields && !is_futile { me.count_yield(now) } else { u32::MAX };
     if yields > FREE_YIELDS / 2 {
         me.machine().suspensions.end();
     }
     if yields <= FREE_YIELDS {
-        return yield_now(me);
+        return hand_over(me);
     }
-    let yield_us = 1 + polling.time.total_us / limit.div_ceil(2).max(1);
+    let yield_us = (1 + polling.time.total_us / limit.div_ceil(2).max(1)).max(if is_futile { BATCH } else { 0 });
     polling.time = polling.time.plus(yield_us);
     let sleeps = has_free_yields || polling.time.pending_us / BATCH >= yield_us;
     let span_us = if sleeps { std::mem::take(&mut polling.time.pending_us) } else { 0 };
@@ -194,7 +199,19 @@ pub(super) fn yield_to_others(me: &Thread) {
     if sleeps {
         suspend(me, span_us);
     } else if others_are_ready(me) {
+        hand_over(me);
+    }
+}
+
+/// Yields. The schedule can choose the same thread again, which in the loop of a stress test would only repeat its call.
+fn hand_over(me: &Thread) {
+    let turns_of_others = || me.machine().turns.get().wrapping_sub(me.turns.get());
+    let before = turns_of_others();
+    for _ in 0..if is_in_stress_loop(me) { HANDOVER_TRIES } else { 1 } {
         yield_now(me);
+        if turns_of_others() != before {
+            return;
+        }
     }
 }
 

@@ -9,6 +9,7 @@ use super::busy;
 use super::errno::Errno;
 use super::inspection::LongWait;
 use super::object::WaitMode;
+use super::ordinary::is_in_stress_loop;
 use super::signals;
 use super::thread::{Thread, me};
 use tumult_base::EARLY_WAKE;
@@ -170,6 +171,8 @@ pub(super) fn sleep_ns(ns: u64, call: &'static str) {
 
 /// Under a random schedule, one of this many calls lets other threads of the process run first.
 const PREEMPTION_ODDS: u64 = 4;
+/// The same in the loop of a stress test.
+const STRESS_PREEMPTION_ODDS: u64 = 64;
 
 /// Preemption point at a call that does not wait; the schedule decides whether other threads of the process run first.
 /// The thread does not yield when no other one is ready, since only it can make another one ready at this instant.
@@ -199,6 +202,7 @@ pub(super) fn others_are_ready(me: &Thread) -> bool {
 fn yields(me: &Thread, schedule: Schedule) -> bool {
     match schedule {
         Schedule::Fifo => false,
+        Schedule::Random if is_in_stress_loop(me) => me.draw().is_multiple_of(STRESS_PREEMPTION_ODDS),
         Schedule::Random => me.draw().is_multiple_of(PREEMPTION_ODDS),
         // By priority: the thread with the highest priority continues.
         Schedule::Pct(_) => true,

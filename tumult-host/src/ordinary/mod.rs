@@ -85,10 +85,10 @@ pub(crate) fn run(request: &str) -> Result<Ended, String> {
         Some(_) => examine(&mut census, Finding::Flaky),
         None => judge_by_native_run(&mut census, &request)?,
     };
+    // Each further run up to the time limit takes seconds.
+    let hangs = census.failures().any(|it| matches!(it.cause, Cause::TimeLimit { .. }));
     let may_differ = judged.finding == Finding::Differs || judged.finding == Finding::Failing && !request.runs_natively;
     if may_differ && request.is_test && census.tally().overran == 0 {
-        // Each further run up to the time limit takes seconds.
-        let hangs = census.failures().any(|it| matches!(it.cause, Cause::TimeLimit { .. }));
         let missing = if hangs { String::new() } else { missing_parts(&census, &machine) };
         // The test may expect that its computation takes time.
         if missing.is_empty() && request.may_instrument && judged.finding == Finding::Differs {
@@ -97,7 +97,22 @@ pub(crate) fn run(request: &str) -> Result<Ended, String> {
         }
         judged.report.get_or_insert_default().push_str(&missing);
     }
+    if judged.finding == Finding::Failing && !hangs && census.tally().overran == 0 {
+        name_needed_tests(&census, &request, &mut judged);
+    }
     finish(census, &request, judged, has_seeds).map(Ended::from)
+}
+
+/// Adds the earlier tests to the verdict, if the test passes only after some of them.
+fn name_needed_tests(census: &Census<'_>, request: &Request, judged: &mut Judged) {
+    let needed = census.passes_with(request.earlier.iter().map(|name| variations::of_test(name)).collect());
+    let names = request.earlier.iter().filter(|name| needed.contains(&variations::of_test(name)));
+    let names = names.map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ");
+    if !names.is_empty() {
+        judged.reason.insert_str(0, &format!("(passes after {names}) "));
+        let line = format!(" MISSING another test: it fails alone, and passes after {names} in one process\n");
+        judged.report.get_or_insert_default().push_str(&line);
+    }
 }
 
 /// Returns whether a thread has reached the limit for a computation, and nothing else has gone wrong.

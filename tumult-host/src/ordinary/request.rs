@@ -50,6 +50,9 @@ pub(super) struct Request {
     /// The tests that can run together, if the request is not for a single one.
     #[serde(default)]
     pub(super) group: Vec<Member>,
+    /// The tests that run before a single one under `cargo test`. One of them may prepare something that it needs.
+    #[serde(default)]
+    pub(super) earlier: Vec<String>,
     /// Whether the command would repeat the request with an instrumented build.
     #[serde(default)]
     pub(super) may_instrument: bool,

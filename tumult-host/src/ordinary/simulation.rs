@@ -64,15 +64,15 @@ fn declare(sim: &mut Sim, request: &Request, machine: &Machine) -> Process {
     } else {
         process::command(&request.program).args(&request.arguments)
     };
+    let names = request.group.iter().map(|member| &member.name).chain(&request.earlier);
+    let mut names: Vec<String> = names.filter(|name| chosen.contains(&variations::of_test(name))).cloned().collect();
     if request.is_group() {
-        let names = request.group.iter().map(|member| member.name.clone());
-        let names: Vec<String> = names.filter(|name| chosen.contains(&variations::of_test(name))).collect();
         let threads = chosen.iter().find_map(|it| if let Variation::TestThreads(n) = it { Some(*n) } else { None });
-        command = command.arg(format!("--test-threads={}", threads.unwrap_or(1))).args(&names);
-        sim.inner().executables.borrow_mut().tests = names;
-    } else if request.is_test {
-        sim.inner().executables.borrow_mut().tests = vec![request.name_in_harness.clone()];
+        command = command.arg(format!("--test-threads={}", threads.unwrap_or(1)));
     }
+    command = command.args(&names);
+    names.extend((request.is_test && !request.is_group()).then(|| request.name_in_harness.clone()));
+    sim.inner().executables.borrow_mut().tests = names;
     command =
         command.envs(machine.withheld.iter().filter(|it| chosen.contains(&variations::of_variable(&it.0))).cloned());
     command = machine.readable.iter().fold(command, process::Command::read_only);
@@ -81,7 +81,7 @@ fn declare(sim: &mut Sim, request: &Request, machine: &Machine) -> Process {
     sim.ordinary_machine(process, &machine.ordinary);
     sim.apply_variations(process);
     let limit = if sim.is_repeated() { REPEATED_LIMIT } else { SHORT_LIMIT };
-    sim.inner().executables.borrow_mut().short_limit = request.may_instrument.then_some(limit);
+    sim.inner().executables.borrow_mut().short_limit = (request.may_instrument && !request.is_group()).then_some(limit);
     sim.inner().executables.borrow_mut().scans.clone_from(&machine.scans);
     if request.is_test {
         sim.protect_root_folder(process);

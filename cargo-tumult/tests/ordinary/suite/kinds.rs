@@ -179,6 +179,30 @@ mod sharing {
     }
 }
 
+mod relying {
+    use super::*;
+
+    static IS_PREPARED: AtomicBool = AtomicBool::new(false);
+
+    #[test]
+    fn first_prepares() {
+        IS_PREPARED.store(true, SeqCst);
+    }
+
+    #[test]
+    fn second_is_unrelated() {}
+
+    #[test]
+    fn third_needs_the_first() {
+        assert!(IS_PREPARED.load(SeqCst));
+    }
+
+    #[test]
+    fn very_broken() {
+        panic!("whatever has run");
+    }
+}
+
 mod computing {
     use super::*;
 
@@ -202,7 +226,12 @@ mod computing {
     #[test]
     fn spinning_threads_take_many_turns() {
         static IS_ODD: AtomicBool = AtomicBool::new(false);
-        let play = |own: bool| (0..2_000).for_each(|_| while IS_ODD.compare_exchange(own, !own, SeqCst, SeqCst).is_err() {});
+        let play = |own: bool| {
+            for _ in 0..2_000 {
+                while IS_ODD.compare_exchange(own, !own, SeqCst, SeqCst).is_err() {}
+                assert!(std::process::id() > 0);
+            }
+        };
         thread::spawn(move || play(true));
         play(false);
     }

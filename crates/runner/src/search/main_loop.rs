@@ -38,6 +38,8 @@ pub(super) struct RunDigest {
     pub(super) virtual_time: Duration,
     /// Number of system calls, if it is an ordinary test.
     pub(super) calls: u64,
+    /// An estimate of the CPU time of its executables.
+    pub(super) cost: Duration,
     pub(super) failure: Option<Box<Failure>>,
     killed_by: Option<i32>,
     passed: PassedRun,
@@ -56,6 +58,7 @@ impl RunDigest {
             trace: outcome.trace,
             virtual_time: outcome.ended_at.since_start(),
             calls: outcome.executables.calls,
+            cost: outcome.executables.cost,
             killed_by: outcome.killed_by,
             passed: PassedRun::of(&outcome),
             sites: outcome.sites,

@@ -18,6 +18,8 @@ use tumult_base::{ProcessId, Time, Variation, VecMap};
 pub const PROCESSOR: &str = "/proc/cpuinfo";
 /// The time limits of waits that are no polling. A longer one stands for a wait without end.
 pub const LONG_WAITS: Range<Duration> = Duration::from_secs(120)..Duration::from_secs(10 * 365 * 86_400);
+/// The system calls from which an ordinary test is a stress test. They take about half a second.
+pub const STRESS_CALLS: u64 = 20_000;
 
 /// Maximum number of different crashes. A further one replaces the last.
 const CRASHES_MAX: usize = 4;
@@ -111,9 +113,13 @@ pub struct Executables {
     pub test_panicked_at: Option<Time>,
     /// The limit for a computation beside other threads, if an instrumented build can follow.
     pub short_limit: Option<Duration>,
+    /// The CPU time that it has taken to notice and to prove waits in loops, roughly. It counts towards that limit.
+    pub spin_time: Duration,
     /// Number of system calls of an ordinary test, without those of its children.
     pub calls: u64,
-    /// The name of a thread that computes without end, and the frames that it does not leave.
+    /// An estimate of the CPU time of all executables, from the number of their stops. The load of the machine does not change it.
+    pub cost: Duration,
+    /// The name of a thread that computes without end, and the frames in which it spends most of its time.
     pub endless_loop: Option<(String, Box<dyn ForeignStack>)>,
     /// The real folder in which runs share the results of searches in code.
     pub scans: Option<PathBuf>,
@@ -146,6 +152,8 @@ pub struct ExecutablesOutcome {
     pub steps: Vec<Step>,
     /// The last value of [`Executables::calls`].
     pub calls: u64,
+    /// The last value of [`Executables::cost`].
+    pub cost: Duration,
     /// The names of the tests that have run in the process.
     pub tests: Vec<String>,
 }
@@ -154,6 +162,11 @@ impl Executables {
     /// Returns whether the run has a variation of this kind.
     pub fn varies(&self, kind: fn(u64) -> Variation) -> bool {
         self.variations.iter().any(|it| std::mem::discriminant(it) == std::mem::discriminant(&kind(0)))
+    }
+
+    /// Returns whether the run is one of tests, and these have made [`STRESS_CALLS`] on average.
+    pub const fn is_stress_test(&self) -> bool {
+        !self.tests.is_empty() && self.calls >= STRESS_CALLS * self.tests.len() as u64
     }
 
     /// Returns the time within which one step of a panic follows another: the `usual` one, unless threads stall.

@@ -36,6 +36,7 @@ impl Sim {
             limit: all.limit.clone().or_else(refusal),
             steps: all.steps.resolve(),
             calls: all.calls,
+            cost: all.cost,
             tests: all.tests.clone(),
             files: all.files().to_vec(),
             crashes: reported.map(|_| all.describe_crashes()).unwrap_or_default(),

@@ -139,10 +139,11 @@ impl<'a> Census<'a> {
     }
 
     fn needs_more_seeds(&self) -> bool {
-        let at_limit = self.failures().filter(|failure| matches!(failure.cause, Cause::TimeLimit { .. })).count();
+        let is_at_limit =
+            |it: &&Failure| matches!(it.cause, Cause::TimeLimit { .. } | Cause::Hung { .. }) || it.is_at_watchdog();
         self.repeated.is_none()
             && self.tally.failures() < FAILURES_MAX
-            && self.tally.overran + (at_limit as u64) < SLOW_FAILURES_MAX
+            && (self.failures().filter(is_at_limit).count() as u64) < SLOW_FAILURES_MAX
             && (self.tally.overran == 0 || self.tally.finding().is_none())
             // One seed shows whether the test is a simulation itself, which can make that search.
             && (self.digests.is_empty() || self.other_search().is_none())
@@ -191,6 +192,9 @@ impl<'a> Census<'a> {
         self.tally.calls = self.tally.calls.max(digest.calls);
         self.endings.push(ending);
         self.digests.push((case, digest));
+        if self.tally.overran > 0 {
+            self.excuse_long_runs();
+        }
     }
 
     /// Returns the number of runs.

@@ -1,4 +1,5 @@
-//! Finds what the failure of a census needs: stalls, other tests, or the absence of something that the real machine has.
+//! Finds what the failure of a census needs: stalls, other tests, more real time, or the absence of something that
+//! the real machine has.
 
 use std::time::Instant;
 
@@ -7,6 +8,7 @@ use crate::search::explain::source::observe;
 use crate::search::main_loop::RunDigest;
 use crate::search::shrink::ddmin;
 use tumult_base::{Seed, Variation};
+use tumult_runtime::runtime::Cause;
 use tumult_runtime::runtime::steps::Act;
 
 /// Number of seeds that are tried for a set of tests, because each set has other schedules.
@@ -15,8 +17,30 @@ const SEEDS_PER_SET: u64 = 6;
 const SEEDS_ALONE: u64 = 64;
 /// Number of further seeds that must pass without stalls, before stalls count as the cause of a failure.
 const SEEDS_WITHOUT_STALLS: u64 = 16;
+/// A run counts as hung only if its limit of real time is this many times the time of a passing run.
+const HANG_FACTOR: u32 = 10;
 
 impl Census<'_> {
+    /// Counts the runs at the limit of real time as unsupported, if a passing run takes a good part of that limit too. The work
+    /// of a stress test differs from seed to seed.
+    pub(super) fn excuse_long_runs(&mut self) {
+        let exceeded = |run: &RunDigest| match run.failure.as_ref()?.cause {
+            Cause::Hung { patience, .. } => Some(patience),
+            _ => None,
+        };
+        let passing = self.digests.iter().filter(|(_, run)| run.failure.is_none());
+        let longest = passing.map(|(_, run)| run.cost).max().unwrap_or_default();
+        for (ending, (_, run)) in self.endings.iter_mut().zip(&self.digests) {
+            if let Ending::Overran(limit) = ending
+                && exceeded(run).is_some_and(|patience| patience < longest * HANG_FACTOR)
+            {
+                *ending = Ending::Unsupported(std::mem::take(limit));
+                self.tally.overran -= 1;
+                self.tally.unsupported += 1;
+            }
+        }
+    }
+
     /// Tries further seeds for a test that has failed only with stalls, which also bring out ordinary races. The first one that
     /// fails joins the census.
     pub(super) fn try_without_stalls(&mut self, Settings { vary, .. }: Settings<'_>) {
@@ -57,7 +81,7 @@ impl Census<'_> {
     pub fn passes_with(&self, offered: Vec<Variation>) -> Vec<Variation> {
         let Some((_, first)) = self.digests.first() else { return vec![] };
         let mut passes = |part: &[Variation]| self.run_varied(first.seed, part).0 == Ending::Passed;
-        if passes(&offered) { ddmin(offered, &mut passes) } else { vec![] }
+        if !offered.is_empty() && passes(&offered) { ddmin(offered, &mut passes) } else { vec![] }
     }
 
     /// Returns the paths that the first failing seed looks for, and that only the real machine has. The last one comes first.

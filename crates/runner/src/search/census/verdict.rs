@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use tumult_runtime::runtime::executables::Limit;
+use tumult_runtime::runtime::executables::{Limit, STRESS_CALLS};
 use tumult_runtime::runtime::{Cause, Failure};
 
 /// The judgement of an ordinary test, in its result file.
@@ -52,7 +52,7 @@ pub enum Ending {
     },
     /// The run has exceeded this limit of real time: the test hangs, or is too slow for the simulation.
     Overran(String),
-    /// The test has used this, which the simulation lacks.
+    /// The test has used this, which the simulation lacks, or is known to be too slow for this limit.
     Unsupported(String),
     /// The simulator has failed.
     Broken,
@@ -117,9 +117,9 @@ impl Tally {
         self.passed > 0 || self.unsupported > 0
     }
 
-    /// Returns whether a seed has made enough calls to take about half a second.
+    /// Returns whether a seed has made the calls of a stress test.
     pub const fn is_stress_test(self) -> bool {
-        self.calls >= 20_000
+        self.calls >= STRESS_CALLS
     }
 
     /// Returns the finding, unless it depends on a native run.
