@@ -75,7 +75,7 @@ pub(super) fn varied(requests: &[Request], records: &[Record], has_groups: bool,
     if let tests @ 1.. = records.iter().filter(is_stress_test).count()
         && has_groups
     {
-        fixed.push(format!("in most seeds, other tests beside {}", count(tests as u64, "stress test")));
+        fixed.push(format!("other tests beside {} (in most seeds)", count(tests as u64, "stress test")));
     }
     let has_faults = requests.iter().any(|request| !request.faults.is_empty());
     for (is_on, words) in

@@ -30,7 +30,7 @@ fn long_loop_makes_few_calls_and_still_shows_a_race() {
         let line = format!("cargo tumult test --lib --seeds 1 --no-vary atomics,slow-threads {options}");
         run_in(&user, "edition = '2021'", REQUESTS, &line)
     };
-    run("sound").has(0, &["2 passed", "in most seeds, other tests beside 1 stress test"]);
+    run("sound").has(0, &["2 passed", "other tests beside 1 stress test (in most seeds)"]);
     let summary: Value = serde_json::from_str(&user.read("out/own/own-sound/summary.json")).unwrap();
     // Each round needs two waits and two wakes.
     let calls = summary["verdict"]["seeds"]["calls"].as_u64().unwrap();
