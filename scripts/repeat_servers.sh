@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Checks that runs of Redis, PostgreSQL and etcd under faults give the same hashes: on an idle machine, beside busy
-# processes, with another environment and working directory, and with two jobs. Then checks that memory does not grow.
+# processes, with another environment and working directory, and with two jobs. Then checks that memory does not grow,
+# and that 200 runs of each of five programs continue from snapshots: idle, and then busy under the filter of a container.
 #
 #   scripts/repeat_servers.sh [SEEDS [SERVER]...]   the default is 100 seeds of each server; with arguments, only the hashes
 #
@@ -11,8 +12,11 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 seeds=${1:-100} servers=("${@:2}")
 ((${#servers[@]})) || servers=(redis postgres etcd)
-tests=$("${CARGO:-cargo}" test --quiet --no-run --message-format json -p tumult-server-tests --test servers |
-  sed -n 's/.*"executable":"\([^"]*\/deps\/servers-[^"]*\)".*/\1/p')
+executable() {
+  "${CARGO:-cargo}" test --quiet --no-run --message-format json -p tumult-server-tests --test "$1" |
+    sed -n 's/.*"executable":"\([^"]*\/deps\/'"$1"'-[^"]*\)".*/\1/p'
+}
+tests=$(executable servers)
 results=$(mktemp -d)
 busy=()
 trap '((${#busy[@]} == 0)) || kill "${busy[@]}"; rm -rf "$results"' EXIT
@@ -29,22 +33,28 @@ record() {
   echo "$server, $1: $count seeds, $(cksum <"$results/$1")"
 }
 
-for server in "${servers[@]}"; do
-  rm -f "$results"/*
-  record idle 1
-
+# while_busy COMMAND...
+while_busy() {
   for _ in $(seq "$(nproc)"); do
     nice -n "${BUSY_NICENESS:-0}" sh -c 'while :; do :; done' &
     busy+=($!)
   done
-  record busy 1
+  "$@"
   kill "${busy[@]}"
   busy=()
+}
 
+for server in "${servers[@]}"; do
+  rm -f "$results"/*
+  record idle 1
+  while_busy record busy 1
   (cd "$results" && record elsewhere 1 PADDING="$(printf '%5000s' '')" TZ=Asia/Tokyo LC_ALL=C.UTF-8 PGPORT=1 GOMAXPROCS=7)
   record two-jobs 2
 done
 
 if (($# == 0)); then
   "$tests" --ignored --exact --nocapture determinism::memory_does_not_grow_over_a_thousand_runs
+  programs=$(executable programs)
+  TUMULT_TEST_SEEDS=10 "$programs" --test-threads=1 snapshots::
+  while_busy env TUMULT_TEST_SEEDS=10 TUMULT_TEST_CONTAINER=1 "$programs" snapshots::
 fi

@@ -131,6 +131,11 @@ pub struct Redraw {
     pub salt: u64,
 }
 
+impl Redraw {
+    /// Stands for the end of the start-up, whose time changes while a run is shrunk.
+    pub const AFTER_START_UP: Time = Time::MAX;
+}
+
 /// A step in the shrinking of a drawn workload, as in the value trees of [`proptest`](https://docs.rs/proptest).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Step {

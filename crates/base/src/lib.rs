@@ -44,7 +44,7 @@ pub use probability::Probability;
 pub use seed::Seed;
 pub use signal::Signal;
 pub use time::{Bytes, Time};
-pub use time::{nanos, saturating_secs};
+pub use time::{nanos, parse_size, saturating_secs};
 pub use traffic::{Bandwidth, BurstLoss};
 pub use variation::Variation;
 pub use vec_map::VecMap;

@@ -122,6 +122,19 @@ impl Bytes {
     }
 }
 
+/// Parses a size such as `4KiB`.
+///
+/// # Errors
+/// Describes the expected form.
+pub fn parse_size(word: &str) -> Result<Bytes, String> {
+    let (digits, size) = [("KiB", 1 << 10), ("MiB", 1 << 20), ("GiB", 1 << 30), ("B", 1)]
+        .into_iter()
+        .find_map(|(unit, size)| word.strip_suffix(unit).map(|digits| (digits, size)))
+        .ok_or("missing unit: expected a number with B, KiB, MiB or GiB, such as 4096B")?;
+    let number = digits.parse::<u64>().ok().and_then(|n| n.checked_mul(size));
+    number.map(Bytes).ok_or_else(|| "invalid size: expected a whole number and a unit, such as 4096B".into())
+}
+
 impl fmt::Display for Bytes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} B", self.0)

@@ -58,7 +58,7 @@ pub(crate) fn fork(parent: &Tracee) -> io::Result<Tracee> {
     start_ticks(&child).map(|()| child)
 }
 
-fn start_ticks(tracee: &Tracee) -> io::Result<()> {
+pub(crate) fn start_ticks(tracee: &Tracee) -> io::Result<()> {
     let tick_us = TICK.as_micros() as u64;
     tracee.write_words(SCRATCH, &[0, tick_us, 0, tick_us])?;
     tracee.call(libc::SYS_setitimer, &[libc::ITIMER_PROF as usize, SCRATCH]).map(drop)

@@ -4,6 +4,8 @@ use std::cell::{Cell, RefCell};
 use std::io;
 use std::rc::Rc;
 
+use tumult_runtime::runtime;
+
 use crate::atomics::Breakpoints;
 use crate::confinement;
 use crate::instrumentation::Hooks;
@@ -49,7 +51,7 @@ impl Image {
 
     fn new(tracee: Tracee, space: Space, launch: Launch, clocks: Rc<Clocks>) -> Rc<Self> {
         let clocks = RefCell::new(Some(clocks));
-        Rc::new(Self {
+        let image = Rc::new(Self {
             tracee,
             space: space.into(),
             launch: launch.into(),
@@ -58,7 +60,9 @@ impl Image {
             has_fixed_cpuid: Cell::new(false),
             clocks,
             users: Cell::new(1),
-        })
+        });
+        runtime::current().executables.borrow_mut().images.push(Rc::<Self>::downgrade(&image));
+        image
     }
 
     /// Returns a copy of the address space, in a new real process.
@@ -91,6 +95,9 @@ impl Image {
         if self.users.get() == 0 {
             self.tracee.kill();
             self.clocks.take();
+            if let Some(run) = runtime::try_current() {
+                run.executables.borrow_mut().images.retain(|image| !std::ptr::addr_eq(image.as_ptr(), self));
+            }
         }
     }
 

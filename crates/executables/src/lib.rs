@@ -25,6 +25,7 @@
 //! - `atomics`: breakpoints at atomic operations; `instrumentation`: the hooks of an instrumented build
 //! - `stacks`: the stacks of threads, with symbols and lines, for reports
 //! - `core_file`: the memory and the threads of a process, for debuggers
+//! - `snapshot`: copies of all processes, from which further runs continue
 //!
 //! This crate is a part of [tumult-sim](https://docs.rs/tumult-sim), and has no stable interface of its own.
 
@@ -80,6 +81,8 @@ pub mod real_files;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod scans;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod snapshot;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod space;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod spawned;
@@ -96,7 +99,9 @@ mod vdso;
 
 pub use executable::Executable;
 #[cfg(not(all(answers_libc, target_arch = "x86_64")))]
-pub use executable::allow_children;
+pub use executable::{allow_children, take_snapshot};
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
+pub use snapshot::take_snapshot;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 pub use spawned::allow_children;
 

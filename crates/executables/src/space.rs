@@ -8,6 +8,7 @@ use std::os::fd::RawFd;
 
 use libc::{MAP_FIXED, MAP_FIXED_NOREPLACE, MREMAP_FIXED, MREMAP_MAYMOVE};
 use tumult_linux::remote::Pages;
+use tumult_linux::snapshots::ANONYMOUS_FILE;
 
 use crate::confinement::SCRATCH;
 use crate::ranges::Ranges;
@@ -181,6 +182,7 @@ pub(crate) struct Mapping {
     pub(crate) addresses: Range<usize>,
     /// The permissions and the offset.
     pub(crate) attributes: String,
+    pub(crate) inode: u64,
     /// A path, a name in brackets, or nothing.
     pub(crate) name: String,
 }
@@ -191,13 +193,15 @@ impl Mapping {
         self.name.starts_with("[v") || self.name == "[uprobes]"
     }
 
-    fn parse(line: &str) -> Option<Self> {
+    pub(crate) fn parse(line: &str) -> Option<Self> {
         let fields: Vec<_> = line.splitn(6, ' ').collect();
         let (start, end) = fields.first()?.split_once('-')?;
+        let name = fields.get(5).map_or("", |name| name.trim());
         Some(Self {
             addresses: usize::from_str_radix(start, 16).ok()?..usize::from_str_radix(end, 16).ok()?,
             attributes: fields.get(1..3)?.join(" "),
-            name: fields.get(5).map_or("", |name| name.trim()).to_owned(),
+            inode: fields.get(4)?.parse().ok()?,
+            name: if name == ANONYMOUS_FILE { "/dev/zero (deleted)" } else { name }.to_owned(),
         })
     }
 }

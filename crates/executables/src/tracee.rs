@@ -4,6 +4,7 @@ use std::cell::{Cell, RefCell, RefMut};
 use std::ffi::{c_int, c_long, c_uint};
 use std::io;
 use std::mem::MaybeUninit;
+use std::os::unix::process::parent_id;
 use std::ptr;
 use std::rc::Rc;
 use std::time::Duration;
@@ -18,6 +19,10 @@ pub(crate) type Registers = libc::user_regs_struct;
 pub(crate) const CALL_AND_TRAP: [u8; 3] = [0x0f, 0x05, 0xcc];
 /// The CPU time of a stop, such as a system call or a single step, roughly.
 pub(crate) const STOP: Duration = Duration::from_micros(20);
+/// The options of ptrace.
+const OPTIONS: usize = (libc::PTRACE_O_EXITKILL | libc::PTRACE_O_TRACESECCOMP) as usize;
+/// The time in milliseconds for which a process waits for its next tracer. Then its trap ends it.
+const HAND_OVER_MS: usize = 60_000;
 /// The value of `orig_rax` with which the kernel neither executes nor restarts a call.
 const NO_CALL: u64 = u64::MAX;
 /// The register set of `xsave`.
@@ -74,7 +79,7 @@ impl Tracee {
     /// Takes over a child that has asked to be traced. From now on, the kernel kills it when the calling thread ends.
     pub(crate) fn adopt(pid: pid_t) -> io::Result<Self> {
         let tracee = Self::at_first_stop(pid, 0, Rc::new(Context::empty()))?;
-        tracee.request(libc::PTRACE_SETOPTIONS, 0, (libc::PTRACE_O_EXITKILL | libc::PTRACE_O_TRACESECCOMP) as usize)?;
+        tracee.request(libc::PTRACE_SETOPTIONS, 0, OPTIONS)?;
         // The process never executes its first instruction, so that place is free until it has a page for this code.
         let [a, b, c] = CALL_AND_TRAP;
         tracee.call_address.set(tracee.registers()?.rip as usize);
@@ -105,6 +110,24 @@ impl Tracee {
         let flags = libc::SIGCHLD | libc::CLONE_PARENT | libc::CLONE_PTRACE;
         let pid = self.call(libc::SYS_clone, &[flags as usize])?;
         Self::at_first_stop(pid as pid_t, self.call_address.get(), Rc::clone(&self.initial))
+    }
+
+    /// Stops tracing the process, so that another child of this one's parent can [take it over](Self::take_over).
+    pub(crate) fn hand_over(self) -> io::Result<pid_t> {
+        // Without this, Yama would allow only ancestors. The call fails on kernels without Yama.
+        _ = self.call(libc::SYS_prctl, &[libc::PR_SET_PTRACER as usize, parent_id() as usize]);
+        self.prepare_call(libc::SYS_poll, &[0, 0, HAND_OVER_MS])?;
+        self.request(libc::PTRACE_DETACH, 0, 0)?;
+        self.pid().inspect(|_| self.pid.set(None))
+    }
+
+    /// Stands for a copy of the process from now on, which was [handed over](Self::hand_over).
+    pub(crate) fn take_over(&self, copy: pid_t) -> io::Result<()> {
+        self.pid.set(Some(copy));
+        self.core.set(None);
+        self.request(libc::PTRACE_ATTACH, 0, 0)?;
+        self.wait()?;
+        self.request(libc::PTRACE_SETOPTIONS, 0, OPTIONS)
     }
 
     pub(crate) fn pid(&self) -> io::Result<pid_t> {
@@ -194,9 +217,7 @@ impl Tracee {
 
     /// Makes a real system call in the process. The contexts of its threads do not change.
     pub(crate) fn call(&self, number: c_long, arguments: &[usize]) -> io::Result<usize> {
-        let [rdi, rsi, rdx, r10, r8, r9] = std::array::from_fn(|n| arguments.get(n).map_or(0, |value| *value as u64));
-        let (rip, rax) = (self.call_address.get() as u64, number as u64);
-        self.set_registers(Registers { rip, rax, rdi, rsi, rdx, r10, r8, r9, ..self.initial.registers.get() })?;
+        self.prepare_call(number, arguments)?;
         loop {
             match self.resume(libc::PTRACE_CONT)? {
                 Some(Stop::Tick) => {}
@@ -208,6 +229,12 @@ impl Tracee {
             error @ -4095..0 => Err(io::Error::from_raw_os_error(-error as c_int)),
             result => Ok(result as usize),
         }
+    }
+
+    fn prepare_call(&self, number: c_long, arguments: &[usize]) -> io::Result<()> {
+        let [rdi, rsi, rdx, r10, r8, r9] = std::array::from_fn(|n| arguments.get(n).map_or(0, |value| *value as u64));
+        let (rip, rax) = (self.call_address.get() as u64, number as u64);
+        self.set_registers(Registers { rip, rax, rdi, rsi, rdx, r10, r8, r9, ..self.initial.registers.get() })
     }
 
     /// Continues until the next stop, which is `None` for a system call.

@@ -5,12 +5,20 @@ use std::process::ExitStatus;
 use std::rc::Rc;
 
 use tumult_base::{Error, Kind};
-use tumult_runtime::runtime::BoxFuture;
+use tumult_runtime::runtime::{BoxFuture, snapshots::Taken};
 
 use crate::Invocation;
 
 /// Does nothing, so the start of a child fails the run.
 pub const fn allow_children() {}
+
+/// Always fails.
+///
+/// # Errors
+/// Only runs with executables have snapshots.
+pub fn take_snapshot(_: u64) -> std::io::Result<Taken> {
+    Err(std::io::ErrorKind::Unsupported.into())
+}
 
 /// Has no values, as no executable can run. The private field hides that from the lints of callers.
 #[derive(Clone, Debug)]

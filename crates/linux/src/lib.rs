@@ -24,7 +24,7 @@
 //! - [`wakers`]: wakers of a process that the simulation stores, such as those of a tokio runtime
 //! - [`awaits`]: what the tasks of an async runtime wait for
 //! - [`footprint`]: changes to the operating system process while programs run
-//! - [`undo`]: preparations for runs that can be undone
+//! - [`undo`]: preparations for runs that can be undone; [`snapshots`]: for runs that are copied
 //! - [`programs`]: state that all hosted processes of a run share, and the reports about their threads
 //! - [`busy`]: the time that passes for threads that never wait
 //! - [`ordinary`]: machines for tests that were not written for a simulation
@@ -75,6 +75,7 @@ mod programs;
 mod races;
 pub mod remote;
 mod signals;
+pub mod snapshots;
 mod sockets;
 mod stalls;
 mod statics;

@@ -80,7 +80,7 @@ impl Programs {
         self.processes.borrow().iter().filter_map(Weak::upgrade).find(is_current).map(|p| Rc::clone(&p.machine))
     }
 
-    fn threads(&self) -> Vec<Rc<Thread>> {
+    pub(super) fn threads(&self) -> Vec<Rc<Thread>> {
         let processes: Vec<_> = self.processes.borrow().iter().filter_map(Weak::upgrade).collect();
         processes.iter().flat_map(|process| process.threads.borrow().clone()).collect()
     }

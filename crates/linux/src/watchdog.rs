@@ -150,6 +150,11 @@ pub(super) fn watched(thread: &Thread) -> &'static Turns {
     turns
 }
 
+/// Updates the record of the calling kernel thread, which has another ID in the copy of a process.
+pub(super) fn follow_to_new_process() {
+    OWN_RECORD.with(|mine| mine.get().map(|mine| mine.0.kernel_thread.store(real::tid(), Ordering::Relaxed)));
+}
+
 /// Starts the watchdog thread, once per OS process. The stack is allocated here, and the thread allocates nothing until
 /// it has a problem to report: its timing depends on the machine, and must not influence the addresses that a run gets
 /// from the allocator.

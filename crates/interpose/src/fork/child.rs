@@ -4,14 +4,14 @@ use std::fs::File;
 use std::io::{self, PipeReader, PipeWriter, Write};
 use std::os::fd::AsRawFd as _;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 
 use super::super::{ReusableThread, boundary};
 use super::Run;
-use super::snapshot::{Files, Snapshot, Store};
+use super::baseline::{Baseline, Files, Store};
 
 /// Exit code of a child that panicked, which only a defect of this library can cause.
-const PANICKED: i32 = 101;
+pub(super) const PANICKED: i32 = 101;
 /// Variable that names the files with the coverage counters of instrumented programs. `cargo llvm-cov` sets it.
 const COVERAGE_VARIABLE: &str = "LLVM_PROFILE_FILE";
 /// Maximum number of runs of a process. Each run pays for restoring the pages that any earlier one has changed.
@@ -28,6 +28,12 @@ pub(super) const EXITS_CHANGED: u8 = 1;
 pub(super) const EXITS_CLEAN: u8 = 2;
 /// The process waits for the next order.
 pub(super) const AWAITS_ORDER: u8 = 3;
+/// The piece is no part of the answer, but the ID of a snapshot or of its copy.
+pub(super) const NEW_PROCESS: u8 = 4;
+
+/// The descriptors by which this process receives orders and sends answers.
+pub(super) static ORDERS: AtomicI32 = AtomicI32::new(-1);
+pub(super) static ANSWERS: AtomicI32 = AtomicI32::new(-1);
 
 /// Whether this process was forked for isolated runs.
 pub(super) static IS_CHILD: AtomicBool = AtomicBool::new(false);
@@ -40,6 +46,11 @@ pub(super) fn overdue_signal() -> libc::c_int {
     libc::SIGRTMAX() - 1
 }
 
+/// Returns the signal with which the parent asks a snapshot for a copy.
+pub(super) fn continue_signal() -> libc::c_int {
+    libc::SIGRTMAX() - 2
+}
+
 extern "C" fn on_overdue(_: libc::c_int) {
     crate::outside(|| IS_OVERDUE.store(true, Ordering::Relaxed));
 }
@@ -48,13 +59,10 @@ extern "C" fn on_overdue(_: libc::c_int) {
 /// ends.
 pub(super) fn set_up(parent: u32, nothing: &File, prints: &PipeWriter) {
     IS_CHILD.store(true, Ordering::Relaxed);
+    end_with(parent);
     let none = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
     // SAFETY: system calls on open descriptors, and on a struct that lives as long as the call.
     unsafe {
-        libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
-        if libc::getppid() as u32 != parent {
-            libc::_exit(PANICKED);
-        }
         // No core dumps: a search may crash a thousand times. To get one, run without isolation.
         libc::setrlimit(libc::RLIMIT_CORE, &raw const none);
         libc::signal(overdue_signal(), on_overdue as *const () as libc::sighandler_t);
@@ -64,37 +72,58 @@ pub(super) fn set_up(parent: u32, nothing: &File, prints: &PipeWriter) {
     }
 }
 
-/// Makes one run or, with a `store` for a snapshot, several. Then exits without destructors, exit handlers or the test
-/// harness. Only if coverage is measured, the exit handlers run: one of them writes the counters to a file.
-#[expect(clippy::disallowed_methods, reason = "it only decides how the process ends")]
+/// Lets the kernel kill this process when its `parent` ends.
+pub(super) fn end_with(parent: u32) {
+    // SAFETY: the calls take only numbers.
+    unsafe {
+        libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
+        if libc::getppid() as u32 != parent {
+            libc::_exit(PANICKED);
+        }
+    }
+}
+
+/// Makes one run or, with a `store` for a baseline, several. Then exits.
 pub(super) fn serve_runs(orders: &PipeReader, answers: &File, store: Option<Store>, run: Run<'_>) -> ! {
-    let is_measured = std::env::var_os(COVERAGE_VARIABLE).is_some();
-    // Without a snapshot too, so that all runs find the same descriptors and addresses.
+    ORDERS.store(orders.as_raw_fd(), Ordering::Relaxed);
+    ANSWERS.store(answers.as_raw_fd(), Ordering::Relaxed);
+    let is_measured = is_measured();
+    // Without a baseline too, so that all runs find the same descriptors and addresses.
     let (reusable, files) = (ReusableThread::start(), Files::open());
     let serve = |boundary| {
-        let mut snapshot = store.filter(|_| !is_measured).and_then(|store| {
+        let mut baseline = store.filter(|_| !is_measured).and_then(|store| {
             // SAFETY: the parent has one child at a time, and the only other thread is the idle reusable thread.
-            unsafe { Snapshot::take(store, files.as_ref()?, [boundary, reusable.as_ref()?.boundary()]) }
+            unsafe { Baseline::take(store, files.as_ref()?, [boundary, reusable.as_ref()?.boundary()]) }
         });
         for runs in 1.. {
-            let mut answer = Answer { to: answers, piece: [MORE_FOLLOWS; PIECE_LEN_MAX], len: 1 };
+            let mut answer = Answer::new(answers);
             let is_clean = run(reusable.as_ref(), &mut &*orders, &mut answer);
             flush_output();
-            let snapshot = snapshot.as_mut().filter(|_| is_clean && runs < RUNS_MAX);
-            let Some(snapshot) = snapshot.and_then(|snapshot| snapshot.find_changes().then_some(snapshot)) else {
+            let baseline = baseline.as_mut().filter(|_| is_clean && runs < RUNS_MAX);
+            let Some(baseline) = baseline.and_then(|baseline| baseline.find_changes().then_some(baseline)) else {
                 return answer.finish(if is_clean && store.is_none() { EXITS_CLEAN } else { EXITS_CHANGED });
             };
             answer.finish(AWAITS_ORDER);
             // SAFETY: a clean run has changed no mapping and left no thread, and the reusable thread is idle. The
             // variables of this function refer to nothing that the run has allocated.
-            unsafe { snapshot.restore() };
+            unsafe { baseline.restore() };
         }
     };
-    let code = catch_unwind(AssertUnwindSafe(|| boundary::call_below(&serve))).map_or(PANICKED, |()| 0);
+    exit(catch_unwind(AssertUnwindSafe(|| boundary::call_below(&serve))).map_or(PANICKED, |()| 0))
+}
+
+#[expect(clippy::disallowed_methods, reason = "it only decides how the process ends")]
+fn is_measured() -> bool {
+    std::env::var_os(COVERAGE_VARIABLE).is_some()
+}
+
+/// Exits without destructors, exit handlers or the test harness. Only if coverage is measured, the exit handlers run: one of
+/// them writes the counters to a file.
+pub(super) fn exit(code: i32) -> ! {
     flush_output();
     // SAFETY: the calls end the process.
     unsafe {
-        if is_measured {
+        if is_measured() {
             libc::exit(code);
         }
         libc::_exit(code)
@@ -109,14 +138,18 @@ fn flush_output() {
 }
 
 /// Sends the answer to an order in pieces.
-struct Answer<'a> {
+pub(super) struct Answer<'a> {
     to: &'a File,
     piece: [u8; PIECE_LEN_MAX],
     len: usize,
 }
 
-impl Answer<'_> {
-    fn finish(&mut self, mark: u8) {
+impl<'a> Answer<'a> {
+    pub(super) const fn new(to: &'a File) -> Self {
+        Self { to, piece: [MORE_FOLLOWS; PIECE_LEN_MAX], len: 1 }
+    }
+
+    pub(super) fn finish(&mut self, mark: u8) {
         self.piece[0] = mark;
         self.flush().expect("failed to send the outcome of the run");
     }

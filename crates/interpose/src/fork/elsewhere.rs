@@ -40,7 +40,6 @@ impl Forks {
         &mut self,
         _: P,
         _: Order<'_>,
-        _: Duration,
         _: &mut OutputTail,
         _: &mut dyn FnMut(&[u8]),
         _: Run<'_>,

@@ -4,13 +4,14 @@
 
 use std::fs::File;
 use std::io::{self, PipeReader, PipeWriter, Read};
-use std::os::fd::{AsRawFd as _, BorrowedFd, FromRawFd as _, OwnedFd, RawFd};
+use std::os::fd::{AsFd as _, AsRawFd as _, BorrowedFd, FromRawFd as _, RawFd};
 use std::time::{Duration, Instant};
 
-use super::child::{self, AWAITS_ORDER, EXITS_CLEAN, MORE_FOLLOWS, PIECE_LEN_MAX};
+use super::baseline::Store;
+use super::child::{self, AWAITS_ORDER, EXITS_CLEAN, MORE_FOLLOWS, NEW_PROCESS, PIECE_LEN_MAX};
 use super::patience::Patience;
-use super::snapshot::Store;
-use super::{Ending, Order, OutputTail, Run};
+use super::process::{self, Process};
+use super::{Ending, Order, OutputTail, Run, SLOTS, Slots};
 
 /// Exit code of a child that gives up a run, because a computation does not end.
 pub(super) const GIVEN_UP: i32 = 102;
@@ -18,7 +19,7 @@ pub(super) const GIVEN_UP: i32 = 102;
 const GRACE_PERIOD: Duration = Duration::from_secs(10);
 /// Polling interval for the end of a child, on kernels without pidfd (before 5.3).
 const POLL_INTERVAL_MS: i32 = 5;
-/// Number of runs in a row that could have been undone, after which a child takes a snapshot. That costs as much as a
+/// Number of runs in a row that could have been undone, after which a child takes a baseline. That costs as much as a
 /// fork.
 const CLEAN_RUNS: u32 = 2;
 
@@ -32,64 +33,144 @@ pub struct Forks {
     /// Number of runs since the last one with [lasting](Self::lasting_runs) effects, and the number of those.
     clean: u32,
     lasting: u64,
+    snapshots: Snapshots,
 }
 
-/// A forked process. It is killed when this value is dropped.
+/// The process of a run.
 #[derive(Debug)]
 struct Child {
-    /// `None` when it has ended.
-    id: Option<libc::pid_t>,
-    /// Becomes readable when the process ends.
-    ends: Option<OwnedFd>,
+    process: Process,
+    pipes: Pipes,
+    /// The mark of the last piece of its answer.
+    mark: u8,
+    /// The snapshot that it has taken.
+    snapshot: Option<Process>,
+}
+
+#[derive(Debug)]
+struct Pipes {
     orders: PipeWriter,
     answers: File,
     output: PipeReader,
 }
 
+/// The snapshots that descend from one run.
+#[derive(Debug, Default)]
+struct Snapshots {
+    processes: [Option<Process>; SLOTS],
+    /// The pipes of that run, unless a continuation has them.
+    pipes: Option<Pipes>,
+}
+
+impl Snapshots {
+    /// Asks a snapshot for a copy. If it has ended instead, `output` gets its last words.
+    fn continuation(&mut self, slot: u8, output: &mut OutputTail) -> Option<Child> {
+        let (snapshot, mut pipes) = (self.processes[usize::from(slot)].as_mut()?, self.pipes.take()?);
+        snapshot.signal(child::continue_signal());
+        let (mut buffer, mut copy) = ([0; PIECE_LEN_MAX], None);
+        let mut limit = Patience::new(snapshot.id?, GRACE_PERIOD);
+        while copy.is_none() && limit.next_wait().is_some() && snapshot.reap(libc::WNOHANG).is_none() {
+            if let [true, ..] = poll([pipes.answers.as_raw_fd(), -1, -1, -1], POLL_INTERVAL_MS) {
+                read_once(&mut pipes.answers, &mut buffer, |piece| copy = announced(piece));
+            }
+        }
+        if copy.is_none() && is_readable_within(pipes.output.as_fd(), Some(Duration::ZERO)) {
+            read_once(&mut pipes.output, &mut buffer, |bytes| output.push(bytes));
+        }
+        Some(Child { process: copy?, pipes, mark: MORE_FOLLOWS, snapshot: None })
+    }
+
+    /// Keeps what a run that has ended as usual leaves.
+    fn update(&mut self, slots: Slots, child: Child) {
+        if slots.from.is_none() {
+            *self = Self::default();
+        }
+        if let Some((slot, snapshot)) = slots.into.zip(child.snapshot) {
+            self.processes[usize::from(slot)] = Some(snapshot);
+        }
+        self.pipes = Some(child.pipes);
+        self.reap_orphans([None; 2]);
+    }
+
+    /// Removes the executables that have ended. The worker is the parent of those that were copied from a snapshot.
+    fn reap_orphans(&self, others: [Option<&Process>; 2]) {
+        let known = || self.processes.iter().flatten().chain(others.into_iter().flatten());
+        if self.processes.iter().any(Option::is_some) {
+            process::reap_orphans(&|id| known().any(|process| process.id == Some(id)));
+        }
+    }
+}
+
 impl Forks {
     /// If `undoes` is set, a child may undo its run and make the next one.
     pub fn new(undoes: bool) -> Self {
-        Self { store: undoes.then(Store::new).flatten(), waiting: None, clean: 0, lasting: 0 }
+        Self {
+            store: undoes.then(Store::new).flatten(),
+            waiting: None,
+            clean: 0,
+            lasting: 0,
+            snapshots: Snapshots::default(),
+        }
     }
 
-    /// Returns the number of runs with lasting effects: no snapshot could have undone them.
+    /// Returns the number of runs with lasting effects: no baseline could have undone them.
     pub fn lasting_runs(&self) -> u64 {
         self.lasting
     }
 
-    /// Lets a child call `run`, which reads what `order` writes. The bytes that it writes are passed to
+    /// Lets a child call `run`, which reads what `order` sends. The bytes that it writes are passed to
     /// `answer`, piece by piece; the end of its printed output is kept in `output`. The child is killed when the run
-    /// takes longer than `patience`, or when the peer of `parent` hangs up.
+    /// takes too long, or when the peer of `parent` hangs up.
     ///
     /// In the child, the calling thread is the only one, and `run` is the function of the call that has forked it.
     pub fn run_in_child(
         &mut self,
         parent: BorrowedFd<'_>,
         order: Order<'_>,
-        patience: Duration,
         output: &mut OutputTail,
         answer: &mut dyn FnMut(&[u8]),
         run: Run<'_>,
     ) -> Ending {
+        let Order { send, patience, slots } = order;
+        if slots.into.is_some() {
+            process::adopt_orphans();
+        }
+        let child = match slots.from {
+            Some(slot) => {
+                self.waiting = None;
+                self.snapshots.continuation(slot, output).ok_or(Ending::Exited(child::PANICKED))
+            }
+            None => self.child(run).map_err(|error| Ending::ForkFailed(error.raw_os_error().unwrap_or(0))),
+        };
+        let mut child = match child {
+            Ok(child) => child,
+            Err(ending) => return ending,
+        };
+        // An error means that the child has ended, which is noticed next.
+        let _ = send(&mut child.pipes.orders);
+        let ending = child.supervise(parent, patience, output, answer, &self.snapshots);
+        if matches!(child.mark, EXITS_CLEAN | AWAITS_ORDER) {
+            self.clean = self.clean.saturating_add(1);
+        } else if slots.from.is_none() {
+            (self.clean, self.lasting) = (0, self.lasting + 1);
+        }
+        match ending {
+            Ending::Exited(0) if child.process.id.is_some() => self.waiting = Some(child),
+            Ending::Exited(0) if slots.from.is_some() || child.snapshot.is_some() => {
+                self.snapshots.update(slots, child)
+            }
+            _ => {}
+        }
+        ending
+    }
+
+    /// Returns a process for a run from zero.
+    fn child(&mut self, run: Run<'_>) -> io::Result<Child> {
         // The first run maps code that later ones find in place, so it says nothing about them.
         let store = self.store.filter(|_| self.clean >= CLEAN_RUNS || self.lasting == 1);
         // If the system has killed a waiting child, that is no fault of this run.
-        self.waiting.take_if(|child| child.reap(libc::WNOHANG).is_some());
-        let mut child = match self.waiting.take().map_or_else(|| Child::fork(store, run), Ok) {
-            Ok(child) => child,
-            Err(error) => return Ending::ForkFailed(error.raw_os_error().unwrap_or(0)),
-        };
-        // An error means that the child has ended, which is noticed next.
-        let _ = order(&mut child.orders);
-        let mut mark = MORE_FOLLOWS;
-        let ending = child.supervise(parent, patience, output, answer, &mut mark);
-        if matches!(mark, EXITS_CLEAN | AWAITS_ORDER) {
-            self.clean = self.clean.saturating_add(1);
-        } else {
-            (self.clean, self.lasting) = (0, self.lasting + 1);
-        }
-        self.waiting = Some(child).filter(|child| ending == Ending::Exited(0) && child.id.is_some());
-        ending
+        self.waiting.take_if(|child| child.process.reap(libc::WNOHANG).is_some());
+        self.waiting.take().map_or_else(|| Child::fork(store, run), Ok)
     }
 }
 
@@ -110,22 +191,26 @@ impl Child {
                 drop((orders, answers, output, prints, nothing));
                 child::serve_runs(&received, &answered, store, run)
             }
-            id => Ok(Self { id: Some(id), ends: pidfd(id), orders, answers, output }),
+            id => {
+                let pipes = Pipes { orders, answers, output };
+                Ok(Self { process: Process::new(id), pipes, mark: MORE_FOLLOWS, snapshot: None })
+            }
         }
     }
 
-    /// Passes on what the child sends until its run has ended, and keeps the mark of the last piece.
+    /// Passes on what the child sends until its run has ended.
     fn supervise(
         &mut self,
         parent: BorrowedFd<'_>,
         patience: Duration,
         output: &mut OutputTail,
         answer: &mut dyn FnMut(&[u8]),
-        mark: &mut u8,
+        snapshots: &Snapshots,
     ) -> Ending {
         #[expect(clippy::disallowed_methods, reason = "the real clock limits a child that hangs")]
         let begun = Instant::now();
-        let id = self.id.expect("the child has not been reaped");
+        self.mark = MORE_FOLLOWS;
+        let id = self.process.id.expect("the child has not been reaped");
         let (mut limit, mut is_overdue) = (Patience::new(id, patience), false);
         let mut open = [true, true];
         let mut buffer = [0; PIECE_LEN_MAX];
@@ -134,28 +219,33 @@ impl Child {
                 if std::mem::replace(&mut is_overdue, true) {
                     return Ending::Hung(patience.as_secs());
                 }
-                // SAFETY: the child is our own and has not been waited for, so no other process has its ID.
-                unsafe { libc::kill(id, child::overdue_signal()) };
+                self.process.signal(child::overdue_signal());
                 limit = Patience::new(id, GRACE_PERIOD);
                 continue;
             };
+            snapshots.reap_orphans([Some(&self.process), self.snapshot.as_ref()]);
             let watched = [
-                if open[0] { self.answers.as_raw_fd() } else { -1 },
-                if open[1] { self.output.as_raw_fd() } else { -1 },
-                self.ends.as_ref().map_or(-1, OwnedFd::as_raw_fd),
+                if open[0] { self.pipes.answers.as_raw_fd() } else { -1 },
+                if open[1] { self.pipes.output.as_raw_fd() } else { -1 },
+                self.process.ends().unwrap_or(-1),
                 parent.as_raw_fd(),
             ];
-            let (waits, limit_ms) = (*mark == AWAITS_ORDER, i32::try_from(left.as_millis() + 1).unwrap_or(i32::MAX));
-            let wait_ms = if self.ends.is_some() { limit_ms } else { POLL_INTERVAL_MS };
+            let (waits, limit_ms) =
+                (self.mark == AWAITS_ORDER, i32::try_from(left.as_millis() + 1).unwrap_or(i32::MAX));
+            let wait_ms = if self.process.ends().is_some() { limit_ms } else { POLL_INTERVAL_MS };
             let [answers, prints, ended, gone] = poll(watched, if waits { 0 } else { wait_ms });
             if answers {
-                open[0] = read_once(&mut self.answers, &mut buffer, |piece| {
-                    *mark = piece[0];
-                    answer(&piece[1..]);
+                open[0] = read_once(&mut self.pipes.answers, &mut buffer, |piece| {
+                    if let Some(snapshot) = announced(piece) {
+                        self.snapshot = Some(snapshot);
+                    } else {
+                        self.mark = piece[0];
+                        answer(&piece[1..]);
+                    }
                 });
             }
             if prints {
-                open[1] = read_once(&mut self.output, &mut buffer, |bytes| output.push(bytes));
+                open[1] = read_once(&mut self.pipes.output, &mut buffer, |bytes| output.push(bytes));
             }
             if gone {
                 return Ending::Abandoned;
@@ -168,8 +258,8 @@ impl Child {
                 // A child that was told of its end would give up its next run.
                 return if is_overdue { Ending::Hung(patience.as_secs()) } else { Ending::Exited(0) };
             }
-            if (ended || self.ends.is_none())
-                && let Some(ending) = self.reap(libc::WNOHANG)
+            if (ended || self.process.ends().is_none())
+                && let Some(ending) = self.process.reap(libc::WNOHANG)
             {
                 return match ending {
                     _ if is_overdue => Ending::Hung(patience.as_secs()),
@@ -179,30 +269,11 @@ impl Child {
             }
         }
     }
-
-    /// Returns how the child ended, if it has ended.
-    fn reap(&mut self, how: i32) -> Option<Ending> {
-        let (id, mut status) = (self.id?, 0);
-        // SAFETY: the child is our own and has not been waited for; the status lives as long as the call.
-        if unsafe { libc::waitpid(id, &raw mut status, how) } != id {
-            return None;
-        }
-        self.id = None;
-        if libc::WIFSIGNALED(status) {
-            return Some(Ending::Killed(libc::WTERMSIG(status)));
-        }
-        Some(Ending::Exited(libc::WEXITSTATUS(status)))
-    }
 }
 
-impl Drop for Child {
-    fn drop(&mut self) {
-        if let Some(id) = self.id {
-            // SAFETY: the child is our own and has not been waited for, so no other process has its ID.
-            unsafe { libc::kill(id, libc::SIGKILL) };
-            self.reap(0);
-        }
-    }
+/// Returns the process that a piece of an answer announces.
+fn announced(piece: &[u8]) -> Option<Process> {
+    Some(Process::new(libc::pid_t::from_ne_bytes(piece.strip_prefix(&[NEW_PROCESS])?.try_into().ok()?)))
 }
 
 /// Reads once. Returns false at the end of the pipe.
@@ -226,15 +297,6 @@ fn pair_with_boundaries() -> io::Result<(File, File)> {
             return Err(io::Error::last_os_error());
         }
         Ok((File::from_raw_fd(pair[0]), File::from_raw_fd(pair[1])))
-    }
-}
-
-/// Returns a descriptor that becomes readable when the child ends.
-fn pidfd(child: libc::pid_t) -> Option<OwnedFd> {
-    // SAFETY: the arguments are two numbers, and the returned descriptor is new, so this is its only owner.
-    unsafe {
-        let fd = libc::syscall(libc::SYS_pidfd_open, child, 0);
-        (fd >= 0).then(|| OwnedFd::from_raw_fd(fd as RawFd))
     }
 }
 

@@ -38,7 +38,7 @@ pub fn fix_addresses(command: &mut Command) {
     if !std::env::var_os(LIBRARY_PATH_VARIABLE).is_some_and(|folders| has_library_of(&folders)) {
         command.env_remove(LIBRARY_PATH_VARIABLE);
     }
-    // With restartable sequences, the kernel keeps state in the memory of each thread, which a snapshot would
+    // With restartable sequences, the kernel keeps state in the memory of each thread, which a baseline would
     // overwrite.
     let mut tunables = std::env::var_os(TUNABLES_VARIABLE).unwrap_or_default();
     tunables.push(if tunables.is_empty() { "" } else { ":" });

@@ -1,12 +1,15 @@
 //! Child processes for isolated runs.
 //!
 //! - `layout`: the same addresses in each process; `code`: code that is mapped before the fork
-//! - `forks`, `patience`: the parent's side: fork, supervision, end; `child`: the other side
-//! - `snapshot`: undoes a run, so that the next one needs no fork
+//! - `forks`, `process`, `patience`: the parent's side: fork, supervision, end; `child`: the other side
+//! - `baseline`: undoes a run, so that the next one needs no fork
+//! - `snapshot`: a copy of a run's process, from which further runs continue
 //!
 //! This module may kill the process that it has forked. It *must never* let such a process outlive its parent, nor
 //! return from the fork in the child.
 
+#[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
+mod baseline;
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
 mod child;
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
@@ -18,9 +21,11 @@ mod layout;
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
 mod patience;
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
-mod shared;
+mod process;
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
-mod snapshot;
+mod shared;
+#[cfg(answers_libc)]
+pub mod snapshot;
 #[cfg(answers_libc)]
 mod urgent;
 
@@ -63,8 +68,28 @@ pub const SLOWDOWN_MAX: u32 = 10;
 pub(crate) type Run<'a> =
     &'a dyn Fn(Option<&super::ReusableThread>, &mut dyn std::io::Read, &mut dyn std::io::Write) -> bool;
 
-/// Sends the order of a run to a child.
-pub(crate) type Order<'a> = &'a dyn Fn(&mut dyn std::io::Write) -> std::io::Result<()>;
+/// Maximum number of snapshots of a worker.
+pub const SLOTS: usize = 3;
+
+/// The snapshots that a run uses, as numbers below [`SLOTS`]. None is usable after such a run has ended its process early.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Slots {
+    /// The one from which the run continues.
+    pub from: Option<u8>,
+    /// The one that a new snapshot replaces. That of a run from zero replaces all.
+    pub into: Option<u8>,
+}
+
+/// The order of a run.
+#[derive(Clone, Copy)]
+pub struct Order<'a> {
+    /// Sends it to a child.
+    pub send: &'a dyn Fn(&mut dyn std::io::Write) -> std::io::Result<()>,
+    /// The time after which the child is killed.
+    pub patience: std::time::Duration,
+    /// The snapshots of the run.
+    pub slots: Slots,
+}
 
 /// The way in which the run of a forked process ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

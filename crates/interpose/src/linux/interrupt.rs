@@ -18,6 +18,8 @@ pub const INTERRUPT: c_int = libc::SIGWINCH;
 const ATTEMPTS: u32 = 50;
 const ATTEMPT_MS: u32 = 4;
 
+/// Held during a call on another thread.
+static ONE_CALLER: Mutex<()> = Mutex::new(());
 /// The function to call; 0 if there is none.
 static PENDING_CALL: AtomicUsize = AtomicUsize::new(0);
 /// Number of calls that have returned true.
@@ -29,7 +31,6 @@ pub type OnInterrupt = fn(&mut Interruption, is_in_libc: bool) -> bool;
 
 /// Calls `f` on a kernel thread of this process until it returns true. Returns false if it never has.
 pub fn call_on(kernel_thread: i32, f: OnInterrupt) -> bool {
-    static ONE_CALLER: Mutex<()> = Mutex::new(());
     let _one = ONE_CALLER.lock().unwrap_or_else(PoisonError::into_inner);
     libc_code();
     let mut before = MaybeUninit::<libc::sigaction>::zeroed();
@@ -46,6 +47,12 @@ pub fn call_on(kernel_thread: i32, f: OnInterrupt) -> bool {
     // SAFETY: the call above has filled in the previous action.
     unsafe { real::sigaction(INTERRUPT, before.as_ptr(), ptr::null_mut()) };
     done
+}
+
+/// Calls `f` while no thread is in [`call_on`].
+pub fn without_interrupts<R>(f: impl FnOnce() -> R) -> R {
+    let _one = ONE_CALLER.lock().unwrap_or_else(PoisonError::into_inner);
+    f()
 }
 
 fn attempt(kernel_thread: i32, f: OnInterrupt) -> bool {

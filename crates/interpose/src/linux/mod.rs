@@ -31,7 +31,7 @@ use tumult_base::{Error, Kind};
 pub mod reals {
     #[cfg(target_arch = "x86_64")]
     pub use super::interrupt::INTERRUPT;
-    pub use super::interrupt::{OnInterrupt, call_on, libc_code};
+    pub use super::interrupt::{OnInterrupt, call_on, libc_code, without_interrupts};
     pub use super::objects::executable_object;
     pub use super::pthread::sigaction;
     pub use super::pthread::{

@@ -62,6 +62,16 @@ impl EventQueue {
         }
     }
 
+    /// Gives an entry another time. It keeps its sequence number.
+    pub(crate) fn reschedule(&mut self, what: Pending, at: Time) {
+        let mut seq = None;
+        self.heap.retain(|entry| {
+            seq = seq.or((entry.what == what).then_some(entry.seq));
+            entry.what != what
+        });
+        self.heap.push(at, seq.expect("the entry is not due yet"), what);
+    }
+
     /// Returns the next sequence number, which is unique in the run.
     #[inline]
     pub(super) fn next_seq(&mut self) -> u64 {

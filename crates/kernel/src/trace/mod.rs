@@ -15,6 +15,7 @@ mod logs;
 mod places;
 mod recorder;
 mod sites;
+mod tape;
 
 pub use causes::Effects;
 #[doc(hidden)]
@@ -43,6 +44,7 @@ pub use tumult_base::{Counter, Key, Site, Stream};
 
 use features::Features;
 use places::Places;
+use tape::{Input, Tape};
 use tumult_base::{ProcessId, Time};
 
 /// The trace of a run in progress.
@@ -64,6 +66,7 @@ pub struct Trace {
     locate: Option<Box<dyn Locate>>,
     hints: Hints,
     places: Places,
+    tape: Option<Box<Tape>>,
     /// An event, and the function that is called directly after it.
     stop: Option<(u64, fn())>,
 }
@@ -82,6 +85,7 @@ impl Trace {
             locate: None,
             hints: Hints::default(),
             places: Places::default(),
+            tape: None,
             stop: None,
         }
     }
@@ -131,9 +135,11 @@ impl Trace {
         let (mut hashed_b, mut rest) = (b, bytes);
         while let Some((before, after)) = self.places.split(rest) {
             self.hash.fold(kind, a, 0, before);
+            self.add_to_tape(Input::Event(kind, (a, 0), before.len()), before);
             (hashed_b, rest) = (0, after);
         }
         self.count(kind, (a, hashed_b), rest);
+        self.add_to_tape(Input::Event(kind, (a, hashed_b), rest.len()), rest);
         let record = Record { at, kind, a, b, bytes, hash: self.hash };
         if let Some(features) = &mut self.features {
             features.note(at, kind, (a, b), bytes);
@@ -354,6 +360,7 @@ impl Trace {
     #[inline]
     pub(crate) fn advance(&mut self, now: Time) {
         self.hash.time(now);
+        self.add_to_tape(Input::Time(now), &[]);
     }
 
     pub fn hash(&self) -> TraceHash {

@@ -5,7 +5,8 @@ use super::World;
 use crate::net::chosen::DrawSelection;
 use crate::process::Process;
 use crate::time::Pending;
-use tumult_base::{Branch, Choices, Drawn};
+use crate::trace::TraceHash;
+use tumult_base::{Branch, Choices, Drawn, Time};
 
 /// A branch that is never taken: no run has `u64::MAX` events.
 pub(super) const NO_BRANCH: Branch = Branch { event: u64::MAX, salt: 0 };
@@ -35,12 +36,33 @@ impl World {
             self.core.queue.push(from.max(self.core.now), Pending::DrawnOrder);
             self.core.queue.push(until.max(self.core.now), Pending::FixedOrder);
         }
-        self.branch = choices.branch.unwrap_or(NO_BRANCH);
-        self.core.deferred.agenda.await_branch(choices.branch.is_some());
+        self.plan_branch(choices.branch);
         // The run does not wait for absent client processes.
         let is_absent = |process: &Process| choices.absent.iter().any(|name| *name == *process.name);
         self.clients_left -= self.processes.iter().filter(|(_, p)| p.is_client && is_absent(p)).count();
         Ok(())
+    }
+
+    /// Sets the branch that the run will take.
+    pub fn plan_branch(&mut self, branch: Option<Branch>) {
+        self.branch = branch.unwrap_or(NO_BRANCH);
+        self.core.deferred.agenda.await_branch(branch.is_some());
+    }
+
+    /// Lets a cue come up at another time, as if it had been scheduled for that one.
+    pub fn move_cue(&mut self, cue: u32, to: Time) {
+        self.core.queue.reschedule(Pending::Cue(cue), to);
+    }
+
+    /// Allows the trace to rewrite the events since its hash was `start`.
+    pub fn start_tape(&mut self, start: TraceHash) {
+        self.core.trace.start_tape(start);
+        self.update_observes_polls();
+    }
+
+    /// Returns whether the test has drawn a random number outside any process.
+    pub fn has_test_drawn(&self) -> bool {
+        self.setup.clone().bits() != self.key.child("setup").stream().bits()
     }
 
     /// Replaces the random keys of everything that is drawn after this event. Values that were drawn before stay: the
@@ -49,8 +71,7 @@ impl World {
     #[cold]
     pub(super) fn take_branch(&mut self) {
         let salt = self.branch.salt;
-        self.branch = NO_BRANCH;
-        self.core.deferred.agenda.await_branch(false);
+        self.plan_branch(None);
         self.branched = true;
         self.net.choose(None);
         self.sites.chosen = None;

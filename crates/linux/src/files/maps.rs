@@ -31,6 +31,8 @@ use tumult_kernel::world::World;
 use tumult_runtime::runtime;
 
 pub(crate) const PAGE: u64 = 4096;
+/// Maximum number of real files that a machine keeps open only for snapshots.
+const KEPT_MAX: usize = 16;
 
 /// A range of a process's memory to which a part of a file, or of shared anonymous memory, is mapped.
 #[derive(Clone, Copy, Debug)]
@@ -66,19 +68,28 @@ pub(crate) struct Maps {
     process: ProcessId,
     regions: Vec<Region>,
     pages: VecMap<u64, Pages>,
+    /// The real files behind other shared memory, through which a snapshot restores it.
+    kept: Vec<(u64, File)>,
     /// The last number of anonymous memory. These count down from above those of all files.
     anonymous: u64,
 }
 
 impl Maps {
     pub(super) fn new(process: ProcessId) -> Self {
-        Self { process, regions: vec![], pages: VecMap::new(), anonymous: u64::MAX }
+        Self { process, regions: vec![], pages: VecMap::new(), kept: vec![], anonymous: u64::MAX }
     }
 
     /// Returns a number for new shared memory that belongs to no file.
     pub(crate) const fn next_anonymous(&mut self) -> u64 {
         self.anonymous -= 1;
         self.anonymous
+    }
+
+    /// Keeps the real file of shared memory open while it is mapped, unless too many are.
+    pub(crate) fn keep_open(&mut self, ino: u64, real: &File) {
+        if self.kept.len() < KEPT_MAX && self.kept.iter().all(|(known, _)| *known != ino) {
+            self.kept.extend(real.try_clone().map(|real| (ino, real)));
+        }
     }
 
     /// Returns the number of mappings of a file or of anonymous memory.
@@ -162,9 +173,11 @@ impl Maps {
                 let (offset, len) = (region.offset + cut as u64, region.len - cut);
                 self.regions.push(Region { address: end, len, offset, ..region });
             }
-            if !self.regions.iter().any(|other| other.ino == region.ino)
-                && let Some(pages) = self.pages.remove(&region.ino)
-            {
+            if self.regions.iter().any(|other| other.ino == region.ino) {
+                continue;
+            }
+            self.kept.retain(|(ino, _)| *ino != region.ino);
+            if let Some(pages) = self.pages.remove(&region.ino) {
                 // Ignore the error: if the process has ended, the file was closed with it.
                 let _ = runtime::with(|w| w.disks.get_mut(self.process).close(pages.disk_fd));
             }
@@ -247,17 +260,20 @@ impl Maps {
 
 /// Returns the numbers of the pages in `range` that the real file stores. The others are holes.
 fn data_pages(real: &File, range: Range<u64>) -> Vec<u64> {
-    let seek = |page: u64, what| {
-        // SAFETY: the call accesses no memory.
-        let found = unsafe { libc::lseek64(real.as_raw_fd(), (page * PAGE).cast_signed(), what) };
-        u64::try_from(found).ok().map(|at| at / PAGE)
-    };
+    let parts = data_ranges(real, range.start * PAGE..range.end.saturating_mul(PAGE));
+    parts.into_iter().flat_map(|part| part.start / PAGE..part.end / PAGE).collect()
+}
+
+/// Returns the parts of a `range` of bytes that a real file stores.
+pub(crate) fn data_ranges(real: &File, range: Range<u64>) -> Vec<Range<u64>> {
+    // SAFETY: the call accesses no memory.
+    let seek = |at: u64, what| u64::try_from(unsafe { libc::lseek64(real.as_raw_fd(), at.cast_signed(), what) }).ok();
     let (mut found, mut next) = (vec![], range.start);
     while next < range.end
-        && let Some(begin) = seek(next, libc::SEEK_DATA)
+        && let Some(begin) = seek(next, libc::SEEK_DATA).filter(|begin| *begin < range.end)
     {
         next = seek(begin, libc::SEEK_HOLE).unwrap_or(range.end).min(range.end);
-        found.extend(begin..next);
+        found.push(begin..next);
     }
     found
 }

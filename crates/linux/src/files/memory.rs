@@ -1,7 +1,7 @@
 //! The files of `memfd_create`. Each is a real file in memory, which the disk and its faults do not concern.
 
 use std::cell::RefCell;
-use std::ffi::{c_int, c_uint};
+use std::ffi::{CStr, c_int, c_uint};
 use std::fs::File;
 use std::io;
 use std::os::fd::{AsRawFd as _, FromRawFd as _};
@@ -33,8 +33,8 @@ impl MemoryFile {
     }
 
     pub(crate) fn create(me: &Thread, flags: c_uint) -> Result<Self, Errno> {
-        let file =
-            with_flags(flags).map_err(|Errno(n)| Errno::refused(n, "more files than the real machine allows"))?;
+        let file = create(c"tumult", flags)
+            .map_err(|Errno(n)| Errno::refused(n, "more files than the real machine allows"))?;
         Ok(Self::new(me, file, me.machine().files.maps.borrow_mut().next_anonymous()))
     }
 
@@ -76,12 +76,18 @@ impl MemoryFile {
 
 /// Creates an empty real file in memory.
 pub(crate) fn memory_file() -> Result<File, Errno> {
-    with_flags(0)
+    create(c"tumult", 0)
 }
 
-fn with_flags(flags: c_uint) -> Result<File, Errno> {
+/// Creates a real file for `len` bytes of shared anonymous memory.
+pub(crate) fn anonymous_file(len: u64) -> Option<File> {
+    let file = create(c"tumult-zero", 0).ok()?;
+    file.set_len(len.checked_next_multiple_of(super::PAGE)?).ok().map(|()| file)
+}
+
+fn create(name: &CStr, flags: c_uint) -> Result<File, Errno> {
     // SAFETY: the name ends with a zero.
-    let fd = checked(unsafe { libc::memfd_create(c"tumult".as_ptr(), flags | libc::MFD_CLOEXEC) })?;
+    let fd = checked(unsafe { libc::memfd_create(name.as_ptr(), flags | libc::MFD_CLOEXEC) })?;
     // SAFETY: the descriptor was just opened, and nothing else owns it.
     Ok(unsafe { File::from_raw_fd(fd) })
 }

@@ -60,6 +60,12 @@ impl Core {
         }
     }
 
+    /// Lets Linux move the simulator before the next turn.
+    pub(crate) fn choose_again(&self) {
+        self.release();
+        self.turns.set(0);
+    }
+
     fn release(&self) {
         if let Some(allowed) = self.allowed.take() {
             // SAFETY: the kernel only reads the set.

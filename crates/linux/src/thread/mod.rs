@@ -35,7 +35,7 @@ use super::signals::{self, ThreadSignals};
 use super::stalls;
 use super::watchdog::{self, Turns};
 use tumult_base::{Counter, Site, Time};
-use tumult_interpose::{self as interpose, hosting};
+use tumult_interpose::{self as interpose, RobustList, fork::snapshot, hosting};
 use tumult_kernel::task::{TaskId, Waiter};
 use tumult_runtime::runtime::{self, Caught, Run};
 use tumult_runtime::task::spawn_in;
@@ -75,6 +75,9 @@ pub(crate) struct Thread {
     task: Cell<Option<TaskId>>,
     real: Cell<libc::pthread_t>,
     origin: Cell<Origin>,
+    /// The [generation](snapshot::generation) of the process that has its kernel thread.
+    generation: u32,
+    robust: Cell<RobustList>,
     state: Cell<State>,
     /// The ID of its own kernel thread, which glibc stores in locks.
     pub(crate) real_tid: Cell<i32>,
@@ -184,6 +187,8 @@ impl Thread {
             task: Cell::new(None),
             real: Cell::new(0),
             origin: Cell::new(Origin::Libc),
+            generation: snapshot::generation(),
+            robust: Cell::default(),
             state: Cell::new(State::New),
             real_tid: Cell::new(0),
             waits_at: Cell::new(0),

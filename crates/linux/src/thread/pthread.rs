@@ -7,7 +7,7 @@ use super::spares::Spare;
 use super::stacks::Stack;
 use super::{ME, State, Thread, handover, me};
 use crate::{ordinary, races, signals, traps};
-use tumult_interpose::{self as interpose, hosting, real};
+use tumult_interpose::{self as interpose, RobustList, ThreadEnd, fork::snapshot, hosting, real};
 use tumult_runtime::runtime::{self, take_panic};
 
 /// The origin of a pthread and its stack.
@@ -53,6 +53,16 @@ impl Thread {
         !matches!(self.origin.get(), Origin::Libc)
     }
 
+    /// Returns whether its kernel thread was left behind when the process was copied for a snapshot.
+    fn has_lost_kernel_thread(&self) -> bool {
+        self.generation != snapshot::generation()
+    }
+
+    /// Waits until its kernel thread has left the stack.
+    pub(crate) fn wait_until_parked(&self) {
+        handover::wait_until_parked(&self.context);
+    }
+
     /// Runs the function of the thread on its pthread, when it is first resumed.
     pub(super) fn run(&self) -> *mut c_void {
         if let Some(statics) = self.process.statics() {
@@ -90,10 +100,15 @@ impl Thread {
 
     /// Ends a thread that has finished, on its own kernel thread if it has one.
     pub(super) fn finish(&self) {
-        if !matches!(self.origin.get(), Origin::Spare(_)) {
-            handover::return_to_own_thread(&self.context);
-            // SAFETY: the pthread was created joinable, and only this function joins it.
-            unsafe { real::pthread_join(self.real.get(), self.result.as_ptr()) };
+        match self.origin.get() {
+            Origin::Spare(_) => {}
+            // glibc still lists the pthread, so its stack cannot serve another.
+            _ if self.has_lost_kernel_thread() => self.abandon(),
+            _ => {
+                handover::return_to_own_thread(&self.context);
+                // SAFETY: the pthread was created joinable, and only this function joins it.
+                unsafe { real::pthread_join(self.real.get(), self.result.as_ptr()) };
+            }
         }
         self.state.set(State::Gone);
         let joiners = std::mem::take(&mut *self.joiners.borrow_mut());
@@ -121,13 +136,16 @@ extern "C-unwind" fn trampoline(argument: *mut c_void) -> *mut c_void {
     // only the context and its own stack, as other threads run at the same time.
     unsafe {
         (*thread).real_tid.set(real::tid());
+        (*thread).robust.set(RobustList::here());
         handover::park(&raw const (*thread).context);
     }
     if handover::is_by_futex() {
         traps::join();
     }
     // SAFETY: the incarnation still keeps the thread, and no other one of the run is running now.
-    unsafe { &*thread }.run()
+    let me = unsafe { &*thread };
+    me.set_result(me.run());
+    me.result.get()
 }
 
 /// The last destructor of the thread. Afterwards the thread continues on its own kernel thread, if it has one.
@@ -137,6 +155,12 @@ unsafe extern "C" fn last_destructor(argument: *mut c_void) {
     let me = unsafe { &*argument.cast_const().cast::<Thread>() };
     if let Origin::Spare(spare) = me.origin.get() {
         return spare.intercept_exit(me);
+    }
+    if me.has_lost_kernel_thread()
+        && let Some(end) = ThreadEnd::get()
+    {
+        // SAFETY: the stack of the thread is unwound, and the list is its own.
+        unsafe { end.destroy(me.robust.get()) };
     }
     me.state.set(State::Leaving);
     // `finish` resumes it, on the kernel thread that waits in `park`.

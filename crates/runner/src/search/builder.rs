@@ -15,8 +15,8 @@ use super::regressions::Regressions;
 use super::seeds::{Cases, Shard};
 use super::subject::{Subject, TestDecl};
 use super::token::{FileHashes, Token};
-use super::worker;
-use tumult_base::{Error, Seed};
+use super::{snapshots, worker};
+use tumult_base::{Bytes, Error, Seed};
 use tumult_kernel::task::Schedule;
 use tumult_kernel::trace::{LogFilter, TraceHash};
 use tumult_scenario::sim::{Sim, SimConfig};
@@ -65,6 +65,8 @@ pub struct Search {
     pub(super) expected_files: FileHashes,
     pub(super) isolation: Isolation,
     pub(super) patience: Duration,
+    /// The memory for snapshots.
+    pub(super) snapshots: Bytes,
     /// Time limit for shrinking and explaining a failing case; `None` disables both.
     pub(super) explains: Option<Duration>,
     /// The same limit for the replay of a token, whose run was shrunk before.
@@ -105,6 +107,7 @@ impl Search {
             expected_files: FileHashes::default(),
             isolation: Isolation::Auto,
             patience: PATIENCE,
+            snapshots: snapshots::BUDGET,
             explains: None,
             strategy: Strategy::Seeds,
             bounds: Bounds::default(),
@@ -128,6 +131,7 @@ impl Search {
         search.config.search.disk = env.disk;
         search.isolation = env.isolation.unwrap_or(if decl.isolated { Isolation::Process } else { Isolation::Auto });
         search.patience = env.patience.unwrap_or(PATIENCE);
+        search.snapshots = env.snapshots.unwrap_or(snapshots::BUDGET);
         search = search.explain(env.explain.unwrap_or(EXPLAIN));
         search.strategy = match env.strategy.or(decl.search.and_then(Strategy::named)) {
             Some(Strategy::Portfolio) if env.seed.is_some() => Strategy::Seeds,
@@ -228,6 +232,13 @@ impl Search {
         self
     }
 
+    /// Sets the memory for the snapshots from which runs with executables continue. Default: 4 GiB. With 0, each run starts
+    /// from zero. The runs are the same either way.
+    pub fn snapshots(mut self, budget: Bytes) -> Self {
+        self.snapshots = budget;
+        self
+    }
+
     /// Sets whether the search varies how each case is run (a portfolio) instead of running each seed as it is.
     ///
     /// In a portfolio, most cases inject faults more often than their profile says, some draw latencies from the ends
@@ -241,6 +252,8 @@ impl Search {
 
     /// Lets each seed select how frequent drawn faults are: up to 16 times as frequent as their profile says, within
     /// its budget. This part of the [portfolio](Self::portfolio) is the default of `#[tumult_sim::test]`.
+    ///
+    /// If executables become [ready](Sim::ready_on_port) before the clients start, each 64 seeds share 4 start-ups.
     pub fn varied_rates(mut self) -> Self {
         self.strategy = Strategy::Rates;
         self

@@ -17,7 +17,7 @@ use super::subject::Subject;
 use super::time_limit::TimeLimit;
 use super::token::{FileHashes, Token};
 use crate::report::{Details, FailureText, How, RunView, Suspects};
-use tumult_base::Seed;
+use tumult_base::{Redraw, Seed};
 use tumult_kernel::trace::TraceHash;
 use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::fault::{Outcome, Style};
@@ -334,7 +334,7 @@ impl Diagnosis<'_> {
             let advice = if numbered.is_some() { "; `search = \"seeds\"` turns that off" } else { "" };
             noted.push(format!("this seed draws up to {times} times as many faults as declared{advice}"));
         }
-        if !case.config.search.redraws.is_empty() {
+        if case.config.search.redraws.iter().any(|redraw| redraw.at != Redraw::AFTER_START_UP) {
             noted.push("this run continues another one, so its token repeats it, but its seed does not".into());
         }
         let mut warnings = noted.clone();

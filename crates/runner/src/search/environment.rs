@@ -16,7 +16,7 @@ use super::portfolio::Strategy;
 use super::seeds::Shard;
 use super::shard::shard;
 use super::token::Token;
-use tumult_base::{Error, Kind, Seed, parse_duration};
+use tumult_base::{Bytes, Error, Kind, Seed, parse_duration, parse_size};
 use tumult_kernel::disk::DiskModel;
 use tumult_kernel::trace::LogFilter;
 use tumult_runtime::runtime::busy_thread;
@@ -59,6 +59,8 @@ pub(crate) struct Environment {
     pub(crate) isolation: Option<Isolation>,
     /// Real time that an isolated run may take.
     pub(crate) patience: Option<Duration>,
+    /// The memory for the snapshots of a search.
+    pub(crate) snapshots: Option<Bytes>,
     /// The strategy of the search; `None` leaves it to the test's declaration.
     pub(crate) strategy: Option<Strategy>,
     /// Number of states at each crash point, if a search of these replaces the declared one.
@@ -113,6 +115,7 @@ impl Environment {
             regressions: lookup("TUMULT_REGRESSIONS").filter(|v| !v.is_empty()),
             isolation: parse(lookup, "TUMULT_ISOLATION", isolation)?,
             patience: parse(lookup, "TUMULT_PATIENCE", duration)?,
+            snapshots: parse(lookup, "TUMULT_SNAPSHOTS", snapshots)?,
             strategy: parse(lookup, "TUMULT_SEARCH", |value| {
                 Strategy::named(value).ok_or_else(|| "expected `rates`, `guided`, `portfolio` or `seeds`".into())
             })?,
@@ -191,6 +194,14 @@ fn isolation(value: &str) -> Result<Isolation, String> {
         "process" => Ok(Isolation::Process),
         "none" => Ok(Isolation::None),
         _ => Err("expected `process` or `none`".into()),
+    }
+}
+
+/// Parses the memory for snapshots; `off` is none.
+fn snapshots(value: &str) -> Result<Bytes, String> {
+    match value {
+        "off" => Ok(Bytes(0)),
+        _ => parse_size(value).map_err(|_| "expected a size with a unit, for example `8GiB`, or `off`".into()),
     }
 }
 

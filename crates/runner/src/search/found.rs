@@ -19,6 +19,7 @@ pub struct Found {
     pub(super) passed: Vec<PassedRun>,
     pub(super) coverage: Coverage,
     pub(super) runs: u64,
+    pub(super) continued_runs: u64,
     pub(super) virtual_time: Duration,
     pub(super) wall: Duration,
     pub(super) failed: Option<Box<Failed>>,
@@ -87,6 +88,7 @@ impl Found {
             passed: vec![],
             coverage: Coverage::default(),
             runs: 0,
+            continued_runs: 0,
             virtual_time: Duration::ZERO,
             wall: Duration::ZERO,
             failed: None,
@@ -111,6 +113,17 @@ impl Found {
     /// Returns the number of seeds that ran to their end.
     pub fn runs(&self) -> u64 {
         self.runs
+    }
+
+    /// Returns the number of runs that have continued from a [snapshot](super::Search::snapshots), with those of the
+    /// explanation. It depends on the timing of the jobs.
+    pub fn continued_runs(&self) -> u64 {
+        self.continued_runs
+    }
+
+    /// Returns the remarks that a test prints after its search, such as the reason for which it had no snapshots.
+    pub fn notes(&self) -> &[String] {
+        &self.notes
     }
 
     /// Returns the sum of the virtual time of all runs.

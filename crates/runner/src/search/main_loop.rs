@@ -93,12 +93,27 @@ impl Search {
         runner.stops_at_failure = true;
         let begun = Instant::now();
         let mut notes = vec![];
-        let mut found = self.replay_pinned(&runner, &mut notes).unwrap_or_else(|| self.run_all(&runner, begun));
+        let mut found =
+            self.replay_pinned(&runner, &mut notes).unwrap_or_else(|| self.run_with_snapshots(&mut runner, begun));
         found.notes.append(&mut notes);
         if runner.isolator.is_on() {
             position.record(&found);
             found.isolated = Some(position);
         }
+        found
+    }
+
+    /// Runs the cases, and again from zero if a run that does not repeat may be the fault of a snapshot.
+    fn run_with_snapshots(&self, runner: &mut Runner<'_>, begun: Instant) -> Found {
+        runner.isolator.allow_snapshots(self.snapshots);
+        let mut found = self.run_all(runner, begun);
+        let differs = found.failure().is_some_and(|failure| matches!(failure.cause, Cause::Nondeterminism { .. }));
+        if let Some(seed) = found.seed().filter(|_| differs && runner.isolator.has_taken_snapshots()) {
+            runner.isolator.give_up_snapshots(format!("seed {seed} did not repeat while snapshots were in use"));
+            runner.deadline = self.time_budget.map(|budget| Instant::now() + budget);
+            found = self.run_all(runner, begun);
+        }
+        found.notes.extend(runner.isolator.note());
         found
     }
 
@@ -113,7 +128,7 @@ impl Search {
         let mut portfolio = Portfolio::of(self.strategy, self.subject.is_instrumented());
         let digests = match &mut portfolio {
             Some(portfolio) => self.explore(runner, portfolio),
-            None => runner.run(&self.cases, &|mut outcome| {
+            None => self.run_cases(runner, &|mut outcome| {
                 let files = if self.replays { std::mem::take(&mut outcome.executables.files) } else { vec![] };
                 RunDigest { files: files.into(), ..RunDigest::of(outcome) }
             }),
@@ -200,6 +215,7 @@ impl Search {
             passed,
             coverage,
             runs: digests.len() as u64,
+            continued_runs: runner.isolator.continued_runs(),
             virtual_time,
             wall,
             failed,
@@ -284,6 +300,10 @@ impl Search {
             Check::Sample => SAMPLE,
             Check::All => usize::MAX,
         };
+        // The first runs never continue from a snapshot.
+        let skipped =
+            if determinism.runner.isolator.has_taken_snapshots() { digests.len().saturating_sub(many) } else { 0 };
+        let digests = &digests[skipped..];
         let sample: Vec<(SimConfig, TraceHash)> =
             digests.iter().take(many).map(|(n, b)| (b.case(*n, 0, determinism.runner).config, b.trace)).collect();
         let (n, cause) = match determinism.differs(&sample) {
@@ -291,7 +311,10 @@ impl Search {
             Err(error) => (0, Cause::Setup { message: error.to_string() }),
         };
         let (number, digest) = digests.get(n)?;
-        Some((digest.case(*number, n as u64, determinism.runner), Failure { cause, at: Time::ZERO, process: None }))
+        Some((
+            digest.case(*number, (skipped + n) as u64, determinism.runner),
+            Failure { cause, at: Time::ZERO, process: None },
+        ))
     }
 }
 

@@ -43,6 +43,8 @@ mod seeds;
 mod session;
 mod shard;
 mod shrink;
+mod snapshots;
+mod starts;
 mod subject;
 mod summary;
 mod threads;
@@ -62,6 +64,8 @@ pub use regressions::Regressions;
 pub use replay::Replay;
 pub use result_files::Progress;
 pub(crate) use session::Session;
+#[doc(hidden)]
+pub use snapshots::continue_from_drawn_moments;
 pub(crate) use subject::Subject;
 pub use subject::{COMMAND_NAME, INSTRUMENT, TestDecl, command_name};
 pub use summary::{Status, Summary, TestKind};

@@ -16,7 +16,6 @@ use super::debug;
 use super::isolation::{Isolation, Isolator, PATIENCE};
 use super::padding::Padding;
 use super::portfolio::Strategy;
-use super::seeds::Cases;
 use super::threads::{in_parallel, in_series};
 use super::worker::SearchPosition;
 use crate::protocols;
@@ -82,7 +81,8 @@ impl<'a> Runner<'a> {
         self.strategy.settings(seed, &self.config)
     }
 
-    /// Makes one run with these settings, in its own process if it needs one.
+    /// Makes one run with these settings, in its own process if it needs one. A run that is recorded or padded
+    /// confirms another, so it never uses a snapshot.
     pub(crate) fn run_one(&self, config: &SimConfig, record: bool, padding: Padding) -> RunOutcome {
         let mut outcome = None;
         if !self.isolator.is_on() {
@@ -91,7 +91,7 @@ impl<'a> Runner<'a> {
                 None
             });
         }
-        let mut outcome = outcome.unwrap_or_else(|| self.run_in_worker(config, record));
+        let mut outcome = outcome.unwrap_or_else(|| self.run_in_worker(config, record, padding));
         outcome.recording.iter_mut().for_each(protocols::describe_segments);
         outcome
     }
@@ -121,22 +121,9 @@ impl<'a> Runner<'a> {
         }
     }
 
-    /// Runs all cases, as far as the deadline and failures allow. Returns the case number and the result of `keep` for
-    /// each, in the order of the cases. `keep` runs on the thread of the run, so that large outcomes are freed there.
-    pub(crate) fn run<T: Send + 'static>(
-        &self,
-        cases: &Cases,
-        keep: &(dyn Fn(RunOutcome) -> T + Sync),
-    ) -> Vec<(u64, T)> {
-        let case = |n| {
-            let (case, seed) = cases.get(n);
-            (case, self.config_of(seed))
-        };
-        self.run_each(0..cases.len(), &case, &|_, outcome| keep(outcome))
-    }
-
-    /// Makes the runs with these numbers, as [`run`](Self::run) does. `case` returns the case number and the settings
-    /// of a run.
+    /// Makes the runs with these numbers, as far as the deadline and failures allow. `case` returns the case number and the
+    /// settings of a run. Returns the case number and the result of `keep` for each, in their order. `keep` runs on the
+    /// thread of the run, so that large outcomes are freed there.
     pub(super) fn run_each<T: Send + 'static>(
         &self,
         numbers: Range<u64>,
@@ -185,9 +172,10 @@ impl<'a> Runner<'a> {
                     seed_in_process(&claimed)
                 });
             }
-            // This and all further runs need their own process.
+            // This and all further runs need their own process, on which their settings can depend.
+            claimed = claimed.map(|run| Claimed { config: case(run.number).1, ..run });
             while let Some(run) = claimed {
-                let outcome = self.run_in_worker(&run.config, run.config.record);
+                let outcome = self.run_in_worker(&run.config, run.config.record, Padding::NONE);
                 finish(run, outcome);
                 claimed = claim();
             }
@@ -211,16 +199,20 @@ impl std::fmt::Debug for Runner<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::search::seeds::Shard;
+    use crate::search::seeds::{Cases, Shard};
     use std::thread;
 
     fn cases(total: u64) -> Cases {
         Cases::Numbered { test: "runner".into(), total, shard: Shard::WHOLE }
     }
 
+    fn run<T: Send + 'static>(runner: &Runner<'_>, cases: &Cases, keep: fn(RunOutcome) -> T) -> Vec<(u64, T)> {
+        runner.run_each(0..cases.len(), &|n| (n, runner.config_of(cases.get(n).1)), &|_, outcome| keep(outcome))
+    }
+
     fn outcomes(runner: &Runner<'_>, seeds: &[Seed]) -> Vec<RunOutcome> {
         let cases = Cases::Given(seeds.to_vec());
-        runner.run(&cases, &|outcome| outcome).into_iter().map(|(_, outcome)| outcome).collect()
+        run(runner, &cases, |outcome| outcome).into_iter().map(|(_, outcome)| outcome).collect()
     }
 
     fn seed_of(case: u64) -> Seed {
@@ -259,7 +251,7 @@ mod tests {
         };
         let mut runner = Runner::new(&test, SimConfig::default(), 2);
         runner.stops_at_failure = true;
-        let kept = runner.run(&cases(100), &|outcome| outcome.failure.is_some());
+        let kept = run(&runner, &cases(100), |outcome| outcome.failure.is_some());
         assert_eq!(kept, [(0, false), (1, false), (2, true)]);
     }
 
@@ -267,7 +259,7 @@ mod tests {
     fn without_stopping_every_case_runs() {
         let test = |_: &mut Sim| panic!("always");
         let runner = Runner::new(&test, SimConfig::default(), 2);
-        assert_eq!(runner.run(&cases(20), &|outcome| outcome.failure.is_some()).len(), 20);
+        assert_eq!(run(&runner, &cases(20), |outcome| outcome.failure.is_some()).len(), 20);
     }
 
     #[test]
@@ -277,7 +269,7 @@ mod tests {
         };
         let mut runner = Runner::new(&test, SimConfig::default(), 1);
         runner.deadline = Some(Instant::now());
-        assert_eq!(runner.run(&cases(20), &|_| ()).len(), 1);
+        assert_eq!(run(&runner, &cases(20), |_| ()).len(), 1);
     }
 
     #[test]

@@ -15,6 +15,14 @@ pub(crate) fn seed_of(test: &str, i: u64) -> Seed {
     Seed(z ^ (z >> 31))
 }
 
+/// Returns the case of the test that has this seed. It undoes each step of [`seed_of`], with the inverses of its factors.
+pub(super) fn case_of(test: &str, seed: Seed) -> u64 {
+    let unshifted = |z: u64, bits: u32| z ^ (z >> bits) ^ (z >> (2 * bits));
+    let z = unshifted(seed.0, 31).wrapping_mul(0x3196_42b2_d24d_8ec3);
+    let z = unshifted(z, 27).wrapping_mul(0x96de_1b17_3f11_9089);
+    unshifted(z, 30).wrapping_sub(stable_hash(test.as_bytes())).wrapping_mul(0xf1de_83e1_9937_733d).wrapping_sub(1)
+}
+
 /// One of several machines that share the cases of a search: number `index` of `count`, counted from 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Shard {
@@ -66,6 +74,14 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
+
+    #[test]
+    fn seed_tells_its_case() {
+        for case in [0, 1, 1412, 1 << 32, u64::MAX] {
+            assert_eq!(case_of("a::b", seed_of("a::b", case)), case);
+            assert_ne!(case_of("a::c", seed_of("a::b", case)), case);
+        }
+    }
 
     #[test]
     fn derived_seeds_are_stable() {

@@ -2,14 +2,17 @@
 //!
 //! None of them is a part of the trace.
 
+use std::any::Any;
 use std::collections::VecDeque;
 use std::fmt::Debug;
 use std::ops::Range;
 use std::path::PathBuf;
+use std::rc::Weak;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::snapshots::Snapshot;
 use super::steps::{Caller, Step, Steps};
 use super::{CodeLine, Locator};
 use tumult_base::{ProcessId, Time, Variation, VecMap};
@@ -125,6 +128,8 @@ pub struct Executables {
     pub scans: Option<PathBuf>,
     /// The steps of the threads.
     pub steps: Steps,
+    /// The address spaces that have a real process.
+    pub images: Vec<Weak<dyn Any>>,
     files: Vec<String>,
     /// For each process with executables, the last lines that belong to no crash.
     output: VecMap<ProcessId, VecDeque<Line>>,
@@ -154,6 +159,14 @@ pub struct ExecutablesOutcome {
     pub calls: u64,
     /// The last value of [`Executables::cost`].
     pub cost: Duration,
+    /// The end of the start-up.
+    pub ready_at: Time,
+    /// The first event after it, if it has started executables and no client; otherwise 0.
+    pub first_event: u64,
+    /// Whether other seeds can continue from there.
+    pub can_share_start: bool,
+    /// The snapshot that the run has taken, or the reason why it could not.
+    pub snapshot: Option<Result<Snapshot, String>>,
     /// The names of the tests that have run in the process.
     pub tests: Vec<String>,
 }

@@ -22,6 +22,7 @@ mod own_thread;
 mod panics;
 mod rules;
 mod run;
+pub mod snapshots;
 mod stack_frames;
 pub mod steps;
 mod stop;

@@ -2,6 +2,9 @@
 
 mod children;
 mod inspect;
+mod replan;
+
+pub(crate) use replan::replaceable_before;
 
 use super::compile::{Action, Compiled, Known, compile};
 use super::layers::{self, Layers};
@@ -70,13 +73,7 @@ impl Injector {
     pub(crate) fn arm(&mut self, world: &mut World, plan: &Plan) -> Result<(), Error> {
         let mut next_overlay = self.next_overlay;
         let compiled = {
-            let processes = world.processes.iter().map(|(_, p)| &*p.name).collect();
-            let known = Known {
-                processes,
-                upgradable: world.processes.iter().filter(|(_, p)| p.release.is_some()).map(|(id, _)| id).collect(),
-                rules: world.net.rules.names().collect(),
-                names: world.net.directory.names().collect(),
-            };
+            let known = known(world);
             let numbered = (self.faults.len()..).zip(plan.iter());
             numbered.map(|f| compile(f, &known, &mut next_overlay)).collect::<Result<Vec<_>, _>>()?
         };
@@ -438,6 +435,16 @@ impl Injector {
             | Effect::PowerCycle(p, _)
             | Effect::Descriptors(p, _) => core.contains(*p),
         })
+    }
+}
+
+/// Returns the names that a plan can use.
+fn known(world: &World) -> Known<'_> {
+    Known {
+        processes: world.processes.iter().map(|(_, p)| &*p.name).collect(),
+        upgradable: world.processes.iter().filter(|(_, p)| p.release.is_some()).map(|(id, _)| id).collect(),
+        rules: world.net.rules.names().collect(),
+        names: world.net.directory.names().collect(),
     }
 }
 

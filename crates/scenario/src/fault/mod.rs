@@ -37,7 +37,7 @@ mod when;
 
 pub use budget::Budget;
 pub use build::Fault;
-pub(crate) use injector::Injector;
+pub(crate) use injector::{Injector, replaceable_before};
 pub(crate) use kind::Category;
 pub use kinds::{FaultKind, What, ahead, behind};
 pub(crate) use moment::{Moment, moments};

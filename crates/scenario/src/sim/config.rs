@@ -10,6 +10,7 @@ use tumult_kernel::disk::DiskModel;
 use tumult_kernel::task::Schedule;
 use tumult_kernel::trace::LogFilter;
 use tumult_runtime::runtime::Moment;
+use tumult_runtime::runtime::snapshots::Wanted;
 use tumult_runtime::runtime::steps::Inquiry;
 
 /// Settings that apply from the start of a simulation.
@@ -70,6 +71,8 @@ pub struct SearchOptions {
     pub disk: Option<DiskModel>,
     /// The changes with which the explanation of an ordinary test repeats a run.
     pub inquiry: Inquiry,
+    /// The place at which the run takes a snapshot, and the bytes that this may keep.
+    pub snapshot: Option<(Wanted, u64)>,
 }
 
 /// The code locations that are found during a run.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::{Report, Sim};
 use tumult_base::Time;
 use tumult_runtime::runtime::{Cause, Failure};
-use tumult_runtime::task::{Stop, Until, deadlock, run_until, table};
+use tumult_runtime::task::{Stop, Until, deadlock, table};
 
 impl Sim {
     /// Runs until all client processes have finished, or until no event is left.
@@ -74,14 +74,14 @@ impl Sim {
             self.advance(Until::Clients);
         } else {
             // Without clients, the run ends when no event is left.
-            run_until(&self.run, self.limit(), Until::Limit);
+            self.execute(self.limit(), Until::Limit);
         }
     }
 
     /// Runs until the end that `until` describes. The run fails if no event is left before, or at the time limit.
     /// Returns whether that end was reached.
     pub(super) fn advance(&mut self, until: Until<'_>) -> bool {
-        match run_until(&self.run, self.limit(), until) {
+        match self.execute(self.limit(), until) {
             Stop::Done => return true,
             Stop::Failed => {}
             Stop::Empty => deadlock(&self.run),
@@ -171,7 +171,7 @@ impl Sim {
     #[doc(hidden)]
     pub fn advance_to(&mut self, limit: Time) -> bool {
         self.start();
-        if run_until(&self.run, limit, Until::Limit) == Stop::Empty {
+        if self.execute(limit, Until::Limit) == Stop::Empty {
             self.run.world.borrow_mut().idle_until(limit);
         }
         !self.run.failed.get()

@@ -109,7 +109,7 @@ impl Sim {
             return self.run.fail(Cause::Setup { message: error.to_string() }, None);
         }
         let chosen = match &self.config.plan {
-            Some(plan) => plan.iter().filter(|f| !f.id.starts_with([TRIGGER, INJECTED])).cloned().collect(),
+            Some(plan) => plan.iter().filter(|f| is_armed_first(f)).cloned().collect(),
             None => self.drawn_and_declared(),
         };
         if self.config.search.budgeted
@@ -121,8 +121,23 @@ impl Sim {
             self.run.world.borrow_mut().disks.collect_crash_points(states);
         }
         let moments = self.moments(&chosen);
+        let before = self.run.world.borrow().core.trace.hash();
         self.arm(chosen, Time::ZERO);
         self.hooks.injector.borrow_mut().set_moments(moments);
+        self.allow_other_plans(before);
+    }
+
+    /// Replaces the armed faults by those of the given plan, which differs only in their future.
+    pub(super) fn replan(&mut self) {
+        let plan: Vec<PlannedFault> =
+            self.config.plan.iter().flatten().filter(|f| is_armed_first(f)).cloned().collect();
+        for fault in &plan {
+            self.faults.plan.replace(fault);
+        }
+        let result = self.hooks.injector.borrow_mut().replan(&mut self.run.world.borrow_mut(), &plan);
+        if let Err(error) = result {
+            self.run.fail(Cause::Setup { message: error.to_string() }, None);
+        }
     }
 
     /// Draws the moments of drawn faults. The faults of a given plan occur at the times that it contains.
@@ -242,6 +257,11 @@ impl Sim {
         injector.settle(&mut self.run.world.borrow_mut());
         injector.outcomes().to_vec()
     }
+}
+
+/// Returns whether a fault is armed at the end of the start-up.
+pub(super) fn is_armed_first(fault: &PlannedFault) -> bool {
+    !fault.id.starts_with([TRIGGER, INJECTED])
 }
 
 /// Returns the fault at another time, unless it waits for a condition.

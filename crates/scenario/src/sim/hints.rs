@@ -33,6 +33,10 @@ impl Sim {
         let hang = reported.filter(|failure| failure.is_hang());
         let refusal = || Some(Limit::Refused(self.run.world.borrow().core.trace.hints().last_refusal()?.to_owned()));
         ExecutablesOutcome {
+            ready_at: self.ready_at(),
+            first_event: self.snapshots.after_servers.unwrap_or(0),
+            can_share_start: self.can_share_start(),
+            snapshot: self.snapshots.taken.clone(),
             limit: all.limit.clone().or_else(refusal),
             steps: all.steps.resolve(),
             calls: all.calls,

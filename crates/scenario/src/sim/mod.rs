@@ -4,6 +4,7 @@ mod aliases;
 mod budget;
 #[cfg(test)]
 mod choices_tests;
+mod common_past;
 mod config;
 mod control;
 mod disks;
@@ -33,6 +34,7 @@ mod report;
 mod roles;
 mod run_once;
 mod slow_threads;
+mod snapshots;
 mod startup;
 #[cfg(test)]
 mod startup_tests;
@@ -59,8 +61,8 @@ use tumult_kernel::trace::Recording;
 use tumult_kernel::world::WorldConfig;
 use tumult_runtime::runtime::{Cause, Factory, Guard, Locator, Run};
 
-pub use config::SimConfig;
-pub use config::{SearchOptions, SourceLines};
+pub use common_past::common_past;
+pub use config::{SearchOptions, SimConfig, SourceLines};
 pub use histories::HistoryFile;
 pub(crate) use hooks::RunHooks;
 pub use links::LinkSetter;
@@ -71,6 +73,7 @@ pub use roles::Roles;
 pub(crate) use run_once::RunFailed;
 pub use run_once::{RunOutcome, RunServices, run_once};
 pub(crate) use slow_threads::LONGEST_STALL;
+pub use snapshots::Resume;
 pub use surprises::Surprise;
 pub use target_folder::output_folder;
 pub use workload::DrawnWorkload;
@@ -115,6 +118,7 @@ pub struct Sim {
     liveness: liveness::Liveness,
     zones: zones::Zones,
     startup: startup::Startup,
+    snapshots: snapshots::Snapshots,
     /// The files with which the disks of processes were declared.
     initial_files: Vec<(Process, InitialFile)>,
     results: stepwise::ExperimentResults,
@@ -177,7 +181,7 @@ impl Sim {
         let hooks = RunHooks::new();
         let for_executor: Rc<dyn tumult_runtime::runtime::ExecutorHooks> = Rc::<RunHooks>::clone(&hooks);
         run.hooks.replace(Some(for_executor));
-        for &Redraw { at, salt } in &config.search.redraws {
+        for &Redraw { at, salt } in config.search.redraws.iter().filter(|it| it.at != Redraw::AFTER_START_UP) {
             let cue = hooks.on_cue(move || tumult_runtime::runtime::with(|w| w.replace_keys(salt)));
             run.world.borrow_mut().cue_at(at, cue);
         }
@@ -192,6 +196,7 @@ impl Sim {
             liveness: liveness::Liveness::default(),
             zones: zones::Zones::default(),
             startup: startup::Startup::default(),
+            snapshots: snapshots::Snapshots::default(),
             initial_files: vec![],
             results: stepwise::ExperimentResults::default(),
             started: false,
@@ -207,6 +212,7 @@ impl Sim {
 
     /// Returns the seed of this run.
     pub fn seed(&self) -> Seed {
+        self.snapshots.uses_seed.set(true);
         self.config.seed
     }
 

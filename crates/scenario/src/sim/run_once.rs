@@ -4,6 +4,7 @@ use std::any::Any;
 use std::panic::AssertUnwindSafe;
 
 use super::roles::Roles;
+use super::snapshots::Resume;
 use super::workload::DrawnWorkload;
 use super::{HistoryFile, Sim, SimConfig, Surprise};
 use crate::fault::{Outcome, Plan};
@@ -112,6 +113,8 @@ pub struct RunServices {
     /// Reserved memory for a recording. A run that has it allocates the same memory whether it is recorded or not. An
     /// unrecorded run does not free it, because unmapping it could not be undone.
     pub reserved: Option<Recording>,
+    /// Set if the run can take a snapshot.
+    pub resume: Option<Resume>,
 }
 
 /// Runs a test function once. Returns `None` if the run must be repeated in a separate process.
@@ -139,7 +142,8 @@ pub fn run_once(config: SimConfig, services: RunServices, test: &dyn Fn(&mut Sim
 
 impl Sim {
     /// Prepares a run whose caller reports its failure and provides these services.
-    fn use_services(&mut self, RunServices { offers_isolation, echo, reserved }: RunServices) {
+    fn use_services(&mut self, RunServices { offers_isolation, echo, reserved, resume }: RunServices) {
+        self.snapshots.resume = resume;
         self.run.quiet.set(true);
         self.isolation.offered = offers_isolation;
         let core = &mut self.run.world.borrow_mut().core;
@@ -172,7 +176,7 @@ impl Sim {
         let now = world.now();
         let crash_points = world.disks.take_crash_points(now);
         RunOutcome {
-            seed: self.seed(),
+            seed: self.config.seed,
             failure,
             killed_by: None,
             trace: world.core.trace.hash(),

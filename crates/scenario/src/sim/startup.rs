@@ -134,6 +134,7 @@ impl Sim {
             if !self.start_up(first) {
                 return false;
             }
+            self.end_start_up(&last);
         }
         for process in last {
             self.run.world.borrow_mut().start(process);

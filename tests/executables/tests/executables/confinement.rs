@@ -114,20 +114,8 @@ fn real_processes_end_when_their_test_is_killed() {
 
 /// Calls `f` on a new thread on which some system calls fail with EPERM, as in a container.
 fn without_calls(numbers: &[libc::c_long], f: impl FnOnce() -> String + Send) -> String {
-    let instruction = |code: u32, jf, k| libc::sock_filter { code: code as u16, jt: 0, jf, k };
-    let mut filter = vec![instruction(libc::BPF_LD | libc::BPF_W | libc::BPF_ABS, 0, 0)];
-    for number in numbers {
-        filter.push(instruction(libc::BPF_JMP | libc::BPF_JEQ, 1, *number as u32));
-        filter.push(instruction(libc::BPF_RET, 0, libc::SECCOMP_RET_ERRNO | libc::EPERM as u32));
-    }
-    filter.push(instruction(libc::BPF_RET, 0, libc::SECCOMP_RET_ALLOW));
     let restricted = move || {
-        let program = libc::sock_fprog { len: filter.len() as u16, filter: filter.as_mut_ptr() };
-        // SAFETY: the kernel copies the filter, which affects only this thread and its children.
-        unsafe {
-            assert_eq!(libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1_u64, 0_u64, 0_u64, 0_u64), 0);
-            assert_eq!(libc::prctl(libc::PR_SET_SECCOMP, u64::from(libc::SECCOMP_MODE_FILTER), &raw const program), 0);
-        }
+        container::forbid(numbers);
         f()
     };
     thread::scope(|scope| scope.spawn(restricted).join().unwrap())
@@ -135,10 +123,8 @@ fn without_calls(numbers: &[libc::c_long], f: impl FnOnce() -> String + Send) ->
 
 #[test]
 fn calls_that_containers_forbid_are_not_needed() {
-    let forbidden =
-        [libc::SYS_personality, libc::SYS_unshare, libc::SYS_setns, libc::SYS_perf_event_open, libc::SYS_pidfd_getfd];
     let expected = determinism::hashes();
-    assert_eq!(without_calls(&forbidden, determinism::hashes), expected);
+    assert_eq!(without_calls(&container::FORBIDDEN, determinism::hashes), expected);
 }
 
 #[test]

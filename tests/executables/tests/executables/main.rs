@@ -5,6 +5,8 @@
 mod child;
 mod confinement;
 mod conformance;
+#[path = "../../../tests/common/container.rs"]
+mod container;
 mod determinism;
 mod errors;
 mod family;
@@ -15,6 +17,7 @@ mod ordinary;
 mod programs;
 #[path = "../../../tests/common/shrinking.rs"]
 mod shrinking;
+mod snapshots;
 mod spawned;
 mod system_programs;
 

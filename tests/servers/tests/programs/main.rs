@@ -3,8 +3,11 @@
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
 mod built;
+#[path = "../../../tests/common/container.rs"]
+mod container;
 mod customer;
 mod shell;
+mod snapshots;
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -74,9 +77,13 @@ fn node_server_keeps_orders() {
     keeps_orders("node", 1, &command("node").arg("/store.js").file("/store.js", source("store.js")));
 }
 
+fn java_store() -> Command {
+    command("java").args(["-cp", "/opt", "Store"]).file("/opt/Store.class", &*JAVA_STORE)
+}
+
 #[test]
 fn java_server_keeps_orders() {
-    keeps_orders("java", 1, &command("java").args(["-cp", "/opt", "Store"]).file("/opt/Store.class", &*JAVA_STORE));
+    keeps_orders("java", 1, &java_store());
 }
 
 fn nginx() -> Command {

@@ -8,7 +8,7 @@ use tumult_kernel::disk::{Action, At};
 use tumult_runtime::disk::gate;
 
 use crate::errno::Errno;
-use crate::files::{Device, MemoryFile, OpenFile, PAGE, RealFile, Region, with_disk};
+use crate::files::{Device, MemoryFile, OpenFile, PAGE, RealFile, Region, anonymous_file, with_disk};
 use crate::memory::{Pages, Ptr};
 use crate::thread::Thread;
 use crate::wait::{self, block_on};
@@ -42,6 +42,7 @@ pub(crate) fn mmap(
         if flags & libc::MAP_TYPE != libc::MAP_PRIVATE {
             let (owner, len) = (me.process.pid(), len.next_multiple_of(PAGE as usize));
             me.machine().files.maps.borrow_mut().add(Region { owner, address, len, ino, offset });
+            me.machine().files.maps.borrow_mut().keep_open(ino, file);
         }
         return Ok(address);
     }
@@ -146,11 +147,16 @@ fn remove_if_fixed(me: &Thread, pages: Pages, flags: c_int) {
 /// Allocates memory. If it is shared, children will have the same pages, and can wait at futexes in them.
 fn map_anonymous(me: &Thread, pages: Pages, protection: c_int, flags: c_int) -> Result<usize, Errno> {
     remove_if_fixed(me, pages, flags);
-    let address = pages.map(me, protection, flags, None)?;
+    // A snapshot restores shared memory through its file.
+    let needs_file = flags & libc::MAP_TYPE == libc::MAP_SHARED && me.process.remote.is_some();
+    let real = needs_file.then(|| anonymous_file(pages.len as u64)).flatten();
+    let file = real.as_ref().map(|real| (real.as_raw_fd(), 0));
+    let address = pages.map(me, protection, flags & !libc::MAP_ANONYMOUS, file)?;
     if flags & libc::MAP_TYPE != libc::MAP_PRIVATE {
         let mut maps = me.machine().files.maps.borrow_mut();
         let (owner, len, ino) = (me.process.pid(), pages.len.next_multiple_of(PAGE as usize), maps.next_anonymous());
         maps.add(Region { owner, address, len, ino, offset: 0 });
+        real.inspect(|real| maps.keep_open(ino, real));
     }
     Ok(address)
 }

@@ -18,6 +18,8 @@ const HALVINGS: u32 = 8;
 pub(super) fn why(reruns: &Rerunner<'_>, shrunk: &Shrunk) -> Vec<String> {
     let config = &shrunk.config;
     let faults: Vec<PlannedFault> = config.plan.iter().flatten().cloned().collect();
+    // The other runs keep the start-up of servers, so that they can continue from its snapshot.
+    let first_event = shrunk.outcome.executables.first_event;
 
     let mut rows: Vec<(String, String)> = vec![];
     for fault in &faults {
@@ -25,7 +27,7 @@ pub(super) fn why(reruns: &Rerunner<'_>, shrunk: &Shrunk) -> Vec<String> {
         let n = reruns.sample(1, RUNS, 2 * faults.len() as u32);
         // This run itself, and others in which all random decisions differ.
         let without = with(config, &others);
-        let mut runs = branches(&without, 0, n - 1);
+        let mut runs = branches(&without, first_event, n - 1);
         runs.push(without);
         let least =
             least(reruns, config, &faults, fault).map_or_else(String::new, |least| format!("; needs at least {least}"));
@@ -42,7 +44,7 @@ pub(super) fn why(reruns: &Rerunner<'_>, shrunk: &Shrunk) -> Vec<String> {
     lines.extend(rows.iter().map(row));
     if !faults.is_empty()
         && let Rate { failing, runs: runs @ RUNS_MIN.. } =
-            reruns.failing(&branches(config, 0, reruns.sample(1, RUNS, 2)))
+            reruns.failing(&branches(config, first_event, reruns.sample(1, RUNS, 2)))
     {
         let those = if faults.len() == 1 { "with it" } else { "with all of them" };
         lines.push(format!("  {those} {failing} of {runs} runs fail with other random decisions"));

@@ -7,6 +7,14 @@
 //!
 //! Worker and parent communicate through a socket, which is the worker's standard input.
 
+#[cfg(answers_libc)]
+mod continuation;
+/// Stand-ins for builds without snapshots.
+#[cfg(all(unix, not(answers_libc)))]
+mod continuation {
+    pub(super) use std::convert::identity as answer_if_continued;
+    pub(super) const RESUME: Option<tumult_scenario::sim::Resume> = None;
+}
 #[cfg(unix)]
 mod event_ring;
 mod link;

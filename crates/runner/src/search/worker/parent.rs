@@ -108,9 +108,8 @@ impl Worker {
 
     fn exchange(&mut self, request: &RunRequest, patience: Duration) -> io::Result<RunOutcome> {
         self.link.set_read_timeout(Some(patience))?;
-        let child = request.isolated.map_or(0, |patience| patience.as_millis() as u64);
         let mut bytes = vec![];
-        link::write(&mut bytes, &child.to_le_bytes())?;
+        link::send(&mut bytes, &request.head())?;
         link::send(&mut bytes, request)?;
         self.link.write_all(&bytes)?;
         let (mut answer, mut piece) = (vec![], vec![]);

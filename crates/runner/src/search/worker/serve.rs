@@ -8,19 +8,18 @@ use std::os::fd::AsFd as _;
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::parent_id;
 use std::sync::OnceLock;
-use std::time::Duration;
 
 use super::event_ring::{self, EventRing};
 use super::parent::{REPEAT, encode, parent_marker};
-use super::wire::RunRequest;
-use super::{Assignment, link, wire};
+use super::wire::{Head, RunRequest};
+use super::{Assignment, continuation, link, wire};
 use crate::search::environment::CHILD;
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
 use crate::search::threads::in_series;
 use tumult_base::Time;
 use tumult_interpose::ReusableThread;
-use tumult_interpose::fork::{self, Ending, Forks, OutputTail, PremappedCode, SharedMemory};
+use tumult_interpose::fork::{self, Ending, Forks, Order, OutputTail, PremappedCode, SharedMemory, Slots};
 use tumult_kernel::trace::Recording;
 use tumult_runtime::runtime::{Cause, isolation};
 use tumult_scenario::linux::{self, undo};
@@ -71,7 +70,7 @@ pub(in crate::search) fn serve(runner: &Runner<'_>) -> ! {
 fn serve_requests(mut link: UnixStream, runner: &Runner<'_>) -> io::Result<()> {
     link::send(&mut link, &fork::addresses_are_fixed())?;
     let memory = SharedMemory::new(event_ring::SIZE)?;
-    let (mut head, mut request) = (Vec::with_capacity(8), Vec::with_capacity(BUFFER_BYTES));
+    let (mut head, mut request) = (Vec::with_capacity(size_of::<Head>()), Vec::with_capacity(BUFFER_BYTES));
     let mut copy = vec![0; memory.len()];
     let mut said = OutputTail::new();
     let mut requests = BufReader::with_capacity(BUFFER_BYTES, link::Incoming(link.try_clone()?));
@@ -79,14 +78,9 @@ fn serve_requests(mut link: UnixStream, runner: &Runner<'_>) -> io::Result<()> {
     let mut forking = None;
     io::stdout().flush()?;
     while link::read(&mut requests, &mut head)? && link::read(&mut requests, &mut request)? {
-        let patience = u64::from_le_bytes(head.as_slice().try_into().map_err(io::Error::other)?);
-        let mut answered = patience == 0;
-        let ending = if patience == 0 {
-            let mut answer = vec![];
-            wire::write(&mut answer, run_request(&request, runner, None, ForkMemory::default()))?;
-            link::write(&mut answers, &answer)?;
-            Ending::Exited(0)
-        } else {
+        let (patience, from, into): Head = link::parse(&head)?;
+        let mut answered = patience.is_none();
+        let ending = if let Some(patience) = patience {
             let Forking { forks, code, reserved, received } = forking.get_or_insert_with(Forking::prepare);
             // Later runs hardly execute code that no earlier one has executed.
             let lasting = forks.lasting_runs();
@@ -119,13 +113,18 @@ fn serve_requests(mut link: UnixStream, runner: &Runner<'_>) -> io::Result<()> {
                     drop(link::write(&mut answers, bytes));
                 }
             };
-            let patience = Duration::from_millis(patience);
             let send = |mut to: &mut dyn io::Write| link::write(&mut to, &request);
-            let ending = forks.run_in_child(link.as_fd(), &send, patience, &mut said, &mut answer, &run);
+            let order = Order { send: &send, patience, slots: Slots { from, into } };
+            let ending = forks.run_in_child(link.as_fd(), order, &mut said, &mut answer, &run);
             if let Some(code) = reports.filter(|_| forks.lasting_runs() > lasting) {
                 code.map(linux::prepare_image);
             }
             ending
+        } else {
+            let mut answer = vec![];
+            wire::write(&mut answer, run_request(&request, runner, None, ForkMemory::default()))?;
+            link::write(&mut answers, &answer)?;
+            Ending::Exited(0)
         };
         if ending == Ending::Abandoned {
             return Ok(());
@@ -213,8 +212,14 @@ fn run_request(
         }
         // Created for unrecorded runs too, so that both find the same heap. It receives events only if the run is recorded.
         let echo = extras.memory.map(|memory| Box::new(EventRing::new(memory)) as Box<_>);
-        let services = RunServices { offers_isolation: false, echo, reserved: extras.reserved.take() };
-        outcome = runner.run_in_process(config.take()?, request.padding, services);
+        let services = RunServices {
+            offers_isolation: false,
+            echo,
+            reserved: extras.reserved.take(),
+            resume: continuation::RESUME,
+        };
+        outcome =
+            runner.run_in_process(config.take()?, request.padding, services).map(continuation::answer_if_continued);
         None
     });
     outcome.unwrap_or_else(|| refused(REPEAT.into()))

@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::lex::name;
 use super::{ParseError, Tokens, duration};
 use crate::fault::{Between, FaultKind};
-use tumult_base::{Bandwidth, Bytes, Latent, NameFailure, Part, Probability, Signal, Zone, nanos};
+use tumult_base::{Bandwidth, Bytes, Latent, NameFailure, Part, Probability, Signal, Zone, nanos, parse_size};
 
 /// The text of a field of type `T`.
 pub(crate) struct Form<T> {
@@ -93,7 +93,7 @@ pub(crate) const RULE: Form<String> = Form::new("the name of a rule", Tokens::na
 pub(crate) const PROBABILITY: Form<Probability> =
     Form::new("a probability, such as 0.01", |t, e| t.word(e, probability), Probability::to_string);
 pub(crate) const SIZE: Form<Bytes> =
-    Form::new("a size, such as 4096B", |t, e| t.word(e, bytes), |size| format!("{}B", size.0));
+    Form::new("a size, such as 4096B", |t, e| t.word(e, parse_size), |size| format!("{}B", size.0));
 pub(crate) const BANDWIDTH: Form<Bandwidth> =
     Form::new("a bandwidth, such as 10KiB/s", |t, e| t.word(e, bandwidth), Bandwidth::to_string);
 pub(crate) const OFFSET: Form<i64> =
@@ -234,14 +234,5 @@ fn ppm(word: &str) -> Result<i64, String> {
 
 fn bandwidth(word: &str) -> Result<Bandwidth, String> {
     let size = word.strip_suffix("/s").ok_or("invalid bandwidth: expected a size and `/s`, such as 10KiB/s")?;
-    bytes(size).map(|size| Bandwidth::bytes_per_second(size.0))
-}
-
-fn bytes(word: &str) -> Result<Bytes, String> {
-    let (digits, size) = [("KiB", 1 << 10), ("MiB", 1 << 20), ("GiB", 1 << 30), ("B", 1)]
-        .into_iter()
-        .find_map(|(unit, size)| word.strip_suffix(unit).map(|digits| (digits, size)))
-        .ok_or("missing unit: expected a number with B, KiB, MiB or GiB, such as 4096B")?;
-    let number = digits.parse::<u64>().ok().and_then(|n| n.checked_mul(size));
-    number.map(Bytes).ok_or_else(|| "invalid size: expected a whole number and a unit, such as 4096B".into())
+    parse_size(size).map(|size| Bandwidth::bytes_per_second(size.0))
 }

@@ -13,6 +13,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::search::padding::Padding;
 use tumult_base::{Choices, Error, Seed};
+use tumult_interpose::fork::Slots;
+use tumult_runtime::runtime::snapshots::Wanted;
 use tumult_scenario::fault::Plan;
 use tumult_scenario::sim::{SearchOptions, SimConfig};
 
@@ -33,7 +35,13 @@ pub(in crate::search) struct RunRequest {
     log: Option<String>,
     /// Time limit for a run in a forked child; `None` for a run on a thread.
     pub(in crate::search) isolated: Option<Duration>,
+    /// Only the worker needs them, and gets them in the [`Head`].
+    #[serde(skip)]
+    slots: Slots,
 }
+
+/// The part of a request that the worker reads itself, without allocating: the time limit of an isolated run, and its slots.
+pub(super) type Head = (Option<Duration>, Option<u8>, Option<u8>);
 
 impl RunRequest {
     /// Creates the request for a run with these settings.
@@ -45,14 +53,25 @@ impl RunRequest {
     ) -> Self {
         let schedule = config.schedule.to_string();
         let seed = config.seed;
-        let (plan, choices, search) = (config.plan.clone(), config.choices.clone(), config.search.clone());
+        let (plan, choices) = (config.plan.clone(), config.choices.clone());
+        let search = SearchOptions { snapshot: None, ..config.search.clone() };
         let log = config.log.as_ref().map(ToString::to_string);
-        Self { seed, record, padding, schedule, plan, choices, search, log, isolated }
+        Self { seed, record, padding, schedule, plan, choices, search, log, isolated, slots: Slots::default() }
+    }
+
+    /// Lets the run use these snapshots. `wanted` has the place of a new one, and the bytes that it may keep.
+    pub(in crate::search) fn with_snapshots(mut self, slots: Slots, wanted: Option<(Wanted, u64)>) -> Self {
+        (self.slots, self.search.snapshot) = (slots, wanted);
+        self
+    }
+
+    pub(super) const fn head(&self) -> Head {
+        (self.isolated, self.slots.from, self.slots.into)
     }
 
     /// Returns the same request, recorded.
     pub(super) fn recorded(&self) -> Self {
-        Self { record: true, ..self.clone() }
+        Self { record: true, ..self.clone() }.with_snapshots(Slots::default(), None)
     }
 
     /// Returns the settings of the run, based on `config`, the settings of the search.

@@ -1,0 +1,91 @@
+//! The part that two runs have in common, by their settings. One can continue from a snapshot of the other within it.
+
+use super::faults::is_armed_first;
+use super::{SearchOptions, SimConfig};
+use crate::fault::{Style, replaceable_before};
+use tumult_base::{Choices, Redraw, Time};
+use tumult_runtime::runtime::snapshots::Position;
+
+/// Returns the limit up to which two runs are the same, or `None` if they can differ from their beginning.
+pub fn common_past(one: &SimConfig, other: &SimConfig) -> Option<Position> {
+    if of_start_up(one) != of_start_up(other) {
+        return None;
+    }
+    let branches = [one.choices.branch, other.choices.branch];
+    let first_branch =
+        branches.iter().flatten().map(|branch| branch.event).min().filter(|_| branches[0] != branches[1]);
+    let events = first_branch.map_or(Some(u64::MAX), |event| event.checked_sub(1))?;
+    Some(Position { at: last_common_time(one, other), events })
+}
+
+/// Returns the settings without those that only matter after the start-up, and without the branch.
+fn of_start_up(config: &SimConfig) -> SimConfig {
+    let mut search = SearchOptions { style: Style::AsIs, budgeted: false, crash_states: None, ..options(config) };
+    search.redraws.retain(|redraw| redraw.at != Redraw::AFTER_START_UP);
+    let choices = Choices { branch: None, ..config.choices.clone() };
+    SimConfig { plan: None, choices, search, ..config.clone() }
+}
+
+/// Returns the options that influence the run.
+fn options(config: &SimConfig) -> SearchOptions {
+    SearchOptions { snapshot: None, ..config.search.clone() }
+}
+
+/// Returns the time up to which the faults of two runs make no difference, or `None` if planning them already does.
+fn last_common_time(one: &SimConfig, other: &SimConfig) -> Option<Time> {
+    if options(one) != options(other) {
+        return None;
+    }
+    if one.plan == other.plan {
+        return Some(Time::MAX);
+    }
+    let (ours, theirs) = (one.plan.as_ref()?, other.plan.as_ref()?);
+    // Features and the check of budgets depend on the whole plan.
+    if ours.len() != theirs.len() || one.search.features || one.search.budgeted {
+        return None;
+    }
+    let different = ours.iter().zip(theirs).filter(|(ours, theirs)| ours != theirs);
+    let first =
+        different.map(|(ours, theirs)| replaceable_before(ours, theirs).filter(|_| is_armed_first(ours))).min()??;
+    first.as_nanos().checked_sub(1).map(Time::from_nanos)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tumult_base::{Branch, Drawn, Seed};
+
+    fn planned(plan: &str) -> SimConfig {
+        SimConfig { plan: Some(plan.parse().unwrap()), ..SimConfig::default() }
+    }
+
+    #[test]
+    fn plans_share_the_time_before_a_changed_fault_if_they_are_otherwise_alike() {
+        let one = planned("f1 at 1s kill a\nf2 at 3s pause b for 1s");
+        let until = |second: &str| common_past(&one, &planned(&format!("f1 at 1s kill a\n{second}"))).unwrap().at;
+        assert_eq!(until("f2 at 3s pause b for 1s"), Some(Time::MAX));
+        assert_eq!(until("f2 at 4s pause b for 2s"), Some(Time::from_nanos(2_999_999_999)));
+        assert_eq!(until("f2 at 2s pause b for 1s"), Some(Time::from_nanos(1_999_999_999)));
+        for other in ["", "f2 at 3s kill b", "f3 at 3s pause b for 1s", "f2 on point x #1 pause b for 1s"] {
+            assert_eq!(until(other), None, "{other}");
+        }
+        assert_eq!(common_past(&planned("t1 at 1s kill a"), &planned("t1 at 2s kill a")), Some(Position::STARTED));
+    }
+
+    #[test]
+    fn other_settings_end_the_common_past_where_they_first_matter() {
+        let with = |change: fn(&mut SimConfig)| {
+            let mut other = SimConfig::default();
+            change(&mut other);
+            common_past(&SimConfig::default(), &other)
+        };
+        assert_eq!(with(|_| ()), Some(Position::END));
+        assert_eq!(with(|it| it.seed = Seed(1)), None);
+        assert_eq!(with(|it| it.choices.latency = Drawn::Never), None);
+        assert_eq!(with(|it| it.choices.branch = Some(Branch { event: 0, salt: 1 })), None);
+        assert_eq!(with(|it| it.choices.branch = Some(Branch { event: 9, salt: 1 })).unwrap().events, 8);
+        assert_eq!(with(|it| it.search.redraws.push(Redraw { at: Time::ZERO, salt: 1 })), None);
+        let continued = with(|it| it.search.redraws.push(Redraw { at: Redraw::AFTER_START_UP, salt: 1 }));
+        assert_eq!(continued, Some(Position::STARTED));
+    }
+}
