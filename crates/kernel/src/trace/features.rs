@@ -1,8 +1,8 @@
 //! The features of a run, which tell a search whether the run has done something new, and when.
 //!
-//! Fuzzers do the same with the edges of a program's control flow (Zalewski, AFL's technical details). A feature is a mark
-//! or a value of an observed state, which the test has declared; or an event of a process, or two consecutive ones. Different
-//! features may share a number.
+//! Fuzzers do the same with the edges of a program's control flow (Zalewski, AFL's technical details). A feature is a mark, a
+//! value of an observed state or a kind of printed line, which the test or its program has declared; or an event of a process, or
+//! two consecutive ones. Different features may share a number.
 
 use serde::{Deserialize, Serialize};
 
@@ -32,7 +32,7 @@ impl Feature {
         Self { number: 2 * PER_CLASS + (id % (1 << 31)) as u32, at }
     }
 
-    /// Returns whether the feature is a mark, the value of a state, or an edge.
+    /// Returns whether the feature is a mark, the value of a state, a kind of line, or an edge.
     pub const fn is_declared(self) -> bool {
         self.number >= PER_CLASS
     }
@@ -74,6 +74,7 @@ impl Features {
             Kind::Disk => ((a >> 32) as u32, (a & 0xffff_ffff) << 1 | b >> 63),
             Kind::Clock | Kind::Cpu | Kind::Memory => (a as u32, a >> 32),
             Kind::Panic | Kind::Violation => ((a >> 32) as u32, 0),
+            Kind::Output => return self.add(at, true, kind_of_line(bytes)),
             _ => return,
         };
         let feature = fold_bytes(what ^ u64::from(process) << 24, &[kind as u8]);
@@ -114,6 +115,14 @@ impl Features {
     }
 }
 
+/// Returns a hash of the first words of a line, without those that have digits or are paths: times, IDs and values.
+fn kind_of_line(line: &[u8]) -> u64 {
+    const WORDS: usize = 12;
+    let words = line.split(|byte| !byte.is_ascii_alphanumeric() && !b"/._-".contains(byte));
+    let is_plain = |word: &&[u8]| !word.is_empty() && word.iter().all(|byte| !byte.is_ascii_digit() && *byte != b'/');
+    words.filter(is_plain).take(WORDS).fold(0, fold_bytes)
+}
+
 const fn magnitude(number: u64) -> u8 {
     if number < EXACT_BELOW { number as u8 } else { EXACT_BELOW as u8 + number.ilog2() as u8 }
 }
@@ -121,6 +130,13 @@ const fn magnitude(number: u64) -> u8 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn lines_of_one_kind_differ_only_in_values() {
+        let kind = kind_of_line(b"12:00:01 node 8e9e05c5 opens /data/wal");
+        assert_eq!(kind, kind_of_line(b"12:00:07 node a3f1 opens /tmp/my-log"));
+        assert_ne!(kind, kind_of_line(b"12:00:01 node 8e9e05c5 repairs /data/wal"));
+    }
 
     #[test]
     fn features_are_listed_once_with_their_first_time_and_include_the_order() {

@@ -12,6 +12,7 @@ mod errors;
 mod family;
 mod faults;
 mod guide;
+mod guided;
 mod machine;
 mod ordinary;
 mod programs;
