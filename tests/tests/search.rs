@@ -5,6 +5,7 @@
 mod child;
 
 use std::path::Path;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use child::run;
@@ -167,4 +168,42 @@ fn tests_vary_the_rate_of_faults_and_replay_by_seed_or_token() {
     let sound = format!("trace {} each time", after(", trace "));
     assert!(run(&[("TUMULT_SEED", after("FOUND   seed "))]).1.contains(&sound));
     assert!(run(&[("TUMULT_REPLAY", after("TUMULT_REPLAY=")), ("TUMULT_SEARCH", "seeds")]).1.contains(&sound));
+}
+
+/// Prints a line in each run. With the variable `UNSTABLE`, each run has another trace.
+#[ignore = "planted: another test runs it"]
+#[tumult_sim::test(seeds = 1)]
+fn planted_failure_counts_its_runs(sim: &mut Sim) {
+    static RUNS: AtomicU64 = AtomicU64::new(0);
+    let step = u64::from(std::env::var_os("UNSTABLE").is_some());
+    let ms = 1 + RUNS.fetch_add(step, Ordering::Relaxed);
+    println!("a run begins");
+    sim.client("loser", move || async move {
+        sleep(Duration::from_millis(ms)).await;
+        tracing::info!("about to lose");
+        tumult_sim::process::note("last words");
+        panic!("lost");
+    });
+    sim.run();
+}
+
+#[test]
+fn unexplained_failure_costs_one_run_and_one_replay() {
+    let counted = |vars: &[(&str, &str)]| {
+        let (passed, text) = run("planted_failure_counts_its_runs", &[&[("TUMULT_EXPLAIN", "off")], vars].concat());
+        assert!(!passed, "{text}");
+        (text.matches("a run begins").count(), text)
+    };
+    let (runs, text) = counted(&[]);
+    assert!(runs == 2 && text.contains("replayed once, trace ") && text.contains("about to lose"), "{text}");
+    assert!(text.lines().any(|line| line.contains("last words") && line.contains("tests/search.rs:")), "{text}");
+
+    // The output of a new process is not shown.
+    let (runs, text) = counted(&[("CI", "true")]);
+    assert!(runs == 2 && text.contains("replayed 2 times, one of them in a new process"), "{text}");
+    let (runs, text) = counted(&[("TUMULT_CHECK", "all")]);
+    assert!(runs == 3 && text.contains("replayed 3 times, one of them in a new process"), "{text}");
+
+    let (_, text) = counted(&[("UNSTABLE", "1")]);
+    assert!(text.contains("not deterministic") && text.contains(" SOUND   no:"), "{text}");
 }

@@ -62,3 +62,24 @@ fn endless_writer_fills_its_disk() {
     let script = "fallocate -l 3G /all && dd if=/dev/zero of=/all bs=1M conv=notrunc 2>&1 | grep ^2147483648";
     User::new("writer").run(&format!("cargo tumult exec --seeds 1 -- sh -c '{script}'")).has(0, &["1 passed"]);
 }
+
+#[test]
+fn failure_of_one_seed_is_explained_only_on_request() {
+    let user = User::new("one seed");
+    let run = |variables: &str| {
+        user.run(&format!(
+            "unset CI TUMULT_EXPLAIN; {variables} cargo tumult exec --seed 1 -- sh -c 'echo said; exit 3'"
+        ))
+    };
+    let plain = run("");
+    assert_eq!(plain.has(1, &["exit(3)", "SOUND replayed once"]).stdout, "said\n");
+    assert!(!plain.text.contains("\nWHY "), "{}", plain.text);
+    assert_eq!(run("TUMULT_EXPLAIN=10m").has(1, &["\nWHY ", "SOUND replayed 3 times"]).stdout, "said\n");
+}
+
+#[test]
+fn slow_reader_of_the_output_does_not_fail_a_run() {
+    let writer = "TUMULT_PATIENCE=2s cargo tumult exec --seed 1 -- seq -f %0999g 400";
+    let line = format!("({writer}; echo status $? >&2) | (read first; sleep 5; cat >/dev/null)");
+    User::new("pager").run(&line).has(0, &["status 0"]);
+}

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::artifacts;
+use super::confirm::Replays;
 use super::environment::{Check, Environment};
 use super::exhaust::Bounds;
 use super::found::Found;
@@ -71,6 +72,8 @@ pub struct Search {
     pub(super) explains: Option<Duration>,
     /// The same limit for the replay of a token, whose run was shrunk before.
     pub(super) explains_replays: Option<Duration>,
+    /// The runs that confirm a failure.
+    pub(super) confirms: Replays,
     pub(super) strategy: Strategy,
     /// The bounds of an exhaustive search.
     pub(super) bounds: Bounds,
@@ -109,6 +112,7 @@ impl Search {
             patience: PATIENCE,
             snapshots: snapshots::BUDGET,
             explains: None,
+            confirms: Replays::Three,
             strategy: Strategy::Seeds,
             bounds: Bounds::default(),
             pinned: vec![],
@@ -133,6 +137,9 @@ impl Search {
         search.patience = env.patience.unwrap_or(PATIENCE);
         search.snapshots = env.snapshots.unwrap_or(snapshots::BUDGET);
         search = search.explain(env.explain.unwrap_or(EXPLAIN));
+        if search.explains.is_none() && search.check != Check::All {
+            search.confirms = Replays::One;
+        }
         search.strategy = match env.strategy.or(decl.search.and_then(Strategy::named)) {
             Some(Strategy::Portfolio) if env.seed.is_some() => Strategy::Seeds,
             Some(Strategy::Guided) if env.seed.is_some() => Strategy::Rates,

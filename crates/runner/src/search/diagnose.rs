@@ -4,7 +4,8 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use super::artifacts;
-use super::determinism::{DeterminismCheck, interruption};
+use super::confirm::Replays;
+use super::determinism::DeterminismCheck;
 use super::explain::source::{self, Source};
 use super::explain::{Explained, Near, Other, Scope, explain, scope, suspects};
 use super::found::Failed;
@@ -16,11 +17,12 @@ use super::shrink::{Shrunk, shrink, without_shrinking};
 use super::subject::Subject;
 use super::time_limit::TimeLimit;
 use super::token::{FileHashes, Token};
+use crate::report::threads::Threads;
 use crate::report::{Details, FailureText, How, RunView, Suspects};
 use tumult_base::{Redraw, Seed};
 use tumult_kernel::trace::TraceHash;
 use tumult_runtime::runtime::{Cause, Failure};
-use tumult_scenario::fault::{Outcome, Style};
+use tumult_scenario::fault::{Outcome, Plan, Style};
 use tumult_scenario::invariant::{Catalogue, Coverage, Gap};
 use tumult_scenario::sim::{RunOutcome, SearchOptions, SimConfig, SourceLines};
 
@@ -75,6 +77,7 @@ pub(super) struct Diagnosis<'a> {
     pub(super) virtual_time: Duration,
     /// Time limit for shrinking and explaining the case.
     pub(super) explains: Option<Duration>,
+    pub(super) replays: Replays,
     /// Selects the `tracing` events that are reported and printed.
     pub(super) logs: &'a Logs,
     /// Whether the case is shrunk before it is explained.
@@ -88,6 +91,9 @@ pub(super) struct Diagnosis<'a> {
 impl Diagnosis<'_> {
     /// Reports a case that failed.
     pub(super) fn of_failing(&self, case: &Case, failure: &Failure, coverage: &Coverage) -> Box<Failed> {
+        if let Some(failed) = self.of_unexplained(case, failure) {
+            return failed;
+        }
         let runner = self.determinism.runner;
         let is_hung = matches!(failure.cause, Cause::Hung { .. });
         let begun = Instant::now();
@@ -168,25 +174,48 @@ impl Diagnosis<'_> {
         self.replay_and_report(&case, &failure, with_source(details, source), &runs)
     }
 
+    /// Reports a case from a single recorded run, if it needs no explanation and that run suffices.
+    fn of_unexplained(&self, case: &Case, failure: &Failure) -> Option<Box<Failed>> {
+        // Users compare printed events with those of passing runs, which lack the details of a run with source lines.
+        if self.explains.is_some() || !failure.is_reproducible() || self.logs.is_asked_for() {
+            return None;
+        }
+        let case = Case { config: settings_of_token(&case.config)?, ..case.clone() };
+        let run = self.detailed_replay(&case, failure)?;
+        let details = Details {
+            plan: describe_faults(&run.faults),
+            located: run.failure.clone(),
+            race: describe_race(&case.config, &run),
+            ..describe_causes(&run, &run, failure)
+        };
+        let steps = self.shows_steps(failure).then(|| Source::of_steps(&Threads::new(run.executables.clone(), true)));
+        let source = Source { why: run.executables.endless_loop.clone(), ..steps.unwrap_or_default() };
+        Some(self.replay_and_report(&case, failure, with_source(details, source), &[("as found", &run)]))
+    }
+
+    /// Returns whether the report has the steps of threads even without an explanation.
+    pub(super) fn shows_steps(&self, failure: &Failure) -> bool {
+        self.is_ordinary() && matches!(failure.cause, Cause::Panic { .. })
+    }
+
+    fn is_ordinary(&self) -> bool {
+        self.determinism.subject.own_crate() == super::census::CRATE
+    }
+
     /// Explains the failure of an ordinary test by the steps of its threads.
     fn source(&self, config: &SimConfig, failure: &Failure, limit: Option<&TimeLimit<'_>>) -> Source {
-        let DeterminismCheck { runner, subject, .. } = self.determinism;
-        if subject.own_crate() != super::census::CRATE
-            || limit.is_none() && !matches!(failure.cause, Cause::Panic { .. })
-        {
-            return Source::default();
+        if self.shows_steps(failure) || self.is_ordinary() && limit.is_some() {
+            source::find(self.determinism.runner, config, &failure.signature(), limit)
+        } else {
+            Source::default()
         }
-        source::find(runner, config, &failure.signature(), limit)
     }
 
     /// Describes how a failure came about, with source locations. These are collected in a separate run, which is used
     /// only if its trace is the same: collecting them allocates memory, which can change a run that depends on
     /// addresses.
     fn describe_causes(&self, config: &SimConfig, recorded: &RunOutcome, failure: &Failure) -> Details {
-        let lines = if failure.is_hang() { SourceLines::OfEventsAndWaits } else { SourceLines::OfEvents };
-        let search = SearchOptions { lines, ..config.search.clone() };
-        let locating = SimConfig { search, ..config.clone() };
-        let again = || self.determinism.runner.run_one(&locating, true, Padding::NONE);
+        let again = || self.determinism.runner.run_one(&with_source_lines(config, failure), true, Padding::NONE);
         let again = failure.is_reproducible().then(again);
         let is_same = |again: &RunOutcome| again.trace == recorded.trace;
         // Another run that hangs in the same way still shows where tasks wait.
@@ -198,13 +227,9 @@ impl Diagnosis<'_> {
             located.copy_logs_from(heard);
         }
         let same = |found: &Failure| found.signature() == failure.signature();
-        // Until a run is shrunk, most of its switches have nothing to do with the failure.
-        let recording =
-            located.as_ref().unwrap_or(recorded).recording.as_ref().filter(|_| config.choices.allowed_hits().is_some());
         Details {
             located: hangs.filter(same),
-            race: recording
-                .map_or_else(Vec::new, |recording| RunView { recording, names: &recorded.process_names }.race()),
+            race: describe_race(config, located.as_ref().unwrap_or(recorded)),
             ..describe_causes(recorded, located.as_ref().unwrap_or(recorded), failure)
         }
     }
@@ -254,65 +279,11 @@ impl Diagnosis<'_> {
         details: Details,
         runs: &[(&str, &RunOutcome)],
     ) -> Box<Failed> {
-        let (failure, sound) = match self.replays(case, failure, runs[0].1) {
+        let (failure, sound) = match self.confirm(case, failure, runs[0].1) {
             Ok(sound) => (details.located.as_ref().unwrap_or(failure).clone(), sound),
             Err(cause) => (Failure { cause, ..failure.clone() }, "no: the run does not replay, see WHAT".to_owned()),
         };
         self.report(case, failure, &Details { sound, ..details }, runs)
-    }
-
-    /// Checks that the recorded run, and another run with other heap addresses, both reproduce the case.
-    fn check_reproduction(
-        &self,
-        case: &Case,
-        failure: &Failure,
-        recorded: &RunOutcome,
-        padding: Padding,
-    ) -> Result<(), Cause> {
-        if matches!(failure.cause, Cause::Tainted { .. } | Cause::Hung { .. }) {
-            return Ok(());
-        }
-        let padded = self.determinism.runner.run_one(&case.config, false, padding);
-        for replay in [recorded, &padded] {
-            if let Some(cause @ Cause::Setup { .. }) = replay.failure.as_ref().map(|f| &f.cause) {
-                return Err(cause.clone());
-            }
-            if replay.trace != case.trace {
-                let of_replay = interruption(replay.failure.as_ref(), replay.killed_by);
-                if let Some(cause) = of_replay.or_else(|| interruption(Some(failure), case.killed_by)) {
-                    return Err(cause);
-                }
-                let cause = self.determinism.divergence_in_process(&case.config, case.trace, replay.trace);
-                return Err(with_first_failure(cause, failure));
-            }
-            if replay.failure.as_ref().map(Failure::signature) != Some(failure.signature()) {
-                return Err(different_results(failure, replay.failure.as_ref()));
-            }
-        }
-        Ok(())
-    }
-
-    /// Describes how the failure was replayed, or returns why it does not replay.
-    fn replays(&self, case: &Case, failure: &Failure, recorded: &RunOutcome) -> Result<String, Cause> {
-        if matches!(failure.cause, Cause::Tainted { .. }) {
-            return Ok("no: input from outside the simulation arrives at a different time in each run".into());
-        }
-        if matches!(failure.cause, Cause::Hung { .. }) {
-            return Ok("not replayed: a run that hangs stops at a different event each time".into());
-        }
-        self.check_reproduction(case, failure, recorded, Padding::number(2))?;
-        let times = if self.determinism.new_process {
-            match self.determinism.differs_in_new_process(&[(case.config.clone(), case.trace)]) {
-                Ok(None) => "3 times, one of them in a new process".to_owned(),
-                Ok(Some((_, cause))) => return Err(with_first_failure(cause, failure)),
-                // A failure to start a new process must not hide the failure of the run, so it is only noted.
-                Err(error) => format!("2 times ({error})"),
-            }
-        } else {
-            self.check_reproduction(case, failure, recorded, Padding::number(3))?;
-            "3 times".to_owned()
-        };
-        Ok(format!("replayed {times}, trace {} each time", case.trace))
     }
 
     fn report(&self, case: &Case, failure: Failure, details: &Details, runs: &[(&str, &RunOutcome)]) -> Box<Failed> {
@@ -385,13 +356,33 @@ fn with_source(mut details: Details, Source { why, how, lanes }: Source) -> Deta
 
 /// Returns the settings of a run with its fault plan included, unless the plan follows from the seed and the profiles.
 pub(super) fn with_explicit_plan(config: &SimConfig, recorded: &RunOutcome) -> SimConfig {
-    let (plan, style) = match &config.search.style {
-        Style::Continued(..) => (Some(recorded.plan.clone()), Style::AsIs),
-        style => (config.plan.clone(), style.clone()),
-    };
+    settings_of_token(config).unwrap_or_else(|| with_faults(config, Some(recorded.plan.clone()), Style::AsIs))
+}
+
+/// Returns the settings with which a token repeats a run; `None` if they need the fault plan of its outcome.
+fn settings_of_token(config: &SimConfig) -> Option<SimConfig> {
+    match &config.search.style {
+        Style::Continued(..) => None,
+        style => Some(with_faults(config, config.plan.clone(), style.clone())),
+    }
+}
+
+fn with_faults(config: &SimConfig, plan: Option<Plan>, style: Style) -> SimConfig {
     let (redraws, disk) = (config.search.redraws.clone(), config.search.disk);
     let search = SearchOptions { style, redraws, disk, ..SearchOptions::default() };
     SimConfig { plan, search, ..config.clone() }
+}
+
+/// Returns the settings of a run that finds the source lines for the report of this failure.
+pub(super) fn with_source_lines(config: &SimConfig, failure: &Failure) -> SimConfig {
+    let lines = if failure.is_hang() { SourceLines::OfEventsAndWaits } else { SourceLines::OfEvents };
+    SimConfig { search: SearchOptions { lines, ..config.search.clone() }, ..config.clone() }
+}
+
+/// Describes the switches of threads in a shrunk run. In other runs, most of them have nothing to do with the failure.
+fn describe_race(config: &SimConfig, run: &RunOutcome) -> Vec<String> {
+    let recording = run.recording.as_ref().filter(|_| config.choices.allowed_hits().is_some());
+    recording.map_or_else(Vec::new, |recording| RunView { recording, names: &run.process_names }.race())
 }
 
 /// Describes how a failure came about, from the recording of `located`. If the causes are unknown, returns the last
@@ -422,30 +413,10 @@ pub(super) fn gaps(coverage: &Coverage, subject: &Subject) -> Vec<String> {
     lines
 }
 
-fn with_first_failure(cause: Cause, first: &Failure) -> Cause {
-    match cause {
-        Cause::Nondeterminism { what } => {
-            Cause::Nondeterminism { what: format!("{what}\nfound while replaying this failure: {first}") }
-        }
-        other => other,
-    }
-}
-
-/// Describes two runs with the same trace and different results: the test function itself reads other state.
-fn different_results(first: &Failure, then: Option<&Failure>) -> Cause {
-    let then = then.map_or_else(|| "passed".to_owned(), |f| format!("failed: {f}"));
-    let what = format!(
-        "two runs with the same events had different results: the first failed: {first}\nthe second {then}\nlikely \
-         culprit: the test function or an invariant reads a value that outlives a run, such as a static"
-    );
-    Cause::Nondeterminism { what }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use tumult_base::Time;
-    use tumult_scenario::fault::Plan;
 
     #[test]
     fn many_faults_that_were_never_due_are_only_counted() {

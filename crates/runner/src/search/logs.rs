@@ -47,6 +47,11 @@ const CHANGED_RUN: &str = "`tracing` events are not shown: recording them change
                      `tracing` macro draws random values, waits or sends; move it out of the macro";
 
 impl Logs {
+    /// Returns the filter, unless it selects nothing.
+    pub(super) fn active_filter(&self) -> Option<LogFilter> {
+        (self.filter.most() != tracing::level_filters::LevelFilter::OFF).then(|| self.filter.clone())
+    }
+
     /// Adds the `tracing` events of a run to its recording. Returns a note if that is not possible.
     pub(super) fn add_to_recording(
         &self,
@@ -54,10 +59,8 @@ impl Logs {
         config: &SimConfig,
         recorded: &mut RunOutcome,
     ) -> Option<String> {
-        if recorded.recording.is_none() || self.filter.most() == tracing::level_filters::LevelFilter::OFF {
-            return None;
-        }
-        let mut config = SimConfig { log: Some(self.filter.clone()), ..config.clone() };
+        let filter = self.active_filter().filter(|_| recorded.recording.is_some())?;
+        let mut config = SimConfig { log: Some(filter), ..config.clone() };
         // Recording an event takes atomic operations, at which no further thread must be suspended.
         if config.choices.branch.is_none() && recorded.fired.len() < FIRED_MAX {
             config.choices.buggify.get_or_insert_with(|| recorded.fired.clone());

@@ -128,12 +128,15 @@ impl Search {
         let mut portfolio = Portfolio::of(self.strategy, self.subject.is_instrumented());
         let digests = match &mut portfolio {
             Some(portfolio) => self.explore(runner, portfolio),
-            None => self.run_cases(runner, &|mut outcome| {
-                let files = if self.replays { std::mem::take(&mut outcome.executables.files) } else { vec![] };
-                RunDigest { files: files.into(), ..RunDigest::of(outcome) }
-            }),
+            None => self.run_cases(runner, &|outcome| self.digest_of_case(outcome)),
         };
         self.conclude(runner, &digests, portfolio.as_ref(), begun.elapsed())
+    }
+
+    /// Returns the digest of one of the cases.
+    pub(super) fn digest_of_case(&self, mut outcome: RunOutcome) -> RunDigest {
+        let files = if self.replays { std::mem::take(&mut outcome.executables.files) } else { vec![] };
+        RunDigest { files: files.into(), ..RunDigest::of(outcome) }
     }
 
     pub(super) fn runner<'a>(&self, test: Test<'a>, position: SearchPosition) -> Runner<'a> {
@@ -171,6 +174,7 @@ impl Search {
             virtual_time,
             // A run that was explained when it was found is explained again only on request.
             explains: if self.was_explained { self.explains_replays } else { self.explains },
+            replays: self.confirms,
             // The counterexample of an exhaustive search is minimal already.
             shrinks: !self.was_explained && self.bounds == Bounds::default(),
             pinned_at: self.pinned_at.as_deref(),

@@ -6,7 +6,7 @@ mod echo;
 mod needs;
 mod verdict;
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use super::builder::Search;
 use super::environment::Check;
@@ -15,7 +15,6 @@ use super::main_loop::{RunDigest, worker_action};
 use super::padding::Padding;
 use super::result_files::Extras;
 use super::runner::{Runner, Test};
-use super::seeds::Cases;
 use super::session::Session;
 use super::subject::{Subject, TestDecl};
 use super::summary::{Status, Summary, TestKind};
@@ -86,7 +85,11 @@ impl<'a> Census<'a> {
     pub fn take(decl: &'static TestDecl, test: Test<'a>, settings: Settings<'_>) -> Self {
         let mut subject = Subject::of(decl);
         subject.is_standalone = true;
-        let session = Session::begin(subject, decl, TestKind::Test, None, None);
+        let mut session = Session::begin(subject, decl, TestKind::Test, None, None);
+        if session.env.seed.is_some() {
+            // The user wants to watch one run, and gets an explanation only on request.
+            session.env.explain.get_or_insert(Duration::ZERO);
+        }
         let mut search = session.search();
         if !session.is_single() {
             // A passing test that depends on something real is not flaky.
@@ -102,18 +105,18 @@ impl<'a> Census<'a> {
         if let Some(folder) = &search.debugs {
             search.debug(&runner, folder);
         }
-        match &search.cases {
-            Cases::Given(seeds) => echo::print_output(&runner, runner.config_of(seeds[0])),
-            cases if settings.shows_output && cases.len() > 0 => {
-                let (_, seed) = cases.get(0);
-                echo::print_output(&runner, varied(&runner, seed, &without_stalls((settings.vary)(seed))));
-            }
-            Cases::Numbered { .. } => {}
+        if settings.shows_output && !session.is_single() && search.cases.len() > 0 {
+            let (_, seed) = search.cases.get(0);
+            echo::print_output(&runner, varied(&runner, seed, &without_stalls((settings.vary)(seed))));
         }
         let begun = Instant::now();
         let mut notes = vec![];
         let repeated = if session.is_single() {
-            Some(search.run_all(&runner, begun))
+            let (case, seed) = search.cases.get(0);
+            let config = runner.config_of(seed);
+            let outcome = echo::print_output(&runner, config.clone())
+                .unwrap_or_else(|| runner.run_one(&config, false, Padding::NONE));
+            Some(search.conclude(&runner, &[(case, search.digest_of_case(outcome))], None, begun.elapsed()))
         } else {
             search.replay_pinned(&runner, &mut notes)
         };
@@ -253,11 +256,13 @@ impl<'a> Census<'a> {
         let config = fewer.as_ref().unwrap_or(found).config.as_deref().expect("a failing run keeps its settings");
         self.needs_one_test =
             config.choices.variations().iter().filter(|it| matches!(it, Variation::Test(_))).count() == 1;
-        // With its faults in its settings, a run can have another trace.
-        let again = is_of_test.then(|| (*case, digest(config, self.runner.run_one(config, false, Padding::NONE))));
+        let has_faults = config.plan.as_ref().is_some_and(|plan| !plan.is_empty());
+        // With its faults and switches in its settings, a run can have another trace.
+        let may_differ = fewer.is_some() || has_faults || has_drawn_hits(config);
+        let again = (is_of_test && may_differ)
+            .then(|| (*case, digest(config, self.runner.run_one(config, false, Padding::NONE))));
         let again = again.filter(|(_, again)| again.failure.is_some());
         let failing = std::slice::from_ref(again.as_ref().unwrap_or(first));
-        let has_faults = config.plan.as_ref().is_some_and(|plan| !plan.is_empty());
         let at_limit = found.failure.as_ref().filter(|failure| matches!(failure.cause, Cause::TimeLimit { .. }));
         let advice = at_limit.map(|_| "if the test only needs more virtual time, allow it with `--timeout`".to_owned());
         let one = Search {
@@ -340,6 +345,12 @@ fn variations(digest: &RunDigest) -> Vec<Variation> {
 /// Returns whether a failing run has tests that run together.
 fn has_tests(digest: &RunDigest) -> bool {
     variations(digest).iter().any(|it| matches!(it, Variation::Test(_)))
+}
+
+/// Returns whether a failing run has drawn hits besides its variations, or has drawn at atomic operations.
+fn has_drawn_hits(config: &SimConfig) -> bool {
+    let hits = config.choices.allowed_hits();
+    hits.is_none_or(|hits| hits.iter().any(|hit| matches!(Variation::of(hit), None | Some(Variation::Atomics(_)))))
 }
 
 /// Leaves out slow threads. A seed that fails only with them does not count as failed.

@@ -35,6 +35,13 @@ pub(in crate::search) struct Source {
     pub(in crate::search) lanes: Vec<Lanes>,
 }
 
+impl Source {
+    /// Describes the steps of a failing run, without a source.
+    pub(in crate::search) fn of_steps(failing: &Threads) -> Self {
+        Self { why: vec![], how: failing.how(), lanes: vec![failing.lanes("the failing run", &[])] }
+    }
+}
+
 /// Repeats a run, and returns its steps if it ends as expected: with the failure of this `signature`, or without any.
 pub(in crate::search) fn observe(runner: &Runner<'_>, config: &SimConfig, signature: Option<&str>) -> Option<Threads> {
     let mut config = config.clone();
