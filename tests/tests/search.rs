@@ -4,7 +4,9 @@
 #[path = "common/child.rs"]
 mod child;
 
+use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::Path;
+use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -206,4 +208,45 @@ fn unexplained_failure_costs_one_run_and_one_replay() {
 
     let (_, text) = counted(&[("UNSTABLE", "1")]);
     assert!(text.contains("not deterministic") && text.contains(" SOUND   no:"), "{text}");
+}
+
+/// Each run waits for a line of input, or for its end.
+#[ignore = "planted: another test runs it"]
+#[tumult_sim::test(seeds = 3)]
+fn planted_failure_waits_for_input(sim: &mut Sim) {
+    tumult_interpose::outside(|| std::io::stdin().read_line(&mut String::new())).unwrap();
+    sim.client("loser", || async { panic!("lost") });
+    sim.run();
+}
+
+#[test]
+fn progress_and_failure_are_printed_before_the_report() {
+    const TEST: &str = "planted_failure_waits_for_input";
+    let mut command = Command::new(std::env::current_exe().unwrap());
+    command.args(["--exact", TEST, "--ignored"]).envs([("TUMULT_PROGRESS", "20ms"), ("TUMULT_JOBS", "1")]);
+    command.envs([("TUMULT_CHECK", "off"), ("TUMULT_SEEDS", "3")]);
+    command.env("TUMULT_OUT", concat!(env!("CARGO_TARGET_TMPDIR"), "/planted"));
+    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let mut lines = BufReader::new(child.stderr.take().unwrap()).lines().map(Result::unwrap);
+    let mut wait_for = |start: &str| {
+        let start = format!("progress: {TEST}: {start}");
+        lines.find_map(|line| line.strip_prefix(&start).map(str::to_owned)).expect(&start)
+    };
+    wait_for("0 of 3 seeds done after ");
+    // Only the first run can end, so the report cannot be ready.
+    writeln!(child.stdin.as_ref().unwrap()).unwrap();
+    assert!(wait_for("WHAT: seed 0x").ends_with(": lost"));
+    let replay = wait_for("REPLAY: TUMULT_REPLAY=");
+    wait_for("examining the failure after ");
+    drop(lines);
+    let report = String::from_utf8(child.wait_with_output().unwrap().stdout).unwrap();
+    assert!(report.contains(" WHAT    loser panicked: lost"), "{report}");
+
+    let token = replay.split(' ').next().unwrap();
+    for interval in ["off", "10h"] {
+        // A new process for the check of determinism would wait for input.
+        let (passed, text) =
+            run(TEST, &[("TUMULT_REPLAY", token), ("TUMULT_CHECK", "off"), ("TUMULT_PROGRESS", interval)]);
+        assert!(!passed && text.contains(" WHY ") && !text.contains("progress: "), "{text}");
+    }
 }

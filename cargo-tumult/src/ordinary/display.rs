@@ -57,6 +57,13 @@ impl Display {
         })
     }
 
+    /// Shows a line of progress of a test.
+    pub(super) fn progress(&self, line: &str) {
+        if !self.shown.quiet {
+            self.suspend(|| pass_on(line));
+        }
+    }
+
     /// Shows that a test has ended.
     pub(super) fn result(&self, record: &Record, output: &str) {
         let Shown { nocapture, quiet, verbose, .. } = self.shown;

@@ -1,10 +1,12 @@
 //! Asks tumult-host to run one test or program.
 
+use std::io::{self, BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::{Command, ExitStatus, Stdio};
+use std::process::{Command, ExitStatus, Output, Stdio};
 use std::time::Duration;
 
 use serde::Serialize;
+use tumult_runner::search::progress_prefix;
 use tumult_scenario::process::OrdinaryFault;
 
 use super::args::{ALL_FAULTS, Machine, Search};
@@ -191,8 +193,10 @@ impl<'a> Host<'a> {
     }
 
     /// Runs a request, and returns whether it counts as passed, and its output; `None` if it needs an instrumented build.
-    pub(super) fn run_quietly(&self, request: &Request) -> Result<Option<(bool, String)>, Error> {
-        let output = self.command(request)?.output().map_err(|e| Simulator::not_started(&e))?;
+    /// The lines of its progress go to `show` instead, as they appear.
+    pub(super) fn run_quietly(&self, request: &Request, show: &dyn Fn(&str)) -> Result<Option<(bool, String)>, Error> {
+        let output = output_without(&mut self.command(request)?, &progress_prefix(&request.name), show)
+            .map_err(|e| Simulator::not_started(&e))?;
         let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
         let message = text.trim().trim_start_matches("error: ");
         if output.status.code() == Some(NEEDS_INSTRUMENTATION) {
@@ -208,6 +212,25 @@ impl<'a> Host<'a> {
         command.arg("ordinary").env("TUMULT_REQUEST", json).envs(self.variables.iter().cloned()).stdin(Stdio::null());
         Ok(command)
     }
+}
+
+/// Runs a command and returns its output, but passes the lines of standard error with this `prefix` to `show`.
+fn output_without(command: &mut Command, prefix: &str, show: &dyn Fn(&str)) -> io::Result<Output> {
+    let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
+    let lines = BufReader::new(child.stderr.take().expect("the stream is a pipe")).split(b'\n');
+    std::thread::scope(|scope| {
+        let (rest, mut stderr) = (scope.spawn(|| child.wait_with_output()), vec![]);
+        for line in lines {
+            let line = line?;
+            if line.starts_with(prefix.as_bytes()) {
+                show(&String::from_utf8_lossy(&line));
+            } else {
+                stderr.extend_from_slice(&line);
+                stderr.push(b'\n');
+            }
+        }
+        Ok(Output { stderr, ..rest.join().expect("waiting does not panic")? })
+    })
 }
 
 fn has_passed(request: &Request, status: ExitStatus, message: &str) -> Result<bool, Error> {

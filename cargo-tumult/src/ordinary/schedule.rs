@@ -69,7 +69,8 @@ impl Schedule<'_> {
 
     /// Runs a test, and shows its result.
     fn run_one(&self, host: &Host<'_>, request: &Request, since: Since) -> Result<Option<Record>, Error> {
-        let Some((has_passed, output)) = self.display.during(&request.name, || host.run_quietly(request))? else {
+        let run = || host.run_quietly(request, &|line| self.display.progress(line));
+        let Some((has_passed, output)) = self.display.during(&request.name, run)? else {
             return Ok(None);
         };
         // A test that is a simulation itself writes its result under its name in the harness.

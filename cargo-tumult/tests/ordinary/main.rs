@@ -76,7 +76,7 @@ impl User {
         shell.args(["-c", &line.replace("cargo tumult", "cargo-tumult")]).current_dir(&*PACKAGE);
         shell.env("PATH", format!("{}:{}", commands.display(), std::env::var("PATH").unwrap()));
         shell.env("TUMULT_OUT", self.0.join("out")).env("TUMULT_REGRESSIONS", self.0.join("pinned"));
-        shell.env("TUMULT_EXPLAIN", "off").env("FROM_SHELL", "1").env("OWN", &self.0);
+        shell.env("TUMULT_EXPLAIN", "off").env("TUMULT_PROGRESS", "off").env("FROM_SHELL", "1").env("OWN", &self.0);
         shell
     }
 

@@ -128,3 +128,11 @@ fn failure_with_thousands_of_stalls_replays_from_a_short_token() {
     assert!(replay.len() < 1000, "{replay}");
     run(&user, replay).has(1, &["fails with seed", "SOUND replayed"]);
 }
+
+#[test]
+fn suite_shows_the_progress_of_a_test_before_it_ends() {
+    let line = r#"mkdir -p "$OWN"; TUMULT_PROGRESS=50ms cargo tumult test --lib --seeds 100000 -j 1 >"$OWN/log" 2>&1 &
+        until grep -q 'seeds done' "$OWN/log" || ! kill -0 $!; do sleep 0.1; done; kill $! && cat "$OWN/log""#;
+    run_in(&User::new("progress"), "", "#[test] fn passes() {}", line)
+        .has(0, &["progress: own::passes: ", " of 100000 seeds done after "]);
+}

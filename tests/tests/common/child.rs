@@ -12,6 +12,8 @@ pub(crate) fn run(test: &str, vars: &[(&str, &str)]) -> (bool, String) {
         command.env_remove(name);
     }
     command.env("TUMULT_OUT", concat!(env!("CARGO_TARGET_TMPDIR"), "/planted"));
+    // Real time decides whether these lines appear.
+    command.env("TUMULT_PROGRESS", "off");
     let output = command.envs(vars.iter().copied()).output().unwrap();
     let text = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
     println!("{text}");

@@ -2,6 +2,7 @@
 
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::artifacts;
@@ -15,6 +16,7 @@ use super::portfolio::Strategy;
 use super::regressions::Regressions;
 use super::seeds::{Cases, Shard};
 use super::subject::{Subject, TestDecl};
+use super::ticker::{self, SearchState};
 use super::token::{FileHashes, Token};
 use super::{snapshots, worker};
 use tumult_base::{Bytes, Error, Seed};
@@ -84,6 +86,9 @@ pub struct Search {
     /// Folder for the report page of a failing case.
     pub(super) folder: Option<PathBuf>,
     pub(super) logs: Logs,
+    /// Time until the search prints its `state`; `None` if it never does.
+    pub(super) progress_interval: Option<Duration>,
+    pub(super) state: Arc<SearchState>,
     /// The folder with the request of `cargo tumult debug`, which replaces the search.
     pub(super) debugs: Option<PathBuf>,
 }
@@ -120,6 +125,8 @@ impl Search {
             explains_replays: None,
             folder: None,
             logs: Logs::default(),
+            progress_interval: None,
+            state: Arc::default(),
             debugs: None,
         }
     }
@@ -149,6 +156,7 @@ impl Search {
         if search.subject.is_instrumented() && search.strategy.learns() && search.isolation == Isolation::Auto {
             search.isolation = Isolation::Process;
         }
+        search.progress_interval = Some(env.progress.unwrap_or(ticker::INTERVAL)).filter(|it| !it.is_zero());
         search.logs.traces.clone_from(&env.trace);
         search.logs.capture.clone_from(&env.capture);
         search.debugs = env.debug.clone().filter(|_| env.replay.is_some());

@@ -360,7 +360,7 @@ pub(super) fn with_explicit_plan(config: &SimConfig, recorded: &RunOutcome) -> S
 }
 
 /// Returns the settings with which a token repeats a run; `None` if they need the fault plan of its outcome.
-fn settings_of_token(config: &SimConfig) -> Option<SimConfig> {
+pub(super) fn settings_of_token(config: &SimConfig) -> Option<SimConfig> {
     match &config.search.style {
         Style::Continued(..) => None,
         style => Some(with_faults(config, config.plan.clone(), style.clone())),

@@ -69,6 +69,8 @@ pub(crate) struct Environment {
     pub(crate) disk: Option<DiskModel>,
     /// Time limit for explaining a failing case; zero disables it.
     pub(crate) explain: Option<Duration>,
+    /// Time until a search prints its progress; zero disables that.
+    pub(crate) progress: Option<Duration>,
     /// Selects the `tracing` events that are printed.
     pub(crate) log: Option<LogFilter>,
     /// Whether and where every event of the run is printed.
@@ -121,7 +123,8 @@ impl Environment {
             })?,
             crash_states: parse(lookup, "TUMULT_CRASH_STATES", crash_states)?,
             disk: parse(lookup, "TUMULT_DISK", |v| v.parse().map_err(|_| "expected `ext4` or `posix`".into()))?,
-            explain: parse(lookup, "TUMULT_EXPLAIN", explain)?,
+            explain: parse(lookup, "TUMULT_EXPLAIN", duration_or_off)?,
+            progress: parse(lookup, "TUMULT_PROGRESS", duration_or_off)?,
             log: parse(lookup, "TUMULT_LOG", LogFilter::read)?,
             trace: parse(lookup, "TUMULT_TRACE", trace)?.flatten(),
             capture: lookup("TUMULT_PCAP").filter(|v| !v.is_empty()).map(PathBuf::from),
@@ -215,8 +218,8 @@ fn trace(value: &str) -> Result<Option<TraceOutput>, String> {
     }
 }
 
-/// Parses the time limit of explanations; `off` is zero.
-fn explain(value: &str) -> Result<Duration, String> {
+/// Parses a duration; `off` is zero.
+fn duration_or_off(value: &str) -> Result<Duration, String> {
     match value {
         "off" => Ok(Duration::ZERO),
         _ => duration(value).map_err(|_| "expected a duration with a unit, for example `60s`, or `off`".into()),

@@ -16,6 +16,7 @@ use super::padding::Padding;
 use super::portfolio::{Portfolio, generation_len};
 use super::runner::{Runner, Test};
 use super::seeds::Cases;
+use super::ticker::Ticker;
 use super::worker::{self, SearchPosition, WorkerAction};
 use tumult_base::{Seed, Time};
 use tumult_kernel::trace::{Feature, TraceHash};
@@ -91,6 +92,7 @@ impl Search {
             self.debug(&runner, folder);
         }
         runner.stops_at_failure = true;
+        let _ticker = self.start_ticker();
         let begun = Instant::now();
         let mut notes = vec![];
         let mut found =
@@ -117,6 +119,14 @@ impl Search {
         found
     }
 
+    /// Starts to print the progress, if this search does that.
+    pub(super) fn start_ticker(&self) -> Option<Ticker> {
+        // Nobody reads the output of a worker, and its heap must not depend on real time.
+        let interval = self.progress_interval.filter(|_| !worker::is_worker())?;
+        let seeds = (!self.bounds.is_exhaustive()).then(|| self.cases.len());
+        Some(Ticker::start(&self.subject.path, Arc::clone(&self.state), seeds, interval))
+    }
+
     /// Runs the cases of this search and returns the result.
     pub(super) fn run_all(&self, runner: &Runner<'_>, begun: Instant) -> Found {
         if let Some(bounds) = self.bounds.checked() {
@@ -133,8 +143,11 @@ impl Search {
         self.conclude(runner, &digests, portfolio.as_ref(), begun.elapsed())
     }
 
-    /// Returns the digest of one of the cases.
+    /// Counts one of the cases, and returns its digest.
     pub(super) fn digest_of_case(&self, mut outcome: RunOutcome) -> RunDigest {
+        if self.pinned_at.is_none() {
+            self.state.count_run();
+        }
         let files = if self.replays { std::mem::take(&mut outcome.executables.files) } else { vec![] };
         RunDigest { files: files.into(), ..RunDigest::of(outcome) }
     }
@@ -197,6 +210,7 @@ impl Search {
             b.failure.clone().map(|failure| (b.case(*case, position as u64, runner), failure))
         };
         let failed = if let Some((case, failure)) = digests.iter().enumerate().find_map(failing) {
+            self.state.note_failure(&self.subject, &case.config, &failure);
             let diagnosed = diagnosis.of_failing(&case, &failure, &coverage);
             Some(Box::new(Failed { config: Some(Box::new(case.config)), ..*diagnosed }))
         } else {
@@ -258,7 +272,7 @@ impl Search {
             let keep = |config: &SimConfig, mut outcome: RunOutcome| {
                 let (mut features, plan) = (std::mem::take(&mut outcome.features), std::mem::take(&mut outcome.plan));
                 features.extend(outcome.edges.iter().map(|edge| Feature::of_edge(edge.id, edge.at)));
-                let mut digest = RunDigest::of(outcome);
+                let mut digest = self.digest_of_case(outcome);
                 digest.config = Some(Box::new(config.clone()));
                 (digest, features, plan)
             };

@@ -49,6 +49,7 @@ mod starts;
 mod subject;
 mod summary;
 mod threads;
+mod ticker;
 mod time_limit;
 mod token;
 #[cfg(test)]
@@ -70,4 +71,5 @@ pub use snapshots::continue_from_drawn_moments;
 pub(crate) use subject::Subject;
 pub use subject::{COMMAND_NAME, INSTRUMENT, TestDecl, command_name};
 pub use summary::{Status, Summary, TestKind};
+pub use ticker::progress_prefix;
 pub use tumult_base::Choices;

@@ -4,7 +4,7 @@ use std::io::Write as _;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Once};
-use std::time::{Instant, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 use super::artifacts;
 use super::builder::Search;
@@ -76,6 +76,10 @@ impl Session {
         // The figures of experiments and failure modes refer to the declared rates.
         if kind == TestKind::Test && decl.search.is_none() {
             env.strategy.get_or_insert(Strategy::Rates);
+        }
+        if expected_panic.is_some() {
+            // An expected failure must not be announced.
+            env.progress = Some(Duration::ZERO);
         }
         env.crash_states = env.crash_states.filter(|_| kind == TestKind::Test);
         if let Some((_, folder)) = env.package.as_ref().filter(|(name, _)| *name == subject.package) {

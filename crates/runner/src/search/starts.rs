@@ -20,6 +20,14 @@ const BLOCK: u64 = 64;
 /// The cases that share a start-up have numbers from this one to twice as much, for deriving their seeds.
 const SHARING: u64 = 1 << 32;
 
+/// Returns the seed that users know a run by. With a shared start-up, the seed in its settings is only that of the start.
+pub(super) fn seed_of_run(config: &SimConfig) -> Seed {
+    match config.search.redraws[..] {
+        [Redraw { at: Redraw::AFTER_START_UP, salt }] => Seed(salt),
+        _ => config.seed,
+    }
+}
+
 impl Search {
     /// Runs the cases of a search that learns nothing from its runs.
     pub(super) fn run_cases(
@@ -51,8 +59,8 @@ impl Search {
                 shares.get_or_init(|| outcome.executables.can_share_start);
             }
             let mut digest = digest(outcome);
-            if let [Redraw { at: Redraw::AFTER_START_UP, salt }] = config.search.redraws[..] {
-                (digest.seed, digest.config) = (Seed(salt), Some(Box::new(config.clone())));
+            if seed_of_run(config) != config.seed {
+                (digest.seed, digest.config) = (seed_of_run(config), Some(Box::new(config.clone())));
             }
             digest
         };

@@ -37,7 +37,7 @@ impl Failing {
         for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("TUMULT_")) {
             command.env_remove(name);
         }
-        command.env("TUMULT_OUT", self.folder.join("out"));
+        command.env("TUMULT_OUT", self.folder.join("out")).env("TUMULT_PROGRESS", "off");
         command
     }
 

@@ -18,6 +18,7 @@ use super::runner::{Runner, Test};
 use super::session::Session;
 use super::subject::{Subject, TestDecl};
 use super::summary::{Status, Summary, TestKind};
+use super::ticker::Ticker;
 use super::worker::SearchPosition;
 use tumult_base::{Choices, Error, Seed, Variation};
 use tumult_runtime::runtime::{Cause, Failure};
@@ -73,6 +74,8 @@ pub struct Census<'a> {
     notes: Vec<String>,
     /// The result of the only run that was asked for, or of a pinned run that fails.
     repeated: Option<Found>,
+    /// Prints the progress until the report is ready.
+    ticker: Option<Ticker>,
 }
 
 impl<'a> Census<'a> {
@@ -105,6 +108,7 @@ impl<'a> Census<'a> {
         if let Some(folder) = &search.debugs {
             search.debug(&runner, folder);
         }
+        let ticker = search.start_ticker();
         if settings.shows_output && !session.is_single() && search.cases.len() > 0 {
             let (_, seed) = search.cases.get(0);
             echo::print_output(&runner, varied(&runner, seed, &without_stalls((settings.vary)(seed))));
@@ -133,6 +137,7 @@ impl<'a> Census<'a> {
             needs_one_test: false,
             notes,
             repeated,
+            ticker,
         };
         while census.needs_more_seeds() && !(settings.is_final)(&census) && census.run_round(settings) {}
         if census.tally.finding() == Some(Finding::Slow) {
@@ -169,7 +174,12 @@ impl<'a> Census<'a> {
             let (case, seed) = cases.get(n);
             (case, varied(runner, seed, &vary(seed)))
         };
-        for (case, (mut ending, mut digest)) in runner.run_each(first..end, &case, &judge) {
+        let state = &self.search.state;
+        let keep = |config: &SimConfig, outcome| {
+            state.count_run();
+            judge(config, outcome)
+        };
+        for (case, (mut ending, mut digest)) in runner.run_each(first..end, &case, &keep) {
             let others = without_stalls(variations(&digest));
             if others != variations(&digest) && ![Ending::Passed, Ending::Broken].contains(&ending) {
                 let (has_failed, with_stalls) = (matches!(ending, Ending::Failed { .. }), digest);
@@ -181,7 +191,18 @@ impl<'a> Census<'a> {
             }
             self.add(case, ending, digest);
         }
+        self.note_flaky_failure();
         self.runs() == end && end < self.search.cases.len()
+    }
+
+    /// Lets the ticker print the first failure of a flaky test. Other failures may turn out to be gaps of the simulation.
+    fn note_flaky_failure(&self) {
+        if self.tally.finding() == Some(Finding::Flaky)
+            && let Some(index) = self.endings.iter().position(|ending| matches!(ending, Ending::Failed { .. }))
+            && let (_, RunDigest { config: Some(config), failure: Some(failure), .. }) = &self.digests[index]
+        {
+            self.search.state.note_failure(&self.search.subject, config, failure);
+        }
     }
 
     /// Makes one run with this seed and these variations.
@@ -233,6 +254,7 @@ impl<'a> Census<'a> {
 
     /// Returns the result, with the report of the first failure that shows the finding.
     pub fn examine(&mut self) -> Found {
+        let _ticker = self.ticker.take();
         if let Some(found) = self.repeated.take() {
             return found;
         }

@@ -124,7 +124,7 @@ impl Search {
 
     /// Returns the digest of a run in a batch that follows `before` runs.
     fn digest(&self, before: u64, config: &SimConfig, outcome: RunOutcome) -> RunDigest {
-        let mut digest = RunDigest::of(outcome);
+        let mut digest = self.digest_of_case(outcome);
         let kept = self.check == Check::All || before < KEPT as u64 || digest.failure.is_some();
         digest.config = kept.then(|| Box::new(SimConfig { record: false, ..config.clone() }));
         digest

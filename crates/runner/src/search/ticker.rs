@@ -1,0 +1,146 @@
+//! [`Ticker`]: prints the state of a long search, and its failure before the report is ready.
+//!
+//! The lines go directly to standard error, because the harness captures the output of a test until its end. A separate
+//! thread prints them, so that they also appear during one long run.
+
+use std::io::{IsTerminal as _, Write as _};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
+use std::sync::{Arc, OnceLock};
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
+
+use super::census::headline;
+use super::diagnose::settings_of_token;
+use super::starts::seed_of_run;
+use super::subject::Subject;
+use super::token::Token;
+use crate::text::visible;
+use tumult_runtime::runtime::Failure;
+use tumult_scenario::sim::SimConfig;
+
+/// Default time until the first line about the state.
+pub(super) const INTERVAL: Duration = Duration::from_secs(10);
+/// The time between two such lines doubles, up to this number of intervals.
+const INTERVALS_MAX: u32 = 6;
+/// Number of times in an interval at which the thread looks for a failure.
+const TICKS: u32 = 10;
+/// Minimum time between two of them.
+const TICK_MIN: Duration = Duration::from_millis(1);
+
+/// Returns the beginning of each line of progress of a test.
+#[doc(hidden)]
+pub fn progress_prefix(test: &str) -> String {
+    visible(&format!("progress: {test}: "))
+}
+
+/// The state of a search, which it shares with its ticker.
+#[derive(Debug, Default)]
+pub(super) struct SearchState {
+    /// Number of cases that have ended.
+    runs: AtomicU64,
+    /// The lines about the first failure.
+    failure: OnceLock<Vec<String>>,
+}
+
+impl SearchState {
+    /// Notes the end of a case.
+    pub(super) fn count_run(&self) {
+        self.runs.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Notes the failure of the run with these settings, unless another one is known.
+    pub(super) fn note_failure(&self, subject: &Subject, config: &SimConfig, failure: &Failure) {
+        self.failure.get_or_init(|| {
+            let what = format!("WHAT: seed {}: {}", seed_of_run(config), headline(failure));
+            let token =
+                settings_of_token(config).map(|it| Token { is_unexplained: true, ..Token::of(&subject.id, &it) });
+            [what].into_iter().chain(token.map(|token| format!("REPLAY: {}", subject.command(&token)))).collect()
+        });
+    }
+}
+
+/// The thread that prints the progress. It ends when this value is dropped.
+#[derive(Debug)]
+pub(super) struct Ticker {
+    stop: Sender<()>,
+    thread: Option<JoinHandle<()>>,
+}
+
+impl Ticker {
+    /// Starts to print the `state` of a search with this number of `seeds`; an exhaustive search has none.
+    pub(super) fn start(test: &str, state: Arc<SearchState>, seeds: Option<u64>, interval: Duration) -> Self {
+        let (prefix, begun, (stop, stopped)) = (progress_prefix(test), Instant::now(), channel());
+        let mut lines = Lines::new(seeds, interval);
+        let print = move || {
+            while stopped.recv_timeout((interval / TICKS).max(TICK_MIN)) == Err(RecvTimeoutError::Timeout) {
+                for line in lines.due(&state, begun.elapsed()) {
+                    let mut err = std::io::stderr();
+                    // On a terminal, the line replaces that of an explanation or of an exhaustive search.
+                    let erase = if err.is_terminal() { "\x1b[K" } else { "" };
+                    // Progress output is best effort: errors are ignored, also that of starting the thread.
+                    drop(err.write_all(format!("{erase}{prefix}{}\n", visible(&line)).as_bytes()));
+                }
+            }
+        };
+        Self { stop, thread: thread::Builder::new().name("progress".into()).spawn(print).ok() }
+    }
+}
+
+/// Waits for the thread, so that no line interrupts the report.
+impl Drop for Ticker {
+    fn drop(&mut self) {
+        _ = self.stop.send(());
+        drop(self.thread.take().map(JoinHandle::join));
+    }
+}
+
+/// Decides which lines are printed at which time.
+struct Lines {
+    seeds: Option<u64>,
+    interval: Duration,
+    /// The time after the start at which the state is printed next.
+    next: Duration,
+    has_shown_failure: bool,
+}
+
+impl Lines {
+    const fn new(seeds: Option<u64>, interval: Duration) -> Self {
+        Self { seeds, interval, next: interval, has_shown_failure: false }
+    }
+
+    fn due(&mut self, state: &SearchState, elapsed: Duration) -> Vec<String> {
+        if let Some(lines) = state.failure.get().filter(|_| !self.has_shown_failure) {
+            self.has_shown_failure = true;
+            return lines.clone();
+        }
+        if elapsed < self.next {
+            return vec![];
+        }
+        self.next = elapsed + elapsed.min(self.interval * INTERVALS_MAX);
+        let runs = state.runs.load(Ordering::Relaxed);
+        let doing = match self.seeds {
+            _ if self.has_shown_failure => "examining the failure".to_owned(),
+            Some(seeds @ 2..) => format!("{runs} of {seeds} seeds done"),
+            None if runs > 1 => format!("{runs} runs done"),
+            _ => "still running".to_owned(),
+        };
+        vec![format!("{doing} after {} s", elapsed.as_secs())]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lines_become_rarer_and_a_failure_is_shown_once() {
+        let (state, mut lines) = (SearchState::default(), Lines::new(Some(5), INTERVAL));
+        let mut due = |seconds| lines.due(&state, Duration::from_secs(seconds));
+        assert_eq!((0..200).filter(|at| !due(*at).is_empty()).collect::<Vec<_>>(), [10, 20, 40, 80, 140]);
+        state.count_run();
+        assert_eq!(due(200), ["1 of 5 seeds done after 200 s"]);
+        state.failure.set(vec!["lost".into()]).unwrap();
+        assert_eq!([due(201), due(202), due(260)].concat(), ["lost", "examining the failure after 260 s"]);
+    }
+}
