@@ -250,3 +250,19 @@ fn progress_and_failure_are_printed_before_the_report() {
         assert!(!passed && text.contains(" WHY ") && !text.contains("progress: "), "{text}");
     }
 }
+
+#[test]
+fn passing_runs_print_their_hashes_on_request() {
+    let hashes = |vars: &[(&str, &str)]| {
+        let (passed, text) = run("sleeping_process_passes", vars);
+        assert!(passed && !text.contains("sleeper"), "{text}");
+        text.lines().filter_map(|line| Some(line.split_once(" passes with trace ")?.1.to_owned())).collect::<Vec<_>>()
+    };
+    let mut sim = Sim::new(7);
+    sim.client("sleeper", || sleep(Duration::from_millis(3)));
+    let expected = sim.run().trace().to_string();
+    drop(sim);
+    assert_eq!(hashes(&[("TUMULT_SEED", "7"), ("TUMULT_TRACE", "hash")]), [expected]);
+    assert_eq!(hashes(&[("TUMULT_TRACE", "hash")]).len(), 20);
+    assert!(hashes(&[("TUMULT_SEED", "7")]).is_empty());
+}

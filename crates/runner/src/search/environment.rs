@@ -213,8 +213,9 @@ fn trace(value: &str) -> Result<Option<TraceOutput>, String> {
     match value {
         "1" => Ok(Some(TraceOutput::ToStandardError)),
         "0" => Ok(None),
+        "hash" => Ok(Some(TraceOutput::Hashes)),
         _ if value.contains(std::path::is_separator) => Ok(Some(TraceOutput::ToFile(value.into()))),
-        _ => Err("expected `1`, `0` or the path of a file, such as `./trace.txt`".into()),
+        _ => Err("expected `1`, `0` or the path of a file, such as `./trace.txt`; or `hash`".into()),
     }
 }
 

@@ -34,6 +34,8 @@ pub(crate) enum TraceOutput {
     ToStandardError,
     /// To this file, which is replaced.
     ToFile(PathBuf),
+    /// No events, but the hash of each passing run to standard error.
+    Hashes,
 }
 
 impl Default for Logs {
@@ -86,8 +88,8 @@ impl Logs {
             let _ = writeln!(to, "note: failed to write the capture to {}: {e}", path.display());
         }
         let mut lines: Box<dyn Iterator<Item = String>> = match &self.traces {
-            None if self.prints => Box::new(view.logs(recorded.seed)),
-            None => return,
+            None | Some(TraceOutput::Hashes) if self.prints => Box::new(view.logs(recorded.seed)),
+            None | Some(TraceOutput::Hashes) => return,
             Some(TraceOutput::ToStandardError) => Box::new(view.all()),
             Some(TraceOutput::ToFile(path)) => match File::create(path) {
                 Ok(file) => {
@@ -107,7 +109,7 @@ impl Logs {
 
     /// Returns whether the user asked for the output of runs, passing ones included.
     pub(super) fn is_asked_for(&self) -> bool {
-        self.prints || self.traces.is_some() || self.capture.is_some()
+        self.prints || self.traces.as_ref().is_some_and(|it| *it != TraceOutput::Hashes) || self.capture.is_some()
     }
 }
 

@@ -1,6 +1,7 @@
 //! The main loop of a search: runs all cases, then diagnoses the first failure or checks determinism.
 
 use std::collections::BTreeSet;
+use std::io::Write as _;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -12,12 +13,14 @@ use super::environment::Check;
 use super::exhaust::Bounds;
 use super::found::{Failed, Found, PassedRun};
 use super::isolation::Isolator;
+use super::logs::TraceOutput;
 use super::padding::Padding;
 use super::portfolio::{Portfolio, generation_len};
 use super::runner::{Runner, Test};
 use super::seeds::Cases;
 use super::ticker::Ticker;
 use super::worker::{self, SearchPosition, WorkerAction};
+use crate::text::visible;
 use tumult_base::{Seed, Time};
 use tumult_kernel::trace::{Feature, TraceHash};
 use tumult_runtime::runtime::{Cause, Failure};
@@ -219,6 +222,7 @@ impl Search {
         };
         if failed.is_none() {
             self.print_passing_run(runner, digests);
+            self.print_hashes(digests);
         }
         let mut notes = surprises(digests);
         match &self.pinned_at {
@@ -241,6 +245,18 @@ impl Search {
             crash_states: None,
             notes,
             isolated: None,
+        }
+    }
+
+    /// Prints the trace hashes of a search that passed, on request. The harness would hide captured output.
+    fn print_hashes(&self, digests: &[(u64, RunDigest)]) {
+        if self.logs.traces != Some(TraceOutput::Hashes) {
+            return;
+        }
+        let test = visible(&self.subject.path);
+        for (_, RunDigest { seed, trace, .. }) in digests {
+            let line = format!("note: {test}: seed {seed} passes with trace {trace}\n");
+            drop(std::io::stderr().write_all(line.as_bytes()));
         }
     }
 
