@@ -278,6 +278,7 @@ fn run_that_does_not_end_is_reported_with_its_busy_threads() {
     });
     let report = found.report().unwrap();
     assert!(report.contains("thread 1 `worker` of process `app` computes at"), "{report}");
+    assert!(report.contains("the run has reached ") && !report.contains("reached 0.000s"), "{report}");
     let line = include_str!("isolation.rs").lines().position(|line| line.trim().starts_with("(0..100_000).for_each"));
     // Real time decides at which of the loop's three lines the thread is when the run ends.
     let first = line.unwrap();

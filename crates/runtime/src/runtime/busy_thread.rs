@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use super::isolation::isolated;
 use super::{Locator, Run, stack_frames, try_current};
-use tumult_base::{VecMap, parse_duration};
+use tumult_base::{Time, VecMap, parse_duration};
 use tumult_interpose::real::{self, OnInterrupt};
 use tumult_interpose::{Interruption, fork, heap_is_from_glibc, outside};
 
@@ -102,8 +102,8 @@ fn can_sample_harmlessly() -> bool {
     !isolated() && heap_is_from_glibc()
 }
 
-/// A process or one of its threads, and its stack.
-type Sample = (String, Backtrace);
+/// A process or one of its threads, its stack, and the virtual time.
+type Sample = (String, Backtrace, Time);
 
 /// The sample that the interrupted thread has taken.
 static TAKEN: Mutex<Option<Sample>> = Mutex::new(None);
@@ -121,7 +121,8 @@ fn print_lines(kernel_thread: i32, take: OnInterrupt) -> bool {
     let samples: Vec<Sample> = (0..SAMPLES).map_while(sample).collect();
     let mut busy: VecMap<String, Vec<String>> = VecMap::new();
     let locator = Locator::new();
-    for (name, stack) in samples {
+    let reached = samples.last().map(|(_, _, now)| *now);
+    for (name, stack, _) in samples {
         let (lines, longest) = (locator.program_frames(&stack_frames(&stack)), busy.get_or_insert(name, vec![]));
         if lines.len() > longest.len() {
             *longest = lines;
@@ -130,7 +131,7 @@ fn print_lines(kernel_thread: i32, take: OnInterrupt) -> bool {
     for (name, lines) in busy.entries() {
         fork::print_now(format_args!("{name} computes at\n    {}", lines[..lines.len().min(LINES)].join("\n    ")));
     }
-    !busy.entries().is_empty()
+    reached.inspect(|now| fork::print_now(format_args!("the run has reached {now} of virtual time"))).is_some()
 }
 
 fn sample_outside_libc(interruption: &mut Interruption, is_in_libc: bool) -> bool {
@@ -161,5 +162,5 @@ fn sample_calling_thread(is_in_program: bool) -> Option<Sample> {
         }
         None => run.is_here().then_some(process)?,
     };
-    Some((name, Backtrace::force_capture()))
+    Some((name, Backtrace::force_capture(), world.now()))
 }
