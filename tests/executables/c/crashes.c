@@ -59,6 +59,11 @@ int main(int count, char **arguments) {
         run_generated_code();
     } else if (!strcmp(what, "fault")) {
         serve();
+    } else if (!strcmp(what, "talkative")) {
+        for (int line = 0; line < 2500; line++) {
+            dprintf(1, "line %d\n", line); // the output
+        }
+        return 1;
     } else if (!strcmp(what, "child")) {
         if (fork() == 0) {
             serve();

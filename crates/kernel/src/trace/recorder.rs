@@ -320,8 +320,9 @@ impl Recording {
     pub(super) fn locate(&mut self, step: u32, locate: &mut dyn Locate) {
         let last = self.records.len() - 1;
         let runs = self.records.get(step as usize).is_some_and(|r| r.kind == Kind::Poll);
-        if runs && Sites::has_recorded_place(self.records[last].kind) {
-            self.sites.add(last, locate.here());
+        let kind = self.records[last].kind;
+        if runs && Sites::has_recorded_place(kind) {
+            self.sites.add(last, if kind == Kind::Output { locate.of_output() } else { locate.here() });
         }
     }
 

@@ -10,6 +10,8 @@ use super::Kind;
 pub trait Locate: Debug {
     /// Returns the number of the current place; `None` if it is unknown.
     fn here(&mut self) -> Option<u32>;
+    /// Like [`here`](Self::here), for a line of output.
+    fn of_output(&mut self) -> Option<u32>;
     /// Returns all places, indexed by their numbers. An empty string is a place outside the user's code.
     fn places(&mut self) -> Vec<String>;
 }

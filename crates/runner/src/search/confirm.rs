@@ -20,7 +20,8 @@ impl Diagnosis<'_> {
     ///
     /// Returns `None` if the run differs. Collecting can change a run, so only separate runs show the reason.
     pub(super) fn detailed_replay(&self, case: &Case, failure: &Failure) -> Option<RunOutcome> {
-        let mut config = SimConfig { log: self.logs.active_filter(), ..with_source_lines(&case.config, failure) };
+        let mut config =
+            SimConfig { log: self.logs.active_filter(), ..with_source_lines(&case.config, failure, case.output_lines) };
         config.search.inquiry.observes = self.shows_steps(failure);
         let run = self.determinism.runner.run_one(&config, true, Padding::number(1));
         let fails_alike = run.failure.as_ref().is_some_and(|again| again.signature() == failure.signature());

@@ -63,6 +63,8 @@ pub(super) struct Case {
     pub(super) trace: TraceHash,
     /// The signal that ended the process of its run.
     pub(super) killed_by: Option<i32>,
+    /// Number of lines that the run has printed as it was found.
+    pub(super) output_lines: u64,
 }
 
 /// The state of a search when it reports a case.
@@ -215,7 +217,8 @@ impl Diagnosis<'_> {
     /// only if its trace is the same: collecting them allocates memory, which can change a run that depends on
     /// addresses.
     fn describe_causes(&self, config: &SimConfig, recorded: &RunOutcome, failure: &Failure) -> Details {
-        let again = || self.determinism.runner.run_one(&with_source_lines(config, failure), true, Padding::NONE);
+        let locating = with_source_lines(config, failure, recorded.executables.output_lines);
+        let again = || self.determinism.runner.run_one(&locating, true, Padding::NONE);
         let again = failure.is_reproducible().then(again);
         let is_same = |again: &RunOutcome| again.trace == recorded.trace;
         // Another run that hangs in the same way still shows where tasks wait.
@@ -374,9 +377,9 @@ fn with_faults(config: &SimConfig, plan: Option<Plan>, style: Style) -> SimConfi
 }
 
 /// Returns the settings of a run that finds the source lines for the report of this failure.
-pub(super) fn with_source_lines(config: &SimConfig, failure: &Failure) -> SimConfig {
+pub(super) fn with_source_lines(config: &SimConfig, failure: &Failure, output_lines: u64) -> SimConfig {
     let lines = if failure.is_hang() { SourceLines::OfEventsAndWaits } else { SourceLines::OfEvents };
-    SimConfig { search: SearchOptions { lines, ..config.search.clone() }, ..config.clone() }
+    SimConfig { search: SearchOptions { lines, output_lines, ..config.search.clone() }, ..config.clone() }
 }
 
 /// Describes the switches of threads in a shrunk run. In other runs, most of them have nothing to do with the failure.

@@ -46,6 +46,7 @@ pub(super) struct RunDigest {
     pub(super) cost: Duration,
     pub(super) failure: Option<Box<Failure>>,
     killed_by: Option<i32>,
+    output_lines: u64,
     passed: PassedRun,
     sites: SiteCounts,
     surprises: Box<[Surprise]>,
@@ -64,6 +65,7 @@ impl RunDigest {
             calls: outcome.executables.calls,
             cost: outcome.executables.cost,
             killed_by: outcome.killed_by,
+            output_lines: outcome.executables.output_lines,
             passed: PassedRun::of(&outcome),
             sites: outcome.sites,
             surprises: outcome.surprises.into(),
@@ -75,7 +77,8 @@ impl RunDigest {
 
     fn case(&self, number: u64, position: u64, runner: &Runner<'_>) -> Case {
         let config = self.config.as_deref().cloned().unwrap_or_else(|| runner.config_of(self.seed));
-        Case { number, position, found: self.seed, config, trace: self.trace, killed_by: self.killed_by }
+        let Self { seed: found, trace, killed_by, output_lines, .. } = *self;
+        Case { number, position, found, config, trace, killed_by, output_lines }
     }
 }
 

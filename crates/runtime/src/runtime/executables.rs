@@ -122,6 +122,8 @@ pub struct Executables {
     pub calls: u64,
     /// An estimate of the CPU time of all executables, from the number of their stops. The load of the machine does not change it.
     pub cost: Duration,
+    /// Number of lines that executables and other unmodified programs have printed.
+    pub output_lines: u64,
     /// The name of a thread that computes without end, and the frames in which it spends most of its time.
     pub endless_loop: Option<(String, Box<dyn ForeignStack>)>,
     /// The real folder in which runs share the results of searches in code.
@@ -167,6 +169,8 @@ pub struct ExecutablesOutcome {
     pub can_share_start: bool,
     /// The snapshot that the run has taken, or the reason why it could not.
     pub snapshot: Option<Result<Snapshot, String>>,
+    /// The last value of [`Executables::output_lines`].
+    pub output_lines: u64,
     /// The names of the tests that have run in the process.
     pub tests: Vec<String>,
 }
@@ -195,8 +199,9 @@ impl Executables {
         }
     }
 
-    /// Keeps a line of output, if `process` has executables.
+    /// Counts a line of output, and keeps it if `process` has executables.
     pub fn add_line(&mut self, process: ProcessId, at: Time, line: &[u8]) {
+        self.output_lines += 1;
         let window = self.panic_window(MESSAGE_TIME);
         let Some(output) = self.output.get_mut(&process).filter(|_| !line.trim_ascii().is_empty()) else { return };
         let line = (at, String::from_utf8_lossy(line).into_owned());

@@ -5,6 +5,7 @@
 //! libc calls are answered by the real libc meanwhile.
 
 use std::backtrace::Backtrace;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -21,6 +22,8 @@ use tumult_kernel::trace::Locate;
 const STACKS_MAX: usize = 500;
 /// The same for the stacks of executables, of which only the innermost frames are resolved.
 const FOREIGN_STACKS_MAX: usize = 5000;
+/// Number of lines at each end of a run's output whose places are found. A stack costs over 100 times as much as a line.
+const OUTPUT_LINES_MAX: u64 = 1000;
 
 /// Maximum number of stack frames of a thread in a report.
 const PROGRAM_FRAMES_MAX: usize = 12;
@@ -36,6 +39,8 @@ pub struct Locator {
     /// Number of those that belong to this program.
     own_count: usize,
     frames: Vec<usize>,
+    /// The numbers of the lines of output that get no place.
+    skipped_output: Range<u64>,
     /// The working directory of the program. The backtraces of std contain paths relative to it.
     root: PathBuf,
     /// The root of the workspace. Reported paths are relative to it, like those of the compiler in all other reports.
@@ -69,7 +74,20 @@ impl Locator {
         #[expect(clippy::disallowed_methods, reason = "only the text of a report depends on it")]
         let root = interpose::outside(|| std::env::current_dir().unwrap_or_default());
         let workspace = interpose::outside(|| workspace_of(&root, &|path| path.exists()));
-        Self { stacks: VecMap::new(), traces: vec![], own_count: 0, frames: vec![], root, workspace }
+        Self {
+            stacks: VecMap::new(),
+            traces: vec![],
+            own_count: 0,
+            frames: vec![],
+            skipped_output: 0..0,
+            root,
+            workspace,
+        }
+    }
+
+    /// Creates a locator for a run that will print this number of `lines`. It skips the middle of a long output.
+    pub fn for_output(lines: u64) -> Self {
+        Self { skipped_output: OUTPUT_LINES_MAX..lines.saturating_sub(OUTPUT_LINES_MAX), ..Self::new() }
     }
 
     /// Returns the code that awaits, and its line.
@@ -232,6 +250,11 @@ impl Locate for Locator {
             self.stacks.insert(self.frames.as_slice().into(), number);
             Some(number)
         })
+    }
+
+    fn of_output(&mut self) -> Option<u32> {
+        let line = try_current().map_or(0, |run| run.executables.borrow().output_lines);
+        if self.skipped_output.contains(&line) { None } else { self.here() }
     }
 
     fn places(&mut self) -> Vec<String> {

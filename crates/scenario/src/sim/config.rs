@@ -60,6 +60,8 @@ pub struct SearchOptions {
     pub edges: Option<Vec<u64>>,
     /// The code locations that a recording contains.
     pub lines: SourceLines,
+    /// The number of lines that the run will print; 0 if it is unknown.
+    pub output_lines: u64,
     /// Whether the given plan must keep the fault budgets of the profiles, as drawn faults do. Set for plans that a
     /// search made by mutation.
     pub budgeted: bool,

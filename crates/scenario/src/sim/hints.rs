@@ -41,6 +41,7 @@ impl Sim {
             steps: all.steps.resolve(),
             calls: all.calls,
             cost: all.cost,
+            output_lines: all.output_lines,
             tests: all.tests.clone(),
             files: all.files().to_vec(),
             crashes: reported.map(|_| all.describe_crashes()).unwrap_or_default(),

@@ -171,7 +171,7 @@ impl Sim {
         }
         config.search.edges.iter().for_each(|located| run.edges.collect(located));
         if config.record && config.search.lines != SourceLines::None {
-            run.world.borrow_mut().core.trace.locate_by(Box::new(Locator::new()));
+            run.world.borrow_mut().core.trace.locate_by(Box::new(Locator::for_output(config.search.output_lines)));
         }
         run.finds_awaits.set(config.search.lines == SourceLines::OfEventsAndWaits);
         let guard = run.enter();

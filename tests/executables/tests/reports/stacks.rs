@@ -50,6 +50,12 @@ fn crash_of_a_c_program_shows_its_lines_and_its_last_output() {
 }
 
 #[test]
+fn end_of_a_long_output_has_its_source_line() {
+    let report = report_of_client(&compiled("talkative", &["-g"]), "talkative");
+    assert_in_order(&report, &[" HOW ", "prints \"line 2499\"", &line_with(C, "the output")]);
+}
+
+#[test]
 fn crash_without_debug_information_shows_symbols_or_offsets() {
     for options in [&[][..], &["-static"]] {
         let report = report_of_client(&compiled("symbols", options), "fault");
