@@ -5,13 +5,12 @@
 //! Must never: execute another system call of the program, read the time-stamp counter, or outlive the simulation's thread.
 
 use std::io;
-use std::os::unix::process::{CommandExt as _, parent_id};
-use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use libc::{BPF_ABS, BPF_JEQ, BPF_JMP, BPF_K, BPF_LD, BPF_RET, BPF_W};
+use libc::{BPF_ABS, BPF_ALU, BPF_AND, BPF_JEQ, BPF_JMP, BPF_K, BPF_LD, BPF_RET, BPF_W};
 
 use crate::emulators;
+use crate::launch::{self, TRACING_DENIED};
 use crate::space::{self, OWN_PAGES, PAGE};
 use crate::tracee::{CALL_AND_TRAP, Tracee};
 
@@ -19,6 +18,20 @@ use crate::tracee::{CALL_AND_TRAP, Tracee};
 pub(crate) const SIGNAL_RETURN: usize = OWN_PAGES + 16;
 /// The instructions `mov rax, 15` and `syscall`. Unwinders recognise a signal frame by exactly these bytes.
 const SIGNAL_RETURN_CODE: [u8; 9] = [0x48, 0xc7, 0xc0, 0x0f, 0, 0, 0, 0x0f, 0x05];
+/// The address of the code that maps a file with one stop instead of three. It begins a block of `MAP_FILE_LEN` bytes.
+pub(crate) const MAP_FILE: usize = OWN_PAGES + MAP_FILE_LEN;
+const MAP_FILE_LEN: usize = 64;
+/// It takes the arguments of `mmap` with the mode of `open` for the descriptor, and the path in `rax`.
+const MAP_FILE_CODE: [&[u8]; 8] = [
+    &[0x48, 0x89, 0xfb, 0x48, 0x89, 0xf5],              // mov rbx, rdi; mov rbp, rsi
+    &[0x48, 0x89, 0xc7, 0x4c, 0x89, 0xc6],              // mov rdi, rax; mov rsi, r8
+    &[0xb8, libc::SYS_open as u8, 0, 0, 0, 0x0f, 0x05], // mov eax, open; syscall
+    &[0x85, 0xc0, 0x79, 0x01, 0xcc],                    // test eax, eax; jns over the next; int3
+    &[0x49, 0x89, 0xc0, 0x48, 0x89, 0xdf, 0x48, 0x89, 0xee], // mov r8, rax; mov rdi, rbx; mov rsi, rbp
+    &[0xb8, libc::SYS_mmap as u8, 0, 0, 0, 0x0f, 0x05, 0x48, 0x93], // mov eax, mmap; syscall; xchg rax, rbx
+    &[0x4c, 0x89, 0xc7, 0xb8, libc::SYS_close as u8, 0, 0, 0], // mov rdi, r8; mov eax, close
+    &[0x0f, 0x05, 0x48, 0x93, 0xcc],                    // syscall; xchg rax, rbx; int3
+];
 /// The addresses of the pages with the vDSO, with the arguments of the simulator's calls, and with the readings of the clocks.
 pub(crate) const VDSO: usize = OWN_PAGES + PAGE;
 pub(crate) const SCRATCH: usize = VDSO + PAGE;
@@ -27,8 +40,6 @@ pub(crate) const CLOCKS: usize = SCRATCH + PAGE;
 /// The CPU time after which a process stops, whatever it does.
 pub(crate) const TICK: Duration = Duration::from_millis(10);
 
-/// The error with which the child reports that it cannot be traced. `execve` never returns this one.
-const TRACING_DENIED: i32 = libc::ECHILD;
 const HOW_TO_ALLOW: &str = "allow `ptrace`, `process_vm_readv`, `process_vm_writev` and seccomp filters in the container, \
     set kernel.yama.ptrace_scope to 0 or 1, and use no tracer that follows child processes, such as `strace -f`";
 
@@ -38,17 +49,11 @@ pub(crate) fn start(path: &str) -> Result<Tracee, String> {
 }
 
 fn start_confined(path: &str) -> Result<Tracee, String> {
-    let mut command = Command::new(path);
-    command.env_clear().current_dir("/").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-    #[expect(clippy::disallowed_methods, reason = "the real ID, for a real child")]
-    let parent = std::process::id();
-    // SAFETY: the function makes only system calls, and allocates nothing.
-    unsafe { command.pre_exec(move || prepare_child(parent)) };
-    let child = command.spawn().map_err(|error| match error.raw_os_error() {
+    let child = launch::traced(path).map_err(|error| match error.raw_os_error() {
         Some(TRACING_DENIED) => format!("this system forbids tracing it; {HOW_TO_ALLOW}"),
         _ => format!("{error}; check that it runs outside of the simulation"),
     })?;
-    let confined = Tracee::adopt(child.id().cast_signed()).and_then(|tracee| confine(&tracee).map(|()| tracee));
+    let confined = Tracee::adopt(child).and_then(|tracee| confine(&tracee).map(|()| tracee));
     confined.map_err(|error| format!("cannot control its process: {error}; mount /proc, {HOW_TO_ALLOW}"))
 }
 
@@ -64,22 +69,6 @@ pub(crate) fn start_ticks(tracee: &Tracee) -> io::Result<()> {
     tracee.call(libc::SYS_setitimer, &[libc::ITIMER_PROF as usize, SCRATCH]).map(drop)
 }
 
-/// Runs in the child, before `execve`.
-fn prepare_child(parent: u32) -> io::Result<()> {
-    // SAFETY: zeros are the empty set of signals, and the other calls take only numbers.
-    let is_traced = unsafe {
-        let no_signals = std::mem::zeroed();
-        libc::sigprocmask(libc::SIG_SETMASK, &raw const no_signals, std::ptr::null_mut());
-        // This ends the child with its parent until the tracer has set its options.
-        libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL as libc::c_ulong);
-        libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1_u64, 0_u64, 0_u64, 0_u64);
-        // A signal of the terminal would stop the child for a tracer that still waits for `execve`.
-        libc::setpgid(0, 0);
-        parent_id() == parent && libc::ptrace(libc::PTRACE_TRACEME, 0, 0_usize, 0_usize) == 0
-    };
-    if is_traced { Ok(()) } else { Err(io::Error::from_raw_os_error(TRACING_DENIED)) }
-}
-
 fn confine(tracee: &Tracee) -> io::Result<()> {
     let mappings = space::real_mappings(tracee)?;
     let (writable, flags) =
@@ -87,6 +76,7 @@ fn confine(tracee: &Tracee) -> io::Result<()> {
     tracee.call(libc::SYS_mmap, &[OWN_PAGES, CLOCKS - OWN_PAGES, writable as usize, flags as usize, usize::MAX])?;
     tracee.write(OWN_PAGES, &CALL_AND_TRAP)?;
     tracee.write(SIGNAL_RETURN, &SIGNAL_RETURN_CODE)?;
+    tracee.write(MAP_FILE, &MAP_FILE_CODE.concat())?;
     tracee.write(VDSO, &crate::vdso::library())?;
     tracee.call(libc::SYS_mprotect, &[OWN_PAGES, SCRATCH - OWN_PAGES, (libc::PROT_READ | libc::PROT_EXEC) as usize])?;
     tracee.call_address.set(OWN_PAGES);
@@ -112,7 +102,7 @@ fn confine(tracee: &Tracee) -> io::Result<()> {
 
 /// Returns the seccomp filter. It allows `mprotect` and the simulator's own calls, raises SIGSYS for a call of the 32-bit
 /// interface, and stops the process for the tracer at any other call. Without a tracer, that call fails.
-fn filter() -> [u64; 11] {
+fn filter() -> [u64; 13] {
     const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
     // Offsets in `seccomp_data`.
     const NUMBER: u32 = 0;
@@ -128,11 +118,13 @@ fn filter() -> [u64; 11] {
     let after_own_call = OWN_PAGES + 2;
     [
         load(ARCHITECTURE),
-        compare(AUDIT_ARCH_X86_64, 0, 8),
+        compare(AUDIT_ARCH_X86_64, 0, 10),
         load(NUMBER),
-        compare(libc::SYS_mprotect as u32, 4, 0),
+        compare(libc::SYS_mprotect as u32, 6, 0),
         load(ADDRESS),
-        compare(after_own_call as u32, 0, 3),
+        compare(after_own_call as u32, 2, 0),
+        instruction(BPF_ALU | BPF_AND | BPF_K, 0, 0, !(MAP_FILE_LEN as u32 - 1)),
+        compare(MAP_FILE as u32, 0, 3),
         load(ADDRESS + 4),
         compare((after_own_call >> 32) as u32, 0, 1),
         answer(libc::SECCOMP_RET_ALLOW),

@@ -8,7 +8,7 @@
 //! - `children`: new threads, processes and programs; `program` finds what to load, and `elf` reads its headers
 //! - `spawned`: the children of programs that run in the address space of the simulator
 //! - `tracee`: the real process: its registers, its memory, and the calls that the simulator makes in it
-//! - `confinement`: its start, and the filter that keeps it from the real system; `emulators`: systems that prevent that
+//! - `launch`, `confinement`: its start, and the filter that keeps it from the real system; `emulators`: systems that prevent that
 //! - `process`: a process, as the handlers see it
 //! - `image`, `space`, `ranges`: its address space, in which the simulator chooses every address
 //! - `loader`: maps the executable and builds its stack, in place of the kernel
@@ -63,6 +63,8 @@ mod frames;
 mod image;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod instrumentation;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod launch;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod libraries;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]

@@ -10,7 +10,7 @@ use libc::{MAP_FIXED, MAP_FIXED_NOREPLACE, MREMAP_FIXED, MREMAP_MAYMOVE};
 use tumult_linux::remote::Pages;
 use tumult_linux::snapshots::ANONYMOUS_FILE;
 
-use crate::confinement::SCRATCH;
+use crate::confinement::{MAP_FILE, SCRATCH};
 use crate::ranges::Ranges;
 use crate::tracee::Tracee;
 
@@ -143,13 +143,17 @@ pub(crate) fn map_at(
 ) -> io::Result<usize> {
     let mut arguments =
         [pages.address, pages.len, protection as usize, (flags & REAL_FLAGS | MAP_FIXED) as usize, 0, 0];
-    if let Some((fd, offset)) = file {
-        (arguments[4], arguments[5]) = (lend(tracee, fd)?, offset as usize);
-    }
-    let mapped = tracee.call(libc::SYS_mmap, &arguments);
-    if file.is_some() {
-        tracee.call(libc::SYS_close, &[arguments[4]])?;
-    }
+    let Some((fd, offset)) = file else { return tracee.call(libc::SYS_mmap, &arguments) };
+    // SAFETY: the call accesses no memory.
+    let status = unsafe { libc::fcntl(fd, libc::F_GETFL) };
+    // The process opens the file with the same mode, so that `mprotect` cannot make a shared mapping of a real file writable.
+    let mode = if status & libc::O_ACCMODE == libc::O_RDWR { libc::O_RDWR } else { libc::O_RDONLY };
+    (arguments[4], arguments[5]) = (mode as usize, offset as usize);
+    #[expect(clippy::disallowed_methods, reason = "the real ID, for a real path")]
+    tracee.write(SCRATCH, format!("/proc/{}/fd/{fd}\0", std::process::id()).as_bytes())?;
+    let mapped = tracee.call_at(MAP_FILE, SCRATCH as u64, &arguments);
+    // The program can read this page, and must not find real numbers there.
+    tracee.write(SCRATCH, &[0; 64])?;
     mapped
 }
 
@@ -161,20 +165,6 @@ pub(crate) fn own_len(pages: Pages) -> io::Result<usize> {
 /// Returns the addresses of whole pages.
 fn extent(pages: Pages) -> Range<usize> {
     pages.address..pages.address.saturating_add(pages.len.checked_next_multiple_of(PAGE).unwrap_or(usize::MAX))
-}
-
-/// Opens a file of the simulator in the process, and returns the descriptor there. It has the same access mode, so that
-/// `mprotect` cannot make a shared mapping of a real file writable.
-fn lend(tracee: &Tracee, fd: RawFd) -> io::Result<usize> {
-    // SAFETY: the call accesses no memory.
-    let status = unsafe { libc::fcntl(fd, libc::F_GETFL) };
-    let mode = if status & libc::O_ACCMODE == libc::O_RDWR { libc::O_RDWR } else { libc::O_RDONLY };
-    #[expect(clippy::disallowed_methods, reason = "the real ID, for a real path")]
-    tracee.write(SCRATCH, format!("/proc/{}/fd/{fd}\0", std::process::id()).as_bytes())?;
-    let lent = tracee.call(libc::SYS_open, &[SCRATCH, mode as usize]);
-    // The program can read this page, and must not find real numbers there.
-    tracee.write(SCRATCH, &[0; 64])?;
-    lent
 }
 
 /// A line of the real `/proc/PID/maps`.

@@ -116,7 +116,7 @@ impl Tracee {
     pub(crate) fn hand_over(self) -> io::Result<pid_t> {
         // Without this, Yama would allow only ancestors. The call fails on kernels without Yama.
         _ = self.call(libc::SYS_prctl, &[libc::PR_SET_PTRACER as usize, parent_id() as usize]);
-        self.prepare_call(libc::SYS_poll, &[0, 0, HAND_OVER_MS])?;
+        self.prepare_call(self.call_address.get(), libc::SYS_poll as u64, &[0, 0, HAND_OVER_MS])?;
         self.request(libc::PTRACE_DETACH, 0, 0)?;
         self.pid().inspect(|_| self.pid.set(None))
     }
@@ -217,12 +217,17 @@ impl Tracee {
 
     /// Makes a real system call in the process. The contexts of its threads do not change.
     pub(crate) fn call(&self, number: c_long, arguments: &[usize]) -> io::Result<usize> {
-        self.prepare_call(number, arguments)?;
+        self.call_at(self.call_address.get(), number as u64, arguments)
+    }
+
+    /// Runs the simulator's code at `address` up to its trap, with the registers and the result of a system call.
+    pub(crate) fn call_at(&self, address: usize, rax: u64, arguments: &[usize]) -> io::Result<usize> {
+        self.prepare_call(address, rax, arguments)?;
         loop {
             match self.resume(libc::PTRACE_CONT)? {
                 Some(Stop::Tick) => {}
                 Some(Stop::Fault { signal: libc::SIGTRAP, .. }) => break,
-                _ => return Err(io::Error::other(format!("system call {number} of the simulator did not return"))),
+                _ => return Err(io::Error::other(format!("system call {rax} of the simulator did not return"))),
             }
         }
         match self.registers()?.rax.cast_signed() {
@@ -231,9 +236,9 @@ impl Tracee {
         }
     }
 
-    fn prepare_call(&self, number: c_long, arguments: &[usize]) -> io::Result<()> {
+    fn prepare_call(&self, address: usize, rax: u64, arguments: &[usize]) -> io::Result<()> {
         let [rdi, rsi, rdx, r10, r8, r9] = std::array::from_fn(|n| arguments.get(n).map_or(0, |value| *value as u64));
-        let (rip, rax) = (self.call_address.get() as u64, number as u64);
+        let rip = address as u64;
         self.set_registers(Registers { rip, rax, rdi, rsi, rdx, r10, r8, r9, ..self.initial.registers.get() })
     }
 

@@ -37,6 +37,7 @@ const ABSENCES: &[Absence] = &[
         except: &[
             "crates/interpose/src/",
             "crates/linux/src/",
+            "crates/executables/src/launch.rs",
             "crates/executables/src/vdso.rs",
             "crates/runtime/src/runtime/edges.rs",
         ],
