@@ -100,6 +100,17 @@ impl Sites {
         }
     }
 
+    /// Draws again what a branch keeps of the sites that were reached: whether they are active, and the hits of later processes.
+    pub fn redraw(&mut self, salt: u64) {
+        for chance in self.chances.iter_mut().flatten() {
+            chance.site = chance.site.below(salt);
+            chance.active = is_active(chance.site);
+        }
+        for chance in [&mut self.early, &mut self.stalls, &mut self.splits].into_iter().flatten() {
+            chance.site = chance.site.below(salt);
+        }
+    }
+
     /// Returns all counts, by index.
     pub fn counts(&self) -> &[SiteCount] {
         &self.counts
@@ -131,8 +142,7 @@ impl Sites {
         }
         let chance = self.chances[index].get_or_insert_with(|| {
             let site = self.key.child(name).counter();
-            let active = Probability::new(ACTIVE).is_ok_and(|p| p.hit(site.draw(0, IS_ACTIVE)));
-            Box::new(Chance { site, active, hits: vec![] })
+            Box::new(Chance { site, active: is_active(site), hits: vec![] })
         });
         chance.active && chance.draw(name, p, by, self.chosen.as_deref(), &mut self.fired)
     }
@@ -181,6 +191,10 @@ impl Sites {
             chance.draw(SPLIT, p, Some(by), self.chosen.as_deref(), &mut self.fired)
         }
     }
+}
+
+fn is_active(site: Counter) -> bool {
+    Probability::new(ACTIVE).is_ok_and(|p| p.hit(site.draw(0, IS_ACTIVE)))
 }
 
 impl Chance {

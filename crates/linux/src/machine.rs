@@ -40,6 +40,8 @@ pub(crate) struct Machine {
     pub(crate) id: ProcessId,
     pub(crate) incarnation: Incarnation,
     pub(crate) key: Key,
+    /// Changes the keys of new processes after a start-up that several seeds share.
+    pub(crate) salt: Cell<Option<u64>>,
     /// The difference between the monotonic clock that programs read and that of the simulation's process.
     pub(crate) booted_ns: u64,
     /// The ID of the first process, and the last ID that a process or a thread has got.
@@ -89,6 +91,7 @@ impl Machine {
             id,
             incarnation,
             key,
+            salt: Cell::new(None),
             booted_ns: UPTIME_NS + if shares_statics { 0 } else { drawn_ns },
             first_pid,
             last_id: Cell::new(first_pid),

@@ -236,7 +236,7 @@ fn draw_delay(me: &Thread) {
     if !busy::can_be_delayed(me) || runtime::current().executables.borrow().varies(Variation::Atomics) {
         return;
     }
-    let draw = |number: u64| me.choices.draw(3 * me.turns.get() + number, DELAY_SLOT);
+    let draw = |number: u64| me.choices.get().draw(3 * me.turns.get() + number, DELAY_SLOT);
     if runtime::with(|w| w.net.draws_latencies(w.now())) && draw(2).is_multiple_of(DELAY_ODDS) {
         // Each power of two is equally likely.
         let least_us = 1 << scale_draw(draw(0), DELAY_BITS);

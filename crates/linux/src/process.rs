@@ -44,7 +44,7 @@ pub(crate) struct Process {
     /// The address space of the program, if it is not that of the simulator. The threads are then proxies.
     pub(super) remote: Option<Rc<dyn Remote>>,
     /// The source of random numbers for the choices of its threads.
-    pub(super) choices: Counter,
+    pub(super) choices: Cell<Counter>,
     /// The threads that have not ended or can still be joined, by number.
     pub(super) threads: RefCell<Vec<Rc<Thread>>>,
     threads_begun: Cell<u32>,
@@ -129,6 +129,7 @@ impl Process {
             (runtime::current(), machine.id, remote.is_some(), pid == machine.first_pid);
         let programs = Programs::of(run);
         let key = if is_first { machine.key.clone() } else { machine.key.child(&format!("process {pid}")) };
+        let key = machine.salt.get().map(|salt| key.numbered(salt)).unwrap_or(key);
         let choices = key.child("choices of threads").counter();
         let mut descriptors = Descriptors::new(id, statics.is_null() && !is_remote, is_first);
         streams::open(&mut descriptors, id);
@@ -141,7 +142,7 @@ impl Process {
             run,
             statics,
             remote,
-            choices,
+            choices: Cell::new(choices),
             threads: RefCell::default(),
             threads_begun: Cell::new(0),
             descriptors: RefCell::new(descriptors),
@@ -255,7 +256,7 @@ impl Process {
     /// Reads the processor's time-stamp counter. The duration of each read is drawn.
     pub(super) fn read_counter(&self) -> u64 {
         let number = self.counter_reads.replace(self.counter_reads.get() + 1);
-        let cost_ns = 1 + scale_draw(self.choices.draw(number, 0), COUNTER_READ_NS_MAX);
+        let cost_ns = 1 + scale_draw(self.choices.get().draw(number, 0), COUNTER_READ_NS_MAX);
         let count = runtime::with(|w| runtime::read_clock(w, |clock, now| clock.read_counter(now, cost_ns)));
         count.saturating_add(self.machine.booted_ns)
     }

@@ -206,6 +206,14 @@ impl runtime::UnmodifiedPrograms for Programs {
         inspection::write_core(&*calling.or_else(first)?, to)
     }
 
+    fn redraw(&self, salt: u64) {
+        for process in self.processes.borrow().iter().filter_map(Weak::upgrade) {
+            process.machine.salt.set(Some(salt));
+            process.choices.update(|choices| choices.below(salt));
+            process.threads.borrow().iter().for_each(|thread| thread.choices.update(|choices| choices.below(salt)));
+        }
+    }
+
     fn occupy(&self) -> bool {
         footprint::occupy()
     }

@@ -58,7 +58,7 @@ fn place_of_switch(me: &Thread) -> Option<StallPlace> {
     }
     let is_possible = busy::can_be_delayed(me) && runtime::with(|w| w.now().since_start()) < VARIED_SPAN;
     let turn = is_possible.then(|| me.calls.turns.replace(me.calls.turns.get() + 1))?;
-    let draw = me.choices.draw(turn, PLACE_SLOT);
+    let draw = me.choices.get().draw(turn, PLACE_SLOT);
     (scale_draw(draw, VARIED_ODDS.1 + turn) < VARIED_ODDS.0)
         .then_some(StallPlace::Drawn { hit: Fired::hit_of_suspension(me.number, draw) })
 }
@@ -94,12 +94,12 @@ fn visit_call(me: &Thread) {
         *visits += 1;
         *visits
     };
-    let name = me.choices.below(place >> 16).draw(visit, 0);
+    let name = me.choices.get().below(place >> 16).draw(visit, 0);
     may_stall(me, in_turn(me, name, visit), format_args!("after `{}`", call.to_string_lossy()));
 }
 
 fn in_turn(me: &Thread, name: u64, visit: u64) -> StallPlace {
-    let (hit, draw) = (Fired::hit_of_suspension(me.number, name), me.choices.draw(name >> 16, PLACE_SLOT));
+    let (hit, draw) = (Fired::hit_of_suspension(me.number, name), me.choices.get().draw(name >> 16, PLACE_SLOT));
     StallPlace::InTurn { hit, visit, draw }
 }
 
@@ -123,7 +123,7 @@ fn may_stall(me: &Thread, place: StallPlace, moment: fmt::Arguments<'_>) {
         StallPlace::Drawn { hit } => hit >> 16,
         StallPlace::Switch => me.turns.get(),
     };
-    let draws = me.choices.draw(number, SPAN_SLOT);
+    let draws = me.choices.get().draw(number, SPAN_SLOT);
     let least_us = (nanos(longest) / 1000) >> (1 + scale_draw(draws, RANGE_BITS));
     let span = Duration::from_micros((least_us + scale_draw(draws << 32, least_us)).max(1));
     let text = format!("{} stalls for {span:?} {moment}", Name(me));

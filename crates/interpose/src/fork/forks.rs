@@ -157,7 +157,7 @@ impl Forks {
         match ending {
             Ending::Exited(0) if child.process.id.is_some() => self.waiting = Some(child),
             Ending::Exited(0) if slots.from.is_some() || child.snapshot.is_some() => {
-                self.snapshots.update(slots, child)
+                self.snapshots.update(slots, child);
             }
             _ => {}
         }

@@ -163,7 +163,7 @@ fn may_watch(me: &Thread) {
         return;
     }
     let number = watch.stretches.replace(watch.stretches.get() + 1);
-    let draw = me.choices.draw(number, SLOT);
+    let draw = me.choices.get().draw(number, SLOT);
     let is_sampled = scale_draw(draw, number.min(FULL_STRETCHES * RAREST_STRETCHES)) < FULL_STRETCHES;
     if (is_sampled || suspensions.is_any_suspended()) && (can_stall || is_worthwhile(me)) {
         watch.budget.set(BUDGET << draw.trailing_zeros().min(DOUBLINGS_MAX));

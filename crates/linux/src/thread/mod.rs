@@ -103,7 +103,7 @@ pub(crate) struct Thread {
     wants_backtrace: Cell<bool>,
     backtrace: RefCell<Option<Backtrace>>,
     /// The source of random numbers for its choices, and how many it has made.
-    pub(crate) choices: Counter,
+    pub(crate) choices: Cell<Counter>,
     chosen: Cell<u64>,
     allocations: Cell<u64>,
     pub(crate) signals: ThreadSignals,
@@ -177,7 +177,7 @@ impl Thread {
 
     fn new(process: &Rc<Process>, entry: Entry) -> Rc<Self> {
         let number = process.next_thread();
-        let choices = process.choices.below(u64::from(number));
+        let choices = process.choices.get().below(u64::from(number));
         Rc::new(Self {
             context: Context::default(),
             carrier: Cell::new(std::ptr::null()),
@@ -203,7 +203,7 @@ impl Thread {
             watched: OnceCell::new(),
             wants_backtrace: Cell::new(false),
             backtrace: RefCell::default(),
-            choices,
+            choices: Cell::new(choices),
             chosen: Cell::new(0),
             allocations: Cell::new(0),
             signals: ThreadSignals::inherit(me().map_or(0, |parent| parent.signals.mask())),
@@ -302,12 +302,12 @@ impl Thread {
 
     /// Returns the random number for the thread's next choice. It does not depend on other threads.
     pub(crate) fn draw(&self) -> u64 {
-        self.choices.draw(self.chosen.replace(self.chosen.get() + 1), 0)
+        self.choices.get().draw(self.chosen.replace(self.chosen.get() + 1), 0)
     }
 
     /// Returns the random number for the thread's next allocation. It does not influence other choices.
     pub(crate) fn draw_of_allocation(&self) -> u64 {
-        self.choices.draw(self.allocations.replace(self.allocations.get() + 1), 1)
+        self.choices.get().draw(self.allocations.replace(self.allocations.get() + 1), 1)
     }
 
     /// Returns the return value if the thread has ended; otherwise registers `waiter` for its end.

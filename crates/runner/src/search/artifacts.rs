@@ -6,6 +6,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use super::starts::seed_of_run;
 use super::subject::Subject;
 use super::summary::Summary;
 use crate::report::{Details, PageData, RunData, RunView, page};
@@ -62,7 +63,7 @@ pub(super) fn write_failure_files(
         lanes: details.lanes.clone(),
         runs,
     });
-    let path = write(folder, config.seed, &page)?;
+    let path = write(folder, seed_of_run(config), &page)?;
     if let Some(view) = exported {
         atomic_file::replace(&path.with_file_name(SHIVIZ), view.shiviz().as_bytes())?;
         atomic_file::replace(&path.with_file_name(PERFETTO), view.perfetto().as_bytes())?;

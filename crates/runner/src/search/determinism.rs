@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::culprit::{Circumstance, Divergence, without_visible_difference};
 use super::padding::Padding;
 use super::runner::Runner;
+use super::starts::seed_of_run;
 use super::subject::Subject;
 use super::worker::{RunRequest, Worker};
 use crate::report::RunView;
@@ -133,7 +134,7 @@ impl DeterminismCheck<'_> {
             Divergence::of(view(&a)?, view(&b)?)
         });
         let why = found.map_or_else(|| without_visible_difference(how), |p| p.describe(how));
-        let seed = config.seed;
+        let seed = seed_of_run(config);
         let what = format!("seed {seed} ran twice with different results: trace {one} and trace {other}\n{why}");
         Cause::Nondeterminism { what }
     }
@@ -145,7 +146,7 @@ impl DeterminismCheck<'_> {
         let theirs = self.run_in_new_process(std::iter::once(config), true)?.pop();
         let found = theirs.and_then(|theirs| Divergence::of(view(&ours)?, view(&theirs)?));
         let why = found.map_or_else(|| without_visible_difference(how), |p| p.describe(how));
-        let seed = config.seed;
+        let seed = seed_of_run(config);
         let what = format!(
             "seed {seed} ran here and in a new process with different results: trace {here} and trace {there}\n{why}"
         );

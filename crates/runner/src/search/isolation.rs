@@ -7,9 +7,9 @@ use std::time::Duration;
 use super::padding::Padding;
 use super::runner::Runner;
 use super::snapshots::{Lineage, Snapshots};
-use super::starts::STARTS;
+use super::starts::{STARTS, seed_of_run};
 use super::worker::{RunRequest, START_LIMIT, SearchPosition, Worker};
-use tumult_base::{Bytes, Time};
+use tumult_base::{Bytes, Seed, Time};
 use tumult_interpose::fork::{FORKS, SLOWDOWN_MAX, Slots};
 use tumult_runtime::runtime::{Cause, Failure, snapshots::Wanted};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
@@ -85,8 +85,14 @@ impl Isolator {
         self.snapshots().give_up(reason);
     }
 
-    pub(super) fn has_taken_snapshots(&self) -> bool {
-        self.snapshots().were_taken
+    /// Returns whether a run of this seed has continued from a snapshot.
+    pub(super) fn has_continued(&self, seed: Seed) -> bool {
+        self.snapshots().continued_by.contains(&seed)
+    }
+
+    /// Returns whether a run of this seed has continued from a snapshot or taken one.
+    pub(super) fn has_used_snapshot(&self, seed: Seed) -> bool {
+        self.has_continued(seed) || self.snapshots().taken_by.contains(&seed)
     }
 
     pub(super) fn continued_runs(&self) -> u64 {
@@ -149,7 +155,9 @@ impl Isolator {
             None
         });
         lineage.update(slots, config, taken);
-        if taken.is_some() && !std::mem::replace(&mut self.snapshots().were_taken, true) {
+        let (seed, is_first) = (seed_of_run(config), self.snapshots().taken_by.is_empty());
+        self.snapshots().taken_by.extend(taken.map(|_| seed));
+        if taken.is_some() && is_first {
             // The end of a run can change what no snapshot contains, such as a real file that the test has created.
             let again = self.ask(&mut worker, &request.with_snapshots(Slots { from: Some(into), into: None }, None))?;
             if (again.trace, &again.failure) != (outcome.trace, &outcome.failure) {
@@ -157,7 +165,7 @@ impl Isolator {
                 self.give_up_snapshots(format!("a run that continued from its own snapshot had {how}"));
             }
         }
-        if self.snapshots().count_run(from.is_some(), size_before, lineage.size()) {
+        if self.snapshots().count_run(from.map(|_| seed), size_before, lineage.size()) {
             self.release(worker, lineage);
         }
         Ok(outcome)

@@ -19,6 +19,7 @@ use super::portfolio::{Portfolio, generation_len};
 use super::runner::{Runner, Test};
 use super::seeds::Cases;
 use super::ticker::Ticker;
+use super::token::Token;
 use super::worker::{self, SearchPosition, WorkerAction};
 use crate::text::visible;
 use tumult_base::{Seed, Time};
@@ -115,9 +116,10 @@ impl Search {
     fn run_with_snapshots(&self, runner: &mut Runner<'_>, begun: Instant) -> Found {
         runner.isolator.allow_snapshots(self.snapshots);
         let mut found = self.run_all(runner, begun);
-        let differs = found.failure().is_some_and(|failure| matches!(failure.cause, Cause::Nondeterminism { .. }));
-        if let Some(seed) = found.seed().filter(|_| differs && runner.isolator.has_taken_snapshots()) {
-            runner.isolator.give_up_snapshots(format!("seed {seed} did not repeat while snapshots were in use"));
+        if let Some(failed) = found.failed.as_ref().filter(|failed| is_due_to_snapshot(failed, runner)) {
+            runner
+                .isolator
+                .give_up_snapshots(format!("only with a snapshot, a run did not repeat: {}", failed.failure));
             runner.deadline = self.time_budget.map(|budget| Instant::now() + budget);
             found = self.run_all(runner, begun);
         }
@@ -337,9 +339,10 @@ impl Search {
             Check::Sample => SAMPLE,
             Check::All => usize::MAX,
         };
-        // The first runs never continue from a snapshot.
-        let skipped =
-            if determinism.runner.isolator.has_taken_snapshots() { digests.len().saturating_sub(many) } else { 0 };
+        // The sample ends with the last run that has continued from a snapshot, if there is one.
+        let isolator = &determinism.runner.isolator;
+        let continued = || digests.iter().rposition(|(_, digest)| isolator.has_continued(digest.seed));
+        let skipped = isolator.is_on().then(continued).flatten().map_or(0, |last| (last + 1).saturating_sub(many));
         let digests = &digests[skipped..];
         let sample: Vec<(SimConfig, TraceHash)> =
             digests.iter().take(many).map(|(n, b)| (b.case(*n, 0, determinism.runner).config, b.trace)).collect();
@@ -353,6 +356,19 @@ impl Search {
             Failure { cause, at: Time::ZERO, process: None },
         ))
     }
+}
+
+/// Returns whether a case that does not repeat has used a snapshot, and repeats without one.
+fn is_due_to_snapshot(failed: &Failed, runner: &Runner<'_>) -> bool {
+    const RUNS: u64 = 3;
+    let is_suspect =
+        matches!(failed.failure.cause, Cause::Nondeterminism { .. }) && runner.isolator.has_used_snapshot(failed.seed);
+    let repeats = |config: SimConfig| {
+        let runs = (1..=RUNS).map(|n| runner.run_one(&config, false, Padding::number(n)));
+        let ends: Vec<_> = runs.map(|run| (run.trace, run.failure)).collect();
+        ends.iter().all(|end| *end == ends[0])
+    };
+    is_suspect && failed.token.parse::<Token>().and_then(|token| token.settings(&runner.config)).is_ok_and(repeats)
 }
 
 /// Describes the different surprises of passing runs, each with its first seed.

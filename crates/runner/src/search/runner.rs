@@ -174,7 +174,7 @@ impl<'a> Runner<'a> {
             }
             // This and all further runs need their own process, on which their settings can depend.
             claimed = claimed.map(|run| Claimed { config: case(run.number).1, ..run });
-            while let Some(run) = claimed {
+            while let Some(run) = claimed.filter(|run| run.number <= failed.load(Ordering::Relaxed)) {
                 let outcome = self.run_in_worker(&run.config, run.config.record, Padding::NONE);
                 finish(run, outcome);
                 claimed = claim();

@@ -3,6 +3,7 @@
 //! Searches make similar runs in a row, so a run takes its snapshot where it parts from the run before it. No search needs to
 //! know of that. A snapshot belongs to one worker, and ends with it.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::builder::Search;
@@ -10,7 +11,7 @@ use super::found::Found;
 use super::main_loop::worker_action;
 use super::padding::Padding;
 use super::worker::SearchPosition;
-use tumult_base::{Bytes, Key, Time, sort};
+use tumult_base::{Bytes, Key, Seed, Time, sort};
 use tumult_interpose::fork::{SLOTS, Slots};
 use tumult_kernel::trace::TraceHash;
 use tumult_runtime::runtime::snapshots::{Position, Snapshot, Wanted};
@@ -77,8 +78,9 @@ pub(super) struct Snapshots {
     pub(super) budget: u64,
     /// The bytes that they keep.
     pub(super) size: u64,
-    /// Whether any run has taken one.
-    pub(super) were_taken: bool,
+    /// The seeds of the runs that have taken one, and of those that have continued from one.
+    pub(super) taken_by: BTreeSet<Seed>,
+    pub(super) continued_by: BTreeSet<Seed>,
     /// Whether any run has had executables. Other runs are short, and may depend on the addresses of the simulator's heap.
     pub(super) has_executables: bool,
     pub(super) continued_runs: u64,
@@ -106,8 +108,9 @@ impl Snapshots {
 
     /// Counts a run, after which the snapshots of its worker have the size `after`. Returns whether the budget allows them:
     /// other jobs may have used the same room.
-    pub(super) fn count_run(&mut self, has_continued: bool, before: u64, after: u64) -> bool {
-        self.continued_runs += u64::from(has_continued);
+    pub(super) fn count_run(&mut self, continued: Option<Seed>, before: u64, after: u64) -> bool {
+        self.continued_runs += u64::from(continued.is_some());
+        self.continued_by.extend(continued);
         let is_allowed = after <= self.room(before);
         self.size = self.size - before + if is_allowed { after } else { 0 };
         is_allowed

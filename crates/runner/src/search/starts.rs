@@ -12,7 +12,7 @@ use super::runner::Runner;
 use super::seeds::{Cases, case_of, seed_of};
 use tumult_base::{Redraw, Seed};
 use tumult_runtime::runtime::snapshots::Wanted;
-use tumult_scenario::sim::{RunOutcome, SimConfig};
+use tumult_scenario::sim::{HAS_SNAPSHOTS, RunOutcome, SimConfig};
 
 /// The first cases of each block have their own start-up, and the others use these in turn.
 pub(super) const STARTS: u64 = 4;
@@ -36,7 +36,7 @@ impl Search {
         digest: &(dyn Fn(RunOutcome) -> RunDigest + Sync),
     ) -> Vec<(u64, RunDigest)> {
         let is_numbered = matches!(self.cases, Cases::Numbered { total: ..SHARING, .. });
-        let may_share = self.strategy == Strategy::Rates && is_numbered && self.cases.len() > STARTS;
+        let may_share = HAS_SNAPSHOTS && self.strategy == Strategy::Rates && is_numbered && self.cases.len() > STARTS;
         // The first run shows whether the test allows it.
         let (first_seed, shares) = (may_share.then(|| self.cases.get(0).1), OnceLock::<bool>::new());
         let case = |n: u64| {

@@ -85,6 +85,8 @@ pub trait UnmodifiedPrograms: Any {
     /// Writes a core file of a machine's executable, which is the calling one or else the first one, and returns the path of
     /// this executable. Returns `None` if the machine runs none.
     fn write_core(&self, machine: ProcessId, to: &Path) -> Option<io::Result<String>>;
+    /// Gives the running programs other keys for the choices of their threads and children.
+    fn redraw(&self, salt: u64);
     /// Changes the operating system process as the programs need it. Returns false if it is changed already.
     fn occupy(&self) -> bool;
     /// Undoes these changes.

@@ -100,6 +100,8 @@ impl Sim {
     /// the run, the plan contains the times at which they occurred. The times of `t…` faults count from the start of phase
     /// DURING.
     pub fn plan(&self) -> &Plan {
+        // The test now knows the future, so a run with another plan cannot continue from here.
+        self.run.world.borrow_mut().core.trace.drop_tape();
         &self.faults.plan
     }
 

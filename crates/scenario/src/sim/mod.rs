@@ -73,7 +73,7 @@ pub use roles::Roles;
 pub(crate) use run_once::RunFailed;
 pub use run_once::{RunOutcome, RunServices, run_once};
 pub(crate) use slow_threads::LONGEST_STALL;
-pub use snapshots::Resume;
+pub use snapshots::{HAS_SNAPSHOTS, Resume};
 pub use surprises::Surprise;
 pub use target_folder::output_folder;
 pub use workload::DrawnWorkload;

@@ -183,7 +183,7 @@ impl Sim {
             ended_at: now,
             process_names: world.processes.iter().map(|(_, p)| p.name.to_string()).collect(),
             violations: self.hooks.checks.found(),
-            plan: self.plan().clone(),
+            plan: self.faults.plan.clone(),
             faults,
             surprises,
             fired: world.sites.fired.clone(),

@@ -9,6 +9,7 @@ use super::{Process, Sim, SimConfig};
 use tumult_base::{Redraw, Time};
 #[cfg(feature = "executables")]
 use tumult_executables::take_snapshot;
+use tumult_kernel::task::Schedule;
 use tumult_kernel::trace::TraceHash;
 use tumult_runtime::runtime::snapshots::{Position, Snapshot, Taken, Wanted};
 use tumult_runtime::task::{Stop, Until, run_until};
@@ -17,6 +18,9 @@ use tumult_runtime::task::{Stop, Until, run_until};
 const COPY_TIME: Duration = Duration::from_millis(3);
 /// A run cannot foresee its last pause before an event. It takes the first one in this last fraction of the events.
 const LAST_EVENTS_DIVISOR: u64 = 16;
+
+/// Whether this build can take snapshots.
+pub const HAS_SNAPSHOTS: bool = cfg!(feature = "executables");
 
 /// Returns the settings of a run that continues from a snapshot, based on those of the run that has taken it.
 pub type Resume = fn(&SimConfig) -> SimConfig;
@@ -43,7 +47,11 @@ fn take_snapshot(_: u64) -> std::io::Result<Taken> {
 impl Sim {
     /// Returns whether other seeds can continue from the start-up of this run, and still vary all that the test draws.
     pub(super) fn can_share_start(&self) -> bool {
-        self.snapshots.after_servers.is_some() && !self.snapshots.uses_seed.get() && self.workloads.is_empty()
+        // PCT draws its priorities and its points of change at the beginning.
+        !matches!(self.config.schedule, Schedule::Pct(_))
+            && self.snapshots.after_servers.is_some()
+            && !self.snapshots.uses_seed.get()
+            && self.workloads.is_empty()
     }
 
     /// Takes the snapshot after the start-up, and draws new keys if the run continues another. `last` have not started yet.
@@ -59,7 +67,10 @@ impl Sim {
             self.take_snapshot(None);
         }
         for redraw in self.config.search.redraws.iter().filter(|redraw| redraw.at == Redraw::AFTER_START_UP) {
-            self.run.world.borrow_mut().replace_keys(redraw.salt);
+            let mut world = self.run.world.borrow_mut();
+            world.replace_keys(redraw.salt);
+            world.sites.redraw(redraw.salt);
+            self.run.programs.borrow().iter().for_each(|programs| programs.redraw(redraw.salt));
         }
     }
 

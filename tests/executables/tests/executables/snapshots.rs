@@ -195,6 +195,24 @@ fn failure_that_only_continued_runs_have_is_no_failure() {
 }
 
 #[test]
+fn run_that_also_differs_from_zero_is_a_failure() {
+    let found = search("leak", 6).check(Check::Sample).run(|sim| {
+        let real_id = std::process::id();
+        draw_beside(
+            sim,
+            command("sh")
+                .args(["-c", &format!("echo {real_id}; {}", STATEFUL.display())])
+                .read_only(&*STATEFUL)
+                .ready_on_output("ready"),
+        );
+    });
+    assert!(
+        found.continued_runs() > 0 && matches!(found.failure().unwrap().cause, Cause::Nondeterminism { .. }),
+        "{found:?}"
+    );
+}
+
+#[test]
 fn no_snapshot_survives_its_search() {
     let path = compile("stateful", "stateful-left", &[]);
     let found = search("left", 6).run(|sim| _ = draw_beside(sim, command(&path).ready_on_output("ready")));

@@ -125,7 +125,7 @@ fn start_workflow(n: u8) -> io::Result<()> {
     if matches!(answer.split(' ').nth(1), Some("200" | "409")) { Ok(()) } else { Err(io::Error::other(answer)) }
 }
 
-/// The shell of SQLite commits, and after the power loss it checks the database.
+/// `sqlite3` commits, and after the power loss it checks the database.
 fn sqlite(sim: &mut Sim, commits: u64) {
     let inserts = "insert into a values(1);".repeat(commits as usize - 1);
     let check = r#"test "$(sqlite3 db 'pragma integrity_check')" = ok"#;

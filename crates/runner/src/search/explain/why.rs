@@ -2,7 +2,7 @@
 
 use super::{Rate, Rerunner, branches};
 use crate::search::shrink::{Shrunk, with};
-use tumult_base::{Choices, Drawn, Fired, MessageName, SPLIT, SUSPENSION};
+use tumult_base::{Choices, Drawn, Fired, MessageName, Redraw, SPLIT, SUSPENSION};
 use tumult_kernel::trace::{Kind, Recording};
 use tumult_scenario::fault::PlannedFault;
 use tumult_scenario::sim::SimConfig;
@@ -18,8 +18,6 @@ const HALVINGS: u32 = 8;
 pub(super) fn why(reruns: &Rerunner<'_>, shrunk: &Shrunk) -> Vec<String> {
     let config = &shrunk.config;
     let faults: Vec<PlannedFault> = config.plan.iter().flatten().cloned().collect();
-    // The other runs keep the start-up of servers, so that they can continue from its snapshot.
-    let first_event = shrunk.outcome.executables.first_event;
 
     let mut rows: Vec<(String, String)> = vec![];
     for fault in &faults {
@@ -27,7 +25,7 @@ pub(super) fn why(reruns: &Rerunner<'_>, shrunk: &Shrunk) -> Vec<String> {
         let n = reruns.sample(1, RUNS, 2 * faults.len() as u32);
         // This run itself, and others in which all random decisions differ.
         let without = with(config, &others);
-        let mut runs = branches(&without, first_event, n - 1);
+        let mut runs = other_runs(&without, shrunk, n - 1);
         runs.push(without);
         let least =
             least(reruns, config, &faults, fault).map_or_else(String::new, |least| format!("; needs at least {least}"));
@@ -44,13 +42,23 @@ pub(super) fn why(reruns: &Rerunner<'_>, shrunk: &Shrunk) -> Vec<String> {
     lines.extend(rows.iter().map(row));
     if !faults.is_empty()
         && let Rate { failing, runs: runs @ RUNS_MIN.. } =
-            reruns.failing(&branches(config, first_event, reruns.sample(1, RUNS, 2)))
+            reruns.failing(&other_runs(config, shrunk, reruns.sample(1, RUNS, 2)))
     {
         let those = if faults.len() == 1 { "with it" } else { "with all of them" };
         lines.push(format!("  {those} {failing} of {runs} runs fail with other random decisions"));
     }
     lines.extend(drawn(&config.choices).into_iter().map(|line| format!("  {line}")));
     lines
+}
+
+/// Returns `n` runs with other random decisions. They keep the start-up of servers, and so can continue from its snapshot.
+fn other_runs(config: &SimConfig, shrunk: &Shrunk, n: usize) -> Vec<SimConfig> {
+    let first_event = shrunk.outcome.executables.first_event;
+    let mut runs = branches(config, first_event, n);
+    for (salt, run) in (1..).zip(&mut runs).filter(|_| first_event > 0) {
+        run.search.redraws.push(Redraw { at: Redraw::AFTER_START_UP, salt });
+    }
+    runs
 }
 
 /// `3 faults of 61, 2 operations of 46, 3 processes of 5      (212 replays, 1.9 s)`

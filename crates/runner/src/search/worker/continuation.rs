@@ -7,6 +7,7 @@ use std::thread;
 use super::wire::RunRequest;
 use super::{link, wire};
 use crate::search::endless::WatchedRun;
+use crate::search::starts::seed_of_run;
 use tumult_base::Seed;
 use tumult_interpose::fork::snapshot;
 use tumult_interpose::outside;
@@ -19,7 +20,7 @@ fn resume(former: &SimConfig) -> SimConfig {
         let request: Option<RunRequest> = snapshot::receive(|mut from| link::receive(&mut from).ok()?);
         let config =
             request.and_then(|request| request.settings(former).ok()).expect("the worker sends a valid request");
-        start_watchdog(config.seed);
+        start_watchdog(seed_of_run(&config));
         config
     })
 }

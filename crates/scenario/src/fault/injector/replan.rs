@@ -13,7 +13,8 @@ use tumult_kernel::world::World;
 pub(crate) fn replaceable_before(one: &PlannedFault, other: &PlannedFault) -> Option<Time> {
     let is_alike = match (&one.what, &other.what) {
         (What::PowerCycle(..), What::PowerCycle(..)) => true,
-        (one, other) => one.kind() == other.kind() && one.processes() == other.processes(),
+        (one, other) if one.amount().is_some() => one.kind() == other.kind() && one.processes() == other.processes(),
+        (one, other) => one == other,
     };
     match (&one.when, &other.when) {
         (When::At(a), When::At(b)) if is_alike && one.id == other.id => Some(*a.min(b)),
