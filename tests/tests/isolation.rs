@@ -269,7 +269,8 @@ fn run_that_does_not_end_is_reported_with_its_busy_threads() {
             std::thread::sleep(Duration::from_nanos(1));
         }
     };
-    let found = search("busy").seeds(1).patience(Duration::from_millis(500)).run(|sim| {
+    // The first and the last second of a limit count fully, also on a machine that is too busy to start the thread.
+    let found = search("busy").seeds(1).patience(Duration::from_secs(3)).run(|sim| {
         let main = move || {
             std::thread::Builder::new().name("worker".into()).spawn(work).unwrap().join().unwrap();
         };

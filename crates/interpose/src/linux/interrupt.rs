@@ -14,9 +14,11 @@ use crate::for_each_mapping;
 
 /// By default, this signal is ignored.
 pub const INTERRUPT: c_int = libc::SIGWINCH;
-/// Number of attempts, and the time for each in milliseconds.
+/// Number of attempts, and the time for each in milliseconds, without the time in which the thread waits for a core.
 const ATTEMPTS: u32 = 50;
 const ATTEMPT_MS: u32 = 4;
+/// The limit for an attempt with that time.
+const ATTEMPT_MS_MAX: u32 = 1_000;
 
 /// Held during a call on another thread.
 static ONE_CALLER: Mutex<()> = Mutex::new(());
@@ -63,12 +65,18 @@ fn attempt(kernel_thread: i32, f: OnInterrupt) -> bool {
     // SAFETY: the signal has a handler.
     unsafe { libc::syscall(libc::SYS_tgkill, process, kernel_thread, INTERRUPT) };
     let is_done = || COMPLETED_CALLS.load(Ordering::Acquire) != before;
-    for _ in 0..ATTEMPT_MS {
+    let (mut left_ms, mut last_cpu_ms) = (ATTEMPT_MS, 0);
+    for _ in 0..ATTEMPT_MS_MAX {
         let pause = libc::timespec { tv_sec: 0, tv_nsec: 1_000_000 };
         // SAFETY: the time can be read; the sleep is real, as this thread is not simulated.
         unsafe { libc::nanosleep(&raw const pause, ptr::null_mut()) };
         if is_done() {
             return true;
+        }
+        let (cpu_ms, is_blocked) = real::cpu_time_and_state(kernel_thread);
+        left_ms -= u32::from(is_blocked || std::mem::replace(&mut last_cpu_ms, cpu_ms) != cpu_ms);
+        if left_ms == 0 {
+            break;
         }
     }
     // A handler that begins later finds no function.

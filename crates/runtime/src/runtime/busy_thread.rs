@@ -108,7 +108,8 @@ type Sample = (String, Backtrace, Time);
 /// The sample that the interrupted thread has taken.
 static TAKEN: Mutex<Option<Sample>> = Mutex::new(None);
 
-/// Prints each process or thread that `take` finds at work, with its lines. Returns whether there is any.
+/// Prints each process or thread that `take` finds at work, with the most frequent of its longest stacks.
+/// Returns whether there is any.
 fn print_lines(kernel_thread: i32, take: OnInterrupt) -> bool {
     /// Several threads may be busy, and some instructions have no line, so that the innermost function would be missing.
     const SAMPLES: u32 = 16;
@@ -119,16 +120,15 @@ fn print_lines(kernel_thread: i32, take: OnInterrupt) -> bool {
     let _sampling = SAMPLING.lock().unwrap_or_else(PoisonError::into_inner);
     let sample = |_| real::call_on(kernel_thread, take).then(|| TAKEN.lock().ok()?.take())?;
     let samples: Vec<Sample> = (0..SAMPLES).map_while(sample).collect();
-    let mut busy: VecMap<String, Vec<String>> = VecMap::new();
+    let mut busy: VecMap<String, Vec<Vec<String>>> = VecMap::new();
     let locator = Locator::new();
     let reached = samples.last().map(|(_, _, now)| *now);
     for (name, stack, _) in samples {
-        let (lines, longest) = (locator.program_frames(&stack_frames(&stack)), busy.get_or_insert(name, vec![]));
-        if lines.len() > longest.len() {
-            *longest = lines;
-        }
+        busy.get_or_insert(name, vec![]).push(locator.program_frames(&stack_frames(&stack)));
     }
-    for (name, lines) in busy.entries() {
+    for (name, stacks) in busy.entries() {
+        let rank = |lines: &&Vec<String>| (lines.len(), stacks.iter().filter(|other| other == lines).count());
+        let lines = stacks.iter().max_by_key(rank).expect("each name has a sample");
         fork::print_now(format_args!("{name} computes at\n    {}", lines[..lines.len().min(LINES)].join("\n    ")));
     }
     reached.inspect(|now| fork::print_now(format_args!("the run has reached {now} of virtual time"))).is_some()
