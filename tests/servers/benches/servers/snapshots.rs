@@ -134,12 +134,14 @@ fn sqlite(sim: &mut Sim, commits: u64) {
     sim.run();
 }
 
-/// A client writes until the power loss, and then reads everything.
+/// A client writes until the power loss and once more, and then reads everything.
 fn etcd(sim: &mut Sim, commits: u64) {
     let (addresses, history) = (Etcd::new("etcd").declare(sim).addresses(), set::history(sim));
     let main = move || {
         let mut session = Session::<clients::etcd::Client>::new(&history, &addresses, 0);
-        _ = (0..commits).try_for_each(|element| session.add(element));
+        let mut elements = 1..;
+        _ = elements.by_ref().take(commits as usize - 1).try_for_each(|element| session.add(element));
+        retry(|| session.add(elements.next().unwrap()));
         retry(|| session.read());
     };
     sim.client("client", program(main));
