@@ -34,7 +34,11 @@ fn import_and_count() {
     }
     sleep(3 * SECOND);
     let counts = "SELECT batch || ': ' || count(*) FROM readings GROUP BY batch";
-    let counts = retry(|| Client::connect(ADDRESS)?.query(counts));
+    let counts = retry(|| match Client::connect(ADDRESS)?.query(counts) {
+        // The whole table can be lost.
+        Err(error) if error.to_string().contains("does not exist") => Ok(vec![]),
+        result => result,
+    });
     for batch in committed {
         assert!(counts.contains(&format!("{batch}: {ROWS}")), "committed rows of batch {batch} are lost");
     }
