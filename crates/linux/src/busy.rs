@@ -27,7 +27,7 @@ use tumult_base::Time;
 use tumult_kernel::time::SPIN_READS;
 use tumult_kernel::world::World;
 use tumult_runtime::runtime;
-use tumult_runtime::time::sleep;
+use tumult_runtime::time::{Sleep, sleep};
 
 /// The duration of a switch of threads, in microseconds. A call takes one.
 const SWITCH_US: u64 = 5;
@@ -172,6 +172,21 @@ pub(super) fn throttle_clock_reads(me: &Thread) {
         me.polling.set(Polling { reads_clock: true, ..polling });
         // The thread gets here once for each series of reads with the same result, and each read takes 1 µs.
         suspend(me, SPIN_READS.into());
+    }
+}
+
+/// Lets virtual time catch up with a clock that reads have advanced, so that they make no sleep of another thread longer.
+pub(super) fn pass_time_of_reads(me: &Thread) {
+    let stop_clock = |w: &mut World| {
+        let now = w.now();
+        w.processes.get_mut(me.process.id).clock.await_virtual_time(now)
+    };
+    if can_be_delayed(me)
+        && let Some(end) = runtime::with(stop_clock)
+    {
+        me.is_late.set(true);
+        pass_time(me, "the passing of time (reads of the clock)", Sleep::at(end));
+        me.is_late.set(false);
     }
 }
 

@@ -18,6 +18,8 @@ const BILLION: i128 = 1_000_000_000;
 pub const SPIN_READS: u32 = 64;
 /// The time by which such a read advances the clock: a busy wait for one second ends after a million reads.
 const SPIN_STEP_NS: u64 = 1_000;
+/// The lead from which a clock [waits](Clock::await_virtual_time) for virtual time.
+const LEAD_MAX_NS: u64 = 1_000_000;
 
 /// A smeared leap second: the wall clock loses one second evenly over the window.
 #[derive(Clone, Copy, Debug)]
@@ -37,9 +39,11 @@ impl Smear {
 /// One process's clock.
 #[derive(Clone, Debug)]
 pub struct Clock {
-    /// The virtual time at which the clock showed `mono_ns`. Busy waits add their time to `mono_ns`.
+    /// The virtual time from which the clock runs, beginning at `mono_ns`.
     base: Time,
     mono_ns: u64,
+    /// The time that reads have added to `mono_ns` since the clock has last waited.
+    lead_ns: u64,
     /// Wall clock minus monotonic clock.
     wall_offset_ns: i128,
     drift_ppb: i64,
@@ -64,6 +68,7 @@ impl Clock {
         Self {
             base: boot,
             mono_ns: 0,
+            lead_ns: 0,
             wall_offset_ns: i128::from(epoch_ns) + i128::from(boot.as_nanos()),
             drift_ppb: 0,
             smears: vec![],
@@ -94,16 +99,32 @@ impl Clock {
         self.reads += 1;
         self.total_reads += 1;
         if self.reads >= SPIN_READS || self.ticks {
-            self.mono_ns = self.mono_ns.saturating_add(SPIN_STEP_NS);
+            self.gain(SPIN_STEP_NS);
         }
         self.mono_at(now)
+    }
+
+    const fn gain(&mut self, ns: u64) {
+        self.mono_ns = self.mono_ns.saturating_add(ns);
+        self.lead_ns = self.lead_ns.saturating_add(ns);
+    }
+
+    /// Stops a clock that reads have moved far ahead, and returns the virtual time at which it runs again. Timers follow
+    /// virtual time, so they would otherwise be late by the whole lead.
+    pub fn await_virtual_time(&mut self, now: Time) -> Option<Time> {
+        if self.lead_ns < LEAD_MAX_NS {
+            return None;
+        }
+        self.mono_ns = self.mono_at(now);
+        self.base = self.base.max(now) + Duration::from_nanos(std::mem::take(&mut self.lead_ns));
+        Some(self.base)
     }
 
     /// Reads the processor's time-stamp counter, which counts the nanoseconds of the monotonic clock. The read itself
     /// takes `cost_ns`: programs that measure the processor's speed or its jitter need a counter that never stands
     /// still. All other clocks of the process advance with it, so none of them runs ahead of another.
     pub fn read_counter(&mut self, now: Time, cost_ns: u64) -> u64 {
-        self.mono_ns = self.mono_ns.saturating_add(cost_ns);
+        self.gain(cost_ns);
         self.read_monotonic(now)
     }
 
@@ -190,7 +211,7 @@ impl Clock {
     #[inline]
     pub(crate) fn left_until(&self, now: Time, deadline_ns: u64) -> Option<Duration> {
         let left = deadline_ns.saturating_sub(self.mono_at(now));
-        (left > 0).then(|| self.to_virtual(Duration::from_nanos(left)))
+        (left > 0).then(|| (self.base.max(now) - now) + self.to_virtual(Duration::from_nanos(left)))
     }
 
     /// Applies a configuration, before the run begins.
@@ -339,6 +360,17 @@ mod tests {
         assert_eq!((c.read_counter(at(1), 3), c.read_counter(at(1), 5)), (S + 3, S + 8));
         assert_eq!((c.read_monotonic(at(1)), c.read_wall(at(1))), (S + 8, S as i64 + 15));
         assert_eq!(c.read_counter(at(2), 1), 2 * S + 9);
+    }
+
+    #[test]
+    fn clock_with_a_lead_stands_still_until_virtual_time_has_reached_it() {
+        let mut c = Clock::new(Time::ZERO, 0);
+        c.gain(LEAD_MAX_NS - 1);
+        assert_eq!(c.await_virtual_time(at(1)), None);
+        c.gain(2 * S - (LEAD_MAX_NS - 1));
+        assert_eq!([1, 2].map(|s| c.await_virtual_time(at(s))), [Some(at(3)), None]);
+        assert_eq!([1, 3, 4].map(|s| c.read_monotonic(at(s))), [3 * S, 3 * S, 4 * S]);
+        assert_eq!(c.left_until(at(1), 4 * S), Some(Duration::from_secs(3)));
     }
 
     #[test]
