@@ -55,3 +55,34 @@ fn endless_seed_is_a_hang_only_if_the_passing_ones_are_far_shorter() {
     run(10).has(1, &["1 flaky, 1 passed", "TUMULT_PATIENCE"]);
     run(22_000).has(0, &["1 not supported, 1 passed", "TUMULT_PATIENCE"]);
 }
+
+#[test]
+fn short_runs_with_stalls_do_not_make_a_long_one_a_hang() {
+    let source = "#[test] fn other() {}
+        #[test] fn polls() {
+            let begun = std::time::Instant::now();
+            (0..30).for_each(|_| std::thread::spawn(|| ()).join().unwrap());
+            let has_stalled = begun.elapsed().as_millis() > 50;
+            while !has_stalled { assert!(std::process::id() > 0) }
+        }";
+    let user = User::new("short with stalls");
+    let line = "TUMULT_PATIENCE=2s cargo tumult test --lib --no-native --seeds 4";
+    run_in(&user, "edition = '2021'", source, line).has(0, &["1 not supported, 1 passed"]);
+    let summary: Value = serde_json::from_str(&user.read("out/own/own-polls/summary.json")).unwrap();
+    assert_ne!(summary["verdict"]["seeds"]["passed"], 0);
+}
+
+#[test]
+fn reads_of_the_clock_make_no_sleep_of_another_thread_longer() {
+    let source = "use std::{thread, time::{Duration, Instant}};
+        fn sleep_beside(pause: fn()) {
+            thread::spawn(move || loop { (0..50).for_each(|_| _ = Instant::now()); pause() });
+            let begun = Instant::now();
+            thread::sleep(Duration::from_millis(40));
+            assert!((40..45).contains(&begun.elapsed().as_millis()), \"{:?}\", begun.elapsed());
+        }
+        #[test] fn busy() { sleep_beside(|| ()) }
+        #[test] fn yielding() { sleep_beside(thread::yield_now) }";
+    let line = "cargo tumult test --lib --no-native --seeds 3 --no-vary tests,slow-threads";
+    run_in(&User::new("reads of the clock"), "edition = '2021'", source, line).has(0, &["2 passed"]);
+}

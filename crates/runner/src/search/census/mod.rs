@@ -180,10 +180,9 @@ impl<'a> Census<'a> {
             judge(config, outcome)
         };
         for (case, (mut ending, mut digest)) in runner.run_each(first..end, &case, &keep) {
-            let others = without_stalls(variations(&digest));
-            if others != variations(&digest) && ![Ending::Passed, Ending::Broken].contains(&ending) {
+            if has_stalls(&digest) && ![Ending::Passed, Ending::Broken].contains(&ending) {
                 let (has_failed, with_stalls) = (matches!(ending, Ending::Failed { .. }), digest);
-                (ending, digest) = self.run_varied(with_stalls.seed, &others);
+                (ending, digest) = self.run_varied(with_stalls.seed, &without_stalls(variations(&with_stalls)));
                 if has_failed && ending == Ending::Passed {
                     self.tally.slow += 1;
                     self.slow.get_or_insert((case, with_stalls));
@@ -191,6 +190,7 @@ impl<'a> Census<'a> {
             }
             self.add(case, ending, digest);
         }
+        self.excuse_long_runs();
         self.note_flaky_failure();
         self.runs() == end && end < self.search.cases.len()
     }
@@ -216,9 +216,6 @@ impl<'a> Census<'a> {
         self.tally.calls = self.tally.calls.max(digest.calls);
         self.endings.push(ending);
         self.digests.push((case, digest));
-        if self.tally.overran > 0 {
-            self.excuse_long_runs();
-        }
     }
 
     /// Returns the number of runs.
@@ -362,6 +359,11 @@ pub fn headline(failure: &Failure) -> String {
 /// Returns the variations of a run.
 fn variations(digest: &RunDigest) -> Vec<Variation> {
     digest.config.as_ref().map(|config| config.choices.variations()).unwrap_or_default()
+}
+
+/// Returns whether the threads of a run can stall.
+fn has_stalls(digest: &RunDigest) -> bool {
+    variations(digest).iter().any(|it| matches!(it, Variation::SlowThreads(_)))
 }
 
 /// Returns whether a failing run has tests that run together.

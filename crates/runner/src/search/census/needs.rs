@@ -3,7 +3,7 @@
 
 use std::time::Instant;
 
-use super::{Census, Ending, Settings, variations, without_stalls};
+use super::{Census, Ending, Settings, Tally, has_stalls, variations, without_stalls};
 use crate::search::explain::source::observe;
 use crate::search::main_loop::RunDigest;
 use crate::search::shrink::ddmin;
@@ -22,23 +22,23 @@ const HANG_FACTOR: u32 = 10;
 
 impl Census<'_> {
     /// Counts the runs at the limit of real time as unsupported, if a passing run takes a good part of that limit too. The work
-    /// of a stress test differs from seed to seed.
+    /// of a stress test differs from seed to seed. Stalled threads do not poll, so short runs with stalls prove nothing, and
+    /// a later run can take the excuse away again.
     pub(super) fn excuse_long_runs(&mut self) {
-        let exceeded = |run: &RunDigest| match run.failure.as_ref()?.cause {
-            Cause::Hung { patience, .. } => Some(patience),
-            _ => None,
-        };
-        let passing = self.digests.iter().filter(|(_, run)| run.failure.is_none());
-        let longest = passing.map(|(_, run)| run.cost).max().unwrap_or_default();
+        let passing = || self.digests.iter().map(|(_, run)| run).filter(|run| run.failure.is_none());
+        let Some(longest) = passing().map(|run| run.cost).max() else { return };
+        let all_have_stalls = passing().all(has_stalls);
+        let mut tally = Tally { slow: self.tally.slow, calls: self.tally.calls, ..Tally::default() };
         for (ending, (_, run)) in self.endings.iter_mut().zip(&self.digests) {
-            if let Ending::Overran(limit) = ending
-                && exceeded(run).is_some_and(|patience| patience < longest * HANG_FACTOR)
+            if let Ending::Overran(limit) | Ending::Unsupported(limit) = ending
+                && let Some(Cause::Hung { patience, .. }) = run.failure.as_ref().map(|failure| &failure.cause)
             {
-                *ending = Ending::Unsupported(std::mem::take(limit));
-                self.tally.overran -= 1;
-                self.tally.unsupported += 1;
+                let is_excused = all_have_stalls || *patience < longest * HANG_FACTOR;
+                *ending = if is_excused { Ending::Unsupported } else { Ending::Overran }(std::mem::take(limit));
             }
+            tally.count(ending);
         }
+        self.tally = tally;
     }
 
     /// Tries further seeds for a test that has failed only with stalls, which also bring out ordinary races. The first one that
@@ -49,6 +49,7 @@ impl Census<'_> {
         let mut runs = seeds.map(|seed| self.run_varied(seed, &without_stalls(vary(seed))));
         if let Some((ending, run)) = runs.find(|(ending, _)| *ending != Ending::Passed) {
             self.add(*case, ending, run);
+            self.excuse_long_runs();
         }
     }
 
