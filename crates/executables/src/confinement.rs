@@ -11,7 +11,7 @@ use libc::{BPF_ABS, BPF_ALU, BPF_AND, BPF_JEQ, BPF_JMP, BPF_K, BPF_LD, BPF_RET, 
 
 use crate::emulators;
 use crate::launch::{self, TRACING_DENIED};
-use crate::space::{self, OWN_PAGES, PAGE};
+use crate::space::{self, Mapping, OWN_PAGES, PAGE};
 use crate::tracee::{CALL_AND_TRAP, Tracee};
 
 /// The address of the code to which signal handlers return.
@@ -83,9 +83,11 @@ fn confine(tracee: &Tracee) -> io::Result<()> {
 
     // The kernel has chosen these addresses at random. It may refuse to remove its own pages, but the program never learns
     // where they are.
-    for mapping in mappings {
-        let removed = tracee.call(libc::SYS_munmap, &[mapping.addresses.start, mapping.addresses.len()]);
-        if !mapping.is_of_kernel() {
+    let class = |it: &Mapping| (it.is_of_kernel(), it.addresses.start < OWN_PAGES);
+    for group in mappings.chunk_by(|one, next| class(one) == class(next) && !one.is_of_kernel()) {
+        let (start, end) = (group[0].addresses.start, group[group.len() - 1].addresses.end);
+        let removed = tracee.call(libc::SYS_munmap, &[start, end - start]);
+        if !group[0].is_of_kernel() {
             removed?;
         }
     }

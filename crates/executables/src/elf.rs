@@ -1,6 +1,6 @@
 //! The program headers of an executable. The rest of the file is not read, as debug builds have hundreds of megabytes.
 
-use std::ffi::OsStr;
+use std::ffi::{CStr, OsStr};
 use std::fs::File;
 use std::io;
 use std::ops::Range;
@@ -17,6 +17,8 @@ use crate::space::{ADDRESS_END, PAGE};
 
 /// Maximum length of a table or a text that is read, in bytes.
 const READ_LEN_MAX: usize = 1 << 16;
+/// The length that suffices for most texts.
+const SHORT_TEXT_LEN: usize = 256;
 
 /// An executable or a library.
 #[derive(Debug)]
@@ -156,9 +158,12 @@ fn read_table<T: Pod>(file: &File, offset: usize, len: usize) -> io::Result<Vec<
 
 /// Reads the bytes before the next zero.
 fn read_text(file: &File, offset: usize) -> io::Result<Vec<u8>> {
-    let mut text = read_up_to(file, offset, READ_LEN_MAX)?;
-    text.truncate(text.iter().position(|byte| *byte == 0).ok_or_else(invalid)?);
-    Ok(text)
+    for len in [SHORT_TEXT_LEN, READ_LEN_MAX] {
+        if let Ok(text) = CStr::from_bytes_until_nul(&read_up_to(file, offset, len)?) {
+            return Ok(text.to_bytes().to_vec());
+        }
+    }
+    Err(invalid())
 }
 
 fn read_up_to(file: &File, offset: usize, len: usize) -> io::Result<Vec<u8>> {

@@ -11,8 +11,10 @@ use crate::elf::Elf;
 /// The libraries in the linker's cache that lie outside of the system's folders.
 static CACHED: LazyLock<Vec<PathBuf>> = LazyLock::new(|| {
     let cache = std::fs::read("/etc/ld.so.cache").unwrap_or_default();
-    let texts = cache.split(|byte| *byte == 0).filter(|text| text.starts_with(b"/")).flat_map(str::from_utf8);
-    texts.map(PathBuf::from).filter(|path| !SYSTEM.iter().any(|folder| path.starts_with(folder))).collect()
+    // Each run reads the cache. Bytes compare faster than paths.
+    let is_within = |text: &[u8], folder: &str| matches!(text.strip_prefix(folder.as_bytes()), Some([] | [b'/', ..]));
+    let is_elsewhere = |text: &&[u8]| text.starts_with(b"/") && !SYSTEM.iter().any(|folder| is_within(text, folder));
+    cache.split(|byte| *byte == 0).filter(is_elsewhere).flat_map(str::from_utf8).map(PathBuf::from).collect()
 });
 
 /// Returns the folders that an executable or a library names, and the libraries that it needs elsewhere.

@@ -31,6 +31,8 @@ mod linux;
 #[allow(dead_code, reason = "only builds that define libc functions have tests that use it")]
 mod testing;
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 #[cfg(answers_libc)]
 pub use linux::defined_names;
 #[cfg(answers_libc)]
@@ -137,8 +139,16 @@ pub fn is_strict() -> bool {
 /// Whether this build answers libc's clocks and entropy from the simulation.
 pub const ANSWERED: bool = linux::ANSWERED;
 
-/// Skips the search for the atomic operations of this program, which takes as long as several short runs.
+static HAS_ONLY_EXECUTABLES: AtomicBool = AtomicBool::new(false);
+
+/// Returns whether [`simulate_only_executables`] was called.
+pub fn simulates_only_executables() -> bool {
+    HAS_ONLY_EXECUTABLES.load(Ordering::Relaxed)
+}
+
+/// Skips the preparations for in-process programs, which take as long as several short runs and make each fork slower.
 pub fn simulate_only_executables() {
+    HAS_ONLY_EXECUTABLES.store(true, Ordering::Relaxed);
     #[cfg(all(answers_libc, target_arch = "x86_64"))]
     atomics::omit_stubs();
 }

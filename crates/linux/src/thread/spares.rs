@@ -18,6 +18,8 @@ use tumult_interpose::{FloatEnvironment, RobustList, ThreadEnd, real};
 
 /// Number of spares for each size of stacks. A run that needs more creates real threads. Each spare makes a fork slower.
 const COUNT: usize = 32;
+/// The same if each run needs a fork anyway.
+const COUNT_FOR_EXECUTABLES: usize = 8;
 
 /// A parked pthread without a hosted thread.
 pub(super) struct Spare {
@@ -50,7 +52,8 @@ fn loaded() -> u64 {
 pub(crate) fn prepare() {
     let Some(end) = ThreadEnd::get().filter(|_| !handover::is_by_futex()) else { return };
     LOADED.get_or_init(loaded);
-    let sizes = stacks::sizes().into_iter().flat_map(|size| [size; COUNT]);
+    let count = if tumult_interpose::simulates_only_executables() { COUNT_FOR_EXECUTABLES } else { COUNT };
+    let sizes = stacks::sizes().into_iter().flat_map(|size| std::iter::repeat_n(size, count));
     let spares: Vec<_> = sizes.filter_map(|size| Spare::start(size, end)).collect();
     for spare in &spares {
         handover::wait_until_parked(&spare.context);

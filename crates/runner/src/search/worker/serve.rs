@@ -156,14 +156,14 @@ struct Forking {
 impl Forking {
     fn prepare() -> Self {
         isolation::mark_isolated();
-        let undoes = undo::is_possible();
+        let undoes = undo::is_possible() && !tumult_interpose::simulates_only_executables();
         // Before the heap is prepared, so that these blocks do not use it up.
         let mut reserved = Recording::default();
         reserved.reserve();
         fork::fix_heap(undoes);
         linux::prepare();
         warm_up();
-        if undoes {
+        if undo::is_possible() {
             undo::prepare();
         }
         let (reserved, received) = (Cell::new(Some(reserved)), Cell::new(Vec::with_capacity(BUFFER_BYTES)));
