@@ -126,8 +126,12 @@ impl FailureText<'_> {
         let case = self.case.map_or_else(String::new, |(case, total)| format!(", case {} of {total}", case + 1));
         let shard = self.shard.map_or_else(String::new, |(index, count)| format!(" (shard {index}/{count})"));
         let pinned = self.pinned_at.map_or_else(String::new, |place| format!(", pinned in {place}"));
-        let (wall, virtual_time) = (span(self.wall), span(self.virtual_time));
-        format!("seed {}{pinned}{case}{shard}, after {wall} = {virtual_time} of virtual time", self.seed)
+        let found = format!("seed {}{pinned}{case}{shard}, after {}", self.seed, span(self.wall));
+        match self.failure.cause {
+            // The sum lacks the run that was ended. Its own lines say how far it came.
+            Cause::Hung { .. } => found,
+            _ => format!("{found} = {} of virtual time", span(self.virtual_time)),
+        }
     }
 
     /// Returns the failure, and the end of its list of waits if that would push the explanation off the first screen.
