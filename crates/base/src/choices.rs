@@ -132,8 +132,14 @@ pub struct Redraw {
 }
 
 impl Redraw {
-    /// Stands for the end of the start-up, whose time changes while a run is shrunk.
+    /// Stands for the end of the start-up, whose time changes while a run is shrunk. The redraws that follow such a one in
+    /// a list leave the start-up alone too.
     pub const AFTER_START_UP: Time = Time::MAX;
+
+    /// Returns the virtual time, unless it stands for the end of the start-up.
+    pub fn time(&self) -> Option<Time> {
+        Some(self.at).filter(|at| *at != Self::AFTER_START_UP)
+    }
 }
 
 /// A step in the shrinking of a drawn workload, as in the value trees of [`proptest`](https://docs.rs/proptest).

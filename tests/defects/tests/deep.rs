@@ -1,5 +1,7 @@
 //! Checks that a guided search finds the deep defects, and only them.
 
+use std::time::Duration;
+
 use tumult_defects::deep::ALL;
 use tumult_defects::{Defect, Draw};
 use tumult_sim::Seed;
@@ -9,6 +11,10 @@ use tumult_sim::search::{Check, Found, Search};
 const LIMIT: u64 = 200_000;
 /// The defect whose steps have no features of their own.
 const NOT_FOUND: &str = "forgotten_commit";
+
+fn named(name: &str) -> &'static Defect {
+    ALL.iter().find(|defect| defect.name == name).unwrap()
+}
 
 fn search(defect: &Defect) -> Search {
     Search::new(&format!("{}, search 0", defect.name)).seeds(LIMIT).guided()
@@ -23,7 +29,7 @@ fn run(search: &Search, defect: &Defect, fixed: bool) -> Found {
 
 #[test]
 fn defect_that_no_search_finds_exists() {
-    let defect = ALL.iter().find(|defect| defect.name == NOT_FOUND).unwrap();
+    let defect = named(NOT_FOUND);
     let failure = |fixed| defect.try_plan(Seed(1), fixed, &defect.cause.faults());
     assert_eq!((failure(false).unwrap().invariant(), failure(true)), (Some(defect.invariant), None));
 }
@@ -49,11 +55,14 @@ fn result_does_not_depend_on_the_number_of_jobs() {
 }
 
 #[test]
-fn token_of_a_shrunk_continuation_replays() {
-    let found = run(&search(&ALL[0]).explain(std::time::Duration::from_millis(500)), &ALL[0], false);
-    let replayed = run(&search(&ALL[0]).replay(found.token().unwrap()).unwrap(), &ALL[0], false);
-    assert_eq!(replayed.failure(), found.failure());
-    assert_eq!(replayed.token(), found.token());
+fn continuation_shrinks_to_the_three_steps_of_its_defect_and_replays() {
+    for defect in ["interrupted_repair", "resumed_snapshot"].map(named) {
+        let found = run(&search(defect).explain(Duration::from_secs(3600)), defect, false);
+        let report = found.report().unwrap();
+        assert!(found.plan().unwrap().len() <= 3 && !report.contains("3 faults of 3"), "{report}");
+        let replayed = run(&search(defect).replay(found.token().unwrap()).unwrap(), defect, false);
+        assert_eq!((replayed.failure(), replayed.token()), (found.failure(), found.token()));
+    }
 }
 
 #[test]

@@ -50,10 +50,9 @@ struct Reached {
 impl Corpus {
     /// Adds the run with these settings, whose faults occurred as in `plan`. Returns whether it has a new feature.
     pub(super) fn add(&mut self, config: &SimConfig, plan: Plan, features: &[Feature]) -> bool {
-        let redraws = &config.search.redraws;
-        let own_from = redraws.last().map_or(Time::ZERO, |redraw| redraw.at);
+        let own_from = config.search.redraws.last().and_then(Redraw::time).unwrap_or(Time::ZERO);
         let mut config = config.clone();
-        config.search.style = Style::AsIs;
+        (config.search.style, config.search.snapshot) = (Style::AsIs, None);
         let (run, mut is_new) = (Arc::new((config, Arc::new(plan))), false);
         self.runs = self.runs.saturating_add(1);
         for feature in features {
@@ -102,7 +101,7 @@ impl Corpus {
         };
         let (redraw, (config, plan)) = (Redraw { at, salt: stream.bits() }, &**by);
         let mut config = config.clone();
-        config.search.redraws.retain(|earlier| earlier.at <= at);
+        config.search.redraws.retain(|earlier| earlier.time() <= Some(at));
         config.search.redraws.push(redraw);
         config.search.style = Style::Continued(Arc::clone(plan), redraw);
         (config.search.redraws.len() <= REDRAWS_MAX).then_some(config)

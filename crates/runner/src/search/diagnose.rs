@@ -11,7 +11,7 @@ use super::explain::{Explained, Near, Other, Scope, explain, scope, suspects};
 use super::found::Failed;
 use super::logs::Logs;
 use super::padding::Padding;
-use super::portfolio::Portfolio;
+use super::runner::CaseOf;
 use super::seeds::Cases;
 use super::shrink::{Shrunk, shrink, without_shrinking};
 use super::subject::Subject;
@@ -19,7 +19,7 @@ use super::time_limit::TimeLimit;
 use super::token::{FileHashes, Token};
 use crate::report::threads::Threads;
 use crate::report::{Details, FailureText, How, RunView, Suspects};
-use tumult_base::{Redraw, Seed};
+use tumult_base::Seed;
 use tumult_kernel::trace::TraceHash;
 use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::fault::{Outcome, Plan, Style};
@@ -68,12 +68,11 @@ pub(super) struct Case {
 }
 
 /// The state of a search when it reports a case.
-#[derive(Debug)]
 pub(super) struct Diagnosis<'a> {
     pub(super) determinism: &'a DeterminismCheck<'a>,
     pub(super) cases: &'a Cases,
-    /// The results so far, if the cases of the search are a portfolio.
-    pub(super) portfolio: Option<&'a Portfolio>,
+    /// Makes the further cases; by default from their seeds alone.
+    pub(super) further: Option<CaseOf<'a>>,
     pub(super) warnings: &'a [String],
     pub(super) wall: Duration,
     pub(super) virtual_time: Duration,
@@ -141,7 +140,7 @@ impl Diagnosis<'_> {
         let signature = failure.signature();
         let failure = shrunk.outcome.failure.clone().expect("shrinking keeps only failing runs");
         // The other failures come first, because the explanation may use all of the remaining time.
-        let scope = scope(runner, self.cases, self.portfolio, case.position, &signature, &limit);
+        let scope = scope(runner, self.cases, self.further, case.position, &signature, &limit);
         let source = self.source(&shrunk.config, &failure, Some(&limit));
         let explained =
             if source.why.is_empty() { explain(runner, &shrunk, &signature, &limit) } else { Explained::default() };
@@ -308,7 +307,7 @@ impl Diagnosis<'_> {
             let advice = if numbered.is_some() { "; `search = \"seeds\"` turns that off" } else { "" };
             noted.push(format!("this seed draws up to {times} times as many faults as declared{advice}"));
         }
-        if case.config.search.redraws.iter().any(|redraw| redraw.at != Redraw::AFTER_START_UP) {
+        if case.config.search.redraws.iter().any(|redraw| redraw.time().is_some()) {
             noted.push("this run continues another one, so its token repeats it, but its seed does not".into());
         }
         let mut warnings = noted.clone();

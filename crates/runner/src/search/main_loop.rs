@@ -16,8 +16,9 @@ use super::isolation::Isolator;
 use super::logs::TraceOutput;
 use super::padding::Padding;
 use super::portfolio::{Portfolio, generation_len};
-use super::runner::{Runner, Test};
+use super::runner::{CaseOf, Runner, Test};
 use super::seeds::Cases;
+use super::starts::{Starts, seed_of_run};
 use super::ticker::Ticker;
 use super::token::Token;
 use super::worker::{self, SearchPosition, WorkerAction};
@@ -103,7 +104,7 @@ impl Search {
         let begun = Instant::now();
         let mut notes = vec![];
         let mut found =
-            self.replay_pinned(&runner, &mut notes).unwrap_or_else(|| self.run_with_snapshots(&mut runner, begun));
+            self.replay_pinned(&runner, &mut notes).unwrap_or_else(|| self.run_all_with_snapshots(&mut runner, begun));
         found.notes.append(&mut notes);
         if runner.isolator.is_on() {
             position.record(&found);
@@ -113,7 +114,7 @@ impl Search {
     }
 
     /// Runs the cases, and again from zero if a run that does not repeat may be the fault of a snapshot.
-    fn run_with_snapshots(&self, runner: &mut Runner<'_>, begun: Instant) -> Found {
+    fn run_all_with_snapshots(&self, runner: &mut Runner<'_>, begun: Instant) -> Found {
         runner.isolator.allow_snapshots(self.snapshots);
         let mut found = self.run_all(runner, begun);
         if let Some(failed) = found.failed.as_ref().filter(|failed| is_due_to_snapshot(failed, runner)) {
@@ -143,12 +144,26 @@ impl Search {
         if let Some(states) = self.bounds.crash_states {
             return self.exhaust_crash_points(states, runner, begun);
         }
+        let starts = Starts::new(self, runner);
         let mut portfolio = Portfolio::of(self.strategy, self.subject.is_instrumented());
         let digests = match &mut portfolio {
-            Some(portfolio) => self.explore(runner, portfolio),
-            None => self.run_cases(runner, &|outcome| self.digest_of_case(outcome)),
+            Some(portfolio) => self.explore(runner, &starts, portfolio),
+            None => runner.run_each(0..self.cases.len(), &|n| starts.case(n), &|config, outcome| {
+                self.digest_with_start(&starts, config, outcome)
+            }),
         };
-        self.conclude(runner, &digests, portfolio.as_ref(), begun.elapsed())
+        self.conclude(runner, &digests, Some(&|n| case(&starts, portfolio.as_ref(), n)), begun.elapsed())
+    }
+
+    /// Behaves like [`digest_of_case`](Self::digest_of_case) for a case that may share its start-up.
+    fn digest_with_start(&self, starts: &Starts<'_>, config: &SimConfig, outcome: RunOutcome) -> RunDigest {
+        starts.note(config, &outcome);
+        let seed = seed_of_run(config);
+        RunDigest {
+            seed,
+            config: (seed != config.seed).then(|| Box::new(config.clone())),
+            ..self.digest_of_case(outcome)
+        }
     }
 
     /// Counts one of the cases, and returns its digest.
@@ -168,11 +183,12 @@ impl Search {
         runner
     }
 
+    /// Returns the result of these runs. `further` makes the cases with which a report counts failures.
     pub(super) fn conclude(
         &self,
         runner: &Runner<'_>,
         digests: &[(u64, RunDigest)],
-        portfolio: Option<&Portfolio>,
+        further: Option<CaseOf<'_>>,
         wall: Duration,
     ) -> Found {
         // A token comes from a failing run. If the run passes now, it gets every available check.
@@ -189,7 +205,7 @@ impl Search {
         let diagnosis = Diagnosis {
             determinism: &determinism,
             cases: &self.cases,
-            portfolio,
+            further,
             warnings: &warnings,
             wall,
             virtual_time,
@@ -280,24 +296,20 @@ impl Search {
     }
 
     /// Runs the cases as a portfolio: the results of each generation guide the next one.
-    fn explore(&self, runner: &Runner<'_>, portfolio: &mut Portfolio) -> Vec<(u64, RunDigest)> {
+    fn explore(&self, runner: &Runner<'_>, starts: &Starts<'_>, portfolio: &mut Portfolio) -> Vec<(u64, RunDigest)> {
         let mut digests: Vec<(u64, RunDigest)> = vec![];
         let all = self.cases.len();
         while (digests.len() as u64) < all && digests.last().is_none_or(|(_, b)| b.failure.is_none()) {
             let from = digests.len() as u64;
             let generation = from..all.min(from + generation_len(from));
-            let case = |n| {
-                let (case, seed) = self.cases.get(n);
-                (case, portfolio.settings(n, runner.config_of(seed)))
-            };
             let keep = |config: &SimConfig, mut outcome: RunOutcome| {
                 let (mut features, plan) = (std::mem::take(&mut outcome.features), std::mem::take(&mut outcome.plan));
                 features.extend(outcome.edges.iter().map(|edge| Feature::of_edge(edge.id, edge.at)));
-                let mut digest = self.digest_of_case(outcome);
+                let mut digest = self.digest_with_start(starts, config, outcome);
                 digest.config = Some(Box::new(config.clone()));
                 (digest, features, plan)
             };
-            let made = runner.run_each(generation.clone(), &case, &keep);
+            let made = runner.run_each(generation.clone(), &|n| case(starts, Some(portfolio), n), &keep);
             let whole = made.len() as u64 == generation.end - from;
             for (number, (mut digest, features, plan)) in made {
                 let config = digest.config.as_deref().expect("each run keeps its settings");
@@ -356,6 +368,12 @@ impl Search {
             Failure { cause, at: Time::ZERO, process: None },
         ))
     }
+}
+
+/// Returns the number and the settings of the `n`th case, by what the portfolio has learnt so far.
+fn case(starts: &Starts<'_>, portfolio: Option<&Portfolio>, n: u64) -> (u64, SimConfig) {
+    let (case, config) = starts.case(n);
+    (case, portfolio.into_iter().fold(config, |config, portfolio| portfolio.settings(n, config)))
 }
 
 /// Returns whether a case that does not repeat has used a snapshot, and repeats without one.

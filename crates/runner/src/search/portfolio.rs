@@ -4,6 +4,7 @@
 //! they are the same for any number of jobs.
 
 use super::corpus::Corpus;
+use super::starts::seed_of_run;
 use tumult_base::{Key, Seed};
 use tumult_kernel::task::Schedule;
 use tumult_scenario::fault::Style;
@@ -126,7 +127,7 @@ impl Portfolio {
             config.search.style = Style::Dense(if let Faults::Dense(times) = faults { times } else { 3 });
             faults == Faults::Continued
         };
-        let continued = || self.corpus.continuation(&mut Key::root(config.seed).child("portfolio").stream());
+        let continued = || self.corpus.continuation(&mut Key::root(seed_of_run(&config)).child("portfolio").stream());
         continues.then(continued).flatten().unwrap_or(config)
     }
 }

@@ -29,6 +29,9 @@ const JOBS_MAX: usize = 1024;
 /// The function under test, called once for each run.
 pub(crate) type Test<'a> = &'a (dyn Fn(&mut Sim) + Sync);
 
+/// Returns the case number and the settings of the `n`th run.
+pub(super) type CaseOf<'a> = &'a (dyn Fn(u64) -> (u64, SimConfig) + Sync);
+
 /// Settings for making runs.
 pub(crate) struct Runner<'a> {
     pub(crate) test: Test<'a>,
@@ -121,13 +124,12 @@ impl<'a> Runner<'a> {
         }
     }
 
-    /// Makes the runs with these numbers, as far as the deadline and failures allow. `case` returns the case number and the
-    /// settings of a run. Returns the case number and the result of `keep` for each, in their order. `keep` runs on the
-    /// thread of the run, so that large outcomes are freed there.
+    /// Makes the runs with these numbers, as far as the deadline and failures allow. Returns the case number and the
+    /// result of `keep` for each, in their order. `keep` runs on the thread of the run, so that large outcomes are freed there.
     pub(super) fn run_each<T: Send + 'static>(
         &self,
         numbers: Range<u64>,
-        case: &(dyn Fn(u64) -> (u64, SimConfig) + Sync),
+        case: CaseOf<'_>,
         keep: &(dyn Fn(&SimConfig, RunOutcome) -> T + Sync),
     ) -> Vec<(u64, T)> {
         let boxed = self.run_each_boxed(numbers, case, &|config, outcome| Box::new(keep(config, outcome)));
@@ -138,7 +140,7 @@ impl<'a> Runner<'a> {
     fn run_each_boxed(
         &self,
         numbers: Range<u64>,
-        case: &(dyn Fn(u64) -> (u64, SimConfig) + Sync),
+        case: CaseOf<'_>,
         keep: &(dyn Fn(&SimConfig, RunOutcome) -> Box<dyn Any + Send> + Sync),
     ) -> Vec<(u64, Box<dyn Any + Send>)> {
         let all = Mutex::new(vec![]);

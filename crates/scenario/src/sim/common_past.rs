@@ -3,7 +3,7 @@
 use super::faults::is_armed_first;
 use super::{SearchOptions, SimConfig};
 use crate::fault::{Style, replaceable_before};
-use tumult_base::{Choices, Redraw, Time};
+use tumult_base::{Choices, Time};
 use tumult_runtime::runtime::snapshots::Position;
 
 /// Returns the limit up to which two runs are the same, or `None` if they can differ from their beginning.
@@ -21,7 +21,7 @@ pub fn common_past(one: &SimConfig, other: &SimConfig) -> Option<Position> {
 /// Returns the settings without those that only matter after the start-up, and without the branch.
 fn of_start_up(config: &SimConfig) -> SimConfig {
     let mut search = SearchOptions { style: Style::AsIs, budgeted: false, crash_states: None, ..options(config) };
-    search.redraws.retain(|redraw| redraw.at != Redraw::AFTER_START_UP);
+    search.redraws = search.split_redraws().0.to_vec();
     let choices = Choices { branch: None, ..config.choices.clone() };
     SimConfig { plan: None, choices, search, ..config.clone() }
 }
@@ -53,7 +53,7 @@ fn last_common_time(one: &SimConfig, other: &SimConfig) -> Option<Time> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use tumult_base::{Branch, Drawn, Seed};
+    use tumult_base::{Branch, Drawn, Redraw, Seed};
 
     fn planned(plan: &str) -> SimConfig {
         SimConfig { plan: Some(plan.parse().unwrap()), ..SimConfig::default() }
@@ -87,5 +87,8 @@ mod tests {
         assert_eq!(with(|it| it.search.redraws.push(Redraw { at: Time::ZERO, salt: 1 })), None);
         let continued = with(|it| it.search.redraws.push(Redraw { at: Redraw::AFTER_START_UP, salt: 1 }));
         assert_eq!(continued, Some(Position::STARTED));
+        let guided =
+            with(|it| it.search.redraws = [Redraw::AFTER_START_UP, Time::ZERO].map(|at| Redraw { at, salt: 1 }).into());
+        assert_eq!(guided, Some(Position::STARTED));
     }
 }

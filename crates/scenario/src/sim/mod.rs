@@ -30,6 +30,7 @@ mod preempt;
 #[cfg(feature = "executables")]
 mod prepared;
 mod progress;
+mod redraws;
 mod report;
 mod roles;
 mod run_once;
@@ -56,7 +57,7 @@ use std::time::Duration;
 
 use crate::invariant::{Invariant, InvariantInfo, Observed, When};
 use crate::process::{InitialFile, ProcessFunction, error_of, error_of_any};
-use tumult_base::{Bytes, OrPanic, ProcessId, Redraw, Seed, Site, Time};
+use tumult_base::{Bytes, OrPanic, ProcessId, Seed, Site, Time};
 use tumult_kernel::trace::Recording;
 use tumult_kernel::world::WorldConfig;
 use tumult_runtime::runtime::{Cause, Factory, Guard, Locator, Run};
@@ -118,7 +119,7 @@ pub struct Sim {
     liveness: liveness::Liveness,
     zones: zones::Zones,
     startup: startup::Startup,
-    snapshots: snapshots::Snapshots,
+    snapshots: snapshots::SnapshotState,
     /// The files with which the disks of processes were declared.
     initial_files: Vec<(Process, InitialFile)>,
     results: stepwise::ExperimentResults,
@@ -181,9 +182,8 @@ impl Sim {
         let hooks = RunHooks::new();
         let for_executor: Rc<dyn tumult_runtime::runtime::ExecutorHooks> = Rc::<RunHooks>::clone(&hooks);
         run.hooks.replace(Some(for_executor));
-        for &Redraw { at, salt } in config.search.redraws.iter().filter(|it| it.at != Redraw::AFTER_START_UP) {
-            let cue = hooks.on_cue(move || tumult_runtime::runtime::with(|w| w.replace_keys(salt)));
-            run.world.borrow_mut().cue_at(at, cue);
+        for redraw in config.search.split_redraws().0 {
+            redraws::schedule(&run, &hooks, *redraw);
         }
         Self {
             run,
@@ -196,7 +196,7 @@ impl Sim {
             liveness: liveness::Liveness::default(),
             zones: zones::Zones::default(),
             startup: startup::Startup::default(),
-            snapshots: snapshots::Snapshots::default(),
+            snapshots: snapshots::SnapshotState::default(),
             initial_files: vec![],
             results: stepwise::ExperimentResults::default(),
             started: false,

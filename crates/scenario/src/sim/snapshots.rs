@@ -5,8 +5,8 @@
 use std::cell::Cell;
 use std::time::Duration;
 
-use super::{Process, Sim, SimConfig};
-use tumult_base::{Redraw, Time};
+use super::{Process, Sim, SimConfig, redraws};
+use tumult_base::Time;
 #[cfg(feature = "executables")]
 use tumult_executables::take_snapshot;
 use tumult_kernel::task::Schedule;
@@ -27,7 +27,7 @@ pub type Resume = fn(&SimConfig) -> SimConfig;
 
 /// The state of a run that concerns snapshots.
 #[derive(Default)]
-pub(super) struct Snapshots {
+pub(super) struct SnapshotState {
     /// `None` if the run cannot take a snapshot.
     pub(super) resume: Option<Resume>,
     pub(super) taken: Option<Result<Snapshot, String>>,
@@ -66,11 +66,8 @@ impl Sim {
         if self.wanted_limit().is_some_and(|limit| limit.at.is_none()) {
             self.take_snapshot(None);
         }
-        for redraw in self.config.search.redraws.iter().filter(|redraw| redraw.at == Redraw::AFTER_START_UP) {
-            let mut world = self.run.world.borrow_mut();
-            world.replace_keys(redraw.salt);
-            world.sites.redraw(redraw.salt);
-            self.run.programs.borrow().iter().for_each(|programs| programs.redraw(redraw.salt));
+        for redraw in self.config.search.split_redraws().1 {
+            redraws::schedule(&self.run, &self.hooks, *redraw);
         }
     }
 

@@ -221,3 +221,21 @@ fn no_snapshot_survives_its_search() {
     let are_gone = |_| (thread::sleep(STEP / 10), !fs::read_dir("/proc").unwrap().flatten().any(is_copy)).1;
     assert!((0..1000).any(are_gone));
 }
+
+#[test]
+fn guided_search_continues_its_runs_from_started_servers() {
+    let steps = command(compile("steps", "steps-beside-server", &[]));
+    let test = |sim: &mut Sim| {
+        sim.process("server", server());
+        sim.client("client", steps.clone());
+        sim.run();
+    };
+    let search = search("guided", 1_000).guided();
+    let found = search.run(test);
+    assert_contains(found.report().unwrap(), &["SIGABRT", "this run continues another one"]);
+    // New runs alone would be about half of them.
+    assert!(found.notes().is_empty() && 4 * found.continued_runs() > 3 * found.runs(), "{found:?}");
+    for other in [search.clone().replay(found.token().unwrap()).unwrap(), search.jobs(2).snapshots(Bytes(0))] {
+        assert_eq!(other.run(test).token(), found.token());
+    }
+}

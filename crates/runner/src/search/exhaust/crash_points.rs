@@ -74,7 +74,7 @@ impl Search {
     #[track_caller]
     pub(in crate::search) fn exhaust_crash_points(&self, limit: u32, runner: &Runner<'_>, begun: Instant) -> Found {
         let (seed, _) = self.only_case();
-        let mut config = SimConfig { choices: plain(), ..runner.config_of(seed) };
+        let mut config = SimConfig { choices: plain(), ..self.settings_of(runner, seed) };
         config.plan = Some(declared_faults(&runner.run_one(&config, false, Padding::NONE)));
         let search = SearchOptions { crash_states: Some(limit), ..config.search.clone() };
         let mut first = runner.run_one(&SimConfig { search, ..config.clone() }, false, Padding::NONE);

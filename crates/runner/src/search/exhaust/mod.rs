@@ -79,7 +79,7 @@ impl Search {
     #[track_caller]
     pub(super) fn exhaust(&self, bounds: CompleteBounds, runner: &Runner<'_>, begun: Instant) -> Found {
         let (seed, shard) = self.only_case();
-        let config = SimConfig { choices: plain(), ..runner.config_of(seed) };
+        let config = SimConfig { choices: plain(), ..self.settings_of(runner, seed) };
         let first = runner.run_one(&config, true, Padding::NONE);
         let declared = declared_faults(&first);
         if let Some(difference) = difference(&first) {

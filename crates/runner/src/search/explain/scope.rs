@@ -5,8 +5,7 @@ use std::time::{Duration, Instant};
 
 use crate::search::diagnose::with_explicit_plan;
 use crate::search::padding::Padding;
-use crate::search::portfolio::Portfolio;
-use crate::search::runner::Runner;
+use crate::search::runner::{CaseOf, Runner};
 use crate::search::seeds::Cases;
 use crate::search::time_limit::TimeLimit;
 use tumult_base::{VecMap, sort};
@@ -42,12 +41,11 @@ pub(in crate::search) struct Other {
 }
 
 /// Counts the failures of the cases up to the first failing one, all others of which passed, and of some cases after it.
-/// `position` is the index of the first failing case. Cases of a portfolio are made with what the portfolio had learnt
-/// by then.
+/// `position` is the index of the first failing case.
 pub(in crate::search) fn scope(
     runner: &Runner<'_>,
     cases: &Cases,
-    portfolio: Option<&Portfolio>,
+    case: Option<CaseOf<'_>>,
     position: u64,
     signature: &str,
     limit: &TimeLimit<'_>,
@@ -57,11 +55,7 @@ pub(in crate::search) fn scope(
         return Scope::default();
     }
     let runner = runner.without_stopping(Instant::now() + TIME.min(limit.left_after(1) / 4));
-    let case = |n| {
-        let (case, seed) = cases.get(n);
-        let config = runner.config_of(seed);
-        (case, portfolio.map_or_else(|| config.clone(), |portfolio| portfolio.settings(n, config.clone())))
-    };
+    let by_seed = |n: u64| (n, runner.config_of(cases.get(n).1));
     // `None` if the case passes, and no details if it fails in the same way.
     let keep = |config: &SimConfig, mut outcome: RunOutcome| {
         let failure = outcome.failure.take()?;
@@ -70,7 +64,7 @@ pub(in crate::search) fn scope(
             is_other.then(|| (failure, with_explicit_plan(config, &outcome), outcome.trace, outcome.executables.files)),
         )
     };
-    let ends = runner.run_each(position + 1..position + 1 + further, &case, &keep);
+    let ends = runner.run_each(position + 1..position + 1 + further, case.unwrap_or(&by_seed), &keep);
     let looked_at = position + 1 + ends.len() as u64;
     let mut by_signature: VecMap<String, Other> = VecMap::new();
     let mut alike = 1;

@@ -9,6 +9,7 @@ use crate::search::padding::Padding;
 use crate::search::runner::Runner;
 use crate::search::seeds::Cases;
 use crate::search::shrink::Shrunk;
+use crate::search::starts::with_other_seed;
 use crate::search::subject::{INSTRUMENT, Subject};
 use crate::search::time_limit::TimeLimit;
 use tumult_base::collections::HashMap;
@@ -123,7 +124,7 @@ fn similar_runs(shrunk: &Shrunk, found: &SimConfig) -> Vec<SimConfig> {
         let event = events * (n * 29 % RUNS_OF_KIND) / RUNS_OF_KIND;
         let seed = Seed(shrunk.config.seed.0.wrapping_add(1 + n as u64));
         let branched = branches(&shrunk.config, event as u64, n + 1).pop();
-        [tried.next().cloned(), branched, Some(SimConfig { seed, ..shrunk.config.clone() })]
+        [tried.next().cloned(), branched, Some(with_other_seed(shrunk.config.clone(), seed, &shrunk.outcome))]
     };
     std::iter::once(found.clone()).chain((0..RUNS_OF_KIND).flat_map(of_each_kind).flatten()).collect()
 }

@@ -5,9 +5,10 @@ use std::time::{Duration, Instant};
 use super::ddmin::ddmin;
 use super::merge::merged;
 use super::{REPLAYS, Shrinker};
+use crate::search::starts::with_other_seed;
 use tumult_base::{Key, Seed, Time};
 use tumult_scenario::fault::{Plan, PlannedFault, When};
-use tumult_scenario::sim::{RunOutcome, SimConfig};
+use tumult_scenario::sim::SimConfig;
 
 /// Number of other seeds that are tried with one fault less.
 const SEEDS: u64 = 300;
@@ -24,7 +25,8 @@ const PARTS: u32 = 64;
 
 impl Shrinker<'_> {
     /// Drops all faults that the failure does not need, beginning with those that never became due.
-    pub(super) fn drop_faults(&mut self, first: &RunOutcome) {
+    pub(super) fn drop_faults(&mut self) {
+        let first = self.first;
         let due = |f: &PlannedFault| first.faults.iter().any(|o| o.fault.id == f.id && o.injected_at.is_some());
         self.change(|config| config.plan.get_or_insert_default().retain(due));
         self.drop_faults_again();
@@ -99,12 +101,12 @@ impl Shrinker<'_> {
 
     /// Keeps the first seed, beginning with the current one, that fails with one of these plans.
     fn by_another_seed(&mut self, plans: &[Vec<PlannedFault>], seeds: u64, until: Instant) -> bool {
-        let (best, limit) = (self.best.clone(), self.limit);
+        let (best, limit, first) = (self.best.clone(), self.limit, self.first);
         let many = plans.len() as u64;
         let config = |n: u64| {
-            let other = if n < many { 0 } else { Key::root(best.seed).numbered(n / many).stream().bits() };
-            let seed = Seed(best.seed.0 ^ other);
-            SimConfig { seed, ..with(&best, &plans[(n % many) as usize]) }
+            let config = with(&best, &plans[(n % many) as usize]);
+            let other = Seed(best.seed.0 ^ Key::root(best.seed).numbered(n / many).stream().bits());
+            if n < many { config } else { with_other_seed(config, other, first) }
         };
         let mut runner = self.runner.without_stopping(until);
         runner.stops_at_failure = true;

@@ -2,7 +2,8 @@
 //!
 //! The steps are:
 //!
-//! 1. Drop faults ([`faults`]), also by trying other seeds that need fewer of them.
+//! 1. Drop faults ([`faults`]), also by trying other seeds that need fewer of them. A run of a guided search first
+//!    loses its detours ([`splice`]).
 //! 2. Drop operations, then replace random decisions by plain ones where the failure does not need them ([`plain`]).
 //! 3. Merge two of the remaining faults into one ([`merge`]).
 //! 4. Leave out processes ([`processes`]). This comes late, so that all processes exist while the need for a fault is
@@ -17,6 +18,7 @@ mod faults;
 mod merge;
 mod plain;
 mod processes;
+mod splice;
 
 pub(in crate::search) use ddmin::ddmin;
 pub(in crate::search) use faults::with;
@@ -57,6 +59,8 @@ pub(super) struct Shrunk {
 /// Tries smaller runs and keeps the smallest one that fails in the same way.
 pub(super) struct Shrinker<'a> {
     runner: &'a Runner<'a>,
+    /// The outcome of the run as it was found.
+    first: &'a RunOutcome,
     signature: String,
     limit: &'a TimeLimit<'a>,
     replays: u64,
@@ -83,6 +87,7 @@ pub(super) fn shrink(
 ) -> Option<Shrunk> {
     let mut shrinker = Shrinker {
         runner,
+        first,
         signature: failure.signature(),
         limit,
         replays: 0,
@@ -98,11 +103,14 @@ pub(super) fn shrink(
     if !shrinker.fails(&best) && !shrinker.is_exhausted {
         return None;
     }
-    shrinker.drop_faults(first);
+    shrinker.drop_faults();
     shrinker.drop_pairs();
+    if config.search.redraws.iter().any(|redraw| redraw.time().is_some()) {
+        shrinker.splice();
+    }
     shrinker.drop_redraws();
     while shrinker.fewer_by_another_seed() {}
-    shrinker.shrink_workloads(first);
+    shrinker.shrink_workloads();
     shrinker.make_plain();
     // Faults that the random run needed may be unnecessary in the plain one.
     shrinker.drop_faults_again();
@@ -110,7 +118,7 @@ pub(super) fn shrink(
     shrinker.merge_faults();
     shrinker.drop_processes();
     shrinker.tighten_faults();
-    shrinker.finish(first)
+    shrinker.finish()
 }
 
 /// Wraps a failing run without shrinking it, because it was shrunk before. `first` is the recorded outcome of that run.
@@ -193,8 +201,8 @@ impl Shrinker<'_> {
         self.limit.run(&|| self.progress(), || self.runner.run_one(&self.best, true, Padding::NONE))
     }
 
-    fn finish(mut self, first: &RunOutcome) -> Option<Shrunk> {
-        let outcome = self.recorded();
+    fn finish(mut self) -> Option<Shrunk> {
+        let (first, outcome) = (self.first, self.recorded());
         let (faults, operations) = (first.plan.len(), first.workloads.iter().map(|w| w.operations).sum());
         self.is_same(&outcome).then(|| Shrunk {
             config: self.best,

@@ -5,7 +5,6 @@ use super::ddmin::ddmin;
 use tumult_base::{Choices, Drawn, MessageName, SUSPENSION, Step, Time, collections::HashMap, sort};
 use tumult_kernel::trace::{Kind, Recording};
 use tumult_runtime::net::DropReason;
-use tumult_scenario::sim::RunOutcome;
 
 /// Maximum number of shrinking steps for one workload.
 const STEPS: usize = 400;
@@ -14,8 +13,8 @@ const PARTS: u64 = 64;
 
 impl Shrinker<'_> {
     /// Shrinks the generated workloads by the rules of their strategies.
-    pub(super) fn shrink_workloads(&mut self, first: &RunOutcome) {
-        for number in 0..first.workloads.len() {
+    pub(super) fn shrink_workloads(&mut self) {
+        for number in 0..self.first.workloads.len() {
             let mut steps = vec![];
             let mut next = Step::Simplify;
             while steps.len() < STEPS {
