@@ -21,13 +21,14 @@ pub(crate) fn print(names: &[String]) {
         match name.as_str() {
             "zookeeper" => compare(name, &seeds, &|sim| under_faults(sim, zookeeper(), create_node)),
             "temporal" => compare(name, &seeds, &|sim| under_faults(sim, temporal(), start_workflow)),
+            "nothing" => compare(name, &seeds.clone().seeds(640), &nothing),
             "sqlite" | "etcd" => {
                 let scenario = if name == "etcd" { etcd } else { sqlite };
                 for commits in [3, 30] {
                     compare(&format!("{name}, {commits} commits"), &points, &|sim| scenario(sim, commits));
                 }
             }
-            _ => panic!("unknown search `{name}`: choose from `zookeeper`, `temporal`, `sqlite` and `etcd`"),
+            _ => panic!("unknown search `{name}`: choose from `nothing`, `zookeeper`, `temporal`, `sqlite` and `etcd`"),
         }
     }
 }
@@ -52,6 +53,14 @@ fn cpu_seconds() -> f64 {
         (times, libc::sysconf(libc::_SC_CLK_TCK))
     };
     (times.tms_utime + times.tms_stime + times.tms_cutime + times.tms_cstime) as f64 / ticks as f64
+}
+
+/// A run ends at its snapshot, which shows the least cost of continuing. The calls of the server make a snapshot worthwhile.
+fn nothing(sim: &mut Sim) {
+    let script = "n=0; while test $((n += 1)) -le 300; do test -e /; done; echo ready; kill -STOP $$";
+    sim.process("server", command("sh").args(["-c", script]).ready_on_output("ready"));
+    sim.client("client", || async {});
+    sim.run();
 }
 
 /// A client writes once a second for five seconds, under partitions and pauses.
