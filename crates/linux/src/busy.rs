@@ -175,19 +175,23 @@ pub(super) fn throttle_clock_reads(me: &Thread) {
     }
 }
 
-/// Lets virtual time catch up with a clock that reads have advanced, so that they make no sleep of another thread longer.
-pub(super) fn pass_time_of_reads(me: &Thread) {
+/// Ends a turn on an ordinary machine. If reads have advanced its clock, virtual time must catch up, or they would make the
+/// sleeps of other threads longer. Returns the time before which the reader must not continue.
+#[inline]
+pub(super) fn end_of_reads(me: &Thread) -> Option<Time> {
     let stop_clock = |w: &mut World| {
         let now = w.now();
         w.processes.get_mut(me.process.id).clock.await_virtual_time(now)
     };
-    if can_be_delayed(me)
-        && let Some(end) = runtime::with(stop_clock)
-    {
-        me.is_late.set(true);
-        pass_time(me, "the passing of time (reads of the clock)", Sleep::at(end));
-        me.is_late.set(false);
-    }
+    (me.machine().ordinary.is_some() && can_be_delayed(me)).then(|| runtime::with(stop_clock))?
+}
+
+/// Waits until the result of [`end_of_reads`].
+#[cold]
+pub(super) fn await_end_of_reads(me: &Thread, end: Time) {
+    me.is_late.set(true);
+    pass_time(me, "the passing of time (reads of the clock)", Sleep::at(end));
+    me.is_late.set(false);
 }
 
 /// Handles `sched_yield`: lets other threads that are ready at this instant run first.

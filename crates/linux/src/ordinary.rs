@@ -225,11 +225,8 @@ pub(crate) fn is_in_stress_loop(me: &Thread) -> bool {
 #[inline]
 pub(crate) fn may_be_late(me: &Thread) {
     stalls::may_stall_at_switch(me);
-    if me.machine().ordinary.is_some() {
-        busy::pass_time_of_reads(me);
-        if !is_in_stress_loop(me) {
-            draw_delay(me);
-        }
+    if me.machine().ordinary.is_some() && !is_in_stress_loop(me) {
+        draw_delay(me);
     }
 }
 

@@ -112,7 +112,9 @@ impl Clock {
     /// Stops a clock that reads have moved far ahead, and returns the virtual time at which it runs again. Timers follow
     /// virtual time, so they would otherwise be late by the whole lead.
     pub fn await_virtual_time(&mut self, now: Time) -> Option<Time> {
-        if self.lead_ns < LEAD_MAX_NS {
+        // Otherwise each further reader would add a whole lead to the wait.
+        let least_ns = if self.base > now { 1 } else { LEAD_MAX_NS };
+        if self.lead_ns < least_ns {
             return None;
         }
         self.mono_ns = self.mono_at(now);
@@ -211,7 +213,12 @@ impl Clock {
     #[inline]
     pub(crate) fn left_until(&self, now: Time, deadline_ns: u64) -> Option<Duration> {
         let left = deadline_ns.saturating_sub(self.mono_at(now));
-        (left > 0).then(|| (self.base.max(now) - now) + self.to_virtual(Duration::from_nanos(left)))
+        (left > 0).then(|| self.standstill(now) + self.to_virtual(Duration::from_nanos(left)))
+    }
+
+    /// Returns the time for which the clock still [waits](Self::await_virtual_time).
+    pub(crate) fn standstill(&self, now: Time) -> Duration {
+        self.base.saturating_since(now)
     }
 
     /// Applies a configuration, before the run begins.
@@ -371,6 +378,8 @@ mod tests {
         assert_eq!([1, 2].map(|s| c.await_virtual_time(at(s))), [Some(at(3)), None]);
         assert_eq!([1, 3, 4].map(|s| c.read_monotonic(at(s))), [3 * S, 3 * S, 4 * S]);
         assert_eq!(c.left_until(at(1), 4 * S), Some(Duration::from_secs(3)));
+        c.gain(5);
+        assert_eq!(c.await_virtual_time(at(2)), Some(Time::from_nanos(3 * S + 5)));
     }
 
     #[test]

@@ -222,10 +222,10 @@ impl World {
         }
     }
 
-    /// Converts a duration on the clock of the current process to virtual time.
+    /// Converts a duration from now on the clock of the current process to virtual time.
     #[inline]
     pub fn to_virtual(&self, local: Duration) -> Duration {
-        self.acting_process().map_or(local, |p| p.clock.to_virtual(local))
+        self.acting_process().map_or(local, |p| p.clock.standstill(self.core.now) + p.clock.to_virtual(local))
     }
 
     /// Returns the virtual time after `local` has passed on the clock of the current process, and the reading of its

@@ -26,7 +26,7 @@ use std::rc::Rc;
 
 use self::pthread::Origin;
 use self::switch::Context;
-use super::busy::Polling;
+use super::busy::{self, Polling};
 use super::machine::Machine;
 use super::ordinary;
 use super::process::Process;
@@ -244,8 +244,12 @@ impl Thread {
 
     /// Suspends the thread until its task is woken. `why` describes the wait in reports.
     pub(crate) fn give_turn(&self, why: &'static str) {
+        let end_of_reads = busy::end_of_reads(self);
         self.give_turn_quietly(why);
         signals::on_resume(self);
+        if let Some(end) = end_of_reads {
+            busy::await_end_of_reads(self, end);
+        }
         ordinary::may_be_late(self);
         races::after_wait(self);
     }
