@@ -57,19 +57,22 @@ fn endless_seed_is_a_hang_only_if_the_passing_ones_are_far_shorter() {
 }
 
 #[test]
-fn short_runs_with_stalls_do_not_make_a_long_one_a_hang() {
-    let source = "#[test] fn other() {}
+fn run_with_stalls_may_be_shorter_still_before_another_is_a_hang() {
+    let source = r#"#[test] fn other() {}
         #[test] fn polls() {
             let begun = std::time::Instant::now();
-            (0..30).for_each(|_| std::thread::spawn(|| ()).join().unwrap());
-            let has_stalled = begun.elapsed().as_millis() > 50;
-            while !has_stalled { assert!(std::process::id() > 0) }
-        }";
+            (0..15).for_each(|_| std::thread::spawn(|| ()).join().unwrap());
+            let has_stalled = begun.elapsed().as_millis() > 20;
+            let calls: u64 = if has_stalled { std::env::var("CALLS").unwrap().parse().unwrap() } else { u64::MAX };
+            (0..calls).for_each(|_| assert!(std::process::id() > 0));
+        }"#;
     let user = User::new("short with stalls");
-    let line = "TUMULT_PATIENCE=2s cargo tumult test --lib --no-native --seeds 4";
-    run_in(&user, "edition = '2021'", source, line).has(0, &["1 not supported, 1 passed"]);
-    let summary: Value = serde_json::from_str(&user.read("out/own/own-polls/summary.json")).unwrap();
-    assert_ne!(summary["verdict"]["seeds"]["passed"], 0);
+    let run = |calls: u32| {
+        let line = format!("TUMULT_PATIENCE=6s cargo tumult test --lib --no-native --seeds 3 --env CALLS={calls}");
+        run_in(&user, "edition = '2021'", source, &line)
+    };
+    run(0).has(1, &["1 flaky, 1 passed", "TUMULT_PATIENCE"]);
+    run(4_000).has(0, &["1 not supported, 1 passed", "TUMULT_PATIENCE"]);
 }
 
 #[test]
@@ -82,7 +85,14 @@ fn reads_of_the_clock_make_no_sleep_of_another_thread_longer() {
             assert!((40..45).contains(&begun.elapsed().as_millis()), \"{:?}\", begun.elapsed());
         }
         #[test] fn busy() { sleep_beside(|| ()) }
-        #[test] fn yielding() { sleep_beside(thread::yield_now) }";
+        #[test] fn yielding() { sleep_beside(thread::yield_now) }
+        #[test] fn sleepers_keep_their_order() {
+            let end = |ms| thread::spawn(move || (thread::sleep(Duration::from_millis(ms)), Instant::now()).1);
+            let threads: Vec<_> = (1..60).map(|n| end(3 * n)).collect();
+            thread::sleep(Duration::from_millis(2));
+            (0..8).for_each(|_| _ = thread::spawn(|| loop { _ = Instant::now() }));
+            assert!(threads.into_iter().map(|it| it.join().unwrap()).is_sorted());
+        }";
     let line = "cargo tumult test --lib --no-native --seeds 3 --no-vary tests,slow-threads";
-    run_in(&User::new("reads of the clock"), "edition = '2021'", source, line).has(0, &["2 passed"]);
+    run_in(&User::new("reads of the clock"), "edition = '2021'", source, line).has(0, &["3 passed"]);
 }

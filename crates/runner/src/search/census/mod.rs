@@ -190,7 +190,6 @@ impl<'a> Census<'a> {
             }
             self.add(case, ending, digest);
         }
-        self.excuse_long_runs();
         self.note_flaky_failure();
         self.runs() == end && end < self.search.cases.len()
     }
@@ -216,6 +215,9 @@ impl<'a> Census<'a> {
         self.tally.calls = self.tally.calls.max(digest.calls);
         self.endings.push(ending);
         self.digests.push((case, digest));
+        if self.tally.overran > 0 {
+            self.excuse_long_runs();
+        }
     }
 
     /// Returns the number of runs.

@@ -3,7 +3,7 @@
 
 use std::time::Instant;
 
-use super::{Census, Ending, Settings, Tally, has_stalls, variations, without_stalls};
+use super::{Census, Ending, Settings, has_stalls, variations, without_stalls};
 use crate::search::explain::source::observe;
 use crate::search::main_loop::RunDigest;
 use crate::search::shrink::ddmin;
@@ -19,26 +19,29 @@ const SEEDS_ALONE: u64 = 64;
 const SEEDS_WITHOUT_STALLS: u64 = 16;
 /// A run counts as hung only if its limit of real time is this many times the time of a passing run.
 const HANG_FACTOR: u32 = 10;
+/// The same for a passing run with stalls, whose threads do not poll meanwhile.
+const HANG_FACTOR_WITH_STALLS: u32 = 100;
 
 impl Census<'_> {
     /// Counts the runs at the limit of real time as unsupported, if a passing run takes a good part of that limit too. The work
-    /// of a stress test differs from seed to seed. Stalled threads do not poll, so short runs with stalls prove nothing, and
-    /// a later run can take the excuse away again.
+    /// of a stress test differs from seed to seed.
     pub(super) fn excuse_long_runs(&mut self) {
-        let passing = || self.digests.iter().map(|(_, run)| run).filter(|run| run.failure.is_none());
-        let Some(longest) = passing().map(|run| run.cost).max() else { return };
-        let all_have_stalls = passing().all(has_stalls);
-        let mut tally = Tally { slow: self.tally.slow, calls: self.tally.calls, ..Tally::default() };
+        let exceeded = |run: &RunDigest| match run.failure.as_ref()?.cause {
+            Cause::Hung { patience, .. } => Some(patience),
+            _ => None,
+        };
+        let passing = self.digests.iter().filter(|(_, run)| run.failure.is_none());
+        let factor = |run: &RunDigest| if has_stalls(run) { HANG_FACTOR_WITH_STALLS } else { HANG_FACTOR };
+        let needed = passing.map(|(_, run)| run.cost * factor(run)).max().unwrap_or_default();
         for (ending, (_, run)) in self.endings.iter_mut().zip(&self.digests) {
-            if let Ending::Overran(limit) | Ending::Unsupported(limit) = ending
-                && let Some(Cause::Hung { patience, .. }) = run.failure.as_ref().map(|failure| &failure.cause)
+            if let Ending::Overran(limit) = ending
+                && exceeded(run).is_some_and(|patience| patience < needed)
             {
-                let is_excused = all_have_stalls || *patience < longest * HANG_FACTOR;
-                *ending = if is_excused { Ending::Unsupported } else { Ending::Overran }(std::mem::take(limit));
+                *ending = Ending::Unsupported(std::mem::take(limit));
+                self.tally.overran -= 1;
+                self.tally.unsupported += 1;
             }
-            tally.count(ending);
         }
-        self.tally = tally;
     }
 
     /// Tries further seeds for a test that has failed only with stalls, which also bring out ordinary races. The first one that
@@ -49,7 +52,6 @@ impl Census<'_> {
         let mut runs = seeds.map(|seed| self.run_varied(seed, &without_stalls(vary(seed))));
         if let Some((ending, run)) = runs.find(|(ending, _)| *ending != Ending::Passed) {
             self.add(*case, ending, run);
-            self.excuse_long_runs();
         }
     }
 
