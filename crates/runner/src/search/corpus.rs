@@ -22,6 +22,11 @@ const PATIENCE: u32 = 64;
 /// A feature is rare if at most one of this many runs has reached it. Continuations from others are no better than new runs.
 const RARE: u32 = 4;
 
+/// Returns whether the run with these settings continues another one.
+pub(super) fn is_continuation(config: &SimConfig) -> bool {
+    config.search.redraws.iter().any(|redraw| redraw.time().is_some())
+}
+
 /// The features of all runs so far.
 #[derive(Debug, Default)]
 pub(super) struct Corpus {

@@ -58,6 +58,8 @@ pub(super) struct Case {
     pub(super) position: u64,
     /// The seed that the search found; the shrunk run may have another one.
     pub(super) found: Seed,
+    /// Whether the run that the search found continues another one.
+    pub(super) is_continuation: bool,
     /// The settings of its run.
     pub(super) config: SimConfig,
     pub(super) trace: TraceHash,
@@ -307,7 +309,7 @@ impl Diagnosis<'_> {
             let advice = if numbered.is_some() { "; `search = \"seeds\"` turns that off" } else { "" };
             noted.push(format!("this seed draws up to {times} times as many faults as declared{advice}"));
         }
-        if case.config.search.redraws.iter().any(|redraw| redraw.time().is_some()) {
+        if case.is_continuation {
             noted.push("this run continues another one, so its token repeats it, but its seed does not".into());
         }
         let mut warnings = noted.clone();

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::builder::Search;
+use super::corpus::is_continuation;
 use super::debug;
 use super::determinism::DeterminismCheck;
 use super::diagnose::{Case, Diagnosis};
@@ -80,7 +81,16 @@ impl RunDigest {
     fn case(&self, number: u64, position: u64, runner: &Runner<'_>) -> Case {
         let config = self.config.as_deref().cloned().unwrap_or_else(|| runner.config_of(self.seed));
         let Self { seed: found, trace, killed_by, output_lines, .. } = *self;
-        Case { number, position, found, config, trace, killed_by, output_lines }
+        Case {
+            number,
+            position,
+            found,
+            is_continuation: is_continuation(&config),
+            config,
+            trace,
+            killed_by,
+            output_lines,
+        }
     }
 }
 

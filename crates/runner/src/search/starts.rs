@@ -28,18 +28,16 @@ struct Sharing {
     streak: u64,
 }
 
-/// A guided search returns to earlier runs, so it keeps its starts for longer. Only every second of its cases is new.
+/// A guided search returns to earlier runs, so it keeps its starts for longer. Only every second case of a machine is
+/// new, and a prime spreads these over all starts.
 const SHARINGS: [Sharing; 2] = [
     Sharing { strategy: Strategy::Rates, offset: CASES_MAX, block_len: 64, streak: 1 },
-    Sharing { strategy: Strategy::Guided, offset: 2 * CASES_MAX, block_len: 1024, streak: 2 },
+    Sharing { strategy: Strategy::Guided, offset: 2 * CASES_MAX, block_len: 1024, streak: 7 },
 ];
 
 /// Returns the seed that users know a run by. With a shared start-up, the seed in its settings is only that of the start.
 pub(super) fn seed_of_run(config: &SimConfig) -> Seed {
-    match config.search.redraws[..] {
-        [Redraw { at: Redraw::AFTER_START_UP, salt }] => Seed(salt),
-        _ => config.seed,
-    }
+    config.search.redraws.iter().rfind(|redraw| redraw.time().is_none()).map_or(config.seed, |redraw| Seed(redraw.salt))
 }
 
 /// Returns the settings with the decisions of another seed. They keep the start-up if the `outcome` of a similar run allows that.

@@ -15,7 +15,7 @@ use tumult_runtime::runtime::Cause;
 /// First letter of the IDs of faults declared before the run.
 const DECLARED: char = 'f';
 /// First letter of the IDs of drawn faults.
-pub(super) const DRAWN: char = 'g';
+pub const DRAWN: char = 'g';
 /// First letter of the IDs of faults declared while the run is paused.
 const INJECTED: char = 'i';
 /// First letter of the IDs of triggers of experiments.
@@ -172,9 +172,14 @@ impl Sim {
         self.processes().into_iter().map(|p| self.name(p)).collect()
     }
 
-    /// Checks that the drawn faults among `chosen` keep the budgets of the profiles.
+    /// Checks that the drawn faults among `chosen` keep the budgets of the profiles, and beside declared faults that of the run.
     fn check_budgets(&self, chosen: &[PlannedFault]) -> Result<(), Error> {
-        let names = self.process_names();
+        let (names, budget) = (self.process_names(), self.complete_budget());
+        let declared = chosen.iter().take_while(|fault| !fault.id.starts_with(DRAWN)).count();
+        let exceeds = |n: usize| budget.as_ref().is_some_and(|it| !it.allows_beside(&chosen[..n], &chosen[n]));
+        if declared > 0 && (declared..chosen.len()).any(exceeds) {
+            return Err(Error::new(tumult_base::Kind::Config, "plan a drawn fault beside the declared ones"));
+        }
         let drawn: Plan = chosen.iter().filter(|f| f.id.starts_with(DRAWN)).cloned().collect::<Vec<_>>().try_into()?;
         self.faults.profiles.iter().try_for_each(|(profile, _)| self.complete(profile).check_budget(&drawn, &names))
     }

@@ -64,6 +64,7 @@ use tumult_runtime::runtime::{Cause, Factory, Guard, Locator, Run};
 
 pub use common_past::common_past;
 pub use config::{SearchOptions, SimConfig, SourceLines};
+pub use faults::DRAWN;
 pub use histories::HistoryFile;
 pub(crate) use hooks::RunHooks;
 pub use links::LinkSetter;

@@ -24,7 +24,9 @@ impl Changes {
     pub(super) fn of(shrunk: &Shrunk, other: &SimConfig) -> Option<Self> {
         let this = &shrunk.config;
         let is_subset = |a: &SimConfig, b: &SimConfig| a.choices.absent.iter().all(|p| b.choices.absent.contains(p));
+        // A branch counts as a change of all draws, with or without a redraw.
         if this.seed != other.seed
+            || this.search.redraws != other.search.redraws && other.choices.branch.is_none()
             || this.schedule != other.schedule
             || !is_subset(this, other)
             || !is_subset(other, this)

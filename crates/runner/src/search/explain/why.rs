@@ -2,6 +2,7 @@
 
 use super::{Rate, Rerunner, branches};
 use crate::search::shrink::{Shrunk, with};
+use crate::search::starts::seed_of_run;
 use tumult_base::{Choices, Drawn, Fired, MessageName, Redraw, SPLIT, SUSPENSION};
 use tumult_kernel::trace::{Kind, Recording};
 use tumult_scenario::fault::PlannedFault;
@@ -78,8 +79,8 @@ fn head(shrunk: &Shrunk) -> String {
     }
     let all = shrunk.outcome.process_names.len();
     parts.push(of(all - shrunk.config.choices.absent.len(), all, "process", "processes"));
-    if shrunk.config.seed != shrunk.found {
-        parts.push(format!("at seed {}", shrunk.config.seed));
+    if seed_of_run(&shrunk.config) != shrunk.found {
+        parts.push(format!("at seed {}", seed_of_run(&shrunk.config)));
     }
     let wall = shrunk.wall.as_secs_f64();
     let cut = if shrunk.cut_short { "; stopped at the time limit, which TUMULT_EXPLAIN=5m extends" } else { "" };

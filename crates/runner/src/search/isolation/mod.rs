@@ -1,5 +1,7 @@
 //! Runs in their own processes: when they are needed, and the pool of workers that makes them.
 
+mod continued;
+
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -7,11 +9,11 @@ use std::time::Duration;
 use super::padding::Padding;
 use super::runner::Runner;
 use super::snapshots::{Lineage, Snapshots};
-use super::starts::{STARTS, seed_of_run};
+use super::starts::STARTS;
 use super::worker::{RunRequest, START_LIMIT, SearchPosition, Worker};
-use tumult_base::{Bytes, Seed, Time};
-use tumult_interpose::fork::{FORKS, SLOWDOWN_MAX, Slots};
-use tumult_runtime::runtime::{Cause, Failure, snapshots::Wanted};
+use tumult_base::Time;
+use tumult_interpose::fork::{FORKS, SLOWDOWN_MAX};
+use tumult_runtime::runtime::Cause;
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 
 /// Whether the runs of a search are made outside the process of the test.
@@ -75,35 +77,6 @@ impl Isolator {
         self.snapshots.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Lets runs take snapshots, which keep at most this much memory.
-    pub(super) fn allow_snapshots(&self, budget: Bytes) {
-        *self.snapshots() = Snapshots::within(budget);
-    }
-
-    /// Lets all further runs start from zero.
-    pub(super) fn give_up_snapshots(&self, reason: String) {
-        self.snapshots().give_up(reason);
-    }
-
-    /// Returns whether a run of this seed has continued from a snapshot.
-    pub(super) fn has_continued(&self, seed: Seed) -> bool {
-        self.snapshots().continued_by.contains(&seed)
-    }
-
-    /// Returns whether a run of this seed has continued from a snapshot or taken one.
-    pub(super) fn has_used_snapshot(&self, seed: Seed) -> bool {
-        self.has_continued(seed) || self.snapshots().taken_by.contains(&seed)
-    }
-
-    pub(super) fn continued_runs(&self) -> u64 {
-        self.snapshots().continued_runs
-    }
-
-    /// Says why runs could not use snapshots.
-    pub(super) fn note(&self) -> Option<String> {
-        self.snapshots().obstacle.as_ref().map(|why| format!("runs started from zero, which takes longer: {why}"))
-    }
-
     /// Takes the idle worker with the latest snapshot for a run, if it may use one. A run that `keeps_start` leaves the
     /// snapshots of the other starts alone.
     fn worker(&self, config: Option<&SimConfig>, keeps_start: bool) -> Result<(Worker, Lineage), String> {
@@ -133,57 +106,6 @@ impl Isolator {
         let (mut worker, lineage) = self.worker(None, false)?;
         self.ask(&mut worker, request).inspect(|_| self.release(worker, lineage))
     }
-
-    /// Makes a run that may continue from a snapshot, and may take one.
-    fn run_with_snapshots(&self, config: &SimConfig, request: RunRequest) -> Result<RunOutcome, String> {
-        let wanted = self.snapshots().wanted_by(config);
-        let (mut worker, mut lineage) = self.worker(Some(config), wanted == Some(Wanted::SharedStart))?;
-        let from = lineage.latest_for(config).map(|(_, slot)| slot);
-        let ((into, freed), size_before) = (lineage.vacancy(from), lineage.size());
-        let (slots, room) = (Slots { from, into: wanted.map(|_| into) }, self.snapshots().room(freed));
-        let request = request.with_snapshots(slots, wanted.map(|wanted| (wanted, room)));
-        let outcome = self.ask(&mut worker, &request)?;
-        if slots != Slots::default()
-            && let Some(failure) = early_end(&outcome)
-        {
-            self.snapshots().size -= size_before;
-            drop(worker);
-            return if from.is_some() { self.confirm_early_end(failure, request) } else { Ok(outcome) };
-        }
-        let taken = outcome.executables.snapshot.clone().transpose().unwrap_or_else(|reason| {
-            self.snapshots().obstacle.get_or_insert(reason);
-            None
-        });
-        lineage.update(slots, config, taken);
-        let (seed, is_first) = (seed_of_run(config), self.snapshots().taken_by.is_empty());
-        self.snapshots().taken_by.extend(taken.map(|_| seed));
-        if taken.is_some() && is_first {
-            // The end of a run can change what no snapshot contains, such as a real file that the test has created.
-            let again = self.ask(&mut worker, &request.with_snapshots(Slots { from: Some(into), into: None }, None))?;
-            if (again.trace, &again.failure) != (outcome.trace, &outcome.failure) {
-                let how = again.failure.map_or_else(|| "another trace".to_owned(), |it| format!("this failure: {it}"));
-                self.give_up_snapshots(format!("a run that continued from its own snapshot had {how}"));
-            }
-        }
-        if self.snapshots().count_run(from.map(|_| seed), size_before, lineage.size()) {
-            self.release(worker, lineage);
-        }
-        Ok(outcome)
-    }
-
-    /// Repeats a continued run from zero, because its process has crashed or hung.
-    fn confirm_early_end(&self, failure: &Failure, request: RunRequest) -> Result<RunOutcome, String> {
-        let outcome = self.run_from_zero(&request.with_snapshots(Slots::default(), None))?;
-        if early_end(&outcome).is_none() {
-            self.give_up_snapshots(format!("a run that continued from a snapshot had this failure: {failure}"));
-        }
-        Ok(outcome)
-    }
-}
-
-/// Returns the failure of a run whose process has ended before it.
-fn early_end(outcome: &RunOutcome) -> Option<&Failure> {
-    outcome.failure.as_ref().filter(|failure| matches!(failure.cause, Cause::Crashed { .. } | Cause::Hung { .. }))
 }
 
 impl Runner<'_> {

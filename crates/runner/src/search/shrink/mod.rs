@@ -25,8 +25,10 @@ pub(in crate::search) use faults::with;
 
 use std::time::Duration;
 
+use super::corpus::is_continuation;
 use super::padding::Padding;
 use super::runner::Runner;
+use super::starts::seed_of_run;
 use super::time_limit::TimeLimit;
 use tumult_base::{Seed, VecMap};
 use tumult_runtime::runtime::Failure;
@@ -105,7 +107,7 @@ pub(super) fn shrink(
     }
     shrinker.drop_faults();
     shrinker.drop_pairs();
-    if config.search.redraws.iter().any(|redraw| redraw.time().is_some()) {
+    if is_continuation(config) {
         shrinker.splice();
     }
     shrinker.drop_redraws();
@@ -118,7 +120,7 @@ pub(super) fn shrink(
     shrinker.merge_faults();
     shrinker.drop_processes();
     shrinker.tighten_faults();
-    shrinker.finish()
+    shrinker.finish(seed_of_run(config))
 }
 
 /// Wraps a failing run without shrinking it, because it was shrunk before. `first` is the recorded outcome of that run.
@@ -134,7 +136,7 @@ pub(super) fn without_shrinking(
     let same = outcome.failure.as_ref().is_some_and(|f| f.signature() == failure.signature());
     let (faults, operations) = (first.plan.len(), first.workloads.iter().map(|w| w.operations).sum());
     let wall = limit.elapsed();
-    let found = first.seed;
+    let found = seed_of_run(&config);
     let (replays, cut_short, held) = (1, false, vec![]);
     same.then_some(Shrunk { config, outcome, found, faults, operations, replays, wall, cut_short, held })
 }
@@ -201,13 +203,13 @@ impl Shrinker<'_> {
         self.limit.run(&|| self.progress(), || self.runner.run_one(&self.best, true, Padding::NONE))
     }
 
-    fn finish(mut self) -> Option<Shrunk> {
+    fn finish(mut self, found: Seed) -> Option<Shrunk> {
         let (first, outcome) = (self.first, self.recorded());
         let (faults, operations) = (first.plan.len(), first.workloads.iter().map(|w| w.operations).sum());
         self.is_same(&outcome).then(|| Shrunk {
             config: self.best,
             outcome,
-            found: first.seed,
+            found,
             faults,
             operations,
             replays: self.replays,

@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::{REPLAYS, Shrinker, with};
 use tumult_base::{Redraw, Time, sort};
 use tumult_scenario::fault::{PlannedFault, When};
-use tumult_scenario::sim::SimConfig;
+use tumult_scenario::sim::{DRAWN, SimConfig};
 
 /// Number of times that the decisions after a cut are drawn.
 const SALTS: u64 = 32;
@@ -80,18 +80,18 @@ fn cuts(faults: &[PlannedFault]) -> Vec<Cut> {
 
 /// Leaves out the faults that begin from `first` to `last`, and lets the later ones begin earlier.
 fn spliced(faults: &[PlannedFault], (first, last): (Time, Time), shift: Duration) -> Vec<PlannedFault> {
-    let kept = |fault: &PlannedFault| match fault.when {
-        When::At(at) if at > last => {
+    let kept = |fault: &PlannedFault| match span(fault) {
+        Some((at, _)) if at > last => {
             Some(PlannedFault { when: When::At(Time::ZERO + at.since_start().saturating_sub(shift)), ..fault.clone() })
         }
-        When::At(at) if at >= first => None,
+        Some((at, _)) if at >= first => None,
         _ => Some(fault.clone()),
     };
     faults.iter().filter_map(kept).collect()
 }
 
-/// Returns the beginning and the end of a fault that waits for no condition.
+/// Returns the beginning and the end of a drawn fault that waits for no condition.
 fn span(fault: &PlannedFault) -> Option<(Time, Time)> {
     let When::At(at) = fault.when else { return None };
-    Some((at, at + fault.lasts.unwrap_or_default()))
+    fault.id.starts_with(DRAWN).then(|| (at, at + fault.lasts.unwrap_or_default()))
 }
