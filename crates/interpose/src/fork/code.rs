@@ -10,6 +10,7 @@ use std::fs::File;
 use std::io;
 use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
+use std::sync::OnceLock;
 
 use super::SharedMemory;
 use crate::{Mapping, for_each_mapping};
@@ -23,6 +24,8 @@ const FAULT_AROUND_BYTES: usize = 64 << 10;
 const START_OF_MAPPING: usize = 1;
 /// Loads pages, since Linux 5.14. It fails where nothing is mapped.
 pub(super) const MADV_POPULATE_READ: i32 = 22;
+
+static REPORTED: OnceLock<SharedMemory> = OnceLock::new();
 
 /// The code that forked processes have executed.
 #[derive(Debug)]
@@ -39,8 +42,18 @@ impl PremappedCode {
     /// # Errors
     /// Fails if `/proc/self/mem` cannot be opened, or the kernel refuses memory.
     pub fn new() -> io::Result<Self> {
-        let memory = File::options().write(true).open("/proc/self/mem")?;
-        Ok(Self { reported: SharedMemory::new((1 + ADDRESSES_MAX) * WORD)?, memory })
+        let reported = SharedMemory::new((1 + ADDRESSES_MAX) * WORD)?;
+        Self::with(*REPORTED.get_or_init(|| reported))
+    }
+
+    fn with(reported: SharedMemory) -> io::Result<Self> {
+        Ok(Self { reported, memory: File::options().write(true).open("/proc/self/mem")? })
+    }
+
+    /// Returns the list of the worker from which this process descends.
+    #[cfg(answers_libc)]
+    pub(super) fn inherited() -> Option<Self> {
+        Self::with(*REPORTED.get()?).ok()
     }
 
     /// Reports the code that this process has executed, to the process that has forked it.

@@ -11,6 +11,7 @@ use std::os::fd::FromRawFd as _;
 use std::os::unix::process::parent_id;
 use std::sync::atomic::{AtomicI32, AtomicU32, Ordering};
 
+use super::PremappedCode;
 use super::child::{self, ANSWERS, Answer, EXITS_CHANGED, NEW_PROCESS, ORDERS, PANICKED, continue_signal};
 use crate::real;
 
@@ -78,11 +79,14 @@ pub unsafe fn take(state: &mut dyn OuterState) -> io::Result<Side> {
 
 /// Copies the snapshot at each request of the worker, and returns in the copy.
 fn serve(state: &mut dyn OuterState, requests: &libc::sigset_t) -> io::Result<()> {
+    let mut code = PremappedCode::inherited();
     loop {
         // SAFETY: the set is initialised, and no details are requested.
         if unsafe { libc::sigwaitinfo(requests, std::ptr::null_mut()) } < 0 {
             continue;
         }
+        // The run that has taken the snapshot has ended by now, and may have reported its code.
+        code.take().inspect(|code| code.map(|_| ()));
         state.copy()?;
         // SAFETY: a snapshot has no other thread.
         let Some(copy) = unsafe { split() }? else { return state.adopt() };
