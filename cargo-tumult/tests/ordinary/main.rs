@@ -7,6 +7,7 @@ mod instrumented;
 mod kinds;
 mod options;
 mod programs;
+mod starts;
 mod stress;
 mod tokens;
 mod verdicts;
@@ -39,6 +40,9 @@ static PACKAGE: LazyLock<PathBuf> = LazyLock::new(|| {
         ("tests/signals.rs", include_str!("suite/signals.rs")),
         ("kinds/Cargo.toml", "[package]\nname = 'kinds'\nedition = '2024'\n[workspace]\n"),
         ("kinds/tests/kinds.rs", kinds::SOURCE),
+        ("early/Cargo.toml", "[package]\nname = 'early'\nedition = '2024'\n[workspace]\n"),
+        ("early/tests/early.rs", include_str!("suite/early.rs")),
+        ("early/early.c", include_str!("suite/early.c")),
         ("tests/other.rs", "mod planted { #[test] fn is_broken() {} }"),
     ] {
         fs::create_dir_all(folder.join(path).parent().unwrap()).unwrap();
@@ -222,7 +226,7 @@ fn hang_is_flaky_and_replays_with_the_options_of_its_search() {
 #[test]
 fn shares_of_the_seeds_are_merged() {
     let user = User::new("shares");
-    let test = "cargo tumult test --lib orders sleeps missing_call --seeds 12";
+    let test = "cargo tumult test --lib orders sleeps missing_call --seeds 30";
     let whole = user.run(test);
     for share in 1..=2 {
         user.run(&format!("TUMULT_SHARD={share}/2 TUMULT_OUT=\"$OWN/machines/{share}\" {test}"));

@@ -7,7 +7,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::Time;
+use super::{Seed, Time};
 
 /// The period in which the seed makes the decisions of one kind.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -139,6 +139,11 @@ impl Redraw {
     /// Returns the virtual time, unless it stands for the end of the start-up.
     pub fn time(&self) -> Option<Time> {
         Some(self.at).filter(|at| *at != Self::AFTER_START_UP)
+    }
+
+    /// Returns the seed that users know a run by: the one that takes over after the start-up, or else the `first`.
+    pub fn seed_of_run(first: Seed, redraws: &[Self]) -> Seed {
+        redraws.iter().rfind(|redraw| redraw.time().is_none()).map_or(first, |redraw| Seed(redraw.salt))
     }
 }
 

@@ -62,6 +62,11 @@ impl Variation {
         Self::KINDS.into_iter().map(|kind| kind(fired.hit)).find(|it| it.parts().0 == fired.site)
     }
 
+    /// Returns whether it changes the arguments or the variables of the program. The others apply once it is loaded.
+    pub const fn changes_inputs(self) -> bool {
+        matches!(self, Self::Test(_) | Self::TestThreads(_) | Self::Variable(_))
+    }
+
     /// Describes the kind in a report.
     pub const fn words(self) -> &'static str {
         match self {
@@ -89,6 +94,14 @@ impl Choices {
     #[doc(hidden)]
     pub fn variations(&self) -> Vec<Variation> {
         self.buggify.iter().flatten().filter_map(Variation::of).collect()
+    }
+
+    /// Returns the choices that also apply to a start-up whose random decisions are left to its seed.
+    #[doc(hidden)]
+    pub fn of_start_up(&self) -> Self {
+        let inputs: Vec<_> = self.variations().into_iter().filter(|it| it.changes_inputs()).collect();
+        let Self { edges, absent, workloads, branch, .. } = self.clone();
+        Self { edges, absent, workloads, branch, ..Self::varied(&inputs) }
     }
 
     /// Returns the only hits that may fire; `None` if the seed decides.

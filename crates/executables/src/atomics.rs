@@ -17,7 +17,7 @@ use crate::stacks::atomic_operations;
 use crate::thread::Thread;
 use crate::tracee::Registers;
 
-const INT3: u8 = 0xcc;
+pub(crate) const INT3: u8 = 0xcc;
 /// Number of executions of an instruction at which threads can switch, and of those that become steps. In unoptimised code, all
 /// values of a type share one instruction.
 const VISITS_MAX: u32 = 200;

@@ -15,6 +15,10 @@ use crate::thread::Thread;
 
 /// The factor by which the hooks of an instrumented build slow code down, roughly.
 const SLOWDOWN: u64 = 10;
+/// The CPU time after which a computation beside other threads gets an instrumented build.
+const SHORT_LIMIT: Duration = Duration::from_secs(2);
+/// The same for a run that repeats a failing one, which may have kept the limit narrowly.
+const REPEATED_LIMIT: Duration = Duration::from_secs(8);
 
 /// The work of a thread since the last system call that has [ended](Thread::computes_beyond) a computation.
 #[derive(Default)]
@@ -70,7 +74,9 @@ impl Thread {
     }
 
     fn short_limit(&self) -> Option<Duration> {
-        runtime::current().executables.borrow().short_limit.filter(|_| self.may_wait_for_others())
+        let run = runtime::current().executables.borrow();
+        let limit = if run.is_repeated { REPEATED_LIMIT } else { SHORT_LIMIT };
+        (run.may_instrument && self.may_wait_for_others()).then_some(limit)
     }
 
     /// Warns of a thread that has `computed` for long, and fails the run at the limit of the watchdog. Call it after each `step`.

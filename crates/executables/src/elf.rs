@@ -50,6 +50,11 @@ pub(crate) struct Segment {
 }
 
 impl Elf {
+    /// Returns the end of its last segment.
+    pub(crate) fn len_in_memory(&self) -> usize {
+        self.segments.iter().map(|segment| segment.address + segment.len).max().unwrap_or(0)
+    }
+
     /// Reads the headers of a file for x86-64.
     pub(crate) fn read(file: File) -> io::Result<Self> {
         let start = read_up_to(&file, 0, size_of::<FileHeader64<LE>>())?;

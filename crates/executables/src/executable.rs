@@ -138,6 +138,7 @@ impl Found {
         let arguments = [self.path.as_bytes()].into_iter().chain(others).map(<[u8]>::to_vec).collect();
         let program = Program::open(proxy, (libc::AT_FDCWD, &self.path), arguments, proxy.environment())?;
         loader::load(&thread.process, proxy, &program, &thread.context)?;
+        thread.begin_start_up(&program)?;
         if let Some(directory) = &self.invocation.directory {
             let address = thread.context.registers.get().rsp as usize - directory.len() - 1;
             thread.process.store(address, directory.as_bytes())?;

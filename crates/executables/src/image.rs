@@ -27,6 +27,13 @@ pub(crate) struct Launch {
     pub(crate) auxiliary: Vec<[u64; 2]>,
 }
 
+impl Launch {
+    /// Returns an entry of the auxiliary vector, or 0.
+    pub(crate) fn auxiliary_value(&self, key: u64) -> usize {
+        self.auxiliary.iter().find(|[its_key, _]| *its_key == key).map_or(0, |[_, value]| *value as usize)
+    }
+}
+
 pub(crate) struct Image {
     pub(crate) tracee: Tracee,
     pub(crate) space: RefCell<Space>,

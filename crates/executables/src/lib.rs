@@ -12,6 +12,7 @@
 //! - `process`: a process, as the handlers see it
 //! - `image`, `space`, `ranges`: its address space, in which the simulator chooses every address
 //! - `loader`: maps the executable and builds its stack, in place of the kernel
+//! - `start_up`: the part of an ordinary program's run that all its seeds share
 //! - `thread`: the loop of a proxy
 //! - `calls`: the system calls that only executables make
 //! - `vdso`: reads of the clocks without a call
@@ -92,6 +93,8 @@ mod spawned;
 mod spins;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod stacks;
+#[cfg(all(answers_libc, target_arch = "x86_64"))]
+mod start_up;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]
 mod thread;
 #[cfg(all(answers_libc, target_arch = "x86_64"))]

@@ -91,10 +91,9 @@ fn pointers(start: usize, strings: &[u8]) -> Vec<u64> {
 fn map_file(process: &Process, elf: &Elf) -> io::Result<usize> {
     let mut base = 0;
     if elf.is_position_independent {
-        let len = elf.segments.iter().map(|segment| segment.address + segment.len).max().unwrap_or(0);
         let alignment =
             elf.segments.iter().map(|it| it.alignment).filter(|it| it.is_power_of_two()).fold(PAGE, usize::max);
-        let room = Pages { address: 0, len: len + alignment - PAGE };
+        let room = Pages { address: 0, len: elf.len_in_memory() + alignment - PAGE };
         base = process.map(room, libc::PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, None)?.next_multiple_of(alignment);
     }
     for segment in &elf.segments {

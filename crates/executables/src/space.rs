@@ -112,6 +112,10 @@ impl Space {
         Ok(())
     }
 
+    pub(crate) const fn has_heap(&self) -> bool {
+        self.heap_end > HEAP.start
+    }
+
     /// Behaves like the system call `brk`: returns the new end of the heap, or the old one if it cannot be moved.
     pub(crate) fn move_heap_end(&mut self, tracee: &Tracee, end: usize) -> usize {
         if HEAP.contains(&end) {

@@ -1,6 +1,6 @@
 //! The loop of a proxy: it lets its thread of the executable run, and handles each stop.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::ffi::{c_int, c_long};
 use std::io;
 use std::rc::Rc;
@@ -17,6 +17,7 @@ use crate::instrumentation;
 use crate::overdue;
 use crate::process::Process;
 use crate::stacks::InspectedThread;
+use crate::start_up::StartUp;
 use crate::tracee::{Context, Registers, STOP, Stop};
 
 /// The length of the instruction `syscall`.
@@ -35,12 +36,15 @@ pub(crate) struct Thread {
     pub(crate) first_stack: Cell<u64>,
     /// Whether it has used up the free edges of an instrumented build.
     pub(crate) has_computed: Cell<bool>,
+    /// Set during the start-up of an ordinary program.
+    pub(crate) start_up: RefCell<Option<StartUp>>,
 }
 
 impl Thread {
     pub(crate) const fn new(process: Rc<Process>, proxy: Proxy, context: Rc<Context>) -> Self {
         let (end_word, robust_list, first_stack) = (Cell::new(0), Cell::new(0), Cell::new(0));
-        Self { process, proxy, context, end_word, robust_list, first_stack, has_computed: Cell::new(false) }
+        let (has_computed, start_up) = (Cell::new(false), RefCell::new(None));
+        Self { process, proxy, context, end_word, robust_list, first_stack, has_computed, start_up }
     }
 
     /// Runs the thread until it is dismissed. If the whole machine ends, this never returns.
@@ -94,6 +98,9 @@ impl Thread {
             self.prepare_hooks()?;
             self.prepare_breakpoints()?;
             let stop = self.process.image().clocks().during(&self.proxy, || self.compute(work))?;
+            if self.may_end_start_up(&stop)? {
+                continue;
+            }
             match stop {
                 Stop::Call(instrumentation::CALL) => {
                     if self.is_out_of_fuel() {

@@ -11,6 +11,7 @@ use std::ptr::NonNull;
 use object::elf;
 use object::pod::bytes_of_slice;
 use tumult_linux::remote::{Pages, Proxy};
+use tumult_runtime::runtime;
 
 use crate::confinement::CLOCKS;
 use crate::space::{PAGE, map_at};
@@ -221,8 +222,9 @@ impl Clocks {
         // The library does not carry nanoseconds over to seconds.
         let ticks = (999_999_999 - wall.nanoseconds.max(monotonic.nanoseconds)).checked_div(tick_ns);
         let limit = ticks.unwrap_or(i64::MAX).min(now.reads.into()).cast_unsigned();
-        // Only a system call shows the line that reads a clock.
-        let limit = if tumult_linux::steps::are_wanted() { 0 } else { limit };
+        // Only a system call shows the line that reads a clock, and ends the start-up of an ordinary program.
+        let is_loading = runtime::current().executables.borrow().loading.is_some();
+        let limit = if is_loading || tumult_linux::steps::are_wanted() { 0 } else { limit };
         let before = Readings { wall, monotonic, limit, tick_ns, tick_us: tick_ns / 1_000 };
         // SAFETY: the page is mapped until `self` is dropped, and the processes that share it are stopped.
         unsafe { self.0.write_volatile(before) };

@@ -142,7 +142,7 @@ pub const ANSWERED: bool = linux::ANSWERED;
 static HAS_ONLY_EXECUTABLES: AtomicBool = AtomicBool::new(false);
 
 /// Returns whether [`simulate_only_executables`] was called.
-pub fn simulates_only_executables() -> bool {
+pub fn has_only_executables() -> bool {
     HAS_ONLY_EXECUTABLES.load(Ordering::Relaxed)
 }
 

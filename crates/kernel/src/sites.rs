@@ -48,6 +48,8 @@ pub struct Sites {
     early: Option<Box<Chance>>,
     /// Whether threads are suspended at atomic operations, if the test has decided that.
     pub suspends_threads: Option<bool>,
+    /// Whether the run repeats one that needs such a suspension.
+    pub repeats_suspension: bool,
     /// Changes the draws about these suspensions when the run branches; 0 until then.
     pub salt: u64,
     /// The stalls of threads at the start of their turns.
@@ -81,6 +83,7 @@ impl Sites {
             wakes_early: Probability::new(WAKES_EARLY).expect("it is within 0..=1"),
             early: None,
             suspends_threads: None,
+            repeats_suspension: false,
             salt: 0,
             stalls: None,
             splits_writes: false,
@@ -155,11 +158,6 @@ impl Sites {
         }
         let chance = self.early.get_or_insert_with(|| Box::new(Chance::new(&self.key, EARLY_WAKE)));
         chance.draw(EARLY_WAKE, self.wakes_early, Some(by), self.chosen.as_deref(), &mut self.fired)
-    }
-
-    /// Returns whether the run repeats one that needs the suspension of a thread.
-    pub fn repeats_suspension(&self) -> bool {
-        self.chosen.iter().flatten().any(|fired| fired.site == SUSPENSION)
     }
 
     /// Returns whether a thread of a process may be suspended where that was drawn, and records the suspension.

@@ -208,7 +208,10 @@ impl runtime::UnmodifiedPrograms for Programs {
 
     fn redraw(&self, salt: u64) {
         for process in self.processes.borrow().iter().filter_map(Weak::upgrade) {
-            process.machine.salt.set(Some(salt));
+            if process.is_first() {
+                process.machine.salt.set(Some(salt));
+                process.machine.suspensions.redraw(salt);
+            }
             process.choices.update(|choices| choices.below(salt));
             process.threads.borrow().iter().for_each(|thread| thread.choices.update(|choices| choices.below(salt)));
         }

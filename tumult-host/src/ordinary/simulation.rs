@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::time::Duration;
 
 use tumult_base::Variation;
 use tumult_sim::process::{self, OrdinaryFault, OrdinaryMachine};
@@ -18,10 +17,6 @@ const AFTER_MESSAGE: [&str; 6] =
     ["thread '", "note: run with `RUST_BACKTRACE", "stack backtrace:", "test ", "failures:", "FAILED"];
 /// The last line of a harness that has not found the test. It exits with 0.
 const NO_TEST: &str = "test result: ok. 0 passed; 0 failed; 0 ignored; 0 measured;";
-/// The CPU time after which a computation beside other threads gets an instrumented build.
-const SHORT_LIMIT: Duration = Duration::from_secs(2);
-/// The same for a run that repeats a failing one, which may have kept the limit narrowly.
-const REPEATED_LIMIT: Duration = Duration::from_secs(8);
 
 /// The machine of a request.
 #[derive(Debug)]
@@ -80,8 +75,7 @@ fn declare(sim: &mut Sim, request: &Request, machine: &Machine) -> Process {
     let process = sim.client(name, request.user.iter().fold(command, process::Command::user));
     sim.ordinary_machine(process, &machine.ordinary);
     sim.apply_variations(process);
-    let limit = if sim.is_repeated() { REPEATED_LIMIT } else { SHORT_LIMIT };
-    sim.inner().executables.borrow_mut().short_limit = (request.may_instrument && !request.is_group()).then_some(limit);
+    sim.inner().executables.borrow_mut().may_instrument = request.may_instrument && !request.is_group();
     sim.inner().executables.borrow_mut().scans.clone_from(&machine.scans);
     if request.is_test {
         sim.protect_root_folder(process);

@@ -92,7 +92,7 @@ mod planted {
     #[test]
     #[cfg(feature = "more")]
     fn waits_forever_at_times() {
-        if std::collections::HashSet::from([0, 1]).into_iter().next() == Some(0) {
+        if std::collections::HashSet::from([0, 1, 2]).into_iter().next() == Some(0) {
             loop {
                 thread::sleep(Duration::from_secs(1));
             }

@@ -241,7 +241,7 @@ impl Clock {
     }
 
     /// Moves the wall clock by `ns`, forward or back.
-    pub(crate) fn step(&mut self, ns: i64) {
+    pub fn step(&mut self, ns: i64) {
         self.wall_offset_ns += i128::from(ns);
     }
 

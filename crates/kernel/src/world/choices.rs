@@ -18,8 +18,24 @@ impl World {
     /// # Errors
     /// Returns the first name that belongs to no process.
     pub fn choose(&mut self, choices: &Choices) -> Result<(), String> {
+        self.choose_draws(choices)?;
+        self.plan_branch(choices.branch);
+        // The run does not wait for absent client processes.
+        let is_absent = |process: &Process| choices.absent.iter().any(|name| *name == *process.name);
+        self.clients_left -= self.processes.iter().filter(|(_, p)| p.is_client && is_absent(p)).count();
+        Ok(())
+    }
+
+    /// Applies the `choices` about messages, sites and the order of tasks from now on, unless the run has branched.
+    ///
+    /// # Errors
+    /// Same as for [`choose`](Self::choose).
+    pub fn choose_draws(&mut self, choices: &Choices) -> Result<(), String> {
         if let Some(unknown) = choices.names().find(|name| self.processes.named(name).is_none()) {
             return Err(unknown.to_owned());
+        }
+        if self.branched {
+            return Ok(());
         }
         let id = |name: &str| self.processes.named(name).expect("checked above");
         let messages =
@@ -36,10 +52,6 @@ impl World {
             self.core.queue.push(from.max(self.core.now), Pending::DrawnOrder);
             self.core.queue.push(until.max(self.core.now), Pending::FixedOrder);
         }
-        self.plan_branch(choices.branch);
-        // The run does not wait for absent client processes.
-        let is_absent = |process: &Process| choices.absent.iter().any(|name| *name == *process.name);
-        self.clients_left -= self.processes.iter().filter(|(_, p)| p.is_client && is_absent(p)).count();
         Ok(())
     }
 

@@ -41,7 +41,7 @@ pub fn prepare() {
 /// have that effect.
 fn are_on() -> bool {
     let are_fixed = original_static(&ARE_ADDRESSES_FIXED).load(Ordering::Relaxed);
-    runtime::with(|w| w.sites.suspends_threads.unwrap_or_else(|| are_fixed || w.sites.repeats_suspension()))
+    runtime::with(|w| w.sites.suspends_threads.unwrap_or(are_fixed || w.sites.repeats_suspension))
 }
 
 /// The kinds of plain accesses to memory.
@@ -118,7 +118,7 @@ fn on_access(place: usize, address: usize, access: Access) {
 
 /// Returns whether the thread of an executable could be suspended before its next system call.
 pub(crate) fn watches_remote(me: &Thread) -> bool {
-    me.machine().suspensions.odds.are_positive() && watch::is_worthwhile(me)
+    me.machine().suspensions.odds.get().are_positive() && watch::is_worthwhile(me)
 }
 
 /// Behaves like [`before_access`] for the thread of an executable, whose hooks report only a sample of the accesses.
@@ -132,7 +132,7 @@ pub(crate) fn before_remote_atomic(me: &'static Thread, place: usize, address: u
 }
 
 fn visit_remote(me: &'static Thread, action: Action, place: usize, address: usize) {
-    me.machine().suspensions.odds.salt.set(runtime::with(|w| w.sites.salt));
+    me.machine().suspensions.follow_branch();
     me.watch.renew();
     visit(me, Point { action, address, instruction: place as u32, stack: 0 });
     if me.watch.is_ending.get() {
@@ -190,7 +190,7 @@ fn is_of_process(me: &Thread, code: usize) -> bool {
 fn visit(me: &'static Thread, point: Point) -> bool {
     let suspensions = &me.machine().suspensions;
     let (place, visits) = me.watch.count_visit(&point);
-    let draws = suspensions.odds.at(place, visits);
+    let draws = suspensions.odds.get().at(place, visits);
     if let Action::Atomic(_) = point.action {
         stalls::may_stall_at_atomic(me, draws.name(), visits, point.action.words());
     }

@@ -4,8 +4,6 @@
 //! same point, and a race that needs a hundred writers to be halfway through is as likely as one that needs a single
 //! writer. The decisions depend on the seed alone, and not on earlier runs or on other decisions.
 
-use std::cell::Cell;
-
 use super::Action;
 use tumult_base::{Counter, scale_draw};
 
@@ -30,11 +28,11 @@ const AIMS: u64 = 1;
 const PICK: u64 = 2;
 
 /// The decisions of one incarnation of a process.
-#[derive(Debug)]
+#[derive(Clone, Copy, Debug)]
 pub(super) struct Odds {
     draws: Counter,
     /// Differs between the branches of a run.
-    pub(super) salt: Cell<u64>,
+    salt: u64,
     rarity: Option<u64>,
     /// Whether threads whose access another thread contests stay suspended longest. Otherwise only ranks count, so that
     /// each order remains possible.
@@ -45,7 +43,17 @@ impl Odds {
     pub(super) fn new(draws: Counter, are_positive: bool) -> Self {
         let rarity =
             RARITIES[scale_draw(draws.draw(0, RARITY), RARITIES.len() as u64) as usize].filter(|_| are_positive);
-        Self { draws, salt: Cell::new(0), rarity, aims: scale_draw(draws.draw(0, AIMS), 4) > 0 }
+        Self { draws, salt: 0, rarity, aims: scale_draw(draws.draw(0, AIMS), 4) > 0 }
+    }
+
+    /// Returns the odds of the same process for another seed.
+    pub(super) fn redrawn(self, salt: u64, are_positive: bool) -> Self {
+        Self::new(self.draws.below(salt), are_positive)
+    }
+
+    /// Returns the odds for the branch of a run that has this `salt`.
+    pub(super) const fn salted(self, salt: u64) -> Self {
+        Self { salt, ..self }
     }
 
     /// Returns whether any thread can be suspended.
@@ -55,7 +63,7 @@ impl Odds {
 
     /// Returns the decisions about a thread's visit of a place, counted from 1.
     pub(super) fn at(&self, place: u64, visit: u64) -> Draws {
-        Draws { of_place: self.draws.below(place ^ self.salt.get()), visit, rarity: self.rarity }
+        Draws { of_place: self.draws.below(place ^ self.salt), visit, rarity: self.rarity }
     }
 
     /// Returns the draw that picks a ready thread for the `number`th time.

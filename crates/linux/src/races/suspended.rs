@@ -27,7 +27,7 @@ const TURNS_MAX: u64 = 4096;
 /// The suspended threads of a machine.
 #[derive(Debug)]
 pub(crate) struct Suspensions {
-    pub(super) odds: Odds,
+    pub(super) odds: Cell<Odds>,
     /// In the order of their suspension.
     threads: RefCell<Vec<Suspended>>,
     phase: Cell<Phase>,
@@ -82,7 +82,18 @@ enum Standing {
 impl Suspensions {
     pub(crate) fn new(draws: Counter) -> Self {
         let (threads, is_any_due, picks) = Default::default();
-        Self { odds: Odds::new(draws, super::are_on()), threads, phase: Cell::new(Phase::Idle), is_any_due, picks }
+        let odds = Cell::new(Odds::new(draws, super::are_on()));
+        Self { odds, threads, phase: Cell::new(Phase::Idle), is_any_due, picks }
+    }
+
+    /// Draws again how often threads are suspended, and where.
+    pub(crate) fn redraw(&self, salt: u64) {
+        self.odds.update(|odds| odds.redrawn(salt, super::are_on()));
+    }
+
+    /// Lets the draws differ if the run has branched.
+    pub(super) fn follow_branch(&self) {
+        self.odds.update(|odds| odds.salted(runtime::with(|w| w.sites.salt)));
     }
 
     pub(super) fn is_any_suspended(&self) -> bool {
@@ -105,7 +116,7 @@ impl Suspensions {
         let hit = Fired::hit_of_suspension(me.number, draws.name());
         let is_allowed = self.can_suspend(me) && runtime::with(|w| w.allows_suspension(me.process.id, hit));
         if is_allowed {
-            let standing = match (self.odds.aims, self.contest(&point)) {
+            let standing = match (self.odds.get().aims, self.contest(&point)) {
                 (true, true) => Standing::Contested,
                 (true, false) if me.watch.has_started_thread.get() => Standing::Starting,
                 _ => Standing::Uncontested,
@@ -156,7 +167,7 @@ impl Suspensions {
         let mut is_contested = false;
         for other in self.threads.borrow_mut().iter_mut().filter(|other| other.point.conflicts_with(point)) {
             is_contested = true;
-            if matches!(other.standing, Standing::Starting | Standing::Uncontested) && self.odds.aims {
+            if matches!(other.standing, Standing::Starting | Standing::Uncontested) && self.odds.get().aims {
                 other.standing = Standing::Contested;
             }
         }
@@ -231,7 +242,7 @@ fn interleave(run: &Run, machine: &Machine) {
             continue;
         }
         let prefers_ready = all.phase.get() != Phase::Ending && !all.is_any_due();
-        if !(prefers_ready && poll_any(run, machine.id, all.odds.pick(all.picks.replace(all.picks.get() + 1)))) {
+        if !(prefers_ready && poll_any(run, machine.id, all.odds.get().pick(all.picks.replace(all.picks.get() + 1)))) {
             if !run.world.borrow().core.tasks.row(first.task()).ready {
                 all.remove(first);
             }

@@ -159,7 +159,7 @@ fn begin_stretch(me: &Thread) {
 fn may_watch(me: &Thread) {
     let (watch, suspensions) = (&me.watch, &me.machine().suspensions);
     let can_stall = stalls::can_stall_in_turn(me);
-    if !can_watch(me) || !(can_stall || suspensions.odds.are_positive()) {
+    if !can_watch(me) || !(can_stall || suspensions.odds.get().are_positive()) {
         return;
     }
     let number = watch.stretches.replace(watch.stretches.get() + 1);
@@ -167,7 +167,7 @@ fn may_watch(me: &Thread) {
     let is_sampled = scale_draw(draw, number.min(FULL_STRETCHES * RAREST_STRETCHES)) < FULL_STRETCHES;
     if (is_sampled || suspensions.is_any_suspended()) && (can_stall || is_worthwhile(me)) {
         watch.budget.set(BUDGET << draw.trailing_zeros().min(DOUBLINGS_MAX));
-        suspensions.odds.salt.set(runtime::with(|w| w.sites.salt));
+        suspensions.follow_branch();
         watch.renewals.set(0);
         watch.ignored.set(0);
         watch.is_passive.set(false);

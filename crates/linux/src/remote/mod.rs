@@ -95,12 +95,16 @@ pub fn start(
     let main = move || {
         let me = thread::me().expect("a proxy is a simulated thread");
         me.process.family.proxies.set(1);
-        tumult_interpose::outside(|| wait::sleep_ns(scale_draw(me.draw(), START_NS_MAX), "the start of its program"));
+        tumult_interpose::outside(|| delay_start(me));
         proxy::run(main);
         // The machine would end with this thread.
         tumult_interpose::outside(|| wait::until(me, "the end of all threads", None, |_| None::<()>));
     };
     thread::start_process(Box::new(main), &[], environment, false, Some(remote))
+}
+
+fn delay_start(me: &thread::Thread) {
+    wait::sleep_ns(scale_draw(me.draw(), START_NS_MAX), "the start of its program");
 }
 
 /// Starts one more process on the machine of the calling task, like `docker exec`: it has no parent there, and inherits

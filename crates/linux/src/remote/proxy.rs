@@ -7,6 +7,7 @@ use std::rc::Rc;
 use tumult_base::Site;
 use tumult_interpose as interpose;
 use tumult_kernel::time::Clock;
+use tumult_runtime::runtime::executables::Loading;
 use tumult_runtime::runtime::steps::Act;
 use tumult_runtime::runtime::{self, Cause};
 
@@ -176,6 +177,14 @@ impl Proxy {
     /// Returns whether the process is the first of an ordinary machine.
     pub fn is_ordinary_program(&self) -> bool {
         self.0.process.is_first() && self.0.machine().ordinary.is_some()
+    }
+
+    /// Waits for the end of the start-up of an ordinary program, and then for a drawn time, as at any start.
+    pub fn await_start(&self) {
+        let executables = &runtime::current().executables;
+        executables.borrow_mut().loading = Some(Loading::Done(self.0.task()));
+        wait::until(self.0, "the end of the start-up", None, |_| executables.borrow().loading.is_none().then_some(()));
+        super::delay_start(self.0);
     }
 
     /// Lets the time of a computation pass. Other threads may run meanwhile.

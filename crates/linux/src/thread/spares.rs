@@ -52,7 +52,7 @@ fn loaded() -> u64 {
 pub(crate) fn prepare() {
     let Some(end) = ThreadEnd::get().filter(|_| !handover::is_by_futex()) else { return };
     LOADED.get_or_init(loaded);
-    let count = if tumult_interpose::simulates_only_executables() { COUNT_FOR_EXECUTABLES } else { COUNT };
+    let count = if tumult_interpose::has_only_executables() { COUNT_FOR_EXECUTABLES } else { COUNT };
     let sizes = stacks::sizes().into_iter().flat_map(|size| std::iter::repeat_n(size, count));
     let spares: Vec<_> = sizes.filter_map(|size| Spare::start(size, end)).collect();
     for spare in &spares {

@@ -372,8 +372,8 @@ pub(super) fn settings_of_token(config: &SimConfig) -> Option<SimConfig> {
 }
 
 fn with_faults(config: &SimConfig, plan: Option<Plan>, style: Style) -> SimConfig {
-    let (redraws, disk) = (config.search.redraws.clone(), config.search.disk);
-    let search = SearchOptions { style, redraws, disk, ..SearchOptions::default() };
+    let SearchOptions { redraws, keeps_start_up, disk, .. } = config.search.clone();
+    let search = SearchOptions { style, redraws, keeps_start_up, disk, ..SearchOptions::default() };
     SimConfig { plan, search, ..config.clone() }
 }
 

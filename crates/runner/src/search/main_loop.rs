@@ -19,7 +19,7 @@ use super::padding::Padding;
 use super::portfolio::{Portfolio, generation_len};
 use super::runner::{CaseOf, Runner, Test};
 use super::seeds::Cases;
-use super::starts::{Starts, seed_of_run};
+use super::starts::Starts;
 use super::ticker::Ticker;
 use super::token::Token;
 use super::worker::{self, SearchPosition, WorkerAction};
@@ -168,21 +168,17 @@ impl Search {
     /// Behaves like [`digest_of_case`](Self::digest_of_case) for a case that may share its start-up.
     fn digest_with_start(&self, starts: &Starts<'_>, config: &SimConfig, outcome: RunOutcome) -> RunDigest {
         starts.note(config, &outcome);
-        let seed = seed_of_run(config);
-        RunDigest {
-            seed,
-            config: (seed != config.seed).then(|| Box::new(config.clone())),
-            ..self.digest_of_case(outcome)
-        }
+        self.digest_of_case(config, outcome)
     }
 
     /// Counts one of the cases, and returns its digest.
-    pub(super) fn digest_of_case(&self, mut outcome: RunOutcome) -> RunDigest {
+    pub(super) fn digest_of_case(&self, config: &SimConfig, mut outcome: RunOutcome) -> RunDigest {
         if self.pinned_at.is_none() {
             self.state.count_run();
         }
         let files = if self.replays { std::mem::take(&mut outcome.executables.files) } else { vec![] };
-        RunDigest { files: files.into(), ..RunDigest::of(outcome) }
+        let config = (outcome.seed != config.seed).then(|| Box::new(config.clone()));
+        RunDigest { files: files.into(), config, ..RunDigest::of(outcome) }
     }
 
     pub(super) fn runner<'a>(&self, test: Test<'a>, position: SearchPosition) -> Runner<'a> {
@@ -253,7 +249,7 @@ impl Search {
         };
         if failed.is_none() {
             self.print_passing_run(runner, digests);
-            self.print_hashes(digests);
+            self.print_hashes(runner, digests);
         }
         let mut notes = surprises(digests);
         match &self.pinned_at {
@@ -280,14 +276,18 @@ impl Search {
     }
 
     /// Prints the trace hashes of a search that passed, on request. The harness would hide captured output.
-    fn print_hashes(&self, digests: &[(u64, RunDigest)]) {
+    fn print_hashes(&self, runner: &Runner<'_>, digests: &[(u64, RunDigest)]) {
         if self.logs.traces != Some(TraceOutput::Hashes) {
             return;
         }
         let test = visible(&self.subject.path);
+        let print = |text: String| drop(std::io::stderr().write_all(format!("note: {test}: {text}\n").as_bytes()));
         for (_, RunDigest { seed, trace, .. }) in digests {
-            let line = format!("note: {test}: seed {seed} passes with trace {trace}\n");
-            drop(std::io::stderr().write_all(line.as_bytes()));
+            print(format!("seed {seed} passes with trace {trace}"));
+        }
+        let continued = digests.iter().filter(|(_, digest)| runner.isolator.has_continued(digest.seed)).count();
+        if continued > 0 {
+            print(format!("{continued} of {} runs have continued from a snapshot", digests.len()));
         }
     }
 
@@ -383,7 +383,10 @@ impl Search {
 /// Returns the number and the settings of the `n`th case, by what the portfolio has learnt so far.
 fn case(starts: &Starts<'_>, portfolio: Option<&Portfolio>, n: u64) -> (u64, SimConfig) {
     let (case, config) = starts.case(n);
-    (case, portfolio.into_iter().fold(config, |config, portfolio| portfolio.settings(n, config)))
+    match portfolio {
+        Some(portfolio) => (case, portfolio.settings(n, config)),
+        None => (case, config),
+    }
 }
 
 /// Returns whether a case that does not repeat has used a snapshot, and repeats without one.

@@ -4,7 +4,7 @@
 //! they are the same for any number of jobs.
 
 use super::corpus::Corpus;
-use super::starts::seed_of_run;
+use super::starts::{after_start_up, seed_of_run};
 use tumult_base::{Key, Seed};
 use tumult_kernel::task::Schedule;
 use tumult_scenario::fault::Style;
@@ -28,6 +28,8 @@ pub(crate) enum Strategy {
     Guided,
     /// All ways of [`ROUND`].
     Portfolio,
+    /// The seeds of an ordinary test take over when its program is loaded.
+    Loaded,
 }
 
 impl Strategy {
@@ -54,6 +56,11 @@ impl Strategy {
             && let (Faults::Dense(times), ..) = ROUND[(seed.0 % ROUND.len() as u64) as usize]
         {
             config.search.style = Style::Dense(times);
+        }
+        // PCT draws its points of change at the beginning.
+        if self == Self::Loaded && !matches!(config.schedule, Schedule::Pct(_)) {
+            (config.seed, config.search.keeps_start_up) = (Seed(0), true);
+            config = after_start_up(config, seed);
         }
         config
     }

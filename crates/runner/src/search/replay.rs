@@ -3,7 +3,7 @@
 use std::str::FromStr;
 
 use super::token::{FileHashes, Token};
-use tumult_base::{Error, Kind, Seed};
+use tumult_base::{Error, Kind, Redraw, Seed};
 
 /// The test and the seed of a replay token.
 ///
@@ -63,7 +63,7 @@ impl FromStr for Replay {
             path: path.to_owned(),
             plan,
             test: token.test.clone(),
-            seed: token.seed,
+            seed: Redraw::seed_of_run(token.seed, &token.redraws),
             warnings,
             has_executables: token.files != FileHashes::default(),
         })

@@ -16,6 +16,7 @@ use super::debug;
 use super::isolation::{Isolation, Isolator, PATIENCE};
 use super::padding::Padding;
 use super::portfolio::Strategy;
+use super::starts::seed_of_run;
 use super::threads::{in_parallel, in_series};
 use super::worker::SearchPosition;
 use crate::protocols;
@@ -84,12 +85,12 @@ impl<'a> Runner<'a> {
         self.strategy.settings(seed, &self.config)
     }
 
-    /// Makes one run with these settings, in its own process if it needs one. A run that is recorded or padded
-    /// confirms another, so it never uses a snapshot.
+    /// Makes one run with these settings, in its own process if it needs one. A run that is padded, or recorded
+    /// although its settings do not ask for that, confirms another. So it never uses a snapshot.
     pub(crate) fn run_one(&self, config: &SimConfig, record: bool, padding: Padding) -> RunOutcome {
         let mut outcome = None;
         if !self.isolator.is_on() {
-            in_series(None, config.seed, &mut || {
+            in_series(None, seed_of_run(config), &mut || {
                 outcome = self.try_in_process(SimConfig { record, ..config.clone() }, padding);
                 None
             });
@@ -156,7 +157,7 @@ impl<'a> Runner<'a> {
             })
         };
         let seed_in_process =
-            |run: &Option<Claimed>| Some(run.as_ref()?.config.seed).filter(|_| !self.isolator.is_on());
+            |run: &Option<Claimed>| Some(seed_of_run(&run.as_ref()?.config)).filter(|_| !self.isolator.is_on());
         let worker = || {
             let mut kept = vec![];
             let mut finish = |run: Claimed, outcome: RunOutcome| {

@@ -84,6 +84,8 @@ pub(super) struct Snapshots {
     /// Whether any run has had executables. Other runs are short, and may depend on the addresses of the simulator's heap.
     pub(super) has_executables: bool,
     pub(super) continued_runs: u64,
+    /// Whether the test function is the library's own, and so changes nothing that a snapshot lacks.
+    pub(super) is_trusted: bool,
     /// The first reason for which runs have started from zero.
     pub(super) obstacle: Option<String>,
     previous: Option<SimConfig>,

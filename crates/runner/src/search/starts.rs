@@ -37,17 +37,18 @@ const SHARINGS: [Sharing; 2] = [
 
 /// Returns the seed that users know a run by. With a shared start-up, the seed in its settings is only that of the start.
 pub(super) fn seed_of_run(config: &SimConfig) -> Seed {
-    config.search.redraws.iter().rfind(|redraw| redraw.time().is_none()).map_or(config.seed, |redraw| Seed(redraw.salt))
+    Redraw::seed_of_run(config.seed, &config.search.redraws)
 }
 
-/// Returns the settings with the decisions of another seed. They keep the start-up if the `outcome` of a similar run allows that.
-pub(super) fn with_other_seed(mut config: SimConfig, seed: Seed, outcome: &RunOutcome) -> SimConfig {
-    if outcome.executables.can_share_start {
-        config.search.redraws.push(Redraw { at: Redraw::AFTER_START_UP, salt: seed.0 });
-    } else {
-        config.seed = seed;
-    }
+/// Returns the settings with the same start-up, and then the decisions of another seed.
+pub(super) fn after_start_up(mut config: SimConfig, seed: Seed) -> SimConfig {
+    config.search.redraws.push(Redraw { at: Redraw::AFTER_START_UP, salt: seed.0 });
     config
+}
+
+/// Returns the settings with the decisions of another seed, which `shares` the start-up or has its own.
+pub(super) fn with_other_seed(config: SimConfig, seed: Seed, shares: bool) -> SimConfig {
+    if shares { after_start_up(config, seed) } else { SimConfig { seed, ..config } }
 }
 
 /// The start-ups of the cases of one search.
@@ -100,7 +101,7 @@ impl Search {
         let case = number % CASES_MAX;
         if let Some(sharing) = SHARINGS.iter().find(|it| it.offset + case == number && !self.replays) {
             config.seed = seed_of(&self.subject.id, case - case % sharing.block_len + case / sharing.streak % STARTS);
-            config.search.redraws = vec![Redraw { at: Redraw::AFTER_START_UP, salt: seed.0 }];
+            config = after_start_up(config, seed);
         }
         config
     }

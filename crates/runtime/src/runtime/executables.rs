@@ -16,6 +16,7 @@ use super::snapshots::Snapshot;
 use super::steps::{Caller, Step, Steps};
 use super::{CodeLine, Locator};
 use tumult_base::{ProcessId, Time, Variation, VecMap};
+use tumult_kernel::task::TaskId;
 
 /// Stands for the real processor among the files of a run.
 pub const PROCESSOR: &str = "/proc/cpuinfo";
@@ -84,6 +85,15 @@ pub enum Limit {
     Watchdog(Duration),
 }
 
+/// The state of an ordinary program during its start-up, in which it is loaded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Loading {
+    /// The program has done nothing that a seed could change.
+    Begun,
+    /// The main thread, which is this task, waits for the end of the start-up.
+    Done(TaskId),
+}
+
 /// The last of equal crashes.
 #[derive(Debug)]
 struct Entry {
@@ -110,12 +120,16 @@ pub struct Executables {
     pub long_waits_ended: u64,
     /// The variations of an ordinary test.
     pub variations: Vec<Variation>,
+    /// `None` after the start-up of an ordinary test, and if it has none.
+    pub loading: Option<Loading>,
+    /// Whether an ordinary test repeats a failing run.
+    pub is_repeated: bool,
     /// The names of the tests that run in the process.
     pub tests: Vec<String>,
     /// The time of the last panic of a test's own thread.
     pub test_panicked_at: Option<Time>,
-    /// The limit for a computation beside other threads, if an instrumented build can follow.
-    pub short_limit: Option<Duration>,
+    /// Whether an instrumented build can follow, so that a computation beside other threads has a short limit.
+    pub may_instrument: bool,
     /// The CPU time that it has taken to notice and to prove waits in loops, roughly. It counts towards that limit.
     pub spin_time: Duration,
     /// Number of system calls of an ordinary test, without those of its children.

@@ -22,7 +22,10 @@ pub fn common_past(one: &SimConfig, other: &SimConfig) -> Option<Position> {
 fn of_start_up(config: &SimConfig) -> SimConfig {
     let mut search = SearchOptions { style: Style::AsIs, budgeted: false, crash_states: None, ..options(config) };
     search.redraws = search.split_redraws().0.to_vec();
-    let choices = Choices { branch: None, ..config.choices.clone() };
+    if std::mem::take(&mut search.keeps_start_up) {
+        search.inquiry.random.clear();
+    }
+    let choices = Choices { branch: None, ..config.choices_of_start_up() };
     SimConfig { plan: None, choices, search, ..config.clone() }
 }
 
@@ -33,15 +36,16 @@ fn options(config: &SimConfig) -> SearchOptions {
 
 /// Returns the time up to which the faults of two runs make no difference, or `None` if planning them already does.
 fn last_common_time(one: &SimConfig, other: &SimConfig) -> Option<Time> {
-    if options(one) != options(other) {
+    let draws = |config: &SimConfig| Choices { branch: None, ..config.choices.clone() };
+    if options(one) != options(other) || draws(one) != draws(other) {
         return None;
     }
     if one.plan == other.plan {
         return Some(Time::MAX);
     }
     let (ours, theirs) = (one.plan.as_ref()?, other.plan.as_ref()?);
-    // Features and the check of budgets depend on the whole plan.
-    if ours.len() != theirs.len() || one.search.features || one.search.budgeted {
+    // Recordings, features and the check of budgets depend on the whole plan.
+    if ours.len() != theirs.len() || one.record || one.search.features || one.search.budgeted {
         return None;
     }
     let different = ours.iter().zip(theirs).filter(|(ours, theirs)| ours != theirs);
@@ -53,7 +57,7 @@ fn last_common_time(one: &SimConfig, other: &SimConfig) -> Option<Time> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use tumult_base::{Branch, Drawn, Redraw, Seed};
+    use tumult_base::{Branch, Drawn, Redraw, Seed, Variation};
 
     fn planned(plan: &str) -> SimConfig {
         SimConfig { plan: Some(plan.parse().unwrap()), ..SimConfig::default() }
@@ -70,6 +74,18 @@ mod tests {
             assert_eq!(until(other), None, "{other}");
         }
         assert_eq!(common_past(&planned("t1 at 1s kill a"), &planned("t1 at 2s kill a")), Some(Position::STARTED));
+    }
+
+    #[test]
+    fn runs_that_keep_their_start_up_share_it_whatever_they_choose_after_it() {
+        let with = |choices: Choices| {
+            let search = SearchOptions { keeps_start_up: true, ..SearchOptions::default() };
+            common_past(&SimConfig::default(), &SimConfig { choices, search, ..SimConfig::default() })
+        };
+        assert_eq!(with(Choices { latency: Drawn::Never, ..Choices::default() }), Some(Position::STARTED));
+        assert_eq!(with(Choices::varied(&[Variation::StartTime(1), Variation::Atomics(2)])), Some(Position::STARTED));
+        assert_eq!(with(Choices::varied(&[Variation::TestThreads(2)])), None);
+        assert_eq!(with(Choices { absent: vec!["a".into()], ..Choices::default() }), None);
     }
 
     #[test]

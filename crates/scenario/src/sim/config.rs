@@ -54,6 +54,8 @@ pub struct SearchOptions {
     pub style: Style,
     /// The times from which a run that continues other runs draws with other keys, in ascending order.
     pub redraws: Vec<Redraw>,
+    /// Whether the choices leave the random decisions of the start-up to the seed, so that runs with other choices share it.
+    pub keeps_start_up: bool,
     /// Whether the run collects its features.
     pub features: bool,
     /// Set if the run collects the edges of instrumented code: the edges whose lines it looks up.
@@ -87,6 +89,13 @@ pub enum SourceLines {
     OfEvents,
     /// Also those at which the async tasks of unmodified programs wait, for the report of a hang.
     OfEventsAndWaits,
+}
+
+impl SimConfig {
+    /// Returns the choices that apply from the beginning of the run.
+    pub(super) fn choices_of_start_up(&self) -> Choices {
+        if self.search.keeps_start_up { self.choices.of_start_up() } else { self.choices.clone() }
+    }
 }
 
 impl Default for SimConfig {

@@ -4,7 +4,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::{Report, Sim};
-use tumult_base::Time;
+use tumult_base::{SUSPENSION, Time};
 use tumult_runtime::runtime::{Cause, Failure};
 use tumult_runtime::task::{Stop, Until, deadlock, table};
 
@@ -46,13 +46,11 @@ impl Sim {
             return;
         }
         self.declared_first = self.run.world.borrow().processes.len();
-        let chosen = self.run.world.borrow_mut().choose(&self.config.choices);
+        let mut hits = self.config.choices.allowed_hits().into_iter().flatten();
+        self.run.world.borrow_mut().sites.repeats_suspension = hits.any(|hit| hit.site == SUSPENSION);
+        let chosen = self.run.world.borrow_mut().choose(&self.config.choices_of_start_up());
         if let Err(name) = chosen {
-            let message = format!(
-                "cannot replay: the token names the process `{name}`, which the test does not declare; the test was \
-                 changed since the token was made, so run it without the token"
-            );
-            return self.run.fail(Cause::Setup { message }, None);
+            return self.refuse_unknown_process(&name);
         }
         if !self.start_processes() {
             return;
@@ -62,6 +60,15 @@ impl Sim {
             self.liveness.states.note_values(&self.run);
         }
         self.boundary();
+    }
+
+    /// Fails the run, because its choices contain this name.
+    pub(super) fn refuse_unknown_process(&self, name: &str) {
+        let message = format!(
+            "cannot replay: the token names the process `{name}`, which the test does not declare; the test was changed \
+             since the token was made, so run it without the token"
+        );
+        self.run.fail(Cause::Setup { message }, None);
     }
 
     /// Whether a client process is declared.

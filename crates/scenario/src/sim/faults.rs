@@ -54,9 +54,12 @@ impl Sim {
     #[track_caller]
     #[expect(clippy::needless_pass_by_value, reason = "a declaration reads better without `&`")]
     pub fn fault(&mut self, fault: Fault) {
-        if self.started {
-            return self.inject(&fault);
-        }
+        if self.started { self.inject(&fault) } else { self.declare_fault(&fault) }
+    }
+
+    /// Adds a fault to those that are armed at the end of the start-up.
+    #[track_caller]
+    pub(super) fn declare_fault(&mut self, fault: &Fault) {
         let id = format!("{DECLARED}{}", self.faults.declared.len() + 1);
         let fault = fault.planned(id, |p| self.name(p));
         self.faults.declared.push(fault).or_panic();

@@ -19,6 +19,7 @@ pub(super) fn schedule(run: &Run, hooks: &RunHooks, redraw: Redraw) {
     } else {
         world.replace_keys(salt);
         world.sites.redraw(salt);
+        drop(world);
         run.programs.borrow().iter().for_each(|programs| programs.redraw(salt));
     }
 }

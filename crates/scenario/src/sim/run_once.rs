@@ -9,7 +9,7 @@ use super::workload::DrawnWorkload;
 use super::{HistoryFile, Sim, SimConfig, Surprise};
 use crate::fault::{Outcome, Plan};
 use crate::invariant::{SiteCounts, Violation};
-use tumult_base::{Fired, Seed, Time};
+use tumult_base::{Fired, Redraw, Seed, Time};
 use tumult_journal::Journal;
 use tumult_kernel::disk::CrashPoints;
 use tumult_kernel::trace::{Echo, Feature, Recording, TraceHash};
@@ -19,7 +19,7 @@ use tumult_runtime::runtime::{Cause, Edge, Failure, take_panic};
 /// The outcome of one run. It is `Send`, because it leaves the run's thread.
 #[derive(Debug)]
 pub struct RunOutcome {
-    /// The seed of the run.
+    /// The seed of the run. After a shared start-up, it differs from that of the settings.
     pub seed: Seed,
     /// The failure, if the run failed.
     pub failure: Option<Failure>,
@@ -176,7 +176,7 @@ impl Sim {
         let now = world.now();
         let crash_points = world.disks.take_crash_points(now);
         RunOutcome {
-            seed: self.config.seed,
+            seed: Redraw::seed_of_run(self.config.seed, &self.config.search.redraws),
             failure,
             killed_by: None,
             trace: world.core.trace.hash(),

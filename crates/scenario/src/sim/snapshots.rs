@@ -5,7 +5,7 @@
 use std::cell::Cell;
 use std::time::Duration;
 
-use super::{Process, Sim, SimConfig, redraws};
+use super::{Process, Sim, SimConfig};
 use tumult_base::Time;
 #[cfg(feature = "executables")]
 use tumult_executables::take_snapshot;
@@ -54,8 +54,8 @@ impl Sim {
             && self.workloads.is_empty()
     }
 
-    /// Takes the snapshot after the start-up, and draws new keys if the run continues another. `last` have not started yet.
-    pub(super) fn end_start_up(&mut self, last: &[Process]) {
+    /// Takes the snapshot after the start-up, if that is wanted. The processes `last` have not begun their work.
+    pub(super) fn share_start_up(&mut self, last: &[Process]) {
         let world = self.run.world.borrow();
         let clients_wait = world.processes.iter().all(|(id, process)| !process.is_client || last.contains(&id));
         if self.real_processes() > 0 && self.has_clients() && clients_wait {
@@ -65,9 +65,6 @@ impl Sim {
         drop(world);
         if self.wanted_limit().is_some_and(|limit| limit.at.is_none()) {
             self.take_snapshot(None);
-        }
-        for redraw in self.config.search.split_redraws().1 {
-            redraws::schedule(&self.run, &self.hooks, *redraw);
         }
     }
 
@@ -138,7 +135,8 @@ impl Sim {
         };
         let (time, processes) = (self.run.executables.borrow().cost, self.real_processes() as u32);
         let saves_time = time >= self.snapshots.saved_time + COPY_TIME * (processes + 1);
-        if is_usable && (saves_time || matches!(wanted, Wanted::At(_))) {
+        // The start of an executable takes longer than its copy.
+        if is_usable && (saves_time || at.is_none() && processes > 0 || matches!(wanted, Wanted::At(_))) {
             match take_snapshot(room) {
                 Ok(Taken::Original { size }) => self.snapshots.taken = Some(Ok(Snapshot { position, size })),
                 Ok(Taken::Continuation) => {

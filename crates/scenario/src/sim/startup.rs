@@ -7,11 +7,11 @@ mod probe;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{Process, Sim};
+use super::{Process, Sim, redraws};
 use crate::process::Readiness;
 use conditions::Conditions;
 use tumult_base::Time;
-use tumult_runtime::runtime::Cause;
+use tumult_runtime::runtime::{Cause, executables::Loading};
 use tumult_runtime::task::{Stop, Until, run_until};
 
 /// The declarations for the start-up, and its end.
@@ -21,6 +21,8 @@ pub(super) struct Startup {
     conditions: BTreeMap<Process, Conditions>,
     /// The arguments of [`Sim::start_after`].
     order: BTreeMap<Process, Vec<Process>>,
+    /// The ordinary program, if the start-up consists of loading it.
+    pub(super) loaded: Option<Process>,
     ended_at: Time,
 }
 
@@ -127,17 +129,55 @@ impl Sim {
             present.retain(is_present);
         }
         self.startup.conditions.retain(|process, _| present.contains(process));
+        if let Some(program) = self.startup.loaded {
+            return self.load(program) && self.end_start_up(&[program]);
+        }
         let mut last = present;
         if !self.startup.conditions.is_empty() || !self.startup.order.is_empty() {
             let first;
             (last, first) = last.into_iter().partition(|p| self.starts_last(*p));
-            if !self.start_up(first) {
+            if !self.start_up(first) || !self.end_start_up(&last) {
                 return false;
             }
-            self.end_start_up(&last);
         }
         for process in last {
             self.run.world.borrow_mut().start(process);
+        }
+        true
+    }
+
+    /// Runs an ordinary program until it is loaded. Returns false if the run has failed.
+    fn load(&mut self, program: Process) -> bool {
+        let run = &self.run;
+        run.world.borrow_mut().start(program);
+        let mut is_done =
+            || run.executables.borrow().loading != Some(Loading::Begun) || run.world.borrow().clients_left == 0;
+        run_until(run, Time::MAX, Until::Condition(&mut is_done)) != Stop::Failed
+    }
+
+    /// Takes the snapshot of the start-up, and then applies all that its continuations do not share. The processes `last` have
+    /// not begun their work. Returns false if the run has failed.
+    fn end_start_up(&mut self, last: &[Process]) -> bool {
+        // People read and edit plans, so their times are whole milliseconds.
+        self.startup.ended_at = Time::from_nanos(self.now().as_nanos().next_multiple_of(1_000_000));
+        if !self.advance_to(self.startup.ended_at) {
+            return false;
+        }
+        self.share_start_up(last);
+        if self.config.search.keeps_start_up {
+            let mut world = self.run.world.borrow_mut();
+            world.sites.fired.clear();
+            if let Err(name) = world.choose_draws(&self.config.choices) {
+                drop(world);
+                self.refuse_unknown_process(&name);
+                return false;
+            }
+        }
+        for redraw in self.config.search.split_redraws().1 {
+            redraws::schedule(&self.run, &self.hooks, *redraw);
+        }
+        if let Some(program) = self.startup.loaded {
+            self.vary(program);
         }
         true
     }
@@ -186,9 +226,7 @@ impl Sim {
             let waits = self.describe_waits(&unstarted);
             return self.refuse(format!("{waits}; remove one of these waits with `start_after`"));
         }
-        // People read and edit plans, so their times are whole milliseconds.
-        self.startup.ended_at = Time::from_nanos(self.now().as_nanos().next_multiple_of(1_000_000));
-        self.advance_to(self.startup.ended_at)
+        true
     }
 
     /// Runs until at least one more process is ready. Returns false if the run has failed.

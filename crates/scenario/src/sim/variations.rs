@@ -1,4 +1,4 @@
-//! Gives the run of an ordinary test its [variations](Variation).
+//! Gives the run of an ordinary test its [variations](Variation), after a start-up in which its program is loaded.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use super::{Process, Sim};
 use crate::fault::Fault;
 use tumult_base::Variation;
 use tumult_kernel::disk::{Attribute, Of};
-use tumult_runtime::time::ClockConfig;
+use tumult_runtime::runtime::executables::Loading;
 
 impl Sim {
     /// Returns the variations of the run's choices.
@@ -15,27 +15,43 @@ impl Sim {
         self.config.choices.variations()
     }
 
-    /// Returns whether the run has the faults of an earlier one, instead of drawing them.
-    #[doc(hidden)]
-    pub const fn is_repeated(&self) -> bool {
-        self.config.plan.is_some()
-    }
-
-    /// Records the variations, and applies those that are settings of a process.
+    /// Makes `process` the ordinary program to which the variations apply.
     #[doc(hidden)]
     pub fn apply_variations(&mut self, process: Process) {
-        let chosen = self.variations();
-        self.run.world.borrow_mut().sites.fired.extend(chosen.iter().map(|it| it.fired()));
-        self.run.executables.borrow_mut().steps.inquiry.clone_from(&self.config.search.inquiry);
-        self.run.executables.borrow_mut().variations.clone_from(&chosen);
-        for variation in chosen {
-            match variation {
-                Variation::StartTime(ns) => self.clock(process, ClockConfig::default().ahead(Duration::from_nanos(ns))),
+        // The runs of older tokens have no start-up.
+        let has_start_up = self.config.search.keeps_start_up;
+        let mut executables = self.run.executables.borrow_mut();
+        executables.steps.inquiry.clone_from(&self.config.search.inquiry);
+        executables.loading = has_start_up.then_some(Loading::Begun);
+        drop(executables);
+        if has_start_up {
+            self.startup.loaded = Some(process);
+        } else {
+            self.vary(process);
+        }
+    }
+
+    /// Records the variations, applies those that are settings of the process, and lets it continue if it waits for them.
+    pub(super) fn vary(&mut self, process: Process) {
+        let (chosen, now_ns) = (self.variations(), self.now().as_nanos());
+        for variation in &chosen {
+            match *variation {
+                Variation::StartTime(ns) => {
+                    let ahead_ns = ns.cast_signed().saturating_sub_unsigned(now_ns);
+                    self.run.world.borrow_mut().processes.get_mut(process).clock.step(ahead_ns);
+                }
                 Variation::SlowThreads(ms) => {
-                    self.fault(Fault::slow_threads(process, Duration::from_millis(ms)));
+                    self.declare_fault(&Fault::slow_threads(process, Duration::from_millis(ms)));
                 }
                 _ => {}
             }
+        }
+        let (mut world, mut executables) = (self.run.world.borrow_mut(), self.run.executables.borrow_mut());
+        world.sites.fired.extend(chosen.iter().map(|it| it.fired()));
+        executables.steps.inquiry.clone_from(&self.config.search.inquiry);
+        (executables.variations, executables.is_repeated) = (chosen, self.config.plan.is_some());
+        if let Some(Loading::Done(task)) = executables.loading.take() {
+            world.core.tasks.wake(task);
         }
     }
 

@@ -118,6 +118,61 @@ fn failure_after_a_shared_start_replays_from_its_seed_and_its_token() {
 }
 
 #[test]
+fn explanation_continues_from_snapshots_and_equals_that_from_zero() {
+    let test = |sim: &mut Sim| {
+        let server = sim.process("server", server());
+        sim.client("client", || async {
+            time::sleep(STEP).await;
+            let is_unlucky = process::random_below(4) == 0;
+            time::sleep(STEP).await;
+            assert!(!is_unlucky);
+        });
+        sim.fault(tumult_sim::Fault::pause(server).at(STEP / 2).lasting(STEP));
+        sim.run();
+    };
+    let search = search("explained", 64).explain(Duration::from_secs(3600));
+    let [with, from_zero] = [search.clone(), search.snapshots(Bytes(0))].map(|search| search.run(test));
+    // The parts WHY and SCOPE depend on real time.
+    let after_why = |found: &Found| {
+        let (before_scope, _) = found.report().unwrap().split_once(" SCOPE ").unwrap();
+        before_scope.split_once(" HOW ").unwrap().1.to_owned()
+    };
+    assert_contains(&after_why(&with), &[" TURN ", " NEAR "]);
+    assert_eq!((after_why(&with), with.notes()), (after_why(&from_zero), &[][..]));
+    assert!(with.continued_runs() > 200, "{with:?}");
+}
+
+#[test]
+fn start_up_is_shrunk_only_if_the_failure_needs_nothing_after_it() {
+    let report = |needed_starts: u32| {
+        let found = search("cause", 64).explain(Duration::from_secs(3600)).run(move |sim| {
+            let (last, starts) = (sim.observe("last", ""), sim.observe("starts", 0));
+            for name in ["first", "second"] {
+                let last = last.clone();
+                sim.process(name, move || {
+                    let last = last.clone();
+                    async move { last.update(|last| *last = name) }
+                });
+            }
+            sim.process("server", server());
+            let client = sim.client("client", move || {
+                starts.update(|starts| *starts += 1);
+                let fails = last.read(|last| *last == "first") && starts.read(|starts| *starts == needed_starts);
+                async move {
+                    assert!(!fails);
+                    time::sleep(2 * STEP).await;
+                }
+            });
+            sim.fault(tumult_sim::Fault::restart(client).at(STEP));
+            sim.run();
+        });
+        found.report().unwrap().to_owned()
+    };
+    assert_contains(&report(1), &["no fault needed", "order of tasks random from 0.000s"]);
+    assert_contains(&report(2), &["1 fault of 1", "the start-up as it was drawn"]);
+}
+
+#[test]
 fn test_that_uses_its_seed_before_the_run_shares_no_start() {
     let uses: [fn(&mut Sim); 2] = [|sim| _ = sim.seed(), |_| _ = process::random_below(2)];
     for use_seed in uses {

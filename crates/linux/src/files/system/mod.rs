@@ -49,7 +49,10 @@ const MACHINE: &[(&str, Text)] = &[
     ("/proc/sys/kernel/ostype", |_| "Linux\n".into()),
     ("/proc/sys/kernel/pid_max", |_| "4194304\n".into()),
     ("/proc/sys/kernel/random/boot_id", |me| {
-        machine::uuid(&|it| me.machine().key.child("boot").stream().fill(it)).into()
+        // A server may have read the ID before its seeds part.
+        let (key, salt) = (&me.machine().key, me.machine().ordinary.as_ref().and(me.machine().salt.get()));
+        let key = salt.map_or_else(|| key.clone(), |salt| key.numbered(salt));
+        machine::uuid(&|it| key.child("boot").stream().fill(it)).into()
     }),
     ("/proc/sys/kernel/random/uuid", |_| machine::uuid(&crate::calls::ANSWERS.fill).into()),
     ("/proc/sys/net/core/somaxconn", |_| "4096\n".into()),

@@ -13,15 +13,17 @@ use super::environment::Check;
 use super::found::Found;
 use super::main_loop::{RunDigest, worker_action};
 use super::padding::Padding;
+use super::portfolio::Strategy;
 use super::result_files::Extras;
 use super::runner::{Runner, Test};
 use super::session::Session;
+use super::starts::seed_of_run;
 use super::subject::{Subject, TestDecl};
 use super::summary::{Status, Summary, TestKind};
 use super::ticker::Ticker;
 use super::worker::SearchPosition;
 use tumult_base::{Choices, Error, Seed, Variation};
-use tumult_runtime::runtime::{Cause, Failure};
+use tumult_runtime::runtime::{Cause, Failure, snapshots::Wanted};
 pub use tumult_scenario::sim::nested::{NESTED_EXIT_CODE, SIMULATED};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 pub use verdict::{Ending, Finding, Tally, Verdict};
@@ -40,6 +42,10 @@ const SLOW_FAILURES_MAX: u64 = 4;
 const ROUND_MAX: u64 = 256;
 /// A run with more hits draws them again. Their list would not fit a command line, and a very long one is incomplete.
 const HITS_MAX: usize = 1000;
+/// With fewer seeds, the snapshot of the loaded program takes more time than it saves.
+const SHARING_SEEDS_MIN: u64 = 2;
+/// A longer run gains nothing by a snapshot, and would be repeated from zero if it reached the limit of real time.
+const LONG_RUN: Duration = Duration::from_secs(1);
 /// Maximum number of other failures that a report names.
 const OTHERS_MAX: usize = 3;
 
@@ -98,6 +104,9 @@ impl<'a> Census<'a> {
             // A passing test that depends on something real is not flaky.
             search.check = session.env.check.unwrap_or(Check::Off);
         }
+        if !search.replays && !search.strategy.learns() {
+            search.strategy = Strategy::Loaded;
+        }
         if let Some(seed) = session.env.seed.filter(|_| !search.replays) {
             search.config.choices = Choices::varied(&without_stalls((settings.vary)(seed)));
         }
@@ -120,10 +129,13 @@ impl<'a> Census<'a> {
             let config = runner.config_of(seed);
             let outcome = echo::print_output(&runner, config.clone())
                 .unwrap_or_else(|| runner.run_one(&config, false, Padding::NONE));
-            Some(search.conclude(&runner, &[(case, search.digest_of_case(outcome))], None, begun.elapsed()))
+            Some(search.conclude(&runner, &[(case, search.digest_of_case(&config, outcome))], None, begun.elapsed()))
         } else {
             search.replay_pinned(&runner, &mut notes)
         };
+        if repeated.is_none() {
+            runner.isolator.trust_snapshots(search.snapshots);
+        }
         let (digests, endings, tally) = (vec![], vec![], Tally::default());
         let mut census = Self {
             session,
@@ -172,7 +184,10 @@ impl<'a> Census<'a> {
         let end = cases.len().min(first + first.clamp(1, ROUND_MAX));
         let case = |n| {
             let (case, seed) = cases.get(n);
-            (case, varied(runner, seed, &vary(seed)))
+            let mut config = varied(runner, seed, &vary(seed));
+            let is_shared = cases.len() >= SHARING_SEEDS_MIN && config.choices.of_start_up().is_default();
+            config.search.snapshot = is_shared.then_some((Wanted::SharedStart, 0));
+            (case, config)
         };
         let state = &self.search.state;
         let keep = |config: &SimConfig, outcome| {
@@ -212,6 +227,9 @@ impl<'a> Census<'a> {
 
     fn add(&mut self, case: u64, ending: Ending, digest: RunDigest) {
         self.tally.count(&ending);
+        if digest.cost > LONG_RUN || matches!(ending, Ending::Overran(_)) {
+            self.runner.isolator.stop_snapshots();
+        }
         self.tally.calls = self.tally.calls.max(digest.calls);
         self.endings.push(ending);
         self.digests.push((case, digest));
@@ -292,7 +310,7 @@ impl<'a> Census<'a> {
                 .explains
                 .filter(|_| is_of_test && (self.tally.has_good_seed() || has_faults || has_tests(found))),
             warnings: self.other_failures(found).into_iter().chain(advice).collect(),
-            ..self.search.clone().seed(config.seed)
+            ..self.search.clone().seed(seed_of_run(config))
         };
         one.conclude(&self.runner, failing, None, wall)
     }
@@ -339,7 +357,8 @@ impl<'a> Census<'a> {
         // Equal failures of two tests of a suite, such as a deadlock, rarely have the same cause.
         let signature = self.session.signature(summary.signature.as_ref().unwrap_or(&verdict.reason));
         let signature = (summary.status == Status::Failed).then_some(signature);
-        let extras = Extras { verdict: Some(verdict), notes: &self.notes, ..Extras::default() };
+        let notes: Vec<String> = self.notes.into_iter().chain(self.runner.isolator.note()).collect();
+        let extras = Extras { verdict: Some(verdict), notes: &notes, ..Extras::default() };
         self.session.write_results(&Summary { signature, report, ..summary }, &extras, None)
     }
 

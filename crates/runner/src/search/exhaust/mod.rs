@@ -29,7 +29,6 @@ use super::main_loop::RunDigest;
 use super::padding::Padding;
 use super::runner::Runner;
 use super::seeds::{Cases, Shard, seed_of};
-use super::starts::seed_of_run;
 pub(super) use bounds::{Bounds, CompleteBounds};
 pub use crash_points::CrashStates;
 use progress::Progress;
@@ -125,8 +124,7 @@ impl Search {
 
     /// Returns the digest of a run in a batch that follows `before` runs.
     fn digest(&self, before: u64, config: &SimConfig, outcome: RunOutcome) -> RunDigest {
-        let mut digest = self.digest_of_case(outcome);
-        digest.seed = seed_of_run(config);
+        let mut digest = self.digest_of_case(config, outcome);
         let kept = self.check == Check::All || before < KEPT as u64 || digest.failure.is_some();
         digest.config = kept.then(|| Box::new(SimConfig { record: false, ..config.clone() }));
         digest

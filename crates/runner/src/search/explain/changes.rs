@@ -27,6 +27,7 @@ impl Changes {
         // A branch counts as a change of all draws, with or without a redraw.
         if this.seed != other.seed
             || this.search.redraws != other.search.redraws && other.choices.branch.is_none()
+            || this.search.keeps_start_up != other.search.keeps_start_up
             || this.schedule != other.schedule
             || !is_subset(this, other)
             || !is_subset(other, this)

@@ -38,7 +38,8 @@ pub(super) fn near(reruns: &Rerunner<'_>, shrunk: &Shrunk) -> Option<Near> {
         if reruns.is_out_of_time() {
             break;
         }
-        let outcome = reruns.limit.run(&progress, || reruns.runner.run_one(config, true, Padding::NONE));
+        let recorded = SimConfig { record: true, ..(*config).clone() };
+        let outcome = reruns.limit.run(&progress, || reruns.runner.run_one(&recorded, true, Padding::NONE));
         // If the run does not pass a second time, it cannot be shown.
         let Some(recording) = outcome.recording.as_ref().filter(|_| outcome.failure.is_none()) else { continue };
         let divergence = divergence(failing, recording);

@@ -10,6 +10,7 @@ use crate::report::threads::{Lanes, Threads, aligned, operation, words};
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
 use crate::search::shrink::ddmin;
+use crate::search::starts::with_other_seed;
 use crate::search::time_limit::TimeLimit;
 use tumult_base::{Choices, Fired, Key, STALL, STALL_IN_TURN, SUSPENSION, Seed, Variation};
 use tumult_runtime::runtime::steps::{Act, Step, ThreadId};
@@ -342,7 +343,8 @@ impl Trials<'_> {
         let mut other = SimConfig { choices: Choices::varied(&self.variations()), ..self.config.clone() };
         other.search.inquiry.random = self.reads().into_iter().map(|(_, read)| read).collect();
         let (mut failing, mut passing, mut ends) = (vec![self.failing.clone()], vec![], vec![]);
-        for config in (1..=TRIES).map(|n| SimConfig { seed: Seed(other.seed.0.wrapping_add(n)), ..other.clone() }) {
+        let seeds = (1..=TRIES).map(|n| Seed(other.seed.0.wrapping_add(n)));
+        for config in seeds.map(|seed| with_other_seed(other.clone(), seed, other.search.keeps_start_up)) {
             let Some(end) = self.end(&config) else { break };
             ends.push(end);
             match end {

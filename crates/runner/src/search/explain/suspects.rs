@@ -124,7 +124,8 @@ fn similar_runs(shrunk: &Shrunk, found: &SimConfig) -> Vec<SimConfig> {
         let event = events * (n * 29 % RUNS_OF_KIND) / RUNS_OF_KIND;
         let seed = Seed(shrunk.config.seed.0.wrapping_add(1 + n as u64));
         let branched = branches(&shrunk.config, event as u64, n + 1).pop();
-        [tried.next().cloned(), branched, Some(with_other_seed(shrunk.config.clone(), seed, &shrunk.outcome))]
+        let other = with_other_seed(shrunk.config.clone(), seed, shrunk.outcome.executables.can_share_start);
+        [tried.next().cloned(), branched, Some(other)]
     };
     std::iter::once(found.clone()).chain((0..RUNS_OF_KIND).flat_map(of_each_kind).flatten()).collect()
 }

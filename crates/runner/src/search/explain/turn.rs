@@ -25,12 +25,15 @@ pub(super) fn turn(reruns: &Rerunner<'_>, shrunk: &Shrunk) -> Option<String> {
     };
     let lost = |event: u64| failing(event, n).map(|failing| failing == n);
     let said = reruns.sample(FUTURES_MIN, MEASURED_FUTURES, 4);
-    if lost(0)? {
-        return Some(format!("inevitable from the start: {n} of {n} runs fail with other random decisions"));
-    }
     // The run is lost at its end, where it has failed. In between, it may be lost and saved again several times; the
-    // bisection finds one of these points.
-    let (mut open, mut closed) = (0, recording.len() as u64);
+    // bisection finds one of these points. It prefers one after the start-up of executables, where runs have snapshots.
+    let (mut open, mut closed) = (outcome.executables.first_event, recording.len() as u64);
+    while lost(open)? {
+        if open == 0 {
+            return Some(format!("inevitable from the start: {n} of {n} runs fail with other random decisions"));
+        }
+        (open, closed) = (0, open);
+    }
     while closed - open > 1 {
         let middle = u64::midpoint(open, closed);
         if lost(middle)? { closed = middle } else { open = middle }

@@ -2,8 +2,8 @@
 
 use super::{Rate, Rerunner, branches};
 use crate::search::shrink::{Shrunk, with};
-use crate::search::starts::seed_of_run;
-use tumult_base::{Choices, Drawn, Fired, MessageName, Redraw, SPLIT, SUSPENSION};
+use crate::search::starts::{after_start_up, seed_of_run};
+use tumult_base::{Choices, Drawn, Fired, MessageName, SPLIT, SUSPENSION, Seed};
 use tumult_kernel::trace::{Kind, Recording};
 use tumult_scenario::fault::PlannedFault;
 use tumult_scenario::sim::SimConfig;
@@ -49,17 +49,15 @@ pub(super) fn why(reruns: &Rerunner<'_>, shrunk: &Shrunk) -> Vec<String> {
         lines.push(format!("  {those} {failing} of {runs} runs fail with other random decisions"));
     }
     lines.extend(drawn(&config.choices).into_iter().map(|line| format!("  {line}")));
+    lines.extend(shrunk.has_random_start_up.then(|| "  the start-up as it was drawn; it is not shrunk".to_owned()));
     lines
 }
 
 /// Returns `n` runs with other random decisions. They keep the start-up of servers, and so can continue from its snapshot.
 fn other_runs(config: &SimConfig, shrunk: &Shrunk, n: usize) -> Vec<SimConfig> {
     let first_event = shrunk.outcome.executables.first_event;
-    let mut runs = branches(config, first_event, n);
-    for (salt, run) in (1..).zip(&mut runs).filter(|_| first_event > 0) {
-        run.search.redraws.push(Redraw { at: Redraw::AFTER_START_UP, salt });
-    }
-    runs
+    let runs = (1..).zip(branches(config, first_event, n));
+    runs.map(|(salt, run)| if first_event > 0 { after_start_up(run, Seed(salt)) } else { run }).collect()
 }
 
 /// `3 faults of 61, 2 operations of 46, 3 processes of 5      (212 replays, 1.9 s)`

@@ -15,7 +15,18 @@ impl Isolator {
         *self.snapshots() = Snapshots::within(budget);
     }
 
-    /// Lets all further runs start from zero.
+    /// Behaves like [`allow_snapshots`](Self::allow_snapshots), but no run tests the first snapshot.
+    pub(in crate::search) fn trust_snapshots(&self, budget: Bytes) {
+        self.allow_snapshots(budget);
+        self.snapshots().is_trusted = true;
+    }
+
+    /// Lets all further runs start from zero, because snapshots would save no time.
+    pub(in crate::search) fn stop_snapshots(&self) {
+        self.snapshots().budget = 0;
+    }
+
+    /// Lets all further runs start from zero, with a note.
     pub(in crate::search) fn give_up_snapshots(&self, reason: String) {
         self.snapshots().give_up(reason);
     }
@@ -62,7 +73,7 @@ impl Isolator {
         lineage.update(slots, config, taken);
         let (seed, is_first) = (seed_of_run(config), self.snapshots().taken_by.is_empty());
         self.snapshots().taken_by.extend(taken.map(|_| seed));
-        if taken.is_some() && is_first {
+        if taken.is_some() && is_first && !self.snapshots().is_trusted {
             // The end of a run can change what no snapshot contains, such as a real file that the test has created.
             let again = self.ask(&mut worker, &request.with_snapshots(Slots { from: Some(into), into: None }, None))?;
             if (again.trace, &again.failure) != (outcome.trace, &outcome.failure) {

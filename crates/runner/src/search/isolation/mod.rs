@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::padding::Padding;
 use super::runner::Runner;
 use super::snapshots::{Lineage, Snapshots};
-use super::starts::STARTS;
+use super::starts::{STARTS, seed_of_run};
 use super::worker::{RunRequest, START_LIMIT, SearchPosition, Worker};
 use tumult_base::Time;
 use tumult_interpose::fork::{FORKS, SLOWDOWN_MAX};
@@ -117,7 +117,8 @@ impl Runner<'_> {
     pub(super) fn run_in_worker(&self, config: &SimConfig, record: bool, padding: Padding) -> RunOutcome {
         let isolator = &self.isolator;
         let request = RunRequest::new(config, record, Padding::NONE, Some(isolator.patience));
-        let uses_snapshots = !record && padding == Padding::NONE && isolator.snapshots().budget > 0;
+        let confirms = record != config.record || padding != Padding::NONE;
+        let uses_snapshots = !confirms && isolator.snapshots().budget > 0;
         let result = if uses_snapshots {
             isolator.run_with_snapshots(config, request)
         } else {
@@ -136,5 +137,5 @@ impl Runner<'_> {
 /// Returns the outcome of a run that no worker has made.
 fn refused(config: &SimConfig, why: &str) -> RunOutcome {
     let message = format!("failed to run in a separate process: {why}; TUMULT_ISOLATION=none runs in this process");
-    RunOutcome::failed(config.seed, Cause::Setup { message }, Time::ZERO)
+    RunOutcome::failed(seed_of_run(config), Cause::Setup { message }, Time::ZERO)
 }

@@ -106,7 +106,7 @@ impl Shrinker<'_> {
         let config = |n: u64| {
             let config = with(&best, &plans[(n % many) as usize]);
             let other = Seed(best.seed.0 ^ Key::root(best.seed).numbered(n / many).stream().bits());
-            if n < many { config } else { with_other_seed(config, other, first) }
+            if n < many { config } else { with_other_seed(config, other, first.executables.can_share_start) }
         };
         let mut runner = self.runner.without_stopping(until);
         runner.stops_at_failure = true;

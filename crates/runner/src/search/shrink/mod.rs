@@ -54,6 +54,8 @@ pub(super) struct Shrunk {
     pub(super) wall: Duration,
     /// Whether the time limit ended the shrinking early.
     pub(super) cut_short: bool,
+    /// Whether the random decisions in the start-up of servers were left as they are.
+    pub(super) has_random_start_up: bool,
     /// Tried runs that passed, in the order in which they were made.
     pub(super) held: Vec<SimConfig>,
 }
@@ -100,6 +102,9 @@ pub(super) fn shrink(
         is_exhausted: false,
         held: vec![],
     };
+    // Other decisions during the start-up of executables would move everything after it.
+    shrinker.best.search.keeps_start_up |= first.executables.first_event > 0 && config.choices.is_default();
+    let is_optional = shrinker.best.search.keeps_start_up != config.search.keeps_start_up;
     // The plan, passed explicitly, must make the same run. Otherwise shrinking has no starting point.
     let best = shrinker.best.clone();
     if !shrinker.fails(&best) && !shrinker.is_exhausted {
@@ -113,14 +118,19 @@ pub(super) fn shrink(
     shrinker.drop_redraws();
     while shrinker.fewer_by_another_seed() {}
     shrinker.shrink_workloads();
-    shrinker.make_plain();
-    // Faults that the random run needed may be unnecessary in the plain one.
-    shrinker.drop_faults_again();
-    shrinker.drop_pairs();
+    let random = shrinker.best.clone();
+    shrinker.drop_decisions();
+    // A failure that needs nothing after the start-up may have its cause there.
+    if is_optional && shrinker.needs_nothing() && shrinker.has_time() {
+        shrinker.best = random;
+        shrinker.best.search.keeps_start_up = false;
+        shrinker.drop_decisions();
+    }
     shrinker.merge_faults();
     shrinker.drop_processes();
     shrinker.tighten_faults();
-    shrinker.finish(seed_of_run(config))
+    let has_random_start_up = is_optional && shrinker.best.search.keeps_start_up;
+    shrinker.finish(seed_of_run(config), has_random_start_up)
 }
 
 /// Wraps a failing run without shrinking it, because it was shrunk before. `first` is the recorded outcome of that run.
@@ -137,8 +147,19 @@ pub(super) fn without_shrinking(
     let (faults, operations) = (first.plan.len(), first.workloads.iter().map(|w| w.operations).sum());
     let wall = limit.elapsed();
     let found = seed_of_run(&config);
-    let (replays, cut_short, held) = (1, false, vec![]);
-    same.then_some(Shrunk { config, outcome, found, faults, operations, replays, wall, cut_short, held })
+    let (replays, cut_short, has_random_start_up, held) = (1, false, false, vec![]);
+    same.then_some(Shrunk {
+        config,
+        outcome,
+        found,
+        faults,
+        operations,
+        replays,
+        wall,
+        cut_short,
+        has_random_start_up,
+        held,
+    })
 }
 
 impl Shrinker<'_> {
@@ -203,7 +224,7 @@ impl Shrinker<'_> {
         self.limit.run(&|| self.progress(), || self.runner.run_one(&self.best, true, Padding::NONE))
     }
 
-    fn finish(mut self, found: Seed) -> Option<Shrunk> {
+    fn finish(mut self, found: Seed, has_random_start_up: bool) -> Option<Shrunk> {
         let (first, outcome) = (self.first, self.recorded());
         let (faults, operations) = (first.plan.len(), first.workloads.iter().map(|w| w.operations).sum());
         self.is_same(&outcome).then(|| Shrunk {
@@ -215,6 +236,7 @@ impl Shrinker<'_> {
             replays: self.replays,
             wall: self.limit.elapsed(),
             cut_short: self.is_exhausted,
+            has_random_start_up,
             held: self.held,
         })
     }
@@ -231,6 +253,7 @@ impl Shrinker<'_> {
 fn key_of(config: &SimConfig) -> Vec<u8> {
     let mut key = config.seed.0.to_le_bytes().to_vec();
     key.extend(config.plan.as_ref().map_or_else(String::new, ToString::to_string).into_bytes());
-    key.extend(postcard::to_allocvec(&(&config.choices, &config.search.redraws)).expect("the value is serializable"));
+    let decisions = (&config.choices, &config.search.redraws, config.search.keeps_start_up);
+    key.extend(postcard::to_allocvec(&decisions).expect("the value is serializable"));
     key
 }

@@ -37,9 +37,25 @@ impl Shrinker<'_> {
         }
     }
 
+    /// Makes the run plain, and drops the faults that only the random run has needed.
+    pub(super) fn drop_decisions(&mut self) {
+        self.make_plain();
+        self.drop_faults_again();
+        self.drop_pairs();
+    }
+
+    /// Returns whether the best run has no fault and no random decision left.
+    pub(super) fn needs_nothing(&self) -> bool {
+        let Choices { messages, latency, schedule, buggify, .. } = &self.best.choices;
+        self.plan().is_empty()
+            && [*latency, *schedule] == [Drawn::Never; 2]
+            && messages.as_ref().is_some_and(Vec::is_empty)
+            && buggify.as_ref().is_some_and(Vec::is_empty)
+    }
+
     /// Replaces random decisions by plain ones where possible: the fate of messages, latencies, the order of tasks, and
     /// `buggify!` sites.
-    pub(super) fn make_plain(&mut self) {
+    fn make_plain(&mut self) {
         if !self.has_time() {
             return;
         }
@@ -68,10 +84,12 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Removes the redraws of a continued run whose decisions the failure does not need.
+    /// Removes the redraws of a continued run whose decisions the failure does not need. The seed of a shared start-up stays.
     pub(super) fn drop_redraws(&mut self) {
-        for index in (0..self.best.search.redraws.len()).rev() {
-            self.change(|config| _ = config.search.redraws.remove(index));
+        for (index, redraw) in self.best.search.redraws.clone().iter().enumerate().rev() {
+            if redraw.time().is_some() {
+                self.change(|config| _ = config.search.redraws.remove(index));
+            }
         }
     }
 

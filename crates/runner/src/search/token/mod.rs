@@ -48,6 +48,8 @@ const FILES: u64 = 7;
 const UNEXPLAINED: u64 = 12;
 const REDRAWS: u64 = 20;
 const DISK: u64 = 21;
+/// An empty section, which marks a run whose choices apply only after its start-up.
+const KEEPS_START_UP: u64 = 22;
 
 /// Maximum number of words into which a copied token may be broken.
 const WORDS: usize = 64;
@@ -68,6 +70,8 @@ pub(crate) struct Token {
     pub(crate) choices: Choices,
     /// The times at which the run leaves the runs that it continues.
     pub(crate) redraws: Vec<Redraw>,
+    /// Whether the choices apply only after the start-up.
+    pub(crate) keeps_start_up: bool,
     /// The model that has overridden those of all disks.
     pub(crate) disk: Option<DiskModel>,
     /// The trace hash of the run from which the token was made.
@@ -92,6 +96,7 @@ impl Token {
             schedule,
             choices: Choices::default(),
             redraws: vec![],
+            keeps_start_up: false,
             disk: None,
             trace: None,
             files: FileHashes::default(),
@@ -118,13 +123,15 @@ impl Token {
             _ => None,
         };
         let (choices, redraws) = (config.choices.clone(), config.search.redraws.clone());
-        Self { plan, rate, choices, redraws, disk: config.search.disk, ..Self::new(test, config.seed, config.schedule) }
+        let SearchOptions { keeps_start_up, disk, .. } = config.search;
+        Self { plan, rate, choices, redraws, keeps_start_up, disk, ..Self::new(test, config.seed, config.schedule) }
     }
 
     /// Returns whether both tokens identify the same run, regardless of the version that made them and of the trace.
     pub(crate) fn is_same_run(&self, other: &Self) -> bool {
         let run = |t: &Self| (t.test.clone(), t.seed, t.plan.clone(), t.rate, t.schedule, t.choices.clone());
-        run(self) == run(other) && self.redraws == other.redraws && self.disk == other.disk
+        let options = |t: &Self| (t.redraws.clone(), t.keeps_start_up, t.disk);
+        run(self) == run(other) && options(self) == options(other)
     }
 
     /// Returns the settings of the token's run, based on `config`, the settings of the search.
@@ -138,7 +145,8 @@ impl Token {
             None | Some(1) => Style::AsIs,
             Some(times) => Style::Dense(times.into()),
         };
-        let search = SearchOptions { style, redraws: self.redraws.clone(), disk: self.disk, ..config.search.clone() };
+        let (redraws, keeps_start_up, disk) = (self.redraws.clone(), self.keeps_start_up, self.disk);
+        let search = SearchOptions { style, redraws, keeps_start_up, disk, ..config.search.clone() };
         Ok(SimConfig { seed, schedule, plan: self.plan()?, choices, search, ..config.clone() })
     }
 
@@ -194,6 +202,7 @@ impl fmt::Display for Token {
             (UNEXPLAINED, self.is_unexplained.then(Vec::new)),
             (REDRAWS, redraws),
             (DISK, self.disk.map(|model| model.to_string().into_bytes())),
+            (KEEPS_START_UP, self.keeps_start_up.then(Vec::new)),
         ] {
             if let Some(bytes) = section {
                 put_varint(&mut body, tag);
@@ -286,6 +295,7 @@ fn parse_body(body: &[u8]) -> Option<Result<Token, Error>> {
             FILES => token.files = FileHashes::from_bytes(bytes)?,
             UNEXPLAINED => token.is_unexplained = true,
             REDRAWS => token.redraws = postcard::from_bytes(bytes).ok()?,
+            KEEPS_START_UP => token.keeps_start_up = true,
             DISK => match std::str::from_utf8(bytes).ok()?.parse() {
                 Ok(model) => token.disk = Some(model),
                 Err(error) => return Some(Err(refused(&error.to_string()))),

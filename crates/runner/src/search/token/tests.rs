@@ -37,6 +37,7 @@ fn token_round_trips_through_text() {
         files: FileHashes::from_bytes(&[1, 2, 3, 4, 5, 6, 7, 8]).unwrap(),
         is_unexplained: true,
         disk: Some(DiskModel::Ext4),
+        keeps_start_up: true,
         ..token()
     };
     for t in [token(), full] {

@@ -20,7 +20,10 @@ fn resume(former: &SimConfig) -> SimConfig {
         let request: Option<RunRequest> = snapshot::receive(|mut from| link::receive(&mut from).ok()?);
         let config =
             request.and_then(|request| request.settings(former).ok()).expect("the worker sends a valid request");
-        start_watchdog(seed_of_run(&config));
+        // Executables have limits of their own, and a continued run that hangs is repeated from zero.
+        if !tumult_interpose::has_only_executables() {
+            start_watchdog(seed_of_run(&config));
+        }
         config
     })
 }

@@ -90,7 +90,7 @@ impl Worker {
     pub(in crate::search) fn ask(&mut self, request: &RunRequest, patience: Duration) -> Result<RunOutcome, String> {
         let mut once = |request| {
             self.exchange(request, patience)
-                .map_err(|e| self.describe_failure(&e, &format!("at seed {}", request.seed)))
+                .map_err(|e| self.describe_failure(&e, &format!("at seed {}", request.seed_of_run())))
         };
         let mut outcome = once(request)?;
         for _ in 0..REPETITIONS_MAX {
@@ -231,7 +231,7 @@ fn cut_short(request: &RunRequest, ending: Ending, said: String, memory: &[u8]) 
         ended_at: known.at,
         process_names: known.names,
         recording: request.record.then_some(known.recording),
-        ..RunOutcome::failed(request.seed, cause, at)
+        ..RunOutcome::failed(request.seed_of_run(), cause, at)
     }
 }
 

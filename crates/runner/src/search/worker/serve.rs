@@ -156,7 +156,7 @@ struct Forking {
 impl Forking {
     fn prepare() -> Self {
         isolation::mark_isolated();
-        let undoes = undo::is_possible() && !tumult_interpose::simulates_only_executables();
+        let undoes = undo::is_possible() && !tumult_interpose::has_only_executables();
         // Before the heap is prepared, so that these blocks do not use it up.
         let mut reserved = Recording::default();
         reserved.reserve();
@@ -200,13 +200,13 @@ fn run_request(
     mut extras: ForkMemory,
 ) -> RunOutcome {
     let request: RunRequest = link::parse(request).expect("the parent process serialized the request");
-    let refused = |message: String| RunOutcome::failed(request.seed, Cause::Setup { message }, Time::ZERO);
+    let refused = |message: String| RunOutcome::failed(request.seed_of_run(), Cause::Setup { message }, Time::ZERO);
     let mut config = match request.settings(&runner.config) {
         Ok(config) => Some(SimConfig { record: request.record, ..config }),
         Err(error) => return refused(error.to_string()),
     };
     let mut outcome = None;
-    in_series(reusable, request.seed, &mut || {
+    in_series(reusable, request.seed_of_run(), &mut || {
         if reusable.is_some() {
             undo::audit();
         }

@@ -12,7 +12,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::search::padding::Padding;
-use tumult_base::{Choices, Error, Seed};
+use tumult_base::{Choices, Error, Redraw, Seed};
 use tumult_interpose::fork::Slots;
 use tumult_runtime::runtime::snapshots::Wanted;
 use tumult_scenario::fault::Plan;
@@ -24,7 +24,7 @@ pub(super) use outcome::{read, write};
 /// A request for one run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(in crate::search) struct RunRequest {
-    pub(in crate::search) seed: Seed,
+    seed: Seed,
     pub(in crate::search) record: bool,
     pub(in crate::search) padding: Padding,
     schedule: String,
@@ -63,6 +63,11 @@ impl RunRequest {
     pub(in crate::search) fn with_snapshots(mut self, slots: Slots, wanted: Option<(Wanted, u64)>) -> Self {
         (self.slots, self.search.snapshot) = (slots, wanted);
         self
+    }
+
+    /// Returns the seed that users know the run by.
+    pub(super) fn seed_of_run(&self) -> Seed {
+        Redraw::seed_of_run(self.seed, &self.search.redraws)
     }
 
     pub(super) const fn head(&self) -> Head {
