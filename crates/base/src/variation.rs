@@ -100,7 +100,8 @@ impl Choices {
     #[doc(hidden)]
     pub fn of_start_up(&self) -> Self {
         let inputs: Vec<_> = self.variations().into_iter().filter(|it| it.changes_inputs()).collect();
-        let Self { edges, absent, workloads, branch, .. } = self.clone();
+        let (edges, branch) = (self.edges, self.branch);
+        let (absent, workloads) = (self.absent.clone(), self.workloads.clone());
         Self { edges, absent, workloads, branch, ..Self::varied(&inputs) }
     }
 

@@ -42,7 +42,7 @@ impl PremappedCode {
     /// # Errors
     /// Fails if `/proc/self/mem` cannot be opened, or the kernel refuses memory.
     pub fn new() -> io::Result<Self> {
-        let reported = SharedMemory::new((1 + ADDRESSES_MAX) * WORD)?;
+        let reported = REPORTED.get().copied().map_or_else(|| SharedMemory::new((1 + ADDRESSES_MAX) * WORD), Ok)?;
         Self::with(*REPORTED.get_or_init(|| reported))
     }
 

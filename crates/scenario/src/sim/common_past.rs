@@ -25,7 +25,7 @@ fn of_start_up(config: &SimConfig) -> SimConfig {
     if std::mem::take(&mut search.keeps_start_up) {
         search.inquiry.random.clear();
     }
-    let choices = Choices { branch: None, ..config.choices_of_start_up() };
+    let choices = Choices { branch: None, ..config.choices_of_start_up().into_owned() };
     SimConfig { plan: None, choices, search, ..config.clone() }
 }
 

@@ -1,5 +1,6 @@
 //! The settings of a simulation.
 
+use std::borrow::Cow;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -93,8 +94,8 @@ pub enum SourceLines {
 
 impl SimConfig {
     /// Returns the choices that apply from the beginning of the run.
-    pub(super) fn choices_of_start_up(&self) -> Choices {
-        if self.search.keeps_start_up { self.choices.of_start_up() } else { self.choices.clone() }
+    pub(super) fn choices_of_start_up(&self) -> Cow<'_, Choices> {
+        if self.search.keeps_start_up { Cow::Owned(self.choices.of_start_up()) } else { Cow::Borrowed(&self.choices) }
     }
 }
 
