@@ -14,7 +14,7 @@ use crate::debug::Debugging;
 use crate::frameworks::Framework;
 use crate::instrument;
 use crate::messages;
-use crate::ordinary::{Build, Exec, Machine, Test};
+use crate::ordinary::{Build, Crash, Exec, Machine, Test};
 use crate::replay::Token;
 
 /// Deterministic simulation testing: runs the tests, experiments and failure modes of a package or workspace.
@@ -41,6 +41,13 @@ pub(crate) enum Command {
     ///
     /// Exit status: 0 if the program exited with 0 in each seed, otherwise 1.
     Exec(Exec),
+    /// Cut the power at each write, sync and rename of a program, and run a check on each state that the disk may have.
+    ///
+    /// All commands run in the simulation. They can read the current folder, and change no real file. The result is a list of
+    /// distinct causes, each with the lost operation and the missing sync. See docs/crash-points.md.
+    ///
+    /// Exit status: 0 if the check has passed each time, 1 if it has not, and 2 if the search could not begin.
+    Crash(Crash),
     /// Print how cargo starts a test binary, for which `test` names this command as the runner.
     #[command(hide = true)]
     DescribeTest(Passed),
@@ -246,9 +253,15 @@ pub(crate) struct Origin {
     /// Experiment file from which the token was made.
     #[arg(long, value_name = "FILE", conflicts_with = "exec")]
     pub(crate) file: Option<PathBuf>,
-    /// Command line of `exec` from which the token was made, as one argument.
+    /// Command line of `exec` or `crash` from which the token was made, as one argument.
     #[arg(long, value_name = "COMMAND")]
     pub(crate) exec: Option<String>,
+    /// The check of `crash`.
+    #[arg(long, value_name = "SCRIPT", requires = "exec", allow_hyphen_values = true)]
+    pub(crate) check: Option<String>,
+    /// The setup of `crash`.
+    #[arg(long, value_name = "SCRIPT", requires = "check", allow_hyphen_values = true)]
+    pub(crate) setup: Option<String>,
     #[command(flatten)]
     pub(crate) build: Build,
     #[command(flatten)]
@@ -259,8 +272,9 @@ impl Origin {
     /// Returns the options as a command line has them.
     pub(crate) fn options(&self) -> Vec<String> {
         let file = self.file.iter().map(|file| format!("--file={}", file.display()));
-        let exec = self.exec.iter().map(|line| format!("--exec={line}"));
-        file.chain(exec).chain(self.build.options()).chain(self.machine.options()).collect()
+        let lines = [("exec", &self.exec), ("check", &self.check), ("setup", &self.setup)];
+        let lines = lines.into_iter().filter_map(|(option, line)| Some(format!("--{option}={}", line.as_ref()?)));
+        file.chain(lines).chain(self.build.options()).chain(self.machine.options()).collect()
     }
 }
 

@@ -90,6 +90,7 @@ fn run_subcommand(command: Command) -> Result<ExitCode, error::Error> {
         Command::Run(args) => run::run(&args),
         Command::Test(args) => ordinary::test(&args),
         Command::Exec(args) => ordinary::exec(&args),
+        Command::Crash(args) => Ok(ordinary::crash(&args)),
         Command::DescribeTest(args) => ordinary::describe(&args),
         Command::New(args) => bundle::new(&args),
         Command::Replay(args) => replay::replay(&args),

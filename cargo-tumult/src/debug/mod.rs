@@ -27,9 +27,10 @@ const LOG: &str = "output";
 pub(crate) struct Debugging {
     /// Token from the REPLAY line of a report, `tm1:…`, or the whole line.
     token: Token,
-    /// Stop at the event with this number, at a virtual time such as 1.25s, or at the failure.
-    #[arg(long, value_name = "MOMENT", default_value = "failure", value_parser = moment)]
-    at: String,
+    /// Stop at the event with this number, at a virtual time such as 1.25s, at the last `power-loss`, or at the `failure`
+    /// [default: failure; power-loss for the disk of a run of `crash`].
+    #[arg(long, value_name = "MOMENT", value_parser = moment)]
+    at: Option<String>,
     /// Look into this process [default: the one that runs or fails at that moment].
     #[arg(long, value_name = "NAME")]
     process: Option<String>,
@@ -102,7 +103,10 @@ pub(crate) fn debug(args: &Debugging) -> Result<ExitCode, Error> {
     if output == Output::Debugger && is_in_one_process && std::env::var_os("TUMULT_HANDOVER").is_none() {
         variables.push(("TUMULT_HANDOVER", "futex".to_owned()));
     }
-    let request = Request { at: args.at.clone(), process: args.process.clone(), output };
+    // The check of `crash` may repair the disk.
+    let default = if args.disk.is_some() && args.origin.check.is_some() { "power-loss" } else { "failure" };
+    let request =
+        Request { at: args.at.as_deref().unwrap_or(default).to_owned(), process: args.process.clone(), output };
     let has_keeper = cfg!(all(target_os = "linux", target_env = "gnu"));
     let replaying =
         Replaying { command: [&command[..], &args.origin.options()].concat(), variables, request, has_keeper };

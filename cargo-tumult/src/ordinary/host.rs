@@ -10,6 +10,7 @@ use tumult_runner::search::progress_prefix;
 use tumult_scenario::process::OrdinaryFault;
 
 use super::args::{ALL_FAULTS, Machine, Search};
+use super::crash;
 use super::kinds::Kind;
 use super::libraries;
 use super::listing::{Listed, file_name};
@@ -51,6 +52,8 @@ pub(super) struct Request {
     pub(super) seeds: Option<u64>,
     must_fail: bool,
     pub(super) shows_output: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    crash: Option<crash::Search>,
 }
 
 /// A test of a group.
@@ -155,6 +158,14 @@ impl Request {
             ..self
         })
     }
+
+    /// Turns the request for a program into that for a search of its crash points.
+    pub(super) fn with_crashes(self, search: crash::Search) -> Self {
+        let options = format!("{} {}", self.options.trim_end(), search.options());
+        let program = file_name(&self.program.file_name().unwrap_or_default().to_string_lossy());
+        let name = format!("crash_{program}_{:08x}", tumult_base::stable_hash(self.name.as_bytes()) as u32);
+        Self { name, options, crash: Some(search), ..self }
+    }
 }
 
 /// Returns the variable of `--env NAME=VALUE` or `--env NAME`.
@@ -205,7 +216,7 @@ impl<'a> Host<'a> {
         Ok(Some((has_passed(request, output.status, message)?, text)))
     }
 
-    fn command(&self, request: &Request) -> Result<Command, Error> {
+    pub(super) fn command(&self, request: &Request) -> Result<Command, Error> {
         let json = serde_json::to_string(request).map_err(|e| Error::new(format!("run {}: {e}", request.name)))?;
         let mut command = self.simulator.command()?;
         // All users can read the arguments of a process, and the request contains the values of `--env`.

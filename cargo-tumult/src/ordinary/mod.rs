@@ -2,12 +2,13 @@
 //!
 //! The `suite` builds `binaries` and `doctests`, finds their tests by `listing`, and adds the stored `settings`. `schedule` starts one
 //! process of the `host` for each test, which runs its seeds and writes its result. `display` shows the progress, and `results`
-//! formats the table.
+//! formats the table. `crash` searches the crash points of a program.
 //!
 //! *Must never* report success if no test has run in the simulation.
 
 mod args;
 mod binaries;
+mod crash;
 mod display;
 mod doctests;
 mod host;
@@ -42,6 +43,7 @@ use crate::workspace::{self, Workspace};
 use args::Shown;
 pub(crate) use args::{Build, Exec, Machine, Test};
 pub(crate) use binaries::describe;
+pub(crate) use crash::{Crash, crash};
 use display::Display;
 pub(crate) use host::PROGRAMS;
 use host::{Host, Request};
@@ -148,10 +150,14 @@ pub(crate) fn replay(
     let machine = Request::on(&origin.machine)?;
     let request = match workspace {
         Some(workspace) => find_test(token, workspace, origin)?,
-        None => machine.for_program(&split_words(origin.exec.as_deref().unwrap_or_default()))?,
+        None => {
+            let program = machine.for_program(&split_words(origin.exec.as_deref().unwrap_or_default()))?;
+            let search = origin.check.as_ref().map(|check| crash::Search::of(origin.setup.as_ref(), check));
+            search.into_iter().fold(program, Request::with_crashes)
+        }
     };
     if request.name != token.path {
-        return Err(Error::new("replay: the token belongs to another command line; copy `--exec` from its report"));
+        return Err(Error::new("replay: the token belongs to another command line; copy the options from its report"));
     }
     Host::find(variables)?.run(&request, Stdio::inherit())
 }

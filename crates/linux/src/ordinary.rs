@@ -116,7 +116,8 @@ fn spellings(folder: &Path) -> Result<[String; 2], Error> {
 
 impl Source for Ordinary {
     fn entry(&self, path: &str) -> Option<Imported> {
-        if ["/dev", "/proc", "/sys"].contains(&path) {
+        // The artifacts change from run to run.
+        if ["/dev", "/proc", "/sys"].contains(&path) || path.ends_with("/target/tumult") {
             return None;
         }
         let path = names::to_real(path);
@@ -167,6 +168,33 @@ pub(crate) fn import_names(me: &Thread, path: &str) {
     if let Some(ordinary) = &me.machine().ordinary {
         with_disk(me, |disk| disk.import_names(path, &**ordinary));
     }
+}
+
+/// Imports the files of the working directory that a run has not used, so that a copy of its disk is complete. Caches such
+/// as cargo's target folder stay out, and so does all beyond a gigabyte.
+pub fn import_working_directory(run: &Run, process: ProcessId) {
+    let Some(ordinary) = Programs::of(run).ordinary.borrow().get(&process).cloned() else { return };
+    let mut world = run.world.borrow_mut();
+    let (disk, mut room) = (world.disks.get_mut(process), 1_u64 << 30);
+    let mut folders: Vec<String> = ordinary.directory.iter().cloned().collect();
+    outside(|| {
+        while let Some(folder) = folders.pop() {
+            disk.import_names(&folder, &*ordinary);
+            let entries = disk.read_dir(&folder).unwrap_or_default();
+            let is_cache = entries.iter().any(|entry| &*entry.name == "CACHEDIR.TAG");
+            for entry in entries.iter().filter(|_| !is_cache) {
+                let path = format!("{folder}/{}", entry.name);
+                if entry.metadata.is_dir {
+                    folders.push(path);
+                } else if let Some((real, left)) = disk.missing_bytes(&path).zip(room.checked_sub(entry.metadata.len))
+                    && let Ok(bytes) = std::fs::read(names::to_real(&real))
+                {
+                    room = left;
+                    disk.import_bytes(&path, &bytes);
+                }
+            }
+        }
+    });
 }
 
 /// Returns the real path of a file of the disk that has not been opened yet.

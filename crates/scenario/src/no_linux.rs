@@ -57,6 +57,9 @@ pub fn make_ordinary(
     check()
 }
 
+/// Does nothing, as there are no ordinary machines.
+pub const fn import_working_directory(_: &tumult_runtime::runtime::Run, _: tumult_base::ProcessId) {}
+
 /// The main function of a process. It is never called.
 #[derive(Debug)]
 pub struct Main<F>(F);

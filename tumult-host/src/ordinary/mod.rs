@@ -1,12 +1,13 @@
 //! Runs one ordinary test, or one program, with many seeds, and judges it.
 //!
 //! `request` is the input, which `cargo_config` and `tools` complete. `simulation` makes a run with its `variations`,
-//! `nested` recognizes the tests that are
-//! simulations themselves, and `native` runs a test without the simulation.
+//! `nested` recognizes the tests that are simulations themselves, and `native` runs a test without the simulation. `crash`
+//! searches the crash points of a program instead of its seeds.
 //!
 //! *Must never* pass a test that fails or hangs in only some of its seeds, or in whose run the simulator has failed.
 
 mod cargo_config;
+mod crash;
 mod native;
 mod nested;
 mod request;
@@ -52,6 +53,9 @@ pub(crate) fn run(request: &str) -> Result<Ended, String> {
     tumult_interpose::simulate_only_executables();
     let request = Request::parse(request)?;
     let machine = simulation::machine(&request)?;
+    if let Some(search) = &request.crash {
+        return crash::search(search, &request, &machine.ordinary).map(Ended::from);
+    }
     let test = |sim: &mut Sim| simulation::run(sim, &request, &machine);
     let settings = Settings {
         vary: &|seed| variations::draw(seed, &request),

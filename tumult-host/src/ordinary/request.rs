@@ -64,6 +64,8 @@ pub(super) struct Request {
     /// Whether the output of the first seed is printed.
     #[serde(default)]
     pub(super) shows_output: bool,
+    /// The search of crash points that replaces the seeds.
+    pub(super) crash: Option<super::crash::Search>,
 }
 
 /// A test of a group. Only those that have passed alone take part in new runs, but a token can name any.

@@ -21,7 +21,7 @@ const NO_TEST: &str = "test result: ok. 0 passed; 0 failed; 0 ignored; 0 measure
 /// The machine of a request.
 #[derive(Debug)]
 pub(super) struct Machine {
-    ordinary: OrdinaryMachine,
+    pub(super) ordinary: OrdinaryMachine,
     /// The real paths that can be read, but not changed.
     readable: Vec<PathBuf>,
     /// The folder [`SCANS`], if the command has created it.

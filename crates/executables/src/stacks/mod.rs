@@ -30,6 +30,8 @@ use unwind::Unwinder;
 
 /// Maximum number of frames in a report, for each [`Origin`] of the most relevant frames.
 const SHOWN_MAX: [usize; 4] = [12, 12, 3, 1];
+/// Number of functions that name the place of an event. The innermost ones often only wrap a system call.
+const CALLERS_MAX: usize = 3;
 
 /// The frames of a thread, innermost first.
 #[derive(Debug, PartialEq, Eq)]
@@ -177,6 +179,12 @@ impl ForeignStack for Stack {
     fn place(&self, locator: &Locator) -> String {
         let own = self.frames().find(|frame| frame.origin == Origin::Program).and_then(|frame| frame.source);
         own.map(|(file, line)| source_line(&file, line, locator)).unwrap_or_default()
+    }
+
+    fn functions(&self) -> String {
+        let functions = || self.frames().filter(|frame| frame.origin != Origin::System).map(|frame| frame.function);
+        let named: Vec<String> = functions().filter(|name| !name.contains("0x")).take(CALLERS_MAX).collect();
+        if named.is_empty() { functions().next().unwrap_or_default() } else { named.join(" < ") }
     }
 
     fn code_lines(&self, locator: &Locator) -> Vec<CodeLine> {

@@ -70,6 +70,8 @@ pub(super) struct Change {
     pub(super) position: u64,
     /// The entry of that journal which survives only together with this change.
     pub(super) flushed_by: Option<u64>,
+    /// The trace event of the operation.
+    pub(super) event: u32,
 }
 
 impl Content {
@@ -136,8 +138,8 @@ impl Content {
         for (page, ..) in pieces(offset, data.len(), PAGE) {
             dirty.pages.entry(page).or_insert_with(|| image(page, pages, dropped));
         }
-        let (written, position) = (Some((offset, data.into())), self.inode.position);
-        dirty.push(Change { number, len_before, len_after, written, position, flushed_by: None });
+        let (written, Inode { position, event, .. }) = (Some((offset, data.into())), self.inode);
+        dirty.push(Change { number, len_before, len_after, written, position, flushed_by: None, event });
         pages.write(offset, data);
         self.len = len_after;
         self.changed(now, limit);
@@ -160,8 +162,8 @@ impl Content {
                 dirty.pages.append(&mut dropped.pages.split_off(&(len / PAGE)));
             }
         }
-        let position = self.inode.position;
-        dirty.push(Change { number, len_before, len_after: len, written: None, position, flushed_by: None });
+        let Inode { position, event, .. } = self.inode;
+        dirty.push(Change { number, len_before, len_after: len, written: None, position, flushed_by: None, event });
         self.reserved = self.reserved.min(len);
         self.len = len;
         self.changed(now, limit);

@@ -37,10 +37,20 @@ pub enum CrashMoment {
     BeforeWrite(Time),
     /// Just before a sync takes effect.
     BeforeSync(Time),
-    /// Just after the last change of a process that does not finish.
+    /// Just after the last change of a process that does not finish, or just after an end that the run outlasts.
     AfterLastChange(Time),
     /// When the process has finished for this number of times.
     Finished(u64),
+}
+
+impl CrashMoment {
+    /// Returns its time, unless it is the end of a process.
+    pub const fn time(self) -> Option<Time> {
+        match self {
+            Self::BeforeWrite(at) | Self::BeforeSync(at) | Self::AfterLastChange(at) => Some(at),
+            Self::Finished(_) => None,
+        }
+    }
 }
 
 /// The collection in progress.
@@ -53,11 +63,27 @@ pub(super) struct Survey {
     /// For each process with changes since it last finished, the time of the last one and the parts after it.
     last: VecMap<u32, (Time, PendingParts)>,
     finishes: VecMap<u32, u64>,
+    /// Whether the run continues after the end of a process. Its last point then has a time, and so can have a snapshot.
+    outlasts_ends: bool,
 }
 
 impl Survey {
     pub(super) fn new(states_max: u32, processes: usize) -> Self {
-        Self { states_max, processes, found: CrashPoints::default(), last: VecMap::new(), finishes: VecMap::new() }
+        let (last, finishes) = (VecMap::new(), VecMap::new());
+        Self { states_max, processes, found: CrashPoints::default(), last, finishes, outlasts_ends: false }
+    }
+
+    pub(super) fn begin(&mut self) {
+        *self = Self { outlasts_ends: true, ..Self::new(self.states_max, self.processes) };
+    }
+
+    pub(super) fn end(&mut self, now: Time) {
+        self.processes = 0;
+        for (process, (at, pending)) in std::mem::take(&mut self.last).into_entries() {
+            if at < now {
+                self.add_last(process, at, pending);
+            }
+        }
     }
 
     /// Handles the duration of an operation.
@@ -105,7 +131,9 @@ impl Survey {
         let finishes = self.finishes.get_or_insert(id.0, 0);
         *finishes += u64::from(has_finished);
         let Some((at, pending)) = self.last.remove(&id.0) else { return };
-        if has_finished {
+        if has_finished && self.outlasts_ends {
+            self.add_last(id.0, now, pending);
+        } else if has_finished {
             self.found.points.push(CrashPoint { process: id.0, moment: CrashMoment::Finished(*finishes), pending });
         } else if just_after(at) < now {
             self.add_last(id.0, at, pending);
@@ -114,11 +142,7 @@ impl Survey {
 
     /// Returns the crash points of a run that ends at `now`.
     pub(super) fn finish(mut self, now: Time) -> CrashPoints {
-        for (process, (at, pending)) in std::mem::take(&mut self.last).into_entries() {
-            if at < now {
-                self.add_last(process, at, pending);
-            }
-        }
+        self.end(now);
         self.found
     }
 

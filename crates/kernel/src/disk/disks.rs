@@ -14,6 +14,11 @@ use tumult_base::{DiskChange, Key, ProcessId, Time};
 /// Marks a failed operation in the second word of its trace event. The rest of the word is then the errno.
 const FAILED: u64 = 1 << 63;
 
+/// The explanation of an event that opens a file and creates it. It continues the word "open".
+pub const CREATES: &str = "and create";
+/// The same if the event truncates the file.
+const TRUNCATES: &str = "and truncate";
+
 /// The disks of all processes, by process.
 #[derive(Debug, Default)]
 pub struct Disks {
@@ -80,6 +85,16 @@ impl Disks {
         self.survey = Some(Box::new(Survey::new(states_max, self.slots.len())));
     }
 
+    /// Forgets the crash points so far. The caller must let the run continue after the end of each process.
+    pub fn begin_crash_points(&mut self) {
+        self.survey.iter_mut().for_each(|survey| survey.begin());
+    }
+
+    /// Collects no crash points from `now` on.
+    pub fn end_crash_points(&mut self, now: Time) {
+        self.survey.iter_mut().for_each(|survey| survey.end(now));
+    }
+
     /// Returns the crash points of a run that ends at `now`, if they were collected.
     pub fn take_crash_points(&mut self, now: Time) -> Option<CrashPoints> {
         self.survey.take().map(|survey| survey.finish(now))
@@ -106,11 +121,20 @@ impl Disks {
     ) -> Result<R, DiskError> {
         let disk = &mut self.slots[id.index()].disk;
         let before = self.survey.as_ref().and_then(|survey| survey.before(id, disk, action));
+        let memory = disk.device().below_mut();
+        let (entries, names) = (memory.journal.next, memory.names.len());
+        memory.event = core.trace.next_event();
         let result = f(disk, core.now);
+        let memory = disk.device().below();
+        let has_changed = action == Action::Open && memory.journal.next > entries;
+        let change = if memory.names.len() == names { TRUNCATES } else { CREATES };
         if let Some((survey, before)) = self.survey.as_mut().zip(before) {
             survey.after((id, core.now), disk, action, before);
         }
         note(core, id, action, &result.as_ref().map(|_| what));
+        if has_changed && core.trace.locates() {
+            core.trace.explain(core.trace.next_event() - 1, change.to_owned());
+        }
         self.name(core, id, at);
         self.blame(core, id, result.as_ref().err());
         result

@@ -43,7 +43,7 @@ pub enum Imported {
 }
 
 /// The place in the source of a directory, or of a file whose bytes are not imported yet.
-#[derive(Debug)]
+#[derive(Debug, Hash)]
 pub(super) struct Origin {
     path: String,
     /// The names in a directory for which the source was asked.

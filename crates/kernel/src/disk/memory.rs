@@ -18,6 +18,7 @@ use super::name_log::NameLog;
 use super::nodes::{Dir, Kind, Node, NodeId};
 use super::op::{At, Class, Fd, Metadata, OpenOptions};
 use super::survivors::DrawnFates;
+use crate::trace::NO_EVENT;
 
 /// The largest offset that fits into an `off_t`.
 const OFFSET_MAX: u64 = i64::MAX as u64;
@@ -49,6 +50,8 @@ pub(crate) struct Memory {
     pub(super) has_links: bool,
     /// The pending parts that the next power loss removes, if they are not drawn.
     pub(super) chosen_losses: Option<Vec<RangeInclusive<u32>>>,
+    /// The trace event of the current operation.
+    pub(super) event: u32,
 }
 
 impl Memory {
@@ -67,6 +70,7 @@ impl Memory {
             config,
             has_links: false,
             chosen_losses: None,
+            event: NO_EVENT,
         };
         let root = disk.add(Kind::Dir(Dir::default()), key, Time::ZERO);
         disk.nodes[root.0 as usize].as_mut().expect("just added").links = 1;
@@ -343,9 +347,9 @@ impl Memory {
 
     /// Makes a pending change to a file, at this position of the journal.
     fn edit(&mut self, id: NodeId, position: u64, change: impl FnOnce(&mut Content)) -> Result<(), Cause> {
-        let mut is_written_back = false;
+        let (mut is_written_back, event) = (false, self.event);
         self.change_content(id, |content| {
-            content.inode.position = position;
+            (content.inode.position, content.inode.event) = (position, event);
             change(content);
             is_written_back = !content.is_dirty();
         })?;

@@ -11,7 +11,7 @@
 //! | `memory.rs`, `tree.rs`, `nodes.rs` | files and directories without faults other than crashes |
 //! | `content.rs`, `survivors.rs`, `pages.rs`, `name_log.rs` | pending changes, and their state after a power loss |
 //! | `model.rs`, `ext4/` | the names of the models; the states that ext4 allows |
-//! | `parts.rs`, `crash_points.rs` | chosen instead of random losses, and the moments at which a search tries them |
+//! | `parts.rs`, `crash_points.rs`, `fingerprint.rs` | chosen instead of random losses, the moments at which a search tries them, and their results |
 //! | `special.rs` | symbolic links and their resolution; named pipes |
 //! | `attributes.rs` | permissions, times, and the current path of an open file |
 //! | `mapped.rs` | files that are mapped into memory |
@@ -36,6 +36,7 @@ mod disks;
 mod error;
 mod ext4;
 mod faulty;
+mod fingerprint;
 mod imports;
 mod latent;
 mod losses;
@@ -63,7 +64,7 @@ use tumult_base::{Counter, DiskChange, Key, Time};
 pub use attributes::{Attribute, Of, Owner};
 pub use config::DiskConfig;
 pub use crash_points::{CrashMoment, CrashPoint, CrashPoints};
-pub use disks::Disks;
+pub use disks::{CREATES, Disks};
 pub use error::DiskError;
 pub use imports::{Imported, Source};
 pub use latent::Damage;

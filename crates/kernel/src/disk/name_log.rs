@@ -42,6 +42,8 @@ pub(super) struct NameChange {
     pub(super) fate: u64,
     /// Its position in the journal of ext4.
     pub(super) position: u64,
+    /// The trace event of the operation.
+    pub(super) event: u32,
 }
 
 impl NameChange {
@@ -147,7 +149,7 @@ mod tests {
     fn change(node: u32, from: Option<(u32, &str)>, to: Option<(u32, &str)>, fate: u64) -> NameChange {
         let place = |(dir, name): (u32, &str)| (NodeId(dir), name.into());
         let (from, to) = (from.map(place), to.map(place));
-        NameChange { node: NodeId(node), from, to, replaced: None, barrier: false, fate, position: 0 }
+        NameChange { node: NodeId(node), from, to, replaced: None, barrier: false, fate, position: 0, event: 0 }
     }
 
     fn kept(changes: &[NameChange]) -> Vec<bool> {

@@ -4,15 +4,15 @@
 //! name. The numbers begin at 1. They follow the files, and in each file its operations; the names come last.
 
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 
 use serde::{Deserialize, Serialize};
 
-use super::Disk;
 use super::content::{Change, SECTOR};
 use super::memory::Memory;
 use super::nodes::{Kind, NodeId};
 use super::survivors::Fates;
+use super::{Disk, DiskModel};
 
 /// The pending parts of a disk.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,6 +22,18 @@ pub struct PendingParts {
     /// For each sector, length and name, the parts that change it, oldest first. A state of the disk keeps some first
     /// parts of each list. `None` if there are more states than were asked for.
     pub versions: Option<Vec<Vec<u32>>>,
+    /// Whether the loss of a name also loses all later ones.
+    pub has_ordered_names: bool,
+}
+
+impl PendingParts {
+    /// Returns each operation with the numbers of its parts.
+    pub fn numbered(&self) -> impl Iterator<Item = (PendingOperation, Range<u32>)> {
+        self.operations.iter().scan(1, |next, operation| {
+            let first = std::mem::replace(next, *next + operation.sectors + operation.lengths + operation.names);
+            Some((*operation, first..*next))
+        })
+    }
 }
 
 /// The numbers of parts of an operation, in the order in which they are numbered.
@@ -33,6 +45,8 @@ pub struct PendingOperation {
     pub lengths: u32,
     /// 1 for a creation, rename or removal.
     pub names: u32,
+    /// The trace event of the operation.
+    pub event: u32,
 }
 
 /// The piece of a disk that a part changes.
@@ -83,9 +97,9 @@ struct Census {
 }
 
 impl Census {
-    fn add(&mut self, file: Option<NodeId>, number: u64, target: Target) {
+    fn add(&mut self, file: Option<NodeId>, number: u64, target: Target, event: impl FnOnce() -> u32) {
         if self.last.replace((file, number)) != Some((file, number)) {
-            self.operations.push(PendingOperation::default());
+            self.operations.push(PendingOperation { event: event(), ..PendingOperation::default() });
         }
         let operation = self.operations.last_mut().expect("the first part begins an operation");
         match target {
@@ -110,15 +124,29 @@ impl Disk {
         let mut census =
             Census { operations: vec![], last: None, parts: 0, versions: BTreeMap::new(), states: 1, states_max };
         for id in memory.files_that_can_survive() {
+            let content = memory.content(id).expect("it is a file");
+            let mut changes = content.dirty.iter().flat_map(|dirty| &dirty.changes);
             let keeps = |number, target| {
-                census.add(Some(id), number, target);
+                let event =
+                    || changes.find(|it| it.number == number).expect("the changes are consulted in order").event;
+                census.add(Some(id), number, target, event);
                 false
             };
-            memory.content(id).expect("it is a file").consult(&mut ByPart { keeps, operation: 0 });
+            content.consult(&mut ByPart { keeps, operation: 0 });
         }
-        (0..memory.names.len() as u64).for_each(|number| census.add(None, number, Target::Name));
+        for (number, change) in (0..).zip(memory.names.changes()) {
+            census.add(None, number, Target::Name, || change.event);
+        }
         let versions = (census.states <= states_max).then(|| census.versions.into_values().collect());
-        PendingParts { operations: census.operations, versions }
+        let has_ordered_names = memory.config.model == DiskModel::Ext4 || memory.config.has_ordered_names;
+        PendingParts { operations: census.operations, versions, has_ordered_names }
+    }
+
+    /// Returns the trace events of the operations of which the next power loss removes [chosen](Self::choose_losses) parts.
+    pub(crate) fn events_of_losses(&mut self) -> Vec<u32> {
+        let Some(lost) = self.device().below().chosen_losses.clone() else { return vec![] };
+        let is_hit = |parts: &Range<u32>| lost.iter().any(|it| *it.start() < parts.end && parts.start <= *it.end());
+        self.pending_parts(0).numbered().filter(|(_, parts)| is_hit(parts)).map(|(it, _)| it.event).collect()
     }
 
     /// Lets the next power loss remove exactly these parts, and the changes of names that depend on them.

@@ -66,7 +66,7 @@ impl Memory {
         }
         let barrier = is_dir || replaced.is_some_and(|id| self.at(id).links > 1);
         let (from, to) = (Some((from_dir, last(from))), Some((to_dir, last(to))));
-        let change = |fate, position| NameChange { node, from, to, replaced, barrier, fate, position };
+        let change = |fate, position, event| NameChange { node, from, to, replaced, barrier, fate, position, event };
         self.enter(to_dir, change, now);
         Ok(())
     }
@@ -82,8 +82,16 @@ impl Memory {
         }
         let dir = self.parent(name)?;
         let to = Some((dir, last(name)));
-        let change =
-            |fate, position| NameChange { node, from: None, to, replaced: None, barrier: false, fate, position };
+        let change = |fate, position, event| NameChange {
+            node,
+            from: None,
+            to,
+            replaced: None,
+            barrier: false,
+            fate,
+            position,
+            event,
+        };
         self.enter(dir, change, now);
         Ok(())
     }
@@ -182,8 +190,16 @@ impl Memory {
         let (key, number) = (self.at(parent).key, self.at(parent).next_change());
         let node = self.add(kind, key.below(number), now);
         let to = Some((parent, last(path)));
-        let change =
-            |fate, position| NameChange { node, from: None, to, replaced: None, barrier: false, fate, position };
+        let change = |fate, position, event| NameChange {
+            node,
+            from: None,
+            to,
+            replaced: None,
+            barrier: false,
+            fate,
+            position,
+            event,
+        };
         self.enter(parent, change, now);
         Ok(node)
     }
@@ -191,16 +207,17 @@ impl Memory {
     fn remove(&mut self, path: &str, node: NodeId, now: Time) -> Result<(), Cause> {
         let parent = self.parent(path)?;
         let (from, barrier) = (Some((parent, last(path))), self.is_dir(node) || self.at(node).links > 1);
-        let change = |fate, position| NameChange { node, from, to: None, replaced: None, barrier, fate, position };
+        let change =
+            |fate, position, event| NameChange { node, from, to: None, replaced: None, barrier, fate, position, event };
         self.enter(parent, change, now);
         Ok(())
     }
 
     /// Applies a change, which is pending. The directory `by` provides its number and its random draw.
-    fn enter(&mut self, by: NodeId, change: impl FnOnce(u64, u64) -> NameChange, now: Time) {
+    fn enter(&mut self, by: NodeId, change: impl FnOnce(u64, u64, u32) -> NameChange, now: Time) {
         const FATE: u64 = 4;
         let number = self.number(by, Class::Write);
-        let mut change = change(self.at(by).key.draw(number, FATE), self.journal.next);
+        let mut change = change(self.at(by).key.draw(number, FATE), self.journal.next, self.event);
         self.add_entry(change.node);
         if change.replaced.is_some() {
             self.flush(change.node, change.position);

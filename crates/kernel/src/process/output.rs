@@ -1,20 +1,30 @@
-//! The output of a process that is starting: the texts that it has yet to print, and its last lines.
+//! The watched output of a process: the texts that it has yet to print, and its last lines.
 
 use std::collections::VecDeque;
 
 /// Number of lines that are kept for a report.
 const LINES_MAX: usize = 12;
+/// A transcript keeps at least this many of the last bytes.
+const TRANSCRIPT_LEN: usize = 16 << 20;
 
 /// Watches the lines that a process prints.
 #[derive(Debug, Default)]
 pub struct OutputWatch {
     /// The texts that no line has contained so far.
     pub missing: Vec<String>,
+    /// All lines, if this is set.
+    pub transcript: Option<Vec<u8>>,
     last_lines: VecDeque<String>,
 }
 
 impl OutputWatch {
     pub(crate) fn add(&mut self, line: &[u8]) {
+        if let Some(transcript) = &mut self.transcript {
+            transcript.extend(line.iter().chain(b"\n"));
+            if transcript.len() > 2 * TRANSCRIPT_LEN {
+                transcript.drain(..TRANSCRIPT_LEN);
+            }
+        }
         let line = String::from_utf8_lossy(line);
         self.missing.retain(|text| !line.contains(text));
         // A readiness command prints the same lines at each attempt, which would displace those of the server.

@@ -376,7 +376,7 @@ impl Trace {
             return None;
         }
         let mut recording = std::mem::take(&mut self.recording);
-        recording.finish(self.locate.take().map(|mut locate| locate.places()).unwrap_or_default());
+        recording.finish(self.locate.take().as_deref());
         recording.hints = self.hints.clone();
         Some(recording)
     }

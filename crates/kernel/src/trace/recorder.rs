@@ -310,9 +310,9 @@ impl Recording {
     }
 
     /// Completes the recording.
-    pub(super) fn finish(&mut self, places: Vec<String>) {
+    pub(super) fn finish(&mut self, locate: Option<&dyn Locate>) {
         self.causes.finish();
-        self.sites.finish(places);
+        locate.inspect(|locate| self.sites.finish(*locate));
         self.awaited = Awaited::default();
     }
 
@@ -373,6 +373,12 @@ impl Recording {
     /// information of the build contains it.
     pub fn site(&self, index: usize) -> Option<&str> {
         self.sites.of(index)
+    }
+
+    /// Returns the innermost functions of the executable that caused the event at `index`.
+    #[doc(hidden)]
+    pub fn functions(&self, index: usize) -> Option<&str> {
+        self.sites.functions_of(index)
     }
 
     /// Returns the main cause of the event at `index`: for a delivery the send, for a send the poll in which it

@@ -13,7 +13,9 @@ pub trait Locate: Debug {
     /// Like [`here`](Self::here), for a line of output.
     fn of_output(&mut self) -> Option<u32>;
     /// Returns all places, indexed by their numbers. An empty string is a place outside the user's code.
-    fn places(&mut self) -> Vec<String>;
+    fn places(&self) -> Vec<String>;
+    /// Returns the innermost functions of each place in an executable, which may have no lines.
+    fn functions(&self) -> Vec<String>;
 }
 
 /// The places that caused the events.
@@ -22,6 +24,7 @@ pub(super) struct Sites {
     /// Pairs of event and place number, ordered by event.
     of: Vec<(u32, u32)>,
     places: Vec<String>,
+    functions: Vec<String>,
 }
 
 impl Sites {
@@ -37,8 +40,8 @@ impl Sites {
         }
     }
 
-    pub(super) fn finish(&mut self, places: Vec<String>) {
-        self.places = places;
+    pub(super) fn finish(&mut self, locate: &dyn Locate) {
+        (self.places, self.functions) = (locate.places(), locate.functions());
     }
 
     pub(super) fn places(&self) -> &[String] {
@@ -46,7 +49,15 @@ impl Sites {
     }
 
     pub(super) fn of(&self, event: usize) -> Option<&str> {
+        self.text_of(event, &self.places)
+    }
+
+    pub(super) fn functions_of(&self, event: usize) -> Option<&str> {
+        self.text_of(event, &self.functions)
+    }
+
+    fn text_of<'a>(&self, event: usize, texts: &'a [String]) -> Option<&'a str> {
         let at = self.of.binary_search_by_key(&event, |(e, _)| *e as usize).ok()?;
-        self.places.get(self.of[at].1 as usize).map(String::as_str).filter(|place| !place.is_empty())
+        texts.get(self.of[at].1 as usize).map(String::as_str).filter(|place| !place.is_empty())
     }
 }

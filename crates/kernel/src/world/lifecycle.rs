@@ -121,6 +121,9 @@ impl World {
         let explains = exit == Exit::PowerLost && self.core.trace.locates();
         let files = if explains { self.disks.get_mut(id).files() } else { None };
         let files = files.map(|files| (files, self.disks.get_mut(id).unsynced()));
+        for lost in if files.is_some() { self.disks.get_mut(id).events_of_losses() } else { vec![] } {
+            self.core.trace.add_cause_of(self.processes.get(id).changed, lost);
+        }
         let stalled = self.disks.end(id, self.core.now, exit);
         if let Some((before, unsynced)) = files
             && let Some(after) = self.disks.get_mut(id).files()

@@ -44,6 +44,8 @@ pub(crate) struct Details {
     pub(crate) source: Vec<String>,
     /// The threads of such a test, for the page.
     pub(crate) lanes: Vec<super::threads::Lanes>,
+    /// The lost operations and the missing sync, in a search of crash points.
+    pub(crate) cause: Vec<String>,
     /// The crashes of executables, with their stacks.
     pub(crate) crashes: Vec<String>,
     /// The last output of executables, if the run hangs.
@@ -84,16 +86,11 @@ impl FailureText<'_> {
     /// Returns the report, which ends with a line break.
     pub(crate) fn render(&self) -> String {
         let mut out = String::new();
-        let mut put = |label: &str, text: &str, indent: &str| {
-            for (i, line) in text.lines().enumerate() {
-                let (label, indent) = if i == 0 { (label, "") } else { ("", indent) };
-                let line = format!(" {label:<7} {indent}{line}");
-                writeln!(out, "{}", line.trim_end()).expect("writing to a String cannot fail");
-            }
-        };
+        let mut put = |label: &str, text: &str, indent: &str| out.push_str(&part(label, text, indent));
         put("FOUND", &self.found(), "");
         let (what, waits) = self.what();
         put("WHAT", &what, "  ");
+        put("CAUSE", &self.details.cause.join("\n"), "");
         put("WHY", &self.details.source.join("\n"), "");
         put("CRASH", &self.details.crashes.join("\n"), "");
         put("HINT", &self.details.hints.join("\n"), "");
@@ -155,6 +152,17 @@ impl FailureText<'_> {
         };
         (what, rest)
     }
+}
+
+/// Returns a part of a report. Its further lines get the `indent`.
+pub(crate) fn part(label: &str, text: &str, indent: &str) -> String {
+    let mut out = String::new();
+    for (i, line) in text.lines().enumerate() {
+        let (label, indent) = if i == 0 { (label, "") } else { ("", indent) };
+        let line = format!(" {label:<7} {indent}{line}");
+        writeln!(out, "{}", line.trim_end()).expect("writing to a String cannot fail");
+    }
+    out
 }
 
 #[cfg(test)]

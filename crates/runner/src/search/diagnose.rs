@@ -341,8 +341,8 @@ impl Diagnosis<'_> {
         let report = FailureText { warnings: &warnings, open: &open, ..text }.render();
         // Under `cargo test`, the message of an assertion keeps its colours.
         let report = if subject.is_standalone { crate::text::visible(&report) } else { report };
-        let (token, seed) = (token.to_string(), case.found);
-        Box::new(Failed { case: case.number, seed, config: None, failure, token, report, page })
+        let (token, seed, cause) = (token.to_string(), case.found, details.cause.clone());
+        Box::new(Failed { case: case.number, seed, config: None, failure, cause, token, report, page })
     }
 }
 
@@ -401,7 +401,8 @@ fn describe_causes(recorded: &RunOutcome, located: &RunOutcome, failure: &Failur
     let last = if how.is_empty() { view.last(LAST, until) } else { vec![] };
     let best = if located.recording.is_some() { located } else { recorded };
     let (crashes, output) = (best.executables.crashes.clone(), best.executables.output.clone());
-    Details { crashes, output, hints: best.hints(has_split_message), how, last, ..Details::default() }
+    let (cause, hints) = (view.crash_cause(), best.hints(has_split_message));
+    Details { cause, crashes, output, hints, how, last, ..Details::default() }
 }
 
 /// Lists the sites of the test's package and of its executables that no run reached.

@@ -75,6 +75,8 @@ pub(super) struct Failed {
     /// process found.
     pub(super) config: Option<Box<SimConfig>>,
     pub(super) failure: Failure,
+    /// The part CAUSE of the report. Unknown for failures that another process found.
+    pub(super) cause: Vec<String>,
     pub(super) token: String,
     pub(super) report: String,
     /// Path of the report page, if one was requested and written.

@@ -59,6 +59,8 @@ mod worker;
 pub use builder::Search;
 pub use environment::{Check, check_environment};
 pub use exhaust::CrashStates;
+#[doc(hidden)]
+pub use exhaust::{CauseOptions, search_causes};
 pub use found::Found;
 pub(crate) use found::PassedRun;
 pub use isolation::Isolation;

@@ -45,8 +45,10 @@ const LINE_LEN_MAX: usize = 200;
 pub trait ForeignStack: Debug {
     /// Returns numbers that are equal for equal stacks.
     fn identity(&self) -> Box<[usize]>;
-    /// Returns the innermost line or function of the program itself; empty if it is unknown.
+    /// Returns the innermost line of the program itself; empty if it is unknown.
     fn place(&self, locator: &Locator) -> String;
+    /// Returns the names of a few functions outside the system, innermost first, or else one address.
+    fn functions(&self) -> String;
     /// Returns the lines of the program and of its packages, innermost first.
     fn code_lines(&self, locator: &Locator) -> Vec<CodeLine>;
     /// Describes the frames that matter to a reader, innermost first.
@@ -142,6 +144,8 @@ pub struct Executables {
     pub endless_loop: Option<(String, Box<dyn ForeignStack>)>,
     /// The real folder in which runs share the results of searches in code.
     pub scans: Option<PathBuf>,
+    /// The fingerprint of the disk after the last fault, if the search wants it.
+    pub fingerprint: Option<u64>,
     /// The steps of the threads.
     pub steps: Steps,
     /// The address spaces that have a real process.
@@ -175,6 +179,8 @@ pub struct ExecutablesOutcome {
     pub calls: u64,
     /// The last value of [`Executables::cost`].
     pub cost: Duration,
+    /// The last value of [`Executables::fingerprint`].
+    pub fingerprint: Option<u64>,
     /// The end of the start-up.
     pub ready_at: Time,
     /// The first event after it, if it has started executables and no client; otherwise 0.

@@ -257,8 +257,7 @@ impl Locate for Locator {
         if self.skipped_output.contains(&line) { None } else { self.here() }
     }
 
-    fn places(&mut self) -> Vec<String> {
-        let traces = std::mem::take(&mut self.traces);
+    fn places(&self) -> Vec<String> {
         let location = |stack: &Stack| match stack {
             Stack::Own(trace) => {
                 let frames = stack_frames(trace);
@@ -267,7 +266,15 @@ impl Locate for Locator {
             }
             Stack::Foreign(stack) => stack.place(self),
         };
-        interpose::outside(|| traces.into_iter().map(|trace| location(&trace)).collect())
+        interpose::outside(|| self.traces.iter().map(location).collect())
+    }
+
+    fn functions(&self) -> Vec<String> {
+        let functions = |stack: &Stack| match stack {
+            Stack::Own(_) => String::new(),
+            Stack::Foreign(stack) => stack.functions(),
+        };
+        interpose::outside(|| self.traces.iter().map(functions).collect())
     }
 }
 

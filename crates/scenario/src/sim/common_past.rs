@@ -29,9 +29,9 @@ fn of_start_up(config: &SimConfig) -> SimConfig {
     SimConfig { plan: None, choices, search, ..config.clone() }
 }
 
-/// Returns the options that influence the run.
+/// Returns the options that influence the run before its last fault.
 fn options(config: &SimConfig) -> SearchOptions {
-    SearchOptions { snapshot: None, ..config.search.clone() }
+    SearchOptions { snapshot: None, wants_fingerprint: false, ..config.search.clone() }
 }
 
 /// Returns the time up to which the faults of two runs make no difference, or `None` if planning them already does.

@@ -70,6 +70,8 @@ pub struct SearchOptions {
     pub budgeted: bool,
     /// If the run collects its crash points: the number of states up to which a point lists them.
     pub crash_states: Option<u32>,
+    /// Whether the search only needs the fingerprint of the disk after the last fault, so that the test can end there.
+    pub wants_fingerprint: bool,
     /// The moment at which the run stops for a debugger.
     pub stop: Option<Moment>,
     /// The model that overrides those of all disks.

@@ -41,6 +41,7 @@ impl Sim {
             steps: all.steps.resolve(),
             calls: all.calls,
             cost: all.cost,
+            fingerprint: all.fingerprint,
             output_lines: all.output_lines,
             tests: all.tests.clone(),
             files: all.files().to_vec(),

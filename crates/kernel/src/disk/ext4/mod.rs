@@ -39,6 +39,8 @@ pub(super) struct Journal {
 pub(super) struct Inode {
     /// The position of the journal at the latest change of the content.
     pub(super) position: u64,
+    /// The trace event of that change.
+    pub(super) event: u32,
     /// The position after the last entry about the file.
     entries_end: u64,
     /// Whether the file was truncated to nothing since it was last closed.

@@ -55,7 +55,7 @@ impl Line {
 }
 
 /// Shortens a text to `most` characters.
-fn cut(text: &str, most: usize) -> String {
+pub(super) fn cut(text: &str, most: usize) -> String {
     let mut left = text.chars();
     let text: String = left.by_ref().take(most).collect();
     if left.next().is_some() { text + "…" } else { text }

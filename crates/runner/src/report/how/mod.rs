@@ -1,5 +1,6 @@
 //! Explains how a failure came about: the events that led to it, in a few lines in chronological order.
 
+mod crash;
 mod faults;
 mod line;
 mod logs;
@@ -7,6 +8,7 @@ mod slice;
 
 use super::RunView;
 use super::packet::Packet;
+pub(crate) use crash::FileChange;
 use line::Line;
 use slice::{Slice, is_meaningful};
 use tumult_base::{collections::HashMap, sort};

@@ -64,6 +64,8 @@ pub enum Output {
 pub enum At {
     /// The failure of the run.
     Failure,
+    /// The last power loss.
+    PowerLoss,
     /// The event with this number.
     Event(usize),
     /// A virtual time.
@@ -75,9 +77,14 @@ impl FromStr for At {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let time = || Some(Self::Time(Time::ZERO + tumult_base::parse_duration(text).ok()?));
-        let moment = if text == "failure" { Some(Self::Failure) } else { text.parse().ok().map(Self::Event) };
+        let moment = match text {
+            "failure" => Some(Self::Failure),
+            "power-loss" => Some(Self::PowerLoss),
+            _ => text.parse().ok().map(Self::Event),
+        };
         moment.or_else(time).ok_or_else(|| {
-            "expected the number of an event, a virtual time such as `1.25s` or `30ms`, or `failure`".to_owned()
+            "expected the number of an event, a virtual time such as `1.25s` or `30ms`, `power-loss` or `failure`"
+                .to_owned()
         })
     }
 }

@@ -41,6 +41,10 @@ pub(super) fn find(run: &RunOutcome, request: &Request, is_standalone: bool) -> 
             let failure = failure.ok_or("stop at the failure: the run passes; name an event or a time with `--at`")?;
             events.failure(failure, &run.executables.crashed, asked.or(failed))
         }
+        At::PowerLoss => {
+            let event = RunView { recording, names }.last_power_loss(asked);
+            event.map(|event| (Moment::Event(event as u64), event)).ok_or("stop at the power loss: the run has none")?
+        }
         At::Event(event) if event < recording.len() => (Moment::Event(event as u64), event),
         At::Event(event) => return Err(format!("stop at event {event}: the last one is {}", recording.len() - 1)),
         At::Time(time) => {

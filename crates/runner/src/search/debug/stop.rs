@@ -10,6 +10,7 @@ use crate::search::runner::Test;
 use tumult_base::ProcessId;
 use tumult_interpose::outside;
 use tumult_runtime::runtime::{Moment, current};
+use tumult_scenario::linux;
 use tumult_scenario::sim::Sim;
 
 /// The file by which the debugger lets the run continue.
@@ -26,7 +27,10 @@ pub(in crate::search) fn run_until(moment: Moment, sim: &mut Sim, test: Test<'_>
     current().stop_if(|_| true);
     // Only now can the disks be borrowed.
     if let Some((folder, Plan { position, output: Output::Disk(to) })) = outside(plan) {
-        let snapshot = position.process.clone().map(|(process, name)| (sim.snapshot_disk(ProcessId(process)), name));
+        let snapshot = position.process.clone().map(|(process, name)| {
+            linux::import_working_directory(sim.inner(), ProcessId(process));
+            (sim.snapshot_disk(ProcessId(process)), name)
+        });
         outside(|| {
             let written = snapshot.ok_or_else(|| no_process("disk")).and_then(|(snapshot, name)| {
                 disk::write(&snapshot, &to).map_err(|error| format!("write the disk to {}: {error}", to.display()))?;

@@ -4,7 +4,7 @@
 
 use std::fmt;
 use std::io::Write as _;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
@@ -25,9 +25,9 @@ use tumult_scenario::fault::{Condition, PlannedFault, What, When};
 use tumult_scenario::sim::{RunOutcome, SearchOptions, SimConfig};
 
 /// A batch of runs has whole crash points, and at least this many states.
-const BATCH: usize = 128;
+pub(super) const BATCH: usize = 128;
 /// Maximum number of runs that shrink a loss.
-const SHRINKING_RUNS: u32 = 300;
+pub(super) const SHRINKING_RUNS: u32 = 300;
 /// Up to this many lost parts are shrunk one by one. More are only shrunk by whole operations.
 const SINGLE_PARTS_MAX: usize = 1_024;
 
@@ -92,6 +92,24 @@ impl Search {
         let end = points.as_ref().map_or(End::Failed, |points| walk.run_points(points, begun));
         walk.conclude(end, points.map_or(0, |points| points.len()), begun)
     }
+}
+
+/// Returns the settings with a further fault, at a crash point of a process.
+pub(super) fn with_fault(
+    config: &SimConfig,
+    (process, moment): (&str, CrashMoment),
+    what: What,
+    lasts: Option<Duration>,
+) -> SimConfig {
+    let when = match moment {
+        CrashMoment::BeforeWrite(at) | CrashMoment::BeforeSync(at) | CrashMoment::AfterLastChange(at) => When::At(at),
+        CrashMoment::Finished(nth) => When::On(Condition::finish_of(process.to_owned(), nth)),
+    };
+    let mut config = config.clone();
+    let plan = config.plan.get_or_insert_default();
+    let id = format!("e{}", 1 + plan.iter().filter(|fault| fault.id.starts_with('e')).count());
+    plan.push(PlannedFault { id, when, what, lasts }).expect("only this search uses IDs that begin with `e`");
+    config
 }
 
 /// Returns the crash points of a run, in the order in which they are tried.
@@ -184,17 +202,8 @@ impl CrashSearch<'_> {
 
     /// Returns the settings of the run that loses these parts at a point.
     fn config_of(&self, point: &CrashPoint, lost: Lost) -> SimConfig {
-        let process = self.process_names[point.process as usize].clone();
-        let when = match point.moment {
-            CrashMoment::BeforeWrite(at) | CrashMoment::BeforeSync(at) | CrashMoment::AfterLastChange(at) => {
-                When::At(at)
-            }
-            CrashMoment::Finished(nth) => When::On(Condition::finish_of(process.clone(), nth)),
-        };
-        let fault = PlannedFault { id: "e1".into(), when, what: What::PowerCycle(process, lost), lasts: None };
-        let mut config = self.config.clone();
-        config.plan.get_or_insert_default().push(fault).expect("only this search uses IDs that begin with `e`");
-        config
+        let process = &self.process_names[point.process as usize];
+        with_fault(&self.config, (process, point.moment), What::PowerCycle(process.clone(), lost), None)
     }
 
     /// Replaces the last run, which has failed, by the one with the smallest loss that fails in the same way.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::{Range, RangeInclusive};
 
 use tumult_base::{Stream, sort};
-use tumult_kernel::disk::PendingParts;
+use tumult_kernel::disk::{PendingOperation, PendingParts};
 
 /// The lost parts of a state, as ascending ranges with gaps between them.
 pub(super) type Lost = Vec<RangeInclusive<u32>>;
@@ -31,13 +31,11 @@ impl Operation {
 }
 
 fn operations(pending: &PendingParts) -> Vec<Operation> {
-    let mut next = 1;
-    let mut take = |count: u32| {
-        next += count;
-        next - count..next
+    let split = |(of, parts): (PendingOperation, Range<u32>)| {
+        let (lengths, names) = (parts.start + of.sectors, parts.end - of.names);
+        Operation { sectors: parts.start..lengths, lengths: lengths..names, names: names..parts.end }
     };
-    let all = pending.operations.iter();
-    all.map(|of| Operation { sectors: take(of.sectors), lengths: take(of.lengths), names: take(of.names) }).collect()
+    pending.numbered().map(split).collect()
 }
 
 /// Returns all states if `pending` lists its versions, and otherwise a sample of at most `limit`.
@@ -121,12 +119,14 @@ pub(super) fn merged(ranges: impl IntoIterator<Item = Range<u32>>) -> Lost {
 mod tests {
     use super::*;
     use tumult_base::{Key, Seed};
-    use tumult_kernel::disk::PendingOperation;
 
     /// A longer file (part 1), two writes of eight sectors (2 to 17), and a rename (18).
     fn pending() -> PendingParts {
-        let of = |(sectors, lengths, names)| PendingOperation { sectors, lengths, names };
-        PendingParts { operations: [(0, 1, 0), (8, 0, 0), (8, 0, 0), (0, 0, 1)].map(of).into(), versions: None }
+        let of = |(sectors, lengths, names)| PendingOperation { sectors, lengths, names, event: 0 };
+        PendingParts {
+            operations: [(0, 1, 0), (8, 0, 0), (8, 0, 0), (0, 0, 1)].map(of).into(),
+            ..PendingParts::default()
+        }
     }
 
     #[test]

@@ -90,7 +90,7 @@ impl FoundWire {
         };
         let failed = |wire: FailedWire| {
             let FailedWire { case, seed, failure, token, report, page } = wire;
-            Box::new(Failed { case, seed, config: None, failure, token, report, page })
+            Box::new(Failed { case, seed, config: None, failure, cause: vec![], token, report, page })
         };
         Found {
             passed: self.passed.into_iter().map(passed).collect(),

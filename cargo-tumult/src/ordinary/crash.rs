@@ -1,0 +1,112 @@
+//! `cargo tumult crash`: searches the crash points of a program.
+
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use clap::Args;
+use serde::Serialize;
+
+use super::Machine;
+use super::host::{Host, Request};
+use crate::args::{at_least_one, time};
+use crate::companion::Simulator;
+use crate::error::Error;
+use crate::output::say;
+use crate::text::shell_words;
+use crate::workspace;
+
+/// The default number of states at each crash point.
+const STATES: u32 = 16;
+/// The exit status if the search could not begin, also that of the host.
+const NO_SEARCH: u8 = 2;
+
+/// Options of `cargo tumult crash`.
+#[derive(Debug, Args)]
+#[command(mut_arg("faults", |faults| faults.hide(true)))]
+#[command(mut_arg("timeout", |timeout| timeout.help("Virtual time after which a run fails as hung [default: 1h]")))]
+pub(crate) struct Crash {
+    /// The program, as a path or a name in the PATH, and its arguments.
+    #[arg(required = true, trailing_var_arg = true, value_name = "PROGRAM")]
+    command: Vec<String>,
+    /// The shell script that runs after each power loss, and must succeed.
+    ///
+    /// It ends at its first failing command. `$PRINTED` is a file with the lines that the program had printed, and `$STATUS`
+    /// is the program's exit status, or empty if it was still running.
+    #[arg(long, value_name = "SCRIPT", allow_hyphen_values = true)]
+    check: String,
+    /// A shell script that runs first. Its results are durable.
+    #[arg(long, value_name = "SCRIPT", allow_hyphen_values = true)]
+    setup: Option<String>,
+    /// Model of the disk at a power loss; posix also has the states of other file systems [default: ext4].
+    #[arg(long, value_name = "MODEL", value_parser = ["ext4", "posix"])]
+    disk: Option<String>,
+    /// Maximum number of states at each crash point.
+    #[arg(long, value_name = "N", default_value_t = STATES, value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    states: u32,
+    /// Also cut the power a second time, at each change that the check makes while it recovers.
+    #[arg(long)]
+    twice: bool,
+    /// Also let each write and each sync of the program fail, one at a time.
+    #[arg(long)]
+    errors: bool,
+    /// Maximum time of the search, for example 30s or 10m [default: none, and 60s after the first failure].
+    #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
+    time: Option<String>,
+    /// Number of runs in parallel [default: number of cores].
+    #[arg(long, short, value_name = "N", value_parser = at_least_one, allow_negative_numbers = true)]
+    jobs: Option<u64>,
+    #[command(flatten)]
+    machine: Machine,
+}
+
+/// The part of a request that describes the search. tumult-host documents the fields.
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct Search {
+    setup: Option<String>,
+    check: String,
+    states: u32,
+    twice: bool,
+    errors: bool,
+}
+
+impl Search {
+    pub(super) fn of(setup: Option<&String>, check: &str) -> Self {
+        Self { setup: setup.cloned(), check: check.to_owned(), states: STATES, twice: false, errors: false }
+    }
+
+    /// Returns the options that a replay needs, quoted for a shell.
+    pub(super) fn options(&self) -> String {
+        let setup = self.setup.iter().flat_map(|setup| ["--setup", setup]);
+        shell_words(setup.chain(["--check", &self.check]))
+    }
+}
+
+/// Runs the search. The host prints the result.
+pub(crate) fn crash(args: &Crash) -> ExitCode {
+    search(args).unwrap_or_else(|error| {
+        say(format_args!("error: {error}"));
+        ExitCode::from(NO_SEARCH)
+    })
+}
+
+fn search(args: &Crash) -> Result<ExitCode, Error> {
+    let Crash { states, twice, errors, .. } = *args;
+    if !args.machine.faults.is_empty() {
+        return Err(Error::new("use `--faults`: `crash` plans its own faults; `--errors` lets writes and syncs fail"));
+    }
+    if args.check.trim().is_empty() {
+        return Err(Error::new(
+            "use `--check`: an empty script passes each state; write a command that reads the files",
+        ));
+    }
+    let search = Search { states, twice, errors, ..Search::of(args.setup.as_ref(), &args.check) };
+    let request = Request::on(&args.machine)?.for_program(&args.command)?.with_crashes(search);
+    let mut variables = vec![("TUMULT_OUT", workspace::artifacts_of_files())];
+    let jobs = args.jobs.map(|jobs| jobs.to_string());
+    for (name, value) in [("TUMULT_DISK", &args.disk), ("TUMULT_TIME_BUDGET", &args.time), ("TUMULT_JOBS", &jobs)] {
+        variables.extend(value.as_ref().map(|value| (name, PathBuf::from(value))));
+    }
+    let status = Host::find(&variables)?.command(&request)?.status().map_err(|e| Simulator::not_started(&e))?;
+    let code = status.code().and_then(|code| u8::try_from(code).ok()).filter(|code| *code <= NO_SEARCH);
+    code.map(ExitCode::from).ok_or_else(|| Error::new(format!("search: the simulator ended with {status}")))
+}

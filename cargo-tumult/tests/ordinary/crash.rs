@@ -1,0 +1,118 @@
+//! `cargo tumult crash`, with planted defects in shell scripts and their repairs.
+
+use crate::{Ran, User};
+
+const IS_WHOLE: &str = "grep -qx -e old -e new file";
+
+/// Runs a command line in a folder that has a real `file`.
+fn run(user: &User, line: &str) -> Ran {
+    user.run(&format!(r#"mkdir -p "$OWN/work" && cd "$OWN/work" && echo old >file && echo real >unused && {line}"#))
+}
+
+fn search(user: &User, options: &str, check: &str, script: &str) -> Ran {
+    run(user, &format!("cargo tumult crash --states 8 {options} --check '{check}' -- sh -c '{script}'"))
+}
+
+#[test]
+fn rename_without_a_sync_is_named_replayed_and_pinned() {
+    let user = User::new("crash rename");
+    let found = search(&user, "", IS_WHOLE, "echo new >next; mv next file");
+    found.has(1, &["lost write next 4 bytes", "then rename next -> file", "failed: 1 cause at"]);
+    assert_eq!(found.line("missing "), "a sync of next before it gets its new name");
+    assert_eq!(user.read("work/file"), "old\n");
+
+    let replay = found.line("REPLAY ");
+    let replayed = run(&user, replay);
+    replayed.has(1, &["CAUSE lost write ", "failed: grep -qx", "fails with seed"]);
+    run(&user, &format!("{} --disk ../damaged", replay.replace(" replay ", " debug "))).has(0, &["wrote the disk"]);
+    let damaged = |name: &str| user.read(&format!("damaged/{}/work/{name}", user.0.canonicalize().unwrap().display()));
+    assert_eq!([damaged("file"), damaged("unused")], ["\0\0\0\0", "real\n"]);
+    run(&user, replayed.pin()).has(0, &["pinned in "]);
+    search(&user, "", IS_WHOLE, "echo new >next; mv next file").has(1, &[", pinned in "]);
+
+    search(&user, "", IS_WHOLE, "echo new >next; sync next; mv next file").has(0, &["passed: no counterexample in"]);
+}
+
+#[test]
+fn each_cause_is_listed_once() {
+    let script = "for n in 1 2; do echo new >log$n.tmp; mv log$n.tmp log$n; done; echo new >file";
+    let check = format!("{IS_WHOLE}; for log in log1 log2; do test ! -e $log || grep -qx new $log; done");
+    let found = search(&User::new("crash causes"), "", &check, script);
+    found
+        .has(1, &["failed: 2 causes at", "missing a sync of log", "after open and truncate file", "missing atomicity"]);
+}
+
+#[test]
+fn check_knows_what_the_program_has_promised() {
+    let user = User::new("crash promises");
+    let printed = "if grep -q saved $PRINTED; then grep -q new file; fi";
+    search(&user, "", printed, "echo new >>file; echo saved; sync file")
+        .has(1, &["then ", "saved", "missing a sync of file\n"]);
+    search(&user, "", printed, "echo new >>file; sync file; echo saved").has(0, &["passed: "]);
+
+    let (ended, script) = (r#"test "$STATUS" != 0 || grep -q new file"#, "echo new >next; sync next; mv next file");
+    search(&user, "", ended, script).has(1, &["1 cause", "exits with 0", "missing a sync of the current folder"]);
+    search(&user, "", ended, &format!("{script}; sync .")).has(0, &["passed: "]);
+}
+
+#[test]
+fn model_of_the_disk_decides_whether_a_sync_keeps_the_name() {
+    let (user, check) = (User::new("crash models"), r#"test -z "$STATUS" || test -s folder/new"#);
+    search(&user, "--setup 'mkdir folder'", check, "echo new >folder/new; sync folder/new").has(0, &["passed: "]);
+    let found = search(&user, "--setup 'mkdir folder' --disk posix", check, "echo new >folder/new; sync folder/new");
+    found.has(1, &["missing a sync of the folder folder", "only on posix"]);
+    run(&user, found.line("REPLAY ")).has(1, &["fails with seed"]);
+}
+
+#[test]
+fn ignored_errors_are_found_only_on_request() {
+    let (user, script) = (User::new("crash errors"), "echo new >next; sync next; mv next file");
+    let found = search(&user, "--errors", IS_WHOLE, script);
+    found.has(1, &["2 causes", "error write of", "error sync of", "missing the handling of this error"]);
+    run(&user, found.line("REPLAY ")).has(1, &["fails with seed"]);
+    search(&user, "--errors", IS_WHOLE, &format!("set -e; {script}")).has(0, &["passed: "]);
+}
+
+#[test]
+fn unsafe_recovery_is_found_only_by_a_second_power_loss() {
+    let (user, script) = (User::new("crash twice"), "ln file backup; sync .; rm file; echo new >file; sync; rm backup");
+    let check = |recovery: &str| format!("if test -e backup; then {recovery}; fi; {IS_WHOLE}");
+    let unsafe_check = check("rm backup; echo old >file");
+    search(&user, "", &unsafe_check, script).has(0, &["passed: "]);
+    let found = search(&user, "--twice --time 1h", &unsafe_check, script);
+    run(&user, found.has(1, &["again in the recovery:\nafter remove file backup"]).line("REPLAY "))
+        .has(1, &["e2 ", "fails with seed"]);
+    search(
+        &user,
+        "--twice",
+        &check("cp backup next; sync next; mv next file"),
+        "ln file backup; rm file; mv backup file",
+    )
+    .has(0, &["passed: "]);
+}
+
+#[test]
+fn mistakes_are_no_findings() {
+    let user = User::new("crash mistakes");
+    for (arguments, message) in [
+        ("--check 'false; true' touch a", "the check exits with 1; it must pass after the program has run to its end"),
+        ("--check true sh -c 'touch a; exit 4'", "the program exits with 4"),
+        ("--setup 'echo oops; exit 3' --check true touch a", "the setup exits with 3; correct it\noops"),
+        ("--check true true", "the command changes no file"),
+        ("--check true missing-program", "no folder of PATH has this executable"),
+        ("--check ' ' touch a", "an empty script passes each state"),
+        ("--check true --faults slow-disk touch a", "`crash` plans its own faults"),
+        ("--check true --states 0 touch a", "--states"),
+    ] {
+        run(&user, &format!("cargo tumult crash {arguments}")).has(2, &[message]);
+    }
+    run(&user, "cargo tumult crash --time 1ms --check true touch a").has(0, &["incomplete: "]);
+}
+
+#[test]
+fn token_of_another_setup_shows_nothing() {
+    let user = User::new("crash stale");
+    let found = search(&user, "", IS_WHOLE, "echo new >file");
+    let replay = format!("{} --setup 'rm file; sleep 1; echo old >file'", found.has(1, &[]).line("REPLAY "));
+    run(&user, &replay).has(0, &["has changed since", "passes with seed"]);
+}

@@ -1,0 +1,132 @@
+//! The result of a search of causes: it confirms each of them, and lists them in one report.
+
+use std::io::Write as _;
+use std::sync::Arc;
+use std::time::Instant;
+
+use super::{CAUSES_MAX, CauseOptions, CauseSearch, Stop};
+use crate::report::part;
+use crate::search::builder::Search;
+use crate::search::confirm::Replays;
+use crate::search::found::{Failed, Found};
+use crate::search::result_files::Extras;
+use crate::search::seeds::Cases;
+use crate::search::session::Session;
+use crate::search::subject::{Subject, TestDecl};
+use crate::search::token::Token;
+use crate::search::{TestKind, artifacts};
+use crate::text::visible;
+use tumult_base::{Seed, Time};
+use tumult_runtime::runtime::{Cause, Failure};
+use tumult_scenario::sim::Sim;
+
+/// Runs the search of `tumult crash` with up to `states` states at each point, or the replay that the environment asks for.
+/// Prints the result, and returns whether it has passed.
+///
+/// # Errors
+/// Returns the message if the search cannot begin, or its result cannot be written.
+pub fn search_causes(
+    decl: &'static TestDecl,
+    states: u32,
+    options: CauseOptions,
+    test: &(dyn Fn(&mut Sim) + Sync),
+) -> Result<bool, String> {
+    let mut subject = Subject::of(decl);
+    subject.is_standalone = true;
+    let session = Session::begin(subject.clone(), decl, TestKind::Test, None, None);
+    let mut search = Search::for_test(subject, decl, &session.env).map_err(|error| error.to_string())?;
+    if !search.replays {
+        search = Search { causes: Some(options), ..search.crash_states(states) };
+    }
+    let found = search.run(test);
+    let has_passed = found.failure().is_none();
+    let (summary, extras) = (session.summary(&found, None, has_passed), Extras::default());
+    let written = session.write_results(&summary, &extras, None);
+    if let Some(message) = found.failure().and_then(mistake) {
+        return Err(message.to_owned());
+    }
+    let notes = found.notes.iter().map(|note| visible(note) + "\n");
+    let text: String = found.report().map(str::to_owned).into_iter().chain(notes).collect();
+    // A replay may print its trace to standard output. Output is best effort, as the exit status has the verdict.
+    let mut stream: Box<dyn std::io::Write> =
+        if search.replays { Box::new(std::io::stderr()) } else { Box::new(std::io::stdout()) };
+    _ = stream.write_all(text.as_bytes());
+    written.map(|()| has_passed).map_err(|error| error.to_string())
+}
+
+/// Returns the message of a failure that is no finding. A missing executable panics before the run.
+fn mistake(failure: &Failure) -> Option<&str> {
+    match &failure.cause {
+        Cause::Setup { message } => Some(message),
+        Cause::Panic { message, .. } if failure.at == Time::ZERO => Some(message),
+        _ => None,
+    }
+}
+
+impl CauseSearch<'_> {
+    pub(super) fn conclude(self, seed: Seed, stop: Option<Stop>, begun: Instant) -> Found {
+        let Self { search, runner, passed, causes, extent, finished, .. } = self;
+        let (runner, runs) = (runner.without_deadline(), (passed.len() + causes.len()) as u64);
+        let one = Search { cases: Cases::Given(vec![seed]), explains: None, confirms: Replays::One, ..search.clone() };
+        // The list follows soon, so the progress needs no line for the first cause.
+        let one = Search { state: Arc::default(), ..one };
+        let mut failures = causes.iter().filter_map(|digest| digest.failure.as_deref());
+        if let Some(failure) = failures.next().filter(|failure| mistake(failure).is_some()).cloned() {
+            let (token, report) = (String::new(), failure.to_string());
+            let failed = Failed { case: 0, seed, config: None, failure, cause: vec![], token, report, page: None };
+            return Found { failed: Some(Box::new(failed)), ..Found::nothing() };
+        }
+        let mut causes = (0..).zip(causes.into_iter().take(CAUSES_MAX));
+        let Some(first) = causes.next() else {
+            let mut found = one.conclude(&runner, &passed, None, begun.elapsed());
+            // A run that passed may turn out to be nondeterministic. Then nothing is known.
+            found.notes.extend(found.failure().is_none().then(|| match stop {
+                None => format!("passed: {extent}"),
+                Some(_) => {
+                    format!("incomplete: no counterexample in {finished} of {} states; allow more time", extent.states)
+                }
+            }));
+            return found;
+        };
+        let mut found = Found { runs, ..one.conclude(&runner, &[first], None, begun.elapsed()) };
+        // All runs have one seed, and so would share their page.
+        let others = Search { folder: None, ..one };
+        let others: Vec<_> =
+            causes.filter_map(|it| others.conclude(&runner, &[it], None, begun.elapsed()).failed).collect();
+        let Some(first) = found.failed.as_mut().filter(|_| !passed.is_empty()) else { return found };
+        let all: Vec<&Failed> = [&**first].into_iter().chain(others.iter().map(|it| &**it)).collect();
+        let count = if all.len() == 1 { "1 cause".to_owned() } else { format!("{} causes", all.len()) };
+        let more = match stop {
+            None => "",
+            Some(Stop::Time) => "; there may be more, so allow more time, or repair these",
+            Some(Stop::ManyCauses | Stop::Failure) => "; there may be more, so repair these and search again",
+        };
+        let list: String = (1..).zip(&all).map(|(n, failed)| entry(search, (n, all.len()), failed)).collect();
+        first.report = visible(&list);
+        found.notes.push(format!("failed: {count} at {} crash points{more}", extent.points));
+        found
+    }
+}
+
+/// Describes the `n`th cause. Paths are relative to the working directory, but not in its command.
+fn entry(search: &Search, (n, count): (usize, usize), failed: &Failed) -> String {
+    let folder = format!("{}/", search.subject.manifest_dir.display());
+    let relative = |text: &str| {
+        let text = text.replace(&format!(" {folder}"), " ");
+        text.replace(&format!("of the folder {}\n", folder.trim_end_matches('/')), "of the current folder\n")
+    };
+    let what = match &failed.failure.cause {
+        Cause::Violation { what, .. } => what.clone(),
+        _ => failed.failure.to_string(),
+    };
+    let token: Token = failed.token.parse().expect("this search has made it");
+    [
+        format!("cause {n} of {count}\n"),
+        part("WHAT", &what, "  "),
+        part("CAUSE", &relative(&(failed.cause.join("\n") + "\n")), ""),
+        part("REPLAY", &search.subject.command(&token), ""),
+        part("OPEN", &failed.page.as_deref().map(artifacts::shown).unwrap_or_default(), ""),
+        "\n".to_owned(),
+    ]
+    .concat()
+}

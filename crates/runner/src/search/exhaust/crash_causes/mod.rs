@@ -1,0 +1,302 @@
+//! A search of crash points that continues after a failure, and lists the distinct causes.
+//!
+//! A failing state is shrunk to the fewest operations, and moved to the earliest point at which their loss fails. The search
+//! then treats such operations as synced, so each further failure has another cause. `survey` knows the operations, `tried`
+//! skips equal states, and `list` writes the result.
+//!
+//! *Must never* pass if a state has failed, or hide that states were left out.
+
+mod list;
+mod survey;
+mod tried;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::{Duration, Instant};
+
+use super::crash_points::{BATCH, CrashStates, SHRINKING_RUNS, with_fault};
+use super::crash_states::states;
+use super::plain;
+use crate::search::builder::Search;
+use crate::search::found::Found;
+use crate::search::main_loop::RunDigest;
+use crate::search::padding::Padding;
+use crate::search::runner::Runner;
+use crate::search::shrink::ddmin;
+pub use list::search_causes;
+use survey::{Loss, State, Subject, Survey};
+use tried::Tried;
+use tumult_base::{Key, Probability, Time, sort};
+use tumult_kernel::disk::CrashMoment;
+use tumult_runtime::runtime::{Cause, Failure};
+use tumult_scenario::fault::{Plan, What};
+use tumult_scenario::sim::{SearchOptions, SimConfig, SourceLines};
+
+/// Maximum number of causes.
+const CAUSES_MAX: usize = 10;
+/// The real time for further causes after the first failure, unless the search has a time budget.
+const FURTHER_TIME: Duration = Duration::from_secs(60);
+
+/// The faults that a search adds to one power cycle at each point.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct CauseOptions {
+    /// A second power cycle at each point of the recovery.
+    pub twice: bool,
+    /// The failure of each write and sync.
+    pub errors: bool,
+}
+
+/// The reason why a search has left out states.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stop {
+    Time,
+    ManyCauses,
+    /// The run without a fault has failed, or a run that cannot be repeated.
+    Failure,
+}
+
+/// The state of the search.
+struct CauseSearch<'a> {
+    search: &'a Search,
+    /// Its deadline may follow from the first failure.
+    runner: Runner<'a>,
+    /// Maximum number of states at a point.
+    limit: u32,
+    passed: Vec<(u64, RunDigest)>,
+    /// One failing run for each cause.
+    causes: Vec<RunDigest>,
+    /// The points and their states, also those that have not run yet.
+    extent: CrashStates,
+    /// Number of states that have passed, or are equal to tried ones.
+    finished: u64,
+}
+
+/// The causes that the points of the command, or those of all recoveries, have shown.
+#[derive(Default)]
+struct Known {
+    /// The subjects that lack a sync.
+    unsynced: BTreeSet<Subject>,
+    /// The subjects of the operations after which a mere interruption fails.
+    interrupted: BTreeSet<Option<Subject>>,
+}
+
+/// The cause of a failing state.
+struct Shrunk {
+    losses: Vec<Loss>,
+    /// The point that fails even if nothing is lost, if that is the cause.
+    interruption: Option<usize>,
+    digest: RunDigest,
+}
+
+impl Search {
+    /// Runs up to `limit` states at each crash point.
+    pub(in crate::search) fn list_causes(
+        &self,
+        limit: u32,
+        options: CauseOptions,
+        runner: &Runner<'_>,
+        begun: Instant,
+    ) -> Found {
+        let (seed, _) = self.only_case();
+        let config = SimConfig { choices: plain(), plan: Some(Plan::new()), ..self.settings_of(runner, seed) };
+        let runner = Runner { deadline: runner.deadline, ..runner.without_deadline() };
+        let extent = CrashStates::default();
+        let mut walk = CauseSearch { search: self, runner, limit, passed: vec![], causes: vec![], extent, finished: 0 };
+        let stop = walk.run(config, options).err();
+        walk.conclude(seed, stop, begun)
+    }
+}
+
+impl CauseSearch<'_> {
+    fn run(&mut self, config: SimConfig, options: CauseOptions) -> Result<(), Stop> {
+        let survey = self.survey(config, Time::ZERO)?;
+        let mut known = Known::default();
+        let interrupted = self.cycle_power(&survey, &mut known)?;
+        let others = || (0..survey.points.len()).filter(|point| !interrupted.contains(point));
+        if options.errors {
+            self.fail_operations(&survey, others())?;
+        }
+        let mut of_recovery = Known::default();
+        for point in others().filter(|_| options.twice) {
+            let Some(at) = survey.points[point].moment.time() else { continue };
+            let all = survey.points[point].pending.numbered().last().map(|(_, parts)| 1..=parts.end - 1);
+            let mut extremes = vec![vec![], survey.repaired(point, all.into_iter().collect(), &known.unsynced)];
+            extremes.dedup();
+            for lost in extremes {
+                self.may_continue()?;
+                let recovery = self.survey(survey.config_of(point, lost), at)?;
+                self.cycle_power(&recovery, &mut of_recovery)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Collects the crash points of a run after `start`.
+    fn survey(&mut self, config: SimConfig, start: Time) -> Result<Survey, Stop> {
+        let search =
+            SearchOptions { crash_states: Some(self.limit), lines: SourceLines::OfEvents, ..config.search.clone() };
+        let mut run = self.runner.run_one(&SimConfig { search, ..config.clone() }, true, Padding::NONE);
+        let survey = Survey::new(config, &mut run, start);
+        if survey.points.is_empty() && start == Time::ZERO {
+            let message = "the command changes no file, so it has no crash points; use one that writes files".into();
+            run.failure.get_or_insert(Failure { cause: Cause::Setup { message }, at: run.ended_at, process: None });
+        }
+        let digest = self.search.digest(self.passed.len() as u64, &survey.config, run);
+        if digest.failure.is_some() {
+            self.causes.push(digest);
+            return Err(Stop::Failure);
+        }
+        self.passed.push((self.passed.len() as u64, digest));
+        Ok(survey)
+    }
+
+    /// Runs the states of all points. Returns the points that fail even if nothing is lost.
+    fn cycle_power(&mut self, survey: &Survey, known: &mut Known) -> Result<BTreeSet<usize>, Stop> {
+        let mut interrupted = BTreeMap::new();
+        let end = self.run_states(survey, &mut known.unsynced, &mut interrupted);
+        // Failing points in a row have one cause, which the first of them shows.
+        let points: BTreeSet<usize> = interrupted.keys().copied().collect();
+        for (point, digest) in interrupted {
+            let follows_another = point > 0 && points.contains(&(point - 1));
+            if !follows_another && known.interrupted.insert(survey.last_operation(point).cloned()) {
+                self.causes.push(digest);
+            }
+        }
+        end.map(|()| points)
+    }
+
+    fn run_states(
+        &mut self,
+        survey: &Survey,
+        unsynced: &mut BTreeSet<Subject>,
+        interrupted: &mut BTreeMap<usize, RunDigest>,
+    ) -> Result<(), Stop> {
+        let (mut queue, mut tried) = (self.states(survey), Tried::default());
+        while !queue.is_empty() {
+            let some = queue.drain(..queue.len().min(BATCH)).filter(|(point, _)| !interrupted.contains_key(point));
+            let batch: Vec<State> = some.map(|(point, lost)| (point, survey.repaired(point, lost, unsynced))).collect();
+            self.may_continue()?;
+            let new = tried.untried(&self.runner, survey, &batch).ok_or(Stop::Time)?;
+            let configs: Vec<_> = new.iter().map(|n| survey.config_of(batch[*n].0, batch[*n].1.clone())).collect();
+            let failure = self.first_failure(&configs)?.map(|(failing, digest)| (new[failing], digest));
+            let passed = failure.as_ref().map_or(batch.len(), |(failing, _)| *failing);
+            batch[..passed].iter().for_each(|state| tried.insert(state, true));
+            self.finished += passed as u64;
+            let Some((failing, digest)) = failure else { continue };
+            tried.insert(&batch[failing], false);
+            // After a repair, the failing state may show another cause.
+            batch[failing..].iter().rev().for_each(|state| queue.push_front(state.clone()));
+            let (point, lost) = &batch[failing];
+            let Shrunk { losses, interruption, digest } =
+                self.shrink(survey, *point, survey.losses(*point, lost), digest);
+            unsynced.extend(losses.iter().filter_map(|loss| survey.subject_of(loss)).cloned());
+            match interruption {
+                Some(point) => drop(interrupted.insert(point, digest)),
+                None => self.causes.push(digest),
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the states of all points. The points before writes come last, because less is pending there.
+    fn states(&mut self, survey: &Survey) -> VecDeque<State> {
+        let key = Key::root(survey.config.seed).child("crash states");
+        let mut all = vec![];
+        for (n, point) in survey.points.iter().enumerate() {
+            let states = states(&point.pending, self.limit, &mut key.numbered(n as u64).stream());
+            self.extent.points += 1;
+            self.extent.sampled_points += u64::from(point.pending.versions.is_none());
+            self.extent.states += states.len() as u64;
+            all.extend(states.into_iter().map(|lost| (n, lost)));
+        }
+        sort::by_key(&mut all, |(point, _)| matches!(survey.points[*point].moment, CrashMoment::BeforeWrite(_)));
+        all.into()
+    }
+
+    /// Lets the operation after each of these points fail. A failed sync drops its data, as on Linux.
+    fn fail_operations(&mut self, survey: &Survey, points: impl Iterator<Item = usize>) -> Result<(), Stop> {
+        let case = |point: usize| {
+            let (operation @ (_, is_sync), at) = (survey.next_operation(point)?, &survey.points[point]);
+            let process = &survey.process_names[at.process as usize];
+            let what = if is_sync { What::DiskSyncDrops } else { What::DiskWriteErrors };
+            let (what, lasts) = (what(process.clone(), Probability::ALWAYS), Some(Duration::from_nanos(1)));
+            Some((operation, with_fault(&survey.config, (process, at.moment), what, lasts)))
+        };
+        let (mut operations, mut configs): (Vec<_>, Vec<_>) = points.filter_map(case).unzip();
+        self.extent.states += configs.len() as u64;
+        while let Some((failing, digest)) = self.first_failure(&configs)? {
+            self.causes.push(digest);
+            let failed = operations[failing];
+            (operations, configs) =
+                operations.into_iter().zip(configs).skip(failing).filter(|it| it.0 != failed).unzip();
+        }
+        Ok(())
+    }
+
+    fn may_continue(&self) -> Result<(), Stop> {
+        match self.runner.deadline {
+            _ if self.causes.len() >= CAUSES_MAX => Err(Stop::ManyCauses),
+            Some(deadline) if Instant::now() >= deadline => Err(Stop::Time),
+            _ => Ok(()),
+        }
+    }
+
+    /// Makes runs until one fails, and returns its index.
+    fn first_failure(&mut self, configs: &[SimConfig]) -> Result<Option<(usize, RunDigest)>, Stop> {
+        if configs.is_empty() {
+            return Ok(None);
+        }
+        self.may_continue()?;
+        let before = self.passed.len() as u64;
+        let keep = |config: &SimConfig, outcome| self.search.digest(before, config, outcome);
+        let case = |n: u64| (n, configs[(n - before) as usize].clone());
+        let mut made = self.runner.run_each(before..before + configs.len() as u64, &case, &keep);
+        let is_complete = made.len() == configs.len();
+        let failing = made.pop_if(|(_, digest)| digest.failure.is_some());
+        self.passed.extend(made);
+        let Some((number, digest)) = failing else { return if is_complete { Ok(None) } else { Err(Stop::Time) } };
+        if !digest.failure.as_deref().is_some_and(Failure::is_reproducible) {
+            self.causes.push(digest);
+            return Err(Stop::Failure);
+        }
+        if self.runner.deadline.is_none() {
+            self.runner.deadline = Some(Instant::now() + FURTHER_TIME);
+            let note =
+                format!("note: a state has failed; the search for its cause and others ends within {FURTHER_TIME:?}");
+            self.search.progress_interval.inspect(|_| eprintln!("{note}"));
+        }
+        Ok(Some(((number - before) as usize, digest)))
+    }
+
+    /// Returns the fewest losses that fail as `found` does, and their run at the earliest such point.
+    fn shrink(&self, survey: &Survey, point: usize, losses: Vec<Loss>, found: RunDigest) -> Shrunk {
+        let signature = found.failure.as_deref().map(Failure::signature);
+        let mut runs_left = SHRINKING_RUNS;
+        let mut failing = |point: usize, losses: &[Loss]| {
+            runs_left = runs_left.checked_sub(1)?;
+            let config = survey.config_of(point, survey.state(point, losses)?);
+            let run = self.runner.run_one(&config, false, Padding::NONE);
+            (run.failure.as_ref().map(Failure::signature) == signature).then(|| self.search.digest(0, &config, run))
+        };
+        let mut digest = found;
+        let losses = ddmin(losses, &mut |some| failing(point, some).map(|smaller| digest = smaller).is_some());
+        if losses.is_empty() {
+            return Shrunk { losses, interruption: Some(point), digest };
+        }
+        // The operation before the earliest point is the one that relies on the lost ones.
+        let before = (0..point).rfind(|other| survey.state(*other, &losses).is_none());
+        let (mut low, mut high) = (before.map_or(0, |before| before + 1), point);
+        while low < high {
+            let middle = low.midpoint(high);
+            match failing(middle, &losses) {
+                Some(earlier) => (high, digest) = (middle, earlier),
+                None => low = middle + 1,
+            }
+        }
+        // No sync is missing if that point fails anyway, or if the loss only leads back to a point that does.
+        let suspects = [Some(high).filter(|high| *high < point), before.filter(|before| before + 1 == high)];
+        match suspects.into_iter().flatten().find_map(|point| Some((point, failing(point, &[])?))) {
+            Some((point, digest)) => Shrunk { losses, interruption: Some(point), digest },
+            None => Shrunk { losses, interruption: None, digest },
+        }
+    }
+}

@@ -1,0 +1,290 @@
+//! The runs of `tumult crash`. One machine boots into the setup, then into the program, and after each power loss into the
+//! check.
+//!
+//! *Must never* call a mistake in the scripts a finding: they must all succeed without a fault.
+
+use std::cell::Cell;
+use std::os::unix::process::ExitStatusExt as _;
+use std::path::{Path, PathBuf};
+use std::process::ExitStatus;
+use std::rc::Rc;
+use std::time::Duration;
+
+use serde::Deserialize;
+use tumult_base::{Effect, ProcessId};
+use tumult_kernel::disk::{DiskError, OpenOptions};
+use tumult_kernel::process::{Exit, State};
+use tumult_kernel::world::World;
+use tumult_runner::search::{CauseOptions, search_causes};
+use tumult_runtime::runtime::{self, Factory};
+use tumult_sim::disk::{DiskConfig, DiskModel};
+use tumult_sim::process::{self, Command, OrdinaryMachine, ProcessFunction};
+use tumult_sim::{Cause, Sim};
+
+use super::request::Request;
+use super::tools::variables_of_shell;
+
+/// The only process of a run.
+const MACHINE: ProcessId = ProcessId(0);
+/// The files with the output and the exit status of the program.
+const PRINTED: &str = "/run/printed";
+const STATUS: &str = "/run/status";
+const BASH: &str = "/bin/bash";
+/// The default limit of virtual time.
+const TIME_LIMIT: Duration = Duration::from_secs(3600);
+/// The time from a boot to the start of its stage.
+const BOOT: Duration = Duration::from_micros(1);
+/// The time for which a run continues after the end of a stage, so that its last crash point can follow, and an error ends.
+const AFTER_END: Duration = Duration::from_nanos(2);
+/// Number of lines of a failing stage that are shown, and of characters in each.
+const LINES_MAX: usize = 6;
+const LINE_LEN_MAX: usize = 200;
+/// The folders of an installation beside its `bin`.
+const INSTALLED: [&str; 4] = ["lib", "lib64", "libexec", "share"];
+
+/// The scripts and the options of the search.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Search {
+    setup: Option<String>,
+    check: String,
+    /// Maximum number of states at a point.
+    states: u32,
+    twice: bool,
+    errors: bool,
+}
+
+/// The commands of all stages.
+#[derive(Clone)]
+struct Commands {
+    setup: Option<Command>,
+    program: Command,
+    check: Command,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stage {
+    Setup,
+    Program,
+    Check,
+    /// The token of other scripts has cut the power during the setup. Such a run shows nothing.
+    Void,
+}
+
+/// The state that outlasts the boots of the machine.
+#[derive(Default)]
+struct Boots {
+    /// `None` before the first boot.
+    stage: Cell<Option<Stage>>,
+    count: Cell<u32>,
+    /// The result of the current stage.
+    status: Cell<Option<ExitStatus>>,
+}
+
+/// Runs the search, prints its result, and returns whether it has passed.
+pub(super) fn search(search: &Search, request: &Request, machine: &OrdinaryMachine) -> Result<bool, String> {
+    let commands = Commands::of(search, request);
+    let test = |sim: &mut Sim| {
+        let boots = Rc::new(Boots::default());
+        let process = sim.process("machine", Machine(commands.clone(), Rc::clone(&boots)));
+        sim.ordinary_machine(process, machine);
+        sim.disk(process, DiskConfig::default().model(DiskModel::Ext4));
+        sim.time_limit(request.timeout.unwrap_or(TIME_LIMIT));
+        Run { sim, boots }.run(commands.setup.is_some());
+    };
+    let options = CauseOptions { twice: search.twice, errors: search.errors };
+    // The library reports invalid pinned runs by a panic.
+    let run = std::panic::AssertUnwindSafe(|| search_causes(request.declaration(), search.states, options, &test));
+    std::panic::catch_unwind(run).map_err(|_| "the search could not start")?
+}
+
+impl Commands {
+    fn of(search: &Search, request: &Request) -> Self {
+        // The scripts find the same programs as the user's shell.
+        let path = variables_of_shell().find(|(name, _)| name == "PATH").map(|(_, path)| path).unwrap_or_default();
+        let path = request.variables.iter().rfind(|(name, _)| name == "PATH").map_or(&path, |(_, path)| path);
+        let folders = std::env::split_paths(path).filter(|folder| folder.is_absolute());
+        let installed = |folder: PathBuf| {
+            let prefix = folder.parent().filter(|_| folder.ends_with("bin") || folder.ends_with("sbin"));
+            let beside: Vec<_> =
+                prefix.into_iter().flat_map(|prefix| INSTALLED.map(|name| prefix.join(name))).collect();
+            beside.into_iter().chain([folder]).filter(|folder| folder.is_dir())
+        };
+        let readable: Vec<PathBuf> = folders.flat_map(installed).collect();
+        let complete = |command: Command| {
+            let command = request.user.iter().fold(command.env("PATH", path), Command::user);
+            readable.iter().fold(command, Command::read_only)
+        };
+        let variables = format!("read -r STATUS <{STATUS}; export STATUS PRINTED={PRINTED}; ");
+        Self {
+            setup: search.setup.as_ref().map(|setup| complete(shell("setup", "", setup))),
+            program: complete(process::command(&request.program).args(&request.arguments)),
+            check: complete(shell("check", &variables, &search.check)),
+        }
+    }
+}
+
+/// Returns the command that runs `first` and then a script up to its first failure. Only bash can name the failing command.
+fn shell(name: &str, first: &str, script: &str) -> Command {
+    let (shell, trap) = match Path::new(BASH).exists() {
+        true => (BASH, r#"trap 'echo "failed: $BASH_COMMAND" >&2' ERR; "#),
+        false => ("/bin/sh", ""),
+    };
+    process::command(shell).args(["-ec", &format!("{first}{trap}{script}"), name])
+}
+
+/// The process function, which starts the next stage at each boot.
+struct Machine(Commands, Rc<Boots>);
+
+impl ProcessFunction<()> for Machine {
+    fn is_hosted(&self) -> bool {
+        true
+    }
+
+    fn into_factory(self, _: impl Fn(()) + 'static) -> Factory {
+        let Self(Commands { setup, program, check }, boots) = self;
+        let factory = |command: Command| {
+            let boots = Rc::clone(&boots);
+            command.into_factory(move |status| boots.status.set(Some(status)))
+        };
+        let (setup, program, check) = (setup.map(factory), factory(program), factory(check));
+        Rc::new(move || {
+            let (former, status) = (boots.stage.get(), boots.status.take());
+            boots.count.update(|count| count + 1);
+            let printed = runtime::with(take_output);
+            let (stage, start) = match (former, &setup) {
+                (None, Some(setup)) => (Stage::Setup, setup),
+                (Some(Stage::Setup | Stage::Void), _) if status.is_none() => {
+                    boots.stage.set(Some(Stage::Void));
+                    return Box::pin(async {});
+                }
+                (None | Some(Stage::Setup | Stage::Void), _) => (Stage::Program, &program),
+                (Some(Stage::Program | Stage::Check), _) => (Stage::Check, &check),
+            };
+            if former == Some(Stage::Program) {
+                let status = status.map(|it| exit_code(it).to_string()).unwrap_or_default() + "\n";
+                let files = [(PRINTED, &printed[..]), (STATUS, status.as_bytes())];
+                runtime::with(|world| write_durably(world, &files)).expect("no fault outlasts the program");
+            }
+            boots.stage.set(Some(stage));
+            let start = Rc::clone(start);
+            Box::pin(async move {
+                // A run that only needs the fingerprint ends meanwhile, and saves the start of a real process.
+                tumult_sim::time::sleep(BOOT).await;
+                start().await;
+            })
+        })
+    }
+}
+
+/// Returns the lines that the machine has printed since the last call.
+fn take_output(world: &mut World) -> Vec<u8> {
+    world.processes.get_mut(MACHINE).output.get_or_insert_default().transcript.replace(vec![]).unwrap_or_default()
+}
+
+fn write_durably(world: &mut World, files: &[(&str, &[u8])]) -> Result<(), DiskError> {
+    let now = world.wall_clock_of(MACHINE);
+    let disk = world.disks.get_mut(MACHINE);
+    for (path, bytes) in files {
+        let options = OpenOptions { write: true, create: true, truncate: true, ..OpenOptions::default() };
+        let file = disk.open(path, options, now)?;
+        disk.write_at(file, 0, bytes, now)?;
+        disk.close(file)?;
+    }
+    disk.sync_disk()
+}
+
+/// Returns an exit status as a shell has it.
+fn exit_code(status: ExitStatus) -> i32 {
+    status.code().unwrap_or(128 + status.signal().unwrap_or_default())
+}
+
+/// One run.
+struct Run<'a> {
+    sim: &'a mut Sim,
+    boots: Rc<Boots>,
+}
+
+impl Run<'_> {
+    fn run(mut self, has_setup: bool) {
+        self.sim.run_for(Duration::ZERO);
+        if has_setup {
+            self.await_end();
+        }
+        self.change(|world| world.disks.begin_crash_points());
+        if self.boots.stage.get() == Some(Stage::Setup) {
+            self.require("the setup", "correct it");
+            self.change(|world| {
+                // Only the token of other scripts lets a sync fail here.
+                _ = world.disks.get_mut(MACHINE).sync_disk();
+                world.apply(&Effect::Restart(MACHINE));
+            });
+        }
+        self.await_end();
+        if self.boots.stage.get() == Some(Stage::Program) {
+            if !self.has_faults() {
+                self.require("the program", "it must exit with 0");
+            }
+            // This loses only the data of failed syncs.
+            self.change(|world| {
+                let now = world.now();
+                world.disks.end_crash_points(now);
+                // A power cycle passes over a process that has failed.
+                world.processes.get_mut(MACHINE).state = State::Ended(Exit::Finished);
+                world.apply(&Effect::PowerCycle(MACHINE, vec![]));
+            });
+            self.await_end();
+        }
+        if !self.has_faults() {
+            self.require("the check", "it must pass after the program has run to its end");
+        } else if let Some(what) = self.failure("the check") {
+            let title = "the check passes after each fault";
+            self.sim.fail_at(self.sim.now(), Cause::Violation { id: "CHECK", title, what, site: String::new() });
+        }
+        self.sim.run();
+    }
+
+    fn has_faults(&self) -> bool {
+        self.sim.plan().iter().next().is_some()
+    }
+
+    fn change(&self, change: impl FnOnce(&mut World)) {
+        change(&mut self.sim.inner().world.borrow_mut());
+    }
+
+    /// Runs until a stage has ended, and no power cycle follows.
+    fn await_end(&mut self) {
+        let (run, boots) = (Rc::clone(self.sim.inner()), Rc::clone(&self.boots));
+        let has_ended = || !run.world.borrow().processes.get(MACHINE).is_alive();
+        while !has_ended() {
+            let count = boots.count.get();
+            self.sim.run_until(|| has_ended() || boots.count.get() > count);
+            if has_ended() {
+                self.sim.run_for(AFTER_END);
+            }
+            if boots.stage.get() == Some(Stage::Check) && self.sim.offer_fingerprint(MACHINE) {
+                self.change(|world| _ = world.apply(&Effect::Kill(MACHINE)));
+            }
+        }
+    }
+
+    /// Describes the failure of the current stage, if it has failed.
+    fn failure(&self, stage: &str) -> Option<String> {
+        let status = self.boots.status.get().filter(|status| !status.success())?;
+        let output = take_output(&mut self.sim.inner().world.borrow_mut());
+        let output = String::from_utf8_lossy(&output);
+        let lines: Vec<&str> = output.lines().filter(|line| !line.trim().is_empty()).collect();
+        let last = lines[lines.len().saturating_sub(LINES_MAX)..].iter();
+        let last: String = last.flat_map(|line| ['\n'].into_iter().chain(line.chars().take(LINE_LEN_MAX))).collect();
+        Some(format!("{stage} exits with {}{last}", exit_code(status)))
+    }
+
+    /// Ends the search if the current stage has failed without a fault.
+    fn require(&self, stage: &str, fix: &str) {
+        if let Some(failure) = self.failure(stage) {
+            let (first, output) = failure.split_at(failure.find('\n').unwrap_or(failure.len()));
+            let message = format!("without any power loss, {first}; {fix}{}", output.replace('\n', "\n  "));
+            self.sim.fail_at(self.sim.now(), Cause::Setup { message });
+        }
+    }
+}
