@@ -15,7 +15,13 @@ const PACKAGE: Package = Package {
     folders: Vec::new,
     install: "`apt install etcd-server` or `conda install -c conda-forge etcd`",
 };
-const ENDPOINT: Endpoint = Endpoint { prefix: "http://", port: 2379, path: "" };
+const ENDPOINT: Endpoint = Endpoint {
+    #[cfg(feature = "workloads")]
+    protocol: crate::workloads::Protocol::Etcd,
+    prefix: "http://",
+    port: 2379,
+    path: "",
+};
 const RESERVED: &[&str] = &[
     "name",
     "data-dir",

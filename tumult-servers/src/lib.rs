@@ -16,8 +16,13 @@
 //! simulation, and returns them as [`Servers`]. Processes that are declared later start when the servers are ready, and so
 //! do the faults. Each server keeps its data in `/data` on its simulated disk, and asks for no password.
 //!
+//! With the feature `workloads`, the module `workloads` adds clients that check the guarantees of a server, and `clients`
+//! has their connections.
+//!
 //! The servers must be installed, and the test must run on x86-64 Linux with glibc.
 
+#[cfg(feature = "workloads")]
+pub mod clients;
 mod etcd;
 mod installation;
 mod nats;
@@ -25,6 +30,8 @@ mod options;
 mod postgres;
 mod redis;
 mod servers;
+#[cfg(feature = "workloads")]
+pub mod workloads;
 
 pub use etcd::Etcd;
 pub use nats::Nats;

@@ -12,7 +12,13 @@ use crate::servers::{Endpoint, Node, Servers, member_names};
 
 const PACKAGE: Package =
     Package { program: "nats-server", folders: || vec!["/usr/sbin".into()], install: "`apt install nats-server`" };
-const ENDPOINT: Endpoint = Endpoint { prefix: "nats://", port: 4222, path: "" };
+const ENDPOINT: Endpoint = Endpoint {
+    #[cfg(feature = "workloads")]
+    protocol: crate::workloads::Protocol::Nats,
+    prefix: "nats://",
+    port: 4222,
+    path: "",
+};
 const RESERVED: &[&str] = &["server_name", "listen", "host", "port", "cluster", "log_file", "logfile"];
 
 /// NATS. It is ready when each broker serves clients and has a route to another one. A cluster with `JetStream` elects its

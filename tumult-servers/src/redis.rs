@@ -15,7 +15,13 @@ const PACKAGE: Package = Package {
     folders: Vec::new,
     install: "`apt install redis-server` or `conda install -c conda-forge redis-server`",
 };
-const ENDPOINT: Endpoint = Endpoint { prefix: "redis://", port: 6379, path: "" };
+const ENDPOINT: Endpoint = Endpoint {
+    #[cfg(feature = "workloads")]
+    protocol: crate::workloads::Protocol::Redis,
+    prefix: "redis://",
+    port: 6379,
+    path: "",
+};
 const SENTINEL: Endpoint = Endpoint { port: 26379, ..ENDPOINT };
 const RESERVED: &[&str] = &["port", "bind", "dir", "daemonize", "replicaof", "slaveof", "logfile", "loglevel"];
 const REPEATABLE: &[&str] = &["save", "client-output-buffer-limit", "rename-command", "user", "loadmodule", "include"];

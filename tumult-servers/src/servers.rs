@@ -56,12 +56,14 @@ impl Servers {
 pub struct Node {
     name: String,
     process: Process,
-    endpoint: Endpoint,
+    pub(crate) endpoint: Endpoint,
 }
 
 /// The port for clients, and the parts of a URL before and after the address.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Endpoint {
+    #[cfg(feature = "workloads")]
+    pub(crate) protocol: crate::workloads::Protocol,
     pub(crate) prefix: &'static str,
     pub(crate) port: u16,
     pub(crate) path: &'static str,
@@ -70,10 +72,8 @@ pub(crate) struct Endpoint {
 impl Node {
     #[track_caller]
     pub(crate) fn declare(sim: &mut Sim, name: &str, endpoint: Endpoint, command: Command) -> Self {
-        let is_valid = name.starts_with(|c: char| c.is_ascii_alphabetic())
-            && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
         assert!(
-            is_valid,
+            is_host_name(name),
             "invalid server name `{name}`: it is the host name, so expected a letter and then letters, digits or `-`"
         );
         Self { name: name.into(), process: sim.process(name, command), endpoint }
@@ -98,6 +98,10 @@ impl Node {
     pub fn url(&self) -> String {
         format!("{}{}{}", self.endpoint.prefix, self.address(), self.endpoint.path)
     }
+}
+
+pub(crate) fn is_host_name(name: &str) -> bool {
+    name.starts_with(|c: char| c.is_ascii_alphabetic()) && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-')
 }
 
 /// Returns the names of the members of a cluster: `name` for a single one, otherwise `name-1` and so on.

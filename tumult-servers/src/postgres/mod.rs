@@ -18,7 +18,13 @@ const PACKAGE: Package = Package {
     folders: folders_of_debian,
     install: "`apt install postgresql` or `conda install -c conda-forge postgresql`",
 };
-const ENDPOINT: Endpoint = Endpoint { prefix: "postgres://postgres@", port: 5432, path: "/postgres" };
+const ENDPOINT: Endpoint = Endpoint {
+    #[cfg(feature = "workloads")]
+    protocol: crate::workloads::Protocol::Postgres,
+    prefix: "postgres://postgres@",
+    port: 5432,
+    path: "/postgres",
+};
 /// For `*`, glibc would ask netlink how to sort the two addresses, and each report would name this refused call.
 const SETTINGS: &str = "listen_addresses = '0.0.0.0, ::'\nunix_socket_directories = '/tmp'\n";
 const ACCESS: &str = "local all all trust\nhost all all all trust\nhost replication all all trust\n";

@@ -12,6 +12,7 @@ mod readme;
 mod redis;
 #[path = "../../../tests/common/shrinking.rs"]
 mod shrinking;
+mod workloads;
 
 use std::path::{Path, PathBuf};
 

@@ -1,0 +1,55 @@
+//! The errors of clients, by their meaning for a history.
+
+use std::str::FromStr;
+use std::{fmt, io};
+
+/// The reason that an operation has no answer, and whether it can have had an effect.
+///
+/// If in doubt, return [`Unknown`](Self::Unknown), as the conversion from [`io::Error`] does. A checker raises a false
+/// alarm if an operation takes effect after it was reported as aborted or refused.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Error {
+    /// The operation had no effect and the connection is still usable, as after a conflict of transactions.
+    Aborted(String),
+    /// The operation had no effect, and the client must connect again, as after a write to a replica.
+    Refused(String),
+    /// The operation may have taken effect, or may still do so, as after a time-out. The client must connect again.
+    Unknown(String),
+    /// No fault explains the answer, such as a text in place of a number. A workload fails the run.
+    Unexpected(String),
+}
+
+impl Error {
+    /// Returns the error for an operation that has not sent its commit, and so has no effect.
+    pub(crate) fn before_commit(self) -> Self {
+        match self {
+            Self::Unknown(reason) => Self::Refused(reason),
+            certain => certain,
+        }
+    }
+}
+
+impl fmt::Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (Self::Aborted(reason) | Self::Refused(reason) | Self::Unknown(reason) | Self::Unexpected(reason)) = self;
+        f.write_str(reason)
+    }
+}
+
+impl std::error::Error for Error {}
+
+impl From<io::Error> for Error {
+    fn from(error: io::Error) -> Self {
+        Self::Unknown(match error.kind() {
+            // A socket reports the end of its time-out as `EAGAIN`.
+            io::ErrorKind::WouldBlock => "timed out".into(),
+            _ => error.to_string(),
+        })
+    }
+}
+
+/// Parses a number of an answer.
+pub(crate) fn number<T: FromStr>(text: &str) -> Result<T, Error> {
+    text.parse().map_err(|_| Error::Unexpected(format!("the server answered {text:?} instead of a number")))
+}

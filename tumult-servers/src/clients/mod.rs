@@ -1,0 +1,29 @@
+//! Small blocking clients of the ready servers, for [`program`](tumult_sim::process::program)s.
+//!
+//! The [workloads](crate::workloads) use them, and a test can use them for requests of its own. Each client is one
+//! connection without TLS and without a password. It never repeats a request, so its [`Error`] states whether the request
+//! can have had an effect.
+//!
+//! ```no_run
+//! use std::time::Duration;
+//! use tumult_servers::clients::{Error, PostgresClient};
+//!
+//! let mut db = PostgresClient::connect("db:5432", Duration::from_secs(2))?;
+//! assert_eq!(db.query("SELECT 1 + 1")?, [["2"]]);
+//! # Ok::<(), Error>(())
+//! ```
+
+mod error;
+mod etcd;
+mod http;
+mod nats;
+mod postgres;
+mod redis;
+mod stream;
+
+pub use error::Error;
+pub(crate) use error::number;
+pub use etcd::EtcdClient;
+pub use nats::{NatsClient, NatsMessage};
+pub use postgres::PostgresClient;
+pub use redis::RedisClient;

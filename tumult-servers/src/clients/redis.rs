@@ -1,0 +1,64 @@
+//! A client of Redis and Sentinel.
+
+use std::time::Duration;
+
+use bytes::Buf as _;
+use redis_protocol::resp2::decode::decode;
+use redis_protocol::resp2::encode::encode;
+use redis_protocol::resp2::types::{OwnedFrame, Resp2Frame as _};
+use serde_json::Value;
+
+use super::Error;
+use super::stream::{Stream, malformed};
+
+/// The errors with which Redis rejects a command before it runs.
+const REFUSALS: [&str; 6] = ["EXECABORT", "LOADING", "MASTERDOWN", "MISCONF", "NOREPLICAS", "READONLY"];
+
+/// A connection to Redis or Sentinel.
+#[derive(Debug)]
+pub struct RedisClient(Stream);
+
+impl RedisClient {
+    /// Connects to `host:port`. Each wait for the server ends after `timeout`.
+    ///
+    /// # Errors
+    /// Returns an error if the server is unreachable.
+    pub fn connect(address: &str, timeout: Duration) -> Result<Self, Error> {
+        Stream::connect(address, timeout).map(Self)
+    }
+
+    /// Sends a command such as `["SET", "key", "1"]`, and returns its answer: a string, a number, an array or `null`.
+    ///
+    /// # Errors
+    /// Returns [`Error::Refused`] if the server accepts no such commands at present, as a replica does for writes. Other
+    /// errors of the server or the connection are [`Error::Unknown`].
+    pub fn call(&mut self, command: impl IntoIterator<Item = impl AsRef<str>>) -> Result<Value, Error> {
+        let words = command.into_iter().map(|word| OwnedFrame::BulkString(word.as_ref().into()));
+        let command = OwnedFrame::Array(words.collect());
+        let mut bytes = vec![0; command.encode_len(false)];
+        encode(&mut bytes, &command, false).expect("the buffer has the length of the command");
+        self.0.send(&bytes)?;
+        let answer = self.0.receive(|bytes| {
+            let Some((frame, len)) = decode(bytes).map_err(|error| malformed("Redis", error))? else { return Ok(None) };
+            bytes.advance(len);
+            Ok(Some(frame))
+        })?;
+        match answer {
+            OwnedFrame::Error(error) if REFUSALS.iter().any(|code| error.starts_with(code)) => {
+                Err(Error::Refused(error))
+            }
+            answer => value(answer),
+        }
+    }
+}
+
+/// Converts an answer. An error within the answer of a transaction does not undo its other commands.
+fn value(frame: OwnedFrame) -> Result<Value, Error> {
+    match frame {
+        OwnedFrame::SimpleString(text) | OwnedFrame::BulkString(text) => Ok(String::from_utf8_lossy(&text).into()),
+        OwnedFrame::Integer(number) => Ok(number.into()),
+        OwnedFrame::Array(frames) => frames.into_iter().map(value).collect(),
+        OwnedFrame::Null => Ok(Value::Null),
+        OwnedFrame::Error(error) => Err(Error::Unknown(error)),
+    }
+}

@@ -1,0 +1,168 @@
+//! [`Workload`]: the description of a workload.
+
+use std::time::Duration;
+
+use super::{Guarantee, Kind, SqlIsolation};
+
+/// Clients that use a service, and the guarantee that their history must show.
+///
+/// [`declare`](Self::declare) refuses a setting that does not apply to the kind or to the target.
+///
+/// ```no_run
+/// # let mut sim = tumult_sim::Sim::new(1);
+/// use tumult_servers::workloads::{Guarantee, Target, Workload};
+///
+/// let target = Target::new("etcd".parse()?, ["n1:2379", "n2:2379", "n3:2379"]);
+/// let guarantee: Guarantee = "linearizable".parse()?;
+/// Workload::new("register".parse()?).claims(guarantee).clients(5).try_declare(&mut sim, target)?;
+/// # Ok::<(), tumult_servers::workloads::InvalidWorkload>(())
+/// ```
+#[derive(Clone, Debug)]
+#[must_use = "call `declare` to add the workload to a simulation"]
+pub struct Workload {
+    pub(super) kind: Kind,
+    pub(super) name: &'static str,
+    pub(super) guarantee: Guarantee,
+    pub(super) clients: usize,
+    pub(super) duration: Duration,
+    pub(super) min_writes: u64,
+    pub(super) pause: Duration,
+    pub(super) timeout: Duration,
+    pub(super) settle: Duration,
+    pub(super) recovery: Duration,
+    pub(super) keys: Option<u64>,
+    pub(super) writes_per_key: Option<u64>,
+    pub(super) isolation: Option<SqlIsolation>,
+    pub(super) has_serializable_reads: bool,
+    pub(super) awaited_replicas: Option<usize>,
+    pub(super) stream_replicas: Option<usize>,
+}
+
+impl Workload {
+    /// Describes a workload that claims the [default guarantee](Kind::default_guarantee) of its kind.
+    pub fn new(kind: Kind) -> Self {
+        Self {
+            kind,
+            name: kind.name(),
+            guarantee: kind.default_guarantee(),
+            clients: 3,
+            duration: Duration::from_secs(5),
+            min_writes: 10,
+            pause: Duration::from_millis(50),
+            timeout: Duration::from_secs(2),
+            settle: Duration::ZERO,
+            recovery: Duration::from_secs(60),
+            keys: None,
+            writes_per_key: None,
+            isolation: None,
+            has_serializable_reads: false,
+            awaited_replicas: None,
+            stream_replicas: None,
+        }
+    }
+
+    /// Describes reads, writes and compare-and-sets of registers, which must be linearizable.
+    pub fn register() -> Self {
+        Self::new(Kind::Register)
+    }
+
+    /// Describes adds to a set, which must keep each acknowledged element.
+    pub fn set() -> Self {
+        Self::new(Kind::Set)
+    }
+
+    /// Describes transactions that append to lists and read them, which must be serializable.
+    pub fn append() -> Self {
+        Self::new(Kind::Append)
+    }
+
+    /// Describes transfers between accounts, whose total must be constant.
+    pub fn bank() -> Self {
+        Self::new(Kind::Bank)
+    }
+
+    /// Describes producers and consumers of a queue, which must deliver each acknowledged element.
+    pub fn queue() -> Self {
+        Self::new(Kind::Queue)
+    }
+
+    /// Sets the guarantee that is checked, such as a [`Level`](tumult_sim::check::transactions::Level) of isolation.
+    pub fn claims(self, guarantee: impl Into<Guarantee>) -> Self {
+        Self { guarantee: guarantee.into(), ..self }
+    }
+
+    /// Sets the name of the history, and the prefix of the clients and of their data. Default: the name of the kind.
+    pub fn name(self, name: &'static str) -> Self {
+        Self { name, ..self }
+    }
+
+    /// Sets the number of clients. Default: 3.
+    pub fn clients(self, count: usize) -> Self {
+        Self { clients: count, ..self }
+    }
+
+    /// Sets the time for which the clients perform operations. Like the times of faults, it counts from the end of the
+    /// start-up. Default: 5 s.
+    pub fn duration(self, duration: Duration) -> Self {
+        Self { duration, ..self }
+    }
+
+    /// Sets the number of writes that must succeed. The clients continue after the [`duration`](Self::duration) until they
+    /// have. Default: 10.
+    pub fn min_writes(self, count: u64) -> Self {
+        Self { min_writes: count, ..self }
+    }
+
+    /// Sets the mean time between two operations of a client. Default: 50 ms.
+    pub fn pause(self, mean: Duration) -> Self {
+        Self { pause: mean, ..self }
+    }
+
+    /// Sets the time for which a client waits for a connection or an answer. Default: 2 s.
+    pub fn timeout(self, timeout: Duration) -> Self {
+        Self { timeout, ..self }
+    }
+
+    /// Sets the wait before the last reads, in which a service with stale reads can converge. Default: none.
+    pub fn settle(self, wait: Duration) -> Self {
+        Self { settle: wait, ..self }
+    }
+
+    /// Sets the time after the [`duration`](Self::duration) within which the [`min_writes`](Self::min_writes) must succeed.
+    /// The last reads have the same time. Otherwise the run fails. Default: 60 s.
+    pub fn recovery(self, within: Duration) -> Self {
+        Self { recovery: within, ..self }
+    }
+
+    /// Sets the number of registers or lists that are in use at a time, or the number of accounts. Fewer keys cause more
+    /// conflicts. Default: 3.
+    pub fn keys(self, count: u64) -> Self {
+        Self { keys: Some(count), ..self }
+    }
+
+    /// Sets the number of writes after which a new register or list replaces one. This keeps the check fast. Default: 16.
+    pub fn writes_per_key(self, count: u64) -> Self {
+        Self { writes_per_key: Some(count), ..self }
+    }
+
+    /// `PostgreSQL`: sets the level that the transactions of `append` and `bank` request. Default: `SERIALIZABLE`.
+    pub fn isolation(self, level: SqlIsolation) -> Self {
+        Self { isolation: Some(level), ..self }
+    }
+
+    /// etcd: sets whether reads have the option `serializable`, with which a member answers without asking the others.
+    /// The last reads never have it. Default: `false`.
+    pub fn serializable_reads(self, is_serializable: bool) -> Self {
+        Self { has_serializable_reads: is_serializable, ..self }
+    }
+
+    /// Redis: counts a write as acknowledged only when `WAIT` confirms it for `count` replicas.
+    pub fn wait_for_replicas(self, count: usize) -> Self {
+        Self { awaited_replicas: Some(count), ..self }
+    }
+
+    /// NATS: sets the number of copies of the stream. Default: one for each address of the target, at most 3.
+    pub fn stream_replicas(self, count: usize) -> Self {
+        Self { stream_replicas: Some(count), ..self }
+    }
+}

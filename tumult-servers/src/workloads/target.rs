@@ -1,0 +1,143 @@
+//! [`Target`]: the addresses of a service, and the way to connect to it.
+
+use std::fmt;
+use std::rc::Rc;
+use std::time::Duration;
+
+use super::{AppendClient, BankClient, Kind, Protocol, QueueClient, RegisterClient, SetClient};
+use crate::clients::Error;
+use crate::{Node, Servers};
+
+/// The service that a workload uses: a [`Servers`], any machines with a known [`Protocol`], or a service with a client of
+/// your own.
+///
+/// Each address has the form `host:port`. The clients begin at different addresses, and take the next one if a server is
+/// unreachable or refuses an operation.
+///
+/// A client of your own is opened by a function that gets an address and the [time-out](super::Workload::timeout). It runs
+/// in a [`program`](tumult_sim::process::program), so it can use std's sockets and any blocking library.
+///
+/// ```no_run
+/// use tumult_servers::clients::{Error, RedisClient};
+/// use tumult_servers::workloads::{SetClient, Target, Workload};
+///
+/// struct Orders(RedisClient);
+///
+/// impl SetClient for Orders {
+///     fn add(&mut self, order: u64) -> Result<(), Error> {
+///         self.0.call(["RPUSH", "orders", &order.to_string()]).map(drop)
+///     }
+///
+///     fn read(&mut self) -> Result<Vec<u64>, Error> {
+///         let orders = self.0.call(["LRANGE", "orders", "0", "-1"])?;
+///         Ok(orders.as_array().unwrap().iter().map(|order| order.as_str().unwrap().parse().unwrap()).collect())
+///     }
+/// }
+///
+/// # let mut sim = tumult_sim::Sim::new(1);
+/// let orders = Target::set(["cache:6379"], |address, timeout| RedisClient::connect(address, timeout).map(Orders));
+/// Workload::set().declare(&mut sim, orders);
+/// ```
+#[derive(Clone, Debug)]
+pub struct Target {
+    pub(super) addresses: Vec<String>,
+    pub(super) service: Service,
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum Service {
+    Known(Protocol),
+    /// The addresses are those of sentinels, which know the primary of Redis by this name.
+    Sentinels(String),
+    Own(Connector),
+}
+
+/// Opens a connection to an address, with a time-out.
+pub(super) type Connect<C> = Rc<dyn Fn(&str, Duration) -> Result<Box<C>, Error>>;
+
+/// Defines the connectors of all kinds, and the constructors of targets with a client of the user.
+macro_rules! connectors {
+    ($($kind:ident: $constructor:ident, $client:ident;)+) => {
+        /// Opens the connections for one kind of workload.
+        #[derive(Clone)]
+        pub(super) enum Connector {
+            $($kind(Connect<dyn $client>),)+
+        }
+
+        impl Connector {
+            $(pub(super) fn $constructor<C: $client + 'static>(
+                connect: impl Fn(&str, Duration) -> Result<C, Error> + 'static,
+            ) -> Self {
+                Self::$kind(Rc::new(move |address, timeout| Ok(Box::new(connect(address, timeout)?))))
+            })+
+
+            pub(super) fn kind(&self) -> Kind {
+                match self {
+                    $(Self::$kind(_) => Kind::$kind,)+
+                }
+            }
+        }
+
+        impl Target {
+            $(
+                #[doc = concat!("Describes a service for the workload `", stringify!($constructor), "`, whose")]
+                #[doc = concat!("[`", stringify!($client), "`]s the function `connect` opens.")]
+                pub fn $constructor<C: $client + 'static>(
+                    addresses: impl IntoIterator<Item = impl Into<String>>,
+                    connect: impl Fn(&str, Duration) -> Result<C, Error> + 'static,
+                ) -> Self {
+                    Self::of(Service::Own(Connector::$constructor(connect)), addresses)
+                }
+            )+
+        }
+    };
+}
+
+connectors! {
+    Register: register, RegisterClient;
+    Set: set, SetClient;
+    Append: append, AppendClient;
+    Bank: bank, BankClient;
+    Queue: queue, QueueClient;
+}
+
+impl Target {
+    /// Describes the servers at these addresses.
+    pub fn new(protocol: Protocol, addresses: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        Self::of(Service::Known(protocol), addresses)
+    }
+
+    /// Describes the Redis that the sentinels at these addresses monitor under the name `primary`.
+    pub fn sentinels(primary: impl Into<String>, addresses: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        Self::of(Service::Sentinels(primary.into()), addresses)
+    }
+
+    fn of(service: Service, addresses: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        Self { addresses: addresses.into_iter().map(Into::into).collect(), service }
+    }
+
+    pub(super) fn protocol(&self) -> Option<Protocol> {
+        match self.service {
+            Service::Known(protocol) => Some(protocol),
+            Service::Sentinels(_) => Some(Protocol::Redis),
+            _ => None,
+        }
+    }
+}
+
+impl From<&Servers> for Target {
+    /// Describes all nodes of ready servers. If Redis has sentinels, the clients ask them for the primary.
+    fn from(servers: &Servers) -> Self {
+        let first = &servers.nodes()[0];
+        match servers.sentinels() {
+            [] => Self::new(first.endpoint.protocol, servers.addresses()),
+            sentinels => Self::sentinels(first.name(), sentinels.iter().map(Node::address)),
+        }
+    }
+}
+
+impl fmt::Debug for Connector {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Connector").field(&self.kind()).finish()
+    }
+}
