@@ -62,12 +62,12 @@ impl Pages {
 
     /// Discards everything from `len` on, and returns the whole pages that were removed.
     pub(super) fn cut(&mut self, len: u64) -> BTreeMap<u64, Vec<u8>> {
+        let removed = self.pages.split_off(&len.div_ceil(PAGE));
         if let Some(bytes) = self.pages.get_mut(&(len / PAGE)) {
             let before = bytes.len();
             bytes.to_mut().truncate((len % PAGE) as usize);
             self.stored -= (before - bytes.len()) as u64;
         }
-        let removed = self.pages.split_off(&len.div_ceil(PAGE));
         self.stored -= removed.values().map(|bytes| bytes.len() as u64).sum::<u64>();
         debug_assert!(self.stored <= len, "no byte is stored beyond the end");
         removed.into_iter().map(|(page, bytes)| (page, bytes.into_owned())).collect()

@@ -91,6 +91,18 @@ fn unsynced_truncation_is_lost_or_kept() {
 }
 
 #[test]
+fn lost_truncation_leaves_all_old_bytes() {
+    for len in [0, 10, 4096, 8000, 8192] {
+        let mut content = Content::default();
+        content.write_at(0, 0, &[1; 9000], Time::ZERO, LIMIT);
+        content.sync();
+        content.set_len(1, len, Time::ZERO, LIMIT);
+        content.power_loss(&mut DrawnFates::new(Key::root(Seed(1)).counter(), Probability::NEVER));
+        assert!(read(&content) == [1; 9000], "{len}");
+    }
+}
+
+#[test]
 fn too_much_unsynced_data_is_written_back() {
     let mut content = Content::default();
     for i in 0..5 {
