@@ -46,7 +46,8 @@ pub(crate) enum Command {
     /// All commands run in the simulation. They can read the current folder, and change no real file. The result is a list of
     /// distinct causes, each with the lost operation and the missing sync. See docs/crash-points.md.
     ///
-    /// Exit status: 0 if the check has passed each time, 1 if it has not, and 2 if the search could not begin.
+    /// Exit status: 0 if the check has passed each time, 1 if it has not, 2 if the search could not begin, and 3 if
+    /// `--time` has ended it without a finding.
     Crash(Crash),
     /// Print how cargo starts a test binary, for which `test` names this command as the runner.
     #[command(hide = true)]

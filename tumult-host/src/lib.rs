@@ -3,7 +3,7 @@
 //!
 //! `cargo tumult` calls [`run`] in a new process, passes its options in the `TUMULT_…` variables, and reads the results from the
 //! folder of artifacts, as it does with a test. The exit status is 0 if the test passed, 1 if it failed, 2 if it
-//! could not start, and 3 if it needs an instrumented build.
+//! could not start, 3 if it needs an instrumented build, and 4 if a search of crash points is incomplete.
 //!
 //! This crate has no stable interface of its own.
 
@@ -31,6 +31,7 @@ enum Ended {
     Passed = 0,
     Failed = 1,
     NeedsInstrumentation = 3,
+    Incomplete = 4,
 }
 
 impl From<bool> for Ended {

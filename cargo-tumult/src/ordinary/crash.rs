@@ -19,6 +19,9 @@ use crate::workspace;
 const STATES: u32 = 16;
 /// The exit status if the search could not begin, also that of the host.
 const NO_SEARCH: u8 = 2;
+/// The exit status if `--time` has ended the search without a finding, and that of the host.
+const INCOMPLETE: u8 = 3;
+const INCOMPLETE_IN_HOST: i32 = 4;
 
 /// Options of `cargo tumult crash`.
 #[derive(Debug, Args)]
@@ -30,7 +33,7 @@ pub(crate) struct Crash {
     command: Vec<String>,
     /// The shell script that runs after each power loss, and must succeed.
     ///
-    /// It ends at its first failing command. `$PRINTED` is a file with the lines that the program had printed, and `$STATUS`
+    /// It runs with `set -e`. `$PRINTED` is a file with the lines that the program had printed, and `$STATUS`
     /// is the program's exit status, or empty if it was still running.
     #[arg(long, value_name = "SCRIPT", allow_hyphen_values = true)]
     check: String,
@@ -107,6 +110,9 @@ fn search(args: &Crash) -> Result<ExitCode, Error> {
         variables.extend(value.as_ref().map(|value| (name, PathBuf::from(value))));
     }
     let status = Host::find(&variables)?.command(&request)?.status().map_err(|e| Simulator::not_started(&e))?;
-    let code = status.code().and_then(|code| u8::try_from(code).ok()).filter(|code| *code <= NO_SEARCH);
-    code.map(ExitCode::from).ok_or_else(|| Error::new(format!("search: the simulator ended with {status}")))
+    match status.code() {
+        Some(code @ 0..=2) => Ok(ExitCode::from(code as u8)),
+        Some(INCOMPLETE_IN_HOST) => Ok(ExitCode::from(INCOMPLETE)),
+        _ => Err(Error::new(format!("search: the simulator ended with {status}"))),
+    }
 }

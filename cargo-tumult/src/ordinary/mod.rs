@@ -150,12 +150,10 @@ pub(crate) fn replay(
     let machine = Request::on(&origin.machine)?;
     let request = match workspace {
         Some(workspace) => find_test(token, workspace, origin)?,
-        None => {
-            let program = machine.for_program(&split_words(origin.exec.as_deref().unwrap_or_default()))?;
-            let search = origin.check.as_ref().map(|check| crash::Search::of(origin.setup.as_ref(), check));
-            search.into_iter().fold(program, Request::with_crashes)
-        }
+        None => machine.for_program(&split_words(origin.exec.as_deref().unwrap_or_default()))?,
     };
+    let crashes = origin.check.as_ref().map(|check| crash::Search::of(origin.setup.as_ref(), check));
+    let request = crashes.into_iter().fold(request, Request::with_crashes);
     if request.name != token.path {
         return Err(Error::new("replay: the token belongs to another command line; copy the options from its report"));
     }

@@ -43,11 +43,25 @@ fn each_cause_is_listed_once() {
 }
 
 #[test]
+fn cause_is_no_earlier_entry_of_the_journal() {
+    let script = "echo 1 >/tmp/junk; mkdir folder; touch ./folder/new";
+    let found = search(&User::new("crash journal"), "", r#"test -z "$STATUS" || test -e folder/new"#, script);
+    found.has(1, &["1 cause", "missing a sync of the folder folder"]);
+}
+
+#[test]
+fn change_of_permissions_has_a_crash_point() {
+    let (user, check) = (User::new("crash permissions"), "test ! -e tool || test -x tool");
+    search(&user, "", check, "touch next; mv next tool; chmod +x tool").has(1, &["after rename next -> tool"]);
+    search(&user, "", check, "touch next; chmod +x next; mv next tool").has(0, &["passed: "]);
+}
+
+#[test]
 fn check_knows_what_the_program_has_promised() {
     let user = User::new("crash promises");
     let printed = "if grep -q saved $PRINTED; then grep -q new file; fi";
-    search(&user, "", printed, "echo new >>file; echo saved; sync file")
-        .has(1, &["then ", "saved", "missing a sync of file\n"]);
+    search(&user, "", printed, "echo new >>file; echo saved; echo bye; sync file")
+        .has(1, &[r#"then prints "saved""#, "missing a sync of file\n"]);
     search(&user, "", printed, "echo new >>file; sync file; echo saved").has(0, &["passed: "]);
 
     let (ended, script) = (r#"test "$STATUS" != 0 || grep -q new file"#, "echo new >next; sync next; mv next file");
@@ -106,7 +120,7 @@ fn mistakes_are_no_findings() {
     ] {
         run(&user, &format!("cargo tumult crash {arguments}")).has(2, &[message]);
     }
-    run(&user, "cargo tumult crash --time 1ms --check true touch a").has(0, &["incomplete: "]);
+    run(&user, "cargo tumult crash --time 1ms --check true touch a").has(3, &["incomplete: "]);
 }
 
 #[test]

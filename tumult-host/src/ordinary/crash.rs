@@ -30,6 +30,7 @@ const MACHINE: ProcessId = ProcessId(0);
 const PRINTED: &str = "/run/printed";
 const STATUS: &str = "/run/status";
 const BASH: &str = "/bin/bash";
+const TRAP: &str = r#"trap 'echo "failed: $BASH_COMMAND" >&2' ERR; "#;
 /// The default limit of virtual time.
 const TIME_LIMIT: Duration = Duration::from_secs(3600);
 /// The time from a boot to the start of its stage.
@@ -81,8 +82,8 @@ struct Boots {
     status: Cell<Option<ExitStatus>>,
 }
 
-/// Runs the search, prints its result, and returns whether it has passed.
-pub(super) fn search(search: &Search, request: &Request, machine: &OrdinaryMachine) -> Result<bool, String> {
+/// Runs the search, prints its result, and returns whether it has passed; `None` if it is incomplete.
+pub(super) fn search(search: &Search, request: &Request, machine: &OrdinaryMachine) -> Result<Option<bool>, String> {
     let commands = Commands::of(search, request);
     let test = |sim: &mut Sim| {
         let boots = Rc::new(Boots::default());
@@ -126,10 +127,7 @@ impl Commands {
 
 /// Returns the command that runs `first` and then a script up to its first failure. Only bash can name the failing command.
 fn shell(name: &str, first: &str, script: &str) -> Command {
-    let (shell, trap) = match Path::new(BASH).exists() {
-        true => (BASH, r#"trap 'echo "failed: $BASH_COMMAND" >&2' ERR; "#),
-        false => ("/bin/sh", ""),
-    };
+    let (shell, trap) = if Path::new(BASH).exists() { (BASH, TRAP) } else { ("/bin/sh", "") };
     process::command(shell).args(["-ec", &format!("{first}{trap}{script}"), name])
 }
 

@@ -54,7 +54,7 @@ pub(crate) fn run(request: &str) -> Result<Ended, String> {
     let request = Request::parse(request)?;
     let machine = simulation::machine(&request)?;
     if let Some(search) = &request.crash {
-        return crash::search(search, &request, &machine.ordinary).map(Ended::from);
+        return crash::search(search, &request, &machine.ordinary).map(|it| it.map_or(Ended::Incomplete, Ended::from));
     }
     let test = |sim: &mut Sim| simulation::run(sim, &request, &machine);
     let settings = Settings {

@@ -110,8 +110,8 @@ impl Survey {
         let after = disk.pending_parts(self.states_max);
         // A commit of the journal protects parts of other files, which still count as pending.
         let may_commit = disk.config.model == DiskModel::Ext4 && action.class() == Class::Sync;
-        // A long write becomes durable at once.
-        if after == before && action != Action::Write && !may_commit {
+        // A long write becomes durable at once, and so do attributes.
+        if after == before && !matches!(action, Action::Write | Action::SetAttributes) && !may_commit {
             return;
         }
         // A fault precedes all operations of its instant. The later ones are pending at the next point.

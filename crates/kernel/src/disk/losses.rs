@@ -74,7 +74,10 @@ impl File {
     /// Describes the writes that are missing in `after`, if any.
     fn loss(&self, after: &Self, path: &str) -> Option<String> {
         let (before, after) = (&self.content, &after.content);
-        if after.len() != before.len() {
+        if after.len() > before.len() {
+            return Some(format!("{path} has {} bytes instead of {}", after.len(), before.len()));
+        }
+        if after.len() < before.len() {
             return Some(format!("{path} has {} of {} bytes", after.len(), before.len()));
         }
         let lost = before.lost_bytes(after);

@@ -22,7 +22,7 @@ pub struct Recording {
     payloads: Vec<u8>,
     labels: Vec<Label>,
     causes: Causes,
-    sites: Sites,
+    pub(super) sites: Sites,
     /// The names of the observed states.
     states: Vec<Cow<'static, str>>,
     /// Texts about single events, in order.
@@ -367,18 +367,6 @@ impl Recording {
     #[doc(hidden)]
     pub fn hints(&self, names: &[String], is_relevant: &dyn Fn(&Hint) -> bool) -> Vec<String> {
         self.hints.only(is_relevant).describe(names, self.sites.places())
-    }
-
-    /// Returns the line of user code that caused the event at `index`: the innermost one on the stack, if the debug
-    /// information of the build contains it.
-    pub fn site(&self, index: usize) -> Option<&str> {
-        self.sites.of(index)
-    }
-
-    /// Returns the innermost functions of the executable that caused the event at `index`.
-    #[doc(hidden)]
-    pub fn functions(&self, index: usize) -> Option<&str> {
-        self.sites.functions_of(index)
     }
 
     /// Returns the main cause of the event at `index`: for a delivery the send, for a send the poll in which it

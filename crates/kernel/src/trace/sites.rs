@@ -4,7 +4,7 @@ use std::fmt::Debug;
 
 use serde::{Deserialize, Serialize};
 
-use super::Kind;
+use super::{Kind, Recording};
 
 /// Finds the line of user code that is currently executing.
 pub trait Locate: Debug {
@@ -59,5 +59,25 @@ impl Sites {
     fn text_of<'a>(&self, event: usize, texts: &'a [String]) -> Option<&'a str> {
         let at = self.of.binary_search_by_key(&event, |(e, _)| *e as usize).ok()?;
         texts.get(self.of[at].1 as usize).map(String::as_str).filter(|place| !place.is_empty())
+    }
+}
+
+impl Recording {
+    /// Returns the line of user code that caused the event at `index`: the innermost one on the stack, if the debug
+    /// information of the build contains it.
+    pub fn site(&self, index: usize) -> Option<&str> {
+        self.sites.of(index)
+    }
+
+    /// Returns whether the run has looked for the places of its events. Only then does it know the paths of open files.
+    #[doc(hidden)]
+    pub fn has_places(&self) -> bool {
+        !self.sites.places().is_empty()
+    }
+
+    /// Returns the innermost functions of the executable that caused the event at `index`.
+    #[doc(hidden)]
+    pub fn functions(&self, index: usize) -> Option<&str> {
+        self.sites.functions_of(index)
     }
 }

@@ -52,6 +52,8 @@ pub(crate) struct Details {
     pub(crate) output: Vec<String>,
     /// The actions of the simulation that a user may not expect.
     pub(crate) hints: Vec<String>,
+    /// Whether the failure is known to need a fault. The hints then rarely explain it, and follow its course.
+    pub(crate) needs_fault: bool,
     /// The faults and processes that the failure needs.
     pub(crate) why: Vec<String>,
     /// The switches of threads that the failure needs.
@@ -93,7 +95,9 @@ impl FailureText<'_> {
         put("CAUSE", &self.details.cause.join("\n"), "");
         put("WHY", &self.details.source.join("\n"), "");
         put("CRASH", &self.details.crashes.join("\n"), "");
-        put("HINT", &self.details.hints.join("\n"), "");
+        let hints = self.details.hints.join("\n");
+        let (first_hints, last_hints) = if self.details.needs_fault { ("", &*hints) } else { (&*hints, "") };
+        put("HINT", first_hints, "");
         put("WHY", &self.details.why.join("\n"), "");
         put("RACE", &self.details.race.join("\n"), "");
         put("PLAN", &self.details.plan.join("\n"), "");
@@ -104,6 +108,7 @@ impl FailureText<'_> {
         if self.details.race.is_empty() {
             put("LAST", &self.details.last.join("\n"), "");
         }
+        put("HINT", last_hints, "");
         put("WAITS", &waits, "");
         put("OUTPUT", &self.details.output.join("\n"), "");
         put("TURN", &self.details.turn, "  ");
@@ -244,6 +249,16 @@ mod tests {
         assert!(long.lines().take(25).any(|line| line.ends_with("the cause")), "{long}");
         assert!(long.contains("\n WAITS   p19 ") && long.contains(" p18 ") && long.contains(" p39 "), "{long}");
         assert!(!report(20).contains("WAITS"));
+    }
+
+    #[test]
+    fn hints_follow_the_course_of_a_failure_that_needs_a_fault() {
+        let is_hint_first = |needs_fault| {
+            let details = Details { hints: vec!["a".into()], how: vec!["b".into()], needs_fault, ..SOUND.clone() };
+            let report = FailureText { details: &details, ..text(&violation()) }.render();
+            report.find(" HINT ").unwrap() < report.find(" HOW ").unwrap()
+        };
+        assert!(is_hint_first(false) && !is_hint_first(true));
     }
 
     #[test]

@@ -158,6 +158,7 @@ impl Diagnosis<'_> {
         }
         let details = Details {
             why: explained.why,
+            needs_fault: shrunk.config.plan.as_ref().is_some_and(|plan| !plan.is_empty()),
             suspects,
             suspects_advice: suspects::advice(self.determinism.subject, self.cases)
                 .filter(|_| shrunk.outcome.executables.tests.len() < 2)
@@ -292,6 +293,8 @@ impl Diagnosis<'_> {
 
     fn report(&self, case: &Case, failure: Failure, details: &Details, runs: &[(&str, &RunOutcome)]) -> Box<Failed> {
         let subject = self.determinism.subject;
+        let hints = details.hints.iter().map(|it| if subject.is_standalone { without_rust_setting(it) } else { it });
+        let details = &Details { hints: hints.map(str::to_owned).collect(), ..details.clone() };
         let trace = failure.is_reproducible().then_some(case.trace);
         let files = runs.first().map(|(_, run)| FileHashes::of(&run.executables.files)).unwrap_or_default();
         let token = Token { trace, files, ..Token::of(&subject.id, &case.config) };
@@ -306,7 +309,8 @@ impl Diagnosis<'_> {
             && runs.first().is_some_and(|(_, run)| run.has_drawn_faults())
         {
             // A token contains its rate, whatever the test declares.
-            let advice = if numbered.is_some() { "; `search = \"seeds\"` turns that off" } else { "" };
+            let advice =
+                if numbered.is_some() && !subject.is_standalone { "; `search = \"seeds\"` turns that off" } else { "" };
             noted.push(format!("this seed draws up to {times} times as many faults as declared{advice}"));
         }
         if case.is_continuation {
@@ -344,6 +348,11 @@ impl Diagnosis<'_> {
         let (token, seed, cause) = (token.to_string(), case.found, details.cause.clone());
         Box::new(Failed { case: case.number, seed, config: None, failure, cause, token, report, page })
     }
+}
+
+/// Removes the call at the end of a hint, which the users of files and commands cannot make.
+fn without_rust_setting(hint: &str) -> &str {
+    hint.split_once("; `sim.").map_or(hint, |(general, _)| general)
 }
 
 /// Replaces the general parts of a report by those that the `source` has.
@@ -401,8 +410,9 @@ fn describe_causes(recorded: &RunOutcome, located: &RunOutcome, failure: &Failur
     let last = if how.is_empty() { view.last(LAST, until) } else { vec![] };
     let best = if located.recording.is_some() { located } else { recorded };
     let (crashes, output) = (best.executables.crashes.clone(), best.executables.output.clone());
-    let (cause, hints) = (view.crash_cause(), best.hints(has_split_message));
-    Details { cause, crashes, output, hints, how, last, ..Details::default() }
+    let cause = if recording.has_places() { view.crash_cause() } else { vec![] };
+    let hints = best.hints(has_split_message);
+    Details { needs_fault: !cause.is_empty(), cause, crashes, output, hints, how, last, ..Details::default() }
 }
 
 /// Lists the sites of the test's package and of its executables that no run reached.

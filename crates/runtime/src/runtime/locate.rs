@@ -289,8 +289,10 @@ const FOLDER: &str = env!("CARGO_MANIFEST_DIR");
 const CRATES: [&str; 9] =
     ["base", "executables", "interpose", "journal", "kernel", "linux", "runner", "runtime", "scenario"];
 
-/// Parts of the paths of std, of packages from a registry, and of libc.
-const LIBRARIES: [&str; 9] = [
+/// Parts of the paths of std, of packages from a registry, of libc, and of tumult's own clients.
+const LIBRARIES: [&str; 11] = [
+    "/tumult-host/src/",
+    "/tumult-servers/src/",
     "/rustc/",
     "/src/rustc-",
     "/rust/deps/",

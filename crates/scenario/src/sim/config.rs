@@ -50,6 +50,7 @@ pub struct SimConfig {
 
 /// Options that a search sets for a run, in addition to its settings; not part of the public API.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "each is set by another search")]
 pub struct SearchOptions {
     /// The way in which faults are drawn.
     pub style: Style,

@@ -6,12 +6,17 @@ use tumult_kernel::trace::Hint;
 use tumult_runtime::runtime::Failure;
 use tumult_runtime::runtime::executables::{ExecutablesOutcome, Limit};
 
+/// Up to this many spurious wake-ups get a hint in a report.
+const FEW_WAKEUPS: usize = 3;
+
 impl RunOutcome {
     /// Describes the hints of a recorded run. Most long runs have short reads, so the caller decides whether they matter.
     pub fn hints(&self, with_short_reads: bool) -> Vec<String> {
         let is_relevant = |hint: &Hint| with_short_reads || *hint != Hint::ShortRead;
         let recorded = self.recording.iter().flat_map(|recording| recording.hints(&self.process_names, &is_relevant));
-        recorded.chain(spurious_wakeups(&self.fired)).collect()
+        // Each long run has many spurious wake-ups. Those that a failure needs remain after shrinking.
+        let are_few = self.fired.iter().filter(|fired| fired.site == EARLY_WAKE).count() <= FEW_WAKEUPS;
+        recorded.chain(spurious_wakeups(&self.fired).filter(|_| are_few)).collect()
     }
 }
 

@@ -1,6 +1,7 @@
 //! The cause of a failure in a search of crash points: the operations that were lost or have failed, the later ones that
 //! have relied on them, and the missing sync.
 
+use super::super::packet::Packet;
 use super::line::cut;
 use super::{FINISHED, POWER_LOST, RunView};
 use tumult_kernel::disk::{Action, CREATES};
@@ -42,13 +43,14 @@ impl RunView<'_> {
         let of_paths = [Open, SyncDir, CreateDir, CreateSpecial, Rename, HardLink, RemoveFile, RemoveDir];
         let action = of_files.into_iter().chain(of_paths).find(|action| *action as u32 == r.a_low())?;
         let (explanation, text) = (self.recording.explanation(event), String::from_utf8_lossy(r.bytes));
-        let paths = if of_files.contains(&action) { explanation? } else { &text };
+        // The last stores to a mapped file are written when its process has ended, and has closed it.
+        let paths = if of_files.contains(&action) { explanation.unwrap_or("a mapped file") } else { &text };
         let is_of_name = match action {
             Open => explanation? == CREATES,
             _ => action != SyncDir && of_paths.contains(&action),
         };
         let (former, path) = paths.split_once('\0').map_or((None, paths), |(former, path)| (Some(former), path));
-        Some(FileChange { action, path: path.to_owned(), former: former.map(str::to_owned), is_of_name })
+        Some(FileChange { action, path: normal(path), former: former.map(normal), is_of_name })
     }
 
     /// Returns the event of the last power loss of a process, or of any.
@@ -57,7 +59,7 @@ impl RunView<'_> {
         (0..self.recording.len()).rfind(|event| self.recording.get(*event).is_some_and(is_it))
     }
 
-    /// Describes the power cycles and the errors that a search of crash points has planned. Empty for other runs.
+    /// Describes the power cycles and the errors that a search of crash points has planned. The run must have source lines.
     pub(crate) fn crash_cause(&self) -> Vec<String> {
         let is_planned = |event| self.fault_of(event).is_some_and(|fault| self.fault_name(fault).starts_with('e'));
         let (mut lines, mut missing) = (vec![], None);
@@ -82,9 +84,10 @@ impl RunView<'_> {
         let mut lost: Vec<(usize, FileChange)> =
             self.recording.causes(cycle).filter_map(|event| Some((event, self.file_change(event)?))).collect();
         tumult_base::sort::by_key(&mut lost, |(event, _)| *event);
-        let earlier = self.events_of(r.a_high(), (0..cycle).rev()).take_while(|(_, r)| !is_change(r, &[STARTED]));
-        let first = lost.first().map_or(0, |(event, _)| *event);
-        let earlier: Vec<_> = earlier.take_while(|(event, _)| *event > first).collect();
+        let incarnation = self.events_of(r.a_high(), (0..cycle).rev()).take_while(|(_, r)| !is_change(r, &[STARTED]));
+        let mut earlier: Vec<_> = incarnation.collect();
+        let end = earlier.iter().find(|(_, r)| is_change(r, &[FINISHED, EXITED])).map(|(event, _)| *event);
+        earlier.retain(|(event, _)| lost.first().is_none_or(|(first, _)| event > first));
         let is_done = |(event, r): &&(usize, Record<'_>)| r.b >> 63 == 0 && self.file_change(*event).is_some();
         let last_change = earlier.iter().find(is_done).map(|(event, _)| *event);
         let rename_of = |file: &FileChange| {
@@ -93,11 +96,14 @@ impl RunView<'_> {
             earlier.iter().rev().filter(is_done).map(|(event, _)| *event).find(renames).filter(|_| !file.is_of_name)
         };
         // The program may have promised something since its last change.
-        let since_change = || earlier.iter().take_while(|(event, _)| Some(*event) != last_change);
-        let output = since_change().find(|(_, r)| r.kind == Kind::Output && !r.bytes.is_empty());
-        let end = since_change().find(|(_, r)| is_change(r, &[FINISHED, EXITED]));
+        let is_promise = |(event, r): &&(usize, Record<'_>)| match r.kind {
+            Kind::Send => Packet::of(self.recording, *event).is_none_or(Packet::has_data),
+            kind => kind == Kind::Output && !r.bytes.is_empty(),
+        };
+        let since_change = earlier.iter().take_while(|(event, _)| Some(*event) != last_change);
+        let promises: Vec<usize> = since_change.filter(is_promise).map(|(event, _)| *event).collect();
         let mut later: Vec<usize> = lost.iter().take(LOST_MAX).filter_map(|(_, file)| rename_of(file)).collect();
-        later.extend(last_change.into_iter().chain([output, end].into_iter().flatten().map(|(event, _)| *event)));
+        later.extend([last_change, promises.last().copied(), promises.first().copied(), end].into_iter().flatten());
         later.retain(|event| lost.iter().all(|(other, _)| other != event));
         tumult_base::sort::ascending(&mut later);
         later.dedup();
@@ -131,14 +137,16 @@ impl RunView<'_> {
         ([self.row("error", failed)].into_iter().chain(end).collect(), advice.to_owned())
     }
 
-    /// Returns those of the `events` that are operations, lines or changes of a process.
+    /// Returns those of the `events` that are operations, lines, messages or changes of a process.
     fn events_of(
         &self,
         process: u32,
         events: impl Iterator<Item = usize>,
     ) -> impl Iterator<Item = (usize, Record<'_>)> {
         let all = events.filter_map(|event| Some((event, self.recording.get(event)?)));
-        all.filter(move |(_, r)| r.a_high() == process && matches!(r.kind, Kind::Disk | Kind::Output | Kind::Process))
+        all.filter(move |(_, r)| {
+            r.a_high() == process && matches!(r.kind, Kind::Disk | Kind::Output | Kind::Process | Kind::Send)
+        })
     }
 
     /// Describes an event, and on a second line the code that has caused it.
@@ -147,6 +155,7 @@ impl RunView<'_> {
         let (_, what) = self.describe(event, &r);
         let what = match r.kind {
             Kind::Process => format!("the program exits with {}", (r.b >> 32) as i32),
+            Kind::Send => format!("sends {what}"),
             _ => what.trim_start_matches("disk ").to_owned(),
         };
         let row = labelled(label, &cut(&what, TEXT_MAX));
@@ -157,6 +166,11 @@ impl RunView<'_> {
         }
         format!("{row}\n{}", labelled("", &format!("  in {}", code.join("   "))))
     }
+}
+
+/// Removes the parts `.` from a path.
+fn normal(path: &str) -> String {
+    path.split('/').filter(|part| *part != ".").collect::<Vec<_>>().join("/")
 }
 
 fn is_change(r: &Record<'_>, changes: &[u32]) -> bool {

@@ -21,7 +21,7 @@ use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::sim::Sim;
 
 /// Runs the search of `tumult crash` with up to `states` states at each point, or the replay that the environment asks for.
-/// Prints the result, and returns whether it has passed.
+/// Prints the result, and returns whether it has passed; `None` if its time has not sufficed.
 ///
 /// # Errors
 /// Returns the message if the search cannot begin, or its result cannot be written.
@@ -30,7 +30,7 @@ pub fn search_causes(
     states: u32,
     options: CauseOptions,
     test: &(dyn Fn(&mut Sim) + Sync),
-) -> Result<bool, String> {
+) -> Result<Option<bool>, String> {
     let mut subject = Subject::of(decl);
     subject.is_standalone = true;
     let session = Session::begin(subject.clone(), decl, TestKind::Test, None, None);
@@ -39,9 +39,11 @@ pub fn search_causes(
         search = Search { causes: Some(options), ..search.crash_states(states) };
     }
     let found = search.run(test);
-    let has_passed = found.failure().is_none();
-    let (summary, extras) = (session.summary(&found, None, has_passed), Extras::default());
-    let written = session.write_results(&summary, &extras, None);
+    let is_decided = search.replays || found.failure().is_some() || found.crash_states.is_some();
+    let has_passed = is_decided.then(|| found.failure().is_none());
+    let mut summary = session.summary(&found, None, has_passed == Some(true));
+    summary.signature = summary.signature.or((!is_decided).then(|| session.signature("the search is incomplete")));
+    let written = session.write_results(&summary, &Extras::default(), None);
     if let Some(message) = found.failure().and_then(mistake) {
         return Err(message.to_owned());
     }
@@ -86,7 +88,7 @@ impl CauseSearch<'_> {
                     format!("incomplete: no counterexample in {finished} of {} states; allow more time", extent.states)
                 }
             }));
-            return found;
+            return Found { crash_states: (stop.is_none() && found.failure().is_none()).then_some(extent), ..found };
         };
         let mut found = Found { runs, ..one.conclude(&runner, &[first], None, begun.elapsed()) };
         // All runs have one seed, and so would share their page.

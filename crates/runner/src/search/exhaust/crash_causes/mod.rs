@@ -277,8 +277,12 @@ impl CauseSearch<'_> {
             let run = self.runner.run_one(&config, false, Padding::NONE);
             (run.failure.as_ref().map(Failure::signature) == signature).then(|| self.search.digest(0, &config, run))
         };
-        let mut digest = found;
-        let losses = ddmin(losses, &mut |some| failing(point, some).map(|smaller| digest = smaller).is_some());
+        let (mut digest, mut losses) = (found, survey.with_later_names(point, losses));
+        let mut fails = |some: &[Loss]| failing(point, some).map(|smaller| digest = smaller).is_some();
+        // An earlier loss may only take the decisive one with it.
+        let counts: Vec<usize> = (0..losses.len()).collect();
+        losses.truncate(counts.partition_point(|count| !fails(&losses[..*count])));
+        let losses = ddmin(losses, &mut fails);
         if losses.is_empty() {
             return Shrunk { losses, interruption: Some(point), digest };
         }

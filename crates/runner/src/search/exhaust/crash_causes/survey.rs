@@ -29,7 +29,7 @@ pub(super) struct Loss {
 }
 
 #[derive(Debug)]
-struct Change {
+struct Operation {
     at: Time,
     change: FileChange,
     subject: Subject,
@@ -44,7 +44,7 @@ pub(super) struct Survey {
     pub(super) points: Vec<CrashPoint>,
     pub(super) process_names: Vec<String>,
     /// The changes by their events.
-    changes: BTreeMap<u32, Change>,
+    changes: BTreeMap<u32, Operation>,
 }
 
 impl Survey {
@@ -62,7 +62,7 @@ impl Survey {
             let last_name = last_names.get(&change.path).unwrap_or(&change.path).clone();
             let subject = Subject { file: pattern(&last_name), is_of_name: change.is_of_name };
             last_names.extend(change.former.clone().map(|former| (former, last_name)));
-            changes.insert(event as u32, Change { at: r.at, change, subject });
+            changes.insert(event as u32, Operation { at: r.at, change, subject });
         }
         Self { config, points, process_names, changes }
     }
@@ -91,7 +91,21 @@ impl Survey {
         self.changes.get(&loss.event).map(|it| &it.subject)
     }
 
-    /// Splits a state into its operations, the latest first.
+    /// Adds the names that a journal loses with these `losses`, and puts the latest first. Shrinking then finds the one
+    /// that matters.
+    pub(super) fn with_later_names(&self, point: usize, mut losses: Vec<Loss>) -> Vec<Loss> {
+        let pending = &self.points[point].pending;
+        let is_lost = |of: &&PendingOperation| losses.iter().any(|loss| loss.event == of.event);
+        let cut = pending.operations.iter().filter(is_lost).filter(|of| of.sectors == 0).map(|of| of.event).min();
+        let is_later = |of: &&PendingOperation| of.names > 0 && cut.is_some_and(|cut| of.event > cut) && !is_lost(of);
+        let later = pending.operations.iter().filter(|of| pending.has_ordered_names && is_later(of));
+        let later: Vec<Loss> = later.map(|of| Loss { event: of.event, parts: vec![0] }).collect();
+        losses.extend(later);
+        sort::by_key(&mut losses, |loss| std::cmp::Reverse(loss.event));
+        losses
+    }
+
+    /// Splits a state into its operations.
     pub(super) fn losses(&self, point: usize, lost: &Lost) -> Vec<Loss> {
         let pending = &self.points[point].pending;
         let mut operations = pending.numbered();
@@ -100,9 +114,7 @@ impl Survey {
                 operations.find(|(_, all)| all.contains(&parts[0])).expect("both lists have the same order");
             Loss { event: of.event, parts: parts.iter().map(|part| part - all.start).collect() }
         };
-        let mut losses: Vec<Loss> = by_operation(pending, lost).into_iter().map(loss).collect();
-        sort::by_key(&mut losses, |loss| std::cmp::Reverse(loss.event));
-        losses
+        by_operation(pending, lost).into_iter().map(loss).collect()
     }
 
     /// Returns the state of a point with these losses; `None` unless all their operations are pending there.
@@ -120,14 +132,14 @@ impl Survey {
     pub(super) fn repaired(&self, point: usize, lost: Lost, subjects: &BTreeSet<Subject>) -> Lost {
         let pending = &self.points[point].pending;
         let change = |of: &PendingOperation| self.changes.get(&of.event);
-        let synced: Vec<(u32, &Change)> = (pending.operations.iter())
+        let synced: Vec<(u32, &Operation)> = (pending.operations.iter())
             .filter_map(|of| Some((of.event, change(of).filter(|it| subjects.contains(&it.subject))?)))
             .collect();
         if synced.is_empty() {
             return lost;
         }
         // The loss of an earlier entry of the journal, or of the same folder, would take a synced name with it.
-        let is_needed = |of: &PendingOperation, (event, later): &(u32, &Change)| {
+        let is_needed = |of: &PendingOperation, (event, later): &(u32, &Operation)| {
             let is_entry = of.sectors == 0 && later.change.is_of_name && of.event < *event;
             let is_beside = || change(of).is_some_and(|it| it.change.folder() == later.change.folder());
             of.event == *event || is_entry && (pending.has_ordered_names || is_beside())

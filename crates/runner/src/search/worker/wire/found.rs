@@ -121,7 +121,7 @@ mod tests {
         let passed = PassedRun { seed, met: true, violated, newly_violated: true, score, is_new: false, config: None };
         let failure = Failure { cause: Cause::Error { message: "full".into() }, at: Time::ZERO, process: None };
         let (token, report) = ("tm1:x".into(), "FOUND".into());
-        let failed = Failed { case: 3, seed, config: None, failure, token, report, page: None };
+        let failed = Failed { case: 3, seed, config: None, failure, cause: vec![], token, report, page: None };
         let found = Found {
             passed: vec![passed],
             runs: 4,
