@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use tumult_sim::fault::{self, FaultKind, PlannedFault};
 
+use super::consistency;
 use super::definition::{Client, Definition, Estimate, Hypothesis, Machine, Measure, Request, When, keyed};
 use super::placeholders::{self, Number, Placeholders};
 use super::problem::Problem;
@@ -18,20 +19,29 @@ const PROCESSES_MAX: usize = 256;
 /// Returns the first problem of a definition.
 pub(super) fn check(definition: &Definition) -> Result<(), Problem> {
     require(definition.title.contains(char::is_alphanumeric), "title", "the title has no words; write one")?;
-    require(!definition.machines.is_empty(), "machines", "the list is empty; add a machine")?;
+    require(definition.machine_names().next().is_some(), "machines", "there is none; add a machine or `servers`")?;
     let count = definition.machine_names().count() + definition.clients().count();
     let reason = format!("there are {count} machines and clients: expected at most {PROCESSES_MAX}");
     require(count <= PROCESSES_MAX, "machines", reason)?;
     is_positive(definition.phases.baseline.0, "phases.baseline")?;
     is_positive(definition.phases.during.0, "phases.during")?;
     definition.estimate.as_ref().map_or(Ok(()), estimate)?;
+    keyed("servers", &definition.servers).try_for_each(|(key, it)| it.check(&key))?;
     names(definition)?;
+    definition.disks.check()?;
+    keyed("links", &definition.links).try_for_each(|(key, it)| it.check(&key, definition))?;
+    definition.random_faults.iter().try_for_each(|it| it.check(definition))?;
+    keyed("consistency", &definition.consistency).try_for_each(|(key, it)| it.check(&key, definition))?;
+    crash_states(definition)?;
     keyed("machines", &definition.machines).try_for_each(|(key, it)| machine(&key, it))?;
     definition.clients().try_for_each(|(key, it)| client(&key, it, definition))?;
     keyed("faults", &definition.faults).try_for_each(|(key, line)| fault(&key, line, definition))?;
     keyed("hypotheses", &definition.hypotheses).try_for_each(|(key, it)| hypothesis(&key, it, definition))?;
+    if !definition.consistency.is_empty() {
+        return consistency::check_absence_of_phases(definition);
+    }
     let is_checked = !definition.hypotheses.is_empty() || definition.clients().any(|(_, it)| it.verify.is_some());
-    require(is_checked, "", "the experiment checks nothing; add `hypotheses`, or `verify` to a client")
+    require(is_checked, "", "the experiment checks nothing; add `consistency`, `hypotheses`, or `verify` to a client")
 }
 
 /// Parses a line of a plan, whose ID may be left out.
@@ -45,22 +55,38 @@ pub(super) fn parse_fault(line: &str) -> Result<PlannedFault, String> {
     })
 }
 
-fn require(holds: bool, key: impl Into<String>, reason: impl Into<String>) -> Result<(), Problem> {
+pub(super) fn require(holds: bool, key: impl Into<String>, reason: impl Into<String>) -> Result<(), Problem> {
     if holds { Ok(()) } else { Err(Problem::at(key, reason)) }
 }
 
-fn is_positive(duration: Duration, key: impl Into<String>) -> Result<(), Problem> {
+pub(super) fn is_positive(duration: Duration, key: impl Into<String>) -> Result<(), Problem> {
     require(!duration.is_zero(), key, "expected a duration above 0, such as \"1s\"")
 }
 
-fn is_ratio(value: Option<f64>, key: impl Into<String>) -> Result<(), Problem> {
+pub(super) fn is_ratio(value: Option<f64>, key: impl Into<String>) -> Result<(), Problem> {
     require(value.is_none_or(|x| (0.0..=1.0).contains(&x)), key, "expected a number from 0 to 1 (95 % is 0.95)")
 }
 
-fn is_among<'a>(name: &str, known: impl Iterator<Item = &'a str>, what: &str, key: &str) -> Result<(), Problem> {
+pub(super) fn is_among<'a>(
+    name: &str,
+    known: impl Iterator<Item = &'a str>,
+    what: &str,
+    key: &str,
+) -> Result<(), Problem> {
     let known: Vec<&str> = known.collect();
     let fix = if known.is_empty() { "declare it".to_owned() } else { format!("expected one of {}", known.join(", ")) };
     require(known.contains(&name), key, format!("there is no {what} `{name}`: {fix}"))
+}
+
+fn crash_states(definition: &Definition) -> Result<(), Problem> {
+    if definition.crash_states.is_none() {
+        return Ok(());
+    }
+    let reason = "a search of crash points needs `consistency`; for other checks, use the command `crash`";
+    require(!definition.consistency.is_empty(), "crash_states", reason)?;
+    let reason = "a search of crash points has one seed and draws no faults; remove this key, or `crash_states`";
+    require(definition.seeds.is_none(), "seeds", reason)?;
+    require(definition.random_faults.is_none(), "random_faults", reason)
 }
 
 fn estimate(estimate: &Estimate) -> Result<(), Problem> {
@@ -74,8 +100,10 @@ fn estimate(estimate: &Estimate) -> Result<(), Problem> {
 fn names(definition: &Definition) -> Result<(), Problem> {
     let machines = keyed("machines", &definition.machines)
         .flat_map(|(key, machine)| machine.name.0.iter().map(move |name| (key.clone(), name)));
+    let servers = keyed("servers", &definition.servers)
+        .flat_map(|(key, server)| server.machine_names().iter().map(move |name| (key.clone(), name)));
     let mut seen = vec![];
-    for (key, name) in machines.chain(definition.clients().map(|(key, client)| (key, &client.name))) {
+    for (key, name) in servers.chain(machines).chain(definition.clients().map(|(key, client)| (key, &client.name))) {
         let key = format!("{key}.name");
         let is_valid = name.starts_with(|c: char| c.is_ascii_lowercase())
             && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || "-_.".contains(c))
@@ -103,7 +131,9 @@ fn machine(key: &str, machine: &Machine) -> Result<(), Problem> {
     }
     let probe = machine.ready.iter().flat_map(|ready| &ready.command).map(|words| ("ready.command", words));
     let commands = machine.prepare.iter().map(|words| ("prepare", words)).chain([("command", &machine.command)]);
-    let texts = commands.chain(probe).flat_map(|(name, words)| words.0.iter().map(move |word| (name, word)));
+    let upgrade = machine.upgrade.iter().map(|words| ("upgrade", words));
+    let texts =
+        commands.chain(probe).chain(upgrade).flat_map(|(name, words)| words.0.iter().map(move |word| (name, word)));
     are_spelt_right(key, texts.chain(machine.env.values().map(|value| ("env", value))), Number::Unneeded)?;
     machine.env.keys().try_for_each(|name| {
         let reason = format!("invalid name `{name}`: expected a word without `=`");
@@ -201,18 +231,25 @@ fn fault(key: &str, line: &str, definition: &Definition) -> Result<(), Problem> 
     if let Some(why) = why_unusable(kind) {
         return Err(Problem::at(key, format!("an experiment file cannot use `{kind}`: {why}; choose another fault")));
     }
-    let during = definition.phases.during.0;
-    let reason = format!("DURING ends after {during:?}, before this fault; move it, or lengthen `phases.during`");
-    require(at.since_start() < during, key, reason)?;
-    let processes = || definition.machine_names().chain(definition.clients().map(|(_, client)| &*client.name));
-    fault.what.processes().into_iter().try_for_each(|name| is_among(name, processes(), "machine or client", key))
+    let time = definition.time_for_faults();
+    let reason = match definition.consistency[..] {
+        [] => format!("DURING ends after {time:?}, before this fault; move it, or lengthen `phases.during`"),
+        _ => format!("the workloads end after {time:?}, before this fault; move it, or lengthen their `duration`"),
+    };
+    require(at.since_start() < time, key, reason)?;
+    for name in fault.what.processes() {
+        is_among(name, definition.process_names(), "machine or client", key)?;
+        let has_release = definition.machines.iter().any(|it| it.upgrade.is_some() && it.name.0.contains(name));
+        let reason = format!("`{name}` has no new release; give its machine the key `upgrade`");
+        require(has_release || ![FaultKind::Upgrade, FaultKind::Rollback].contains(&kind), key, reason)?;
+    }
+    Ok(())
 }
 
-fn why_unusable(kind: FaultKind) -> Option<&'static str> {
+pub(super) fn why_unusable(kind: FaultKind) -> Option<&'static str> {
     Some(match kind {
         FaultKind::NameFailure | FaultKind::StaleName | FaultKind::NameChange => "only a Rust test can declare a name",
         FaultKind::Rule => "only a Rust test can declare a rule",
-        FaultKind::Upgrade | FaultKind::Rollback => "only a Rust test can declare a new release",
         FaultKind::CpuTheft | FaultKind::MemoryPressure => "executables use no simulated processor and memory",
         _ => return None,
     })

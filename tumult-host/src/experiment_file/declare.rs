@@ -1,16 +1,19 @@
 //! Turns the definition of a file into an [`Experiment`], and runs it.
 
 use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::time::Duration;
 
-use tumult_sim::disk::{DiskConfig, DiskModel};
+use tumult_base::Key;
+use tumult_servers::Servers;
+use tumult_sim::disk::DiskConfig;
 use tumult_sim::experiments::{self, Estimate, Role, Unit};
 use tumult_sim::process::{self, Command};
-use tumult_sim::{Cause, Experiment, Fault, InvariantInfo, Observed, Sim, time};
+use tumult_sim::{Cause, Experiment, Fault, InvariantInfo, Observed, Sim, Time, time};
 
 use super::check::parse_fault;
 use super::client;
-use super::definition::{self, Client, Definition, Disk, Machine};
+use super::definition::{self, Client, Definition, Machine};
 use super::hypothesis::{FirstViolation, Judge};
 use super::placeholders::Placeholders;
 use super::results::{Recent, Results};
@@ -24,21 +27,14 @@ pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static
     let mut x = Experiment::new(sim, &definition.title, Role::Plain);
     describe(&mut x, definition);
     set_phases(&mut x, definition);
-    for machine in &definition.machines {
-        // The machines of one entry start together, because the members of a cluster need each other to become ready.
-        let earlier = x.processes();
-        for name in &machine.name.0 {
-            let process = x.process(name, server(machine, name));
-            x.disk(process, disk(machine.disk.or(definition.disk)));
-            x.start_after(process, earlier.clone());
-        }
-    }
+    system(&mut x, definition, file);
     let post = definition.phases.baseline.0;
-    let clients: BTreeMap<&str, _> =
-        definition.clients().map(|(_, it)| (&*it.name, add_client(&mut x, it, post, disk(definition.disk)))).collect();
-    for line in &definition.faults {
-        let fault = parse_fault(line).expect("the faults were checked");
-        let fault = Fault::from_planned(&fault, |name| x.process_named(name));
+    let clients: BTreeMap<&str, _> = definition
+        .clients()
+        .map(|(_, it)| (&*it.name, add_client(&mut x, it, post, definition.disks.config(definition.disk))))
+        .collect();
+    definition.links.iter().for_each(|link| link.apply(&mut x));
+    for fault in planned_faults(&x, definition).into_iter().chain(drawn_faults(&x, definition)) {
         x.trigger(fault);
     }
     let first = FirstViolation::default();
@@ -70,11 +66,46 @@ pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static
     }
 }
 
-fn disk(declared: Option<Disk>) -> DiskConfig {
-    DiskConfig::default().model(match declared {
-        Some(Disk::Ext4) | None => DiskModel::Ext4,
-        Some(Disk::Posix) => DiskModel::Posix,
-    })
+/// Declares the servers and the machines, and returns the former.
+pub(super) fn system(sim: &mut Sim, definition: &Definition, file: &str) -> Vec<Servers> {
+    let mut all = vec![];
+    for (n, server) in definition.servers.iter().enumerate() {
+        let declared = catch_unwind(AssertUnwindSafe(|| server.declare(sim))).unwrap_or_else(|panic| {
+            // Other payloads end the run, or repeat it in a process of its own.
+            let reason = panic.downcast::<String>().unwrap_or_else(|other| resume_unwind(other));
+            sim.fail_at(Time::ZERO, Cause::Setup { message: format!("{file}: `servers[{n}]`: {reason}") })
+        });
+        for process in declared.processes() {
+            sim.disk(process, definition.disks.config(definition.disk));
+        }
+        all.push(declared);
+    }
+    for machine in &definition.machines {
+        // The machines of one entry start together, because the members of a cluster need each other to become ready.
+        let earlier = sim.processes();
+        for name in &machine.name.0 {
+            let process = sim.process(name, server(machine, name));
+            machine.upgrade.iter().for_each(|words| sim.new_release(process, command(machine, name, words)));
+            sim.disk(process, definition.disks.config(machine.disk.or(definition.disk)));
+            sim.start_after(process, earlier.clone());
+        }
+    }
+    all
+}
+
+pub(super) fn planned_faults(sim: &Sim, definition: &Definition) -> Vec<Fault> {
+    let planned = definition.faults.iter().map(|line| parse_fault(line).expect("the faults were checked"));
+    planned.map(|fault| Fault::from_planned(&fault, |name| sim.process_named(name))).collect()
+}
+
+/// Draws the random faults of DURING. The simulation itself would draw them from the start of the run.
+fn drawn_faults(sim: &Sim, definition: &Definition) -> Vec<Fault> {
+    let Some(random) = &definition.random_faults else { return vec![] };
+    let profile = random.profile(definition.clients().map(|(_, client)| &client.name));
+    let names: Vec<&str> = definition.process_names().collect();
+    let plan = profile.draw(&Key::root(sim.seed()), &names, definition.time_for_faults());
+    let plan = plan.expect("the names were checked");
+    plan.iter().map(|fault| Fault::from_planned(fault, |name| sim.process_named(name))).collect()
 }
 
 /// Declares the parts that only the journal needs.

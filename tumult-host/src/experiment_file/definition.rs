@@ -7,6 +7,10 @@ use std::time::Duration;
 use serde::Deserialize;
 use tumult_sim::journal::{Outcome, Unit};
 
+use super::consistency::Consistency;
+use super::random_faults::RandomFaults;
+use super::servers::Server;
+use super::settings::{Disks, Link};
 use super::values::{Names, Span, Words};
 
 /// An experiment for `cargo tumult run FILE`, in TOML or TOON.
@@ -32,8 +36,23 @@ pub(super) struct Definition {
     pub(super) estimate: Option<Estimate>,
     /// The model of all disks. Default: `ext4`.
     pub(super) disk: Option<Disk>,
+    /// The settings of all disks.
+    #[serde(default)]
+    pub(super) disks: Disks,
+    /// The settings of links. A later entry overrides an earlier one.
+    #[serde(default)]
+    pub(super) links: Vec<Link>,
+    /// Ready servers of the system under test. They start before the machines.
+    #[serde(default)]
+    pub(super) servers: Vec<Server>,
     /// The machines of the system under test.
+    #[serde(default)]
     pub(super) machines: Vec<Machine>,
+    /// Ready workloads, whose histories are checked. A file with them has no phases, other clients and hypotheses.
+    #[serde(default)]
+    pub(super) consistency: Vec<Consistency>,
+    /// Replaces the seeds of a file with `consistency` by a search of crash points, with this many states at each.
+    pub(super) crash_states: Option<NonZeroU32>,
     /// The clients that put load on the system.
     #[serde(default)]
     pub(super) workload: Vec<Client>,
@@ -43,6 +62,8 @@ pub(super) struct Definition {
     /// The faults in the text form of plans, such as `at 5s kill db for 2s`. Times count from the start of DURING.
     #[serde(default)]
     pub(super) faults: Vec<String>,
+    /// Further faults, which each seed draws.
+    pub(super) random_faults: Option<RandomFaults>,
     /// The events that do not fail a run.
     #[serde(default)]
     pub(super) allow: Vec<Allowed>,
@@ -58,7 +79,18 @@ impl Definition {
     }
 
     pub(super) fn machine_names(&self) -> impl Iterator<Item = &str> {
-        self.machines.iter().flat_map(|machine| &machine.name.0).map(String::as_str)
+        let of_servers = self.servers.iter().flat_map(Server::machine_names);
+        of_servers.chain(self.machines.iter().flat_map(|machine| &machine.name.0)).map(String::as_str)
+    }
+
+    /// Returns the names that faults and links can use.
+    pub(super) fn process_names(&self) -> impl Iterator<Item = &str> {
+        self.machine_names().chain(self.clients().map(|(_, client)| &*client.name))
+    }
+
+    /// Returns the time within which faults begin: DURING, or else the longest ready workload.
+    pub(super) fn time_for_faults(&self) -> Duration {
+        self.consistency.iter().map(|it| it.duration.0).max().unwrap_or(self.phases.during.0)
     }
 }
 
@@ -155,6 +187,8 @@ pub(super) struct Machine {
     pub(super) name: Names,
     /// The command. The program is a name in the real `PATH`, or a path from the folder of this file.
     pub(super) command: Words,
+    /// The command of a new release, to which the fault `upgrade` changes.
+    pub(super) upgrade: Option<Words>,
     /// Environment variables.
     #[serde(default)]
     pub(super) env: BTreeMap<String, String>,

@@ -6,6 +6,8 @@
 //! | `definition`, `values`, `placeholders` | the keys of a file and their types, from which the published schema is derived |
 //! | `check`, `real_files` | the rules between keys; the executables and files that the keys name |
 //! | `declare` | turns the definition into an `Experiment`, and runs it |
+//! | `servers`, `settings`, `random_faults` | further tables, each with its rules and its declaration |
+//! | `consistency` | ready workloads, with which a file runs as a test instead |
 //! | `client`, `request`, `tcp`, `results` | the processes of workloads and probes, their requests, and the answers |
 //! | `hypothesis`, `verify`, `surprises` | judge the answers, the data and the faults |
 //!
@@ -13,15 +15,19 @@
 
 mod check;
 mod client;
+mod consistency;
 mod declare;
 mod definition;
 mod encoding;
 mod hypothesis;
 mod placeholders;
 mod problem;
+mod random_faults;
 mod real_files;
 mod request;
 mod results;
+mod servers;
+mod settings;
 mod surprises;
 mod syntax;
 mod tcp;
@@ -33,6 +39,7 @@ mod verify;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use tumult_sim::Sim;
 use tumult_sim::failure_modes::run_standalone;
 use tumult_sim::search::{TestDecl, TestKind};
 
@@ -53,7 +60,8 @@ const NAME_LEN_MAX: usize = 50;
 /// Returns the message for a file that is unreadable or invalid.
 pub(crate) fn run(path: &Path) -> Result<bool, String> {
     let (shown, folder, definition) = load(path)?;
-    if std::env::var("TUMULT_CRASH_STATES").is_ok_and(|states| !states.trim().is_empty()) {
+    let has_phases = definition.consistency.is_empty();
+    if has_phases && std::env::var("TUMULT_CRASH_STATES").is_ok_and(|states| !states.trim().is_empty()) {
         return Err(crate::other_search("TUMULT_CRASH_STATES", "an experiment file"));
     }
     // The declaration of a test is static, and this process runs only one.
@@ -68,12 +76,14 @@ pub(crate) fn run(path: &Path) -> Result<bool, String> {
         manifest_dir: folder.display().to_string().leak(),
         seeds: Some(definition.seeds.map_or(SEEDS, u64::from)),
         schedule: None,
-        search: None,
+        search: definition.crash_states.map(|states| &*format!("crash_states = {states}").leak()),
         isolated: false,
         checked: false,
     }));
-    let test = |sim: &mut tumult_sim::Sim| declare::run(sim, definition, declaration.file);
-    Ok(std::panic::catch_unwind(|| run_standalone(declaration, TestKind::Experiment, &test)).is_ok())
+    let (kind, run): (_, fn(&mut Sim, _, _)) =
+        if has_phases { (TestKind::Experiment, declare::run) } else { (TestKind::Test, consistency::run) };
+    let test = |sim: &mut Sim| run(sim, definition, declaration.file);
+    Ok(std::panic::catch_unwind(|| run_standalone(declaration, kind, &test)).is_ok())
 }
 
 /// Checks files that are about to run together.

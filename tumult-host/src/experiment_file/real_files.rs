@@ -7,7 +7,11 @@ use super::problem::Problem;
 
 /// Replaces the names of programs and real files by absolute paths. Relative paths begin in `folder`.
 pub(super) fn resolve(definition: &mut Definition, folder: &Path) -> Result<(), Problem> {
+    for (key, server) in keyed("servers", &mut definition.servers) {
+        server.executable.iter_mut().try_for_each(|name| program(&format!("{key}.executable"), name, folder))?;
+    }
     for (key, machine) in keyed("machines", &mut definition.machines) {
+        machine.upgrade.iter_mut().try_for_each(|words| program(&format!("{key}.upgrade"), &mut words.0[0], folder))?;
         program(&format!("{key}.command"), &mut machine.command.0[0], folder)?;
         for (key, step) in keyed(&format!("{key}.prepare"), &mut machine.prepare) {
             program(&key, &mut step.0[0], folder)?;

@@ -27,6 +27,8 @@ pub(super) fn forbidden(sim: &Sim, definition: &Definition) -> Vec<String> {
             // The crash of a client's command is a failed request.
             Surprise::Crash { process, .. } if definition.machine_names().all(|name| name != process) => continue,
             Surprise::Crash { .. } => (Allowed::Crashes, "crashes"),
+            // A drawn fault can find its machine down, or take it down before a planned one.
+            _ if definition.random_faults.is_some() => continue,
             _ => (Allowed::SkippedFaults, "skipped_faults"),
         };
         if !definition.allow.contains(&kind) {

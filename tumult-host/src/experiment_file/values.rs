@@ -1,6 +1,7 @@
 //! The values of an experiment file that have a text form of their own: durations, commands and names.
 
 use std::fmt;
+use std::str::FromStr;
 use std::time::Duration;
 
 use serde::de::{self, Deserialize, Deserializer, SeqAccess, Visitor};
@@ -28,6 +29,22 @@ impl<'de> Deserialize<'de> for Span {
             Err(why) => Err(de::Error::custom(format!("invalid duration `{text}`: {why}"))),
         }
     }
+}
+
+/// A value of the library that has a name, such as a kind of workload.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) struct Named<T>(pub(super) T);
+
+impl<'de, T: FromStr<Err: fmt::Display>> Deserialize<'de> for Named<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        String::deserialize(deserializer)?.parse().map(Self).map_err(de::Error::custom)
+    }
+}
+
+/// Returns the names of values, for the schema.
+#[cfg(test)]
+pub(super) fn names_of(values: impl Iterator<Item = impl ToString>) -> Vec<String> {
+    values.map(|value| value.to_string()).collect()
 }
 
 /// Reads a title. The seeds follow from it, so its spaces and accents get one form, however an editor has saved them.

@@ -4,6 +4,7 @@
 
 mod disks;
 mod drawn;
+mod searches;
 mod verdicts;
 
 use std::fs;

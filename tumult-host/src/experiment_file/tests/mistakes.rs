@@ -71,7 +71,7 @@ fn contradictions_between_keys_are_reported() {
         ("the café stays open", "?", 1, "no words"),
         ("kill db1", "explode db1", 3, "at `explode`: unknown fault: expected one of"),
         ("kill db1", "name-failure db1 timeout", 3, "cannot use `name-failure`: only a Rust test can declare a name"),
-        ("kill db1", "upgrade db1", 3, "cannot use `upgrade`"),
+        ("kill db1", "upgrade db1", 3, "`db1` has no new release"),
         ("PING", "GET k${n}", 19, "write `{n}`"),
         ("request.send", "verify = { tcp = 'db1:1', expect = '.*' }\nrequest.send", 19, "each answer matches"),
         ("PING", "GET k{N}", 19, "unknown placeholder `{N}`"),
@@ -106,6 +106,32 @@ fn contradictions_between_keys_are_reported() {
         ("[[hypotheses]]\ntitle = \"it answers\"\nof = \"ping\"\nmin = 1", "", 1, "checks nothing"),
     ];
     assert_reported("x.toml", TOML, &cases);
+}
+
+#[test]
+fn mistakes_in_servers_workloads_and_settings_are_reported() {
+    let text = "title = 'a'\nrandom_faults = { kinds = 'kill' }\nlinks = [{ between = ['db-1', 'db-2'] }]\n\
+                [[servers]]\nname = 'db'\nkind = 'etcd'\nnodes = 3\n[[consistency]]\nworkload = 'set'\nof = 'db'\n";
+    read("x.toml", text).unwrap();
+    let cases = [
+        ("'kill'", "'crash'", 2, "there is no random fault `crash`: expected one of kill, "),
+        ("'kill'", "'kill', spare = 'db'", 2, "there is no machine `db`: expected one of db-1, db-2, db-3"),
+        ("'kill'", "'kill', lasting = ['2s', '1s']", 2, "the shortest duration first"),
+        ("'kill'", "'kill', every = '1ns'", 2, "more than 10000 faults"),
+        ("'a'", "'a'\ncrash_states = 4", 3, "draws no faults"),
+        ("'a'", "'a'\ndisks.sync = '0s'", 2, "a duration above 0"),
+        ("'a'", "'a'\nphases.during = '1s'", 2, "has no phases"),
+        ("'a'", "'a'\nfaults = ['at 6s kill db-1']", 2, "the workloads end after 5s"),
+        ("'db-2'", "'db-1'", 3, "two different machines"),
+        ("'db-2']", "'db-2'], loss = 5", 3, "a number from 0 to 1"),
+        ("'etcd'", "'mongo'", 6, "`postgres`"),
+        ("'etcd'", "'redis'", 7, "applies only to `etcd` and `nats`"),
+        ("nodes = 3", "options.debug = true", 7, "in quotes"),
+        ("'set'", "'sets'", 9, "`register`"),
+        ("of = 'db'", "of = 'db-1:2379'", 10, "addresses need `protocol`"),
+        ("of = 'db'", "of = 'db:2379'\nprotocol = 'etcd'", 10, "there is no machine `db`"),
+    ];
+    assert_reported("x.toml", text, &cases);
 }
 
 #[test]

@@ -90,8 +90,9 @@ fn page_names_each_key_and_its_example_is_valid() {
 
 #[test]
 fn examples_are_valid() {
-    for name in ["broker-loss.toon", "chaos-campaign.toml"] {
-        read(name, std::fs::read(in_repository("examples/experiments").join(name)).unwrap()).unwrap();
+    for entry in in_repository("examples/experiments").read_dir().unwrap() {
+        let path = entry.unwrap().path();
+        read(path.to_str().unwrap(), std::fs::read(&path).unwrap()).unwrap();
     }
 }
 

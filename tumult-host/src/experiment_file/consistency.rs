@@ -1,0 +1,157 @@
+//! The table `consistency`: ready workloads. A file with them runs as a test, without phases.
+
+use std::time::Duration;
+
+use serde::Deserialize;
+use tumult_servers::Servers;
+use tumult_servers::workloads::{Guarantee, Kind, Protocol, SqlIsolation, Target, Workload};
+use tumult_sim::{Cause, Failure, Sim, Time};
+
+use super::check::{is_among, is_positive, require};
+use super::declare::{self, planned_faults};
+use super::definition::{Definition, Phases};
+use super::problem::Problem;
+use super::surprises::{self, AS_PLANNED};
+#[cfg(test)]
+use super::values::names_of;
+use super::values::{Named, Names, Span};
+
+/// A ready workload, and the guarantee that its history must show.
+#[derive(Debug, Deserialize, PartialEq)]
+#[serde(deny_unknown_fields, expecting = "a table with `workload` and `of`")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) struct Consistency {
+    /// The kind of workload.
+    #[cfg_attr(test, schemars(with = "String", extend("enum" = names_of(Kind::all()))))]
+    workload: Named<Kind>,
+    /// The name of an entry of `servers`. With `protocol`, the addresses of machines, such as `db:5432`.
+    of: Names,
+    /// The protocol of these machines.
+    #[cfg_attr(test, schemars(with = "Option<String>", extend("enum" = names_of(Protocol::all()))))]
+    protocol: Option<Named<Protocol>>,
+    /// The guarantee. Each kind of workload has a default.
+    #[cfg_attr(test, schemars(with = "Option<String>", extend("enum" = names_of(Guarantee::all()))))]
+    claims: Option<Named<Guarantee>>,
+    /// The name of the history, and the beginning of those of the clients. Default: the kind.
+    name: Option<String>,
+    /// The number of clients. Default: 3.
+    clients: Option<u8>,
+    /// The time for which they work. Default: 5 s.
+    #[serde(default = "Consistency::usual_duration")]
+    pub(super) duration: Span,
+    /// The mean time between two operations of a client. Default: 50 ms.
+    pause: Option<Span>,
+    /// The time for which a client waits for an answer. Default: 2 s.
+    timeout: Option<Span>,
+    /// The wait before the last reads. Default: none.
+    settle: Option<Span>,
+    /// The number of writes that must succeed. Default: 10.
+    min_writes: Option<u64>,
+    /// The number of registers, lists or accounts. Default: 3.
+    keys: Option<u16>,
+    /// Postgres: the level that transactions request. Default: `serializable`.
+    #[cfg_attr(test, schemars(with = "Option<String>", extend("enum" = names_of(SqlIsolation::all()))))]
+    isolation: Option<Named<SqlIsolation>>,
+    /// etcd: whether reads have the option `serializable`.
+    #[serde(default)]
+    serializable_reads: bool,
+    /// Redis: the number of replicas that must confirm a write.
+    wait_for_replicas: Option<usize>,
+    /// NATS: the number of copies of the stream.
+    stream_replicas: Option<usize>,
+}
+
+impl Consistency {
+    fn usual_duration() -> Span {
+        Span(Duration::from_secs(5))
+    }
+
+    pub(super) fn check(&self, key: &str, definition: &Definition) -> Result<(), Problem> {
+        is_positive(self.duration.0, format!("{key}.duration"))?;
+        let key = format!("{key}.of");
+        if self.protocol.is_none() {
+            let reason = "expected the name of one entry of `servers`; addresses need `protocol`";
+            require(self.of.0.len() == 1 && !self.of.0[0].contains(':'), &key, reason)?;
+            return is_among(&self.of.0[0], definition.servers.iter().map(|it| &*it.name), "entry of `servers`", &key);
+        }
+        self.of.0.iter().try_for_each(|address| {
+            let (host, _) = address.split_once(':').unwrap_or((address, ""));
+            is_among(host, definition.machine_names(), "machine", &key)
+        })
+    }
+
+    fn workload(&'static self) -> Workload {
+        let it = Workload::new(self.workload.0).duration(self.duration.0).serializable_reads(self.serializable_reads);
+        let it = self.claims.iter().fold(it, |it, guarantee| it.claims(guarantee.0));
+        let it = self.name.as_deref().into_iter().fold(it, Workload::name);
+        let it = self.clients.map(usize::from).into_iter().fold(it, Workload::clients);
+        let it = self.pause.iter().fold(it, |it, mean| it.pause(mean.0));
+        let it = self.timeout.iter().fold(it, |it, limit| it.timeout(limit.0));
+        let it = self.settle.iter().fold(it, |it, wait| it.settle(wait.0));
+        let it = self.min_writes.into_iter().fold(it, Workload::min_writes);
+        let it = self.keys.map(u64::from).into_iter().fold(it, Workload::keys);
+        let it = self.isolation.iter().fold(it, |it, level| it.isolation(level.0));
+        let it = self.wait_for_replicas.into_iter().fold(it, Workload::wait_for_replicas);
+        self.stream_replicas.into_iter().fold(it, Workload::stream_replicas)
+    }
+
+    fn target(&self, definition: &Definition, servers: &[Servers]) -> Target {
+        let mut declared = definition.servers.iter().zip(servers);
+        match self.protocol {
+            Some(protocol) => Target::new(protocol.0, &self.of.0),
+            None => declared.find(|(it, _)| it.name == self.of.0[0]).expect("the name was checked").1.into(),
+        }
+    }
+}
+
+/// Refuses the keys that need phases, in a file that has none.
+pub(super) fn check_absence_of_phases(definition: &Definition) -> Result<(), Problem> {
+    let Definition { workload, probes, hypotheses, phases, estimate, target, tags, regulatory, .. } = definition;
+    for (key, is_absent) in [
+        ("workload", workload.is_empty()),
+        ("probes", probes.is_empty()),
+        ("hypotheses", hypotheses.is_empty()),
+        ("phases", *phases == Phases::default()),
+        ("estimate", estimate.is_none()),
+        ("target", target.is_none()),
+        ("tags", tags.is_empty()),
+        ("regulatory", regulatory.is_empty()),
+    ] {
+        require(is_absent, key, "a file with `consistency` has no phases and no journal; move this to another file")?;
+    }
+    Ok(())
+}
+
+/// Runs the workloads with the seed of `sim`.
+pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static str) {
+    let servers = declare::system(sim, definition, file);
+    let mut clients = vec![];
+    for (n, it) in definition.consistency.iter().enumerate() {
+        match it.workload().try_declare(sim, it.target(definition, &servers)) {
+            Ok(declared) => clients.extend_from_slice(declared.names()),
+            Err(error) => {
+                sim.fail_at(Time::ZERO, Cause::Setup { message: format!("{file}: `consistency[{n}]`: {error}") })
+            }
+        }
+    }
+    definition.links.iter().for_each(|link| link.apply(sim));
+    for fault in planned_faults(sim, definition) {
+        sim.fault(fault);
+    }
+    if let Some(random) = &definition.random_faults {
+        sim.draw_faults(random.profile(clients.iter()), definition.time_for_faults());
+    }
+    match sim.try_run() {
+        Ok(_) => {}
+        Err(Failure { cause: Cause::Violation { id, title, what, .. }, at, .. }) => {
+            sim.fail_at(at, Cause::Violation { id, title, what, site: file.to_owned() });
+        }
+        // The run keeps its failure.
+        Err(_) => return,
+    }
+    let surprises = surprises::forbidden(sim, definition);
+    if !surprises.is_empty() {
+        let (id, title) = (AS_PLANNED.info.id, AS_PLANNED.info.title);
+        sim.fail_at(sim.now(), Cause::Violation { id, title, what: surprises.join("\n"), site: file.to_owned() });
+    }
+}

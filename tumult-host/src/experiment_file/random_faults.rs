@@ -1,0 +1,69 @@
+//! The table `random_faults`: the profile from which each seed draws faults.
+
+use std::time::Duration;
+
+use serde::Deserialize;
+use tumult_sim::fault::{Budget, FaultKind, Profile};
+
+use super::check::{is_among, is_positive, require, why_unusable};
+use super::definition::Definition;
+use super::problem::Problem;
+use super::values::{Names, Span};
+
+/// Faults that each seed draws for the servers and the machines. They never stop a client.
+#[derive(Debug, Deserialize, PartialEq)]
+#[serde(default, deny_unknown_fields, expecting = "a table with keys such as `kinds`")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) struct RandomFaults {
+    /// The kinds of faults. Default: `kill`, `power-loss`, `pause` and `partition`.
+    kinds: Names,
+    /// The mean time between two faults. Default: 2 s.
+    every: Span,
+    /// The shortest and the longest duration of a fault. Default: 100 ms and 3 s.
+    lasting: [Span; 2],
+    /// The number of machines that can be down at once. Default: 1.
+    max_down: usize,
+    /// Machines that only faults of the network can affect.
+    spare: Names,
+}
+
+impl Default for RandomFaults {
+    fn default() -> Self {
+        let kinds = [FaultKind::Kill, FaultKind::PowerLoss, FaultKind::Pause, FaultKind::Partition];
+        let [every, shortest, longest] = [2_000, 100, 3_000].map(|ms| Span(Duration::from_millis(ms)));
+        let kinds = Names(kinds.map(|kind| kind.to_string()).into());
+        Self { kinds, every, lasting: [shortest, longest], max_down: 1, spare: Names::default() }
+    }
+}
+
+/// Returns the kinds that a file can draw. The others need a setting that only a planned fault has.
+fn drawable() -> impl Iterator<Item = FaultKind> {
+    use FaultKind::{LoseMessage, PowerCycle, Rollback, Upgrade};
+    let is_usable = |kind: &FaultKind| ![Upgrade, Rollback, LoseMessage, PowerCycle].contains(kind);
+    FaultKind::ALL.into_iter().filter(move |kind| is_usable(kind) && why_unusable(*kind).is_none())
+}
+
+impl RandomFaults {
+    pub(super) fn check(&self, definition: &Definition) -> Result<(), Problem> {
+        let key = |name: &str| format!("random_faults.{name}");
+        let known: Vec<String> = drawable().map(|kind| kind.to_string()).collect();
+        for kind in &self.kinds.0 {
+            is_among(kind, known.iter().map(String::as_str), "random fault", &key("kinds"))?;
+        }
+        for name in &self.spare.0 {
+            is_among(name, definition.machine_names(), "machine", &key("spare"))?;
+        }
+        is_positive(self.every.0, key("every"))?;
+        let is_rare_enough = definition.time_for_faults() <= self.every.0.saturating_mul(10_000);
+        require(is_rare_enough, key("every"), "a run would have more than 10000 faults; choose a longer time")?;
+        require(self.lasting[0].0 <= self.lasting[1].0, key("lasting"), "expected the shortest duration first")
+    }
+
+    /// Returns the profile, which spares these `clients` too.
+    pub(super) fn profile<'a>(&'a self, clients: impl Iterator<Item = &'a String>) -> Profile {
+        let kinds = drawable().filter(|kind| self.kinds.0.contains(&kind.to_string()));
+        let profile = kinds.fold(Profile::none(), |profile, kind| profile.weight(kind, 1));
+        let profile = profile.every(self.every.0).lasting(self.lasting[0].0, self.lasting[1].0);
+        self.spare.0.iter().chain(clients).fold(profile.budget(Budget::new().max_dead(self.max_down)), Profile::spare)
+    }
+}

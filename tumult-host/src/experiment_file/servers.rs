@@ -1,0 +1,151 @@
+//! The table `servers`: ready servers by name.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::num::NonZeroU8;
+use std::sync::OnceLock;
+
+use serde::Deserialize;
+use tumult_servers::{Etcd, Nats, Postgres, Redis, Replication, Servers};
+use tumult_sim::Sim;
+
+use super::check::require;
+use super::problem::Problem;
+
+/// A ready server, or a cluster of them.
+#[derive(Debug, Deserialize, PartialEq)]
+#[serde(deny_unknown_fields, expecting = "a table with `name` and `kind`")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) struct Server {
+    /// The host name, and the beginning of those of further machines.
+    pub(super) name: String,
+    kind: ServerKind,
+    /// The executable. Default: the installed one.
+    pub(super) executable: Option<String>,
+    /// Options of the server, as its manual names them.
+    #[serde(default)]
+    options: BTreeMap<String, Value>,
+    /// etcd and NATS: the number of members. Several are called `NAME-1`, `NAME-2` and so on.
+    nodes: Option<NonZeroU8>,
+    /// Postgres: adds the machine `NAME-standby`.
+    standby: Option<Standby>,
+    /// Postgres: statements that prepare the database.
+    sql: Option<String>,
+    /// Redis: the number of machines `NAME-replica-1` and so on.
+    replicas: Option<u8>,
+    /// Redis: the number of machines `NAME-sentinel-1` and so on.
+    sentinels: Option<u8>,
+    /// Redis: options of the sentinels, such as `down-after-milliseconds`.
+    #[serde(default)]
+    sentinel_options: BTreeMap<String, Value>,
+    /// Redis: whether `redis-check-aof --fix` runs before each start.
+    repair_at_start: Option<bool>,
+    #[serde(skip)]
+    machine_names: OnceLock<Vec<String>>,
+}
+
+/// The product. NATS has its streams enabled.
+#[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
+#[serde(rename_all = "snake_case")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+enum ServerKind {
+    Postgres,
+    Redis,
+    Etcd,
+    Nats,
+}
+
+/// Whether a commit waits for the standby.
+#[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
+#[serde(rename_all = "snake_case")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+enum Standby {
+    Synchronous,
+    Asynchronous,
+}
+
+/// The value of an option.
+#[derive(Debug, Deserialize, PartialEq)]
+#[serde(untagged, expecting = "expected a text or an integer; write words such as \"yes\" and \"true\" in quotes")]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(inline))]
+enum Value {
+    Text(String),
+    Integer(i64),
+}
+
+impl fmt::Display for Value {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Text(text) => text.fmt(f),
+            Self::Integer(number) => number.fmt(f),
+        }
+    }
+}
+
+impl Server {
+    /// Returns the names of its machines.
+    pub(super) fn machine_names(&self) -> &[String] {
+        let name = &self.name;
+        let numbered =
+            |role: &'static str, count: Option<u8>| (1..=count.unwrap_or(0)).map(move |n| format!("{name}{role}-{n}"));
+        self.machine_names.get_or_init(|| match self.nodes.map(u8::from) {
+            Some(nodes @ 2..) => numbered("", Some(nodes)).collect(),
+            _ => ([name.clone()].into_iter().chain(self.standby.map(|_| format!("{name}-standby"))))
+                .chain(numbered("-replica", self.replicas).chain(numbered("-sentinel", self.sentinels)))
+                .collect(),
+        })
+    }
+
+    /// Refuses the keys of other kinds.
+    pub(super) fn check(&self, key: &str) -> Result<(), Problem> {
+        use ServerKind::{Etcd, Nats, Postgres, Redis};
+        for (name, is_set, kinds) in [
+            ("nodes", self.nodes.is_some(), &[Etcd, Nats][..]),
+            ("standby", self.standby.is_some(), &[Postgres]),
+            ("sql", self.sql.is_some(), &[Postgres]),
+            ("replicas", self.replicas.is_some(), &[Redis]),
+            ("sentinels", self.sentinels.is_some(), &[Redis]),
+            ("sentinel_options", !self.sentinel_options.is_empty(), &[Redis]),
+            ("repair_at_start", self.repair_at_start.is_some(), &[Redis]),
+        ] {
+            let names: Vec<_> = kinds.iter().map(|kind| format!("`{kind:?}`").to_lowercase()).collect();
+            let reason = format!("this key applies only to {}; remove it", names.join(" and "));
+            require(!is_set || kinds.contains(&self.kind), format!("{key}.{name}"), reason)?;
+        }
+        let reason = "there are no sentinels; add `sentinels`";
+        require(self.sentinel_options.is_empty() || self.sentinels > Some(0), format!("{key}.sentinel_options"), reason)
+    }
+
+    /// Adds the machines to a simulation.
+    ///
+    /// # Panics
+    /// Panics with a message for the user if the server is not installed, or refuses an option.
+    pub(super) fn declare(&self, sim: &mut Sim) -> Servers {
+        macro_rules! declare {
+            ($server:expr) => {{
+                let server = self.executable.iter().fold($server, |server, path| server.executable(path));
+                self.options.iter().fold(server, |server, (name, value)| server.option(name, value)).declare(sim)
+            }};
+        }
+        let (name, nodes) = (&self.name, self.nodes.map_or(1, |nodes| usize::from(nodes.get())));
+        match self.kind {
+            ServerKind::Postgres => {
+                let standby = self.standby.map(|standby| match standby {
+                    Standby::Synchronous => Replication::Synchronous,
+                    Standby::Asynchronous => Replication::Asynchronous,
+                });
+                let server = standby.into_iter().fold(Postgres::new(name), Postgres::standby);
+                declare!(self.sql.iter().fold(server, Postgres::sql))
+            }
+            ServerKind::Redis => {
+                let [replicas, sentinels] = [self.replicas, self.sentinels].map(|count| count.unwrap_or(0).into());
+                let server = Redis::new(name).replicas(replicas).sentinels(sentinels);
+                let server = if self.repair_at_start == Some(true) { server.repair_at_start() } else { server };
+                let options = self.sentinel_options.iter();
+                declare!(options.fold(server, |server, (name, value)| server.sentinel_option(name, value)))
+            }
+            ServerKind::Etcd => declare!(Etcd::new(name).nodes(nodes)),
+            ServerKind::Nats => declare!(Nats::new(name).nodes(nodes).jetstream()),
+        }
+    }
+}

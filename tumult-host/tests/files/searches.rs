@@ -1,0 +1,111 @@
+//! Files that search: ready servers and workloads, random faults, crash points, upgrades, and settings of disks and links.
+
+use tumult_sim::journal::Phase;
+
+use crate::{REDIS, changed, run};
+
+const SET: &str = r#"title = "redis keeps its set"
+seeds = 4
+random_faults = { kinds = "power-loss", every = "500ms", lasting = ["100ms", "200ms"] }
+consistency = [{ workload = "set", of = "db", duration = "2s" }]
+
+[[servers]]
+name = "db"
+kind = "redis"
+repair_at_start = true
+options = { appendonly = "yes", appendfsync = "always" }
+"#;
+
+#[test]
+fn random_faults_find_the_losses_of_a_ready_server() {
+    let passed = run("set.toml", SET, &[]);
+    assert_eq!(passed.code, 0, "{}", passed.report);
+    let lossy = changed(SET, "\"always\"", "\"no\"");
+    let found = run("lossy-set.toml", &lossy, &[]);
+    found.assert_fails_with(&["lost-element   lossy-set.toml", "power-loss db"]);
+    assert!(!found.report.contains("`sim.") && !found.report.contains("tumult-servers"), "{}", found.report);
+    let token = found.line("REPLAY").split(' ').find(|word| word.starts_with("tm1:")).unwrap();
+    run("lossy-set.toml", &lossy, &[("TUMULT_REPLAY", token)]).assert_fails_with(&["lost-element"]);
+}
+
+#[test]
+fn crash_points_of_a_ready_server_name_the_missing_sync() {
+    let text = changed(SET, "seeds = 4\nrandom_faults", "crash_states = 2\n# random_faults");
+    let text = changed(&text, "duration = \"2s\"", "duration = \"100ms\", clients = 1, min_writes = 2");
+    let passed = run("points.toml", &text, &[]);
+    assert!(passed.code == 0 && passed.report.contains("no counterexample in"), "{}", passed.report);
+    let found = run("lossy-points.toml", changed(&text, "\"always\"", "\"no\""), &[]);
+    found.assert_fails_with(&["lost-element", "missing a sync of /data/"]);
+}
+
+#[test]
+fn declaration_that_a_server_or_a_workload_refuses_names_its_entry() {
+    run("option.toml", changed(SET, "appendonly", "port"), &[])
+        .assert_fails_with(&["option.toml: `servers[0]`: cannot set the option `port`"]);
+    run("setting.toml", changed(SET, "of = \"db\"", "of = \"db\", serializable_reads = true"), &[])
+        .assert_fails_with(&["setting.toml: `consistency[0]`: ", "only to the protocol `etcd`"]);
+}
+
+/// Returns the experiment with Redis, with these keys instead of its faults.
+fn with_keys(keys: &str) -> String {
+    let mut table: toml::Table = REDIS.parse().unwrap();
+    table.remove("faults");
+    table.insert("seeds".into(), 1.into());
+    table.extend(keys.parse::<toml::Table>().unwrap());
+    table.to_string()
+}
+
+#[test]
+fn random_faults_of_an_experiment_lie_within_during() {
+    let text = with_keys("random_faults = { kinds = 'pause', every = '300ms', lasting = ['10ms', '20ms'] }");
+    let journal = run("random.toml", text, &[]).journal(0);
+    let during = journal.phases.iter().find(|it| it.phase == Phase::During).unwrap();
+    assert!(journal.faults.len() > 2, "{:?}", journal.faults);
+    for fault in &journal.faults {
+        assert!((during.started_at_ns..=during.ended_at_ns).contains(&fault.planned_epoch_ns.unwrap()), "{fault:?}");
+        assert_eq!(fault.targets, ["db"]);
+    }
+}
+
+#[test]
+fn upgrade_starts_the_new_release() {
+    let text = |command: &str| {
+        let text = with_keys("faults = ['at 1s upgrade db']");
+        changed(&text, "[[machines]]\n", &format!("[[machines]]\nupgrade = '{command}'\n"))
+    };
+    run("upgrade.toml", text("redis-server --protected-mode no --appendonly yes"), &[]).journal(0);
+    run("forgetful-upgrade.toml", text("redis-server --protected-mode no"), &[])
+        .assert_fails_with(&["DATA", "upgrade db"]);
+}
+
+#[test]
+fn settings_of_links_and_disks_delay_the_answers() {
+    let quick = "[[hypotheses]]\ntitle = 'quick'\nof = 'writes'\nmeasure = 'latency_ms'\nmax = 40\n";
+    for (name, keys, is_quick) in [
+        ("near.toml", "links = [{ latency = '30ms' }, { between = ['db', 'writes'], latency = '1ms' }]", true),
+        ("far.toml", "links = [{ latency = '30ms' }]", false),
+        ("slow-disk.toml", "disks = { sync = '100ms' }", false),
+    ] {
+        let ran = run(name, with_keys(keys) + quick, &[]);
+        assert_eq!((ran.code == 0, ran.report.contains("quick")), (is_quick, !is_quick), "{name}: {}", ran.report);
+    }
+}
+
+#[test]
+#[ignore = "needs PostgreSQL and etcd, and takes minutes"]
+fn examples_find_their_anomalies_and_their_controls_pass() {
+    let postgres = include_str!("../../../examples/experiments/postgres-write-skew.toml");
+    let etcd = include_str!("../../../examples/experiments/etcd-stale-reads.toml");
+    let redis = include_str!("../../../examples/experiments/redis-sentinel-losses.toml");
+    run("postgres.toml", postgres, &[]).assert_fails_with(&["G2-item"]);
+    run("etcd.toml", etcd, &[]).assert_fails_with(&["linearizable"]);
+    run("sentinel.toml", redis, &[]).assert_fails_with(&["lost-element"]);
+    for control in [
+        changed(postgres, "\"repeatable-read\"", "\"serializable\""),
+        changed(etcd, "= true", "= false"),
+        changed(redis, "\"partition\"", "\"delay\""),
+    ] {
+        let ran = run("control.toml", control, &[("TUMULT_SEEDS", "200")]);
+        assert_eq!(ran.code, 0, "{}", ran.report);
+    }
+}
