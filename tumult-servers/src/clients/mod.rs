@@ -24,6 +24,7 @@ mod stream;
 pub use error::Error;
 pub(crate) use error::number;
 pub use etcd::EtcdClient;
+pub(crate) use http::HttpClient;
 pub use nats::{NatsClient, NatsMessage};
 pub use postgres::PostgresClient;
 pub use redis::RedisClient;

@@ -66,7 +66,7 @@ impl Workload {
             (Connector::Register(connect), Connector::Register(last)) => {
                 let history = sim.history(self.name);
                 sim.linearizable(&history, Keyed(Register { initial: 0 }));
-                declare_processes(sim, self, &target, [connect, last], history, RegisterScript::new(self))
+                declare_processes(sim, self, &target, [connect, last], history, RegisterScript::new(self, &target))
             }
             (Connector::Set(connect), Connector::Set(last)) => {
                 let history = sim.history(self.name);
@@ -161,10 +161,13 @@ impl Workload {
 
     fn connector(&self, target: &Target) -> Result<Connector, String> {
         let kind = self.kind;
-        if let Service::Own(connector) = &target.service {
-            let mismatch = || format!("the target has a client for `{}`: use `Target::{kind}`", connector.kind());
-            return if connector.kind() == kind { Ok(connector.clone()) } else { Err(mismatch()) };
+        match &target.service {
+            Service::Own(connector) if connector.kind() == kind => Ok(connector.clone()),
+            Service::Own(connector) => {
+                Err(format!("the target has a client for `{}`: use `Target::{kind}`", connector.kind()))
+            }
+            Service::Templates(templates) => templates.connector(kind),
+            Service::Known(_) | Service::Sentinels(_) => services::connector(self, target),
         }
-        services::connector(self, target)
     }
 }

@@ -86,7 +86,8 @@ pub(super) fn declare_processes<S: Script>(
 
 /// Only a client of the user can have statics, which each process then needs for itself.
 fn process_for<F: Fn() -> Result<(), Failure> + 'static>(target: &Target, main: F) -> Program<F> {
-    if matches!(target.service, Service::Own(_)) { program(main) } else { program(main).shares_statics() }
+    let program = target.executables.iter().fold(program(main), Program::executable);
+    if matches!(target.service, Service::Own(_)) { program } else { program.shares_statics() }
 }
 
 impl<S: Script> Driver<S> {

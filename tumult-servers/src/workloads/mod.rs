@@ -11,8 +11,9 @@
 //! sim.run(); // finds a write skew
 //! ```
 //!
-//! A [`Workload`] has a [`Kind`], and claims a [`Guarantee`] of its [`Target`]. The target speaks a known [`Protocol`], or
-//! has a client of your own: a [`RegisterClient`], [`SetClient`], [`AppendClient`], [`BankClient`] or [`QueueClient`].
+//! A [`Workload`] has a [`Kind`], and claims a [`Guarantee`] of its [`Target`]. The target speaks a known [`Protocol`], has
+//! a [request](Target::http) or a [command](Target::commands) for each operation, or has a client of your own:
+//! a [`RegisterClient`], [`SetClient`], [`AppendClient`], [`BankClient`] or [`QueueClient`].
 //!
 //! A workload has three phases:
 //!

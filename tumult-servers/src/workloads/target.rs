@@ -1,15 +1,17 @@
 //! [`Target`]: the addresses of a service, and the way to connect to it.
 
 use std::fmt;
+use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::Duration;
 
+use super::services::Templates;
 use super::{AppendClient, BankClient, Kind, Protocol, QueueClient, RegisterClient, SetClient};
 use crate::clients::Error;
 use crate::{Node, Servers};
 
-/// The service that a workload uses: a [`Servers`], any machines with a known [`Protocol`], or a service with a client of
-/// your own.
+/// The service that a workload uses: a [`Servers`], any machines with a known [`Protocol`], or another service with
+/// [requests](Self::http), [commands](Self::commands) or a client of your own.
 ///
 /// Each address has the form `host:port`. The clients begin at different addresses, and take the next one if a server is
 /// unreachable or refuses an operation.
@@ -42,6 +44,7 @@ use crate::{Node, Servers};
 pub struct Target {
     pub(super) addresses: Vec<String>,
     pub(super) service: Service,
+    pub(super) executables: Vec<PathBuf>,
 }
 
 #[derive(Clone, Debug)]
@@ -49,6 +52,7 @@ pub(super) enum Service {
     Known(Protocol),
     /// The addresses are those of sentinels, which know the primary of Redis by this name.
     Sentinels(String),
+    Templates(Templates),
     Own(Connector),
 }
 
@@ -112,8 +116,58 @@ impl Target {
         Self::of(Service::Sentinels(primary.into()), addresses)
     }
 
+    /// Describes a service by the HTTP request of each operation, as `METHOD PATH` or `METHOD PATH BODY`.
+    ///
+    /// | workload | operations and their placeholders | answer |
+    /// |---|---|---|
+    /// | `register` | `read` `{key}` | the value, or nothing |
+    /// | | `write` `{key}` `{value}` | |
+    /// | | optionally `cas` `{key}` `{expected}` `{value}` | `false` or `0` if the value differed, else `true`, `1` or nothing |
+    /// | `set` | `add` `{element}` | |
+    /// | | `read` | all elements |
+    /// | `append` | `transact` `{operations}`, such as `[["append",1,7],["r",2,null]]` | the same, with a list in each read |
+    /// | `bank` | `open` `{account}` `{balance}` | |
+    /// | | `transfer` `{from}` `{to}` `{amount}` | |
+    /// | | `read` | each account and then its balance |
+    /// | `queue` | `enqueue` `{element}` | |
+    /// | | `receive` | an element, which stays in the queue, or nothing |
+    /// | | `acknowledge` `{element}` | |
+    ///
+    /// The optional operation `prepare` runs in the start-up. Each operation can also use `{host}` and `{port}`. Numbers in
+    /// an answer may be JSON or plain text.
+    ///
+    /// A status from 200 to 299 is a success, and so is 404 for `read` and `receive`. With 409 or 412, the operation had no
+    /// effect. With any other status, its outcome is unknown.
+    pub fn http(
+        addresses: impl IntoIterator<Item = impl Into<String>>,
+        requests: impl IntoIterator<Item = (impl Into<String>, impl Into<String>)>,
+    ) -> Self {
+        let operations = requests.into_iter().map(|(name, request)| (name.into(), request.into())).collect();
+        Self::of(Service::Templates(Templates { are_commands: false, operations }), addresses)
+    }
+
+    /// Describes a service by the line of the shell for each operation. The operations are those of [`http`](Self::http),
+    /// and the answer is the standard output. If a command times out or does not exit with 0, its outcome is unknown.
+    pub fn commands(
+        addresses: impl IntoIterator<Item = impl Into<String>>,
+        commands: impl IntoIterator<Item = (impl Into<String>, impl Into<String>)>,
+    ) -> Self {
+        let operations = commands.into_iter().map(|(name, line)| (name.into(), line.into())).collect();
+        Self::of(Service::Templates(Templates { are_commands: true, operations }), addresses)
+    }
+
+    /// Lets the clients start this real executable by its absolute path, besides the programs of the system.
+    pub fn executable(mut self, path: impl Into<PathBuf>) -> Self {
+        self.executables.push(path.into());
+        self
+    }
+
+    pub(super) fn has_compare_and_set(&self) -> bool {
+        !matches!(&self.service, Service::Templates(templates) if templates.get("cas").is_none())
+    }
+
     fn of(service: Service, addresses: impl IntoIterator<Item = impl Into<String>>) -> Self {
-        Self { addresses: addresses.into_iter().map(Into::into).collect(), service }
+        Self { addresses: addresses.into_iter().map(Into::into).collect(), service, executables: vec![] }
     }
 
     pub(super) fn protocol(&self) -> Option<Protocol> {

@@ -6,19 +6,21 @@ use tumult_sim::process::{random_bool, random_u64};
 
 use super::{Input, Output, Script, transactions_of};
 use crate::clients::{Error, number};
-use crate::workloads::{RegisterClient, Workload};
+use crate::workloads::{RegisterClient, Target, Workload};
 
 /// Writes 1, 2, 3 and so on to each register. Half of the writes have the condition that the previous one took effect.
 #[derive(Clone)]
 pub(in crate::workloads) struct RegisterScript {
     settings: transactions::Workload,
     operations: Option<RegisterTransactions>,
+    has_compare_and_set: bool,
     last_key: u64,
 }
 
 impl RegisterScript {
-    pub(in crate::workloads) fn new(workload: &Workload) -> Self {
-        Self { settings: transactions_of(workload, 1), operations: None, last_key: 0 }
+    pub(in crate::workloads) fn new(workload: &Workload, target: &Target) -> Self {
+        let has_compare_and_set = target.has_compare_and_set();
+        Self { settings: transactions_of(workload, 1), operations: None, has_compare_and_set, last_key: 0 }
     }
 }
 
@@ -34,7 +36,7 @@ impl Script for RegisterScript {
         let operations = self.operations.get_or_insert_with(|| self.settings.rw_register(random_u64()));
         let (key, input) = match operations.next().expect("the operations are endless")[0] {
             RegisterOp::Read { key, .. } => (key, RegisterInput::Read),
-            RegisterOp::Write { key, value } if value > 1 && random_bool(0.5) => {
+            RegisterOp::Write { key, value } if self.has_compare_and_set && value > 1 && random_bool(0.5) => {
                 (key, RegisterInput::CompareAndSet { expected: value - 1, new: value })
             }
             RegisterOp::Write { key, value } => (key, RegisterInput::Write(value)),

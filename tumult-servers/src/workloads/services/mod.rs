@@ -1,9 +1,12 @@
-//! The clients of the workloads for each known protocol.
+//! The clients of the workloads for each known protocol, and for requests and commands of the user.
 
 mod etcd;
 mod nats;
 mod postgres;
 mod redis;
+mod templates;
+
+pub(super) use templates::Templates;
 
 use super::names::one_of;
 use super::target::Connector;

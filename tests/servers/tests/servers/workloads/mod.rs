@@ -6,6 +6,7 @@ mod own_clients;
 mod postgres;
 mod redis;
 mod refusals;
+mod templates;
 
 use tumult_servers::Servers;
 use tumult_servers::workloads::{Clients, Kind, Workload};
