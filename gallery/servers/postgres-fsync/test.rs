@@ -1,12 +1,11 @@
 //! A client imports batches of rows, while some syncs of the server's disk fail. Then the machine is restarted.
 
-use std::io;
 use std::thread::sleep;
 use std::time::Instant;
 
-use tumult_server_tests::clients::{postgres::Client, retry};
 use tumult_server_tests::scenarios::SECOND;
-use tumult_server_tests::set::Set as _;
+use tumult_server_tests::{TIMEOUT, retry};
+use tumult_servers::clients::{Error, PostgresClient};
 use tumult_sim::fault::{FaultKind, Profile};
 use tumult_sim::process::{command, program};
 use tumult_sim::{Fault, Sim};
@@ -15,8 +14,8 @@ const ADDRESS: &str = "db:5432";
 const ROWS: u32 = 500;
 
 /// Imports batches until an error occurs or `end` is reached.
-fn import(batches: &mut impl Iterator<Item = u32>, committed: &mut Vec<u32>, end: Instant) -> io::Result<()> {
-    let mut db = Client::connect(ADDRESS)?;
+fn import(batches: &mut impl Iterator<Item = u32>, committed: &mut Vec<u32>, end: Instant) -> Result<(), Error> {
+    let mut db = PostgresClient::connect(ADDRESS, TIMEOUT)?;
     for batch in batches.take_while(|_| Instant::now() < end) {
         db.query(&format!("INSERT INTO readings SELECT {batch}, generate_series(1, {ROWS})"))?;
         committed.push(batch);
@@ -34,10 +33,10 @@ fn import_and_count() {
     }
     sleep(3 * SECOND);
     let counts = "SELECT batch || ': ' || count(*) FROM readings GROUP BY batch";
-    let counts = retry(|| match Client::connect(ADDRESS)?.query(counts) {
+    let counts = retry(|| match PostgresClient::connect(ADDRESS, TIMEOUT)?.query(counts) {
         // The whole table can be lost.
         Err(error) if error.to_string().contains("does not exist") => Ok(vec![]),
-        result => result,
+        result => result.map(|rows| rows.concat()),
     });
     for batch in committed {
         assert!(counts.contains(&format!("{batch}: {ROWS}")), "committed rows of batch {batch} are lost");

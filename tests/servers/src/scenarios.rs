@@ -1,25 +1,32 @@
-//! Servers under drawn faults, with clients that check their answers.
+//! Servers under drawn faults, with a set that must keep its elements.
 
 use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use tumult_servers::clients::{PostgresClient, RedisClient};
+use tumult_servers::workloads::{Clients, Guarantee, Workload};
 use tumult_servers::{Etcd, Postgres, Redis, Replication, Servers};
 use tumult_sim::disk::DiskConfig;
 use tumult_sim::fault::{FaultKind, Profile};
 use tumult_sim::process::program;
 use tumult_sim::{Fault, Sim};
 
-use crate::clients::{self, retry};
-use crate::set::{self, Session, Set as _, WRITERS};
+use crate::{TIMEOUT, retry};
 
 /// One second.
 pub const SECOND: Duration = Duration::from_secs(1);
 
-/// Draws partitions, pauses, kills and power losses for the time in which the writers work.
-fn draw_faults(sim: &mut Sim, spared: &[&str]) {
+/// Declares two clients that have 30 elements acknowledged, and read the set meanwhile.
+pub fn add_and_read(sim: &mut Sim, servers: &Servers) -> Clients {
+    let workload = Workload::set().claims(Guarantee::NoStaleReads).clients(2).pause(SECOND / 10);
+    workload.duration(2 * SECOND).min_writes(30).declare(sim, servers)
+}
+
+/// Draws partitions, pauses, kills and power losses for the time in which the clients work.
+fn draw_faults(sim: &mut Sim, clients: &Clients, spared: &[&str]) {
     let kinds = [FaultKind::Partition, FaultKind::Pause, FaultKind::Kill, FaultKind::PowerLoss];
     let profile = Profile::default().only(kinds).every(SECOND / 2).lasting(SECOND / 20, SECOND);
-    sim.draw_faults(WRITERS.iter().chain(spared).copied().fold(profile, Profile::spare), 2 * SECOND);
+    sim.draw_faults(spared.iter().copied().fold(clients.spared_in(profile), Profile::spare), 2 * SECOND);
     sim.time_limit(60 * SECOND);
 }
 
@@ -29,65 +36,51 @@ pub fn redis(sim: &mut Sim, appendfsync: &str) {
     let redis = redis.repair_at_start().declare(sim);
     // A rewrite renames the new file and then the manifest that names it, with no sync of their directory in between.
     sim.disk(redis.process(), DiskConfig::default().ordered_names(true));
-    set::add_and_read::<clients::redis::Client>(sim, &redis.addresses());
+    let clients = add_and_read(sim, &redis);
     let backups = move || {
         for command in ["BGSAVE SCHEDULE", "BGREWRITEAOF"] {
             sleep(SECOND * 2 / 3);
-            retry(|| clients::redis::Client::connect(&redis.address())?.call(command));
+            retry(|| RedisClient::connect(&redis.address(), TIMEOUT)?.call(command.split(' ')));
         }
     };
     sim.process("backups", program(backups));
-    draw_faults(sim, &["backups"]);
+    draw_faults(sim, &clients, &["backups"]);
 }
 
-/// After a crash, this server syncs its thousand files with one call.
-fn database() -> Postgres {
-    Postgres::new("db").option("recovery_init_sync_method", "syncfs").sql(clients::postgres::SCHEMA)
+/// Describes a PostgreSQL that syncs its thousand files with one call after a crash.
+pub fn database() -> Postgres {
+    Postgres::new("db").option("recovery_init_sync_method", "syncfs")
 }
 
 /// A single PostgreSQL server.
 pub fn postgres(sim: &mut Sim, fsync: &str) {
     let db = database().option("fsync", fsync).declare(sim);
-    set::add_and_read::<clients::postgres::Client>(sim, &db.addresses());
-    draw_faults(sim, &[]);
+    let clients = add_and_read(sim, &db);
+    draw_faults(sim, &clients, &[]);
 }
 
 /// Three members of etcd.
 pub fn etcd(sim: &mut Sim, etcd: Etcd) {
     let etcd = etcd.nodes(3).declare(sim);
-    set::add_and_read::<clients::etcd::Client>(sim, &etcd.addresses());
-    draw_faults(sim, &[]);
+    let clients = add_and_read(sim, &etcd);
+    draw_faults(sim, &clients, &[]);
 }
 
 /// For 30 s, a client commits five times a second, while both servers lose power at drawn times. After 15 s, the primary
-/// loses it for good, and the client promotes the standby.
+/// loses it for good, and an operator promotes the standby.
 pub fn failover(sim: &mut Sim, replication: Replication) {
     let db = database().standby(replication).declare(sim);
+    let clients = Workload::set().clients(1).duration(30 * SECOND).pause(SECOND / 5).declare(sim, &db);
     let profile = Profile::default().only([FaultKind::PowerLoss]).every(3 * SECOND).lasting(SECOND / 10, 3 * SECOND);
-    sim.draw_faults(profile.spare("client"), 27 * SECOND);
+    sim.draw_faults(clients.spared_in(profile).spare("operator"), 27 * SECOND);
     sim.fault(Fault::power_loss(db.process()).at(15 * SECOND));
-    let history = set::history(sim);
-    sim.client("client", program(move || commit_and_fail_over(&history, &db)));
-    sim.time_limit(60 * SECOND);
-}
-
-fn commit_and_fail_over(history: &set::SetHistory, db: &Servers) {
-    let (start, addresses) = (Instant::now(), db.addresses());
-    let mut elements = 0..;
-    let mut commit_until = |session: &mut Session<'_, clients::postgres::Client>, end: Duration| {
-        let mut acknowledged = 0;
-        while start.elapsed() < end {
-            acknowledged += usize::from(session.add(elements.next().unwrap()).is_ok());
-            sleep(SECOND / 5);
-        }
-        acknowledged
+    let promote = move || {
+        sleep(16 * SECOND);
+        let query = |sql| retry(|| PostgresClient::connect(&db.addresses()[1], TIMEOUT)?.query(sql));
+        query("SELECT pg_promote() WHERE pg_is_in_recovery()");
+        // The promoted standby must accept a commit.
+        query("CREATE TABLE IF NOT EXISTS promotion ()");
     };
-    commit_until(&mut Session::new(history, &addresses[..1], 0), 16 * SECOND);
-    retry(|| {
-        let mut standby = clients::postgres::Client::connect(&addresses[1])?;
-        standby.query("SELECT pg_promote() WHERE pg_is_in_recovery()")
-    });
-    let mut promoted = Session::new(history, &addresses[1..], 0);
-    assert!(commit_until(&mut promoted, 30 * SECOND) > 0, "the promoted standby accepted no commit");
-    retry(|| promoted.read());
+    sim.client("operator", program(promote));
+    sim.time_limit(90 * SECOND);
 }

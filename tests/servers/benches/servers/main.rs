@@ -11,6 +11,8 @@ mod measurements;
 mod native;
 #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 mod snapshots;
+#[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+mod writers;
 
 fn main() {
     #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]

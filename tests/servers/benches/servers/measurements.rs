@@ -3,14 +3,14 @@
 use std::thread::sleep;
 use std::time::Duration;
 
-use tumult_server_tests::clients;
 use tumult_server_tests::scenarios::{self, SECOND};
-use tumult_server_tests::set::Set;
+use tumult_servers::clients::{EtcdClient, PostgresClient, RedisClient};
 use tumult_servers::{Etcd, Postgres, Redis, Replication, Servers};
 use tumult_sim::process::{command, program};
 use tumult_sim::{Sim, time};
 
 use crate::native::Native;
+use crate::writers::{SCHEMA, Writer};
 
 const NAMES: [&str; 6] = ["redis", "postgres", "etcd", "calls", "idle", "failover"];
 /// The number of runs whose median is printed.
@@ -21,19 +21,17 @@ pub(crate) fn print(names: &[String]) {
     // A process that outlives its parent becomes a child of this one, so that its CPU time counts.
     // SAFETY: this option takes a number and no pointer.
     assert_eq!(unsafe { libc::prctl(libc::PR_SET_CHILD_SUBREAPER, 1) }, 0);
-    let postgres = Postgres::new("db").sql(clients::postgres::SCHEMA);
+    let postgres = Postgres::new("db").sql(SCHEMA);
     let redis = Redis::new("redis").option("appendonly", "yes").option("appendfsync", "always");
     let all = NAMES.map(String::from);
     for name in if names.is_empty() { &all } else { names } {
         match name.as_str() {
-            "redis" => compare::<clients::redis::Client>(name, 1000, Native::redis, |sim| redis.declare(sim)),
+            "redis" => compare::<RedisClient>(name, 1000, Native::redis, |sim| redis.declare(sim)),
             "postgres" => {
-                compare::<clients::postgres::Client>(name, 1000, Native::postgres, |sim| postgres.declare(sim));
+                compare::<PostgresClient>(name, 1000, Native::postgres, |sim| postgres.declare(sim));
             }
             "etcd" => {
-                compare::<clients::etcd::Client>(name, 100, Native::etcd, |sim| {
-                    Etcd::new("etcd").nodes(3).declare(sim)
-                });
+                compare::<EtcdClient>(name, 100, Native::etcd, |sim| Etcd::new("etcd").nodes(3).declare(sim));
             }
             "calls" => calls(),
             "idle" => {
@@ -54,10 +52,10 @@ pub(crate) fn print(names: &[String]) {
 }
 
 /// Adds `count` elements one after the other, waits for a second, and reads them.
-fn work<S: Set>(address: &str, count: u64) {
+fn work<S: Writer>(address: &str, count: u64) {
     let connect = |_| {
         sleep(SECOND / 10);
-        let mut set = S::connect(address).ok()?;
+        let mut set = S::open(address).ok()?;
         set.read().is_ok().then_some(set)
     };
     let mut set = (0..300).find_map(connect).expect("the server starts within 30 s");
@@ -68,7 +66,7 @@ fn work<S: Set>(address: &str, count: u64) {
     assert_eq!(set.read().unwrap().len() as u64, count);
 }
 
-fn compare<S: Set>(name: &str, count: u64, prepare: fn() -> Native, declare: impl Fn(&mut Sim) -> Servers) {
+fn compare<S: Writer>(name: &str, count: u64, prepare: fn() -> Native, declare: impl Fn(&mut Sim) -> Servers) {
     let native = median(|_| {
         let mut servers = prepare();
         cpu_time_of(|| servers.run(|address| work::<S>(address, count)))

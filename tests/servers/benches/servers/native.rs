@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::{env, fs};
 
-use tumult_server_tests::clients::postgres::SCHEMA;
+use crate::writers::SCHEMA;
 
 /// The user who runs PostgreSQL in place of root, whom it refuses.
 const NOBODY: u32 = 65534;

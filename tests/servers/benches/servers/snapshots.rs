@@ -4,14 +4,16 @@ use std::io::{self, Read as _, Write as _};
 use std::net::TcpStream;
 use std::thread::sleep;
 
-use tumult_server_tests::clients::{self, retry};
+use tumult_server_tests::retry;
 use tumult_server_tests::scenarios::SECOND;
-use tumult_server_tests::set::{self, Session};
 use tumult_servers::Etcd;
+use tumult_servers::clients::EtcdClient;
 use tumult_sim::fault::{FaultKind, Profile};
 use tumult_sim::process::{Command, command, program};
 use tumult_sim::search::Search;
 use tumult_sim::{Bytes, Sim};
+
+use crate::writers::Writer as _;
 
 /// Prints the rows with these names.
 pub(crate) fn print(names: &[String]) {
@@ -145,13 +147,16 @@ fn sqlite(sim: &mut Sim, commits: u64) {
 
 /// A client writes until the power loss and once more, and then reads everything.
 fn etcd(sim: &mut Sim, commits: u64) {
-    let (addresses, history) = (Etcd::new("etcd").declare(sim).addresses(), set::history(sim));
+    let address = Etcd::new("etcd").declare(sim).address();
     let main = move || {
-        let mut session = Session::<clients::etcd::Client>::new(&history, &addresses, 0);
-        let mut elements = 1..;
-        _ = elements.by_ref().take(commits as usize - 1).try_for_each(|element| session.add(element));
-        retry(|| session.add(elements.next().unwrap()));
-        retry(|| session.read());
+        let (mut etcd, mut acknowledged) = (retry(|| EtcdClient::open(&address)), vec![]);
+        acknowledged.extend((1..commits).take_while(|element| etcd.add(*element).is_ok()));
+        let elements: Vec<u64> = retry(|| {
+            let mut etcd = EtcdClient::open(&address)?;
+            etcd.add(commits)?;
+            etcd.read()
+        });
+        assert!(acknowledged.iter().chain([&commits]).all(|element| elements.contains(element)), "an element is lost");
     };
     sim.client("client", program(main));
     sim.time_limit(60 * SECOND);

@@ -16,9 +16,9 @@ mod workloads;
 
 use std::path::{Path, PathBuf};
 
-use tumult_server_tests::clients::{self, retry};
 use tumult_server_tests::scenarios::{self, SECOND};
-use tumult_server_tests::set::Set as _;
+use tumult_server_tests::{TIMEOUT, retry};
+use tumult_servers::clients::Error;
 use tumult_sim::fault::FaultKind;
 use tumult_sim::process::program;
 use tumult_sim::search::Search;

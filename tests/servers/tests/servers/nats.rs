@@ -1,12 +1,11 @@
 //! NATS: routes between brokers, and streams on a disk.
 
-use std::io;
 use std::thread::sleep;
 
 use serde_json::{Value, json};
 use tumult_servers::Nats;
+use tumult_servers::clients::NatsClient;
 
-use super::clients::nats::Client;
 use super::*;
 
 #[tumult_sim::test(seeds = 2)]
@@ -15,15 +14,16 @@ fn two_brokers_of_three_deliver_messages_without_the_first(sim: &mut Sim) {
     sim.fault(Fault::power_loss(nats.process()).at(SECOND));
     let main = move || {
         let addresses = nats.addresses();
-        let mut subscriber = Client::subscribe(&addresses[1], "orders")?;
-        let mut publisher = Client::subscribe(&addresses[2], "answers")?;
+        let mut subscriber = NatsClient::connect(&addresses[1], TIMEOUT)?;
+        subscriber.subscribe("orders")?;
+        let mut publisher = NatsClient::connect(&addresses[2], TIMEOUT)?;
         for order in ["before", "after"] {
             sleep(SECOND * 3 / 4);
-            publisher.publish("orders", "answers", order)?;
-            assert_eq!(subscriber.receive()?, order);
+            publisher.publish("orders", order)?;
+            assert_eq!(subscriber.receive()?.payload, order);
         }
-        assert!(Client::subscribe(&addresses[0], "orders").is_err());
-        io::Result::Ok(())
+        assert!(NatsClient::connect(&addresses[0], TIMEOUT).is_err());
+        Ok::<_, Error>(())
     };
     sim.client("client", program(main));
     sim.run();
@@ -34,9 +34,8 @@ fn stream_keeps_its_messages_when_the_broker_is_killed(sim: &mut Sim) {
     let nats = Nats::new("nats").jetstream().option("max_payload", 1000).declare(sim);
     sim.fault(Fault::kill(nats.process()).at(SECOND).lasting(SECOND));
     let request = move |subject: &str, message: &str| {
-        let mut client = Client::subscribe(&nats.address(), "answers")?;
-        client.publish(subject, "answers", message)?;
-        io::Result::Ok(serde_json::from_str::<Value>(&client.receive()?)?)
+        let answer = NatsClient::connect(&nats.address(), TIMEOUT)?.request(subject, message)?;
+        Ok::<Value, Error>(serde_json::from_str(&answer.payload).unwrap())
     };
     let main = move || {
         request("$JS.API.STREAM.CREATE.orders", &json!({ "name": "orders", "storage": "file" }).to_string())?;
@@ -44,7 +43,7 @@ fn stream_keeps_its_messages_when_the_broker_is_killed(sim: &mut Sim) {
         sleep(2 * SECOND);
         assert_eq!(retry(|| request("$JS.API.STREAM.INFO.orders", ""))["state"]["messages"], 1);
         assert!(request("orders", &"x".repeat(1001)).is_err(), "the option limits the size of a message");
-        io::Result::Ok(())
+        Ok::<_, Error>(())
     };
     sim.client("client", program(main));
     sim.time_limit(30 * SECOND);

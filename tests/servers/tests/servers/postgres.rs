@@ -3,17 +3,19 @@
 use std::fs;
 use std::time::Duration;
 
+use tumult_servers::clients::PostgresClient;
 use tumult_servers::{Postgres, Replication};
 use tumult_sim::process::command;
 use tumult_sim::{Fault, Sim, process};
 
-use super::clients::postgres::Client;
 use super::*;
 
 fn place_and_check_orders(address: &str) {
-    retry(|| Client::connect(address)?.query("INSERT INTO orders VALUES (1, 'book') ON CONFLICT DO NOTHING"));
+    retry(|| {
+        PostgresClient::connect(address, TIMEOUT)?.query("INSERT INTO orders VALUES (1, 'book') ON CONFLICT DO NOTHING")
+    });
     std::thread::sleep(3 * SECOND);
-    assert_eq!(retry(|| Client::connect(address)?.query("SELECT item FROM orders")), ["book"]);
+    assert_eq!(retry(|| PostgresClient::connect(address, TIMEOUT)?.query("SELECT item FROM orders")), [["book"]]);
 }
 
 // The example of docs/servers.md.
@@ -36,12 +38,6 @@ fn client_finds_postgresql_prepared_and_ready() {
         .ready_on_output("ready to accept connections");
     sim.process("db", postgres);
     sim.client("client", command("psql").args(["-h", "db", "-c", "select 1", "postgres"]));
-    sim.run();
-}
-
-#[tumult_sim::test(seeds = 5)]
-fn synced_log_keeps_all_acknowledged_commits(sim: &mut Sim) {
-    scenarios::postgres(sim, "on");
     sim.run();
 }
 
@@ -70,7 +66,10 @@ fn failover_to_an_asynchronous_standby_loses_commits() {
 fn answer(postgres: &Postgres, sql: &'static str) -> Vec<String> {
     let mut sim = Sim::new(1);
     let db = postgres.declare(&mut sim);
-    let client = sim.client("client", program(move || Client::connect(&db.address()).unwrap().query(sql).unwrap()));
+    let client = sim.client(
+        "client",
+        program(move || PostgresClient::connect(&db.address(), TIMEOUT).unwrap().query(sql).unwrap().concat()),
+    );
     sim.run().output::<Vec<String>>(client).unwrap().clone()
 }
 

@@ -24,7 +24,7 @@ fn place_and_check_orders() {
         let mut shop = TcpStream::connect("shop:80")?;
         shop.write_all(format!("{order}\n").as_bytes())?;
         let answer = io::read_to_string(shop)?;
-        if answer.is_empty() { Err(io::ErrorKind::UnexpectedEof.into()) } else { Ok(answer) }
+        if answer.is_empty() { Err(io::Error::from(io::ErrorKind::UnexpectedEof)) } else { Ok(answer) }
     };
     for order in 0..5 {
         retry(|| place(order));

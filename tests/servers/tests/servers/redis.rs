@@ -2,12 +2,18 @@
 
 use std::thread::sleep;
 
+use serde_json::{Value, json};
 use tumult_servers::Redis;
+use tumult_servers::clients::RedisClient;
 use tumult_sim::SimConfig;
 use tumult_sim::trace::Kind;
 
-use super::clients::redis::Client;
 use super::*;
+
+/// Sends a command on a new connection.
+fn call(address: &str, command: &str) -> Result<Value, Error> {
+    RedisClient::connect(address, TIMEOUT)?.call(command.split(' '))
+}
 
 #[tumult_sim::test(seeds = 5)]
 fn synced_file_keeps_all_acknowledged_writes(sim: &mut Sim) {
@@ -29,12 +35,11 @@ fn repair_checks_the_configured_file_and_not_that_of_an_interrupted_rewrite() {
     let redis = redis.repair_at_start().declare(&mut sim);
     sim.fault(Fault::kill(redis.process()).at(SECOND).lasting(SECOND));
     let main = move || {
-        let mut client = Client::connect(&redis.address())?;
-        client.add(1)?;
-        client.call("BGREWRITEAOF")?;
+        call(&redis.address(), "SADD elements 1")?;
+        call(&redis.address(), "BGREWRITEAOF")?;
         sleep(2 * SECOND);
-        assert_eq!(retry(|| Client::connect(&redis.address())?.read()), [1]);
-        std::io::Result::Ok(())
+        assert_eq!(retry(|| call(&redis.address(), "SMEMBERS elements")), json!(["1"]));
+        Ok::<_, Error>(())
     };
     sim.client("client", program(main));
     sim.run();
@@ -49,13 +54,12 @@ fn background_save_keeps_the_elements_from_before_its_fork(sim: &mut Sim) {
     let redis = Redis::new("redis").option("save", "").declare(sim);
     sim.fault(Fault::power_loss(redis.process()).at(SECOND).lasting(SECOND));
     let main = move || {
-        let mut client = Client::connect(&redis.address())?;
-        client.add(1)?;
-        client.call("BGSAVE")?;
-        client.add(2)?;
+        call(&redis.address(), "SADD elements 1")?;
+        call(&redis.address(), "BGSAVE")?;
+        call(&redis.address(), "SADD elements 2")?;
         sleep(2 * SECOND);
-        assert_eq!(retry(|| Client::connect(&redis.address())?.read()), [1]);
-        std::io::Result::Ok(())
+        assert_eq!(retry(|| call(&redis.address(), "SMEMBERS elements")), json!(["1"]));
+        Ok::<_, Error>(())
     };
     sim.client("client", program(main));
     sim.run();
@@ -69,23 +73,23 @@ fn sentinels_promote_a_replica_and_the_old_primary_follows_it(sim: &mut Sim) {
     sim.fault(Fault::power_loss(cache.process()).at(SECOND).lasting(5 * SECOND));
     let main = move || {
         let primary = || {
-            let mut sentinel = Client::connect(&cache.sentinels()[0].address())?;
-            std::io::Result::Ok(sentinel.call("SENTINEL get-master-addr-by-name cache")?.join(":"))
+            let answer = call(&cache.sentinels()[0].address(), "SENTINEL get-master-addr-by-name cache")?;
+            Ok::<_, Error>([0, 1].map(|part| answer[part].as_str().unwrap()).join(":"))
         };
         assert_eq!(primary()?, cache.address());
-        let mut client = Client::connect(&cache.address())?;
-        client.add(1)?;
-        assert_eq!(client.call("WAIT 2 500")?, ["2"]);
+        let mut client = RedisClient::connect(&cache.address(), TIMEOUT)?;
+        client.call(["SADD", "elements", "1"])?;
+        assert_eq!(client.call(["WAIT", "2", "500"])?, 2);
 
         sleep(2 * SECOND);
         while primary()? == cache.address() {
             sleep(SECOND / 10);
         }
-        Client::connect(&primary()?)?.add(2)?;
-        while retry(|| Client::connect(&cache.address())?.read()) != [1, 2] {
+        call(&primary()?, "SADD elements 2")?;
+        while retry(|| call(&cache.address(), "SMEMBERS elements")) != json!(["1", "2"]) {
             sleep(SECOND / 10);
         }
-        std::io::Result::Ok(())
+        Ok::<_, Error>(())
     };
     sim.client("client", program(main));
     sim.time_limit(60 * SECOND);

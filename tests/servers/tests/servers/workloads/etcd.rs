@@ -15,7 +15,8 @@ fn serializable_reads_are_stale() {
     {
         let failure = first_failure(|sim| {
             let etcd = Etcd::new("etcd").nodes(3).declare(sim);
-            strongest(kind).serializable_reads(true).timeout(SECOND / 5).declare(sim, &etcd);
+            let workload = strongest(kind).clients(4).pause(SECOND / 10).timeout(SECOND / 10);
+            workload.serializable_reads(true).declare(sim, &etcd);
             let members = etcd.processes();
             sim.fault(Fault::partition(&[&members[..1], &members[1..]]).lasting(2 * SECOND));
         });

@@ -1,16 +1,12 @@
 //! The workloads on PostgreSQL.
 
+use tumult_server_tests::scenarios::database;
 use tumult_servers::Postgres;
 use tumult_servers::workloads::{SqlIsolation, Workload};
 use tumult_sim::Sim;
 use tumult_sim::check::transactions::Level;
 
 use super::*;
-
-/// After a crash, this server syncs its thousand files with one call.
-fn database() -> Postgres {
-    Postgres::new("db").option("recovery_init_sync_method", "syncfs")
-}
 
 // The example of docs/workloads.md.
 fn transactions_are_serializable(sim: &mut Sim) {
