@@ -10,7 +10,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-ALL=(postgres redis etcd nats nginx go python node java)
+ALL=(postgres redis etcd mariadb nats nginx go python node java)
 folder=$(realpath --canonicalize-missing "${SERVERS_FOLDER:-target/servers}")
 mkdir -p "$folder/bin"
 
@@ -67,6 +67,7 @@ for name in "${@:-${ALL[@]}}"; do
     postgres) from_conda postgresql 17.10 postgres initdb psql pg_ctl pg_isready pg_basebackup ;;
     redis) from_conda redis-server 7.2.11 redis-server redis-cli ;;
     etcd) from_debian etcd-server /usr/bin/etcd ;;
+    mariadb) from_debian mariadb-server-core /usr/sbin/mariadbd ;;
     nats) from_debian nats-server /usr/sbin/nats-server ;;
     nginx) from_debian nginx /usr/sbin/nginx ;;
     go) from_conda go-nocgo 1.26.3 go ;;

@@ -1,4 +1,4 @@
-//! The real `PostgreSQL`, Redis, etcd and NATS as processes of a [simulation](tumult_sim::Sim).
+//! The real `PostgreSQL`, `MariaDB`, Redis, etcd and NATS as processes of a [simulation](tumult_sim::Sim).
 //!
 //! ```no_run
 //! use std::time::Duration;
@@ -12,7 +12,7 @@
 //! sim.run();
 //! ```
 //!
-//! [`Postgres`], [`Redis`], [`Etcd`] and [`Nats`] describe a server. Their method `declare` adds its machines to a
+//! [`Postgres`], [`MariaDb`], [`Redis`], [`Etcd`] and [`Nats`] describe a server. Their method `declare` adds its machines to a
 //! simulation, and returns them as [`Servers`]. Processes that are declared later start when the servers are ready, and so
 //! do the faults. Each server keeps its data in `/data` on its simulated disk, and asks for no password.
 //!
@@ -25,6 +25,7 @@
 pub mod clients;
 mod etcd;
 mod installation;
+mod mariadb;
 mod nats;
 mod options;
 mod postgres;
@@ -34,6 +35,7 @@ mod servers;
 pub mod workloads;
 
 pub use etcd::Etcd;
+pub use mariadb::MariaDb;
 pub use nats::Nats;
 pub use postgres::{Postgres, Replication};
 pub use redis::Redis;

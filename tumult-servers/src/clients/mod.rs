@@ -16,6 +16,7 @@
 mod error;
 mod etcd;
 mod http;
+mod mysql;
 mod nats;
 mod postgres;
 mod redis;
@@ -25,6 +26,7 @@ pub use error::Error;
 pub(crate) use error::number;
 pub use etcd::EtcdClient;
 pub(crate) use http::HttpClient;
+pub use mysql::MysqlClient;
 pub use nats::{NatsClient, NatsMessage};
 pub use postgres::PostgresClient;
 pub use redis::RedisClient;

@@ -141,19 +141,19 @@ impl Workload {
     fn check_scopes(&self, target: &Target) -> Result<(), String> {
         use Kind::{Append, Bank, Register};
         let all: &[Kind] = &Kind::all().collect::<Vec<_>>();
-        for (setting, is_set, kinds, protocol) in [
-            ("keys", self.keys.is_some(), &[Register, Append, Bank][..], None),
-            ("writes_per_key", self.writes_per_key.is_some(), &[Register, Append], None),
-            ("isolation", self.isolation.is_some(), &[Append, Bank], Some(Protocol::Postgres)),
-            ("serializable_reads", self.has_serializable_reads, all, Some(Protocol::Etcd)),
-            ("wait_for_replicas", self.awaited_replicas.is_some(), all, Some(Protocol::Redis)),
-            ("stream_replicas", self.stream_replicas.is_some(), all, Some(Protocol::Nats)),
+        for (setting, is_set, kinds, protocols) in [
+            ("keys", self.keys.is_some(), &[Register, Append, Bank][..], &[][..]),
+            ("writes_per_key", self.writes_per_key.is_some(), &[Register, Append], &[]),
+            ("isolation", self.isolation.is_some(), &[Append, Bank], &[Protocol::Postgres, Protocol::Mysql]),
+            ("serializable_reads", self.has_serializable_reads, all, &[Protocol::Etcd]),
+            ("wait_for_replicas", self.awaited_replicas.is_some(), all, &[Protocol::Redis]),
+            ("stream_replicas", self.stream_replicas.is_some(), all, &[Protocol::Nats]),
         ] {
             if is_set && !kinds.contains(&self.kind) {
                 return Err(format!("`{setting}` applies only to the workload {}: remove it", one_of(kinds)));
             }
-            if let Some(protocol) = protocol.filter(|protocol| is_set && target.protocol() != Some(*protocol)) {
-                return Err(format!("`{setting}` applies only to the protocol `{protocol}`: remove it"));
+            if is_set && !protocols.is_empty() && !target.protocol().is_some_and(|it| protocols.contains(&it)) {
+                return Err(format!("`{setting}` applies only to the protocol {}: remove it", one_of(protocols)));
             }
         }
         Ok(())

@@ -121,7 +121,7 @@ impl<S: Script> Driver<S> {
                 return Err(session.give_up(&what, RECOVERY_FIX));
             }
             session.stays = time::now() < end;
-            session.attempt(|client| self.perform(client, self.draw()))?;
+            session.attempt(|client| self.perform(client, &self.draw()))?;
             sleep(process::random_duration(Duration::ZERO, 2 * pause));
         }
         self.progress.update(|progress| {
@@ -139,7 +139,7 @@ impl<S: Script> Driver<S> {
         let mut session = Session { connect: &self.connect_last, ..Session::new(self, index) };
         let deadline = time::now() + self.workload.recovery;
         for input in self.progress.read(|progress| progress.script.last_operations()) {
-            while !session.attempt(|client| self.perform(client, input.clone()))?.is_some_and(|it| S::is_last(&it)) {
+            while !session.attempt(|client| self.perform(client, &input))?.is_some_and(|it| S::is_last(&it)) {
                 if time::now() > deadline {
                     let what = format!("the last reads have not finished within {:?}", self.workload.recovery);
                     return Err(session.give_up(&what, RECOVERY_FIX));
@@ -155,16 +155,16 @@ impl<S: Script> Driver<S> {
         input.expect("the process is running")
     }
 
-    fn perform(&self, client: &mut S::Client, input: Input<S>) -> Result<Output<S>, Error> {
+    fn perform(&self, client: &mut S::Client, input: &Input<S>) -> Result<Output<S>, Error> {
         let script = self.progress.read(|progress| progress.script.clone());
         let invocation = self.history.invoke(input.clone());
-        match script.perform(client, &input) {
+        match script.perform(client, input) {
             Ok(output) => {
                 invocation.ok(output.clone());
                 S::confirm(client, &output).map(|()| output)
             }
             // Dropping the invocation leaves its outcome unknown.
-            Err(error @ (Error::Unknown(_) | Error::Unexpected(_))) if S::is_write(&input) => Err(error),
+            Err(error @ (Error::Unknown(_) | Error::Unexpected(_))) if S::is_write(input) => Err(error),
             Err(error) => {
                 invocation.fail();
                 Err(error)

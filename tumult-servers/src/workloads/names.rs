@@ -129,6 +129,8 @@ impl From<Level> for Guarantee {
 pub enum Protocol {
     /// `PostgreSQL`, as the user `postgres` without a password. The clients use only a primary.
     Postgres,
+    /// `MariaDB` or `MySQL`, as the user `root` without a password. The tables are in the database `test`.
+    Mysql,
     /// Redis. The clients use only a primary.
     Redis,
     /// The JSON gateway of etcd.
@@ -140,13 +142,14 @@ pub enum Protocol {
 impl Protocol {
     /// Returns all protocols.
     pub fn all() -> impl Iterator<Item = Self> {
-        [Self::Postgres, Self::Redis, Self::Etcd, Self::Nats].into_iter()
+        [Self::Postgres, Self::Mysql, Self::Redis, Self::Etcd, Self::Nats].into_iter()
     }
 
-    /// Returns the name: `postgres`, `redis`, `etcd` or `nats`.
+    /// Returns the name: `postgres`, `mysql`, `redis`, `etcd` or `nats`.
     pub fn name(self) -> &'static str {
         match self {
             Self::Postgres => "postgres",
+            Self::Mysql => "mysql",
             Self::Redis => "redis",
             Self::Etcd => "etcd",
             Self::Nats => "nats",
@@ -154,7 +157,7 @@ impl Protocol {
     }
 }
 
-/// The isolation level that the transactions of a workload request from `PostgreSQL`.
+/// The isolation level that the transactions of a workload request from a database of SQL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum SqlIsolation {

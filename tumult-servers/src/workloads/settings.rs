@@ -145,7 +145,7 @@ impl Workload {
         Self { writes_per_key: Some(count), ..self }
     }
 
-    /// `PostgreSQL`: sets the level that the transactions of `append` and `bank` request. Default: `SERIALIZABLE`.
+    /// SQL: sets the level that the transactions of `append` and `bank` request. Default: `SERIALIZABLE`.
     pub fn isolation(self, level: SqlIsolation) -> Self {
         Self { isolation: Some(level), ..self }
     }

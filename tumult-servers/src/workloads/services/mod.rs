@@ -2,8 +2,8 @@
 
 mod etcd;
 mod nats;
-mod postgres;
 mod redis;
+mod sql;
 mod templates;
 
 pub(super) use templates::Templates;
@@ -17,7 +17,7 @@ use crate::clients::Error;
 pub(super) fn connector(workload: &Workload, target: &Target) -> Result<Connector, String> {
     let protocol = target.protocol().expect("the target has a known protocol");
     let of_kind = |kind| match protocol {
-        Protocol::Postgres => postgres::connector(kind, workload),
+        Protocol::Postgres | Protocol::Mysql => sql::connector(kind, workload, protocol),
         Protocol::Redis => Some(redis::connector(kind, workload, target)),
         Protocol::Etcd => etcd::connector(kind, workload),
         Protocol::Nats => nats::connector(kind, workload, target),

@@ -1,6 +1,7 @@
 //! The ready workloads. Each finds a defect on each of its servers, and accepts the correct server under drawn faults.
 
 mod etcd;
+mod mariadb;
 mod nats;
 mod own_clients;
 mod postgres;
