@@ -1,5 +1,6 @@
 //! The table `consistency`: ready workloads. A file with them runs as a test, without phases.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::Deserialize;
@@ -24,11 +25,18 @@ pub(super) struct Consistency {
     /// The kind of workload.
     #[cfg_attr(test, schemars(with = "String", extend("enum" = names_of(Kind::all()))))]
     workload: Named<Kind>,
-    /// The name of an entry of `servers`. With `protocol`, the addresses of machines, such as `db:5432`.
+    /// The name of an entry of `servers`. With `protocol`, `http` or `commands`, the addresses of machines, such as `db:5432`.
     of: Names,
     /// The protocol of these machines.
     #[cfg_attr(test, schemars(with = "Option<String>", extend("enum" = names_of(Protocol::all()))))]
     protocol: Option<Named<Protocol>>,
+    /// For any other service: the HTTP request of each operation, such as `read = "GET /get/{key}"`.
+    http: Option<BTreeMap<String, String>>,
+    /// The same as lines of the shell, whose output is the answer.
+    pub(super) commands: Option<BTreeMap<String, String>>,
+    /// The real programs with which these lines begin.
+    #[serde(skip)]
+    pub(super) executables: Vec<String>,
     /// The guarantee. Each kind of workload has a default.
     #[cfg_attr(test, schemars(with = "Option<String>", extend("enum" = names_of(Guarantee::all()))))]
     claims: Option<Named<Guarantee>>,
@@ -49,7 +57,7 @@ pub(super) struct Consistency {
     min_writes: Option<u64>,
     /// The number of registers, lists or accounts. Default: 3.
     keys: Option<u16>,
-    /// Postgres: the level that transactions request. Default: `serializable`.
+    /// Postgres and Mariadb: the level that transactions request. Default: `serializable`.
     #[cfg_attr(test, schemars(with = "Option<String>", extend("enum" = names_of(SqlIsolation::all()))))]
     isolation: Option<Named<SqlIsolation>>,
     /// etcd: whether reads have the option `serializable`.
@@ -68,9 +76,12 @@ impl Consistency {
 
     pub(super) fn check(&self, key: &str, definition: &Definition) -> Result<(), Problem> {
         is_positive(self.duration.0, format!("{key}.duration"))?;
+        let ways = [self.protocol.is_some(), self.http.is_some(), self.commands.is_some()];
+        let ways = ways.into_iter().filter(|is_set| *is_set).count();
+        require(ways <= 1, key, "expected at most one of `protocol`, `http` and `commands`")?;
         let key = format!("{key}.of");
-        if self.protocol.is_none() {
-            let reason = "expected the name of one entry of `servers`; addresses need `protocol`";
+        if ways == 0 {
+            let reason = "expected the name of one entry of `servers`; addresses need `protocol`, `http` or `commands`";
             require(self.of.0.len() == 1 && !self.of.0[0].contains(':'), &key, reason)?;
             return is_among(&self.of.0[0], definition.servers.iter().map(|it| &*it.name), "entry of `servers`", &key);
         }
@@ -97,9 +108,11 @@ impl Consistency {
 
     fn target(&self, definition: &Definition, servers: &[Servers]) -> Target {
         let mut declared = definition.servers.iter().zip(servers);
-        match self.protocol {
-            Some(protocol) => Target::new(protocol.0, &self.of.0),
-            None => declared.find(|(it, _)| it.name == self.of.0[0]).expect("the name was checked").1.into(),
+        match (self.protocol, &self.http, &self.commands) {
+            (Some(protocol), ..) => Target::new(protocol.0, &self.of.0),
+            (_, Some(requests), _) => Target::http(&self.of.0, requests),
+            (.., Some(lines)) => self.executables.iter().fold(Target::commands(&self.of.0, lines), Target::executable),
+            _ => declared.find(|(it, _)| it.name == self.of.0[0]).expect("the name was checked").1.into(),
         }
     }
 }

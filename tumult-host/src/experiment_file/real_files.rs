@@ -1,5 +1,6 @@
 //! Finds the executables and the files that an experiment file names on the real machine.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::definition::{Definition, keyed};
@@ -9,6 +10,17 @@ use super::problem::Problem;
 pub(super) fn resolve(definition: &mut Definition, folder: &Path) -> Result<(), Problem> {
     for (key, server) in keyed("servers", &mut definition.servers) {
         server.executable.iter_mut().try_for_each(|name| program(&format!("{key}.executable"), name, folder))?;
+    }
+    for it in &mut definition.consistency {
+        for line in it.commands.iter_mut().flat_map(BTreeMap::values_mut) {
+            // Other first words belong to the shell.
+            let len = line.find(' ').unwrap_or(line.len());
+            let mut name = line[..len].to_owned();
+            if program("", &mut name, folder).is_ok() {
+                line.replace_range(..len, &tumult_runner::text::shell_words([&*name]));
+                it.executables.push(name);
+            }
+        }
     }
     for (key, machine) in keyed("machines", &mut definition.machines) {
         machine.upgrade.iter_mut().try_for_each(|words| program(&format!("{key}.upgrade"), &mut words.0[0], folder))?;

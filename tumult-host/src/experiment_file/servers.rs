@@ -6,7 +6,7 @@ use std::num::NonZeroU8;
 use std::sync::OnceLock;
 
 use serde::Deserialize;
-use tumult_servers::{Etcd, Nats, Postgres, Redis, Replication, Servers};
+use tumult_servers::{Etcd, MariaDb, Nats, Postgres, Redis, Replication, Servers};
 use tumult_sim::Sim;
 
 use super::check::require;
@@ -29,7 +29,7 @@ pub(super) struct Server {
     nodes: Option<NonZeroU8>,
     /// Postgres: adds the machine `NAME-standby`.
     standby: Option<Standby>,
-    /// Postgres: statements that prepare the database.
+    /// Postgres and Mariadb: SQL that prepares the database.
     sql: Option<String>,
     /// Redis: the number of machines `NAME-replica-1` and so on.
     replicas: Option<u8>,
@@ -50,6 +50,7 @@ pub(super) struct Server {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 enum ServerKind {
     Postgres,
+    Mariadb,
     Redis,
     Etcd,
     Nats,
@@ -98,11 +99,11 @@ impl Server {
 
     /// Refuses the keys of other kinds.
     pub(super) fn check(&self, key: &str) -> Result<(), Problem> {
-        use ServerKind::{Etcd, Nats, Postgres, Redis};
+        use ServerKind::{Etcd, Mariadb, Nats, Postgres, Redis};
         for (name, is_set, kinds) in [
             ("nodes", self.nodes.is_some(), &[Etcd, Nats][..]),
             ("standby", self.standby.is_some(), &[Postgres]),
-            ("sql", self.sql.is_some(), &[Postgres]),
+            ("sql", self.sql.is_some(), &[Postgres, Mariadb]),
             ("replicas", self.replicas.is_some(), &[Redis]),
             ("sentinels", self.sentinels.is_some(), &[Redis]),
             ("sentinel_options", !self.sentinel_options.is_empty(), &[Redis]),
@@ -144,6 +145,7 @@ impl Server {
                 let options = self.sentinel_options.iter();
                 declare!(options.fold(server, |server, (name, value)| server.sentinel_option(name, value)))
             }
+            ServerKind::Mariadb => declare!(self.sql.iter().fold(MariaDb::new(name), MariaDb::sql)),
             ServerKind::Etcd => declare!(Etcd::new(name).nodes(nodes)),
             ServerKind::Nats => declare!(Nats::new(name).nodes(nodes).jetstream()),
         }

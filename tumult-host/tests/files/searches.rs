@@ -39,6 +39,17 @@ fn crash_points_of_a_ready_server_name_the_missing_sync() {
 }
 
 #[test]
+fn commands_of_any_service_give_the_same_verdicts() {
+    let commands = "of = 'db:6379', pause = '200ms', clients = 1, min_writes = 3, \
+                    commands = { add = 'redis-cli -e -h {host} sadd s {element}', read = 'redis-cli -e -h {host} smembers s' }";
+    let text = changed(SET, "of = \"db\"", commands);
+    let text = changed(&text, "seeds = 4\nrandom_faults", "seeds = 1\nfaults = ['at 1.5s power-loss db for 100ms']\n#");
+    let passed = run("commands.toml", &text, &[]);
+    assert_eq!(passed.code, 0, "{}", passed.report);
+    run("lossy-commands.toml", changed(&text, "\"yes\"", "\"no\""), &[]).assert_fails_with(&["lost-element"]);
+}
+
+#[test]
 fn declaration_that_a_server_or_a_workload_refuses_names_its_entry() {
     run("option.toml", changed(SET, "appendonly", "port"), &[])
         .assert_fails_with(&["option.toml: `servers[0]`: cannot set the option `port`"]);
@@ -100,6 +111,8 @@ fn examples_find_their_anomalies_and_their_controls_pass() {
     run("postgres.toml", postgres, &[]).assert_fails_with(&["G2-item"]);
     run("etcd.toml", etcd, &[]).assert_fails_with(&["linearizable"]);
     run("sentinel.toml", redis, &[]).assert_fails_with(&["lost-element"]);
+    let mariadb = changed(postgres, "\"postgres\"", "\"mariadb\"");
+    run("mariadb.toml", mariadb, &[]).assert_fails_with(&["must be serializable"]);
     for control in [
         changed(postgres, "\"repeatable-read\"", "\"serializable\""),
         changed(etcd, "= true", "= false"),
