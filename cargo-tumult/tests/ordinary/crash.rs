@@ -43,6 +43,12 @@ fn each_cause_is_listed_once() {
 }
 
 #[test]
+fn missing_sync_is_listed_beside_a_gap_in_the_same_steps() {
+    search(&User::new("crash gap"), "", IS_WHOLE, "echo new >next; rm file; mv next file")
+        .has(1, &["2 causes", "missing a sync of next", "after remove file file"]);
+}
+
+#[test]
 fn cause_is_no_earlier_entry_of_the_journal() {
     let script = "echo 1 >/tmp/junk; mkdir folder; touch ./folder/new";
     let found = search(&User::new("crash journal"), "", r#"test -z "$STATUS" || test -e folder/new"#, script);

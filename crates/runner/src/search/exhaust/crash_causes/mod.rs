@@ -288,19 +288,20 @@ impl CauseSearch<'_> {
         }
         // The operation before the earliest point is the one that relies on the lost ones.
         let before = (0..point).rfind(|other| survey.state(*other, &losses).is_none());
-        let (mut low, mut high) = (before.map_or(0, |before| before + 1), point);
+        let (mut low, mut high, mut earliest) = (before.map_or(0, |before| before + 1), point, None);
         while low < high {
             let middle = low.midpoint(high);
             match failing(middle, &losses) {
-                Some(earlier) => (high, digest) = (middle, earlier),
+                Some(earlier) => (high, earliest) = (middle, Some(earlier)),
                 None => low = middle + 1,
             }
         }
-        // No sync is missing if that point fails anyway, or if the loss only leads back to a point that does.
-        let suspects = [Some(high).filter(|high| *high < point), before.filter(|before| before + 1 == high)];
-        match suspects.into_iter().flatten().find_map(|point| Some((point, failing(point, &[])?))) {
-            Some((point, digest)) => Shrunk { losses, interruption: Some(point), digest },
-            None => Shrunk { losses, interruption: None, digest },
+        // No sync is missing if the loss only leads back to a point that fails.
+        if let Some(digest) = before.filter(|before| before + 1 == high).and_then(|before| failing(before, &[])) {
+            return Shrunk { losses, interruption: before, digest };
         }
+        // A point that fails anyway would not show this cause.
+        let digest = earliest.filter(|_| failing(high, &[]).is_none()).unwrap_or(digest);
+        Shrunk { losses, interruption: None, digest }
     }
 }
