@@ -145,7 +145,7 @@ fn at_top_level(name: &str) -> (String, PathBuf) {
 /// Creates the packages as `cargo publish` does, and returns a folder with the contents of each.
 fn packages(folder: &Path) -> PathBuf {
     let mut all = libraries();
-    all.extend(["cargo-tumult", "tumult-query", "tumult-otlp", "tumult-host"].map(at_top_level));
+    all.extend(["cargo-tumult", "tumult-query", "tumult-otlp", "tumult-host", "tumult-servers"].map(at_top_level));
     let mut cargo = built::command("cargo", built::checkout());
     cargo.args(["package", "--quiet", "--no-verify", "--allow-dirty"]);
     cargo.args(all.iter().flat_map(|(name, _)| ["-p", name]));

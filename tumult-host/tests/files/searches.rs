@@ -116,7 +116,7 @@ fn examples_find_their_anomalies_and_their_controls_pass() {
     for control in [
         changed(postgres, "\"repeatable-read\"", "\"serializable\""),
         changed(etcd, "= true", "= false"),
-        changed(redis, "\"partition\"", "\"delay\""),
+        changed(redis, "of = ", "wait_for_replicas = 2, of = "),
     ] {
         let ran = run("control.toml", control, &[("TUMULT_SEEDS", "200")]);
         assert_eq!(ran.code, 0, "{}", ran.report);
