@@ -7,7 +7,7 @@
 # Advisories need a database from the network: `cargo deny check advisories`.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-libraries=(tumult-macros tumult-marks tumult-check tumult-protocols tumult-sim crates)
+libraries=(tumult-{macros,marks,check,sim} crates/{base,executables,interpose,journal,kernel,linux,protocols,runner,runtime,scenario})
 
 if ! cargo deny --version >/dev/null 2>&1; then
   PATH=$(scripts/conda.sh cargo-deny 0.19.0):$PATH
@@ -56,7 +56,7 @@ fi
 target=$(realpath --canonicalize-missing "${CARGO_TARGET_DIR:-target}/oldest")
 rm -rf "$target/libraries"
 mkdir -p "$target/libraries"
-cp --recursive --dereference --preserve=timestamps "${libraries[@]}" "$target/libraries"
+cp --parents --recursive --dereference --preserve=timestamps "${libraries[@]}" "$target/libraries"
 {
   printf '[workspace]\nresolver = "3"\nmembers = ["tumult-*", "crates/*"]\n\n'
   sed -n '/^\[workspace.package\]/,/^\[profile/p' Cargo.toml | sed '$d'

@@ -10,7 +10,7 @@ folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 file="my files/redis.toml"
 mkdir "$folder/my files"
-cp tumult-host/tests/files/redis.toml "$folder/$file"
+cp crates/tumult-simulator/tests/files/redis.toml "$folder/$file"
 cd "$folder"
 # Neither the command nor a line that it prints can use cargo.
 ln -s /bin/false cargo

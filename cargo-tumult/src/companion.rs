@@ -1,7 +1,7 @@
-//! The parts of `cargo tumult` that run in their own processes: `query`, `export`, and the host of simulations.
+//! The parts of `cargo tumult` that run in their own processes: `query`, `export`, and the simulator.
 //!
-//! The first two contain an SQL engine and a gRPC client, which take long to build, so they are separate commands. The host
-//! is a part of this executable, unless the feature `simulator` is off.
+//! The first two contain an SQL engine and a gRPC client, which take long to build, so they are separate commands. The
+//! simulator is a part of this executable, unless the feature `simulator` is off.
 
 use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
@@ -18,16 +18,17 @@ use crate::workspace::{self, Workspace};
 /// A separate command and the package that contains it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Companion {
-    package: &'static str,
+    /// The folder of the package in a checkout. Its last part is the name of the package.
+    folder: &'static str,
     command: &'static str,
 }
 
 /// The command of `cargo tumult query`.
-pub(crate) const QUERY: Companion = Companion { package: "tumult-query", command: "cargo-tumult-query" };
+pub(crate) const QUERY: Companion = Companion { folder: "tumult-query", command: "cargo-tumult-query" };
 /// The command of `cargo tumult export`.
-pub(crate) const EXPORT: Companion = Companion { package: "tumult-otlp", command: "cargo-tumult-export" };
+pub(crate) const EXPORT: Companion = Companion { folder: "tumult-otlp", command: "cargo-tumult-export" };
 /// The command that runs simulations itself, such as those of experiment files.
-const HOST: Companion = Companion { package: "tumult-host", command: "cargo-tumult-host" };
+const SIMULATOR: Companion = Companion { folder: "crates/tumult-simulator", command: "cargo-tumult-simulator" };
 
 /// Starts the command with the arguments `args`.
 pub(crate) fn start(companion: Companion, args: &Passed) -> Result<ExitCode, Error> {
@@ -39,7 +40,7 @@ pub(crate) fn start(companion: Companion, args: &Passed) -> Result<ExitCode, Err
     Ok(if status.success() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// The executable that contains the host.
+/// The executable that contains the simulator.
 #[derive(Debug)]
 pub(crate) enum Simulator {
     Included,
@@ -53,13 +54,13 @@ impl Simulator {
                 "simulate an executable: this needs x86-64 Linux with glibc; run the command there",
             ));
         }
-        if cfg!(feature = "simulator") { Ok(Self::Included) } else { executable(HOST).map(Self::Separate) }
+        if cfg!(feature = "simulator") { Ok(Self::Included) } else { executable(SIMULATOR).map(Self::Separate) }
     }
 
-    /// Returns the command to which the arguments of the host are added.
+    /// Returns the command to which the arguments of the simulator are added.
     pub(crate) fn command(&self) -> Result<Command, Error> {
         match self {
-            Self::Included => role::command(role::HOST),
+            Self::Included => role::command(role::SIMULATOR),
             Self::Separate(path) => Ok(Command::new(path)),
         }
     }
@@ -71,7 +72,7 @@ impl Simulator {
 
 /// Returns the path of the command. In a checkout of tumult, cargo builds it first.
 fn executable(companion: Companion) -> Result<PathBuf, Error> {
-    let Companion { package, command: name, .. } = companion;
+    let Companion { folder, command: name } = companion;
     let here = Workspace::of_current_folder().map(|(workspace, _)| workspace).ok();
     let this = std::env::current_exe().ok();
     let path = std::env::var_os("PATH").unwrap_or_default();
@@ -82,7 +83,7 @@ fn executable(companion: Companion) -> Result<PathBuf, Error> {
         Some(Source::Workspace) => build(companion),
         None => Err(Error::new(format!(
             "find the command `{name}` beside this one or on the PATH; install it from a checkout of tumult with \
-             `cargo install --path {package}`"
+             `cargo install --path {folder}`"
         ))),
     }
 }
@@ -102,7 +103,7 @@ fn source(
     here: Option<&Workspace>,
     folders: impl IntoIterator<Item = PathBuf>,
 ) -> Option<Source> {
-    if here.is_some_and(|workspace| workspace.package(companion.package).is_some()) {
+    if here.is_some_and(|workspace| workspace.package(companion.package()).is_some()) {
         return Some(Source::Workspace);
     }
     folders.into_iter().map(|folder| companion.file_in(&folder)).find(|path| path.is_file()).map(Source::Installed)
@@ -111,7 +112,7 @@ fn source(
 /// Runs `cargo build` for the command, and returns its path.
 fn build(companion: Companion) -> Result<PathBuf, Error> {
     let mut cargo = cargo::command();
-    cargo.args(["build", "--package", companion.package]);
+    cargo.args(["build", "--package", companion.package()]);
     // The first build takes a minute or more, so a terminal shows its progress.
     cargo.args((!std::io::stderr().is_terminal()).then_some("--quiet"));
     cargo.args(["--bin", companion.command, "--message-format=json-render-diagnostics"]);
@@ -126,6 +127,10 @@ fn build(companion: Companion) -> Result<PathBuf, Error> {
 }
 
 impl Companion {
+    fn package(self) -> &'static str {
+        self.folder.rsplit_once('/').map_or(self.folder, |(_, name)| name)
+    }
+
     fn file_in(self, folder: &Path) -> PathBuf {
         folder.join(format!("{}{}", self.command, std::env::consts::EXE_SUFFIX))
     }
@@ -140,7 +145,7 @@ mod tests {
 
     #[test]
     fn cargo_builds_the_command_if_its_package_is_in_the_workspace() {
-        let ours = workspace_of(&[QUERY.package]);
+        let ours = workspace_of(&[QUERY.package()]);
         assert_eq!(source(QUERY, Some(&ours), []), Some(Source::Workspace));
         assert_eq!(source(EXPORT, Some(&ours), []), None, "the workspace lacks its package");
     }
@@ -149,9 +154,9 @@ mod tests {
     fn installed_command_is_used_in_other_workspaces() {
         let folder = std::env::temp_dir().join(format!("tumult-beside-{}", std::process::id()));
         fs::create_dir_all(&folder).unwrap();
-        fs::write(HOST.file_in(&folder), "").unwrap();
-        let found = source(HOST, Some(&workspace("null")), ["/nowhere".into(), folder.clone()]);
-        assert_eq!(found, Some(Source::Installed(HOST.file_in(&folder))));
+        fs::write(SIMULATOR.file_in(&folder), "").unwrap();
+        let found = source(SIMULATOR, Some(&workspace("null")), ["/nowhere".into(), folder.clone()]);
+        assert_eq!(found, Some(Source::Installed(SIMULATOR.file_in(&folder))));
         fs::remove_dir_all(folder).unwrap();
     }
 }

@@ -1,4 +1,4 @@
-//! Experiment files, which tumult-host runs. They need no workspace.
+//! Experiment files, which tumult-simulator runs. They need no workspace.
 
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
@@ -7,7 +7,7 @@ use crate::args::Run;
 use crate::companion::Simulator;
 use crate::error::Error;
 
-/// The package of all experiment files, in tokens and in the folder of artifacts. tumult-host has the same constant.
+/// The package of all experiment files, in tokens and in the folder of artifacts. tumult-simulator has the same constant.
 pub(crate) const PACKAGE: &str = "experiment-files";
 
 /// Returns the experiment files that the arguments name; none if they select tests.

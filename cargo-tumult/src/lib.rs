@@ -74,7 +74,7 @@ fn run_command() -> Result<ExitCode, error::Error> {
     let arguments: Vec<_> = std::env::args_os().skip(1).collect();
     match &arguments[..] {
         #[cfg(all(feature = "simulator", target_os = "linux", target_env = "gnu"))]
-        [role, rest @ ..] if role == role::HOST => Ok(tumult_host::run(rest)),
+        [role, rest @ ..] if role == role::SIMULATOR => Ok(tumult_simulator::run(rest)),
         #[cfg(all(target_os = "linux", target_env = "gnu"))]
         [role, parent, rest @ ..] if role == keeper::KEEPER => keeper::keep(parent, rest),
         #[cfg(all(target_os = "linux", target_env = "gnu"))]

@@ -4,8 +4,8 @@ use std::process::Command;
 
 use crate::error::Error;
 
-/// Runs simulations, with the arguments of `cargo-tumult-host`.
-pub(crate) const HOST: &str = "--as-host";
+/// Runs simulations, with the arguments of `cargo-tumult-simulator`.
+pub(crate) const SIMULATOR: &str = "--as-simulator";
 
 /// Returns a command that starts this executable in a role.
 pub(crate) fn command(role: &str) -> Result<Command, Error> {

@@ -132,10 +132,10 @@ impl Reader {
 
 /// Returns the name and the folder of tumult-sim and of each package that it can depend on.
 fn libraries() -> Vec<(String, PathBuf)> {
-    let parts = fs::read_dir(built::checkout().join("crates")).unwrap().map(|entry| entry.unwrap().path());
-    let named = |folder: PathBuf| (format!("tumult-{}", folder.file_name().unwrap().display()), folder);
-    let others = ["tumult-macros", "tumult-marks", "tumult-check", "tumult-protocols", "tumult-sim"].map(at_top_level);
-    parts.filter(|path| path.is_dir()).map(named).chain(others).collect()
+    let parts = "base executables interpose journal kernel linux protocols runner runtime scenario".split(' ');
+    let part = |name: &str| (format!("tumult-{name}"), built::checkout().join("crates").join(name));
+    let others = ["tumult-macros", "tumult-marks", "tumult-check", "tumult-sim"].map(at_top_level);
+    parts.map(part).chain(others).collect()
 }
 
 fn at_top_level(name: &str) -> (String, PathBuf) {
@@ -145,7 +145,8 @@ fn at_top_level(name: &str) -> (String, PathBuf) {
 /// Creates the packages as `cargo publish` does, and returns a folder with the contents of each.
 fn packages(folder: &Path) -> PathBuf {
     let mut all = libraries();
-    all.extend(["cargo-tumult", "tumult-query", "tumult-otlp", "tumult-host", "tumult-servers"].map(at_top_level));
+    all.extend(["cargo-tumult", "tumult-query", "tumult-otlp", "tumult-servers"].map(at_top_level));
+    all.push(("tumult-simulator".to_owned(), built::checkout().join("crates/tumult-simulator")));
     let mut cargo = built::command("cargo", built::checkout());
     cargo.args(["package", "--quiet", "--no-verify", "--allow-dirty"]);
     cargo.args(all.iter().flat_map(|(name, _)| ["-p", name]));

@@ -10,7 +10,7 @@ fn main() {
     if env::var("OPT_LEVEL").is_ok_and(|level| level == "0") {
         println!("cargo::rustc-cfg=unoptimised");
     }
-    if env::var_os("CARGO_FEATURE_HOST").is_some() && defines_libc() {
+    if env::var_os("CARGO_FEATURE_SIMULATED_LIBC").is_some() && defines_libc() {
         println!("cargo::rustc-cfg=answers_libc");
         println!("cargo::metadata=answers_libc=true");
     }

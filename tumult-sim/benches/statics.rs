@@ -1,4 +1,4 @@
-//! Measures the cost of own statics. `cargo bench -p tumult-sim --features hosting --bench statics [WORD]` prints each
+//! Measures the cost of own statics. `cargo bench -p tumult-sim --features programs --bench statics [WORD]` prints each
 //! workload, or those with this word, with shared statics, with own statics, their difference and their ratio. Larger test
 //! programs cost more.
 #![expect(clippy::disallowed_methods, reason = "measures unmodified programs with the machine's clock")]

@@ -94,10 +94,10 @@
 //!
 //! | feature | effect |
 //! |---|---|
-//! | `host` (default) | on Linux with glibc, simulates libc's time and entropy: `Instant::now()`, `rand`, `HashMap` |
-//! | `hosting` | runs unmodified programs: [`process::program`] |
-//! | `executables` | includes `hosting`, and runs Linux executables: `process::command` |
-//! | `tokio` | includes `hosting`, adds `process::tokio`, and implements tokio's I/O traits for streams |
+//! | `simulated-libc` (default) | on Linux with glibc, simulates libc's time and entropy: `Instant::now()`, `rand`, `HashMap` |
+//! | `programs` | runs unmodified programs: [`process::program`] |
+//! | `executables` | includes `programs`, and runs Linux executables: `process::command` |
+//! | `tokio` | includes `programs`, adds `process::tokio`, and implements tokio's I/O traits for streams |
 //! | `futures-io` | implements the I/O traits of futures-io for streams |
 //! | `check` | records histories of clients, and checks them for linearizability and transaction isolation |
 //! | `proptest` | draws workloads from proptest strategies |

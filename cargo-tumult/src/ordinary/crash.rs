@@ -7,7 +7,7 @@ use clap::Args;
 use serde::Serialize;
 
 use super::Machine;
-use super::host::{Host, Request};
+use super::request::{Launcher, Request};
 use crate::args::{at_least_one, time};
 use crate::companion::Simulator;
 use crate::error::Error;
@@ -17,9 +17,9 @@ use crate::workspace;
 
 /// The default number of states at each crash point.
 const STATES: u32 = 16;
-/// The exit status if the search could not begin, also that of the host.
+/// The exit status if the search could not begin, also that of the simulator.
 const NO_SEARCH: u8 = 2;
-/// The exit status if `--time` has ended the search without a finding, and that of the host.
+/// The exit status if `--time` has ended the search without a finding, and that of the simulator.
 const INCOMPLETE: u8 = 3;
 const INCOMPLETE_IN_HOST: i32 = 4;
 
@@ -62,7 +62,7 @@ pub(crate) struct Crash {
     machine: Machine,
 }
 
-/// The part of a request that describes the search. tumult-host documents the fields.
+/// The part of a request that describes the search. tumult-simulator documents the fields.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Search {
     setup: Option<String>,
@@ -84,7 +84,7 @@ impl Search {
     }
 }
 
-/// Runs the search. The host prints the result.
+/// Runs the search. The simulator prints the result.
 pub(crate) fn crash(args: &Crash) -> ExitCode {
     search(args).unwrap_or_else(|error| {
         say(format_args!("error: {error}"));
@@ -109,7 +109,7 @@ fn search(args: &Crash) -> Result<ExitCode, Error> {
     for (name, value) in [("TUMULT_DISK", &args.disk), ("TUMULT_TIME_BUDGET", &args.time), ("TUMULT_JOBS", &jobs)] {
         variables.extend(value.as_ref().map(|value| (name, PathBuf::from(value))));
     }
-    let status = Host::find(&variables)?.command(&request)?.status().map_err(|e| Simulator::not_started(&e))?;
+    let status = Launcher::find(&variables)?.command(&request)?.status().map_err(|e| Simulator::not_started(&e))?;
     match status.code() {
         Some(code @ 0..=2) => Ok(ExitCode::from(code as u8)),
         Some(INCOMPLETE_IN_HOST) => Ok(ExitCode::from(INCOMPLETE)),

@@ -1,8 +1,8 @@
 //! `cargo tumult test` and `cargo tumult exec`: run tests and programs that know nothing of tumult in the simulation.
 //!
 //! The `suite` builds `binaries` and `doctests`, finds their tests by `listing`, and adds the stored `settings`. `schedule` starts one
-//! process of the `host` for each test, which runs its seeds and writes its result. `display` shows the progress, and `results`
-//! formats the table. `crash` searches the crash points of a program.
+//! process of the simulator for the `request` of each test, which runs its seeds and writes its result. `display` shows
+//! the progress, and `results` formats the table. `crash` searches the crash points of a program.
 //!
 //! *Must never* report success if no test has run in the simulation.
 
@@ -11,10 +11,10 @@ mod binaries;
 mod crash;
 mod display;
 mod doctests;
-mod host;
 mod kinds;
 mod libraries;
 mod listing;
+mod request;
 mod results;
 mod schedule;
 mod settings;
@@ -45,8 +45,8 @@ pub(crate) use args::{Build, Exec, Machine, Test};
 pub(crate) use binaries::describe;
 pub(crate) use crash::{Crash, crash};
 use display::Display;
-pub(crate) use host::PROGRAMS;
-use host::{Host, Request};
+pub(crate) use request::PROGRAMS;
+use request::{Launcher, Request};
 pub(crate) use results::{nothing_simulated, table};
 use schedule::Schedule;
 use suite::Suite;
@@ -126,11 +126,11 @@ pub(crate) fn exec(args: &Exec) -> Result<ExitCode, Error> {
     request.apply(&args.search);
     let out = workspace::artifacts_of_files();
     let variables = args.search.variables(args.search.jobs()?, out.clone());
-    let host = Host::find(&variables)?;
+    let launcher = Launcher::find(&variables)?;
     let (since, begun) = (Since::now(&out)?, Instant::now());
     let format = args.search.message_format;
     let has_passed =
-        host.run(&request, if format == Format::Json { std::io::stderr().into() } else { Stdio::inherit() })?;
+        launcher.run(&request, if format == Format::Json { std::io::stderr().into() } else { Stdio::inherit() })?;
     if args.search.seed.is_some() && format == Format::Human {
         // Standard output contains only that of the program.
         return Ok(if has_passed { ExitCode::SUCCESS } else { ExitCode::FAILURE });
@@ -157,7 +157,7 @@ pub(crate) fn replay(
     if request.name != token.path {
         return Err(Error::new("replay: the token belongs to another command line; copy the options from its report"));
     }
-    Host::find(variables)?.run(&request, Stdio::inherit())
+    Launcher::find(variables)?.run(&request, Stdio::inherit())
 }
 
 /// Builds the test of a token, and returns its request.

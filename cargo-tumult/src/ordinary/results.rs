@@ -2,9 +2,9 @@
 
 use tumult_runner::search::census::{Finding, Tally};
 
-use super::host::Request;
 use super::kinds::Kind;
 use super::listing::is_group;
+use super::request::Request;
 use crate::error::Error;
 use crate::human::count;
 use crate::record::{Record, total};

@@ -7,7 +7,7 @@ use tumult_runner::search::Status;
 
 use super::args::Test;
 use super::display::Display;
-use super::host::{Host, Request};
+use super::request::{Launcher, Request};
 use crate::error::Error;
 use crate::record::Record;
 use crate::summaries::{self, Since};
@@ -37,14 +37,14 @@ impl Schedule<'_> {
         let jobs = self.args.search.jobs()?;
         // With few tests, the seeds of each run in parallel.
         let variables = self.args.search.variables(jobs.div_ceil(requests.len()), self.out.to_owned());
-        let (host, since) = (Host::find(&variables)?, Since::now(self.out)?);
+        let (launcher, since) = (Launcher::find(&variables)?, Since::now(self.out)?);
         let (next, is_stopped) = (AtomicUsize::new(0), AtomicBool::new(false));
         let worker = || {
             let mut results = vec![];
             while !is_stopped.load(Ordering::Relaxed)
                 && let Some(request) = requests.get(next.fetch_add(1, Ordering::Relaxed))
             {
-                let result = self.run_one(&host, request, since);
+                let result = self.run_one(&launcher, request, since);
                 let stops = result
                     .as_ref()
                     .map_or(true, |it| self.args.fail_fast && it.as_ref().is_some_and(Record::is_failed));
@@ -68,8 +68,8 @@ impl Schedule<'_> {
     }
 
     /// Runs a test, and shows its result.
-    fn run_one(&self, host: &Host<'_>, request: &Request, since: Since) -> Result<Option<Record>, Error> {
-        let run = || host.run_quietly(request, &|line| self.display.progress(line));
+    fn run_one(&self, launcher: &Launcher<'_>, request: &Request, since: Since) -> Result<Option<Record>, Error> {
+        let run = || launcher.run_quietly(request, &|line| self.display.progress(line));
         let Some((has_passed, output)) = self.display.during(&request.name, run)? else {
             return Ok(None);
         };

@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use tumult_runner::search::census::{Finding, Tally};
 
 use super::args::{Build, Machine, Shown, Test};
-use super::host::Request;
 use super::kinds::Kind;
 use super::listing::{self, Listed};
+use super::request::Request;
 use super::settings::Settings;
 use super::{binaries, doctests};
 use crate::error::Error;

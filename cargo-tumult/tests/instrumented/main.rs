@@ -24,7 +24,7 @@ fn simulation_tests_use_the_accesses_and_the_edges() {
     let library = checkout.join("tumult-sim");
     let manifest = format!(
         "[package]\nname = 'vault'\nedition = '2024'\n[workspace]\n[profile.dev]\ndebug = false\n[dependencies]\n\
-         tumult-sim = {{ path = '{}', features = ['hosting'] }}\n",
+         tumult-sim = {{ path = '{}', features = ['programs'] }}\n",
         library.display()
     );
     fs::create_dir_all(package.join("src")).unwrap();

@@ -147,5 +147,5 @@ fn values_of_variables_are_in_no_command_line() {
     user.run("SECRET=swordfish cargo tumult exec --seed 1 --env SECRET printenv SECRET").has(0, &["swordfish"]);
     let running = Running::start(&user, ENDLESS);
     let lines: String = running.1.iter().flat_map(|it| fs::read_to_string(format!("/proc/{it}/cmdline"))).collect();
-    assert!(lines.contains("--as-host") && !lines.contains("swordfish"), "{lines}");
+    assert!(lines.contains("--as-simulator") && !lines.contains("swordfish"), "{lines}");
 }

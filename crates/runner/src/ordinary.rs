@@ -11,7 +11,7 @@ use tumult_scenario::linux;
 use tumult_scenario::process::{OrdinaryFault, OrdinaryMachine, program};
 use tumult_scenario::sim::Sim;
 
-const UNAVAILABLE: &str = "its simulation needs 64-bit Linux with glibc, and the feature `hosting` of tumult-sim";
+const UNAVAILABLE: &str = "its simulation needs 64-bit Linux with glibc, and the feature `programs` of tumult-sim";
 
 /// The reason why one run of a test has failed without a panic.
 pub struct Failed(String);

@@ -7,12 +7,12 @@ pub mod fault;
 #[cfg(feature = "check")]
 pub mod history;
 pub mod invariant;
-#[cfg(not(all(answers_libc, feature = "hosting")))]
+#[cfg(not(all(answers_libc, feature = "programs")))]
 #[path = "no_linux.rs"]
 pub mod linux;
 pub mod process;
 pub mod sim;
 
-#[cfg(all(answers_libc, feature = "hosting"))]
+#[cfg(all(answers_libc, feature = "programs"))]
 pub use tumult_linux as linux;
 pub use tumult_marks::{buggify, reachable, sometimes, unreachable};

@@ -14,7 +14,7 @@ pub const IS_AVAILABLE: bool = false;
 /// The message names the platforms that support unmodified programs.
 pub fn check() -> Result<(), Error> {
     let message = "host a program: unmodified programs need 64-bit Linux with glibc, linked dynamically and without a \
-                   sanitizer, and the feature `hosting` of tumult-sim; use a native process (an async closure) instead";
+                   sanitizer, and the feature `programs` of tumult-sim; use a native process (an async closure) instead";
     Err(Error::new(Kind::Config, message))
 }
 
@@ -150,7 +150,7 @@ mod tests {
         let payload = std::panic::catch_unwind(declare).unwrap_err();
         let message = payload.downcast_ref::<String>().unwrap();
         for word in
-            ["failed to host a program", "64-bit Linux with glibc", "linked dynamically", "sanitizer", "`hosting`"]
+            ["failed to host a program", "64-bit Linux with glibc", "linked dynamically", "sanitizer", "`programs`"]
         {
             assert!(message.contains(word), "`{word}` is missing in {message}");
         }

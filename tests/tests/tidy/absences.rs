@@ -45,7 +45,7 @@ const ABSENCES: &[Absence] = &[
     Absence {
         invariant: 7,
         words: &["unsafe"],
-        within: &[SIM, "tumult-macros/", "models/", "invariants/", "failure_modes/", "cargo-tumult/src/"],
+        within: &[SIM, "tumult-macros/", "invariants/", "failure_modes/", "cargo-tumult/src/"],
         except: &[
             "crates/base/src/cache.rs",
             "crates/runtime/src/runtime/",
@@ -58,7 +58,7 @@ const ABSENCES: &[Absence] = &[
             "crates/runtime/src/time/timeout.rs",
         ],
     },
-    Absence { invariant: 16, words: &["waker().clone()"], within: &[SIM], except: &[] },
+    Absence { invariant: 16, words: &["waker().clone()"], within: &[SIM], except: &["crates/models/"] },
 ];
 
 /// Returns every forbidden word with its place.
@@ -112,9 +112,9 @@ mod tests {
 
     #[test]
     fn unsafe_code_outside_the_listed_modules_is_reported() {
-        assert_eq!(planted("models/src/a.rs", "fn f() { unsafe { g() } }"), 1);
+        assert_eq!(planted("crates/models/src/a.rs", "fn f() { unsafe { g() } }"), 1);
         assert_eq!(planted("crates/runtime/src/runtime/run.rs", "fn f() { unsafe { g() } }"), 0);
-        assert_eq!(planted("models/src/a.rs", "#[cfg(test)]\nmod tests { fn f() { unsafe { g() } } }"), 0);
+        assert_eq!(planted("crates/models/src/a.rs", "#[cfg(test)]\nmod tests { fn f() { unsafe { g() } } }"), 0);
     }
 
     #[test]

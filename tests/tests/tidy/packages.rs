@@ -35,7 +35,7 @@ pub(crate) const OTHERS: &[&[&str]] = &[
         "tumult-debugger-tests",
         "tumult-server-tests",
     ],
-    &["tumult-query", "tumult-otlp", "tumult-host"],
+    &["tumult-query", "tumult-otlp", "tumult-simulator"],
     &["cargo-tumult"],
 ];
 
@@ -156,8 +156,8 @@ mod tests {
     #[test]
     fn settings_that_are_not_inherited_are_reported() {
         let found = inherited(&planted("tumult-sim", "version = \"1.0.0\"\nedition.workspace = true"));
-        assert!(found.iter().any(|f| f.contains("tumult-sim") && f.contains("`version.")));
-        assert!(!found.iter().any(|f| f.contains("tumult-sim") && f.contains("`edition.")));
-        assert!(found.iter().any(|f| f.contains("tumult-sim") && f.contains("[lints]")));
+        assert!(found.iter().any(|f| f.contains("tumult-sim:") && f.contains("`version.")));
+        assert!(!found.iter().any(|f| f.contains("tumult-sim:") && f.contains("`edition.")));
+        assert!(found.iter().any(|f| f.contains("tumult-sim:") && f.contains("[lints]")));
     }
 }

@@ -108,7 +108,7 @@ pub fn check_each(answers: &[(&'static CStr, *const c_void)]) -> Result<(), Erro
                 Kind::Config,
                 format!(
                     "override libc's `{name}`: this program uses another definition of it; link tumult-sim into the \
-                     test executable itself (no `prefer-dynamic`, no sanitizer), or disable its feature `host`, which \
+                     test executable itself (no `prefer-dynamic`, no sanitizer), or disable its feature `simulated-libc`, which \
                      leaves clocks and entropy in libc real"
                 ),
             ));

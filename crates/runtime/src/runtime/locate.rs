@@ -289,8 +289,9 @@ const FOLDER: &str = env!("CARGO_MANIFEST_DIR");
 const CRATES: [&str; 9] =
     ["base", "executables", "interpose", "journal", "kernel", "linux", "runner", "runtime", "scenario"];
 
-/// The packages with the clients of experiment files and of ready workloads.
-const OWN_CLIENTS: [&str; 2] = ["tumult-host", "tumult-servers"];
+/// The packages with the clients of experiment files and of ready workloads. Their folders have these full names, so
+/// that relative paths tell them from those of a user's packages.
+const OWN_CLIENTS: [&str; 2] = ["tumult-simulator", "tumult-servers"];
 
 /// Parts of the paths of std, of packages from a registry, and of libc.
 const LIBRARIES: [&str; 9] = [
@@ -415,11 +416,11 @@ mod tests {
     #[test]
     fn own_clients_are_recognized_in_a_checkout_and_in_a_registry() {
         let registry = "/c/registry/src/index/tumult-servers-0.1.0/src/workloads/driver.rs";
-        for own in ["tumult-host/src/experiment_file/declare.rs:87", "/w/tumult-servers/src/etcd.rs", registry] {
+        for own in ["tumult-simulator/src/experiment_file/declare.rs:87", "/w/tumult-servers/src/etcd.rs", registry] {
             assert!(is_own_client(own), "{own}");
             assert!(!locator("/w", Path::new("/w")).is_program(&StackFrame::new("f", own, 1)), "{own}");
         }
-        for other in ["src/main.rs", "tumult-servers/tests/etcd.rs", "tumult-host-tests/src/lib.rs", ""] {
+        for other in ["src/main.rs", "tumult-servers/tests/etcd.rs", "tumult-simulator-tests/src/lib.rs", ""] {
             assert!(!is_own_client(other), "{other}");
         }
     }

@@ -35,7 +35,7 @@ use tumult_runtime::runtime::BoxFuture;
 /// assert_eq!(STARTS.load(Ordering::Relaxed), 0);
 /// ```
 ///
-/// Requires the feature `hosting`, on Linux with glibc. Otherwise the declaration of the process panics with an
+/// Requires the feature `programs`, on Linux with glibc. Otherwise the declaration of the process panics with an
 /// explanation.
 pub const fn program<F, T>(main: F) -> Program<F>
 where

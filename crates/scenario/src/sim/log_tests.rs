@@ -228,7 +228,7 @@ fn subscriber_of_another_thread_does_not_change_the_run() {
 }
 
 /// An unmodified program with two threads that share a lock, sleep, and log.
-#[cfg(all(answers_libc, feature = "hosting"))]
+#[cfg(all(answers_libc, feature = "programs"))]
 #[expect(clippy::disallowed_methods, reason = "an unmodified program")]
 fn hosts(sim: &mut Sim) {
     let body = || {
@@ -253,7 +253,7 @@ fn hosts(sim: &mut Sim) {
     sim.client("hosted", crate::process::program(body));
 }
 
-#[cfg(all(answers_libc, feature = "hosting"))]
+#[cfg(all(answers_libc, feature = "programs"))]
 #[test]
 fn log_events_of_all_threads_of_unmodified_programs_are_recorded() {
     let run = |log: Option<&str>, record| {

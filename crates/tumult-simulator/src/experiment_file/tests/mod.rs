@@ -62,7 +62,7 @@ fn read(name: &str, bytes: impl AsRef<[u8]>) -> Result<Definition, String> {
 }
 
 fn in_repository(path: &str) -> std::path::PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().join(path)
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(path)
 }
 
 #[test]

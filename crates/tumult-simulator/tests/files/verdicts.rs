@@ -94,7 +94,7 @@ fn variable_for_crash_points_and_two_files_with_one_title_are_refused() {
     assert!(ran.code == 2 && ran.report.contains("write `crash_states` there"), "{}", ran.report);
     for (title, code) in [("The Store!", 2), ("another store", 0)] {
         fs::write(ran.folder.join("b.toml"), changed(&experiment("", ""), "the store", title)).unwrap();
-        let mut check = Command::new(env!("CARGO_BIN_EXE_cargo-tumult-host"));
+        let mut check = Command::new(env!("CARGO_BIN_EXE_cargo-tumult-simulator"));
         let output = check.args(["check", "a.toml", "b.toml"]).current_dir(&ran.folder).output().unwrap();
         assert_eq!(output.status.code(), Some(code), "{output:?}");
     }

@@ -1,4 +1,4 @@
-//! Asks tumult-host to run one test or program.
+//! Asks tumult-simulator to run one test or program.
 
 use std::io::{self, BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
@@ -20,10 +20,10 @@ use crate::text::shell_words;
 
 /// The package of all programs, in tokens and in the folder of artifacts.
 pub(crate) const PROGRAMS: &str = "executed-programs";
-/// The exit status with which the host asks for an instrumented build.
+/// The exit status with which the simulator asks for an instrumented build.
 const NEEDS_INSTRUMENTATION: i32 = 3;
 
-/// A test or a program, with its machine. tumult-host documents the fields.
+/// A test or a program, with its machine. tumult-simulator documents the fields.
 #[derive(Clone, Debug, Default, Serialize)]
 #[expect(clippy::struct_excessive_bools, reason = "each is an option of the command")]
 pub(super) struct Request {
@@ -185,14 +185,14 @@ fn folder(option: &str) -> Result<PathBuf, Error> {
     path.map_err(|e| Error::new(format!("use `--folder {option}`: {e}; name an existing folder")))
 }
 
-/// The executable of the host, and the variables that configure its searches.
+/// The executable of the simulator, and the variables that configure its searches.
 #[derive(Debug)]
-pub(super) struct Host<'a> {
+pub(super) struct Launcher<'a> {
     simulator: Simulator,
     variables: &'a [(&'a str, PathBuf)],
 }
 
-impl<'a> Host<'a> {
+impl<'a> Launcher<'a> {
     pub(super) fn find(variables: &'a [(&'a str, PathBuf)]) -> Result<Self, Error> {
         Ok(Self { simulator: Simulator::find()?, variables })
     }

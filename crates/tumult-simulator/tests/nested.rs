@@ -1,4 +1,4 @@
-//! Tests that are simulations themselves. A package with them would build the library again, so the host runs those below.
+//! Tests that are simulations themselves. A package with them would build the library again, so the simulator runs those below.
 
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
@@ -9,7 +9,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 use tumult_sim::Sim;
 
-const HOST: &str = env!("CARGO_BIN_EXE_cargo-tumult-host");
+const SIMULATOR: &str = env!("CARGO_BIN_EXE_cargo-tumult-simulator");
 const DEFECT: &str = "TUMULT_TEST_DEFECT";
 
 #[tumult_sim::test(seeds = 3)]
@@ -33,21 +33,23 @@ fn simulations_run_as_usual() {
     {
         for is_broken in [false, true] {
             let request = json!({
-                "version": env!("CARGO_PKG_VERSION"), "package": "tumult-host", "options": "", "directory": "/usr",
+                "version": env!("CARGO_PKG_VERSION"), "package": "tumult-simulator", "options": "", "directory": "/usr",
                 "name": format!("nested::{name}"), "name_in_harness": name,
                 "program": std::env::current_exe().unwrap(), "arguments": ["--exact", name],
                 "variables": if is_broken { json!([[DEFECT, "1"]]) } else { json!([]) }, "folders": [], "faults": [],
                 "timeout": { "secs": 60, "nanos": 0 }, "is_test": true, "runs_natively": true,
             });
-            let mut host = Command::new(HOST);
-            host.args(["ordinary", &request.to_string()]).env_clear().env("TUMULT_OUT", &out);
-            let output = host.env("TUMULT_EXPLAIN", "off").output().unwrap();
+            let mut simulator = Command::new(SIMULATOR);
+            simulator.args(["ordinary", &request.to_string()]).env_clear().env("TUMULT_OUT", &out);
+            let output = simulator.env("TUMULT_EXPLAIN", "off").output().unwrap();
             assert_eq!(output.status.code(), Some(is_broken.into()), "{}", String::from_utf8_lossy(&output.stderr));
-            let summary: Value =
-                fs::read_to_string(out.join(format!("tumult-host/{folder}/summary.json"))).unwrap().parse().unwrap();
+            let summary: Value = fs::read_to_string(out.join(format!("tumult-simulator/{folder}/summary.json")))
+                .unwrap()
+                .parse()
+                .unwrap();
             assert_eq!(summary["report"].as_str().is_some_and(|report| report.contains("planted")), is_broken);
             assert!(is_broken || summary["seeds"] == seeds, "{summary}");
         }
     }
-    assert!(!out.join("tumult-host/nested-with_attribute").exists(), "each test has one result");
+    assert!(!out.join("tumult-simulator/nested-with_attribute").exists(), "each test has one result");
 }

@@ -82,11 +82,11 @@ impl Request {
     }
 
     pub(super) fn parse(json: &str) -> Result<Self, String> {
-        const FIX: &str = "install the same version of cargo-tumult and tumult-host";
+        const FIX: &str = "install the same version of cargo-tumult and tumult-simulator";
         let request: Self = serde_json::from_str(json).map_err(|error| format!("invalid request: {error}; {FIX}"))?;
         match (&request.version, env!("CARGO_PKG_VERSION")) {
             (theirs, ours) if theirs == ours => Ok(request),
-            (theirs, ours) => Err(format!("cargo-tumult {theirs} cannot use tumult-host {ours}; {FIX}")),
+            (theirs, ours) => Err(format!("cargo-tumult {theirs} cannot use tumult-simulator {ours}; {FIX}")),
         }
     }
 

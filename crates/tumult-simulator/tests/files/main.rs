@@ -45,7 +45,7 @@ fn run(name: &str, text: impl AsRef<[u8]>, variables: &[(&str, &str)]) -> Ran {
     let _ = fs::remove_dir_all(&folder);
     fs::create_dir_all(&folder).unwrap();
     fs::write(folder.join(name), text).unwrap();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_cargo-tumult-host"));
+    let mut command = Command::new(env!("CARGO_BIN_EXE_cargo-tumult-simulator"));
     command.args(["run", name]).current_dir(&folder).env("TUMULT_OUT", "out").env("TUMULT_EXPLAIN", "off");
     let output = command.env_remove("TUMULT_SEEDS").envs(variables.iter().copied()).output().unwrap();
     Ran { code: output.status.code().unwrap(), report: String::from_utf8(output.stderr).unwrap(), folder }
@@ -196,7 +196,7 @@ fn invalid_file_runs_nothing() {
 #[test]
 #[ignore = "takes minutes; the long step `experiment-examples` runs it"]
 fn examples_hold() {
-    let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/experiments");
+    let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/experiments");
     for name in ["broker-loss.toon", "chaos-campaign.toml"] {
         let variables = [("TUMULT_SEEDS", "1"), ("TUMULT_CHECK", "off")];
         let journal = run(name, fs::read(examples.join(name)).unwrap(), &variables).journal(0);

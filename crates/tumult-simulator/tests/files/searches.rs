@@ -158,13 +158,13 @@ fn settings_of_links_and_disks_delay_the_answers() {
 #[test]
 #[ignore = "needs PostgreSQL and etcd, and takes minutes"]
 fn examples_find_their_anomalies_and_their_controls_pass() {
-    let postgres = include_str!("../../../examples/experiments/postgres-write-skew.toml");
-    let etcd = include_str!("../../../examples/experiments/etcd-stale-reads.toml");
-    let redis = include_str!("../../../examples/experiments/redis-sentinel-losses.toml");
+    let postgres = include_str!("../../../../examples/experiments/postgres-write-skew.toml");
+    let etcd = include_str!("../../../../examples/experiments/etcd-stale-reads.toml");
+    let redis = include_str!("../../../../examples/experiments/redis-sentinel-losses.toml");
     run("postgres.toml", postgres, &[]).assert_fails_with(&["G2-item"]);
     run("etcd.toml", etcd, &[]).assert_fails_with(&["linearizable"]);
     run("sentinel.toml", redis, &[]).assert_fails_with(&["lost-element"]);
-    let first_start = include_str!("../../../examples/experiments/etcd-first-start.toml");
+    let first_start = include_str!("../../../../examples/experiments/etcd-first-start.toml");
     run("first.toml", first_start, &[]).assert_fails_with(&["db is not ready after 60s", "nothing is lost"]);
     let later = run("later.toml", changed(first_start, "servers = ", "crash_first_start = false\nservers = "), &[]);
     assert_eq!(later.code, 0, "{}", later.report);

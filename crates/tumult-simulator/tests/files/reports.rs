@@ -57,7 +57,7 @@ fn server_that_answers_no_client_shows_its_output_and_its_threads() {
     let page = fs::read_to_string(found.folder.join(found.line("OPEN"))).unwrap();
     assert!(
         page.contains("spawns `main`")
-            && !["host/src", "scenario/src", "linux/src"].iter().any(|own| page.contains(own))
+            && !["simulator/src", "scenario/src", "linux/src"].iter().any(|own| page.contains(own))
     );
 }
 

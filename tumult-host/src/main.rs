@@ -1,5 +1,0 @@
-//! The host as a separate command, for a `cargo tumult` that does not contain it.
-
-fn main() -> std::process::ExitCode {
-    tumult_host::run(&std::env::args_os().skip(1).collect::<Vec<_>>())
-}
