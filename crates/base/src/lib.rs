@@ -17,7 +17,6 @@ mod names;
 mod probability;
 mod seed;
 mod signal;
-pub mod sort;
 mod time;
 mod traffic;
 mod variation;

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use super::recoveries::last_number;
 use super::store::{self, JOURNAL};
 use super::{Journal, RunRecord, atomic_file};
-use tumult_base::{Error, Kind, sort};
+use tumult_base::{Error, Kind};
 
 /// Name of the folder that contains the runs of a test.
 pub(super) const RUNS: &str = "runs";
@@ -59,7 +59,7 @@ pub fn history(out: &Path) -> History {
             Err(error) => all.skipped.push(error),
         }
     }
-    sort::by(&mut all.runs, |a, b| (a.run.started_at, &a.folder).cmp(&(b.run.started_at, &b.folder)));
+    all.runs.sort_by(|a, b| (a.run.started_at, &a.folder).cmp(&(b.run.started_at, &b.folder)));
     all
 }
 
@@ -113,7 +113,7 @@ pub(super) fn numbered_runs(runs: &Path) -> Vec<(u64, PathBuf)> {
     let entries = fs::read_dir(runs).into_iter().flatten().filter_map(Result::ok);
     let mut all: Vec<_> =
         entries.filter_map(|entry| Some((entry.file_name().to_str()?.parse().ok()?, entry.path()))).collect();
-    sort::ascending(&mut all);
+    all.sort_unstable();
     all
 }
 
@@ -146,7 +146,7 @@ fn folders(out: &Path) -> Vec<PathBuf> {
         }
         level = next;
     }
-    sort::ascending(&mut found);
+    found.sort_unstable();
     found
 }
 

@@ -9,7 +9,7 @@ use super::{
     ActionRecord, AnalysisRecord, BaselineRecord, DuringRecord, EstimateRecord, FaultRecord, HypothesisRecord,
     LifeRecord, Phase, PostRecord, ProbeSamples, Status, VerifyRecord,
 };
-use tumult_base::{Key, Seed, sort};
+use tumult_base::{Key, Seed};
 
 /// The complete results of an experiment.
 ///
@@ -153,7 +153,7 @@ impl Journal {
     /// Returns the regulatory frameworks of the journal, sorted and without duplicates.
     pub fn frameworks(&self) -> Vec<&str> {
         let mut names: Vec<&str> = self.regulatory.iter().map(|r| r.framework.as_str()).collect();
-        sort::ascending(&mut names);
+        names.sort_unstable();
         names.dedup();
         names
     }

@@ -13,7 +13,7 @@ use std::path::Path;
 use super::RunRecord;
 use super::history::{RUNS, numbered_runs};
 use super::{atomic_file, store};
-use tumult_base::{VecMap, sort};
+use tumult_base::VecMap;
 
 /// Name of the list within a `runs` folder.
 const LIST: &str = ".recoveries";
@@ -33,7 +33,7 @@ pub fn recoveries(out: &Path, target: Option<&str>) -> Vec<f64> {
             found.extend(lines.map(|((at, recovery), number)| (at, runs.clone(), number, recovery)));
         }
     }
-    sort::by(&mut found, |a, b| (a.0, &a.1, a.2).cmp(&(b.0, &b.1, b.2)));
+    found.sort_by(|a, b| (a.0, &a.1, a.2).cmp(&(b.0, &b.1, b.2)));
     found.into_iter().map(|(.., recovery)| recovery).collect()
 }
 

@@ -1,7 +1,6 @@
 //! Journal record of phase 5: the invariants that were checked during baseline, during and post.
 
 use serde::{Deserialize, Serialize};
-use tumult_base::sort;
 
 /// The results of the invariants.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -42,7 +41,7 @@ impl VerifyRecord {
     #[doc(hidden)]
     pub fn watching<'a>(invariants: impl IntoIterator<Item = &'a str>) -> Self {
         let mut ids: Vec<String> = invariants.into_iter().map(str::to_owned).collect();
-        sort::ascending(&mut ids);
+        ids.sort_unstable();
         ids.dedup();
         Self { invariants: ids, ..Self::default() }
     }

@@ -12,7 +12,7 @@ use super::known_stacks::KnownStacks;
 use super::process::Process;
 use super::programs::Programs;
 use super::thread::{Thread, simulated};
-use tumult_base::{ProcessId, Time, sort};
+use tumult_base::{ProcessId, Time};
 use tumult_interpose as interpose;
 use tumult_runtime::runtime::{self, Locator, ThreadRow};
 
@@ -73,7 +73,7 @@ impl Awaits {
         let mut known = BTreeMap::new();
         let is_alive = |task: &Task| task.process.upgrade().is_some_and(|process| process.is_alive());
         let mut tasks: Vec<_> = self.tasks.iter().filter(|(_, task)| is_alive(task)).collect();
-        sort::by_key(&mut tasks, |(_, task)| task.wait);
+        tasks.sort_by_key(|(_, task)| task.wait);
         let row = |((process, _), task): (&(ProcessId, usize), &Task)| {
             let place = known
                 .entry(Rc::as_ptr(&task.stack))

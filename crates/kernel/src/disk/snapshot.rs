@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use serde::{Deserialize, Serialize};
-use tumult_base::{Bytes, Time, sort};
+use tumult_base::{Bytes, Time};
 
 use super::content::Content;
 use super::error::Cause;
@@ -127,7 +127,7 @@ impl Memory {
         let is_below = |path: &str, point: &str| path.strip_prefix(point).is_some_and(|rest| rest.starts_with('/'));
         points.retain(|(point, _)| all.iter().any(|(path, _)| is_below(path, point)));
         all.append(&mut points);
-        sort::ascending(&mut all);
+        all.sort_unstable();
         let owners = all.iter().filter_map(|(path, id)| Some((path.as_str().into(), self.at(*id).owner?))).collect();
         let mut entries: Vec<(Box<str>, Saved)> = vec![];
         let mut first: Vec<(NodeId, Box<str>)> = vec![];

@@ -95,7 +95,7 @@ impl LogFilter {
         if directives.is_empty() {
             return Err("it is empty; expected a level, such as info, or info,my_crate=debug".into());
         }
-        tumult_base::sort::by_key(&mut directives, |(target, _)| std::cmp::Reverse(target.len()));
+        directives.sort_by_key(|(target, _)| std::cmp::Reverse(target.len()));
         Ok(Self { directives })
     }
 }

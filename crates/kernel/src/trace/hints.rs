@@ -94,7 +94,7 @@ impl Hints {
     /// are those of the processes, and `places` the lines of user code, by their numbers.
     pub fn describe(&self, names: &[String], places: &[String]) -> Vec<String> {
         let mut entries: Vec<&Entry> = self.0.iter().rev().collect();
-        tumult_base::sort::by_key(&mut entries, |entry| std::cmp::Reverse(entry.at));
+        entries.sort_by_key(|entry| std::cmp::Reverse(entry.at));
         entries.into_iter().map(|entry| entry.describe(names, places)).collect()
     }
 }

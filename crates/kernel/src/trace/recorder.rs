@@ -357,7 +357,7 @@ impl Recording {
     #[doc(hidden)]
     pub fn add_explanations(&mut self, texts: Vec<(u32, String)>) {
         self.explained.extend(texts);
-        tumult_base::sort::by_key(&mut self.explained, |(event, _)| *event);
+        self.explained.sort_by_key(|(event, _)| *event);
         self.explained.dedup_by_key(|(event, _)| *event);
     }
 

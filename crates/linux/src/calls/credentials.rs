@@ -111,7 +111,7 @@ pub(super) fn setgroups(me: &Thread, count: u32, from: Ptr<u32>) -> Result<(), E
         return Err(Errno(libc::EINVAL));
     }
     credentials.groups = from.read_slice(me, count as usize)?.into_owned();
-    tumult_base::sort::ascending(&mut credentials.groups);
+    credentials.groups.sort_unstable();
     Ok(())
 }
 

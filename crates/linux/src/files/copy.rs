@@ -4,7 +4,7 @@ use std::io;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
-use tumult_base::{Error, Kind, ProcessId, Time, sort};
+use tumult_base::{Error, Kind, ProcessId, Time};
 use tumult_kernel::disk::{Disk, Of, OpenOptions};
 use tumult_kernel::world::World;
 
@@ -47,7 +47,7 @@ fn copy(disk: &mut Disk, now: Time, path: &str, real: &Path) -> io::Result<()> {
         let entries = real.read_dir().and_then(|entries| entries.map(|entry| Ok(entry?.file_name())).collect());
         let mut names: Vec<_> = entries.map_err(|error| unreadable(&error))?;
         // The order decides the numbers of the files.
-        sort::ascending(&mut names);
+        names.sort_unstable();
         for name in names {
             copy(
                 disk,

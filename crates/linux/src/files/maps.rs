@@ -25,7 +25,7 @@ use libc::pid_t;
 use super::memory_file;
 use super::page_set::PageSet;
 use crate::errno::Errno;
-use tumult_base::{ProcessId, VecMap, sort};
+use tumult_base::{ProcessId, VecMap};
 use tumult_kernel::disk::{Action, At, Fd};
 use tumult_kernel::world::World;
 use tumult_runtime::runtime;
@@ -239,7 +239,7 @@ impl Maps {
         let changed = from / PAGE..to / PAGE + 1;
         let mut numbers = data_pages(&pages.real, changed.clone());
         numbers.extend(runtime::with(|w| w.disks.get_mut(self.process).data_pages(ino, changed)));
-        sort::ascending(&mut numbers);
+        numbers.sort_unstable();
         numbers.dedup();
         for number in numbers.into_iter().filter(|number| pages.filled.contains(*number)) {
             let start = number * PAGE;

@@ -16,7 +16,6 @@ use libc::pthread_attr_t;
 
 use super::handover;
 use super::switch::Context;
-use tumult_base::sort;
 use tumult_interpose::audit;
 
 /// Size of a guard in bytes: the largest possible page size of the architecture.
@@ -68,7 +67,7 @@ pub(super) fn requested(given: *const pthread_attr_t) -> Option<(usize, MaybeUni
 pub(super) fn sizes() -> Vec<usize> {
     let mut sizes: Vec<usize> =
         FREE.lock().unwrap_or_else(PoisonError::into_inner).iter().map(|stack| stack.len).collect();
-    sort::ascending(&mut sizes);
+    sizes.sort_unstable();
     sizes.dedup();
     sizes
 }

@@ -98,7 +98,7 @@ impl Threads {
         let all = self.visible();
         let shown = &all[all.len().saturating_sub(ROWS_MAX)..];
         let mut threads: Vec<ThreadId> = shown.iter().map(|step| step.thread).collect();
-        tumult_base::sort::ascending(&mut threads);
+        threads.sort_unstable();
         threads.dedup();
         let row = |step: &&Step| Row {
             lane: threads.partition_point(|thread| *thread < step.thread),

@@ -10,7 +10,7 @@ use super::starts::seed_of_run;
 use super::subject::Subject;
 use super::summary::Summary;
 use crate::report::{Details, PageData, RunData, RunView, page};
-use tumult_base::{Error, Seed, sort};
+use tumult_base::{Error, Seed};
 use tumult_journal::atomic_file;
 use tumult_scenario::sim::{RunOutcome, SimConfig, output_folder};
 
@@ -96,7 +96,7 @@ fn remove_oldest(folder: &Path, newest: &Path) {
         (path != newest).then_some((written, path))
     });
     let mut pages: Vec<_> = pages.collect();
-    sort::ascending(&mut pages);
+    pages.sort_unstable();
     let surplus = (pages.len() + 1).saturating_sub(KEPT);
     for (_, page) in &pages[..surplus] {
         for file in [PAGE, SHIVIZ, PERFETTO] {

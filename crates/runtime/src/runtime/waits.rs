@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 
 use super::failure::normalised;
 use super::{intern, is_own_client};
-use tumult_base::sort;
 
 /// Maximum number of different waits in the list.
 const WAITS_MAX: usize = 40;
@@ -71,7 +70,7 @@ pub fn describe_waits(tasks: &[TaskRow]) -> Vec<String> {
 /// has not finished, come first.
 pub(super) fn write_table(f: &mut dyn fmt::Write, tasks: &[TaskRow], first: Option<&str>) -> fmt::Result {
     let mut ordered: Vec<(usize, &TaskRow)> = tasks.iter().enumerate().collect();
-    sort::by_key(&mut ordered, |(n, task)| (Some(&*task.process) != first, *n));
+    ordered.sort_by_key(|(n, task)| (Some(&*task.process) != first, *n));
     let (mut waits, mut omitted): (Vec<(&TaskRow, usize)>, usize) = (vec![], 0);
     for (_, task) in ordered {
         match waits.iter().position(|(known, _)| known.waits_like(task)) {

@@ -9,7 +9,7 @@ use super::budget::{disabled_process, is_active, span, within};
 use super::replicas::Atlas;
 use super::style::Style;
 use super::{Between, FaultKind, Plan, PlannedFault, Profile, What, When};
-use tumult_base::{Error, Key, Kind, Probability, Stream, Time, saturating_secs, sort};
+use tumult_base::{Error, Key, Kind, Probability, Stream, Time, saturating_secs};
 
 /// Maximum number of faults in a plan. A profile that exceeds it has the wrong rate.
 const FAULTS_MAX: u64 = 10_000;
@@ -85,7 +85,7 @@ impl Profile {
             return Ok(plan);
         }
         let mut faults: Vec<PlannedFault> = upgrade.iter().chain(&plan).cloned().collect();
-        sort::by_key(&mut faults, |fault| span(fault).0);
+        faults.sort_by_key(|fault| span(fault).0);
         faults.try_into()
     }
 
@@ -227,8 +227,8 @@ impl FaultDraw<'_> {
     /// Splits the processes into two non-empty groups.
     pub(super) fn halves(&mut self, mut names: Vec<String>) -> Vec<Vec<String>> {
         let mut other = names.split_off(1 + self.stream.below(names.len() as u64 - 1) as usize);
-        sort::ascending(&mut names);
-        sort::ascending(&mut other);
+        names.sort_unstable();
+        other.sort_unstable();
         vec![names, other]
     }
 

@@ -8,7 +8,7 @@
 //! storage fault atlas does the same.)
 
 use super::{PlannedFault, What};
-use tumult_base::{Bytes, Key, Part, Zone, sort};
+use tumult_base::{Bytes, Key, Part, Zone};
 
 /// Processes whose disks store copies of the same data.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -67,7 +67,7 @@ impl Replicas {
             for class in classes(zone) {
                 let met = faults.iter().filter(|(_, _, other)| zone.meets_path(other) && self.has(other, zone, class));
                 let (ids, mut members): (Vec<&str>, Vec<&str>) = met.map(|(id, p, _)| (*id, *p)).unzip();
-                sort::ascending(&mut members);
+                members.sort_unstable();
                 members.dedup();
                 if members.len() > self.spare() {
                     return Some(format!(

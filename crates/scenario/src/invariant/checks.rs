@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::{InvariantInfo, Verdict};
-use tumult_base::{Time, sort};
+use tumult_base::Time;
 use tumult_runtime::runtime::Cause;
 
 /// The times at which an invariant must hold.
@@ -106,7 +106,7 @@ impl Checks {
     /// Returns the invariants that are checked, ordered by ID, without duplicates.
     pub(crate) fn checked(&self) -> Vec<&'static InvariantInfo> {
         let mut infos: Vec<_> = self.all.borrow().iter().map(|c| c.info).collect();
-        sort::by_key(&mut infos, |i| i.id);
+        infos.sort_by_key(|i| i.id);
         infos.dedup_by_key(|i| i.id);
         infos
     }

@@ -8,7 +8,6 @@ use tumult_marks::site::CATALOGUE;
 
 use super::foreign::{ForeignSite, are_same};
 use super::{Catalogue, SiteInfo, SiteKind};
-use tumult_base::sort;
 pub use tumult_kernel::sites::SiteCount;
 use tumult_kernel::sites::Sites;
 
@@ -135,7 +134,7 @@ impl Coverage {
             count,
             runs,
         }));
-        sort::by_key(&mut rows, |r| (r.site.name(), r.site.file(), r.site.line()));
+        rows.sort_by_key(|r| (r.site.name(), r.site.file(), r.site.line()));
         rows
     }
 

@@ -6,7 +6,6 @@ use std::hash::{Hash, Hasher};
 
 use super::Observed;
 use super::recovery::Window;
-use tumult_base::sort;
 use tumult_runtime::runtime::{Stuck, with};
 
 /// Replicas that must converge. Returned by [`Sim::replicas_converge`](crate::sim::Sim::replicas_converge); clones refer to
@@ -105,7 +104,7 @@ impl Logs {
     fn difference(&self, window: &Window) -> (Option<Stuck>, String) {
         let logs = self.concerned(window);
         let mut positions: Vec<u64> = logs.iter().flat_map(|log| &log.applied).map(|(at, _)| *at).collect();
-        sort::ascending(&mut positions);
+        positions.sort_unstable();
         positions.dedup();
         for at in positions {
             let mut there = logs.iter().filter_map(|log| Some((log, log.applied_at(at)?)));

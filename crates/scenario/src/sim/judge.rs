@@ -4,7 +4,7 @@
 use super::Sim;
 use crate::fault::{Outcome, PlannedFault, Quorum};
 use crate::invariant::{Requirement, Window};
-use tumult_base::{ProcessId, ProcessSet, Time, sort};
+use tumult_base::{ProcessId, ProcessSet, Time};
 use tumult_kernel::process::{Exit, State};
 use tumult_runtime::runtime::{Cause, Stuck};
 use tumult_runtime::task::{Stop, Until, run_until};
@@ -143,7 +143,7 @@ impl Sim {
         let concerned = world.processes.iter().filter(|(_, p)| open.window.concerns(&p.name));
         let mut busy: Vec<(u64, &str)> = concerned.map(|(p, cell)| (polls(p), &*cell.name)).collect();
         busy.retain(|(polls, _)| *polls > 0);
-        sort::by_key(&mut busy, |(polls, _)| std::cmp::Reverse(*polls));
+        busy.sort_by_key(|(polls, _)| std::cmp::Reverse(*polls));
         let (stuck, why) = (open.requirement.why)(&open.window);
         let how = stuck.unwrap_or(if busy.is_empty() { Stuck::Deadlock } else { Stuck::Livelock });
         let ended = match core {
@@ -208,7 +208,7 @@ impl Sim {
         let in_quorum = |name: &String| budget.quorums().iter().any(|quorum| quorum.members().contains(name));
         let others = self.processes().into_iter().map(|p| (p, self.name(p)));
         core.extend(others.filter(|(_, name)| !in_quorum(name)));
-        sort::ascending(&mut core);
+        core.sort_unstable();
         core.dedup();
         Ok(core)
     }

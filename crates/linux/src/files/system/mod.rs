@@ -20,7 +20,6 @@ use crate::objects::pipe::End;
 use crate::process::Process;
 use crate::streams::is_standard;
 use crate::thread::Thread;
-use tumult_base::sort;
 
 /// Nanoseconds in a clock tick, the unit of times in `/proc`: see `_SC_CLK_TCK`.
 const TICK_NS: i64 = 10_000_000;
@@ -206,7 +205,7 @@ fn named((name, node): (&str, Node)) -> (String, Node) {
 }
 
 fn sorted(mut entries: Vec<(String, Node)>) -> Vec<(String, Node)> {
-    sort::by(&mut entries, |a, b| a.0.cmp(&b.0));
+    entries.sort_by(|a, b| a.0.cmp(&b.0));
     entries.dedup_by(|a, b| a.0 == b.0);
     entries
 }

@@ -83,7 +83,7 @@ impl RunView<'_> {
     fn loss(&self, cycle: usize, r: &Record<'_>) -> (Vec<String>, String) {
         let mut lost: Vec<(usize, FileChange)> =
             self.recording.causes(cycle).filter_map(|event| Some((event, self.file_change(event)?))).collect();
-        tumult_base::sort::by_key(&mut lost, |(event, _)| *event);
+        lost.sort_by_key(|(event, _)| *event);
         let incarnation = self.events_of(r.a_high(), (0..cycle).rev()).take_while(|(_, r)| !is_change(r, &[STARTED]));
         let mut earlier: Vec<_> = incarnation.collect();
         let end = earlier.iter().find(|(_, r)| is_change(r, &[FINISHED, EXITED])).map(|(event, _)| *event);
@@ -105,7 +105,7 @@ impl RunView<'_> {
         let mut later: Vec<usize> = lost.iter().take(LOST_MAX).filter_map(|(_, file)| rename_of(file)).collect();
         later.extend([last_change, promises.last().copied(), promises.first().copied(), end].into_iter().flatten());
         later.retain(|event| lost.iter().all(|(other, _)| other != event));
-        tumult_base::sort::ascending(&mut later);
+        later.sort_unstable();
         later.dedup();
 
         let mut lines: Vec<String> = lost.iter().take(LOST_MAX).map(|(event, _)| self.row("lost", *event)).collect();

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::super::packet::Packet;
 use super::slice::{Slice, changes_disk};
 use super::{KILLED, RunView};
-use tumult_base::{VecMap, sort};
+use tumult_base::VecMap;
 use tumult_kernel::trace::Kind;
 use tumult_scenario::fault::Step;
 
@@ -50,7 +50,7 @@ impl RunView<'_> {
         }
         let is_shown = |fault: u64| groups.entries().binary_search_by_key(&fault, |((of, _), _)| *of).is_ok();
         let mut effects: Vec<(usize, usize)> = groups.entries().iter().map(|(_, group)| *group).collect();
-        sort::ascending(&mut effects);
+        effects.sort_unstable();
         let mut lines = VecMap::new();
         // The latest effects are the closest to the failure.
         for (first, count) in &effects[effects.len().saturating_sub(FAULT_LINES_MAX)..] {

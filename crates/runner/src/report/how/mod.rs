@@ -12,7 +12,7 @@ use super::packet::Packet;
 pub(crate) use crash::FileChange;
 use line::Line;
 use slice::{Slice, is_meaningful};
-use tumult_base::{collections::HashMap, sort};
+use tumult_base::collections::HashMap;
 use tumult_kernel::trace::Kind;
 use tumult_runtime::net::DropReason;
 use tumult_runtime::runtime::{Cause, Failure};
@@ -77,7 +77,7 @@ impl RunView<'_> {
         }
         let closes = |n: &usize| Packet::of(self.recording, *n).is_some_and(Packet::closes);
         chosen.extend(causes.iter().copied().filter(closes).take(CLOSED_MAX));
-        sort::ascending(&mut chosen);
+        chosen.sort_unstable();
         chosen.dedup();
         // Many effects of faults must not displace the failure itself.
         let most = LINES_MAX.max(chosen.len() + BRIEF);
@@ -98,7 +98,7 @@ impl RunView<'_> {
         let mut lines: Vec<Line> = chosen.into_iter().map(line).collect();
         lines.extend(self.logs_in_slice(&slice, logs_from..=end));
         lines.extend(caught);
-        sort::by_key(&mut lines, |line| (line.at, line.event));
+        lines.sort_by_key(|line| (line.at, line.event));
         How { lines: line::render(&merged(lines)), has_split_message }
     }
 
@@ -160,7 +160,7 @@ impl RunView<'_> {
             }
         }
         let mut roots: Vec<usize> = last.values().map(|n| *n as usize).collect();
-        sort::ascending(&mut roots);
+        roots.sort_unstable();
         roots.reverse();
         roots.truncate(BLOCKED_MAX);
         roots

@@ -19,7 +19,7 @@ use crate::search::padding::Padding;
 use crate::search::runner::Runner;
 use crate::search::seeds::Cases;
 use crate::search::shrink::ddmin;
-use tumult_base::{Key, Seed, Time, sort};
+use tumult_base::{Key, Seed, Time};
 use tumult_kernel::disk::{CrashMoment, CrashPoint};
 use tumult_runtime::runtime::Failure;
 use tumult_scenario::fault::{Condition, Plan, PlannedFault, What, When};
@@ -157,7 +157,7 @@ fn ordered_points(run: &mut RunOutcome) -> Vec<Point> {
         !points.is_empty(),
         "failed to search crash points: no process changes its disk while a fault can occur; use a workload that writes files"
     );
-    sort::by_key(&mut points, |point| (point.is_of_start_up, is_tried_late(&point.at)));
+    points.sort_by_key(|point| (point.is_of_start_up, is_tried_late(&point.at)));
     points
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::{Range, RangeInclusive};
 
-use tumult_base::{Stream, sort};
+use tumult_base::Stream;
 use tumult_kernel::disk::{PendingOperation, PendingParts};
 
 /// The lost parts of a state, as ascending ranges with gaps between them.
@@ -111,7 +111,7 @@ pub(super) fn by_operation(pending: &PendingParts, lost: &Lost) -> Vec<Vec<u32>>
 /// Returns the state that loses these ranges, which do not overlap.
 pub(super) fn merged(ranges: impl IntoIterator<Item = Range<u32>>) -> Lost {
     let mut ranges: Vec<_> = ranges.into_iter().filter(|range| !range.is_empty()).collect();
-    sort::by_key(&mut ranges, |range| range.start);
+    ranges.sort_by_key(|range| range.start);
     ranges.chunk_by(|a, b| a.end == b.start).map(|run| run[0].start..=run[run.len() - 1].end - 1).collect()
 }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::bounds::CompleteBounds;
-use tumult_base::{Time, VecMap, sort};
+use tumult_base::{Time, VecMap};
 use tumult_kernel::trace::{Kind, Recording};
 use tumult_scenario::fault::{Plan, PlannedFault, What, When};
 use tumult_scenario::sim::Roles;
@@ -74,7 +74,7 @@ pub(super) fn steps(recording: &Recording, roles: &Roles, bounds: &CompleteBound
     }
     let running = last.into_entries().into_iter().filter(|(process, _)| roles.running.contains(process));
     found.extend(running.map(|(p, at)| Step { at: at + Duration::from_nanos(1), what: Act::Crash(p) }));
-    sort::ascending(&mut found);
+    found.sort_unstable();
     found.dedup();
     found
 }

@@ -1,7 +1,7 @@
 //! Skips plans that differ from others only in which of several symmetric processes they affect.
 
 use super::step::Step;
-use tumult_base::{Time, sort};
+use tumult_base::Time;
 use tumult_kernel::trace::Kind;
 use tumult_scenario::sim::RunOutcome;
 
@@ -24,7 +24,7 @@ fn has_lesser(plan: &[Step], groups: &[Vec<u32>], named: &[u32], exchange: &mut 
     let Some(process) = named.get(exchange.len()) else {
         let other = |p: u32| named.iter().position(|n| *n == p).map_or(p, |at| exchange[at]);
         let mut exchanged: Vec<Step> = plan.iter().map(|step| step.map(other)).collect();
-        sort::ascending(&mut exchanged);
+        exchanged.sort_unstable();
         return exchanged[..] < *plan;
     };
     let group = groups.iter().find(|group| group.contains(process)).expect("only such processes are in the list");

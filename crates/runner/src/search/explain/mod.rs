@@ -23,7 +23,7 @@ use super::runner::Runner;
 use super::shrink::Shrunk;
 use super::threads::in_parallel;
 use super::time_limit::TimeLimit;
-use tumult_base::{Branch, sort};
+use tumult_base::Branch;
 use tumult_scenario::sim::SimConfig;
 
 pub(super) use near::Near;
@@ -71,7 +71,7 @@ impl Rerunner<'_> {
         let ends = ends.into_inner().expect("runs catch their panics");
         let with = |wanted: End| ends.iter().filter(move |(_, end)| *end == wanted).map(|(n, _)| *n);
         let mut held: Vec<usize> = with(End::Held).collect();
-        sort::ascending(&mut held);
+        held.sort_unstable();
         self.held.borrow_mut().extend(held.into_iter().map(|n| configs[n].clone()));
         Rate { failing: with(End::Same).count(), runs: ends.len() }
     }

@@ -10,7 +10,6 @@
 
 use std::time::Duration;
 
-use tumult_base::sort;
 use tumult_scenario::fault::{PlannedFault, What, When};
 
 /// Returns variants of `faults` in which two of them are merged into one that is no longer than `longest`. `names` are
@@ -52,14 +51,14 @@ fn as_one(one: &What<String>, other: &What<String>, names: &[String]) -> Vec<Wha
     let mut groups = vec![];
     for (side, more) in ones.iter().flat_map(|side| others.iter().map(move |more| (side, more))) {
         let mut side = [*side, *more].concat();
-        sort::ascending(&mut side);
+        side.sort_unstable();
         side.dedup();
         let rest: Vec<String> = names.iter().filter(|name| !side.contains(name)).cloned().collect();
         if !rest.is_empty() {
             groups.push(vec![side, rest]);
         }
     }
-    sort::ascending(&mut groups);
+    groups.sort_unstable();
     groups.dedup();
     groups.into_iter().map(What::Partition).chain([one.clone(), other.clone()]).collect()
 }

@@ -2,7 +2,7 @@
 
 use super::Shrinker;
 use super::ddmin::ddmin;
-use tumult_base::{Choices, Drawn, MessageName, SUSPENSION, Step, Time, collections::HashMap, sort};
+use tumult_base::{Choices, Drawn, MessageName, SUSPENSION, Step, Time, collections::HashMap};
 use tumult_kernel::trace::{Kind, Recording};
 use tumult_runtime::net::DropReason;
 
@@ -162,7 +162,7 @@ fn affected(recording: &Recording, names: &[String]) -> Vec<MessageName> {
             found.push((r.a, number));
         }
     }
-    sort::ascending(&mut found);
+    found.sort_unstable();
     found.dedup();
     let name = |index: u64| names.get(index as usize).cloned();
     let message = |(pair, number): (u64, u64)| {

@@ -24,7 +24,7 @@ use crate::search::shrink::ddmin;
 pub use list::{search_causes, why_not_started};
 use survey::{Loss, State, Subject, Survey};
 use tried::Tried;
-use tumult_base::{Probability, Time, sort};
+use tumult_base::{Probability, Time};
 use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::fault::{Plan, What};
 use tumult_scenario::sim::{SearchOptions, SimConfig, SourceLines};
@@ -204,7 +204,7 @@ impl CauseSearch<'_> {
             let states = self.extent.add_point((n, point), self.limit, survey.config.seed);
             all.extend(states.into_iter().map(|lost| (n, lost)));
         }
-        sort::by_key(&mut all, |(point, _)| is_tried_late(&survey.points[*point]));
+        all.sort_by_key(|(point, _)| is_tried_late(&survey.points[*point]));
         all.into()
     }
 

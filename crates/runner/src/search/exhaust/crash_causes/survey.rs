@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::super::crash_points::with_fault;
 use super::super::crash_states::{Lost, by_operation, merged};
 use crate::report::{FileChange, RunView};
-use tumult_base::{Time, sort};
+use tumult_base::Time;
 use tumult_kernel::disk::{Action, CrashPoint, PendingOperation};
 use tumult_scenario::fault::What;
 use tumult_scenario::sim::{RunOutcome, SimConfig};
@@ -101,7 +101,7 @@ impl Survey {
         let later = pending.operations.iter().filter(|of| pending.has_ordered_names && is_later(of));
         let later: Vec<Loss> = later.map(|of| Loss { event: of.event, parts: vec![0] }).collect();
         losses.extend(later);
-        sort::by_key(&mut losses, |loss| std::cmp::Reverse(loss.event));
+        losses.sort_by_key(|loss| std::cmp::Reverse(loss.event));
         losses
     }
 
