@@ -162,8 +162,8 @@ pub(crate) struct Run {
     ///
     /// Tests get more of it if they still reach new places, failed in the last week, or differed from their estimate.
     #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
-    #[arg(conflicts_with_all = ["seeds", "time"])]
-    pub(crate) budget: Option<String>,
+    #[arg(alias = "budget", conflicts_with_all = ["seeds", "time"])]
+    pub(crate) total_time: Option<String>,
     /// Number of seeds that run in parallel in each test [default: number of cores].
     #[arg(long, short, value_name = "N", value_parser = at_least_one, allow_negative_numbers = true)]
     pub(crate) jobs: Option<u64>,
@@ -396,7 +396,7 @@ mod tests {
                 filter,
                 seeds: Some(10_000),
                 time,
-                budget: None,
+                total_time: None,
                 jobs: Some(2),
                 disk: None,
                 packages,
@@ -406,6 +406,9 @@ mod tests {
         );
         for time in ["500ms", "5m", "1.5h", "2min"] {
             assert_eq!(run(&format!("cargo-tumult run --time {time}")).time.as_deref(), Some(time));
+            for option in ["--total-time", "--budget"] {
+                assert_eq!(run(&format!("cargo-tumult run {option} {time}")).total_time.as_deref(), Some(time));
+            }
         }
     }
 
@@ -455,8 +458,8 @@ mod tests {
             ("run --time 0s", "expected a duration above 0, for example 60s"),
             ("run --time -5s", "'-5s' for '--time <TIME>': expected a duration with its unit"),
             ("run --time 1x", "expected a duration with its unit"),
-            ("run --budget 10", "expected a duration with its unit"),
-            ("run --budget 10m --seeds 5", "cannot be used with"),
+            ("run --total-time 10", "expected a duration with its unit"),
+            ("run --total-time 10m --seeds 5", "cannot be used with"),
             ("fly", "unrecognized subcommand 'fly'"),
             ("", "Usage: cargo tumult <COMMAND>"),
             ("replay", "<TOKEN>"),

@@ -1,4 +1,4 @@
-//! `cargo tumult run --budget`: after the usual run, divides a time among the tests that passed, for further seeds.
+//! `cargo tumult run --total-time`: after the usual run, divides a time among the tests that passed, for further seeds.
 //!
 //! A survey gives each test the same time, to see whether it still reaches new places. The rest of the time is divided by
 //! weight. The seeds of a test are always the same, so its second search repeats those of the survey.
@@ -42,7 +42,7 @@ impl Suite<'_> {
         let begun = Instant::now();
         records.retain(can_continue);
         if records.is_empty() {
-            say("note: `--budget` has no effect, because no test that passed can run further seeds");
+            say("note: `--total-time` has no effect, because no test that passed can run further seeds");
         }
         let survey = records.into_iter().map(|record| (record, vec![])).collect();
         let mut records = self.round(survey, begun + budget / SURVEY_DIVISOR, tested)?;
@@ -85,7 +85,7 @@ impl Suite<'_> {
     fn search(&self, record: &Record, time: Duration, tested: &mut Tested) -> Result<Option<Record>, Error> {
         let mut variables = self.variables.clone();
         variables.push(("TUMULT_SEEDS", SEEDS_MAX.to_string().into()));
-        variables.push(("TUMULT_TIME_BUDGET", format!("{}ms", time.as_millis()).into()));
+        variables.extend(crate::run::time_variables(&format!("{}ms", time.as_millis())));
         if record.progress.as_ref().is_some_and(|progress| progress.can_be_guided) {
             variables.push(("TUMULT_SEARCH", "guided".into()));
         }

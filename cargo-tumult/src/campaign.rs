@@ -32,11 +32,11 @@ fn command(package: &str, name: &str, arguments: &[OsString]) -> Command {
 
 /// Returns an option that only tests have, if it is set.
 fn test_option(args: &Run) -> Option<&'static str> {
-    let Run { seeds, time, budget, jobs, disk, packages, features, .. } = args;
+    let Run { seeds, time, total_time, jobs, disk, packages, features, .. } = args;
     let set = [
         (seeds.is_some(), "--seeds"),
         (time.is_some(), "--time"),
-        (budget.is_some(), "--budget"),
+        (total_time.is_some(), "--total-time"),
         (jobs.is_some(), "--jobs"),
         (disk.is_some(), "--disk"),
         (!packages.is_empty(), "--package"),

@@ -14,7 +14,7 @@ pub(crate) const PACKAGE: &str = "experiment-files";
 pub(crate) fn named(args: &Run) -> Result<Vec<&Path>, Error> {
     let Some(first) = args.filter.as_deref().map(Path::new).filter(|first| is_file(first)) else { return Ok(vec![]) };
     let set = [
-        (args.budget.is_some(), "--budget"),
+        (args.total_time.is_some(), "--total-time"),
         (!args.packages.is_empty(), "--package"),
         (args.features.instrument, "--instrument"),
         (!args.features.options().is_empty(), "--features"),

@@ -49,7 +49,7 @@ pub(crate) fn run(args: &Run) -> Result<ExitCode, Error> {
     if !tested.success && !tested.lines.is_built() {
         return Err(Error::new("build the tests: see cargo's message above"));
     }
-    if let Some(budget) = &args.budget {
+    if let Some(budget) = &args.total_time {
         let suite = Suite { arguments: arguments(args, &packages, &[]), variables: variables(args, &out), out: &out };
         let budget = tumult_base::parse_duration(budget).expect("the option was checked");
         suite.spend(budget, Summaries::worst(&out, &packages, since).read, &mut tested)?;
@@ -170,9 +170,15 @@ fn variables(args: &Run, out: &Path) -> Vec<(&'static str, PathBuf)> {
     let mut all = vec![("TUMULT_OUT", out.to_owned())];
     all.extend(args.seeds.map(|n| ("TUMULT_SEEDS", n.to_string().into())));
     all.extend(args.jobs.map(|n| ("TUMULT_JOBS", n.to_string().into())));
-    all.extend(args.time.as_ref().map(|time| ("TUMULT_TIME_BUDGET", time.into())));
+    all.extend(args.time.iter().flat_map(|time| time_variables(time)));
     all.extend(args.disk.as_ref().map(|model| ("TUMULT_DISK", model.into())));
     all
+}
+
+/// Returns the variables that limit the time of each search. A package may use an earlier version of the library, which knows
+/// only the second name.
+pub(crate) fn time_variables(time: &str) -> [(&'static str, PathBuf); 2] {
+    ["TUMULT_TIME", "TUMULT_TIME_BUDGET"].map(|name| (name, time.into()))
 }
 
 /// Returns the closing line, such as `1 failure mode, 2 experiments, 12 other tests: all passed in 3.4 s`.
@@ -215,7 +221,8 @@ mod tests {
         let out = Path::new("/w/target/tumult");
         assert_eq!(variables(&Run::default(), out), [("TUMULT_OUT", out.to_owned())]);
         let args = Run { seeds: Some(500), jobs: Some(2), time: Some("60s".into()), ..Run::default() };
-        let set = [("TUMULT_SEEDS", "500"), ("TUMULT_JOBS", "2"), ("TUMULT_TIME_BUDGET", "60s")];
+        let set =
+            [("TUMULT_SEEDS", "500"), ("TUMULT_JOBS", "2"), ("TUMULT_TIME", "60s"), ("TUMULT_TIME_BUDGET", "60s")];
         assert_eq!(variables(&args, out)[1..], set.map(|(name, value)| (name, PathBuf::from(value))));
         let args = Run { disk: Some("posix".into()), ..Run::default() };
         assert_eq!(variables(&args, out)[1..], [("TUMULT_DISK", PathBuf::from("posix"))]);

@@ -241,7 +241,7 @@ last=$(tail -n 1 asked)
 for test in early:1 growing:99; do
   name=${test%:*}; status=passed
   case "$last" in
-    *"--exact $name") echo "$name $TUMULT_SEARCH $TUMULT_TIME_BUDGET" >> searched; [ "$BROKEN" = $name ] && status=failed ;;
+    *"--exact $name") echo "$name $TUMULT_SEARCH $TUMULT_TIME" >> searched; [ "$BROKEN" = $name ] && status=failed ;;
     *--exact*) continue ;;
   esac
   mkdir -p "$TUMULT_OUT/kv/$name"
@@ -257,7 +257,7 @@ fn budget_is_divided_by_new_places_and_recent_failures() {
     fs::write(folder.0.join("tests"), TWO_TESTS).unwrap();
     // The tests end at once, so each one's share is of the whole remaining time.
     let hours = |broken: &str| {
-        let status = folder.command(&["run", "--budget", "40h"]).env("BROKEN", broken).output().unwrap().status;
+        let status = folder.command(&["run", "--total-time", "40h"]).env("BROKEN", broken).output().unwrap().status;
         let in_hours = |line: &str| {
             let (test, ms) = line.trim_end_matches("ms").split_once(" guided ").unwrap();
             format!("{test} {:.0}", ms.parse::<f64>().unwrap() / 3.6e6)

@@ -65,7 +65,7 @@ fn expected_panic_passes() {
     panic!("it ends {}", "as planned".to_owned());
 }
 
-#[tumult_sim::test(seeds = 1, faults = ["slow-threads", "short-reads", "slow-disk", "disk-errors", "spurious-wakeups"])]
+#[tumult_sim::test(seeds = 1, faults = ["slow-threads", "short-reads", "disk-slow", "disk-errors", "spurious-wakeups"])]
 fn library_knows_each_fault_of_the_attribute() {
     assert_eq!(OrdinaryFault::ALL.len(), 5);
 }
@@ -273,6 +273,7 @@ fn unknown_fault_lists_the_known_ones() {
         "slow".parse::<OrdinaryFault>().unwrap_err().to_string().contains("`slow`: expected one of slow-threads, ")
     );
     assert!(OrdinaryFault::ALL.iter().all(|fault| fault.to_string().parse::<OrdinaryFault>().unwrap() == *fault));
+    assert_eq!("slow-disk".parse::<OrdinaryFault>().unwrap(), OrdinaryFault::SlowDisk, "its former name");
 }
 
 // ---- real folders

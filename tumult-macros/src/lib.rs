@@ -50,7 +50,7 @@ use proc_macro::{Span, TokenStream};
 /// | key | meaning | default |
 /// |---|---|---|
 /// | `seeds`, `schedule`, `search`, `isolated`, `checked`, `crate` | as above | |
-/// | `faults = ["slow-threads"]` | any of `slow-threads`, `short-reads`, `slow-disk`, `disk-errors`, `spurious-wakeups` | none |
+/// | `faults = ["slow-threads"]` | any of `slow-threads`, `short-reads`, `disk-slow`, `disk-errors`, `spurious-wakeups` | none |
 /// | `flavor`, `worker_threads`, `start_paused`, `unhandled_panic`, `name`, `crate = "path"` | for an `async fn`, as in `#[tokio::test]`; the package needs tokio with the features `macros` and `rt` | `flavor = "current_thread"` |
 ///
 /// This needs the feature `programs`, on Linux with glibc. Elsewhere the test runs natively once, and prints a note.

@@ -15,7 +15,9 @@ use crate::{
 const SHAPE: Shape =
     Shape { attribute: "#[test]", example: "fn name() { … }", param: "", mutable: false, returns: None };
 
-const FAULT_NAMES: [&str; 5] = ["slow-threads", "short-reads", "slow-disk", "disk-errors", "spurious-wakeups"];
+const FAULT_NAMES: [&str; 5] = ["slow-threads", "short-reads", "disk-slow", "disk-errors", "spurious-wakeups"];
+/// The former name of `disk-slow`.
+const FORMER_FAULT_NAME: &str = "slow-disk";
 
 /// The keys of `#[tokio::test]`. tokio checks their values.
 const FLAVOR: Key = Key { name: "flavor", example: "flavor = \"multi_thread\"" };
@@ -100,7 +102,8 @@ fn validate(test: &Ordinary, errors: &mut Errors) {
     decl::validate_seeds(test.seeds.as_ref(), errors);
     decl::validate_schedule(test.schedule.as_ref(), errors);
     decl::validate_search(test.search.as_ref(), errors);
-    for fault in test.faults.iter().filter(|fault| !FAULT_NAMES.contains(&&*fault.value())) {
+    let is_known = |name: &str| FAULT_NAMES.contains(&name) || name == FORMER_FAULT_NAME;
+    for fault in test.faults.iter().filter(|fault| !is_known(&fault.value())) {
         errors.at(fault, format!("unknown fault `{}`: write one of {}", fault.value(), FAULT_NAMES.join(", ")));
     }
     function::validate_callable(signature, &SHAPE, errors);
@@ -166,7 +169,7 @@ mod tests {
     fn each_mistake_gives_one_message() {
         for (attr, item, expected) in [
             ("faults = [\"slow\"]", "fn f() {}", "unknown fault `slow`: write one of slow-threads, "),
-            ("faults = \"slow-disk\"", "fn f() {}", "takes a list of strings"),
+            ("faults = \"disk-slow\"", "fn f() {}", "takes a list of strings"),
             ("max_faults = 1", "fn f() {}", "unknown key `max_faults`"),
             ("seeds = 0", "fn f() {}", "at least 1"),
             ("start_paused = true", "fn f() {}", "or write `async fn`"),
@@ -179,7 +182,10 @@ mod tests {
             let mistakes = mistakes(attr, item);
             assert!(mistakes.len() == 1 && mistakes[0].contains(expected), "{attr} {item}: {mistakes:?}");
         }
-        assert_eq!(mistakes("faults = [\"slow-disk\"], worker_threads = 2", "async fn f() -> R {}"), [""; 0]);
+        assert_eq!(
+            mistakes("faults = [\"disk-slow\", \"slow-disk\"], worker_threads = 2", "async fn f() -> R {}"),
+            [""; 0]
+        );
     }
 
     #[test]

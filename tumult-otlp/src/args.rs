@@ -14,7 +14,7 @@ use crate::settings::{Given, Protocol, Settings, Signal};
 /// The variables `OTEL_EXPORTER_OTLP_…` of the OpenTelemetry specification set headers, certificates, compression and
 /// everything that is not given here, also for traces and metrics separately.
 #[derive(Debug, Parser)]
-#[command(name = "cargo tumult export", version)]
+#[command(name = "cargo-tumult-export", bin_name = "cargo tumult export", version)]
 struct Cli {
     /// URL of the collector [default: `OTEL_EXPORTER_OTLP_ENDPOINT`, else localhost with the protocol's standard port].
     #[arg(long, value_name = "URL")]

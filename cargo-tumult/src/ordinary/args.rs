@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use clap::builder::PossibleValuesParser;
+use clap::builder::{PossibleValue, PossibleValuesParser};
 use clap::{Args, ColorChoice, ValueEnum};
 use tumult_base::Seed;
 use tumult_scenario::process::OrdinaryFault;
@@ -219,7 +219,7 @@ impl Search {
         let mut all = vec![("TUMULT_OUT", out), ("TUMULT_JOBS", jobs.to_string().into())];
         all.extend(self.seeds.map(|seeds| ("TUMULT_SEEDS", seeds.to_string().into())));
         all.extend(self.seed.map(|seed| ("TUMULT_SEED", seed.to_string().into())));
-        all.extend(self.time.as_ref().map(|time| ("TUMULT_TIME_BUDGET", time.into())));
+        all.extend(self.time.as_ref().map(|time| ("TUMULT_TIME", time.into())));
         all
     }
 }
@@ -401,7 +401,8 @@ impl Words {
 
 fn fault_names() -> PossibleValuesParser {
     let names = OrdinaryFault::ALL.iter().map(|fault| &*fault.to_string().leak());
-    PossibleValuesParser::new(names.chain([ALL_FAULTS]))
+    let former = PossibleValue::new("slow-disk").hide(true);
+    PossibleValuesParser::new(names.chain([ALL_FAULTS]).map(PossibleValue::new).chain([former]))
 }
 
 fn seed(text: &str) -> Result<Seed, String> {

@@ -106,7 +106,7 @@ fn search(args: &Crash) -> Result<ExitCode, Error> {
     let request = Request::on(&args.machine)?.for_program(&args.command)?.with_crashes(search);
     let mut variables = vec![("TUMULT_OUT", workspace::artifacts_of_files())];
     let jobs = args.jobs.map(|jobs| jobs.to_string());
-    for (name, value) in [("TUMULT_DISK", &args.disk), ("TUMULT_TIME_BUDGET", &args.time), ("TUMULT_JOBS", &jobs)] {
+    for (name, value) in [("TUMULT_DISK", &args.disk), ("TUMULT_TIME", &args.time), ("TUMULT_JOBS", &jobs)] {
         variables.extend(value.as_ref().map(|value| (name, PathBuf::from(value))));
     }
     let status = Launcher::find(&variables)?.command(&request)?.status().map_err(|e| Simulator::not_started(&e))?;

@@ -70,8 +70,9 @@ impl Request {
         if !cfg!(all(target_os = "linux", target_arch = "x86_64")) {
             return Err(Error::new("simulate an executable: this needs x86-64 Linux; run the command there"));
         }
-        let all = machine.faults.iter().any(|name| name == ALL_FAULTS);
-        let faults = OrdinaryFault::ALL.iter().map(ToString::to_string).filter(|it| all || machine.faults.contains(it));
+        let selects = |name: &String, fault| name == ALL_FAULTS || name.parse().ok() == Some(fault);
+        let is_asked = |fault: &&OrdinaryFault| machine.faults.iter().any(|name| selects(name, **fault));
+        let faults = OrdinaryFault::ALL.iter().filter(is_asked).map(ToString::to_string);
         let timeout = machine.timeout.as_deref().map(tumult_base::parse_duration).transpose();
         Ok(Self {
             version: env!("CARGO_PKG_VERSION"),
@@ -250,5 +251,23 @@ fn has_passed(request: &Request, status: ExitStatus, message: &str) -> Result<bo
         Some(1) => Ok(false),
         Some(_) => Err(Error::new(format!("simulate {}: {message}", request.name))),
         None => Err(Error::new(format!("simulate {}: the simulator ended with {status}", request.name))),
+    }
+}
+
+#[cfg(all(test, target_os = "linux", target_arch = "x86_64"))]
+mod tests {
+    use clap::{Args as _, FromArgMatches as _};
+
+    use super::*;
+
+    /// The options identify the pinned runs of a test, so they must keep their spelling.
+    #[test]
+    fn both_names_of_a_fault_select_it_and_stay_in_the_options() {
+        for name in ["disk-slow", "slow-disk"] {
+            let given = Machine::augment_args(clap::Command::new("test")).get_matches_from(["test", "--faults", name]);
+            let request = Request::on(&Machine::from_arg_matches(&given).unwrap()).unwrap();
+            assert_eq!(request.faults, ["disk-slow"]);
+            assert!(request.options.ends_with(name), "{}", request.options);
+        }
     }
 }

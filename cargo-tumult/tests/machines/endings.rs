@@ -109,12 +109,12 @@ fn expected_failure_passes_with_more_shares_than_seeds() {
 #[test]
 fn search_that_the_budget_ends_says_how_many_seeds_ran() {
     let folder = Folder::new("budget");
-    let vars = [("TUMULT_TIME_BUDGET", "1ms"), ("TUMULT_SEEDS", "1000000000")];
+    let vars = [("TUMULT_TIME", "1ms"), ("TUMULT_SEEDS", "1000000000")];
     let (passed, text) = folder.machine("m", &["planted"], &vars);
     let ran = format!("after {} of 1000000000 seeds", folder.seeds(&["m".to_owned()]).len());
     assert!(passed && text.contains(&format!("note: the time budget ended planted {ran}")), "{text}");
     let (passed, text) = folder.merge(&["m"], "merged");
     assert!(passed && text.contains(&format!("note: the time budget ended cargo-tumult planted {ran}")), "{text}");
-    let (passed, text) = folder.machine("m", &["planted"], &[("TUMULT_TIME_BUDGET", "1h")]);
+    let (passed, text) = folder.machine("m", &["planted"], &[("TUMULT_TIME", "1h")]);
     assert!(passed && !text.contains("budget") && !folder.merge(&["m"], "merged").1.contains("time budget"), "{text}");
 }

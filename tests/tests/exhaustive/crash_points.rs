@@ -234,7 +234,7 @@ fn failure_without_a_power_cycle_is_reported_as_such() {
 #[test]
 fn search_that_its_time_budget_ends_has_no_verdict_but_advances() {
     let folder = tempfile::tempdir().unwrap();
-    let short = |missing| search(8).time_budget(Duration::ZERO).out(folder.path()).run(replacing(missing));
+    let short = |missing| search(8).time(Duration::ZERO).out(folder.path()).run(replacing(missing));
     let whole = search(8).run(replacing(Missing::Nothing)).crash_states().unwrap();
     for _ in 1..whole.points {
         let found = short(Missing::Nothing);

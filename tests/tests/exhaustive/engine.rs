@@ -89,7 +89,7 @@ fn interrupted_search_continues_unless_its_bounds_have_changed() {
     let folder = tempfile::tempdir().unwrap();
     let search = |faults| Search::new("interrupted").max_faults(faults).max_crashes(0).jobs(1).out(folder.path());
     let run = |search: Search| search.check(Check::Off).run(|sim| assert!(four_messages(sim)[0] <= 2));
-    let interrupt = || run(search(1).time_budget(Duration::from_nanos(1)));
+    let interrupt = || run(search(1).time(Duration::from_nanos(1)));
     let result = |found: &Found| (found.runs(), found.faults_tolerated());
     // The plan without faults and the first of four plans with one fault always run.
     assert_eq!(result(&interrupt()), (2, Some(0)));

@@ -12,7 +12,7 @@ const OF_SEARCH: &[(&str, OfSearch)] = &[
     ("jobs", |search, x| search.jobs(x.usize())),
     ("patience", |search, x| search.patience(x.duration())),
     ("explain", |search, x| search.explain(x.duration())),
-    ("time_budget", |search, x| search.time_budget(x.duration())),
+    ("time", |search, x| search.time(x.duration())),
     ("schedule", |search, x| search.schedule(Schedule::Pct(x.u32()))),
     ("crash_states", |search, x| search.crash_states(x.u32())),
     ("max_faults", |search, x| search.max_faults(x.u32()).max_crashes(x.u32()).losses_until(x.duration())),

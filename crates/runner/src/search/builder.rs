@@ -324,10 +324,17 @@ impl Search {
         Self { pinned: vec![], ..self }.check(Check::Off)
     }
 
-    /// Starts no further seed after `budget` of real time.
-    pub fn time_budget(mut self, budget: Duration) -> Self {
-        self.time_budget = Some(budget.min(LONGEST));
+    /// Starts no further seed after this real `time`.
+    pub fn time(mut self, time: Duration) -> Self {
+        self.time_budget = Some(time.min(LONGEST));
         self
+    }
+
+    /// The former name of [`time`](Self::time).
+    #[doc(hidden)]
+    #[deprecated(note = "use `time`")]
+    pub fn time_budget(self, budget: Duration) -> Self {
+        self.time(budget)
     }
 
     /// Runs only the run that `token` identifies.

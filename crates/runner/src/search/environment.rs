@@ -108,7 +108,7 @@ impl Environment {
             is_shared: trimmed_value(lookup, "TUMULT_SHARD")?.is_some(),
             check: parse(lookup, "TUMULT_CHECK", check)?,
             usual_check: if in_ci(lookup) { Check::Sample } else { Check::Light },
-            time_budget: parse(lookup, "TUMULT_TIME_BUDGET", duration)?,
+            time_budget: parse(lookup, "TUMULT_TIME", duration)?.or(parse(lookup, FORMER_TIME, duration)?),
             out: lookup("TUMULT_OUT").filter(|v| !v.is_empty()).map(PathBuf::from),
             keep: parse(lookup, "TUMULT_KEEP", |v| at_least_one(v, "run to keep, for example `100`"))?
                 .map_or(KEPT, |n| usize::try_from(n).unwrap_or(usize::MAX)),
@@ -137,6 +137,9 @@ impl Environment {
         Ok(env)
     }
 }
+
+/// The former name of `TUMULT_TIME`.
+const FORMER_TIME: &str = "TUMULT_TIME_BUDGET";
 
 /// Default number of runs of an experiment that are kept. A journal has about ten thousand bytes.
 const KEPT: usize = 100;
@@ -281,7 +284,7 @@ mod tests {
             ("TUMULT_JOBS", "3"),
             ("TUMULT_SHARD", "2/4"),
             ("TUMULT_CHECK", "all"),
-            ("TUMULT_TIME_BUDGET", "5m"),
+            ("TUMULT_TIME", "5m"),
             ("TUMULT_OUT", "/tmp/out"),
             ("TUMULT_KEEP", "7"),
             ("TUMULT_REGRESSIONS", "/tmp/pinned"),
@@ -312,9 +315,16 @@ mod tests {
         assert_eq!((env.isolation, env.patience), (Some(Isolation::Process), Some(Duration::from_secs(9))));
         assert_eq!(read(&[("TUMULT_SEED", "0x5eed")]).unwrap().seed, Some(Seed(0x5eed)));
         for (text, ms) in [("500ms", 500), ("1.5min", 90_000), ("1h", 3_600_000)] {
-            let env = read(&[("TUMULT_TIME_BUDGET", text)]).unwrap();
+            let env = read(&[("TUMULT_TIME", text)]).unwrap();
             assert_eq!(env.time_budget, Some(Duration::from_millis(ms)));
         }
+    }
+
+    #[test]
+    fn former_name_of_the_time_applies_unless_the_new_one_is_set() {
+        let former = ("TUMULT_TIME_BUDGET", "1s");
+        assert_eq!(read(&[former]).unwrap().time_budget, Some(Duration::from_secs(1)));
+        assert_eq!(read(&[former, ("TUMULT_TIME", "2s")]).unwrap().time_budget, Some(Duration::from_secs(2)));
     }
 
     #[test]
@@ -340,14 +350,14 @@ mod tests {
             ),
             ("TUMULT_TRACE", "all", "expected `1`, `0` or the path of a file"),
             ("TUMULT_EXPLAIN", "on", "expected a duration with a unit, for example `60s`, or `off`"),
-            ("TUMULT_TIME_BUDGET", "60", "expected a duration with a unit: `500ms`, `60s`, `5m` or `1h`"),
-            ("TUMULT_TIME_BUDGET", "0s", "with a unit: `500ms`"),
-            ("TUMULT_TIME_BUDGET", "1x", "with a unit: `500ms`"),
+            ("TUMULT_TIME", "60", "expected a duration with a unit: `500ms`, `60s`, `5m` or `1h`"),
+            ("TUMULT_TIME", "0s", "with a unit: `500ms`"),
+            ("TUMULT_TIME", "1x", "with a unit: `500ms`"),
             ("TUMULT_WATCHDOG", "5s,soon", "expected two durations"),
             ("TUMULT_STRICT", "no", "expected `on` or `off`"),
             ("TUMULT_HANDOVER", "pipe", "expected `switch` or `futex`"),
-            ("TUMULT_TIME_BUDGET", "s", "with a unit: `500ms`"),
-            ("TUMULT_TIME_BUDGET", "99999999999999999999h", "with a unit: `500ms`"),
+            ("TUMULT_TIME", "s", "with a unit: `500ms`"),
+            ("TUMULT_TIME", "99999999999999999999h", "with a unit: `500ms`"),
         ] {
             let error = read(&[(name, value)]).unwrap_err();
             assert!(error.is_environment());

@@ -31,7 +31,7 @@ pub(super) struct ResultFiles {
     features: &'static str,
 }
 
-/// The facts about a search by which `cargo tumult run --budget` continues it.
+/// The facts about a search by which `cargo tumult run --total-time` continues it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[doc(hidden)]
 pub struct Progress {

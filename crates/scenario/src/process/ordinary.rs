@@ -99,7 +99,8 @@ impl OrdinaryMachine {
     }
 }
 
-/// A fault that an [`OrdinaryMachine`] has only on request. Its text form is its name in kebab case: `slow-threads`.
+/// A fault that an [`OrdinaryMachine`] has only on request. It prints and parses as the name that
+/// `faults = […]` and `--faults` take.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum OrdinaryFault {
@@ -124,7 +125,7 @@ impl OrdinaryFault {
         match self {
             Self::SlowThreads => "slow-threads",
             Self::ShortReads => "short-reads",
-            Self::SlowDisk => "slow-disk",
+            Self::SlowDisk => "disk-slow",
             Self::DiskErrors => "disk-errors",
             Self::SpuriousWakeups => "spurious-wakeups",
         }
@@ -141,7 +142,8 @@ impl FromStr for OrdinaryFault {
     type Err = Error;
 
     fn from_str(text: &str) -> Result<Self, Error> {
-        Self::ALL.iter().copied().find(|fault| fault.name() == text).ok_or_else(|| {
+        let name = if text == "slow-disk" { "disk-slow" } else { text }; // its former name
+        Self::ALL.iter().copied().find(|fault| fault.name() == name).ok_or_else(|| {
             let names: Vec<_> = Self::ALL.iter().map(|fault| fault.name()).collect();
             Error::new(Kind::Config, format!("read the fault `{text}`: expected one of {}", names.join(", ")))
         })

@@ -92,7 +92,8 @@ impl Request {
 
     /// Returns the declaration of the test. It is static, and this process runs only one.
     pub(super) fn declaration(&self) -> &'static TestDecl {
-        let has_budget = std::env::var_os("TUMULT_TIME_BUDGET").is_some_and(|budget| !budget.is_empty());
+        let is_set = |name| std::env::var_os(name).is_some_and(|time| !time.is_empty());
+        let has_budget = is_set("TUMULT_TIME") || is_set("TUMULT_TIME_BUDGET");
         Box::leak(Box::new(TestDecl {
             package: format!("{} {}", self.package, self.options).leak().trim_end(),
             module: census::CRATE,
