@@ -37,8 +37,8 @@ const ABSENCES: &[Absence] = &[
         except: &[
             "crates/interpose/src/",
             "crates/linux/src/",
-            "crates/executables/src/launch.rs",
-            "crates/executables/src/vdso.rs",
+            "crates/executables/src/platform/launch.rs",
+            "crates/executables/src/platform/vdso.rs",
             "crates/runtime/src/runtime/edges.rs",
         ],
     },
