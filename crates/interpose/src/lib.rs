@@ -18,6 +18,8 @@ mod assumptions;
 mod boundary;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 pub mod descendants;
+#[cfg(answers_libc)]
+pub mod elf;
 pub mod fork;
 #[cfg_attr(not(answers_libc), allow(dead_code, reason = "unused where no libc function is defined"))]
 mod hook;

@@ -32,7 +32,7 @@ const CARRY: u64 = 1;
 /// Changes the instructions in a new mapping of a file, which begins at `offset` in it.
 pub(crate) fn trap(tracee: &Tracee, elf: &Elf, pages: Pages, offset: usize) -> io::Result<()> {
     static FOUND: Mutex<BTreeMap<Stamp, Vec<usize>>> = Mutex::new(BTreeMap::new());
-    let (mut found, version) = (FOUND.lock().unwrap_or_else(PoisonError::into_inner), stamp(&elf.file.metadata()?));
+    let (mut found, version) = (FOUND.lock().unwrap_or_else(PoisonError::into_inner), stamp(&elf.file().metadata()?));
     let all = found.entry(version).or_insert_with(|| crate::scans::shared("entropy", version, || search(elf)));
     let mut mapped = all.iter().filter_map(|at| at.checked_sub(offset)).filter(|at| *at < pages.len);
     mapped.try_for_each(|at| tracee.write_code(pages.address + at, UD1))
@@ -45,7 +45,7 @@ fn search(elf: &Elf) -> Vec<usize> {
         for next in section.clone().step_by(PART_LEN) {
             let start = next.saturating_sub(LEAD).max(section.start);
             bytes.resize(section.end.min(next + PART_LEN + 1) - start, 0);
-            if elf.file.read_exact_at(&mut bytes, start as u64).is_err() {
+            if elf.file().read_exact_at(&mut bytes, start as u64).is_err() {
                 break;
             }
             let mut at = next - start;

@@ -5,11 +5,12 @@ use std::io;
 use std::os::fd::AsRawFd as _;
 
 use libc::{MAP_ANONYMOUS, MAP_FIXED, MAP_PRIVATE, PROT_READ, PROT_WRITE};
+use tumult_interpose::elf::Segment;
 use tumult_linux::remote::{Pages, Proxy, Remote as _};
 
 use crate::atomics::Breakpoints;
 use crate::confinement::VDSO;
-use crate::elf::{Elf, Segment};
+use crate::elf::Elf;
 use crate::image::Launch;
 use crate::instrumentation;
 use crate::process::Process;
@@ -97,7 +98,7 @@ fn map_file(process: &Process, elf: &Elf) -> io::Result<usize> {
         base = process.map(room, libc::PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, None)?.next_multiple_of(alignment);
     }
     for segment in &elf.segments {
-        map_segment(process, &elf.file, segment, base + segment.address)?;
+        map_segment(process, elf.file(), segment, base + segment.address)?;
     }
     Ok(base)
 }

@@ -6,9 +6,9 @@ use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use addr2line::gimli::{self, Dwarf, EndianSlice};
 use object::LittleEndian as LE;
-use object::elf::{self, FileHeader64, ProgramHeader64};
-use object::read::elf::{FileHeader as _, SectionHeader as _, SectionTable, Sym as _, SymbolTable};
+use object::elf::{self, Sym64};
 use tumult_interpose::atomics::{Operation, operations_of};
+use tumult_interpose::elf::{ElfFile, Symbols};
 use tumult_runtime::runtime::normal_form;
 
 use super::unwind::Rule;
@@ -27,15 +27,13 @@ const SYSTEM_SOURCES: [&str; 8] =
 const PACKAGE_SOURCES: [&str; 4] = ["/registry/src/", "/git/checkouts/", "/vendor/", "tumult-marks/src/"];
 
 pub(super) type Slice = EndianSlice<'static, gimli::LittleEndian>;
-type Header = FileHeader64<LE>;
 
 /// A file that is mapped for the rest of this process. Its parts are parsed when they are first needed.
 pub(super) struct Module {
     name: String,
     version: Stamp,
-    bytes: &'static [u8],
-    segments: &'static [ProgramHeader64<LE>],
-    sections: SectionTable<'static, Header>,
+    /// `None` if it is no ELF file.
+    file: Option<ElfFile<&'static [u8]>>,
     /// The start, the end and the index in the symbol table of each function, sorted.
     functions: OnceLock<Vec<(u64, u64, usize)>>,
     atomics: OnceLock<Vec<(usize, Operation, u8)>>,
@@ -56,13 +54,10 @@ impl Module {
         }
         // Debug builds have hundreds of megabytes, of which few are read.
         let bytes = real_files::map(&File::open(path).ok()?).ok()?;
-        let header = Header::parse(bytes).ok();
         let module = Box::leak(Box::new(Self {
             name: path.rsplit('/').next().unwrap_or(path).to_owned(),
             version,
-            bytes,
-            segments: header.and_then(|header| header.program_headers(LE, bytes).ok()).unwrap_or_default(),
-            sections: header.and_then(|header| header.sections(LE, bytes).ok()).unwrap_or_default(),
+            file: ElfFile::new(bytes).ok(),
             functions: OnceLock::new(),
             atomics: OnceLock::new(),
             go: OnceLock::new(),
@@ -76,53 +71,44 @@ impl Module {
 
     /// Returns the address that the file gives to the code at `offset`.
     pub(super) fn address_of(&self, offset: u64) -> Option<u64> {
-        let mut loaded = self.segments.iter().filter(|segment| segment.p_type.get(LE) == elf::PT_LOAD);
-        loaded.find_map(|segment| {
-            let within = offset.checked_sub(segment.p_offset.get(LE))?;
-            (within < segment.p_filesz.get(LE)).then(|| segment.p_vaddr.get(LE).wrapping_add(within))
-        })
+        self.file.as_ref()?.address_of(offset as usize).map(|address| address as u64)
     }
 
     /// Returns the bytes from an address to the end of its segment.
     pub(super) fn bytes_at(&self, address: u64) -> Option<&'static [u8]> {
-        let mut loaded = self.segments.iter().filter(|segment| segment.p_type.get(LE) == elf::PT_LOAD);
-        loaded.find_map(|segment| {
-            let bytes =
-                self.bytes.get(segment.p_offset.get(LE) as usize..)?.get(..segment.p_filesz.get(LE) as usize)?;
-            bytes.get(address.checked_sub(segment.p_vaddr.get(LE))? as usize..).filter(|rest| !rest.is_empty())
-        })
+        let file = self.file.as_ref()?;
+        file.contents.get(file.offsets_from(address as usize)?)
     }
 
     /// Returns the address and the contents of a section, unless it is compressed.
     pub(super) fn section(&self, name: &str) -> Option<(u64, &'static [u8])> {
-        let (_, section) = self.sections.section_by_name(LE, name.as_bytes())?;
-        let is_plain = section.sh_flags(LE) & u64::from(elf::SHF_COMPRESSED) == 0;
-        Some((section.sh_addr(LE), section.data(LE, self.bytes).ok().filter(|_| is_plain)?))
+        let file = self.file.as_ref()?;
+        let section = file.section(name).filter(|section| section.flags & elf::SHF_COMPRESSED == 0)?;
+        Some((section.addresses.start as u64, file.contents.get(section.offsets.clone())?))
     }
 
     /// Returns the address of a symbol.
     pub(super) fn symbol(&self, name: &str) -> Option<u64> {
         let table = self.symbols();
-        let is_wanted = |symbol: &&elf::Sym64<LE>| symbol.name(LE, table.strings()) == Ok(name.as_bytes());
-        table.iter().find(is_wanted).map(|symbol| symbol.st_value(LE))
+        table.all().iter().find(|it| table.name(it) == Some(name.as_bytes())).map(|it| it.st_value.get(LE))
     }
 
     /// Returns the address, the kind and the first byte of each atomic operation in a function with a symbol.
     pub(super) fn atomic_operations(&self) -> &[(usize, Operation, u8)] {
         let table = self.symbols();
-        let of_function = |symbol: &elf::Sym64<LE>| {
-            let (start, name) = (symbol.st_value(LE), str::from_utf8(symbol.name(LE, table.strings()).ok()?).ok()?);
+        let of_function = |symbol: &Sym64<LE>| {
+            let (start, name) = (symbol.st_value.get(LE), str::from_utf8(table.name(symbol)?).ok()?);
             let code = self.bytes_at(start)?;
-            let found = operations_of(name, code, symbol.st_size(LE) as usize).into_iter();
+            let found = operations_of(name, code, symbol.st_size.get(LE) as usize).into_iter();
             Some(found.map(move |(at, operation)| (start as usize + at, operation, code[at])))
         };
-        let has_any = |symbol: &elf::Sym64<LE>| {
+        let has_any = |symbol: &Sym64<LE>| {
             symbol.st_type() == elf::STT_FUNC
-                && symbol.st_size(LE) > 0
+                && symbol.st_size.get(LE) > 0
                 && of_function(symbol).is_some_and(|it| it.len() > 0)
         };
         self.atomics.get_or_init(|| {
-            let symbols = table.symbols();
+            let symbols = table.all();
             let search = || (0..symbols.len()).filter(|n| has_any(&symbols[*n])).collect();
             let functions = scans::shared("atomics", self.version, search);
             functions.into_iter().filter_map(|n| of_function(symbols.get(n)?)).flatten().collect()
@@ -192,17 +178,17 @@ impl Module {
     }
 
     /// Returns all symbols, or the exported ones of a stripped file.
-    fn symbols(&self) -> SymbolTable<'static, Header> {
-        let table = |kind| self.sections.symbols(LE, self.bytes, kind).ok().filter(|table| !table.is_empty());
+    fn symbols(&self) -> Symbols<'_> {
+        let table = |kind| self.file.as_ref()?.symbols(kind).ok().filter(|table| !table.all().is_empty());
         table(elf::SHT_SYMTAB).or_else(|| table(elf::SHT_DYNSYM)).unwrap_or_default()
     }
 
     fn function_at(&self, address: u64) -> Option<String> {
         let table = self.symbols();
         let functions = self.functions.get_or_init(|| {
-            let all = table.iter().enumerate().filter(|(_, symbol)| symbol.st_type() == elf::STT_FUNC);
-            let mut all: Vec<_> =
-                all.map(|(n, s)| (s.st_value(LE), s.st_value(LE).saturating_add(s.st_size(LE)), n)).collect();
+            let all = table.all().iter().enumerate().filter(|(_, symbol)| symbol.st_type() == elf::STT_FUNC);
+            let end = |symbol: &Sym64<LE>| symbol.st_value.get(LE).saturating_add(symbol.st_size.get(LE));
+            let mut all: Vec<_> = all.map(|(n, symbol)| (symbol.st_value.get(LE), end(symbol), n)).collect();
             all.sort_unstable();
             all
         });
@@ -211,7 +197,7 @@ impl Module {
             .iter()
             .rev()
             .take_while(|(start, end, _)| Some(*start) == before.last().map(|f| f.0) && address < *end);
-        let names = aliases.filter_map(|(.., index)| table.symbols()[*index].name(LE, table.strings()).ok());
+        let names = aliases.filter_map(|(.., index)| table.name(&table.all()[*index]));
         // The shortest alias is the public one: `read`, not `__libc_read`.
         names.min_by_key(|name| name.len()).map(|name| String::from_utf8_lossy(name).into_owned())
     }

@@ -1,19 +1,14 @@
 //! The counters of instrumented programs (`-C instrument-coverage`). They are variables of each image, and at its exit
 //! the program writes only those of the original to a file.
 
-use std::io;
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use object::NativeEndian as NE;
-
-use super::file::ProgramFile;
+use crate::elf::ElfFile;
 
 /// Returns the addresses of the counters in the file; an empty range if the program is not instrumented.
-pub(super) fn find(file: &ProgramFile) -> io::Result<Range<usize>> {
-    let Some(section) = file.section_named(b"__llvm_prf_cnts")? else { return Ok(0..0) };
-    let start = section.sh_addr.get(NE) as usize;
-    Ok(start..start + section.sh_size.get(NE) as usize)
+pub(super) fn find(file: &ElfFile) -> Range<usize> {
+    file.section("__llvm_prf_cnts").map_or(0..0, |section| section.addresses.clone())
 }
 
 /// Adds the counters of an image to those of the original.

@@ -8,7 +8,7 @@ use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
 
 use libc::Elf64_Phdr;
-use object::elf::{self, Dyn64, FileHeader64, Rela64, Sym64};
+use object::elf::{self, FileHeader64, Rela64, Sym64};
 #[cfg(target_arch = "aarch64")]
 use object::elf::{
     R_AARCH64_ABS64 as R_ABS64, R_AARCH64_COPY as R_COPY, R_AARCH64_GLOB_DAT as R_GLOB_DAT,
@@ -22,8 +22,8 @@ use object::elf::{
 use object::read::elf::RelrIterator;
 use object::{NativeEndian as NE, Pod, U64};
 
-use super::counters;
-use super::file::ProgramFile;
+use super::{counters, file};
+use crate::elf::Segment as FileSegment;
 use crate::fork::page_size;
 
 /// The tags of the compact table of relocations, which `object` lacks.
@@ -73,7 +73,7 @@ impl Executable {
     /// # Errors
     /// Says why the executable cannot be mapped a second time.
     pub(super) fn read() -> Result<Self, String> {
-        let program = ProgramFile::open().map_err(unreadable)?;
+        let program = file::read().map_err(unreadable)?;
         if program.header.e_type.get(NE) != elf::ET_DYN {
             return Err(
                 "the test program can run at one address only; remove `relocation-model` or `-no-pie` from the \
@@ -86,31 +86,27 @@ impl Executable {
             let at = libc::getauxval(libc::AT_PHDR) as *const Elf64_Phdr;
             std::slice::from_raw_parts(at, libc::getauxval(libc::AT_PHNUM) as usize)
         };
-        let header = |kind: u32| headers.iter().find(|h| h.p_type == kind);
+        let header = |kind: u32| program.segments(kind).next();
         let own = header(libc::PT_PHDR).ok_or("the test program has no header that states its address")?;
-        let base = headers.as_ptr().addr() - own.p_vaddr as usize;
-        let range = |h: &Elf64_Phdr| base + h.p_vaddr as usize..base + (h.p_vaddr + h.p_memsz) as usize;
+        let base = headers.as_ptr().addr() - own.address;
+        let range = |h: &FileSegment| base + h.address..base + h.end();
 
-        let loaded = || headers.iter().filter(|h| h.p_type == libc::PT_LOAD);
-        let is_written = |h: &&Elf64_Phdr| h.p_flags & libc::PF_W != 0;
-        let pages = |h: &Elf64_Phdr| page_start(range(h).start)..page_end(range(h).end);
+        let loaded = || program.segments(libc::PT_LOAD);
+        let is_written = |h: &&FileSegment| h.protection & libc::PROT_WRITE != 0;
+        let pages = |h: &FileSegment| page_start(range(h).start)..page_end(range(h).end);
         let end = loaded().map(|h| pages(h).end).max().unwrap_or(0);
         let written = loaded().filter(is_written).map(|h| pages(h).start).min().unwrap_or(end);
         let constants = header(libc::PT_GNU_RELRO)
             .map_or(written..written, |h| page_start(range(h).start)..page_start(range(h).end));
         let segments: Vec<Segment> = loaded()
             .filter(|h| !is_written(h))
-            .map(|h| Segment {
-                pages: pages(h),
-                offset: page_start(h.p_offset as usize) as i64,
-                access: access(h.p_flags),
-            })
+            .map(|h| Segment { pages: pages(h), offset: page_start(h.offset) as i64, access: h.protection })
             .collect();
         if constants.start != written || segments.iter().any(|s| s.pages.end > written) {
             return Err("the linker placed constants between variables; use another linker".into());
         }
 
-        let counters = counters::find(&program).map_err(unreadable)?;
+        let counters = counters::find(&program);
         let mut this = Self {
             headers,
             base,
@@ -128,12 +124,12 @@ impl Executable {
             frames: header(libc::PT_GNU_EH_FRAME).map_or(0, |h| range(h).start),
         };
         for h in loaded().filter(is_written) {
-            this.read_variables(&program.file, range(h).start, h.p_filesz as usize, h.p_offset)?;
+            this.read_variables(&program.contents, range(h).start, h.file_len, h.offset as u64)?;
         }
-        let dynamic = header(libc::PT_DYNAMIC).ok_or("the test program is linked statically")?;
-        this.relocate(&Dynamic { base, entries: loaded_table(range(dynamic)) })?;
+        header(libc::PT_DYNAMIC).ok_or("the test program is linked statically")?;
+        this.relocate(&Dynamic { base, entries: program.dynamic().map_err(unreadable)? })?;
         if let Some(h) = header(libc::PT_TLS) {
-            let (begin, end) = (range(h).start, range(h).start + h.p_filesz as usize);
+            let (begin, end) = (range(h).start, range(h).start + h.file_len);
             let pointers = this.constant_pointers.iter().chain(&this.variable_pointers);
             let within = pointers.filter(|at| (begin..end).contains(at));
             // SAFETY: nothing changes these words, from which each thread gets a copy.
@@ -256,24 +252,18 @@ pub(super) fn unreadable(error: std::io::Error) -> String {
 /// The dynamic section.
 struct Dynamic {
     base: usize,
-    entries: &'static [Dyn64<NE>],
+    entries: crate::elf::Dynamic,
 }
 
 impl Dynamic {
-    fn value(&self, tag: u32) -> usize {
-        let mut entries = self.entries.iter().take_while(|entry| entry.d_tag.get(NE) != elf::DT_NULL.into());
-        entries.find(|entry| entry.d_tag.get(NE) == tag.into()).map_or(0, |entry| entry.d_val.get(NE) as usize)
-    }
-
-    /// Returns the value of a tag that is an address. The dynamic linker has relocated some of them.
+    /// Returns the value of a tag that is an address.
     fn address(&self, tag: u32) -> usize {
-        let value = self.value(tag);
-        if value < self.base { self.base + value } else { value }
+        self.base + self.entries.value(tag).unwrap_or(0)
     }
 
     fn table<T: Pod>(&self, address_tag: u32, size_tag: u32) -> &'static [T] {
-        let start = self.address(address_tag);
-        loaded_table(start..start + self.value(size_tag))
+        let table = self.entries.table(address_tag, size_tag);
+        loaded_table(self.base + table.start..self.base + table.end)
     }
 
     fn name_of(&self, symbol: &Sym64<NE>) -> &'static CStr {
@@ -307,11 +297,6 @@ fn page_start(at: usize) -> usize {
 
 fn page_end(at: usize) -> usize {
     at.next_multiple_of(page_size())
-}
-
-fn access(flags: u32) -> c_int {
-    let pairs = [(libc::PF_R, libc::PROT_READ), (libc::PF_W, libc::PROT_WRITE), (libc::PF_X, libc::PROT_EXEC)];
-    pairs.into_iter().filter(|(flag, _)| flags & flag != 0).fold(0, |all, (_, access)| all | access)
 }
 
 /// Returns the address of the executable's thread-locals of the calling thread.

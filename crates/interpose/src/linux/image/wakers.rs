@@ -18,7 +18,7 @@ use std::task::{RawWaker, RawWakerVTable};
 use super::Image;
 use super::area::{READ_WRITE, map, mapped_address};
 use super::executable::{Executable, load};
-use super::file::ProgramFile;
+use super::file;
 use super::original::{original_function, original_static};
 use crate::Assumption;
 
@@ -110,7 +110,7 @@ fn find(executable: &Executable) -> io::Result<Vec<Tables>> {
 /// Returns the addresses of the functions whose names contain each of [`NAMES`].
 fn functions_named(executable: &Executable) -> io::Result<[BTreeSet<usize>; 4]> {
     let mut found = <[BTreeSet<usize>; 4]>::default();
-    ProgramFile::open()?.find_symbols(&NAMES, &mut |index, value| _ = found[index].insert(executable.base + value))?;
+    file::find_symbols(&NAMES, &mut |index, value| _ = found[index].insert(executable.base + value))?;
     Ok(found)
 }
 

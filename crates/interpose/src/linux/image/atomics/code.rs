@@ -10,7 +10,7 @@ use std::sync::OnceLock;
 
 use super::super::area::map;
 use super::super::executable::{Executable, Segment, load};
-use super::super::file::ProgramFile;
+use super::super::file;
 use super::Operation;
 use super::scan::{ACCESSORS, Program, Window};
 use super::stubs::{self, Stubs};
@@ -153,12 +153,12 @@ pub(super) struct Parts {
 
 impl Parts {
     pub(super) fn read(executable: &Executable) -> io::Result<Self> {
-        let (program, Segment { pages, offset, .. }) = (ProgramFile::open()?, segment(executable));
+        let (program, Segment { pages, offset, .. }) = (file::open()?, segment(executable));
         let mut code = vec![0; pages.len()];
-        let stored = code.len().min(program.file.metadata()?.len() as usize - *offset as usize);
-        program.file.read_exact_at(&mut code[..stored], *offset as u64)?;
+        let stored = code.len().min(program.metadata()?.len() as usize - *offset as usize);
+        program.read_exact_at(&mut code[..stored], *offset as u64)?;
         let mut accessors = vec![];
-        program.find_symbols(&ACCESSORS.map(|(name, _)| name), &mut |index, value| {
+        file::find_symbols(&ACCESSORS.map(|(name, _)| name), &mut |index, value| {
             accessors.push(((executable.base + value).wrapping_sub(pages.start), ACCESSORS[index].1));
         })?;
         // This crate has both operations itself, and only optimisation removes the functions.
