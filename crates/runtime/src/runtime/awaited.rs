@@ -38,6 +38,7 @@ fn module_of(path: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use super::super::normal_form;
     use super::*;
 
     #[test]
@@ -45,7 +46,11 @@ mod tests {
         let waker = ("<core::task::wake::Waker as core::clone::Clone>::clone", "");
         let of = |frames: &[(&str, &str)]| {
             let all = [&[("tumult_linux::awaits::note", ""), waker], frames].concat();
-            awaited(&all.iter().map(|(function, file)| StackFrame::new(function, file, 1)).collect::<Vec<_>>())
+            awaited(
+                &all.iter()
+                    .map(|(function, file)| StackFrame::new(&normal_form(function), file, 1))
+                    .collect::<Vec<_>>(),
+            )
         };
         let notified = ("<tokio::sync::notify::Notified as core::future::future::Future>::poll", "");
         assert_eq!(of(&[notified]).as_deref(), Some("tokio::sync::notify::Notified"));
@@ -63,7 +68,7 @@ mod tests {
 
     #[test]
     fn location_names_the_module_of_a_frame_without_a_path() {
-        let of = |function, file| awaited(&[StackFrame::new(function, file, 1)]);
+        let of = |function, file| awaited(&[StackFrame::new(&normal_form(function), file, 1)]);
         let lock = of("{async_fn#0}<u64>", "/c/registry/src/index-1/tokio-1.54.1/src/sync/mutex.rs");
         assert_eq!(lock.as_deref(), Some("tokio::sync::mutex"));
         let read = of("poll_next<a::B>", "/c/registry/src/index-1/futures-util-0.3.31/src/stream/mod.rs");

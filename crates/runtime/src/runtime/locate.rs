@@ -12,8 +12,9 @@ use serde::{Deserialize, Serialize};
 
 use super::awaited::awaited;
 use super::executables::ForeignStack;
+use super::frame::PACKAGES;
 use super::function_names::readable;
-use super::{StackFrame, stack_frames, try_current};
+use super::{Origin, StackFrame, stack_frames, try_current};
 use tumult_base::VecMap;
 use tumult_interpose as interpose;
 use tumult_kernel::trace::Locate;
@@ -27,8 +28,6 @@ const OUTPUT_LINES_MAX: u64 = 1000;
 
 /// Maximum number of stack frames of a thread in a report.
 const PROGRAM_FRAMES_MAX: usize = 12;
-/// A part of the paths of packages that cargo has downloaded.
-const PACKAGES: &str = "/registry/src/";
 
 /// Assigns numbers to stacks and resolves them to source lines.
 #[derive(Debug)]
@@ -104,7 +103,7 @@ impl Locator {
     /// libraries are on the stack, as in the idle thread of a runtime, returns the function that the program has called.
     pub fn program_frames(&self, frames: &[StackFrame]) -> Vec<String> {
         let users = self.describe_user_frames(frames);
-        let package = frames.iter().rfind(|frame| frame.file.contains(PACKAGES));
+        let package = frames.iter().rfind(|frame| frame.origin == Origin::Package);
         if users.is_empty() { package.into_iter().map(|frame| self.describe(frame)).collect() } else { users }
     }
 
@@ -178,7 +177,7 @@ impl Locator {
 
     /// Returns whether a frame belongs to the user or to a package, but not to the simulator.
     fn is_program(&self, frame: &StackFrame) -> bool {
-        self.is_user_code(frame) || frame.file.contains(PACKAGES) && !self.is_simulator(frame)
+        matches!(frame.origin, Origin::Program | Origin::Package) && !self.is_simulator(frame)
     }
 
     /// Returns whether a frame belongs to the simulator. Its tests count as user code.
@@ -193,9 +192,7 @@ impl Locator {
 
     /// Returns whether a frame has a known file that belongs neither to the simulator nor to a library.
     fn is_user_code(&self, frame: &StackFrame) -> bool {
-        // The first folder of a relative path needs a slash before it too.
-        let path = format!("/{}", frame.file);
-        !frame.file.is_empty() && !LIBRARIES.iter().any(|library| path.contains(library)) && !self.is_simulator(frame)
+        frame.origin == Origin::Program && !self.is_simulator(frame)
     }
 
     /// Returns the source code of a frame. `None` if the file is not there.
@@ -292,19 +289,6 @@ const CRATES: [&str; 9] =
 /// The packages with the clients of experiment files and of ready workloads. Their folders have these full names, so
 /// that relative paths tell them from those of a user's packages.
 const OWN_CLIENTS: [&str; 2] = ["tumult-simulator", "tumult-servers"];
-
-/// Parts of the paths of std, of packages from a registry, and of libc.
-const LIBRARIES: [&str; 9] = [
-    "/rustc/",
-    "/src/rustc-",
-    "/rust/deps/",
-    PACKAGES,
-    "/library/std/",
-    "/library/core/",
-    "/library/alloc/",
-    "/nptl/",
-    "/sysdeps/",
-];
 
 /// Returns a line of source code, with the lines before it if it continues a chain of calls.
 fn expression(text: &str, line: usize) -> Option<String> {

@@ -11,6 +11,7 @@ mod edges;
 mod entered;
 pub mod executables;
 mod failure;
+mod frame;
 mod function_names;
 mod futures;
 pub mod hook;
@@ -35,6 +36,7 @@ pub use answers::{ANSWERS, read_clock};
 pub use edges::{Edge, Edges};
 pub use entered::{Guard, adopt, current, try_current, with};
 pub use failure::{Cause, Failure, Stuck};
+pub use frame::{Origin, StackFrame};
 pub use function_names::normal_form;
 pub(crate) use futures::catch;
 pub use intern::{Interner, intern_str};
@@ -44,7 +46,7 @@ pub(crate) use rules::apply_rules;
 pub use run::{
     BoxFuture, ExecutorHooks, Factory, NumberedRule, Rule, Run, UnmodifiedPrograms, Unpreempted, UrgentStep,
 };
-pub use stack_frames::{StackFrame, stack_frames};
+pub use stack_frames::stack_frames;
 pub use stop::Moment;
 pub use waits::{TaskRow, ThreadRow, describe_waits};
 pub use waker::{stored, waiter};

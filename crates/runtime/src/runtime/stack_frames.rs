@@ -7,23 +7,8 @@ use std::backtrace::{Backtrace, BacktraceStatus};
 
 use tumult_interpose::Assumption;
 
+use super::StackFrame;
 use super::function_names::normal_form;
-
-/// A frame of a stack. The debug information of the code decides how complete it is.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct StackFrame {
-    pub(super) function: String,
-    /// The source file, which may be relative to the working directory. Empty if it is unknown.
-    pub(super) file: String,
-    pub(super) line: u32,
-}
-
-impl StackFrame {
-    /// Returns whether this is a frame of the method `Type::name` of std.
-    pub fn is_of_std(&self, method: &str) -> bool {
-        self.function.starts_with("std::") && self.function.ends_with(method)
-    }
-}
 
 /// Resolves the frames of a backtrace, innermost first. Takes about a millisecond, and more stack than a small thread has.
 pub fn stack_frames(backtrace: &Backtrace) -> Vec<StackFrame> {
@@ -39,10 +24,10 @@ fn parse(text: &str) -> Option<Vec<StackFrame>> {
     for line in text.lines().map(str::trim_start) {
         if let Some(location) = line.strip_prefix("at ") {
             let (frame, (file, line)) = (frames.last_mut()?, file_and_line(location)?);
-            (frame.file, frame.line) = (file.strip_prefix("./").unwrap_or(file).to_owned(), line);
+            *frame = StackFrame::new(&frame.function, file.strip_prefix("./").unwrap_or(file), line);
         } else {
             let (_, function) = line.split_once(": ").filter(|(number, _)| number.parse::<u32>().is_ok())?;
-            frames.push(StackFrame { function: normal_form(function), file: String::new(), line: 0 });
+            frames.push(StackFrame::new(&normal_form(function), "", 0));
         }
     }
     Some(frames)
@@ -56,13 +41,6 @@ fn file_and_line(location: &str) -> Option<(&str, u32)> {
     };
     let (rest, last) = without_number(location)?;
     without_number(rest).or(Some((rest, last)))
-}
-
-#[cfg(test)]
-impl StackFrame {
-    pub(super) fn new(function: &str, file: &str, line: u32) -> Self {
-        Self { function: normal_form(function), file: file.to_owned(), line }
-    }
 }
 
 #[cfg(test)]

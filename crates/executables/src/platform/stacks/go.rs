@@ -2,8 +2,9 @@
 //!
 //! `runtime/symtab.go` in the sources of Go defines the format.
 
+use tumult_runtime::runtime::{Origin, StackFrame};
+
 use super::module::Module;
-use super::{Frame, Origin};
 
 /// The first words of the formats of Go 1.18 and of Go 1.20.
 const MAGIC_1_18: u32 = 0xffff_fff0;
@@ -92,11 +93,15 @@ impl Table {
     }
 
     /// Returns the functions at an address, innermost first; `None` if the code is not Go.
-    pub(super) fn frames(&self, address: u64) -> Option<Vec<Frame>> {
+    pub(super) fn frames(&self, address: u64) -> Option<Vec<StackFrame>> {
         let (record, mut offset) = self.function(address)?;
         if self.data.is_none() && self.inlined_index(record, offset).is_some() {
             // The line belongs to an inlined function, and its call is unknown.
-            return Some(vec![Frame { source: None, ..self.frame(u32_at(record, NAME)?, record, 0)? }]);
+            return Some(vec![StackFrame {
+                file: String::new(),
+                line: 0,
+                ..self.frame(u32_at(record, NAME)?, record, 0)?
+            }]);
         }
         let mut frames = vec![];
         while let Some(call) = self.inlined_call(record, offset).filter(|_| frames.len() < INLINED_MAX) {
@@ -145,7 +150,7 @@ impl Table {
         usize::try_from(self.value(table.filter(|_| tables > INLINED_TABLE && data > INLINED_DATA)?, offset)?).ok()
     }
 
-    fn frame(&self, name: u32, record: &[u8], offset: u32) -> Option<Frame> {
+    fn frame(&self, name: u32, record: &[u8], offset: u32) -> Option<StackFrame> {
         let function = text_at(self.names, name)?;
         let file = usize::try_from(self.value(u32_at(record, FILES)?, offset)?).ok()?;
         let file = text_at(self.files, u32_at(self.units, 4 * (u32_at(record, UNIT)? as usize + file))?)?;
@@ -161,7 +166,7 @@ impl Table {
         } else {
             Origin::Program
         };
-        Some(Frame { function: function.to_owned(), source: Some((file.to_owned(), line)), origin })
+        Some(StackFrame { function: function.to_owned(), file: file.to_owned(), line, origin })
     }
 
     /// Looks up the instruction at `offset` in a table: pairs of a change of the value, and a number of bytes that have it.

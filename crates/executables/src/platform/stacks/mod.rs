@@ -19,7 +19,7 @@ use tumult_interpose::atomics::Operation;
 use tumult_linux::inspection::Inspector;
 use tumult_runtime::runtime::executables::ForeignStack;
 use tumult_runtime::runtime::steps::Caller;
-use tumult_runtime::runtime::{CodeLine, Locator, ThreadRow};
+use tumult_runtime::runtime::{CodeLine, Locator, Origin, StackFrame, ThreadRow};
 
 use crate::core_file;
 use crate::process::Process;
@@ -46,28 +46,6 @@ struct Address {
     value: u64,
     /// Whether it was found by a search of the stack, and so may remain from an earlier call.
     is_guessed: bool,
-}
-
-/// A function that an address belongs to. An address in inlined code has several.
-#[derive(Clone, Debug)]
-struct Frame {
-    /// The name, or the file and the address.
-    function: String,
-    /// The source file and the line.
-    source: Option<(String, u32)>,
-    origin: Origin,
-}
-
-/// The owner of some code, in the order of its relevance to a reader.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Origin {
-    Program,
-    /// Code without debug information that does not belong to the system.
-    Unknown,
-    /// A package from a registry.
-    Package,
-    /// The C library, or the standard library of a language.
-    System,
 }
 
 /// A thread of an executable, as reports see it. Its stack is empty when the process is gone.
@@ -109,7 +87,7 @@ fn goroutines(tracee: &Tracee) -> Vec<ThreadRow> {
         }
     }
     let row = |(stack, count): &(Stack, usize)| {
-        let frames: Vec<Frame> = stack.frames().collect();
+        let frames: Vec<StackFrame> = stack.frames().collect();
         let first = frames.iter().position(|frame| frame.origin == Origin::Program)?;
         let name = if *count == 1 { "goroutine".to_owned() } else { format!("{count} goroutines") };
         let waits_for = frames[..first].last()?.function.clone();
@@ -145,7 +123,7 @@ impl Samples {
         };
         let usual = self.0.iter().filter_map(|it| (0..it.0.len()).map(|first| &it.0[first..]).find(is_usual));
         // The calls of hooks often have no line.
-        let lacks_line = |it: &Address| Stack(vec![*it]).frames().any(|frame| matches!(frame.source, Some((_, 0))));
+        let lacks_line = |it: &Address| Stack(vec![*it]).frames().any(|frame| frame.has_file() && frame.line == 0);
         Box::new(Stack(usual.max_by_key(|it| it.len()).into_iter().flatten().copied().skip_while(lacks_line).collect()))
     }
 }
@@ -156,9 +134,9 @@ impl Stack {
         Self(Unwinder::new(&image.tracee).map(|unwinder| unwinder.of_thread(&registers)).unwrap_or_default())
     }
 
-    fn frames(&self) -> impl Iterator<Item = Frame> {
+    fn frames(&self) -> impl Iterator<Item = StackFrame> {
         self.0.iter().flat_map(|address| {
-            let unknown = || Frame { function: format!("{:#x}", address.value), source: None, origin: Origin::Unknown };
+            let unknown = || StackFrame::new(&format!("{:#x}", address.value), "", 0);
             let mut frames = address.module.map_or_else(|| vec![unknown()], |module| module.frames(address.value));
             if address.is_guessed {
                 for frame in &mut frames {
@@ -177,8 +155,8 @@ impl ForeignStack for Stack {
     }
 
     fn place(&self, locator: &Locator) -> String {
-        let own = self.frames().find(|frame| frame.origin == Origin::Program).and_then(|frame| frame.source);
-        own.map(|(file, line)| source_line(&file, line, locator)).unwrap_or_default()
+        let own = self.frames().find(|frame| frame.origin == Origin::Program).filter(StackFrame::has_file);
+        own.map(|frame| source_line(&frame, locator)).unwrap_or_default()
     }
 
     fn functions(&self) -> String {
@@ -189,17 +167,18 @@ impl ForeignStack for Stack {
 
     fn code_lines(&self, locator: &Locator) -> Vec<CodeLine> {
         let frames = self.frames().filter(|frame| matches!(frame.origin, Origin::Program | Origin::Package));
-        let lines = frames.map_while(|frame| {
-            let (file, line) = frame.source.filter(|(_, line)| *line > 0)?;
-            Some(CodeLine { function: frame.function, location: source_line(&file, line, locator), file, line })
-        });
-        lines.collect()
+        let line = |frame: StackFrame| CodeLine {
+            location: source_line(&frame, locator),
+            function: frame.function,
+            file: frame.file,
+            line: frame.line,
+        };
+        frames.take_while(|frame| frame.line > 0).map(line).collect()
     }
 
     fn caller(&self, locator: &Locator) -> Caller {
-        let frames: Vec<Frame> = self.frames().collect();
-        let has_line =
-            |frame: &Frame, origin| frame.origin == origin && frame.source.as_ref().is_some_and(|it| it.1 > 0);
+        let frames: Vec<StackFrame> = self.frames().collect();
+        let has_line = |frame: &StackFrame, origin| frame.origin == origin && frame.line > 0;
         let first = |origin| frames.iter().position(|frame| has_line(frame, origin));
         let (inner, outer) =
             frames.split_at(first(Origin::Program).or_else(|| first(Origin::Package)).unwrap_or(frames.len()));
@@ -211,9 +190,8 @@ impl ForeignStack for Stack {
         let callers = outer.iter().skip(1).take_while(|frame| !frame.function.starts_with("test::__rust_begin"));
         // So has the closure around a test.
         let callers = callers.filter(|frame| has_line(frame, Origin::Program) && !frame.function.ends_with('}'));
-        let sources = outer.first().into_iter().chain(callers).filter_map(|frame| frame.source.as_ref());
         Caller {
-            lines: sources.map(|(file, line)| source_line(file, *line, locator)).collect(),
+            lines: outer.first().into_iter().chain(callers).map(|frame| source_line(frame, locator)).collect(),
             is_own: first(Origin::Program).is_some(),
             called: inner.last().map(|frame| frame.function.clone()).unwrap_or_default(),
             seeds_map: calls(&["RandomState", "hashmap_random_keys"]),
@@ -228,17 +206,15 @@ impl ForeignStack for Stack {
 
 /// Describes the frames of the most relevant origin, after the function that they have called, and the place in a package
 /// to which that call has led.
-fn describe(frames: &[Frame], locator: &Locator) -> Vec<String> {
+fn describe(frames: &[StackFrame], locator: &Locator) -> Vec<String> {
     let Some((first, best)) = frames.iter().enumerate().min_by_key(|(_, frame)| frame.origin) else { return vec![] };
     let (called, inner) = frames[..first].split_last().unzip();
     let innermost = inner.unwrap_or_default().iter().find(|frame| frame.origin != Origin::System);
-    let relevant: Vec<&Frame> = frames.iter().filter(|frame| frame.origin == best.origin).collect();
+    let relevant: Vec<&StackFrame> = frames.iter().filter(|frame| frame.origin == best.origin).collect();
     let count = relevant.len().min(SHOWN_MAX[best.origin as usize]);
-    let line = |frame: &Frame| match &frame.source {
-        Some((file, line)) if frame.origin != Origin::System => {
-            format!("{}   {}", frame.function, source_line(file, *line, locator))
-        }
-        _ => frame.function.clone(),
+    let line = |frame: &StackFrame| {
+        let has_place = frame.has_file() && frame.origin != Origin::System;
+        if has_place { format!("{}   {}", frame.function, source_line(frame, locator)) } else { frame.function.clone() }
     };
     let mut lines: Vec<_> =
         innermost.into_iter().chain(called).chain(relevant[..count].iter().copied()).map(line).collect();
@@ -249,8 +225,8 @@ fn describe(frames: &[Frame], locator: &Locator) -> Vec<String> {
 }
 
 /// Returns `FILE:LINE`. Of a file that was compiled on another machine, only the last folder is shown.
-fn source_line(file: &str, line: u32, locator: &Locator) -> String {
-    let file = &file.replace("/./", "/");
+fn source_line(frame: &StackFrame, locator: &Locator) -> String {
+    let (file, line) = (&frame.file.replace("/./", "/"), frame.line);
     match file.rmatch_indices('/').nth(1) {
         _ if !file.starts_with('/') => format!("{file}:{line}"),
         Some((at, _)) if !std::path::Path::new(file).exists() => format!("…{}:{line}", &file[at..]),

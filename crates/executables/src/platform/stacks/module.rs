@@ -9,10 +9,10 @@ use object::LittleEndian as LE;
 use object::elf::{self, Sym64};
 use tumult_interpose::atomics::{Operation, operations_of};
 use tumult_interpose::elf::{ElfFile, Symbols};
-use tumult_runtime::runtime::normal_form;
+use tumult_runtime::runtime::{Origin, StackFrame, normal_form};
 
+use super::go;
 use super::unwind::Rule;
-use super::{Frame, Origin, go};
 use crate::real_files::{self, Stamp};
 use crate::scans;
 
@@ -21,10 +21,8 @@ const SYSTEM_LIBRARIES: [&str; 8] = ["ld-", "libc.", "libc-", "libm.", "libdl", 
 /// The beginnings of the names of the system's functions, for files without debug information. C reserves the underscore.
 const SYSTEM_FUNCTIONS: [&str; 9] =
     ["_", "std::", "core::", "alloc::", "<std::", "<core::", "<alloc::", "start_thread", "clone"];
-/// Parts of the paths of the system's source files, and of those of packages.
-const SYSTEM_SOURCES: [&str; 8] =
-    ["/rustc/", "/src/rustc-", "/rust/deps/", "/rustlib/", "/usr/include/", "/sysdeps/", "/nptl/", "/csu/"];
-const PACKAGE_SOURCES: [&str; 4] = ["/registry/src/", "/git/checkouts/", "/vendor/", "tumult-marks/src/"];
+/// Parts of the paths of packages that come from no registry.
+const OTHER_PACKAGES: [&str; 3] = ["/git/checkouts/", "/vendor/", "tumult-marks/src/"];
 
 pub(super) type Slice = EndianSlice<'static, gimli::LittleEndian>;
 
@@ -39,7 +37,7 @@ pub(super) struct Module {
     atomics: OnceLock<Vec<(usize, Operation, u8)>>,
     go: OnceLock<Option<go::Table>>,
     dwarf: OnceLock<Option<Mutex<addr2line::Context<Slice>>>>,
-    frames: Mutex<BTreeMap<u64, Vec<Frame>>>,
+    frames: Mutex<BTreeMap<u64, Vec<StackFrame>>>,
     rules: Mutex<BTreeMap<u64, Option<Rule>>>,
 }
 
@@ -126,12 +124,12 @@ impl Module {
     }
 
     /// Returns the functions at an address, innermost first: at least one.
-    pub(super) fn frames(&self, address: u64) -> Vec<Frame> {
+    pub(super) fn frames(&self, address: u64) -> Vec<StackFrame> {
         let resolve = || self.go().and_then(|go| go.frames(address)).unwrap_or_else(|| self.native_frames(address));
         lock(&self.frames).entry(address).or_insert_with(resolve).clone()
     }
 
-    fn native_frames(&self, address: u64) -> Vec<Frame> {
+    fn native_frames(&self, address: u64) -> Vec<StackFrame> {
         let mut found = self.debug_frames(address).unwrap_or_default();
         found.resize(found.len().max(1), (None, None));
         // With `debug = "line-tables-only"`, only the symbol has the path of a function.
@@ -144,18 +142,18 @@ impl Module {
                 rustc_demangle::try_demangle(&name)
                     .map_or_else(|_| name.clone(), |rust| normal_form(&format!("{rust:#}")))
             });
-            let has = |file: &str, parts: &[&str]| parts.iter().any(|part| file.contains(part));
-            let origin = match (&source, &name) {
+            let (name, (file, line)) = (name.as_deref(), source.unwrap_or_default());
+            let frame = StackFrame::new(name.unwrap_or(&format!("{}+{address:#x}", self.name)), &file, line);
+            // The names of C++ also begin with an underscore.
+            let is_reserved =
+                |name: &str| !name.starts_with("_Z") && SYSTEM_FUNCTIONS.iter().any(|it| name.starts_with(it));
+            let origin = match frame.origin {
                 _ if is_system => Origin::System,
-                (Some((file, _)), _) if has(file, &SYSTEM_SOURCES) => Origin::System,
-                (Some((file, _)), _) if has(file, &PACKAGE_SOURCES) => Origin::Package,
-                (Some(_), _) => Origin::Program,
-                // The names of C++ also begin with an underscore.
-                (None, Some(name)) if name.starts_with("_Z") => Origin::Unknown,
-                (None, Some(name)) if SYSTEM_FUNCTIONS.iter().any(|start| name.starts_with(start)) => Origin::System,
-                (None, _) => Origin::Unknown,
+                Origin::Program if OTHER_PACKAGES.iter().any(|part| file.contains(part)) => Origin::Package,
+                Origin::Unknown if name.is_some_and(is_reserved) => Origin::System,
+                origin => origin,
             };
-            Frame { function: name.unwrap_or_else(|| format!("{}+{address:#x}", self.name)), source, origin }
+            StackFrame { origin, ..frame }
         };
         found.into_iter().map(frame).collect()
     }
