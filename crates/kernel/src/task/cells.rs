@@ -55,7 +55,7 @@ struct Cell {
     /// Neighbours in the linked list of its process's tasks.
     next: u32,
     prev: u32,
-    site: Site,
+    site: Option<Site>,
 }
 
 impl Cell {
@@ -89,7 +89,8 @@ pub struct Row {
     /// The name of the task.
     pub name: &'static str,
     /// The place at which the task was spawned.
-    pub site: Site,
+    /// The place at which it was spawned. A thread of a program has none.
+    pub site: Option<Site>,
     /// The number of times that the task was woken.
     pub wakes: u64,
     /// Whether the task is ready, or would be if its process were not paused.
@@ -148,7 +149,7 @@ impl Tasks {
         list: &mut u32,
         key: Counter,
         name: &'static str,
-        site: Site,
+        site: Option<Site>,
     ) -> TaskId {
         let id = if let Some(index) = self.free.pop() {
             TaskId::new(index, self.cells[index as usize].id().generation() + 1)

@@ -1,13 +1,13 @@
 //! Tests of the order in which tasks run.
 
 use super::{NO_TASKS, Schedule, TaskId, Tasks};
-use tumult_base::{Key, ProcessId, Seed, Site};
+use tumult_base::{Key, ProcessId, Seed};
 
 fn tasks(schedule: Schedule, n: u64) -> (Tasks, u32, Vec<TaskId>) {
     let key = Key::root(Seed(1));
     let mut t = Tasks::new(schedule, &key);
     let mut list = NO_TASKS;
-    let ids = (0..n).map(|i| t.spawn(ProcessId(0), &mut list, key.counter().below(i), "t", Site::caller())).collect();
+    let ids = (0..n).map(|i| t.spawn(ProcessId(0), &mut list, key.counter().below(i), "t", None)).collect();
     (t, list, ids)
 }
 
@@ -84,7 +84,7 @@ fn released_slot_is_reused_with_a_new_generation() {
     let (mut t, mut list, ids) = tasks(Schedule::Fifo, 2);
     t.end(ids[0], &mut list);
     t.release(ids[0]);
-    let again = t.spawn(ProcessId(0), &mut list, Key::root(Seed(1)).counter(), "t", Site::caller());
+    let again = t.spawn(ProcessId(0), &mut list, Key::root(Seed(1)).counter(), "t", None);
     assert_eq!(again.index(), ids[0].index());
     assert_ne!(again, ids[0]);
     t.wake(ids[0]);

@@ -12,5 +12,5 @@ pub trait Echo: Debug + Send {
     /// An event occurred.
     fn event(&mut self, record: Record<'_>);
     /// The last event spawned this task.
-    fn spawned(&mut self, task: u32, name: &str, site: Site);
+    fn spawned(&mut self, task: u32, name: &str, site: Option<Site>);
 }

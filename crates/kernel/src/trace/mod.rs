@@ -335,7 +335,7 @@ impl Trace {
 
     /// Records which task the latest event spawned. Kept only in a recording, and not part of the hash.
     #[inline]
-    pub fn label(&mut self, task: u32, name: &'static str, site: Site) {
+    pub fn label(&mut self, task: u32, name: &'static str, site: Option<Site>) {
         if self.records {
             self.recording.label(task, name.into(), site.into());
             if let Some(echo) = &mut self.echo {

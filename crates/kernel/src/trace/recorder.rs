@@ -103,6 +103,8 @@ pub enum Place {
     Here(Site),
     /// The text of a site from another process.
     There(String),
+    /// No site, as for a thread of a program. Its text is empty.
+    Absent,
 }
 
 impl PartialEq for Place {
@@ -113,9 +115,9 @@ impl PartialEq for Place {
 
 impl Eq for Place {}
 
-impl From<Site> for Place {
-    fn from(site: Site) -> Self {
-        Self::Here(site)
+impl From<Option<Site>> for Place {
+    fn from(site: Option<Site>) -> Self {
+        site.map_or(Self::Absent, Self::Here)
     }
 }
 
@@ -135,6 +137,7 @@ impl fmt::Display for Place {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Here(site) => site.fmt(f),
+            Self::Absent => Ok(()),
             Self::There(text) => f.write_str(text),
         }
     }
@@ -243,7 +246,8 @@ impl Recording {
         self.labels.push(Label { record: self.records.len().saturating_sub(1), task, name, place });
     }
 
-    /// Returns the name and the spawn site of the task that had the index `task` at event `record`.
+    /// Returns the name and the spawn site of the task that had the index `task` at event `record`. The site
+    /// of a thread is empty.
     pub fn task(&self, record: usize, task: u32) -> Option<(&str, String)> {
         let before = self.labels.partition_point(|l| l.record <= record);
         self.labels[..before].iter().rev().find(|l| l.task == task).map(|l| (&*l.name, l.place.to_string()))
@@ -463,7 +467,7 @@ mod tests {
     fn recording_round_trips() {
         let mut trace = Trace::new(true);
         trace.note(Time::ZERO, Kind::Spawn, 1, 0, b"x");
-        trace.label(1, "main", Site::caller());
+        trace.label(1, "main", Some(Site::caller()));
         trace.note(Time::from_nanos(u64::MAX), Kind::Name, u64::MAX, 7, &[0; 300]);
         let recording = trace.take_recording().unwrap();
         let bytes = postcard::to_allocvec(&recording).unwrap();
@@ -478,7 +482,7 @@ mod tests {
         let mut trace = Trace::new(true);
         let mut spawn = |task: u32, name| {
             trace.note(Time::ZERO, Kind::Spawn, u64::from(task), 0, &[]);
-            trace.label(task, name, Site::caller());
+            trace.label(task, name, Some(Site::caller()));
         };
         spawn(0, "first");
         spawn(1, "other");

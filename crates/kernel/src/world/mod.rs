@@ -146,7 +146,7 @@ impl World {
 
     /// Creates a task of `process`. It is a child of the current task if that belongs to the same process, else a root
     /// task.
-    pub fn spawn(&mut self, process: ProcessId, name: &'static str, site: Site) -> TaskId {
+    pub fn spawn(&mut self, process: ProcessId, name: &'static str, site: Option<Site>) -> TaskId {
         let parent = self.actor().filter(|a| a.process == process).and_then(|a| a.task);
         let (key, number) = parent
             .and_then(|t| self.core.tasks.child_key(t))

@@ -4,7 +4,6 @@ use std::ffi::{c_int, c_long};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 
-use tumult_base::Site;
 use tumult_interpose as interpose;
 use tumult_kernel::time::Clock;
 use tumult_runtime::runtime::executables::Loading;
@@ -30,7 +29,7 @@ fn spawn(process: &Rc<Process>, body: Body) -> Result<c_int, c_int> {
         me().inspect(|me| me.count_turn());
         std::ptr::null_mut()
     });
-    let thread = Thread::spawn(process, entry, std::ptr::null(), Site::caller())?;
+    let thread = Thread::spawn(process, entry, std::ptr::null())?;
     thread.detached.set(true);
     steps::note(|| Some(Act::Starts(steps::id_of(&thread))));
     process.family.proxies.set(process.family.proxies.get() + 1);

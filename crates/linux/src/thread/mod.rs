@@ -151,14 +151,13 @@ impl Thread {
         process: &Rc<Process>,
         entry: Entry,
         attributes: *const libc::pthread_attr_t,
-        site: Site,
     ) -> Result<Rc<Self>, i32> {
         crate::calls::limits::check_room_for_thread(process)?;
         let thread = Self::new(process, entry);
         thread.begin(attributes)?;
         process.add(&thread);
         me().inspect(|parent| parent.watch.has_started_thread.set(true));
-        spawn_in(runtime::current(), process.id, "thread", site, Box::pin(turn::Turn::new(Rc::clone(&thread))));
+        spawn_in(runtime::current(), process.id, "thread", None, Box::pin(turn::Turn::new(Rc::clone(&thread))));
         Ok(thread)
     }
 
@@ -171,7 +170,7 @@ impl Thread {
         let thread = Self::new(process, entry);
         thread.begin(std::ptr::null())?;
         let turns = Box::pin(turn::Turn::new(Rc::clone(&thread)));
-        spawn_in(runtime::current(), process.id, name, Site::caller(), turns);
+        spawn_in(runtime::current(), process.id, name, Some(Site::caller()), turns);
         Ok(thread)
     }
 

@@ -81,8 +81,17 @@ impl RunView<'_> {
     /// Returns the last `n` meaningful events until `until`, one line each. Returns nothing if processes and tasks have
     /// only been started.
     pub(crate) fn last(&self, n: usize, until: Time) -> Vec<String> {
-        let is_quiet = |r: &Record<'_>| QUIET.contains(&r.kind) || step_of(r).is_some();
-        let is_shown = |i: usize| self.recording.get(i).is_some_and(|r| r.at <= until && !is_quiet(&r));
+        self.last_except(n, until, &|_, _| false)
+    }
+
+    /// Like [`last`](Self::last), but omits the starts and the ends of threads, which add nothing to a race.
+    pub(crate) fn last_of_race(&self, n: usize, until: Time) -> Vec<String> {
+        self.last_except(n, until, &|i, r| matches!(r.kind, Kind::Spawn | Kind::End) && self.is_thread(i, r.a_low()))
+    }
+
+    fn last_except(&self, n: usize, until: Time, is_omitted: &dyn Fn(usize, &Record<'_>) -> bool) -> Vec<String> {
+        let is_quiet = |i, r: &Record<'_>| QUIET.contains(&r.kind) || step_of(r).is_some() || is_omitted(i, r);
+        let is_shown = |i: usize| self.recording.get(i).is_some_and(|r| r.at <= until && !is_quiet(i, &r));
         let starts = |r: Record<'_>| r.kind == Kind::Spawn || r.kind == Kind::Process && r.b == 0;
         let is_meaningful = |i: usize| is_shown(i) && !self.recording.get(i).is_some_and(starts);
         if self.recording.logs().next().is_none() && !(0..self.recording.len()).any(is_meaningful) {
@@ -157,10 +166,17 @@ impl RunView<'_> {
     /// Describes a task with its process and spawn site.
     pub(super) fn task(&self, index: usize, process: u32, task: u32) -> String {
         match self.recording.task(index, task) {
-            Some((name, site)) if is_own_site(name, &site) => format!("task `{name}` of {}", self.name(process)),
+            Some((name, site)) if site.is_empty() || is_own_client(&site) => {
+                format!("task `{name}` of {}", self.name(process))
+            }
             Some((name, site)) => format!("task `{name}` of {}, spawned at {site}", self.name(process)),
             None => format!("task {task} of {}", self.name(process)),
         }
+    }
+
+    /// Returns whether a task is a thread of a program. Only those have no spawn site.
+    fn is_thread(&self, index: usize, task: u32) -> bool {
+        self.recording.task(index, task).is_some_and(|(_, site)| site.is_empty())
     }
 
     /// Returns the process and the task of an event: those in the event itself, or those that ran when it happened. An
@@ -201,8 +217,7 @@ impl RunView<'_> {
         };
         let own = self.name(r.a_high());
         match r.kind {
-            // The site of a thread is the simulator's `pthread_create`.
-            Kind::Spawn if label(r.a_low()) == "`thread`" => (own, "starts a thread".to_owned()),
+            Kind::Spawn if self.is_thread(index, r.a_low()) => (own, "starts a thread".to_owned()),
             Kind::Spawn => (own, format!("spawns {}{}", label(r.a_low()), site(r.a_low()))),
             Kind::Poll => (own, format!("runs {} (wake {})", label(r.a_low()), r.b)),
             Kind::End => {
@@ -285,11 +300,6 @@ impl RunView<'_> {
     }
 }
 
-/// Returns whether tumult itself has spawned a task, as it does for the threads of programs and for its own clients.
-fn is_own_site(task: &str, site: &str) -> bool {
-    task == "thread" || is_own_client(site)
-}
-
 /// Describes a disk operation: its name, and its data, its paths or its error. `file` is the path of the open file, if the
 /// trace does not contain it.
 fn disk_operation(r: &Record<'_>, file: Option<&str>) -> String {
@@ -355,7 +365,7 @@ mod tests {
         let pair = |high: u64, low: u64| high << 32 | low;
         trace.note(at(0), Kind::Process, pair(A, 0), 0, &[]);
         trace.note(at(0), Kind::Spawn, pair(A, 3), u64::MAX, &[]);
-        trace.label(3, "main", Site::caller());
+        trace.label(3, "main", Some(Site::caller()));
         trace.note(at(0), Kind::Poll, pair(A, 3), 0, &[]);
         trace.note(at(0), Kind::Send, pair(A, B), 7, b"ping");
         trace.note(at(1), Kind::Drop, pair(A, B), 1 << 56 | 7, &[]);
@@ -384,6 +394,20 @@ mod tests {
         started.note(Time::ZERO, Kind::Process, A << 32, 0, &[]);
         started.note(Time::ZERO, Kind::Spawn, A << 32 | 3, u64::MAX, &[]);
         assert!(view(&started.take_recording().unwrap(), &names).last(100, Time::MAX).is_empty());
+    }
+
+    #[test]
+    fn last_events_of_a_race_lack_only_the_starts_and_ends_of_threads() {
+        let (mut trace, names) = (Trace::new(true), ["app".to_owned()]);
+        for (task, site) in [(1, None), (2, Some(Site::caller()))] {
+            trace.note(Time::ZERO, Kind::Spawn, u64::from(task), u64::MAX, &[]);
+            trace.label(task, "thread", site);
+            trace.note(Time::ZERO, Kind::End, u64::from(task), 0, &[]);
+        }
+        let recording = trace.take_recording().unwrap();
+        let all = view(&recording, &names).last(100, Time::MAX);
+        assert!(all[0].ends_with("starts a thread") && all[2].contains("spawns `thread`"), "{all:?}");
+        assert_eq!(view(&recording, &names).last_of_race(100, Time::MAX), all[2..]);
     }
 
     #[test]

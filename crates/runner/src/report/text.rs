@@ -115,10 +115,7 @@ impl FailureText<'_> {
         put("BUDGET", self.budget, "  ");
         put("SUSPECT", &self.details.suspects.text(), "");
         put("HOW", &self.details.how.join("\n"), "");
-        // The last events of a race are only the starts and ends of its threads.
-        if self.details.race.is_empty() {
-            put("LAST", &self.details.last.join("\n"), "");
-        }
+        put("LAST", &self.details.last.join("\n"), "");
         put("HINT", &[last_hints, start_up_hints].concat().join("\n"), "");
         // A run that hangs has no part STUCK.
         put("WAITS", &(waits + &stuck_waits), "");

@@ -111,7 +111,7 @@ impl Diagnosis<'_> {
             let failure = Failure { cause, ..failure.clone() };
             let details = Details {
                 plan: describe_faults(&recorded.faults),
-                ..describe_causes(&case.config, &recorded, &recorded, &failure)
+                ..describe_causes(&case.config, &recorded, &recorded, &failure, vec![])
             };
             let details = Details { sound: "no: the run does not replay, see WHAT".into(), ..details };
             let case = Case { config: with_explicit_plan(&case.config, &recorded), ..case.clone() };
@@ -193,7 +193,7 @@ impl Diagnosis<'_> {
             plan: describe_faults(&run.faults),
             located: run.failure.clone(),
             race: describe_race(&case.config, &run),
-            ..describe_causes(&case.config, &run, &run, failure)
+            ..describe_causes(&case.config, &run, &run, failure, vec![])
         };
         let steps = self.shows_steps(failure).then(|| Source::of_steps(&Threads::new(run.executables.clone(), true)));
         let source = Source { why: run.executables.endless_loop.clone(), ..steps.unwrap_or_default() };
@@ -235,11 +235,9 @@ impl Diagnosis<'_> {
             located.copy_logs_from(heard);
         }
         let same = |found: &Failure| found.signature() == failure.signature();
-        Details {
-            located: hangs.filter(same),
-            race: describe_race(config, located.as_ref().unwrap_or(recorded)),
-            ..describe_causes(config, recorded, located.as_ref().unwrap_or(recorded), failure)
-        }
+        let located = located.as_ref().unwrap_or(recorded);
+        let details = describe_causes(config, recorded, located, failure, describe_race(config, located));
+        Details { located: hangs.filter(same), ..details }
     }
 
     /// Finds the suspect lines. The comparison has its own time limit, because its runs are slower.
@@ -404,21 +402,28 @@ fn describe_race(config: &SimConfig, run: &RunOutcome) -> Vec<String> {
 }
 
 /// Describes how a failure came about, from the recording of `located`. If the causes are unknown, returns the last
-/// events before it instead.
-fn describe_causes(config: &SimConfig, recorded: &RunOutcome, located: &RunOutcome, failure: &Failure) -> Details {
+/// events before it instead. `race` has the lines of RACE, if the report has them.
+fn describe_causes(
+    config: &SimConfig,
+    recorded: &RunOutcome,
+    located: &RunOutcome,
+    failure: &Failure,
+    race: Vec<String>,
+) -> Details {
     let Some(recording) = located.recording.as_ref().or(recorded.recording.as_ref()) else { return Details::default() };
     let view = RunView { recording, names: &recorded.process_names };
     // A hung run has no meaningful failure time.
     let hung = matches!(failure.cause, Cause::Hung { .. });
     let How { lines: how, has_split_message } = if hung { How::default() } else { view.how(failure) };
     let until = if hung { recorded.ended_at } else { failure.at };
-    let last = if how.is_empty() { view.last(LAST, until) } else { vec![] };
+    let last_events = if race.is_empty() { RunView::last } else { RunView::last_of_race };
+    let last = if how.is_empty() { last_events(&view, LAST, until) } else { vec![] };
     let best = if located.recording.is_some() { located } else { recorded };
     let ExecutablesOutcome { crashes, stuck, output, .. } = best.executables.clone();
     let cause = if recording.has_places() { view.crash_cause() } else { vec![] };
     let [hints, start_up_hints] = best.hints(&config.choices, has_split_message);
     let needs_fault = !cause.is_empty();
-    Details { cause, crashes, stuck, output, hints, start_up_hints, needs_fault, how, last, ..Details::default() }
+    Details { cause, crashes, stuck, output, hints, start_up_hints, needs_fault, race, how, last, ..Details::default() }
 }
 
 /// Lists the sites of the test's package and of its executables that no run reached.

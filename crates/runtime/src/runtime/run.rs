@@ -346,7 +346,8 @@ impl Run {
             Ok(world) if world.core.tasks.is_alive(task) => {
                 let row = world.core.tasks.row(task);
                 let process = &world.processes.get(row.process).name;
-                format!("task `{}` of {process}, spawned at {},", row.name, row.site)
+                let site = row.site.map_or_else(String::new, |site| format!(", spawned at {site},"));
+                format!("task `{}` of {process}{site}", row.name)
             }
             _ => format!("task {}", task.index()),
         }

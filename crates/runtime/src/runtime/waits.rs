@@ -18,7 +18,7 @@ pub struct TaskRow {
     /// The name of the task.
     #[serde(deserialize_with = "intern::deserialize")]
     pub name: &'static core::primitive::str,
-    /// The source location at which it was spawned; empty for a task of the program's own async runtime.
+    /// The source location at which it was spawned; empty for a thread, and for a task of the program's own async runtime.
     pub site: String,
     /// Number of times that it was woken; 0 for such a task.
     pub wakes: u64,
@@ -83,7 +83,7 @@ pub(super) fn write_table(f: &mut dyn fmt::Write, tasks: &[TaskRow], first: Opti
         let Some(thread) = &t.thread else {
             let state = if t.ready { "ready  " } else { "waiting" };
             write!(f, "\n  {:<16} {:<20} {state} woken {:>6} times", t.process, t.name, t.wakes)?;
-            if !is_own_client(&t.site) {
+            if !t.site.is_empty() && !is_own_client(&t.site) {
                 write!(f, "   spawned at {}", t.site)?;
             }
             continue;

@@ -301,7 +301,7 @@ fn start(run: &Run, process: ProcessId) {
     };
     match catch(|| factory()) {
         Ok(future) => {
-            let id = spawn_in(run, process, "main", site, future);
+            let id = spawn_in(run, process, "main", Some(site), future);
             run.world.borrow_mut().processes.get_mut(process).main = Some(id);
         }
         Err(caught) => run.fail(Cause::Panic { message: caught.message, site: caught.site }, Some(process)),
@@ -347,7 +347,7 @@ fn rows(run: &Run) -> Vec<TaskRow> {
     let mut row = |r: tumult_kernel::task::Row| TaskRow {
         process: name(r.process),
         name: r.name,
-        site: r.site.to_string(),
+        site: r.site.map_or_else(String::new, |site| site.to_string()),
         wakes: r.wakes,
         ready: r.ready,
         thread: threads.pop().flatten(),

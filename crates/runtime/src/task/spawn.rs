@@ -53,7 +53,7 @@ impl Builder {
             return JoinHandle { id: None, shared };
         };
         let task = Task { future: Some(future), shared: SharedCell::clone(&shared) };
-        let id = spawn_in(run, process, self.name, site, Box::pin(task));
+        let id = spawn_in(run, process, self.name, Some(site), Box::pin(task));
         JoinHandle { id: Some(id), shared }
     }
 }
@@ -71,7 +71,7 @@ fn parent() -> Option<(&'static Run, ProcessId)> {
 }
 
 /// Runs `future` as a task of `process`.
-pub fn spawn_in(run: &Run, process: ProcessId, name: &'static str, site: Site, future: BoxFuture) -> TaskId {
+pub fn spawn_in(run: &Run, process: ProcessId, name: &'static str, site: Option<Site>, future: BoxFuture) -> TaskId {
     let id = run.world.borrow_mut().spawn(process, name, site);
     run.keep(id, future);
     id

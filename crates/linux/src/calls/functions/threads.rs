@@ -6,7 +6,6 @@ use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use libc::{clockid_t, pthread_attr_t, pthread_t, sched_param};
-use tumult_base::Site;
 use tumult_interpose::{Real, StartRoutine, in_original, real};
 
 use super::machine::write_whole_affinity;
@@ -58,7 +57,7 @@ pub(super) fn spawn(
         pthread_attr_setdetachstate(attributes, libc::PTHREAD_CREATE_JOINABLE);
     }
     let attributes = attributes.as_ref().map_or(ptr::null(), ptr::from_ref);
-    let thread = Thread::spawn(&me.process, entry, attributes, Site::caller()).map_err(Errno)?;
+    let thread = Thread::spawn(&me.process, entry, attributes).map_err(Errno)?;
     thread.detached.set(state == libc::PTHREAD_CREATE_DETACHED);
     into.write(me, thread.handle())?;
     wait::interleave(me);

@@ -73,12 +73,12 @@ impl Echo for EventRing {
         self.entry(r.kind as u8, [r.at.as_nanos(), r.a, r.b, r.hash.bits()], &[r.bytes]);
     }
 
-    fn spawned(&mut self, task: u32, name: &str, site: Site) {
+    fn spawned(&mut self, task: u32, name: &str, site: Option<Site>) {
         // Formats without a `String`: a recorded run must allocate the same memory as an unrecorded one.
         let (mut place, mut room) = ([0; ENTRY], ENTRY);
         let mut rest = &mut place[..];
         // A text that is too long is truncated, like any entry.
-        let _ = write!(rest, "{site}");
+        let _ = write!(rest, "{}", Place::from(site));
         room -= rest.len();
         self.entry(SPAWNED, [u64::from(task), 0, 0, 0], &[name.as_bytes(), &[0], &place[..room]]);
     }
@@ -154,7 +154,7 @@ mod tests {
             }
             trace.note(Time::from_nanos(events), Kind::Spawn, 1, 0, &[b'x'; 10_000]);
             let site = Site::caller();
-            trace.label(1, "worker", site);
+            trace.label(1, "worker", Some(site));
             let known = read(&bytes(memory));
             assert_eq!(
                 (known.names, known.at, known.trace),

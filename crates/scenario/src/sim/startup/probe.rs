@@ -43,7 +43,7 @@ impl Probe {
                 }
             }
         };
-        task::spawn_in(run, process, "readiness", Site::caller(), Box::pin(attempts));
+        task::spawn_in(run, process, "readiness", Some(Site::caller()), Box::pin(attempts));
     }
 
     /// Lets the attempts begin, and returns whether one has succeeded.
