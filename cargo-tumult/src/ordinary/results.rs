@@ -1,5 +1,6 @@
 //! Formats the results of a suite: one line for each test that did not pass, and a closing line.
 
+use tumult_base::shortened;
 use tumult_runner::search::census::{Finding, Tally};
 
 use super::kinds::Kind;
@@ -27,9 +28,7 @@ pub(crate) fn table(records: &[Record]) -> String {
         };
         let name = if several { record.full_name() } else { record.test.clone() };
         let reason = record.verdict.as_ref().map(|verdict| &verdict.reason).or(record.signature.as_ref());
-        let mut rest = reason.map_or("", String::as_str).chars();
-        let reason: String = rest.by_ref().take(REASON_LEN_MAX).collect();
-        vec![record.outcome().to_owned(), name, share, reason + rest.next().map_or("", |_| "…")]
+        vec![record.outcome().to_owned(), name, share, shortened(reason.map_or("", String::as_str), REASON_LEN_MAX)]
     };
     let notable =
         |record: &&Record| record.is_failed() || matches!(record.finding(), Some(Finding::Unsupported | Finding::Slow));

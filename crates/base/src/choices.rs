@@ -59,6 +59,9 @@ pub struct Fired {
 /// conditions and futexes may return early on every real system.
 pub const EARLY_WAKE: &str = "spurious wake-up";
 
+/// Maximum number of such returns that a report lists one by one, and for which it has a hint.
+pub const FEW_EARLY_WAKES: usize = 3;
+
 /// The name under which the suspension of a thread at an atomic operation is recorded. It is no `buggify!` site either.
 pub const SUSPENSION: &str = "suspension at an atomic operation";
 

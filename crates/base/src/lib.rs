@@ -17,6 +17,7 @@ mod names;
 mod probability;
 mod seed;
 mod signal;
+mod text;
 mod time;
 mod traffic;
 mod variation;
@@ -26,7 +27,8 @@ mod zone;
 pub use cache::prefetch;
 pub use choices::Choices;
 pub use choices::{
-    Branch, Drawn, EARLY_WAKE, Fired, MessageName, Redraw, SPLIT, STALL, STALL_IN_TURN, SUSPENSION, SWITCH, Step,
+    Branch, Drawn, EARLY_WAKE, FEW_EARLY_WAKES, Fired, MessageName, Redraw, SPLIT, STALL, STALL_IN_TURN, SUSPENSION,
+    SWITCH, Step,
 };
 pub use disk_change::{DiskChange, Latent};
 pub use duration::parse_duration;
@@ -42,6 +44,7 @@ pub use names::Site;
 pub use probability::Probability;
 pub use seed::Seed;
 pub use signal::Signal;
+pub use text::shortened;
 pub use time::{Bytes, Time};
 pub use time::{nanos, parse_size, saturating_secs};
 pub use traffic::{Bandwidth, BurstLoss};

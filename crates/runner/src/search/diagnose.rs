@@ -25,7 +25,7 @@ use tumult_runtime::runtime::executables::ExecutablesOutcome;
 use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::fault::{Outcome, Plan, Style};
 use tumult_scenario::invariant::{Catalogue, Coverage, Gap};
-use tumult_scenario::sim::{RunOutcome, SearchOptions, SimConfig, SourceLines};
+use tumult_scenario::sim::{RunHints, RunOutcome, SearchOptions, SimConfig, SourceLines};
 
 /// Number of events before the failure that a report shows.
 const LAST: usize = 12;
@@ -421,7 +421,7 @@ fn describe_causes(
     let best = if located.recording.is_some() { located } else { recorded };
     let ExecutablesOutcome { crashes, stuck, output, .. } = best.executables.clone();
     let cause = if recording.has_places() { view.crash_cause() } else { vec![] };
-    let [hints, start_up_hints] = best.hints(&config.choices, has_split_message);
+    let RunHints { causes: hints, start_up: start_up_hints } = best.hints(&config.choices, has_split_message);
     let needs_fault = !cause.is_empty();
     Details { cause, crashes, stuck, output, hints, start_up_hints, needs_fault, race, how, last, ..Details::default() }
 }

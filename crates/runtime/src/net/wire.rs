@@ -12,6 +12,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::runtime::with;
+use tumult_base::shortened;
 use tumult_kernel::trace::Kind;
 
 /// Encodes a message, for [`decode`] to read back.
@@ -94,10 +95,7 @@ impl Shown {
 
     fn text(kind: &str, json: &str) -> String {
         const CHARACTERS_MAX: usize = 48;
-        match json.char_indices().nth(CHARACTERS_MAX) {
-            Some((end, _)) => format!("{kind} {}…", &json[..end]),
-            None => format!("{kind} {json}"),
-        }
+        format!("{kind} {}", shortened(json, CHARACTERS_MAX))
     }
 
     /// Calls `send`, and adds the text to its event.

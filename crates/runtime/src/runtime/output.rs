@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use tumult_base::Time;
+use tumult_base::{Time, shortened};
 
 /// Number of lines that a crash or a hang shows.
 const LAST_LINES: usize = 8;
@@ -56,9 +56,7 @@ pub(super) fn relevant(output: &VecDeque<Line>, since: Time) -> Vec<Line> {
 
 /// Shortens a line, and replaces the characters that would control a terminal.
 pub(super) fn cut(line: &str) -> String {
-    let mut rest = line.trim_end().chars().map(|c| if c.is_control() { ' ' } else { c });
-    let text: String = rest.by_ref().take(LINE_LEN_MAX).collect();
-    if rest.next().is_some() { text + "…" } else { text }
+    shortened(line.trim_end(), LINE_LEN_MAX).replace(char::is_control, " ")
 }
 
 #[cfg(test)]

@@ -1,21 +1,26 @@
 //! The hints of a failing run as text: what the simulation did that a user may not expect, and the crashes of executables.
 
 use super::{RunOutcome, Sim};
-use tumult_base::{Choices, Drawn, EARLY_WAKE, Fired, SPLIT, Time};
+use tumult_base::{Choices, Drawn, EARLY_WAKE, FEW_EARLY_WAKES, Fired, SPLIT, Time};
 use tumult_kernel::trace::Hint;
 use tumult_runtime::runtime::Failure;
 use tumult_runtime::runtime::executables::{ExecutablesOutcome, Limit};
 
-/// Up to this many spurious wake-ups get a hint in a report.
-const FEW_WAKEUPS: usize = 3;
+/// The hints of a run, one line each.
+#[derive(Debug)]
+pub struct RunHints {
+    /// Those that may name the cause of its failure.
+    pub causes: Vec<String>,
+    /// Those that have only occurred in a start-up which succeeded.
+    pub start_up: Vec<String>,
+}
 
 impl RunOutcome {
-    /// Describes the hints of a recorded run with these `choices`: first those that may name its cause, and then those that
-    /// have only occurred in a start-up which succeeded.
+    /// Describes the hints of a recorded run with these `choices`.
     ///
     /// A random decision gets a hint only if shrinking has kept it, because the run passes without it. A short read must
     /// also be among the events that led to the failure, which `has_split_message` says.
-    pub fn hints(&self, choices: &Choices, has_split_message: bool) -> [Vec<String>; 2] {
+    pub fn hints(&self, choices: &Choices, has_split_message: bool) -> RunHints {
         let needed = |site: &str| choices.allowed_hits().into_iter().flatten().filter(|hit| hit.site == site).count();
         // Splits are drawn with the latencies.
         let needs_split = has_split_message && (matches!(choices.latency, Drawn::Within(..)) || needed(SPLIT) > 0);
@@ -25,9 +30,9 @@ impl RunOutcome {
             };
             self.recording.iter().flat_map(|recording| recording.hints(&self.process_names, &is_relevant)).collect()
         };
-        let mut first = of(false);
-        first.extend(spurious_wakeups(&self.fired).filter(|_| (1..=FEW_WAKEUPS).contains(&needed(EARLY_WAKE))));
-        [first, of(true)]
+        let mut causes = of(false);
+        causes.extend(spurious_wakeups(&self.fired).filter(|_| (1..=FEW_EARLY_WAKES).contains(&needed(EARLY_WAKE))));
+        RunHints { causes, start_up: of(true) }
     }
 }
 

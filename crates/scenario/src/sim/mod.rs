@@ -67,6 +67,7 @@ pub use common_past::common_past;
 pub use config::{SearchOptions, SimConfig, SourceLines};
 pub use disks::write_file;
 pub use faults::{DRAWN, since_start_up};
+pub use hints::RunHints;
 pub use histories::HistoryFile;
 pub(crate) use hooks::RunHooks;
 pub use links::LinkSetter;

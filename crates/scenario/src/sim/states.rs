@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::Sim;
 use crate::invariant::Observed;
-use tumult_base::Time;
+use tumult_base::{Time, shortened};
 use tumult_runtime::runtime::{self, Run};
 
 /// Maximum number of states in a report.
@@ -86,7 +86,7 @@ impl States {
     /// borrowed.
     pub(super) fn lines(&self) -> String {
         let line = |State { name, print, .. }: &State| match print() {
-            Some(value) => format!("\n`{name}` is {}", shortened(value)),
+            Some(value) => format!("\n`{name}` is {}", shortened(&value, LENGTH_MAX)),
             None => format!("\n`{name}` is not printed: pass it to `sim.show`"),
         };
         let more = self.0.len().checked_sub(STATES_MAX).filter(|more| *more > 0);
@@ -104,13 +104,6 @@ impl Debug for States {
 fn printer<T: Send + 'static>(state: &Observed<T>, print: fn(&T) -> Option<String>) -> Printer {
     let state = state.clone();
     Rc::new(move || if state.is_in_use() { Some("in use by a thread".to_owned()) } else { state.read(print) })
-}
-
-fn shortened(mut value: String) -> String {
-    if let Some((end, _)) = value.char_indices().nth(LENGTH_MAX) {
-        value.replace_range(end.., "…");
-    }
-    value
 }
 
 /// Prints a value if it has one of the common types.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer};
 use tumult_servers::Servers;
 use tumult_servers::workloads::{Guarantee, Kind, Protocol, SqlIsolation, Target, Workload};
 use tumult_sim::{Cause, Failure, Sim};
@@ -41,7 +41,8 @@ pub(super) struct Consistency {
     #[cfg_attr(test, schemars(with = "Option<String>", extend("enum" = names_of(Guarantee::all()))))]
     claims: Option<Named<Guarantee>>,
     /// The name of the history, and the beginning of those of the clients. Default: the kind.
-    name: Option<String>,
+    #[cfg_attr(test, schemars(with = "Option<String>"))]
+    name: Option<StaticName>,
     /// The number of clients. Default: 3.
     clients: Option<u8>,
     /// The time for which they work. Default: 5 s.
@@ -69,6 +70,16 @@ pub(super) struct Consistency {
     wait_for_replicas: Option<usize>,
     /// NATS: the number of copies of the stream.
     stream_replicas: Option<usize>,
+}
+
+/// A name that is leaked once, when the file is read, because workloads need static ones.
+#[derive(Debug, PartialEq)]
+struct StaticName(&'static str);
+
+impl<'de> Deserialize<'de> for StaticName {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        String::deserialize(deserializer).map(|name| Self(name.leak()))
+    }
 }
 
 impl Consistency {
@@ -105,7 +116,7 @@ impl Consistency {
     fn workload(&self) -> Workload {
         let it = Workload::new(self.workload.0).duration(self.duration.0).serializable_reads(self.serializable_reads);
         let it = self.claims.iter().fold(it, |it, guarantee| it.claims(guarantee.0));
-        let it = self.name.iter().fold(it, |it, name| it.name(name.clone().leak()));
+        let it = self.name.iter().fold(it, |it, name| it.name(name.0));
         let it = self.clients.map(usize::from).into_iter().fold(it, Workload::clients);
         let it = self.pause.iter().fold(it, |it, mean| it.pause(mean.0));
         let it = self.timeout.iter().fold(it, |it, limit| it.timeout(limit.0));

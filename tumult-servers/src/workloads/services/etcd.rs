@@ -6,7 +6,7 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use serde_json::{Value, json};
 use tumult_sim::check::transactions::ListOp;
 
-use super::after_transfer;
+use super::{after_transfer, decode};
 use crate::clients::{Error, EtcdClient, number};
 use crate::workloads::scripts::has_append;
 use crate::workloads::target::Connector;
@@ -94,9 +94,7 @@ impl Keys {
 
 /// Decodes a key or a value. etcd omits an empty one.
 fn text(field: &Value) -> Result<String, Error> {
-    let bytes = BASE64_STANDARD.decode(field.as_str().unwrap_or_default());
-    let bytes = bytes.map_err(|_| Error::Unexpected(format!("etcd answered {field} instead of Base64")))?;
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
+    decode("etcd", field)
 }
 
 impl RegisterClient for Keys {

@@ -8,6 +8,9 @@ mod templates;
 
 pub(super) use templates::Templates;
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use serde_json::Value;
+
 use super::names::one_of;
 use super::target::Connector;
 use super::{Kind, Protocol, Target, Workload};
@@ -35,4 +38,11 @@ fn after_transfer(from: Option<i64>, to: Option<i64>, amount: i64) -> Result<(i6
         Some(_) => Err(Error::Aborted("the balance is too low".into())),
         None => Err(Error::Aborted("an account is missing".into())),
     }
+}
+
+/// Decodes a field in Base64 from an answer of `server`. An absent field is empty.
+fn decode(server: &str, field: &Value) -> Result<String, Error> {
+    let bytes = BASE64_STANDARD.decode(field.as_str().unwrap_or_default());
+    let bytes = bytes.map_err(|_| Error::Unexpected(format!("{server} answered {field} instead of Base64")))?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
 }

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use base64::prelude::{BASE64_STANDARD, Engine as _};
 use serde_json::{Value, json};
 
+use super::decode;
 use crate::clients::{Error, NatsClient, number};
 use crate::workloads::target::Connector;
 use crate::workloads::{Kind, QueueClient, SetClient, Target, Workload};
@@ -77,10 +77,7 @@ impl Stream {
         if answer["error"]["err_code"] == NO_MESSAGE {
             return Ok(None);
         }
-        let data = succeeded(answer)?["message"]["data"].take();
-        let bytes = BASE64_STANDARD.decode(data.as_str().unwrap_or_default());
-        let bytes = bytes.map_err(|_| Error::Unexpected(format!("NATS answered {data} instead of Base64")))?;
-        Ok(Some(String::from_utf8_lossy(&bytes).into_owned()))
+        decode("NATS", &succeeded(answer)?["message"]["data"]).map(Some)
     }
 }
 

@@ -2,8 +2,8 @@
 //! have relied on them, and the missing sync.
 
 use super::super::packet::Packet;
-use super::line::cut;
 use super::{FINISHED, POWER_LOST, RunView};
+use tumult_base::shortened;
 use tumult_kernel::disk::{Action, CREATES};
 use tumult_kernel::trace::{Kind, Record};
 
@@ -158,7 +158,7 @@ impl RunView<'_> {
             Kind::Send => format!("sends {what}"),
             _ => what.trim_start_matches("disk ").to_owned(),
         };
-        let row = labelled(label, &cut(&what, TEXT_MAX));
+        let row = labelled(label, &shortened(&what, TEXT_MAX));
         let code: Vec<&str> =
             [self.recording.functions(event), self.recording.site(event)].into_iter().flatten().collect();
         if code.is_empty() || r.kind != Kind::Disk {

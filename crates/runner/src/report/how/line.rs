@@ -4,7 +4,7 @@ use super::super::RunView;
 use super::super::packet::{Packet, RESETS};
 use super::super::words::payload;
 use super::{POWER_LOST, SYNC, WRITE};
-use tumult_base::Time;
+use tumult_base::{Time, shortened};
 use tumult_kernel::trace::Kind;
 use tumult_runtime::net::DropReason;
 use tumult_scenario::invariant::site_of_hash;
@@ -54,13 +54,6 @@ impl Line {
     }
 }
 
-/// Shortens a text to `most` characters.
-pub(super) fn cut(text: &str, most: usize) -> String {
-    let mut left = text.chars();
-    let text: String = left.by_ref().take(most).collect();
-    if left.next().is_some() { text + "…" } else { text }
-}
-
 /// Formats the lines as text in columns.
 pub(super) fn render(lines: &[Line]) -> Vec<String> {
     let width = |column: fn(&Line) -> &str| {
@@ -72,7 +65,7 @@ pub(super) fn render(lines: &[Line]) -> Vec<String> {
     let text = |line: &Line| {
         let more = if line.more > 0 { format!("   … {} more", line.more) } else { String::new() };
         // A long text extends into the next column.
-        let both = format!("{:<what$}  {}", cut(&line.what, TEXT_MAX), line.outcome);
+        let both = format!("{:<what$}  {}", shortened(&line.what, TEXT_MAX), line.outcome);
         let (at, both, width) = (line.at.to_string(), both.trim_end(), what + 2 + outcome);
         let text = format!("{at:>time$}  {both:<width$}  {}", line.site);
         format!("{}{more}", text.trim_end())
@@ -96,7 +89,7 @@ impl RunView<'_> {
             Kind::Violation | Kind::Panic => {
                 let text = String::from_utf8_lossy(r.bytes);
                 // The report has already shown the message in full.
-                let what = cut(text.lines().next().unwrap_or_default(), COLUMN_MAX);
+                let what = shortened(text.lines().next().unwrap_or_default(), COLUMN_MAX);
                 let failed = if r.kind == Kind::Violation { "** violation **" } else { "** panic **" };
                 let what = if r.kind == Kind::Panic { format!("{} {what}", self.name(r.a_high())) } else { what };
                 Line { what, outcome: failed.into(), ..line }

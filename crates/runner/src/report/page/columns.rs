@@ -6,7 +6,7 @@ use super::intern::Texts;
 use super::lane::{Lane, ProcessState};
 use crate::report::event::{RunView, log_text_with_site};
 use crate::report::words::hex;
-use tumult_base::{Time, VecMap};
+use tumult_base::{Time, VecMap, shortened};
 use tumult_kernel::trace::{Kind, Mark, Record};
 
 /// Maximum number of characters of an event's text.
@@ -126,14 +126,14 @@ impl Columns {
                 log.process.zip(log.task).map(|(process, task)| view.task(events.saturating_sub(1), process, task));
             let task = task.map(|task| self.tasks.number(task) as i32);
             self.task.push(task.unwrap_or(-1));
-            self.text.push(self.texts.number(shortened(log_text_with_site(&log))));
+            self.text.push(self.texts.number(shortened(&log_text_with_site(&log), CHARS)));
             self.push_time(log.at);
             self.cause.push(poll.map_or(0, |poll| row - poll));
             match log.mark {
                 Mark::Event => {}
                 Mark::Begins(number) => {
                     self.open.insert(number, self.spans.len());
-                    let name = self.texts.number(shortened(log.text.to_owned()));
+                    let name = self.texts.number(shortened(log.text, CHARS));
                     self.spans.push((row, None, name));
                 }
                 Mark::Ends(number) => {
@@ -166,7 +166,7 @@ impl Columns {
         self.peer.push(number(lane.peer));
         let task = task.map(|(process, task)| self.tasks.number(view.task(index, process, task)));
         self.task.push(number(task));
-        self.text.push(self.texts.number(shortened(view.what(index))));
+        self.text.push(self.texts.number(shortened(&view.what(index), CHARS)));
         if r.bytes.len() > IN_LINE && matches!(r.kind, Kind::Send | Kind::Deliver | Kind::Corrupt | Kind::Draw) {
             let text = format!("{} {}", r.bytes.len(), hex(&r.bytes[..r.bytes.len().min(DUMPED)]));
             self.payloads.insert(at, self.texts.number(text));
@@ -178,13 +178,5 @@ impl Columns {
             (Kind::Fault, _) => self.faults.push((at, r.a as u32)),
             _ => {}
         }
-    }
-}
-
-/// Returns the text, truncated to `CHARS` characters.
-fn shortened(text: String) -> String {
-    match text.char_indices().nth(CHARS) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text,
     }
 }

@@ -3,7 +3,7 @@
 use super::{Rate, Rerunner, branches};
 use crate::search::shrink::{Shrunk, with};
 use crate::search::starts::{after_start_up, seed_of_run};
-use tumult_base::{Choices, Drawn, EARLY_WAKE, Fired, MessageName, SPLIT, SUSPENSION, Seed};
+use tumult_base::{Choices, Drawn, EARLY_WAKE, FEW_EARLY_WAKES, Fired, MessageName, SPLIT, SUSPENSION, Seed};
 use tumult_kernel::trace::{Kind, Recording};
 use tumult_scenario::fault::{PlannedFault, When};
 use tumult_scenario::sim::SimConfig;
@@ -12,8 +12,6 @@ use tumult_scenario::sim::SimConfig;
 const RUNS: usize = 100;
 /// A share of fewer runs would mislead.
 const RUNS_MIN: usize = 3;
-/// Maximum number of spurious wake-ups that are listed one by one.
-const WAKEUPS_MAX: usize = 3;
 /// Number of bisection steps that find the least amount of a fault.
 const HALVINGS: u32 = 8;
 
@@ -208,9 +206,11 @@ fn drawn(choices: &Choices) -> Vec<String> {
         choices.allowed_hits().into_iter().flatten().partition(|hit| hit.site == SUSPENSION);
     // A long list is not shrunk, and would push the cause off the first screen.
     let wakeups = others.iter().filter(|hit| hit.site == EARLY_WAKE).count();
-    let is_listed = |hit: &&Fired| hit.site != EARLY_WAKE || wakeups <= WAKEUPS_MAX;
+    let is_listed = |hit: &&Fired| hit.site != EARLY_WAKE || wakeups <= FEW_EARLY_WAKES;
     lines.extend(others.into_iter().filter(is_listed).map(Fired::words));
-    lines.extend((wakeups > WAKEUPS_MAX).then(|| format!("{wakeups} spurious wake-ups, which also shift later steps")));
+    lines.extend(
+        (wakeups > FEW_EARLY_WAKES).then(|| format!("{wakeups} spurious wake-ups, which also shift later steps")),
+    );
     match suspensions[..] {
         [] => {}
         [only] => lines.push(only.words()),
