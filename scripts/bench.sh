@@ -12,12 +12,12 @@
 # ROUNDS  number of alternating measurements of each side, of which the best counts (default: 3)
 set -euo pipefail
 cd "$(dirname "$0")/.."
+source scripts/common/shell.sh
 peers=${PEERS:-../shared/peers}
 cache=$HOME/.cache/tumult-peers
 
 built() { # package, bench
-  cargo build --quiet --profile bench -p "$1" --bench "$2" --message-format=json |
-    sed -n 's/.*"executable":"\([^"]*\/'"$2"'-[^"]*\)".*/\1/p' | tail -1
+  cargo build --quiet --profile bench -p "$1" --bench "$2" --message-format=json | executable_of "$2"
 }
 wants() { [ -z "$only" ] || [[ " $* " == *" $only "* ]]; }
 only=${1:-}

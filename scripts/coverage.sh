@@ -5,17 +5,15 @@
 # component `llvm-tools`, or else those of conda-forge.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
+source scripts/common/shell.sh
 
 tools=$(rustc --print target-libdir)/../bin
 [ -x "$tools/llvm-cov" ] || tools=$(scripts/conda.sh llvm-tools 22.1.2)
 profiles=$(mktemp -d)
 trap 'rm -rf "$profiles"' EXIT
 
-program=$(
-  cargo rustc --quiet --message-format=json --package tumult-tests --test isolation -- \
-    -C instrument-coverage |
-    sed -n 's/.*"executable":"\([^"]*\)".*/\1/p'
-)
+program=$(cargo rustc --quiet --message-format=json --package tumult-tests --test isolation -- -C instrument-coverage |
+  executable_of isolation)
 (cd tests && TUMULT_CHECK=off LLVM_PROFILE_FILE=$profiles/%p-%m.profraw "$program" --quiet programs_whose_coverage)
 "$tools/llvm-profdata" merge --sparse "$profiles"/*.profraw --output "$profiles/merged"
 "$tools/llvm-cov" export --format=lcov --instr-profile "$profiles/merged" "$program" >"$profiles/report"

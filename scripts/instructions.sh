@@ -6,11 +6,11 @@
 # BUDGET names an executable of the benchmark that is built already.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
+source scripts/common/shell.sh
 expected=1181 # in the release profile; link-time optimisation saves an eighth
 
 budget=${BUDGET:-$(
-  cargo test --quiet --release --no-run --message-format=json "$@" -p tumult-sim --bench budget |
-    sed -n 's/.*"executable":"\([^"]*\)".*/\1/p'
+  cargo test --quiet --release --no-run --message-format=json "$@" -p tumult-sim --bench budget | executable_of budget
 )}
 # Prints the instructions of a number of equal runs.
 count() {
@@ -23,6 +23,5 @@ two=$(count 2)
 actual=$(((two - one) / messages))
 echo "A message takes $actual instructions (expected: $expected)."
 if ((actual * 100 > expected * 105)); then
-  echo "error: that is more than 5 % above the expected number: find out which change needs them, or update it" >&2
-  exit 1
+  fail "that is more than 5 % above the expected number: find out which change needs them, or update it"
 fi

@@ -2,13 +2,15 @@
 # Tests unmodified programs in executables that are linked in other ways than by default. Only the test target is built in
 # that way, with the libraries of the release profile.
 set -euo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/../tests"
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+source scripts/common/shell.sh
+cd tests
 export RUSTFLAGS=-Cembed-bitcode=yes
 
 # Builds a test target with further options of the compiler, and prints its path.
 built() {
   cargo rustc --quiet --release --message-format=json-render-diagnostics --package tumult-tests --test "$1" -- "${@:2}" |
-    sed -n 's/.*"executable":"\([^"]*\)".*/\1/p'
+    executable_of "$1"
 }
 
 # Link-time optimisation must keep the definitions of libc's functions.

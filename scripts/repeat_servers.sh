@@ -9,12 +9,12 @@
 # On a shared machine, BUSY_NICENESS=19 lowers the priority of the busy processes.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
+source scripts/common/shell.sh
 
 seeds=${1:-100} servers=("${@:2}")
 ((${#servers[@]})) || servers=(redis postgres etcd)
 executable() {
-  "${CARGO:-cargo}" test --quiet --no-run --message-format json -p tumult-server-tests --test "$1" |
-    sed -n 's/.*"executable":"\([^"]*\/deps\/'"$1"'-[^"]*\)".*/\1/p'
+  "${CARGO:-cargo}" test --quiet --no-run --message-format json -p tumult-server-tests --test "$1" | executable_of "$1"
 }
 tests=$(executable servers)
 results=$(mktemp -d)
@@ -28,8 +28,8 @@ record() {
   sort --unique --output "$results/$1" "$results/$1"
   local count
   count=$(wc --lines <"$results/$1")
-  ((count == seeds)) || { echo "error: $server, $1: $count hashes for $seeds seeds" >&2 && exit 1; }
-  diff "$results/idle" "$results/$1" || { echo "error: $server, $1: these seeds gave other hashes" >&2 && exit 1; }
+  ((count == seeds)) || fail "$server, $1: $count hashes for $seeds seeds"
+  diff "$results/idle" "$results/$1" || fail "$server, $1: these seeds gave other hashes"
   echo "$server, $1: $count seeds, $(cksum <"$results/$1")"
 }
 

@@ -10,6 +10,7 @@
 # there, so no service starts. Python, Node and Java are installed only if the system has none.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
+source scripts/common/shell.sh
 
 ALL=(postgres redis etcd mariadb nats nginx go python node java)
 folder=$(realpath --canonicalize-missing "${SERVERS_FOLDER:-target/servers}")
@@ -22,26 +23,19 @@ from_conda() {
   for program in "${@:3}"; do ln -sf "$programs/$program" "$folder/bin/"; done
 }
 
-# unpack FOLDER_WITH_A_PACKAGE
+# unpack FOLDER PACKAGE [RELEASE]
 unpack() {
-  dpkg-deb --extract "$1"/*.deb "$1"
-  rm "$1"/*.deb
+  [ ! -f "$1/installed" ] || return 0
+  rm -rf "$1" && mkdir "$1"
+  DEBIAN_RELEASE=${3:-} scripts/debian.sh "$1" "$2" ||
+    fail "cannot install $2: install it yourself, and name the other servers as arguments"
   touch "$1/installed"
 }
 
 # from_debian PACKAGE PATH_OF_THE_PROGRAM
 from_debian() {
-  local root=$folder/$1
-  if ! [ -f "$root/installed" ]; then
-    if ! command -v apt-get >/dev/null; then
-      echo "error: cannot install $1 without apt-get: install it yourself, and name the other servers as arguments" >&2
-      exit 1
-    fi
-    rm -rf "$root" && mkdir "$root"
-    (cd "$root" && { apt-get download -qq "$1" 2>/dev/null || { apt-get update -qq && apt-get download -qq "$1"; }; }) >&2
-    unpack "$root"
-  fi
-  ln -sf "$root$2" "$folder/bin/"
+  unpack "$folder/$1" "$1"
+  ln -sf "$folder/$1$2" "$folder/bin/"
 }
 
 # unless_in_system PROGRAM PACKAGE VERSION PROGRAM...
@@ -66,13 +60,8 @@ other_version() {
 
 # from_other_debian RELEASE PACKAGE FOLDER_OF_THE_PROGRAM
 from_other_debian() {
-  local root=$folder/$2-$1 enter=$PWD/scripts/root
-  if ! [ -f "$root/installed" ]; then
-    rm -rf "$root" && mkdir "$root"
-    (cd "$root" && "$enter" "$1" sh -c "apt-get update -qq && apt-get download -qq $2") >&2
-    unpack "$root"
-  fi
-  path=$root$3:$path
+  unpack "$folder/$2-$1" "$2" "$1"
+  path=$folder/$2-$1$3:$path
 }
 
 path=$folder/bin

@@ -14,21 +14,15 @@
 # installs valgrind if it is missing.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
+source scripts/common/shell.sh
 root=$PWD
 
-if ! command -v valgrind >/dev/null; then
-  if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
-    echo "error: valgrind is missing: install it and repeat the command" >&2
-    exit 1
-  fi
-  apt-get update -qq && apt-get install -y -qq valgrind >/dev/null
-fi
+command -v valgrind >/dev/null || install_package valgrind
 
-# Builds test targets if necessary and prints the path of the executable whose name begins with the first argument.
+# Builds test targets if necessary and prints the path of the executable that the first argument names.
 # Without `-p`, or with `-p tumult-features`, this reuses what CI has built.
 executable() {
-  cargo test --quiet --no-run --message-format=json "${@:2}" |
-    sed -n 's/.*"executable":"\([^"]*\)".*/\1/p' | grep "/$1-" | tail -n 1
+  cargo test --quiet --no-run --message-format=json "${@:2}" | executable_of "$1"
 }
 
 memcheck() {
