@@ -1,12 +1,13 @@
-"""Fetches published packages for the scripts that run their tests."""
+"""Fetches published crates for the scripts that run their tests."""
 
 import os
 import shutil
 import subprocess
+from collections.abc import Callable
 from pathlib import Path
 
 
-def fetch(name, version, parent, adapt):
+def fetch(name: str, version: str, parent: Path, adapt: Callable[[str], str]) -> Path:
     """Returns a folder in `parent` with a copy of a package, as a workspace of its own. `adapt` changes its manifest."""
     folder = parent / f"{name}-{version}"
     if folder.exists():
