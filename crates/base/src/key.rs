@@ -9,8 +9,8 @@
 use std::fmt;
 use std::time::Duration;
 
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
+use chacha20::ChaCha8Rng;
+use chacha20::rand_core::{Rng as _, SeedableRng as _};
 
 use super::{Probability, Seed, time::nanos};
 
@@ -155,7 +155,7 @@ pub const fn unit(draw: u64) -> f64 {
 }
 
 /// An ordered stream of ChaCha8 random numbers.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(PartialEq, Eq)]
 pub struct Stream(ChaCha8Rng);
 
 impl Stream {
@@ -210,6 +210,13 @@ impl Stream {
     }
 }
 
+impl Clone for Stream {
+    fn clone(&self) -> Self {
+        // The generator is not `Clone`, because cryptography must not use its numbers twice.
+        Self(ChaCha8Rng::deserialize_state(&self.0.serialize_state()))
+    }
+}
+
 impl fmt::Debug for Stream {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Stream(…)")
@@ -239,6 +246,18 @@ mod tests {
         assert_ne!(key.stream().bits(), Key::root(Seed(2)).child("process").child("a").stream().bits());
         assert_ne!(key.counter().draw(0, 0), key.counter().draw(0, 1));
         assert_ne!(key.counter().draw(0, 0), key.counter().draw(1, 0));
+    }
+
+    #[test]
+    fn cloned_stream_continues_with_the_same_numbers() {
+        // The generator has a buffer of 256 bytes.
+        for drawn in [0, 1, 4, 252, 256, 260, 1000] {
+            let mut stream = Key::root(Seed(1)).stream();
+            stream.fill(&mut vec![0; drawn]);
+            let mut clone = stream.clone();
+            assert_eq!(clone, stream);
+            assert!((0..100).all(|_| clone.bits() == stream.bits()), "after {drawn} bytes");
+        }
     }
 
     #[test]
