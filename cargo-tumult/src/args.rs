@@ -75,7 +75,7 @@ pub(crate) enum Command {
     /// Replay a run under gdb, and stop at its failure, at an event or at a time.
     ///
     /// In gdb, `tumult back` and `tumult goto` move through the run by replaying it. An executable is shown as a core
-    /// file. See docs/debugger.md.
+    /// file. See docs/debugging.md.
     Debug(Debugging),
     /// Write an HTML report of the latest results of all tests, with links to the pages of failing runs.
     Report,

@@ -2,8 +2,8 @@
 //! generated.
 //!
 //! `repro` shows the failure without the guard. `prevent` shows that the guard prevents it. `recover` exists if the
-//! failure can be repaired, and shows that the declared action restores correctness. `docs/job-queue/failure-modes.md`
-//! and its counterparts in `docs/models` list all failure modes with the results of their tests.
+//! failure can be repaired, and shows that the declared action restores correctness. `docs/systems/job-queue-failure-modes.md`
+//! and its counterparts in `docs/systems` list all failure modes with the results of their tests.
 
 #[cfg(test)]
 mod board;

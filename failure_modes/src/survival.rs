@@ -1,4 +1,4 @@
-//! `docs/models/quorum-survival.md`: the number of failures that a federation of each size survives. The table is
+//! `docs/systems/quorum-survival.md`: the number of failures that a federation of each size survives. The table is
 //! generated from runs, beside the values that theory predicts. A test compares the page with the file.
 
 use std::fmt::Write as _;
@@ -150,5 +150,5 @@ fn text() -> String {
 
 #[test]
 fn survival_page_is_up_to_date() {
-    is_fresh("../docs/models/quorum-survival.md", "survival", &text());
+    is_fresh("../docs/systems/quorum-survival.md", "survival", &text());
 }

@@ -15,32 +15,32 @@ pub(crate) struct System {
 pub(crate) const JOB_QUEUE: System = System {
     ids: 1..=100,
     name: "job queue",
-    failure_modes: "../docs/job-queue/failure-modes.md",
-    invariants: "../docs/job-queue/invariants.md",
+    failure_modes: "../docs/systems/job-queue-failure-modes.md",
+    invariants: "../docs/systems/job-queue-invariants.md",
 };
 
 /// The quorum writer.
 pub(crate) const QUORUM: System = System {
     ids: 101..=200,
     name: "quorum writer",
-    failure_modes: "../docs/models/quorum-failure-modes.md",
-    invariants: "../docs/models/quorum-invariants.md",
+    failure_modes: "../docs/systems/quorum-failure-modes.md",
+    invariants: "../docs/systems/quorum-invariants.md",
 };
 
 /// The control plane.
 pub(crate) const CONTROL_PLANE: System = System {
     ids: 201..=210,
     name: "control plane",
-    failure_modes: "../docs/models/control-plane-failure-modes.md",
-    invariants: "../docs/models/control-plane-invariants.md",
+    failure_modes: "../docs/systems/control-plane-failure-modes.md",
+    invariants: "../docs/systems/control-plane-invariants.md",
 };
 
 /// The kernel supervisor.
 pub(crate) const SUPERVISOR: System = System {
     ids: 211..=300,
     name: "kernel supervisor",
-    failure_modes: "../docs/models/supervisor-failure-modes.md",
-    invariants: "../docs/models/supervisor-invariants.md",
+    failure_modes: "../docs/systems/supervisor-failure-modes.md",
+    invariants: "../docs/systems/supervisor-invariants.md",
 };
 
 /// All systems.

@@ -189,9 +189,9 @@ mod tests {
         if !Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs")).exists() {
             return;
         }
-        let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/evidence/sql.md");
+        let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/evidence.md");
         let page = std::fs::read_to_string(page).unwrap();
-        let section = page.split("\n## ").find(|s| s.starts_with("The view")).unwrap();
+        let section = page.split("\n### ").find(|s| s.starts_with("The view")).unwrap();
         let block = section.split("```").nth(1).unwrap().strip_prefix("text\n").unwrap();
         let rows = block.lines().map(|line| line.split_whitespace());
         let on_page: Vec<(&str, &str)> = rows.map(|mut row| (row.next().unwrap(), row.next().unwrap())).collect();

@@ -116,7 +116,7 @@ fn each_recipe_limits_the_time_of_its_job_and_of_each_test() {
         ("Slurm", "#SBATCH --time="),
     ] {
         let text = Recipe::text_of(title).0;
-        assert!(text.contains(limit) && text.contains("TUMULT_TIME_BUDGET"), "{text}");
+        assert!(text.contains(limit) && text.contains("TUMULT_TIME"), "{text}");
     }
 }
 

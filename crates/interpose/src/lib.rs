@@ -7,7 +7,7 @@
 //! thread-local read. On other platforms nothing is defined: native processes work, but see the real clocks and entropy
 //! ([`ANSWERED`] is false).
 //!
-//! `docs/reference/linux.md` lists the functions and their differences from Linux.
+//! `docs/reference/calls.md` lists the functions and their differences from Linux.
 //!
 //! This crate is a part of [tumult-sim](https://docs.rs/tumult-sim), and has no stable interface of its own.
 

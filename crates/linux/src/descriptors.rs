@@ -415,7 +415,7 @@ fn refuse_foreign(fd: c_int) {
 pub(super) fn fail_for_shared_statics(me: &Thread, what: &str) -> ! {
     let message = format!(
         "process `{}` {what}: both share the statics of the test, such as a runtime that is kept in one, or tokio's \
-         list of signal listeners; give them their own with `.own_statics()` (docs/reference/linux.md, \"Statics\")",
+         list of signal listeners; give them their own with `.own_statics()` (docs/reference/isolation.md#statics)",
         me.process.name()
     );
     runtime::current().fail(Cause::Error { message }, Some(me.process.id));

@@ -36,7 +36,7 @@
 //! - [`inspection`]: their crashes and their output, for reports
 //! - [`memory`]: typed addresses, through which handlers reach the memory of the caller
 //!
-//! `docs/reference/linux.md` lists the functions.
+//! `docs/reference/calls.md` lists the functions.
 //!
 //! This crate is a part of [tumult-sim](https://docs.rs/tumult-sim), and has no stable interface of its own.
 

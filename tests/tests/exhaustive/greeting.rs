@@ -1,4 +1,4 @@
-//! The example of `docs/exhaustive.md`.
+//! The example of `docs/searches.md`.
 
 use std::time::Duration;
 use tumult_sim::{

@@ -48,7 +48,7 @@ fn relaying_until_acknowledged_tolerates_lost_messages_and_a_crash() {
     assert_eq!(verdict(&found), (2, String::new()));
 }
 
-/// Prints the figures of `docs/exhaustive.md`.
+/// Prints the figures of `docs/contributing/benchmarks.md`.
 #[test]
 #[ignore = "prints figures, and takes longer than other tests"]
 fn cost_of_each_further_fault() {

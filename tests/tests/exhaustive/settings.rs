@@ -1,4 +1,4 @@
-//! The example of `docs/crash-points.md`.
+//! The example of `docs/searches.md`.
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 

@@ -68,7 +68,7 @@ fn raw_socket() {
 #[test]
 fn refused_call_is_named_with_its_error_and_line() {
     let hints = hints("raw socket", |sim| _ = sim.client("ping", program(raw_socket)));
-    assert_has(&hints, &["ping used a raw socket", "Operation not permitted", "hosted/hints.rs:", "linux.md"]);
+    assert_has(&hints, &["ping used a raw socket", "Operation not permitted", "hosted/hints.rs:", "calls.md"]);
 }
 
 #[test]

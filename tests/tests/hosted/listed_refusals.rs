@@ -10,7 +10,7 @@ use tumult_sim::{Cause, Sim};
 
 use super::os::{both, pipe, result};
 
-const REFERENCE: &str = include_str!("../../../docs/reference/linux.md");
+const REFERENCE: &str = include_str!("../../../docs/reference/calls.md");
 
 /// The way in which a call is refused.
 #[derive(Debug)]

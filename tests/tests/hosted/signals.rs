@@ -328,7 +328,7 @@ fn fault_signal_reaches_only_its_process_through_tokio() {
     }
     // A second process that listens for the same signal through a shared static would receive it too, which is wrong, so
     // the run fails. A runtime with worker threads receives it if one of them is awake at that moment: see
-    // `docs/reference/linux.md`.
+    // `docs/reference/calls.md`.
     let both = heard_of_two(false, true, true);
     let Err(Cause::Error { message }) = &both else { panic!("{both:?}") };
     assert!(message.contains("process `server`") && message.contains("process `beside`"), "{message}");

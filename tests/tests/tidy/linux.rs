@@ -1,4 +1,4 @@
-//! The reference of Linux support: each refused libc function and each property of the host machine is on the page, and
+//! The reference of Linux support: each refused libc function and each property of the host machine is on its page, and
 //! the tests of all functions and properties exist.
 
 use toml::{Table, Value};
@@ -6,8 +6,9 @@ use toml::{Table, Value};
 use super::faults::exists;
 use super::source::Tree;
 
-const PAGE: &str = "docs/reference/linux.md";
-const SECTION: &str = "\n### Properties of the host machine\n";
+const CALLS: &str = "docs/reference/calls.md";
+const PAGE: &str = "docs/reference/isolation.md";
+const SECTION: &str = "\n## Properties of the host machine\n";
 const DATA: &str = "tests/tests/tidy/data/linux.toml";
 /// The tests that exist only for the properties of the host machine.
 const TESTS: &str = "tests/tests/hosted/leaks/mod.rs";
@@ -18,7 +19,7 @@ pub(crate) fn violations(tree: &Tree) -> Vec<String> {
     let table = |name: &str| data.get(name).and_then(Value::as_table).cloned().unwrap_or_default();
     let (functions, refused, leaks) = (table("functions"), table("refused"), table("leaks"));
     let page = tree.text(PAGE);
-    let names: Vec<&str> = page.split('`').skip(1).step_by(2).collect();
+    let names: Vec<&str> = tree.text(CALLS).split('`').skip(1).step_by(2).collect();
     // `exec*` lists all functions with that prefix.
     let is_listed = |function: &str| {
         names.iter().any(|name| name.strip_suffix('*').map_or(*name == function, |prefix| function.starts_with(prefix)))
@@ -26,7 +27,7 @@ pub(crate) fn violations(tree: &Tree) -> Vec<String> {
     let mut found = vec![];
     let missing =
         strings(refused.get("functions")).filter(|name| !is_listed(name) && !is_listed(&name.replace("64", "")));
-    found.extend(missing.map(|function| format!("{PAGE}: `{function}` is missing")));
+    found.extend(missing.map(|function| format!("{CALLS}: `{function}` is missing")));
 
     let section = page.split_once(SECTION).map_or("", |(_, rest)| rest.split("\n#").next().unwrap_or(rest));
     let rows = section.lines().filter(|l| l.starts_with("| ") && !l.starts_with("| properties "));
@@ -76,9 +77,9 @@ mod tests {
     #[test]
     fn missing_functions_properties_and_tests_are_reported() {
         assert!(planted(PAGE, "", "").is_empty());
-        assert_eq!(planted(PAGE, "`popen`", ""), [format!("{PAGE}: `popen` is missing")]);
+        assert_eq!(planted(CALLS, "`popen`", ""), [format!("{CALLS}: `popen` is missing")]);
         assert_eq!(planted(PAGE, "| clocks; ", "| watches; ").len(), 2);
-        assert!(planted(PAGE, SECTION, "\n### Properties\n")[0].contains("has no row"));
+        assert!(planted(PAGE, SECTION, "\n## Properties\n")[0].contains("has no row"));
         let gone = planted(DATA, "\"hosted::leaks::clocks_", "\"hosted::leaks::no_clocks_");
         assert_eq!(gone.len(), 2, "{gone:?}");
         assert!(gone[0].contains("unknown test") && gone[1].contains("no property names the test"), "{gone:?}");

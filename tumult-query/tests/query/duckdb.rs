@@ -11,7 +11,7 @@ use crate::fixture::RUNS;
 /// The variable with the path of a Python interpreter that has the module `duckdb`.
 const PYTHON: &str = "TUMULT_TEST_PYTHON";
 
-/// Opens the data set as docs/evidence/sql.md describes, runs the unmodified query and prints its rows as JSON.
+/// Opens the data set as docs/reference/evidence.md describes, runs the unmodified query and prints its rows as JSON.
 const SCRIPT: &str = r#"
 import sys, duckdb
 files, sql = sys.argv[1], sys.argv[2]

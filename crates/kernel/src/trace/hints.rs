@@ -116,7 +116,7 @@ impl Entry {
         let (what, fix) = match &self.hint {
             Hint::Refused { what, errno } => (
                 format!("{process} used {what} and got \"{}\"", io::Error::from_raw_os_error(*errno)),
-                "the simulation does not support this; see docs/reference/linux.md".to_owned(),
+                "the simulation does not support this; see docs/reference/calls.md".to_owned(),
             ),
             Hint::Ignored(what) => (
                 format!("{process} set {what}"),

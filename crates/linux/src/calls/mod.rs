@@ -107,7 +107,7 @@ pub(super) fn refuse(me: &Thread, call: &str) -> ! {
         None => "the program called libc's".to_owned(),
     };
     let message = format!(
-        "{used} {call}, which the simulation does not support; docs/reference/linux.md lists the supported functions"
+        "{used} {call}, which the simulation does not support; docs/reference/calls.md lists the supported functions"
     );
     runtime::current().fail(Cause::Error { message }, Some(me.process.id));
     me.stop()

@@ -38,7 +38,7 @@ pub(super) fn verify_assumptions() {
 }
 
 /// Enables the traps for the calling kernel thread, until [`end`]. On older kernels the operations stay real;
-/// docs/reference/linux.md lists the required versions.
+/// docs/reference/limits.md lists the required versions.
 #[cfg(target_arch = "x86_64")]
 pub(super) fn begin() {
     if tumult_interpose::is_strict() {

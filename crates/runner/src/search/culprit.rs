@@ -24,7 +24,7 @@ pub(super) enum Circumstance {
 }
 
 const OF_EXECUTABLES: &str = "an executable can see real files that change, the number of the real core in `cpuid`, and \
-    `rdrand` in code that it generates; docs/testing-executables.md lists what is real";
+    `rdrand` in code that it generates; docs/reference/limits.md lists what is real";
 
 impl Divergence {
     /// Returns the first difference of two recordings.

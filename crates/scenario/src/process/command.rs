@@ -16,7 +16,7 @@ use tumult_runtime::runtime::Factory;
 /// looks for a `program` without a `/` in the real `PATH`.
 ///
 /// The lines that the executable prints go into the trace. The output of the process is its [`ExitStatus`], and a client
-/// fails the run unless it exits with 0. `docs/testing-executables.md` lists the limits.
+/// fails the run unless it exits with 0. `docs/reference/limits.md` lists the limits.
 ///
 /// ```
 /// # #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))] {
@@ -156,7 +156,7 @@ impl Command {
     /// the last one.
     ///
     /// A step runs only once: its disk is cached in the target folder until one of its inputs changes.
-    /// `docs/start-up.md` has the details.
+    /// `docs/reference/executables.md` has the details.
     ///
     /// # Panics
     /// Panics if `step` has a preparation or a readiness condition of its own.

@@ -13,7 +13,7 @@
 //! A function that owns a value, such as the receiver of a channel, can run only once. Pass the future itself to
 //! [`Sim::client`](crate::sim::Sim::client), use `tokio_once`, or wrap a plain function in [`once`].
 //!
-//! Unmodified programs run only on Linux with glibc (docs/reference/linux.md).
+//! Unmodified programs run only on Linux with glibc (docs/reference/limits.md).
 
 #[cfg(feature = "executables")]
 mod command;

@@ -19,7 +19,7 @@ use tumult_runtime::runtime::BoxFuture;
 ///
 /// The process has its own statics, and finds them as at program start after each restart. So several processes can
 /// each install a logger or register metrics. A reference to one of these statics must not leave the process, because
-/// a restart makes it invalid. `docs/reference/linux.md` lists the other limits.
+/// a restart makes it invalid. `docs/reference/isolation.md` lists the other limits.
 ///
 /// ```
 /// use std::sync::atomic::{AtomicU32, Ordering};

@@ -1,4 +1,4 @@
-//! Each command works with each kind of run, or refuses it with the reason that `docs/debugger.md` states.
+//! Each command works with each kind of run, or refuses it with the reason that `docs/debugging.md` states.
 
 use std::fs;
 use std::path::{Path, PathBuf};

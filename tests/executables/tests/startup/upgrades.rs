@@ -39,7 +39,7 @@ async fn set_and_check() {
 const OLD: &str = env!("CARGO_BIN_EXE_replica");
 const NEW: &str = OLD;
 
-// The example of docs/upgrades.md.
+// The example of docs/testing-executables.md.
 #[tumult_sim::test(seeds = 3)]
 fn cluster_survives_a_rolling_upgrade(sim: &mut Sim) {
     let names = ["n1", "n2", "n3"];

@@ -18,7 +18,7 @@ fn place_and_check_orders(address: &str) {
     assert_eq!(retry(|| PostgresClient::connect(address, TIMEOUT)?.query("SELECT item FROM orders")), [["book"]]);
 }
 
-// The example of docs/servers.md.
+// The example of docs/testing-executables.md.
 #[tumult_sim::test(seeds = 2)]
 fn orders_survive_a_power_loss(sim: &mut Sim) {
     let db = Postgres::new("db").migrations("migrations").declare(sim);
@@ -27,7 +27,7 @@ fn orders_survive_a_power_loss(sim: &mut Sim) {
     sim.run();
 }
 
-// The example of docs/start-up.md.
+// The example of docs/testing-executables.md.
 #[test]
 fn client_finds_postgresql_prepared_and_ready() {
     let mut sim = Sim::new(1);

@@ -2,7 +2,7 @@
 //! observes. Its run must be the same everywhere: twice in one worker, in several workers, in new processes, and in a
 //! process with another environment, directory, umask, cores, limits, session, descriptors, signals and addresses.
 //!
-//! `docs/reference/linux.md` lists the properties, and `tests/tests/tidy/data/linux.toml` the test of each.
+//! `docs/reference/isolation.md` lists the properties, and `tests/tests/tidy/data/linux.toml` the test of each.
 
 mod elsewhere;
 mod identity;

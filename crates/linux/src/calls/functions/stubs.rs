@@ -89,7 +89,7 @@ pub(super) extern "C" fn target(stub: &'static Stub) -> *const () {
 fn refuse(me: &Thread, call: &str, instead: &str) -> ! {
     let message = format!(
         "the program called libc's `{call}`, which the simulation does not support: {instead}; \
-         docs/reference/linux.md lists the supported functions"
+         docs/reference/calls.md lists the supported functions"
     );
     runtime::current().fail(Cause::Error { message }, Some(me.process.id));
     me.stop()

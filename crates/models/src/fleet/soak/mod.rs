@@ -2,7 +2,7 @@
 //! evidence.
 //!
 //! `cargo tumult run soak_fleet` runs it and prints the results of the checks.
-//! `docs/models/control-plane.md` describes the rounds and the checks.
+//! `docs/systems/control-plane.md` describes the rounds and the checks.
 
 mod alerts;
 mod archive;

@@ -4,7 +4,7 @@ use tumult_invariants::{ExecutionId, Status};
 
 use super::*;
 
-/// The steps that docs/job-queue/overview.md describes, with a lease of 5 s.
+/// The steps that docs/systems/job-queue.md describes, with a lease of 5 s.
 #[test]
 fn a_job_is_done_once_and_at_the_first_attempt() {
     for seed in 0..50 {

@@ -79,13 +79,14 @@ fn published_schema_is_that_of_the_parser() {
 
 #[test]
 fn page_names_each_key_and_its_example_is_valid() {
-    let page = std::fs::read_to_string(in_repository("docs/experiment-files.md")).unwrap();
+    let [guide, page] = ["docs/experiment-files.md", "docs/reference/experiment-files.md"]
+        .map(|path| std::fs::read_to_string(in_repository(path)).unwrap());
     let schema = schemars::schema_for!(Definition).to_value();
     let tables = schema["$defs"].as_object().unwrap().values().chain([&schema]);
     let keys = tables.filter_map(|table| table["properties"].as_object()).flat_map(|keys| keys.keys());
     let missing: Vec<_> = keys.filter(|key| !page.contains(&format!("`{key}`"))).collect();
     assert!(missing.is_empty(), "{missing:?}");
-    read("page.toml", page.split("```toml\n").nth(1).unwrap().split("```").next().unwrap()).unwrap();
+    read("page.toml", guide.split("```toml\n").nth(1).unwrap().split("```").next().unwrap()).unwrap();
 }
 
 #[test]
