@@ -1,5 +1,7 @@
-//! Documents: the commands in them exist, the code of the README and of the user guide is compiled, and the links between
-//! them resolve.
+//! Documents: the commands in them exist, the code of the README and of the user guide is compiled, the links between
+//! them resolve, and the manual is complete and short.
+
+use std::path::Path;
 
 use super::source::Tree;
 
@@ -50,7 +52,6 @@ const WITH_FOREIGN_CODE: &str = "docs/migrating.md";
 pub(crate) fn uncompiled_code(tree: &Tree) -> Vec<String> {
     let dense = |text: &str| text.split_whitespace().collect::<String>();
     let sources: Vec<String> = tree.rust().map(|(_, text)| dense(text)).collect();
-    let in_guide = |path: &str| path.strip_prefix("docs/").is_some_and(|page| !page.contains('/'));
     let mut found = vec![];
     for (path, text) in tree.ending(&[".md"]).filter(|(path, _)| *path == "README.md" || in_guide(path)) {
         for block in text.split("```rust").skip(1).filter_map(|rest| rest.split("```").next()) {
@@ -94,25 +95,84 @@ fn paths(import: &str) -> Vec<String> {
     }
 }
 
-/// Returns links to missing files of the tree. Anchors and external links are not checked.
+/// Returns links to missing files of the tree, and to missing headings of its documents. External links are not checked.
 pub(crate) fn dead_links(tree: &Tree) -> Vec<String> {
     let mut found = vec![];
     for (path, text) in tree.ending(&[".md"]) {
         let folder = path.rsplit_once('/').map_or("", |(folder, _)| folder);
         for rest in text.split("](").skip(1) {
-            let target = rest.split([')', '#']).next().unwrap_or_default();
-            if target.is_empty() || target.contains("://") || target.contains(char::is_whitespace) {
+            let link = rest.split(')').next().unwrap_or_default();
+            if link.contains("://") || link.contains(char::is_whitespace) {
                 continue;
             }
-            let full = join(folder, target);
+            let (target, anchor) = link.split_once('#').unwrap_or((link, ""));
+            let full = if target.is_empty() { path.to_owned() } else { join(folder, target) };
             let file = tree.0.contains_key(&full);
             let known = file || tree.0.keys().any(|p| p.starts_with(&format!("{}/", full.trim_end_matches('/'))));
             if !known && !full.starts_with("LICENSE-") {
                 found.push(format!("{path}: broken link to `{target}`"));
+            } else if is_page(&full) && !anchor.is_empty() && !anchors(tree.text(&full)).iter().any(|a| a == anchor) {
+                found.push(format!("{path}: no heading for the link `{link}`"));
             }
         }
     }
     found
+}
+
+fn is_page(path: &str) -> bool {
+    Path::new(path).extension().is_some_and(|extension| extension == "md")
+}
+
+/// Returns the anchors of a document's headings, as GitHub and mdBook form them.
+fn anchors(page: &str) -> Vec<String> {
+    let prose = page.split("\n```").step_by(2).flat_map(str::lines);
+    let titles = prose.filter(|line| line.starts_with('#')).map(|line| line.trim_start_matches('#').trim());
+    let is_kept = |c: &char| c.is_alphanumeric() || ['-', '_'].contains(c);
+    titles.map(|title| title.to_lowercase().replace(' ', "-").chars().filter(is_kept).collect()).collect()
+}
+
+/// Returns the pages of `docs/` that Rust sources name, and that do not exist. The tidy tests name planted pages, so they
+/// are left out.
+pub(crate) fn missing_pages(tree: &Tree) -> Vec<String> {
+    let ends_path = |c: char| !c.is_alphanumeric() && !['/', '-', '_', '.'].contains(&c);
+    let mut found = vec![];
+    for (path, text) in tree.rust().filter(|(path, _)| !path.starts_with("tests/tests/tidy/")) {
+        for (at, _) in text.match_indices("docs/") {
+            let page = text[at..].split(ends_path).next().unwrap_or_default().trim_end_matches('.');
+            if is_page(page) && !tree.0.contains_key(page) {
+                found.push(format!("{path}: `{page}` does not exist"));
+            }
+        }
+    }
+    found
+}
+
+/// The table of contents of the manual.
+const SUMMARY: &str = "docs/SUMMARY.md";
+
+/// Returns the pages of `docs/` that the table of contents does not list exactly once.
+pub(crate) fn unlisted_pages(tree: &Tree) -> Vec<String> {
+    let pages = tree.ending(&[".md"]).filter(|(path, _)| *path != SUMMARY);
+    let pages = pages.filter_map(|(path, _)| path.strip_prefix("docs/"));
+    let unlisted = pages.filter(|page| tree.text(SUMMARY).matches(&format!("]({page})")).count() != 1);
+    unlisted.map(|page| format!("{SUMMARY}: list `{page}` once")).collect()
+}
+
+/// Maximum number of words of the first steps and the guides together.
+pub(crate) const GUIDE_WORDS: usize = 18_000;
+
+/// Returns a finding if the pages directly in `docs/` have more than `limit` words.
+pub(crate) fn long_guide(tree: &Tree, limit: usize) -> Vec<String> {
+    let pages = tree.ending(&[".md"]).filter(|(path, _)| in_guide(path) && *path != SUMMARY);
+    let words: usize = pages.map(|(_, text)| text.split_whitespace().count()).sum();
+    if words <= limit {
+        return vec![];
+    }
+    vec![format!("the guides have {words} words, at most {limit} are allowed: move details to docs/reference")]
+}
+
+fn in_guide(path: &str) -> bool {
+    path.strip_prefix("docs/").is_some_and(|page| !page.contains('/'))
 }
 
 fn join(folder: &str, target: &str) -> String {
@@ -183,10 +243,36 @@ mod tests {
     }
 
     #[test]
+    fn links_to_missing_headings_are_reported() {
+        let of = |links: &str| dead_links(&page(&format!("# A\n\n## 1. The `b`'s c\n\n```sh\n# d\n```\n\n{links}")));
+        assert!(of("[a](#a) [b](A.md#1-the-bs-c) [c](../a/tests/b.rs#L1)").is_empty());
+        assert_eq!(of("[a](#d) [b](A.md#e)").len(), 2);
+    }
+
+    #[test]
+    fn missing_pages_in_sources_are_reported() {
+        let of = |source| missing_pages(&Tree::of(&[("docs/a.md", ""), ("a.rs", source)]));
+        assert!(of("// See docs/a.md. Also `docs/a.md#b` and docs/schema.").is_empty());
+        assert_eq!(of("// See docs/b.md."), ["a.rs: `docs/b.md` does not exist"]);
+    }
+
+    #[test]
+    fn missing_and_repeated_entries_of_the_summary_are_reported() {
+        let of = |summary| unlisted_pages(&Tree::of(&[(SUMMARY, summary), ("docs/a.md", ""), ("docs/b/a.md", "")]));
+        assert!(of("[a](a.md) [b](b/a.md)").is_empty());
+        assert_eq!(of("[b](b/a.md) [b](b/a.md)").len(), 2);
+    }
+
+    #[test]
+    fn only_guides_above_the_limit_are_reported() {
+        let tree = Tree::of(&[("docs/a.md", "one two"), ("docs/b.md", "three"), ("docs/reference/c.md", "four")]);
+        assert!(long_guide(&tree, 3).is_empty());
+        assert_eq!(long_guide(&tree, 2).len(), 1);
+    }
+
+    #[test]
     fn broken_links_are_reported() {
-        assert!(
-            dead_links(&page("[a](A.md) [b](../a/tests/b.rs) [c](https://c.example) [d](#d) [e](../a/)")).is_empty()
-        );
+        assert!(dead_links(&page("[a](A.md) [b](../a/tests/b.rs) [c](https://c.example) [e](../a/)")).is_empty());
         assert_eq!(dead_links(&page("[a](B.md) [b](../../a)")).len(), 1);
     }
 }

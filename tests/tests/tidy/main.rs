@@ -106,6 +106,21 @@ fn links_between_documents_resolve() {
 }
 
 #[test]
+fn pages_named_in_sources_exist() {
+    none(&documents::missing_pages(&tree()));
+}
+
+#[test]
+fn summary_lists_every_page() {
+    none(&documents::unlisted_pages(&tree()));
+}
+
+#[test]
+fn guides_stay_within_the_word_limit() {
+    none(&documents::long_guide(&tree(), documents::GUIDE_WORDS));
+}
+
+#[test]
 fn libc_functions_and_host_properties_are_documented_and_tested() {
     none(&linux::violations(&tree()));
 }
