@@ -241,7 +241,7 @@ pub(crate) struct Machine {
     /// Make a further real folder readable; can be repeated.
     #[arg(long = "folder", value_name = "DIR")]
     pub(super) folders: Vec<String>,
-    /// The simulated user: root, daemon, www-data, nobody or a number [default: user].
+    /// The simulated user: `root`, `daemon`, `www-data`, `nobody` or a number [default: user].
     #[arg(long, value_name = "NAME")]
     pub(super) user: Option<String>,
 }
