@@ -108,9 +108,9 @@ fn cases() -> Vec<Case> {
 const OTHER_WORDS: [&str; 4] = [
     "setting a clock:",
     "named semaphores",
-    "which most are with [`shares_statics`](#statics)",
+    "which most are with [`shares_statics`](isolation.md#statics)",
     // `refused::time_zones_other_than_utc_are_rejected_outside_of_a_search`
-    "a `TZ` other than UTC in runs that are not [isolated](#isolation)",
+    "a `TZ` other than UTC in runs that are not [isolated](isolation.md#isolated-runs)",
 ];
 
 /// Returns the cells of the column.
