@@ -2,6 +2,11 @@
 //!
 //! This crate is a part of [tumult-sim](https://docs.rs/tumult-sim), and has no stable interface of its own.
 
+#![cfg_attr(
+    not(feature = "executables"),
+    allow(dead_code, reason = "only the searches of executables use some helpers")
+)]
+
 pub mod failure_modes;
 pub mod ordinary;
 pub mod protocols;

@@ -16,7 +16,9 @@ pub(crate) mod threads;
 mod words;
 
 pub(crate) use event::{EventView, RunView};
-pub(crate) use how::{FileChange, How};
+pub(crate) use how::How;
 pub(crate) use page::{PageData, RunData, page};
 pub(crate) use suspects::{Suspect, Suspects};
-pub(crate) use text::{Details, FailureText, part};
+pub(crate) use text::{Details, FailureText};
+#[cfg(feature = "executables")]
+pub(crate) use {how::FileChange, text::part};

@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::artifacts;
 use super::confirm::Replays;
 use super::environment::{Check, Environment};
-use super::exhaust::{Bounds, CauseOptions};
+use super::exhaust::Bounds;
 use super::found::Found;
 use super::isolation::{Isolation, PATIENCE};
 use super::logs::Logs;
@@ -80,7 +80,8 @@ pub struct Search {
     /// The bounds of an exhaustive search.
     pub(super) bounds: Bounds,
     /// Set if a search of crash points lists all causes.
-    pub(super) causes: Option<CauseOptions>,
+    #[cfg(feature = "executables")]
+    pub(super) causes: Option<super::CauseOptions>,
     /// Pinned runs, replayed before any seed; each with its file and line.
     pub(super) pinned: Vec<(String, Token)>,
     /// File and line of the token that is replayed, if it is a pinned one.
@@ -122,6 +123,7 @@ impl Search {
             confirms: Replays::Three,
             strategy: Strategy::Seeds,
             bounds: Bounds::default(),
+            #[cfg(feature = "executables")]
             causes: None,
             pinned: vec![],
             pinned_at: None,

@@ -211,7 +211,8 @@ impl Diagnosis<'_> {
 
     /// Explains the failure of an ordinary test by the steps of its threads.
     fn source(&self, config: &SimConfig, failure: &Failure, limit: Option<&TimeLimit<'_>>) -> Source {
-        if self.shows_steps(failure) || self.is_ordinary() && limit.is_some() {
+        // Ordinary tests are executables. The constant lets other builds generate no code for their explanation.
+        if cfg!(feature = "executables") && (self.shows_steps(failure) || self.is_ordinary() && limit.is_some()) {
             source::find(self.determinism.runner, config, &failure.signature(), limit)
         } else {
             Source::default()

@@ -152,10 +152,11 @@ impl Search {
             return self.exhaust(bounds, runner, begun);
         }
         if let Some(states) = self.bounds.crash_states {
-            return match self.causes {
-                Some(options) => self.list_causes(states, options, runner, begun),
-                None => self.exhaust_crash_points(states, runner, begun),
-            };
+            #[cfg(feature = "executables")]
+            if let Some(options) = self.causes {
+                return self.list_causes(states, options, runner, begun);
+            }
+            return self.exhaust_crash_points(states, runner, begun);
         }
         let starts = Starts::new(self, runner);
         let mut portfolio = Portfolio::of(self.strategy, self.subject.is_instrumented());

@@ -60,7 +60,8 @@ pub use builder::Search;
 pub use environment::{Check, check_environment};
 pub use exhaust::CrashStates;
 #[doc(hidden)]
-pub use exhaust::{CauseOptions, search_causes, why_not_started};
+#[cfg(feature = "executables")]
+pub use exhaust::crash_causes::{CauseOptions, search_causes, why_not_started};
 pub use found::Found;
 pub(crate) use found::PassedRun;
 pub use isolation::Isolation;

@@ -9,6 +9,7 @@ mod slice;
 
 use super::RunView;
 use super::packet::Packet;
+#[cfg(feature = "executables")]
 pub(crate) use crash::FileChange;
 use line::Line;
 use slice::{Slice, is_meaningful};

@@ -8,14 +8,15 @@
 //! that no plan is tried twice, and none is missed: a fault has no effect on earlier messages. Plans that differ only in
 //! symmetric processes are tried once ([`symmetry`]).
 //!
-//! A search of crash points ([`crash_points`]) has the same plain runs, each with one power cycle. [`crash_causes`] continues it
+//! A search of crash points ([`crash_points`]) has the same plain runs, each with one power cycle. `crash_causes` continues it
 //! after a failure.
 //!
 //! *Must never* report that no counterexample exists if a plan was left out, except for those that an interrupted search
 //! of the same test program has run ([`progress`]).
 
 mod bounds;
-mod crash_causes;
+#[cfg(feature = "executables")]
+pub(super) mod crash_causes;
 mod crash_points;
 mod crash_states;
 mod progress;
@@ -32,7 +33,6 @@ use super::padding::Padding;
 use super::runner::Runner;
 use super::seeds::{Cases, Shard, seed_of};
 pub(super) use bounds::{Bounds, CompleteBounds};
-pub use crash_causes::{CauseOptions, search_causes, why_not_started};
 pub use crash_points::CrashStates;
 use progress::Progress;
 use step::{Step, extensions, plan, steps};
