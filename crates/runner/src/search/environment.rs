@@ -19,7 +19,6 @@ use super::token::Token;
 use tumult_base::{Bytes, Error, Kind, Seed, parse_duration, parse_size};
 use tumult_kernel::disk::DiskModel;
 use tumult_kernel::trace::LogFilter;
-use tumult_runtime::runtime::busy_thread;
 
 /// The runs that are repeated to check that they are deterministic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -241,7 +240,10 @@ fn check_variables_of_runs(lookup: Lookup<'_>) -> Result<(), Error> {
         let fix = || format!("expected `{one}` or `{other}`");
         parse(lookup, name, |value| [one, other].contains(&value).then_some(()).ok_or_else(fix))?;
     }
-    parse(lookup, "TUMULT_WATCHDOG", busy_thread::parse_limits).map(drop)
+    // Other builds have no watchdog.
+    #[cfg(answers_libc)]
+    parse(lookup, "TUMULT_WATCHDOG", tumult_runtime::runtime::busy_thread::parse_limits)?;
+    Ok(())
 }
 
 /// Checks all variables of this process.
@@ -353,6 +355,7 @@ mod tests {
             ("TUMULT_TIME", "60", "expected a duration with a unit: `500ms`, `60s`, `5m` or `1h`"),
             ("TUMULT_TIME", "0s", "with a unit: `500ms`"),
             ("TUMULT_TIME", "1x", "with a unit: `500ms`"),
+            #[cfg(answers_libc)]
             ("TUMULT_WATCHDOG", "5s,soon", "expected two durations"),
             ("TUMULT_STRICT", "no", "expected `on` or `off`"),
             ("TUMULT_HANDOVER", "pipe", "expected `switch` or `futex`"),
