@@ -112,12 +112,6 @@ impl Proxy {
         Errno::refused(error, what).0
     }
 
-    /// Behaves like [`refused`](Self::refused) with ENOSYS.
-    #[deprecated(note = "use `refused`")]
-    pub fn note_missing(&self, what: String) {
-        Errno::refused(libc::ENOSYS, what);
-    }
-
     /// Fails the run, because the thread has used `what`.
     pub fn refuse(&self, what: &str) -> ! {
         calls::refuse(self.0, what)
@@ -215,12 +209,6 @@ impl Proxy {
     pub fn ids(&self) -> [u32; 4] {
         let Credentials { user, group, .. } = *self.0.process.credentials.borrow();
         [user.real, user.effective, group.real, group.effective]
-    }
-
-    /// Returns the ID of the default user, which is also that of its group.
-    #[deprecated(note = "use `ids`, because a process can have another user")]
-    pub const fn uid(&self) -> u32 {
-        crate::credentials::USER
     }
 
     /// Sets the user of a process that has no program yet. That of the first process also owns the machine's files.
