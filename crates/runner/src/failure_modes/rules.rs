@@ -22,12 +22,13 @@ pub(super) fn reproduced(tally: &Tally, named: &[&InvariantInfo]) -> Result<(), 
     if missing.is_empty() {
         return Ok(());
     }
+    let usual = "widen the trigger, raise `seeds`, or correct `violates` and say why in spec.md";
     Err(format!(
-        "not reproduced: no seed of {} violated {} (the trigger took effect in {}): widen the trigger, raise `seeds`, \
-         or correct `violates` and say why in spec.md",
+        "not reproduced: no seed of {} violated {} (the trigger took effect in {}): {}",
         tally.runs,
         missing.join(", "),
         tally.met,
+        advice(tally, usual),
     ))
 }
 
@@ -37,10 +38,20 @@ pub(super) fn took_effect_in_half(tally: &Tally) -> Result<(), String> {
         return Ok(());
     }
     Err(format!(
-        "not shown: the trigger took effect in {} of {} seeds, but must do so in at least half of them; make the \
-         trigger wait for the state that it should hit",
-        tally.met, tally.runs,
+        "not shown: the trigger took effect in {} of {} seeds, but must do so in at least half of them; {}",
+        tally.met,
+        tally.runs,
+        advice(tally, "make the trigger wait for the state that it should hit"),
     ))
+}
+
+/// Returns the `usual` advice, or the most common reason if the trigger has never taken effect.
+fn advice(tally: &Tally, usual: &'static str) -> &'static str {
+    if tally.met > 0 {
+        return usual;
+    }
+    "a trigger works only in the phase DURING; check its condition, and let the workload wait for this phase with \
+     `phases.reached(Phase::During).await`"
 }
 
 /// Checks that some of the same seeds violate an invariant without `what`, the guard or the action.
@@ -82,6 +93,15 @@ mod tests {
         assert_eq!(took_effect_in_half(&tally(32, 0)), Ok(()));
         assert!(took_effect_in_half(&tally(31, 0)).unwrap_err().contains("took effect in 31 of 64"));
         assert!(took_effect_in_half(&Tally::default()).is_err(), "a trigger without any effect is a failure");
+    }
+
+    #[test]
+    fn only_a_trigger_that_never_takes_effect_gets_the_advice_on_phases() {
+        for (met, expected) in [(0, true), (1, false)] {
+            for result in [reproduced(&tally(met, 0), &[&ONE]), took_effect_in_half(&tally(met, 0))] {
+                assert_eq!(result.unwrap_err().contains("Phase::During"), expected);
+            }
+        }
     }
 
     #[test]

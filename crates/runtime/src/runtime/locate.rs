@@ -286,9 +286,9 @@ const FOLDER: &str = env!("CARGO_MANIFEST_DIR");
 const CRATES: [&str; 9] =
     ["base", "executables", "interpose", "journal", "kernel", "linux", "runner", "runtime", "scenario"];
 
-/// The packages with the clients of experiment files and of ready workloads. Their folders have these full names, so
-/// that relative paths tell them from those of a user's packages.
-const OWN_CLIENTS: [&str; 2] = ["tumult-simulator", "tumult-servers"];
+/// The packages whose code runs in processes: the clients of experiment files and of ready workloads, and the marks. Their
+/// folders have these full names, so that relative paths tell them from those of a user's packages.
+const OWN_CLIENTS: [&str; 3] = ["tumult-simulator", "tumult-servers", "tumult-marks"];
 
 /// Returns a line of source code, with the lines before it if it continues a chain of calls.
 fn expression(text: &str, line: usize) -> Option<String> {
@@ -400,7 +400,12 @@ mod tests {
     #[test]
     fn own_clients_are_recognized_in_a_checkout_and_in_a_registry() {
         let registry = "/c/registry/src/index/tumult-servers-0.1.0/src/workloads/driver.rs";
-        for own in ["tumult-simulator/src/experiment_file/declare.rs:87", "/w/tumult-servers/src/etcd.rs", registry] {
+        for own in [
+            "tumult-simulator/src/experiment_file/declare.rs:87",
+            "/w/tumult-servers/src/etcd.rs",
+            "/w/tumult-marks/src/site.rs",
+            registry,
+        ] {
             assert!(is_own_client(own), "{own}");
             assert!(!locator("/w", Path::new("/w")).is_program(&StackFrame::new("f", own, 1)), "{own}");
         }

@@ -46,7 +46,8 @@ pub(super) fn why(reruns: &Rerunner<'_>, shrunk: &Shrunk) -> Vec<String> {
             reruns.failing(&other_runs(config, shrunk, reruns.sample(1, RUNS, 2)))
     {
         let those = if faults.len() == 1 { "with it" } else { "with all of them" };
-        lines.push(format!("  {those} {failing} of {runs} runs fail with other random decisions"));
+        let reason = if failing == 0 { ": the shrunk run also needs its own timing" } else { "" };
+        lines.push(format!("  {those} {failing} of {runs} runs fail with other random decisions{reason}"));
     }
     lines.extend(drawn(&config.choices).into_iter().map(|line| format!("  {line}")));
     lines.extend(not_shrunk(shrunk));
