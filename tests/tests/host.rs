@@ -13,7 +13,8 @@ use std::thread;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use rand010::RngExt as _;
-use tumult_sim::__host_test::{ANSWERED, Hooks, enter, outside};
+use tumult_interpose::{ANSWERED, Hooks, enter, outside};
+use tumult_sim as _;
 
 const _: () = assert!(ANSWERED, "the clocks and entropy of libc are not answered in this build");
 

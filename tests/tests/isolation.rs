@@ -11,10 +11,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use child::run;
+use tumult_runtime::runtime::isolation;
+use tumult_scenario::sim::SimInternals as _;
 use tumult_sim::process::program;
 use tumult_sim::search::{Check, Found, Isolation, Search};
 use tumult_sim::time::sleep;
-use tumult_sim::{__isolation_test as isolation, Cause, Sim, fault::Fault};
+use tumult_sim::{Cause, Sim, fault::Fault};
 
 /// Runs a client that waits for a random time and then notes the text that `what` returns.
 fn notes(sim: &mut Sim, what: impl Fn() -> String + Clone + 'static) {
@@ -115,7 +117,7 @@ fn programs_whose_coverage_is_measured(sim: &mut Sim) {
 #[test]
 fn run_that_requests_isolation_gets_its_own_process() {
     let asks = |sim: &mut Sim| {
-        isolation::declare(sim);
+        sim.isolate();
         assert!(isolation::isolated());
         counts(sim);
     };
@@ -123,7 +125,7 @@ fn run_that_requests_isolation_gets_its_own_process() {
         Search::new("asks").seeds(10).jobs(jobs).check(Check::All).run(asks).assert_held();
     }
     let here = |sim: &mut Sim| {
-        isolation::declare(sim);
+        sim.isolate();
         assert!(!isolation::isolated());
         sim.run();
     };
@@ -341,7 +343,7 @@ fn isolation_does_not_change_the_report() {
 #[test]
 fn replay_of_an_isolated_run_finds_the_same_failure() {
     let dice = |sim: &mut Sim| {
-        isolation::declare(sim);
+        sim.isolate();
         let process = sim.client("dice", || async { tumult_sim::process::random_below(8) });
         assert_ne!(sim.run().output::<u64>(process), Some(&0), "a zero");
     };

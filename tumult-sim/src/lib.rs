@@ -109,21 +109,32 @@
 #[path = "private.rs"]
 pub mod __private;
 
-#[doc(inline)]
-pub use tumult_base::{Bytes, Error, Seed, Time, collections};
-#[doc(inline)]
-pub use tumult_journal as journal;
-#[doc(inline)]
-pub use tumult_kernel::{task::Schedule, trace};
-#[doc(inline)]
-pub use tumult_runner::{failure_modes, failure_modes::FailureMode, search};
-#[doc(inline)]
-pub use tumult_runtime::runtime::{Cause, Failure};
-#[doc(inline)]
-pub use tumult_runtime::{cpu, disk, mem, net, select, task, time};
+pub mod collections;
+pub mod cpu;
+pub mod disk;
+pub mod experiments;
+pub mod failure_modes;
+pub mod fault;
 #[cfg(feature = "check")]
+pub mod history;
+pub mod invariant;
+pub mod journal;
+pub mod mem;
+pub mod net;
+pub mod process;
+pub mod search;
+pub mod task;
+pub mod time;
+pub mod trace;
+
 #[doc(inline)]
-pub use tumult_scenario::history;
+pub use tumult_base::{Bytes, Error, Seed, Time};
+#[doc(inline)]
+pub use tumult_kernel::task::Schedule;
+#[doc(inline)]
+pub use tumult_runner::failure_modes::FailureMode;
+#[doc(inline)]
+pub use tumult_runtime::{runtime::Cause, runtime::Failure, select};
 #[doc(inline)]
 pub use tumult_scenario::invariant::{Invariant, InvariantInfo, Observed, Verdict};
 #[doc(inline)]
@@ -131,7 +142,7 @@ pub use tumult_scenario::sim::{AliasSetter, LinkSetter, MachineSetter, Process, 
 #[doc(inline)]
 pub use tumult_scenario::{buggify, reachable, sometimes, unreachable, violated};
 #[doc(inline)]
-pub use tumult_scenario::{experiments, experiments::Experiment, fault, fault::Fault, invariant, process};
+pub use tumult_scenario::{experiments::Experiment, fault::Fault};
 
 // Registered here, so that the feature does not change the build of the other parts.
 #[cfg(feature = "protocols")]
@@ -178,32 +189,12 @@ pub mod body {
 
     /// Runs a plain function like [`process::program`](crate::process::program), with the statics of the test.
     pub const fn program<F: Fn() -> T + 'static, T: 'static>(main: F) -> Program<F> {
-        Program::sharing(main)
+        tumult_scenario::process::program_sharing(main)
     }
 
     /// Runs an async closure like [`process::tokio`](crate::process::tokio), with the statics of the test.
     #[cfg(feature = "tokio")]
     pub fn tokio<F: AsyncFn() -> T + 'static, T: 'static>(main: F) -> Program<impl Fn() -> T + 'static> {
-        crate::process::tokio_sharing(main)
+        tumult_scenario::process::tokio_sharing(main)
     }
-}
-
-/// Hooks for this project's own tests of isolation; not part of the public API.
-#[doc(hidden)]
-pub mod __isolation_test {
-    /// Acts like the declaration of a process that needs an operating system process for itself.
-    pub fn declare(sim: &mut crate::Sim) {
-        sim.isolate();
-    }
-
-    /// Returns whether this operating system process serves isolated runs.
-    pub fn isolated() -> bool {
-        tumult_runtime::runtime::isolation::isolated()
-    }
-}
-
-/// Hooks for this project's own tests of the libc interface from outside the crate; not part of the public API.
-#[doc(hidden)]
-pub mod __host_test {
-    pub use tumult_interpose::{ANSWERED, Guard, Hooks, enter, outside, refuse_sleep, take_panic};
 }

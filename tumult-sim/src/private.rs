@@ -1,11 +1,13 @@
 //! Items that macro expansions refer to; not part of the public API.
 
-use crate::{Experiment, Sim, failure_modes};
+use crate::{Experiment, Sim};
+use tumult_runner::failure_modes;
 
-pub use crate::failure_modes::{FAILURE_MODES, FailureMode, INVARIANTS};
+pub use crate::failure_modes::FailureMode;
 pub use crate::invariant::{Invariant, InvariantInfo};
 pub use crate::search::TestDecl;
 pub use linkme;
+pub use tumult_runner::failure_modes::{FAILURE_MODES, INVARIANTS};
 pub use tumult_runner::ordinary::{must_panic, must_succeed, run_ordinary_test};
 
 /// Runs a function declared with `#[tumult_sim::test]`.

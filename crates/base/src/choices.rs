@@ -81,7 +81,6 @@ const THREAD_SHIFT: u32 = 48;
 
 impl Fired {
     /// Returns the hit of a suspension, from the number of its thread and the random bits that name its point.
-    #[doc(hidden)]
     pub const fn hit_of_suspension(thread: u32, point: u64) -> u64 {
         (thread as u64) << THREAD_SHIFT | point >> (u64::BITS - THREAD_SHIFT)
     }
@@ -189,16 +188,22 @@ pub struct Choices {
     pub branch: Option<Branch>,
 }
 
-impl Choices {
+/// The parts of [`Choices`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait ChoicesInternals {
     /// Returns whether every decision is made by the seed.
-    #[doc(hidden)]
-    pub fn is_default(&self) -> bool {
+    fn is_default(&self) -> bool;
+
+    /// Returns the process names that the choices contain.
+    fn names(&self) -> impl Iterator<Item = &str>;
+}
+
+impl ChoicesInternals for Choices {
+    fn is_default(&self) -> bool {
         *self == Self::default()
     }
 
-    /// Returns the process names that the choices contain.
-    #[doc(hidden)]
-    pub fn names(&self) -> impl Iterator<Item = &str> {
+    fn names(&self) -> impl Iterator<Item = &str> {
         let messages = self.messages.iter().flatten().flat_map(|m| [&*m.from, &*m.to]);
         let sites = self.buggify.iter().flatten().map(|f| &*f.process).filter(|name| !name.is_empty());
         messages.chain(sites).chain(self.absent.iter().map(String::as_str))

@@ -1,10 +1,6 @@
 //! Maps and sets that iterate in the order of insertion, on every target and toolchain.
 //!
-//! Runs with the `HashMap` of std are reproducible too, because its hash keys come from the process's simulated
-//! entropy. But its order differs between targets. It also depends on lazily initialized statics: std seeds its hasher
-//! once per thread and increments the seed for each map, so a map that only the first run of a process creates changes
-//! the order of all later maps. Use the types of this module in code whose behaviour depends on the iteration order, if
-//! you compare its trace hash with a stored one.
+//! `tumult_sim::collections` lists the public items, and has the documentation for users.
 
 use std::hash::{BuildHasherDefault, Hasher};
 

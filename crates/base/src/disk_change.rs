@@ -74,14 +74,23 @@ impl fmt::Display for Latent {
     }
 }
 
-impl DiskChange {
+/// The parts of [`DiskChange`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait DiskChangeInternals {
     /// The number of disk settings.
-    #[doc(hidden)]
-    pub const SETTINGS: usize = 11 + Latent::ALL.len();
+    const SETTINGS: usize;
 
     /// Returns the index of the setting that this change affects. A new change of a setting replaces the previous one.
-    #[doc(hidden)]
-    pub const fn setting(&self) -> usize {
+    fn setting(&self) -> usize;
+
+    /// Returns the change that resets the same setting to its faultless value.
+    fn sound(&self) -> Self;
+}
+
+impl DiskChangeInternals for DiskChange {
+    const SETTINGS: usize = 11 + Latent::ALL.len();
+
+    fn setting(&self) -> usize {
         match self {
             Self::ReadErrors(_) => 0,
             Self::WriteErrors(_) => 1,
@@ -98,9 +107,7 @@ impl DiskChange {
         }
     }
 
-    /// Returns the change that resets the same setting to its faultless value.
-    #[doc(hidden)]
-    pub const fn sound(&self) -> Self {
+    fn sound(&self) -> Self {
         match self {
             Self::ReadErrors(_) => Self::ReadErrors(Probability::NEVER),
             Self::WriteErrors(_) => Self::WriteErrors(Probability::NEVER),

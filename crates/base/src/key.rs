@@ -81,10 +81,6 @@ impl Counter {
     /// Number of slots per number: the draws that are possible for one message or one wake.
     pub const SLOTS: u64 = 8;
 
-    /// A placeholder where no number is drawn.
-    #[doc(hidden)]
-    pub const ZERO: Self = Self(1);
-
     /// Squares requires an odd key with varied digits. ChaCha output has varied digits, so only the last bit is set.
     #[inline]
     pub(crate) const fn new(bits: u64) -> Self {
@@ -97,17 +93,6 @@ impl Counter {
         let (t, y) = self.four_rounds(number, slot);
         let x = t.rotate_left(32);
         t ^ (x.wrapping_mul(x).wrapping_add(y) >> 32)
-    }
-
-    /// Returns a draw if its upper 53 bits are less than `bound`. For a low bound, this is faster than the draw.
-    #[cfg_attr(not(debug_assertions), inline(always))]
-    #[doc(hidden)]
-    pub fn draw_less_than(self, bound: u64, number: u64, slot: u64) -> Option<u64> {
-        // The fifth round changes only the lower 32 bits, which are 21 of the 53.
-        if self.four_rounds(number, slot).0 >> 11 >= bound + (1 << 21) {
-            return None;
-        }
-        Some(self.draw(number, slot)).filter(|draw| draw >> 11 < bound)
     }
 
     /// Returns the result of the fourth round, and the term that the fifth one adds.
@@ -124,16 +109,40 @@ impl Counter {
         (x.wrapping_mul(x).wrapping_add(z), y)
     }
 
-    /// A draw in the middle of every distribution, for decisions that are not random. (The low half is the angle of a
-    /// normal variate; a quarter turn makes the variate 0.)
-    #[doc(hidden)]
-    pub const MIDDLE: u64 = 0x8000_0000_4000_0000;
-
     /// Returns a separate counter for the `n`th item below this one.
     #[inline]
     pub const fn below(self, n: u64) -> Self {
         Self::new(self.draw(n, Self::SLOTS - 1))
     }
+}
+
+/// The parts of [`Counter`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait CounterInternals: Sized {
+    /// A placeholder where no number is drawn.
+    const ZERO: Self;
+
+    /// Returns a draw if its upper 53 bits are less than `bound`. For a low bound, this is faster than the draw.
+    fn draw_less_than(self, bound: u64, number: u64, slot: u64) -> Option<u64>;
+
+    /// A draw in the middle of every distribution, for decisions that are not random. (The low half is the angle of a
+    /// normal variate; a quarter turn makes the variate 0.)
+    const MIDDLE: u64;
+}
+
+impl CounterInternals for Counter {
+    const ZERO: Self = Self(1);
+
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    fn draw_less_than(self, bound: u64, number: u64, slot: u64) -> Option<u64> {
+        // The fifth round changes only the lower 32 bits, which are 21 of the 53.
+        if self.four_rounds(number, slot).0 >> 11 >= bound + (1 << 21) {
+            return None;
+        }
+        Some(self.draw(number, slot)).filter(|draw| draw >> 11 < bound)
+    }
+
+    const MIDDLE: u64 = 0x8000_0000_4000_0000;
 }
 
 impl fmt::Debug for Counter {

@@ -25,29 +25,29 @@ mod vec_map;
 mod zone;
 
 pub use cache::prefetch;
-pub use choices::Choices;
 pub use choices::{
     Branch, Drawn, EARLY_WAKE, FEW_EARLY_WAKES, Fired, MessageName, Redraw, SPLIT, STALL, STALL_IN_TURN, SUSPENSION,
     SWITCH, Step,
 };
-pub use disk_change::{DiskChange, Latent};
+pub use choices::{Choices, ChoicesInternals};
+pub use disk_change::{DiskChange, DiskChangeInternals, Latent};
 pub use duration::parse_duration;
 pub use effect::SmearId;
 pub use effect::{ClockChange, Effect, LinkChange, OverlayId, ProcessSet, Reach, RuleId};
 pub use error::Error;
 pub use error::{Kind, OrPanic};
 pub use ids::{Incarnation, ProcessId};
-pub use key::{Counter, Key, Stream};
+pub use key::{Counter, CounterInternals, Key, Stream};
 pub use key::{scale as scale_draw, stable_hash, unit as unit_draw};
-pub use name_change::{NameChange, NameFailure, NameId};
+pub use name_change::{NameChange, NameFailure, NameFailureInternals, NameId};
 pub use names::Site;
-pub use probability::Probability;
+pub use probability::{Probability, ProbabilityInternals};
 pub use seed::Seed;
-pub use signal::Signal;
+pub use signal::{Signal, SignalInternals};
 pub use text::shortened;
-pub use time::{Bytes, Time};
+pub use time::{Bytes, Time, TimeInternals};
 pub use time::{nanos, parse_size, saturating_secs};
-pub use traffic::{Bandwidth, BurstLoss};
-pub use variation::Variation;
+pub use traffic::{Bandwidth, BandwidthInternals, BurstLoss};
+pub use variation::{Variation, VariedChoices};
 pub use vec_map::VecMap;
-pub use zone::{Part, Zone};
+pub use zone::{Part, PartInternals, Zone, ZoneInternals};

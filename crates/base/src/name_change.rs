@@ -27,17 +27,6 @@ impl NameFailure {
     /// All kinds of failures.
     pub const ALL: [Self; 3] = [Self::NotFound, Self::Temporary, Self::Timeout];
 
-    /// Returns the error of a lookup of `name` that fails in this way.
-    #[doc(hidden)]
-    pub fn error(self, name: &str) -> io::Error {
-        let (kind, reason) = match self {
-            Self::NotFound => (io::ErrorKind::NotFound, "the name server has no such name"),
-            Self::Temporary => (io::ErrorKind::Other, "temporary failure in name resolution"),
-            Self::Timeout => (io::ErrorKind::TimedOut, "the name server did not answer"),
-        };
-        io::Error::new(kind, format!("failed to look up `{name}`: {reason}"))
-    }
-
     /// Returns the word for this failure in the text of a plan.
     pub const fn word(self) -> &'static str {
         match self {
@@ -45,6 +34,24 @@ impl NameFailure {
             Self::Temporary => "temporary",
             Self::Timeout => "timeout",
         }
+    }
+}
+
+/// The parts of [`NameFailure`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait NameFailureInternals: Sized {
+    /// Returns the error of a lookup of `name` that fails in this way.
+    fn error(self, name: &str) -> io::Error;
+}
+
+impl NameFailureInternals for NameFailure {
+    fn error(self, name: &str) -> io::Error {
+        let (kind, reason) = match self {
+            Self::NotFound => (io::ErrorKind::NotFound, "the name server has no such name"),
+            Self::Temporary => (io::ErrorKind::Other, "temporary failure in name resolution"),
+            Self::Timeout => (io::ErrorKind::TimedOut, "the name server did not answer"),
+        };
+        io::Error::new(kind, format!("failed to look up `{name}`: {reason}"))
     }
 }
 

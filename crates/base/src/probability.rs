@@ -44,17 +44,24 @@ impl Probability {
         ((draw >> 11) as f64) * (1.0 / 9_007_199_254_740_992.0) < self.0
     }
 
-    /// Returns a bound for 53-bit numbers: the upper 53 bits of a draw are below it with this probability.
-    #[inline]
-    #[doc(hidden)]
-    pub fn bound(self) -> u64 {
-        (self.0 * 9_007_199_254_740_992.0) as u64
-    }
-
     /// Returns whether the probability is more than 0.
     #[inline]
     pub fn possible(self) -> bool {
         self.0 > 0.0
+    }
+}
+
+/// The parts of [`Probability`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait ProbabilityInternals: Sized {
+    /// Returns a bound for 53-bit numbers: the upper 53 bits of a draw are below it with this probability.
+    fn bound(self) -> u64;
+}
+
+impl ProbabilityInternals for Probability {
+    #[inline]
+    fn bound(self) -> u64 {
+        (self.0 * 9_007_199_254_740_992.0) as u64
     }
 }
 

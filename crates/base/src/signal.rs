@@ -54,10 +54,17 @@ impl Signal {
             Self::Terminate => "SIGTERM",
         }
     }
+}
 
+/// The parts of [`Signal`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait SignalInternals: Sized {
     /// Returns the bit of the signal in a set of signals.
-    #[doc(hidden)]
-    pub const fn bit(self) -> u64 {
+    fn bit(self) -> u64;
+}
+
+impl SignalInternals for Signal {
+    fn bit(self) -> u64 {
         1 << (self.number() - 1)
     }
 }

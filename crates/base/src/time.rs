@@ -24,10 +24,6 @@ impl Time {
     pub const ZERO: Self = Self(0);
     /// The latest possible time, 584 years after the start.
     pub const MAX: Self = Self(u64::MAX);
-    /// The latest time that a run reaches. Sums saturate at [`MAX`](Self::MAX), so an event at that time is never due.
-    #[doc(hidden)]
-    pub const LAST: Self = Self(u64::MAX - 1);
-
     /// Returns the time `ns` nanoseconds after the start.
     #[inline]
     pub const fn from_nanos(ns: u64) -> Self {
@@ -56,6 +52,17 @@ impl Time {
     pub const fn saturating_since(self, earlier: Self) -> Duration {
         Duration::from_nanos(self.0.saturating_sub(earlier.0))
     }
+}
+
+/// The parts of [`Time`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait TimeInternals: Sized {
+    /// The latest time that a run reaches. Sums saturate at [`MAX`](Self::MAX), so an event at that time is never due.
+    const LAST: Self;
+}
+
+impl TimeInternals for Time {
+    const LAST: Self = Self(u64::MAX - 1);
 }
 
 /// Returns the nanoseconds of a duration, limited to `u64::MAX` (584 years).

@@ -36,17 +36,25 @@ impl Bandwidth {
     pub const fn get(self) -> u64 {
         self.0
     }
+}
 
+/// The parts of [`Bandwidth`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait BandwidthInternals: Sized {
     /// Returns the nanoseconds that `bytes` bytes take; `u64::MAX` if the bandwidth is 0.
-    #[doc(hidden)]
-    pub fn takes_ns(self, bytes: u64) -> u64 {
+    fn takes_ns(self, bytes: u64) -> u64;
+
+    /// Returns the number of bytes that pass in `ns` nanoseconds.
+    fn passes(self, ns: u64) -> u64;
+}
+
+impl BandwidthInternals for Bandwidth {
+    fn takes_ns(self, bytes: u64) -> u64 {
         let ns = u128::from(bytes) * 1_000_000_000;
         ns.checked_div(u128::from(self.0)).map_or(u64::MAX, |ns| u64::try_from(ns).unwrap_or(u64::MAX))
     }
 
-    /// Returns the number of bytes that pass in `ns` nanoseconds.
-    #[doc(hidden)]
-    pub fn passes(self, ns: u64) -> u64 {
+    fn passes(self, ns: u64) -> u64 {
         u64::try_from(u128::from(ns) * u128::from(self.0) / 1_000_000_000).unwrap_or(u64::MAX)
     }
 }

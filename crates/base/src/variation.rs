@@ -81,33 +81,41 @@ impl Variation {
     }
 }
 
-impl Choices {
+/// The parts of [`Choices`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait VariedChoices {
     /// Returns the choices of a run with these variations, whose seed makes all other decisions.
-    #[doc(hidden)]
-    pub fn varied(variations: &[Variation]) -> Self {
+    fn varied(variations: &[Variation]) -> Self;
+
+    /// Returns the variations of the run.
+    fn variations(&self) -> Vec<Variation>;
+
+    /// Returns the choices that also apply to a start-up whose random decisions are left to its seed.
+    fn of_start_up(&self) -> Self;
+
+    /// Returns the only hits that may fire; `None` if the seed decides.
+    fn allowed_hits(&self) -> Option<&Vec<Fired>>;
+}
+
+impl VariedChoices for Choices {
+    fn varied(variations: &[Variation]) -> Self {
         let others = Fired { site: OTHERS.to_owned(), process: String::new(), hit: 0 };
         let hits = variations.iter().map(|it| it.fired()).chain([others]);
         Self { buggify: (!variations.is_empty()).then(|| hits.collect()), ..Self::default() }
     }
 
-    /// Returns the variations of the run.
-    #[doc(hidden)]
-    pub fn variations(&self) -> Vec<Variation> {
+    fn variations(&self) -> Vec<Variation> {
         self.buggify.iter().flatten().filter_map(Variation::of).collect()
     }
 
-    /// Returns the choices that also apply to a start-up whose random decisions are left to its seed.
-    #[doc(hidden)]
-    pub fn of_start_up(&self) -> Self {
+    fn of_start_up(&self) -> Self {
         let inputs: Vec<_> = self.variations().into_iter().filter(|it| it.changes_inputs()).collect();
         let (edges, branch) = (self.edges, self.branch);
         let (absent, workloads) = (self.absent.clone(), self.workloads.clone());
         Self { edges, absent, workloads, branch, ..Self::varied(&inputs) }
     }
 
-    /// Returns the only hits that may fire; `None` if the seed decides.
-    #[doc(hidden)]
-    pub fn allowed_hits(&self) -> Option<&Vec<Fired>> {
+    fn allowed_hits(&self) -> Option<&Vec<Fired>> {
         self.buggify.as_ref().filter(|hits| hits.iter().all(|hit| hit.site != OTHERS))
     }
 }

@@ -36,22 +36,31 @@ pub struct Part {
 impl Zone {
     /// The whole disk.
     pub const WHOLE: Self = Self { under: None, part: None };
+}
 
+/// The parts of [`Zone`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait ZoneInternals {
     /// Returns whether the zone's path restriction allows the file `path`.
-    #[doc(hidden)]
-    pub fn has_path(&self, path: &str) -> bool {
+    fn has_path(&self, path: &str) -> bool;
+
+    /// Returns whether the zone's block restriction allows the byte at `offset` of a file.
+    fn has_offset(&self, offset: u64) -> bool;
+
+    /// Returns whether the path of one zone contains the path of the other.
+    fn meets_path(&self, other: &Self) -> bool;
+}
+
+impl ZoneInternals for Zone {
+    fn has_path(&self, path: &str) -> bool {
         self.under.as_ref().is_none_or(|under| is_under(path, under))
     }
 
-    /// Returns whether the zone's block restriction allows the byte at `offset` of a file.
-    #[doc(hidden)]
-    pub fn has_offset(&self, offset: u64) -> bool {
+    fn has_offset(&self, offset: u64) -> bool {
         self.part.is_none_or(|part| part.has((offset / part.block.0.max(1) % u64::from(part.of.max(1))) as u32))
     }
 
-    /// Returns whether the path of one zone contains the path of the other.
-    #[doc(hidden)]
-    pub fn meets_path(&self, other: &Self) -> bool {
+    fn meets_path(&self, other: &Self) -> bool {
         match (&self.under, &other.under) {
             (Some(a), Some(b)) => is_under(a, b) || is_under(b, a),
             _ => true,
@@ -59,16 +68,22 @@ impl Zone {
     }
 }
 
-impl Part {
+/// The parts of [`Part`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait PartInternals {
     /// Returns whether the part contains the blocks whose number modulo `of` is `class`.
-    #[doc(hidden)]
-    pub const fn has(&self, class: u32) -> bool {
+    fn has(&self, class: u32) -> bool;
+
+    /// Returns the reason why the part is invalid, and the fix; `None` if it is valid.
+    fn flaw(&self) -> Option<&'static str>;
+}
+
+impl PartInternals for Part {
+    fn has(&self, class: u32) -> bool {
         (class + self.of - self.first % self.of) % self.of < self.count
     }
 
-    /// Returns the reason why the part is invalid, and the fix; `None` if it is valid.
-    #[doc(hidden)]
-    pub fn flaw(&self) -> Option<&'static str> {
+    fn flaw(&self) -> Option<&'static str> {
         if self.of == 0 || self.first >= self.of || self.count == 0 || self.count > self.of {
             Some("the block range is invalid: write first block, count and period, as in `part 1+2/5 by 4096B`")
         } else if self.block.0 == 0 || !self.block.0.is_multiple_of(512) {

@@ -29,7 +29,6 @@ pub struct Hooks {
     /// advances the process's clock, or rejects the call by a panic ([`refuse_sleep`]).
     pub blocking_sleep: fn(u64, &'static str),
     /// Additional hooks for the threads of unmodified programs; `None` for native processes.
-    #[doc(hidden)]
     pub hosting: Option<&'static Hosting>,
 }
 

@@ -37,10 +37,15 @@ pub enum ActionStatus {
     Skipped,
 }
 
-impl ActionRecord {
+/// The parts of [`ActionRecord`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait ActionRecordInternals {
     /// Creates the record of an action that has run.
-    #[doc(hidden)]
-    pub fn new(name: impl Into<String>, result: Result<Option<String>, String>, from_ns: i64, to_ns: i64) -> Self {
+    fn new(name: impl Into<String>, result: Result<Option<String>, String>, from_ns: i64, to_ns: i64) -> Self;
+}
+
+impl ActionRecordInternals for ActionRecord {
+    fn new(name: impl Into<String>, result: Result<Option<String>, String>, from_ns: i64, to_ns: i64) -> Self {
         let status = if result.is_ok() { ActionStatus::Succeeded } else { ActionStatus::Failed };
         let (output, error) = match result {
             Ok(output) => (output, None),

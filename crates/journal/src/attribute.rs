@@ -246,8 +246,8 @@ fn put_verify(to: &mut AttributeList, v: &VerifyRecord) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::RunRecord;
     use crate::example::{full, run};
+    use crate::{JournalInternals as _, RunRecord};
     use tumult_base::Seed;
 
     #[test]

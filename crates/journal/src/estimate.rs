@@ -23,17 +23,15 @@ pub struct EstimateRecord {
     pub rationale: Option<String>,
 }
 
-impl EstimateRecord {
-    #[doc(hidden)]
-    pub const fn of(outcome: Outcome) -> Self {
-        Self {
-            expected_outcome: outcome,
-            expected_recovery_s: None,
-            expected_degradation: None,
-            expected_data_loss: None,
-            confidence: None,
-            rationale: None,
-        }
+/// Returns the record of an estimate that predicts only the outcome.
+pub const fn estimate_of(outcome: Outcome) -> EstimateRecord {
+    EstimateRecord {
+        expected_outcome: outcome,
+        expected_recovery_s: None,
+        expected_degradation: None,
+        expected_data_loss: None,
+        confidence: None,
+        rationale: None,
     }
 }
 

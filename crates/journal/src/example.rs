@@ -1,6 +1,7 @@
 //! A journal with all fields set, for tests.
 
 use super::*;
+use crate::estimate_of;
 use tumult_base::{Seed, Time};
 
 pub(super) fn full() -> Journal {
@@ -16,7 +17,7 @@ pub(super) fn full() -> Journal {
         expected_data_loss: Some(false),
         confidence: Some(0.7),
         rationale: Some("replication 3, killing 1 broker should cause a brief rebalance".into()),
-        ..EstimateRecord::of(Outcome::NoImpact)
+        ..estimate_of(Outcome::NoImpact)
     });
     journal.baseline = Some(BaselineRecord { anomalous: false, probes: vec![baseline()], _non_exhaustive: () });
     journal.during = Some(DuringRecord {

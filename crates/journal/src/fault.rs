@@ -31,10 +31,15 @@ pub struct FaultRecord {
     pub skipped: Option<String>,
 }
 
-impl FaultRecord {
+/// The parts of [`FaultRecord`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait FaultRecordInternals {
     /// Creates the record of a planned fault without an outcome.
-    #[doc(hidden)]
-    pub fn planned(fault: impl Into<String>, fault_type: FaultType) -> Self {
+    fn planned(fault: impl Into<String>, fault_type: FaultType) -> Self;
+}
+
+impl FaultRecordInternals for FaultRecord {
+    fn planned(fault: impl Into<String>, fault_type: FaultType) -> Self {
         Self {
             fault: fault.into(),
             fault_type,

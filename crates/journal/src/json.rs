@@ -123,6 +123,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::JournalInternals as _;
     use crate::example::{full, run};
     use tumult_base::Seed;
 

@@ -23,16 +23,22 @@ pub struct LifeRecord {
     pub exit_status: Option<i32>,
 }
 
-impl LifeRecord {
+/// The parts of [`LifeRecord`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait LifeRecordInternals: Sized {
     /// Creates the record of a running incarnation.
-    #[doc(hidden)]
-    pub fn begun(process: impl Into<String>, incarnation: u32, started_at_ns: i64) -> Self {
+    fn begun(process: impl Into<String>, incarnation: u32, started_at_ns: i64) -> Self;
+
+    /// Returns the record with its end.
+    fn ended(self, at_ns: i64, exit: ExitKind, status: Option<i32>) -> Self;
+}
+
+impl LifeRecordInternals for LifeRecord {
+    fn begun(process: impl Into<String>, incarnation: u32, started_at_ns: i64) -> Self {
         Self { process: process.into(), incarnation, started_at_ns, ended_at_ns: None, exit: None, exit_status: None }
     }
 
-    /// Returns the record with its end.
-    #[doc(hidden)]
-    pub fn ended(self, at_ns: i64, exit: ExitKind, status: Option<i32>) -> Self {
+    fn ended(self, at_ns: i64, exit: ExitKind, status: Option<i32>) -> Self {
         Self { ended_at_ns: Some(at_ns), exit: Some(exit), exit_status: status, ..self }
     }
 }

@@ -184,9 +184,15 @@ pub struct ProbeSamples {
     pub value: Vec<Option<f64>>,
 }
 
-impl ProbeSamples {
-    #[doc(hidden)]
-    pub fn new(probe: impl Into<String>, epoch: Epoch, samples: impl IntoIterator<Item = (Time, Option<f64>)>) -> Self {
+/// The parts of [`ProbeSamples`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait ProbeSamplesInternals {
+    /// Creates the record of a probe's samples, from their virtual times and values.
+    fn new(probe: impl Into<String>, epoch: Epoch, samples: impl IntoIterator<Item = (Time, Option<f64>)>) -> Self;
+}
+
+impl ProbeSamplesInternals for ProbeSamples {
+    fn new(probe: impl Into<String>, epoch: Epoch, samples: impl IntoIterator<Item = (Time, Option<f64>)>) -> Self {
         let (epoch_ns, value) = samples.into_iter().map(|(at, value)| (epoch.at(at), value)).unzip();
         Self { probe: probe.into(), epoch_ns, value }
     }

@@ -102,10 +102,31 @@ impl Journal {
     /// The schema version that is written. It increases when a field is added, removed or changes its meaning.
     pub const SCHEMA_VERSION: u32 = 2;
 
+    /// Returns the regulatory frameworks of the journal, sorted and without duplicates.
+    pub fn frameworks(&self) -> Vec<&str> {
+        let mut names: Vec<&str> = self.regulatory.iter().map(|r| r.framework.as_str()).collect();
+        names.sort_unstable();
+        names.dedup();
+        names
+    }
+}
+
+/// The parts of [`Journal`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait JournalInternals {
     /// Creates the journal of an experiment that begins at `started_at_ns`. Its status is `Interrupted` until
     /// [`end`](Self::end) is called.
-    #[doc(hidden)]
-    pub fn begin(title: impl Into<String>, seed: Seed, started_at_ns: i64) -> Self {
+    fn begin(title: impl Into<String>, seed: Seed, started_at_ns: i64) -> Self;
+
+    /// Records that `phase` ran from `from_ns` to `to_ns`.
+    fn record_phase(&mut self, phase: Phase, from_ns: i64, to_ns: i64);
+
+    /// Records the status and the end time.
+    fn end(&mut self, status: Status, at_ns: i64);
+}
+
+impl JournalInternals for Journal {
+    fn begin(title: impl Into<String>, seed: Seed, started_at_ns: i64) -> Self {
         let experiment_title = title.into();
         Self {
             schema_version: Self::SCHEMA_VERSION,
@@ -136,26 +157,14 @@ impl Journal {
         }
     }
 
-    /// Records that `phase` ran from `from_ns` to `to_ns`.
-    #[doc(hidden)]
-    pub fn record_phase(&mut self, phase: Phase, from_ns: i64, to_ns: i64) {
+    fn record_phase(&mut self, phase: Phase, from_ns: i64, to_ns: i64) {
         self.phases.push(PhaseRecord { phase, started_at_ns: from_ns, ended_at_ns: to_ns });
     }
 
-    /// Records the status and the end time.
-    #[doc(hidden)]
-    pub fn end(&mut self, status: Status, at_ns: i64) {
+    fn end(&mut self, status: Status, at_ns: i64) {
         self.status = status;
         self.ended_at_ns = at_ns;
         self.duration_s = seconds_between(self.started_at_ns, at_ns);
-    }
-
-    /// Returns the regulatory frameworks of the journal, sorted and without duplicates.
-    pub fn frameworks(&self) -> Vec<&str> {
-        let mut names: Vec<&str> = self.regulatory.iter().map(|r| r.framework.as_str()).collect();
-        names.sort_unstable();
-        names.dedup();
-        names
     }
 }
 

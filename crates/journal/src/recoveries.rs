@@ -10,8 +10,8 @@ use std::fs;
 use std::io::Write as _;
 use std::path::Path;
 
-use super::RunRecord;
 use super::history::{RUNS, numbered_runs};
+use super::{RunRecord, RunRecordInternals as _};
 use super::{atomic_file, store};
 use tumult_base::VecMap;
 

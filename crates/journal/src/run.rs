@@ -43,9 +43,27 @@ impl RunRecord {
     /// The schema version that is written. The journal has its own version.
     pub const SCHEMA_VERSION: u32 = 1;
 
+    /// Returns the two attributes that a journal cannot contain.
+    pub fn attributes(&self) -> Vec<Attribute> {
+        let mut to = AttributeList::default();
+        to.put_known("resilience.analysis.trend_direction", self.trend_direction.map(Trend::as_str));
+        to.put("resilience.analysis.trend_run_count", self.trend_run_count);
+        to.into_vec()
+    }
+}
+
+/// The parts of [`RunRecord`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait RunRecordInternals {
     /// Creates the record of the run number `run_number` of an experiment, which started at `started_at`.
-    #[doc(hidden)]
-    pub fn of(journal: &Journal, run_number: u64, started_at: i64, host: String) -> Self {
+    fn of(journal: &Journal, run_number: u64, started_at: i64, host: String) -> Self;
+
+    /// Returns the recovery time if it counts for the trend of `target`, which requires a completed run.
+    fn recovery_of(&self, target: Option<&str>) -> Option<f64>;
+}
+
+impl RunRecordInternals for RunRecord {
+    fn of(journal: &Journal, run_number: u64, started_at: i64, host: String) -> Self {
         Self {
             schema_version: Self::SCHEMA_VERSION,
             experiment_id: journal.experiment_id.clone(),
@@ -61,18 +79,8 @@ impl RunRecord {
         }
     }
 
-    /// Returns the recovery time if it counts for the trend of `target`, which requires a completed run.
-    #[doc(hidden)]
-    pub fn recovery_of(&self, target: Option<&str>) -> Option<f64> {
+    fn recovery_of(&self, target: Option<&str>) -> Option<f64> {
         let counts = self.target.as_deref() == target && self.status == Some(Status::Completed);
         self.recovery_duration_s.filter(|_| counts)
-    }
-
-    /// Returns the two attributes that a journal cannot contain.
-    pub fn attributes(&self) -> Vec<Attribute> {
-        let mut to = AttributeList::default();
-        to.put_known("resilience.analysis.trend_direction", self.trend_direction.map(Trend::as_str));
-        to.put("resilience.analysis.trend_run_count", self.trend_run_count);
-        to.into_vec()
     }
 }

@@ -48,7 +48,6 @@ impl Journal {
 ///
 /// # Errors
 /// Returns the number of the first line that is too deep, and the reason.
-#[doc(hidden)]
 pub fn check_toon_nesting(toon: &str) -> Result<(), (usize, String)> {
     const LEVELS_MAX: usize = 64;
     let mut indents: Vec<usize> = vec![];
@@ -76,8 +75,9 @@ mod tests {
     use super::*;
     use crate::example::full;
     use crate::{
-        ActionRecord, Bounds, Epoch, EstimateRecord, HypothesisCheck, HypothesisRecord, Outcome, ProbeMode,
-        ProbeSamples, ScoreTerm, Status,
+        ActionRecord, ActionRecordInternals as _, Bounds, Epoch, EstimateRecord, HypothesisCheck, HypothesisRecord,
+        JournalInternals as _, Outcome, ProbeMode, ProbeSamples, ProbeSamplesInternals as _, ScoreTerm, Status,
+        estimate_of,
     };
     use tumult_base::{Seed, Time};
 
@@ -206,7 +206,7 @@ mod tests {
             (journal.experiment_title, journal.target, journal.tags) = (title.clone(), target, tags);
             journal.seed = Seed(seed);
             journal.estimate = rationale.map(|rationale| EstimateRecord {
-                rationale, expected_recovery_s: a, ..EstimateRecord::of(Outcome::Degraded)
+                rationale, expected_recovery_s: a, ..estimate_of(Outcome::Degraded)
             });
             journal.hypotheses = vec![HypothesisRecord { title: title.clone(), tolerance: title, checks, _non_exhaustive: () }];
             journal.samples = samples.map(|values| {

@@ -36,19 +36,29 @@ pub struct ViolationRecord {
     pub message: String,
 }
 
-impl VerifyRecord {
+/// The parts of [`VerifyRecord`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait VerifyRecordInternals {
     /// Creates a record without violations for these invariants.
-    #[doc(hidden)]
-    pub fn watching<'a>(invariants: impl IntoIterator<Item = &'a str>) -> Self {
+    fn watching<'a>(invariants: impl IntoIterator<Item = &'a str>) -> Self;
+
+    /// Adds a violation. Violations must be added in chronological order.
+    fn record_violation(&mut self, invariant: &str, epoch_ns: i64, message: impl Into<String>);
+
+    /// Returns the number of invariants that held and the number that were checked. A violated invariant counts as
+    /// checked.
+    fn held_of_checked(&self) -> (u64, u64);
+}
+
+impl VerifyRecordInternals for VerifyRecord {
+    fn watching<'a>(invariants: impl IntoIterator<Item = &'a str>) -> Self {
         let mut ids: Vec<String> = invariants.into_iter().map(str::to_owned).collect();
         ids.sort_unstable();
         ids.dedup();
         Self { invariants: ids, ..Self::default() }
     }
 
-    /// Adds a violation. Violations must be added in chronological order.
-    #[doc(hidden)]
-    pub fn record_violation(&mut self, invariant: &str, epoch_ns: i64, message: impl Into<String>) {
+    fn record_violation(&mut self, invariant: &str, epoch_ns: i64, message: impl Into<String>) {
         self.violations += 1;
         if self.first_violation_epoch_ns.is_none() {
             self.first_violation_epoch_ns = Some(epoch_ns);
@@ -65,10 +75,7 @@ impl VerifyRecord {
         }
     }
 
-    /// Returns the number of invariants that held and the number that were checked. A violated invariant counts as
-    /// checked.
-    #[doc(hidden)]
-    pub fn held_of_checked(&self) -> (u64, u64) {
+    fn held_of_checked(&self) -> (u64, u64) {
         let unlisted = self.violated.iter().filter(|v| !self.invariants.contains(&v.invariant)).count();
         let checked = self.invariants.len() + unlisted;
         ((checked - self.violated.len()) as u64, checked as u64)

@@ -27,7 +27,7 @@ use tumult_base::Time;
 use tumult_kernel::time::SPIN_READS;
 use tumult_kernel::world::World;
 use tumult_runtime::runtime;
-use tumult_runtime::time::{Sleep, sleep};
+use tumult_runtime::time::{Sleep, SleepInternals as _, sleep};
 
 /// The duration of a switch of threads, in microseconds. A call takes one.
 const SWITCH_US: u64 = 5;

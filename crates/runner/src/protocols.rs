@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use tumult_kernel::trace::{Kind, Recording, Transport};
+use tumult_kernel::trace::{Kind, Recording, RecordingInternals as _, Transport};
 
 /// The messages of one direction of a connection, in order: the place of each in the stream, and its description.
 type Messages = Vec<(Range<usize>, String)>;

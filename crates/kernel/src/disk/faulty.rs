@@ -18,7 +18,7 @@
 
 use std::time::Duration;
 
-use tumult_base::{Bytes, DiskChange, Probability, Time};
+use tumult_base::{Bytes, DiskChange, DiskChangeInternals as _, Probability, Time};
 
 use super::config::{DiskConfig, Latency, STORED_MAX};
 use super::error::Cause;
@@ -101,7 +101,7 @@ impl Faulty {
 
     /// Returns how many operations were affected by changes of this kind: they failed, were incomplete, were delayed,
     /// or returned wrong data.
-    pub(crate) const fn hit_count(&self, change: &DiskChange) -> u64 {
+    pub(crate) fn hit_count(&self, change: &DiskChange) -> u64 {
         match change {
             DiskChange::Iops(_) => self.throughput.iops_felt,
             DiskChange::Bandwidth(_) => self.throughput.bandwidth_felt,
@@ -110,12 +110,12 @@ impl Faulty {
         }
     }
 
-    const fn count_hit(&mut self, change: &DiskChange) {
+    fn count_hit(&mut self, change: &DiskChange) {
         self.hit_count[change.setting()] += 1;
     }
 
     /// Counts an operation that waits for the end of the stall.
-    pub(crate) const fn count_stalled(&mut self) {
+    pub(crate) fn count_stalled(&mut self) {
         self.count_hit(&DiskChange::Stall(true));
     }
 

@@ -19,7 +19,7 @@ use std::fmt;
 use std::ops::{Deref, DerefMut, Range};
 
 use tumult_base::collections::HashSet;
-use tumult_base::{Counter, DiskChange, Latent, Probability, Time, VecMap, Zone, scale_draw};
+use tumult_base::{Counter, DiskChange, Latent, Probability, Time, VecMap, Zone, ZoneInternals as _, scale_draw};
 
 use super::content::SECTOR;
 use super::error::Cause;

@@ -71,7 +71,7 @@ pub use latent::Damage;
 pub use model::DiskModel;
 pub use op::{Action, At, Class, Fd, Metadata, OpenOptions};
 pub use parts::{PendingOperation, PendingParts};
-pub use snapshot::{Entry as SnapshotEntry, Snapshot};
+pub use snapshot::{Entry as SnapshotEntry, Snapshot, SnapshotInternals};
 pub use special::{LINKS_MAX, Last};
 pub use tree::DirEntry;
 

@@ -16,17 +16,17 @@ pub struct Fd {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "these are the six flags that std has")]
 pub struct OpenOptions {
-    #[doc(hidden)]
+    /// Whether the file can be read.
     pub read: bool,
-    #[doc(hidden)]
+    /// Whether the file can be written.
     pub write: bool,
-    #[doc(hidden)]
+    /// Whether each write goes to the end of the file.
     pub append: bool,
-    #[doc(hidden)]
+    /// Whether an existing file is emptied.
     pub truncate: bool,
-    #[doc(hidden)]
+    /// Whether a missing file is created.
     pub create: bool,
-    #[doc(hidden)]
+    /// Whether the file is created, and must not exist.
     pub create_new: bool,
 }
 
@@ -52,47 +52,40 @@ impl OpenOptions {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Metadata {
     /// The inode number, which is unique on its disk and never reused.
-    #[doc(hidden)]
     pub ino: u64,
-    #[doc(hidden)]
+    /// Whether this is a directory.
     pub is_dir: bool,
-    #[doc(hidden)]
+    /// The length in bytes.
     pub len: u64,
     /// The space that it uses in bytes.
-    #[doc(hidden)]
     pub charged: u64,
-    #[doc(hidden)]
+    /// The time of the last change.
     pub modified: Time,
-    #[doc(hidden)]
+    /// The time of the creation.
     pub created: Time,
     /// The number of its names; 0 if it was removed and is only open.
-    #[doc(hidden)]
     pub nlink: u32,
     /// The permissions that programs have set. The disk does not enforce them.
-    #[doc(hidden)]
     pub mode: u16,
     /// The owner, unless that is the user of the machine.
-    #[doc(hidden)]
     pub owner: Option<super::Owner>,
     /// The access and modification times that a program has set, in nanoseconds since the Unix epoch. The next write
     /// clears them.
-    #[doc(hidden)]
     pub set_times: Option<(i64, i64)>,
 }
 
 impl Metadata {
     /// Returns the type of a special file, which is in the upper bits of the mode; 0 for other files and directories.
-    #[doc(hidden)]
     pub const fn special(&self) -> u16 {
         self.mode & 0o170_000
     }
 
-    #[doc(hidden)]
+    /// Returns whether this is a symbolic link.
     pub const fn is_symlink(&self) -> bool {
         self.special() == 0o120_000
     }
 
-    #[doc(hidden)]
+    /// Returns whether this is a named pipe.
     pub const fn is_fifo(&self) -> bool {
         self.special() == 0o010_000
     }

@@ -49,20 +49,6 @@ pub enum Entry<'a> {
 }
 
 impl Snapshot {
-    /// Returns the entries with their paths. A directory comes before its content.
-    #[doc(hidden)]
-    pub fn entries(&self) -> impl DoubleEndedIterator<Item = (&str, Entry<'_>)> {
-        self.entries.iter().map(|(path, saved)| {
-            let entry = match saved {
-                Saved::Dir(mode) => Entry::Dir(*mode),
-                Saved::File(mode, bytes) => Entry::File(*mode, bytes),
-                Saved::Link(first) => Entry::HardLink(first),
-                Saved::Special(_, target) => target.as_deref().map_or(Entry::Other, Entry::Symlink),
-            };
-            (&**path, entry)
-        })
-    }
-
     /// Returns the paths of the regular files, in order.
     pub fn files(&self) -> impl Iterator<Item = &str> {
         let is_regular = |(path, saved): &&(Box<str>, Saved)| match saved {
@@ -92,20 +78,43 @@ impl Snapshot {
             .iter()
             .filter_map(|(_, saved)| if let Saved::File(_, bytes) = saved { Some(&**bytes) } else { None })
     }
+}
+
+/// The parts of [`Snapshot`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait SnapshotInternals: Sized {
+    /// Returns the entries with their paths. A directory comes before its content.
+    fn entries(&self) -> impl DoubleEndedIterator<Item = (&str, Entry<'_>)>;
 
     /// Returns the stored form, in pieces: the entries with the lengths of the files, and then the bytes of each file.
-    #[doc(hidden)]
-    pub fn encode(&self) -> impl Iterator<Item = Cow<'_, [u8]>> {
+    fn encode(&self) -> impl Iterator<Item = Cow<'_, [u8]>>;
+
+    /// Returns the snapshot that [`encode`](Self::encode) has stored. It refers to `stored`, and so do the disks that
+    /// restore it, so the bytes of the files are neither read nor copied.
+    fn decode(stored: &'static [u8]) -> Option<Self>;
+}
+
+impl SnapshotInternals for Snapshot {
+    fn entries(&self) -> impl DoubleEndedIterator<Item = (&str, Entry<'_>)> {
+        self.entries.iter().map(|(path, saved)| {
+            let entry = match saved {
+                Saved::Dir(mode) => Entry::Dir(*mode),
+                Saved::File(mode, bytes) => Entry::File(*mode, bytes),
+                Saved::Link(first) => Entry::HardLink(first),
+                Saved::Special(_, target) => target.as_deref().map_or(Entry::Other, Entry::Symlink),
+            };
+            (&**path, entry)
+        })
+    }
+
+    fn encode(&self) -> impl Iterator<Item = Cow<'_, [u8]>> {
         let lens: Vec<usize> = self.contents().map(<[u8]>::len).collect();
         let index =
             postcard::to_allocvec(&(&self.entries, &self.owners, lens)).expect("lists and strings can be serialized");
         std::iter::once(index.into()).chain(self.contents().map(Cow::Borrowed))
     }
 
-    /// Returns the snapshot that [`encode`](Self::encode) has stored. It refers to `stored`, and so do the disks that
-    /// restore it, so the bytes of the files are neither read nor copied.
-    #[doc(hidden)]
-    pub fn decode(stored: &'static [u8]) -> Option<Self> {
+    fn decode(stored: &'static [u8]) -> Option<Self> {
         let ((entries, owners, lens), mut rest): ((_, _, Vec<usize>), _) = postcard::take_from_bytes(stored).ok()?;
         let (mut snapshot, mut lens) = (Self { entries, owners }, lens.into_iter());
         for (_, saved) in &mut snapshot.entries {

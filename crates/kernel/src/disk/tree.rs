@@ -14,9 +14,9 @@ use super::path::{ends_with_dots, is_of_directory, names, skipped_directories};
 /// An entry of a directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DirEntry {
-    #[doc(hidden)]
+    /// The name within the directory.
     pub name: Box<str>,
-    #[doc(hidden)]
+    /// The metadata of the file or directory.
     pub metadata: Metadata,
 }
 

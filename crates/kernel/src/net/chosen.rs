@@ -2,7 +2,7 @@
 //! does not need.
 
 use tumult_base::collections::HashSet;
-use tumult_base::{Counter, Drawn, Probability, ProcessId, Time};
+use tumult_base::{Counter, CounterInternals as _, Drawn, Probability, ProbabilityInternals as _, ProcessId, Time};
 
 /// The selection for all messages of a run.
 #[derive(Debug)]

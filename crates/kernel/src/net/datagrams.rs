@@ -5,7 +5,7 @@ use super::{DropReason, LocalAddress, Net};
 use crate::core::Core;
 use crate::time::Pending;
 use crate::trace::{Hint, Kind};
-use tumult_base::{Bytes, ProcessId, Time};
+use tumult_base::{Bytes, ProbabilityInternals as _, ProcessId, Time};
 
 /// The longest payload of a datagram: a packet of 65,535 bytes without the IPv4 and UDP headers.
 pub const DATAGRAM_LEN_MAX: usize = 65_507;

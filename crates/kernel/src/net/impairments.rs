@@ -6,7 +6,10 @@
 //! real networks do all of this.
 
 use tumult_base::collections::HashMap;
-use tumult_base::{Bandwidth, BurstLoss, Bytes, Counter, Probability, ProcessId, Time, nanos, scale_draw};
+use tumult_base::{
+    Bandwidth, BandwidthInternals as _, BurstLoss, Bytes, Counter, Probability, ProbabilityInternals as _, ProcessId,
+    Time, nanos, scale_draw,
+};
 
 use super::DropReason;
 use super::chosen::{DrawSelection, EnabledDraws};

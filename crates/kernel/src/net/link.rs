@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use super::Latency;
 use super::passage::LinkConditions;
-use tumult_base::{Bandwidth, BurstLoss, Bytes, Counter, Probability, ProcessId, Time, VecMap, prefetch, stable_hash};
+use tumult_base::{
+    Bandwidth, BurstLoss, Bytes, Counter, CounterInternals as _, Probability, ProbabilityInternals as _, ProcessId,
+    Time, VecMap, prefetch, stable_hash,
+};
 
 /// The settings of a link: latency, bandwidth, and random faults of packets.
 #[derive(Clone, Copy, Debug, PartialEq)]

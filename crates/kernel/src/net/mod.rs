@@ -43,12 +43,12 @@ pub use directory::{DNS_ATTEMPTS, DNS_TIMEOUT, Directory};
 pub use latency::Latency;
 pub use link::LinkConfig;
 pub(crate) use link::Links;
-pub use packet::DropReason;
+pub use packet::{DropReason, DropReasonInternals};
 pub use packet::{Marks, Packet, Packets, copy};
 pub use pipe::{PIPE_BUF, PipeEnd, PipeId, PipeReadiness, Pipes};
 pub use rule::{NamedRules, RuleOutcome};
 pub use rule::{PacketAction, PacketView};
-pub use streams::TcpFlags;
+pub use streams::{TcpFlags, TcpFlagsInternals};
 pub use tcp::TcpConfig;
 pub use udp_sockets::{Peer, Sharing, SocketId, UdpSockets};
 

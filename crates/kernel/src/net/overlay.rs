@@ -7,7 +7,10 @@ use super::DropReason;
 use super::impairments::{Chain, Sent};
 use crate::trace::Trace;
 use tumult_base::collections::HashMap;
-use tumult_base::{Bandwidth, LinkChange, OverlayId, Probability, ProcessId, ProcessSet, Reach, Time, VecMap, nanos};
+use tumult_base::{
+    Bandwidth, LinkChange, OverlayId, Probability, ProbabilityInternals as _, ProcessId, ProcessSet, Reach, Time,
+    VecMap, nanos,
+};
 
 #[derive(Debug)]
 struct Overlay {
@@ -267,7 +270,7 @@ pub(super) fn either(bound: u64, p: Probability) -> u64 {
 mod tests {
     use super::*;
     use crate::net::chosen::EnabledDraws;
-    use tumult_base::Counter;
+    use tumult_base::{Counter, CounterInternals as _};
 
     #[test]
     fn overlays_combine_and_can_be_lifted() {

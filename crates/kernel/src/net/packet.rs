@@ -160,9 +160,17 @@ impl DropReason {
             Self::TooLong => "too long",
         }
     }
+}
 
-    #[doc(hidden)]
-    pub fn from_word(word: u64) -> Option<Self> {
+/// The parts of [`DropReason`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait DropReasonInternals: Sized {
+    /// Returns the reason that the trace records as `word`.
+    fn from_word(word: u64) -> Option<Self>;
+}
+
+impl DropReasonInternals for DropReason {
+    fn from_word(word: u64) -> Option<Self> {
         use self::DropReason::{BufferFull, Checksum, Cut, Lost, NoListener, QueueFull, Rule, TooLong, Unreachable};
         let all = [Lost, Cut, BufferFull, NoListener, Unreachable, Rule, QueueFull, Checksum, TooLong];
         all.into_iter().find(|why| *why as u64 == word)
@@ -207,14 +215,14 @@ impl Packets {
         copy
     }
 
+    /// Returns the packet in `slot`.
     #[inline]
-    #[doc(hidden)]
     pub fn get(&self, slot: u32) -> &Packet {
         &self.slots[slot as usize]
     }
 
+    /// Returns the packet in `slot`, for a change.
     #[inline]
-    #[doc(hidden)]
     pub fn get_mut(&mut self, slot: u32) -> &mut Packet {
         &mut self.slots[slot as usize]
     }

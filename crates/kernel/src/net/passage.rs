@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use tumult_base::{Counter, Time, scale_draw};
+use tumult_base::{Counter, CounterInternals as _, Time, scale_draw};
 
 use super::chosen::EnabledDraws;
 use super::corruption::corrupt;

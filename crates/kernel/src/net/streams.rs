@@ -135,9 +135,15 @@ pub struct TcpFlags {
     pub probe: bool,
 }
 
-impl TcpFlags {
-    #[doc(hidden)]
-    pub const fn of(flags: u8) -> Self {
+/// The parts of [`TcpFlags`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait TcpFlagsInternals {
+    /// Returns the flags that the bits of a segment's header stand for.
+    fn of(flags: u8) -> Self;
+}
+
+impl TcpFlagsInternals for TcpFlags {
+    fn of(flags: u8) -> Self {
         Self {
             syn: flags & SYN != 0,
             ack: flags & ACK != 0,

@@ -287,7 +287,7 @@ impl Tasks {
         self.causes.keep();
     }
 
-    /// Reserves memory for the recorded wakes, as [`Recording::reserve`](crate::trace::Recording::reserve) does for events.
+    /// Reserves memory for the recorded wakes, as `Recording::reserve` does for events.
     pub fn reserve_causes(&mut self) {
         self.causes.reserve();
     }

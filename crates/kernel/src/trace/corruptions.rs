@@ -1,6 +1,6 @@
 //! The disk operations that an unreported fault has corrupted. They are stored beside the trace, and are not part of its hash.
 
-use super::{Recording, Trace};
+use super::Trace;
 
 impl Trace {
     /// Notes that the fault whose event is `change` has corrupted the latest event in this way.
@@ -10,13 +10,5 @@ impl Trace {
             self.add_cause_of(event, change);
             self.recording.corruptions.push((event, text));
         }
-    }
-}
-
-impl Recording {
-    /// Returns the corrupted disk operations in order, each with its damage. Only a run with source lines has them.
-    #[doc(hidden)]
-    pub fn corruptions(&self) -> impl Iterator<Item = (usize, &str)> {
-        self.corruptions.iter().map(|(event, text)| (*event as usize, &**text))
     }
 }

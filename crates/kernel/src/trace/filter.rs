@@ -40,12 +40,6 @@ impl LogFilter {
         let of = self.directives.iter().find(|(prefix, _)| target.starts_with(&**prefix));
         of.is_some_and(|(_, most)| level <= *most)
     }
-
-    /// Returns the maximum level of all directives. Events beyond it are never kept.
-    #[doc(hidden)]
-    pub fn most(&self) -> LevelFilter {
-        self.directives.iter().map(|(_, level)| *level).max().unwrap_or(LevelFilter::OFF)
-    }
 }
 
 impl FromStr for LogFilter {
@@ -60,10 +54,22 @@ impl FromStr for LogFilter {
     }
 }
 
-impl LogFilter {
+/// The parts of [`LogFilter`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait LogFilterInternals: Sized {
+    /// Returns the maximum level of all directives. Events beyond it are never kept.
+    fn most(&self) -> LevelFilter;
+
     /// Parses the directives. The error contains only the invalid directive and the expected input.
-    #[doc(hidden)]
-    pub fn read(text: &str) -> Result<Self, String> {
+    fn read(text: &str) -> Result<Self, String>;
+}
+
+impl LogFilterInternals for LogFilter {
+    fn most(&self) -> LevelFilter {
+        self.directives.iter().map(|(_, level)| *level).max().unwrap_or(LevelFilter::OFF)
+    }
+
+    fn read(text: &str) -> Result<Self, String> {
         let wrong = |directive: &str, fix: &str| Err(format!("invalid directive `{directive}`: {fix}"));
         let mut directives: Vec<(String, LevelFilter)> = vec![];
         for directive in text.split(',').map(str::trim).filter(|d| !d.is_empty()) {

@@ -30,16 +30,22 @@ impl TraceHash {
     }
 }
 
-impl TraceHash {
+/// The parts of [`TraceHash`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait TraceHashInternals: Sized {
     /// Returns the hash as a number.
-    #[doc(hidden)]
-    pub fn bits(self) -> u64 {
+    fn bits(self) -> u64;
+
+    /// Creates a hash from a number.
+    fn from_bits(bits: u64) -> Self;
+}
+
+impl TraceHashInternals for TraceHash {
+    fn bits(self) -> u64 {
         self.0
     }
 
-    /// Creates a hash from a number.
-    #[doc(hidden)]
-    pub fn from_bits(bits: u64) -> Self {
+    fn from_bits(bits: u64) -> Self {
         Self(bits)
     }
 }

@@ -102,8 +102,7 @@ impl Hints {
 impl Recording {
     /// Describes the hints that `is_relevant` accepts, given the time of their last occurrence. `names` are those of the
     /// processes.
-    #[doc(hidden)]
-    pub fn hints(&self, names: &[String], is_relevant: &dyn Fn(&Hint, Time) -> bool) -> Vec<String> {
+    pub(crate) fn hints(&self, names: &[String], is_relevant: &dyn Fn(&Hint, Time) -> bool) -> Vec<String> {
         let relevant = self.hints.0.iter().filter(|entry| is_relevant(&entry.hint, entry.at));
         Hints(relevant.cloned().collect()).describe(names, self.sites.places())
     }

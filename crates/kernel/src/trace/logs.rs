@@ -41,10 +41,15 @@ pub struct Log<'a> {
     pub mark: Mark,
 }
 
-impl Log<'_> {
+/// The parts of [`Log`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait LogInternals {
     /// The target of the entries that the simulation adds for panics.
-    #[doc(hidden)]
-    pub const PANIC: &'static str = "panic";
+    const PANIC: &'static str;
+}
+
+impl LogInternals for Log<'_> {
+    const PANIC: &'static str = "panic";
 }
 
 /// All logs of a run, in order.

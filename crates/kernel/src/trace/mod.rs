@@ -11,6 +11,7 @@ mod former_effect;
 mod hash;
 mod headers;
 mod hints;
+mod internals;
 mod kind;
 mod logs;
 mod places;
@@ -19,27 +20,20 @@ mod sites;
 mod tape;
 
 pub use causes::Effects;
-#[doc(hidden)]
 pub use causes::NO_EVENT;
-#[doc(hidden)]
 pub use echo::Echo;
-#[doc(hidden)]
 pub use features::Feature;
-pub use filter::LogFilter;
+pub use filter::{LogFilter, LogFilterInternals};
 pub use former_effect::Effect;
-pub use hash::TraceHash;
-#[doc(hidden)]
+pub use hash::{TraceHash, TraceHashInternals};
 pub use headers::{Header, TcpHeader, Transport};
-#[doc(hidden)]
 pub use hints::{Hint, Hints};
+pub use internals::{RecordInternals, RecordingInternals};
 pub use kind::Kind;
-pub use logs::Log;
-#[doc(hidden)]
 pub use logs::Mark;
-#[doc(hidden)]
+pub use logs::{Log, LogInternals};
 pub use recorder::Place;
 pub use recorder::{Record, Recording};
-#[doc(hidden)]
 pub use sites::Locate;
 pub use tumult_base::{Counter, Key, Site, Stream};
 
@@ -50,7 +44,6 @@ use tumult_base::{ProcessId, Time};
 
 /// The trace of a run in progress.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct Trace {
     hash: TraceHash,
     events: u64,
@@ -73,6 +66,7 @@ pub struct Trace {
 }
 
 impl Trace {
+    /// Creates an empty trace, which keeps its events if `record` is true.
     pub fn new(record: bool) -> Self {
         Self {
             hash: TraceHash::default(),
@@ -304,6 +298,7 @@ impl Trace {
         self.hints.add(hint, process, now, place);
     }
 
+    /// Returns the hints that the run has collected.
     pub const fn hints(&self) -> &Hints {
         &self.hints
     }
@@ -369,14 +364,17 @@ impl Trace {
         self.add_to_tape(Input::Time(now), &[]);
     }
 
+    /// Returns the hash of all events so far.
     pub fn hash(&self) -> TraceHash {
         self.hash
     }
 
+    /// Returns the number of events so far.
     pub fn events(&self) -> u64 {
         self.events
     }
 
+    /// Completes and takes the recording, if the run is recorded.
     pub fn take_recording(&mut self) -> Option<Recording> {
         if !self.records {
             return None;

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::causes::{Causes, Effects, NO_EVENT};
 use super::logs::{Log, Logs, Mark};
 use super::sites::{Locate, Sites};
-use super::{Header, Hints, Kind, TraceHash};
+use super::{Header, Hints, Kind, RecordingInternals as _, TraceHash};
 use tumult_base::{Site, Time};
 
 /// When the payloads have this length in bytes, further operations of disks keep only the beginning of their data.
@@ -24,15 +24,15 @@ pub struct Recording {
     causes: Causes,
     pub(super) sites: Sites,
     /// The names of the observed states.
-    states: Vec<Cow<'static, str>>,
+    pub(super) states: Vec<Cow<'static, str>>,
     /// The numbers of the states that tumult's own clients keep.
     #[serde(default)]
-    internal_states: Vec<u32>,
+    pub(super) internal_states: Vec<u32>,
     #[serde(default)]
     pub(super) corruptions: Vec<(u32, String)>,
     /// Texts about single events, in order.
-    explained: Vec<(u32, String)>,
-    logs: Logs,
+    pub(super) explained: Vec<(u32, String)>,
+    pub(super) logs: Logs,
     #[serde(default)]
     pub(super) hints: Hints,
     /// The headers of the packets, by the event of their send.
@@ -183,14 +183,6 @@ pub struct Record<'a> {
 }
 
 impl Record<'_> {
-    /// Returns, for a dropped or damaged packet, the reason or the damaged part, and the packet's number on the link.
-    /// For a packet that was sent or delivered, the first value is 0.
-    #[doc(hidden)]
-    pub const fn packet(&self) -> (u64, u64) {
-        const WHAT: u32 = 56;
-        (self.b >> WHAT, self.b & ((1 << WHAT) - 1))
-    }
-
     /// Returns the high half of the first word; for most kinds the process.
     pub const fn a_high(&self) -> u32 {
         (self.a >> 32) as u32
@@ -207,8 +199,7 @@ const RESERVED: usize = 1 << 20;
 
 impl Recording {
     /// Reserves memory for a million events. A longer recording is reallocated.
-    #[doc(hidden)]
-    pub fn reserve(&mut self) {
+    pub(super) fn reserve(&mut self) {
         self.records.reserve_exact(RESERVED);
         self.payloads.reserve_exact(64 * RESERVED);
         self.labels.reserve_exact(RESERVED / 16);
@@ -218,10 +209,9 @@ impl Recording {
         self.awaited.reserve(RESERVED / 64);
     }
 
-    /// Adds an event without a known cause.
-    #[doc(hidden)]
-    pub fn push(&mut self, at: Time, kind: Kind, a: u64, b: u64, bytes: &[u8], hash: TraceHash) {
-        self.push_after(NO_EVENT, Record { at, kind, a, b, bytes, hash });
+    /// Records which task the last event spawned.
+    pub(super) fn label(&mut self, task: u32, name: Cow<'static, str>, place: Place) {
+        self.labels.push(Label { record: self.records.len().saturating_sub(1), task, name, place });
     }
 
     /// Adds an event that is caused by `cause`.
@@ -238,12 +228,6 @@ impl Recording {
         let is_cut = kind == Kind::Disk && self.payloads.len() > WHOLE_PAYLOADS_LEN;
         self.payloads.extend_from_slice(if is_cut { &bytes[..bytes.len().min(CUT_PAYLOAD_LEN)] } else { bytes });
         self.records.push(Packed { at, a, b, hash, start, kind });
-    }
-
-    /// Records which task the last event spawned.
-    #[doc(hidden)]
-    pub fn label(&mut self, task: u32, name: Cow<'static, str>, place: Place) {
-        self.labels.push(Label { record: self.records.len().saturating_sub(1), task, name, place });
     }
 
     /// Returns the name and the spawn site of the task that had the index `task` at event `record`. The site
@@ -268,12 +252,6 @@ impl Recording {
         self.logs.end(number, at, after);
     }
 
-    /// Copies the logs of `other`, a recording of the same run.
-    #[doc(hidden)]
-    pub fn copy_logs_from(&mut self, other: &Self) {
-        self.logs = other.logs.clone();
-    }
-
     /// Returns the `tracing` events of the code under test, in order. Empty unless
     /// `SimConfig::log` is set.
     pub fn logs(&self) -> impl DoubleEndedIterator<Item = Log<'_>> {
@@ -283,12 +261,6 @@ impl Recording {
     /// Returns the logs between the first `events` events and the next one.
     pub fn logs_after(&self, events: usize) -> impl DoubleEndedIterator<Item = Log<'_>> {
         self.logs_and_spans_after(events).filter(|log| log.mark == Mark::Event)
-    }
-
-    /// Like [`logs_after`](Self::logs_after), including the boundaries of spans.
-    #[doc(hidden)]
-    pub fn logs_and_spans_after(&self, events: usize) -> impl DoubleEndedIterator<Item = Log<'_>> {
-        self.logs.between(events).filter_map(|n| self.logs.get(n))
     }
 
     /// Adds a further cause to an event.
@@ -341,42 +313,8 @@ impl Recording {
         self.states.push(name.into());
     }
 
-    /// Returns whether an observed state belongs to tumult's own clients, and so means nothing to a user.
-    #[doc(hidden)]
-    pub fn is_internal_state(&self, id: u32) -> bool {
-        self.internal_states.contains(&id)
-    }
-
-    /// Returns the name of an observed state, if it has one.
-    #[doc(hidden)]
-    pub fn state(&self, id: u32) -> Option<&str> {
-        self.states.get(id as usize).map(|name| &**name).filter(|name| !name.is_empty())
-    }
-
     pub(crate) fn explain(&mut self, event: u32, text: String) {
         self.explained.push((event, text));
-    }
-
-    /// Adds texts about events that have none.
-    #[doc(hidden)]
-    pub fn add_explanations(&mut self, texts: Vec<(u32, String)>) {
-        self.explained.extend(texts);
-        self.explained.sort_by_key(|(event, _)| *event);
-        self.explained.dedup_by_key(|(event, _)| *event);
-    }
-
-    /// Returns more about the event at `index`, such as the losses of a power loss.
-    #[doc(hidden)]
-    pub fn explanation(&self, index: usize) -> Option<&str> {
-        let at = self.explained.binary_search_by_key(&(index as u32), |(event, _)| *event).ok()?;
-        Some(&self.explained[at].1)
-    }
-
-    /// Returns the header of the packet that the event at `index` sends.
-    #[doc(hidden)]
-    pub fn header(&self, index: usize) -> Option<Header> {
-        let at = self.headers.binary_search_by_key(&(index as u32), |(event, _)| *event).ok()?;
-        Some(self.headers[at].1)
     }
 
     /// Returns the main cause of the event at `index`: for a delivery the send, for a send the poll in which it

@@ -68,16 +68,4 @@ impl Recording {
     pub fn site(&self, index: usize) -> Option<&str> {
         self.sites.of(index)
     }
-
-    /// Returns whether the run has looked for the places of its events. Only then does it know the paths of open files.
-    #[doc(hidden)]
-    pub fn has_places(&self) -> bool {
-        !self.sites.places().is_empty()
-    }
-
-    /// Returns the innermost functions of the executable that caused the event at `index`.
-    #[doc(hidden)]
-    pub fn functions(&self, index: usize) -> Option<&str> {
-        self.sites.functions_of(index)
-    }
 }

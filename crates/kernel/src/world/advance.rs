@@ -5,7 +5,7 @@ use super::lifecycle::is_up;
 use crate::process::Exit;
 use crate::time::Pending;
 use crate::trace::{Kind, NO_EVENT};
-use tumult_base::{ProcessId, Time};
+use tumult_base::{ProcessId, Time, TimeInternals as _};
 
 /// The result of advancing time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,7 +6,7 @@ use crate::net::chosen::DrawSelection;
 use crate::process::Process;
 use crate::time::Pending;
 use crate::trace::TraceHash;
-use tumult_base::{Branch, Choices, Drawn, Time};
+use tumult_base::{Branch, Choices, ChoicesInternals as _, Drawn, Time, VariedChoices as _};
 
 /// A branch that is never taken: no run has `u64::MAX` events.
 pub(super) const NO_BRANCH: Branch = Branch { event: u64::MAX, salt: 0 };

@@ -8,7 +8,7 @@ use crate::process::{Exit, Process, State};
 use crate::task::{EndReason, NO_TASKS, TaskId};
 use crate::time::{Clock, Pending};
 use crate::trace::Kind;
-use tumult_base::{ProcessId, Signal, Site};
+use tumult_base::{ProcessId, Signal, SignalInternals as _, Site};
 
 /// The name of the point that a process reaches when it finishes. The trace does not record it.
 pub const FINISH_POINT: &str = "process.finished";

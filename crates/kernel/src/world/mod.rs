@@ -21,7 +21,7 @@ use super::sites::Sites;
 use super::task::{EndReason, Schedule, TaskId};
 use super::time::{Clock, Pending};
 use crate::trace::Kind;
-use tumult_base::{Branch, Key, ProcessId, Seed, Site, Stream, Time, nanos};
+use tumult_base::{Branch, Key, ProcessId, Seed, Site, Stream, Time, TimeInternals as _, nanos};
 
 pub use actor::Actor;
 pub use advance::Advance;

@@ -5,9 +5,9 @@ use super::rules::{Tally, has_effect, reproduced, took_effect_in_half};
 use crate::search::{Found, PassedRun, Session, Subject, TestDecl, TestKind};
 use tumult_base::OrPanic as _;
 use tumult_runtime::runtime::Cause;
-use tumult_scenario::experiments::{self, Experiment, Role};
+use tumult_scenario::experiments::{self, Experiment, ExperimentInternals as _, Role};
 use tumult_scenario::invariant::Violation;
-use tumult_scenario::sim::Sim;
+use tumult_scenario::sim::{Sim, SimInternals as _};
 
 /// Runs a function declared with `#[tumult_sim::test]`. `expected_panic` is the text of its `#[should_panic]`.
 #[track_caller]

@@ -1,10 +1,6 @@
 //! Failure modes: one scenario that becomes three tests.
 //!
-//! `repro` runs without the guard. It requires that each named invariant is violated by some seed, that no other
-//! invariant is violated, and that every seed runs to its end. `prevent` runs with the guard. It requires that no seed
-//! in which the trigger took effect violates an invariant, and that some of the same seeds do without the guard.
-//! `recover` requires that the declared action restores correctness after its own trigger, and that without the action
-//! some seed has new violations. A seed in which the trigger had no effect *must never* count as prevented.
+//! `tumult_sim::failure_modes` lists the public items, and has the documentation for users.
 
 mod drive;
 mod once;
@@ -16,14 +12,12 @@ use crate::search::TestDecl;
 use tumult_scenario::experiments::Experiment;
 use tumult_scenario::invariant::InvariantInfo;
 
-#[doc(hidden)]
 pub use registry::{FAILURE_MODES, INVARIANTS};
 pub use registry::{failure_modes, invariants};
 
 pub use once::{Once, Part, journal, once};
 pub use unwritten::{INV_000, UNWRITTEN};
 
-#[doc(hidden)]
 pub use drive::{prevent, recover, repro, run_experiment, run_standalone, run_test};
 
 /// A failure mode of a catalogue. The attribute `#[failure_mode]` creates it.

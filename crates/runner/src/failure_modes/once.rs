@@ -2,8 +2,8 @@
 
 use tumult_base::Seed;
 use tumult_journal::Journal;
-use tumult_scenario::experiments::{self, Experiment, Role};
-use tumult_scenario::sim::Sim;
+use tumult_scenario::experiments::{self, Experiment, ExperimentInternals as _, Role};
+use tumult_scenario::sim::{Sim, SimInternals as _};
 
 /// The test of a failure mode that a run corresponds to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

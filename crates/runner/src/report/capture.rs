@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 use super::RunView;
 use tumult_base::ProcessId;
-use tumult_kernel::net::{TcpFlags, address_of};
-use tumult_kernel::trace::{Header, Kind, TcpHeader, Transport};
+use tumult_kernel::net::{DropReasonInternals as _, TcpFlags, TcpFlagsInternals as _, address_of};
+use tumult_kernel::trace::{Header, Kind, RecordInternals as _, RecordingInternals as _, TcpHeader, Transport};
 use tumult_runtime::net::DropReason;
 
 /// The types of blocks.

@@ -1,8 +1,8 @@
 //! Describes the contents of a packet, which the trace spreads over several events.
 
 use super::words::payload;
-use tumult_kernel::net::TcpFlags;
-use tumult_kernel::trace::{Kind, Recording, Transport};
+use tumult_kernel::net::{TcpFlags, TcpFlagsInternals as _};
+use tumult_kernel::trace::{Kind, Recording, RecordingInternals as _, Transport};
 
 /// The description of a segment with the flag RST.
 pub(super) const RESETS: &str = "resets the connection";

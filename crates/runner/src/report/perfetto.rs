@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::RunView;
 use super::event::log_text_with_site;
 use tumult_base::{Time, VecMap};
-use tumult_kernel::trace::{Kind, Mark, Record};
+use tumult_kernel::trace::{Kind, Mark, Record, RecordingInternals as _};
 use tumult_scenario::fault::Step;
 
 /// Length of the slices at both ends of a message, in microseconds. The format connects arrows only to slices.
@@ -179,7 +179,7 @@ fn fault(r: &Record<'_>, events: &mut Vec<Value>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use tumult_kernel::trace::TraceHash;
+    use tumult_kernel::trace::{TraceHash, TraceHashInternals as _};
 
     #[test]
     fn signal_does_not_end_the_span_of_a_running_process() {

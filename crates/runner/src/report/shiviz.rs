@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use super::RunView;
 use super::event::log_text_with_site;
 use tumult_base::{Time, VecMap};
-use tumult_kernel::trace::{Kind, Record};
+use tumult_kernel::trace::{Kind, Record, RecordingInternals as _};
 
 /// The regular expression with which `ShiViz` parses the log, and an empty delimiter line: the log has a single
 /// execution.

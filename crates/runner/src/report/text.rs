@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::words::span;
 use tumult_base::{Seed, Time};
-use tumult_runtime::runtime::{Cause, Failure};
+use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
 
 /// Number of lines of a hang after which its list of waits is continued below.
 const WAIT_LINES_MAX: usize = 20;

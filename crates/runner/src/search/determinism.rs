@@ -13,7 +13,7 @@ use crate::report::RunView;
 use tumult_base::{Error, Kind};
 use tumult_interpose::fork::SLOWDOWN_MAX;
 use tumult_kernel::trace::TraceHash;
-use tumult_runtime::runtime::{Cause, Failure};
+use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 
 /// Number of attempts to reproduce a difference with both runs recorded.

@@ -19,10 +19,10 @@ use super::time_limit::TimeLimit;
 use super::token::{FileHashes, Token};
 use crate::report::threads::Threads;
 use crate::report::{Details, FailureText, How, RunView, Suspects};
-use tumult_base::Seed;
-use tumult_kernel::trace::TraceHash;
+use tumult_base::{Seed, VariedChoices as _};
+use tumult_kernel::trace::{RecordingInternals as _, TraceHash};
 use tumult_runtime::runtime::executables::ExecutablesOutcome;
-use tumult_runtime::runtime::{Cause, Failure};
+use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
 use tumult_scenario::fault::{Outcome, Plan, Style};
 use tumult_scenario::invariant::{Catalogue, Coverage, Gap};
 use tumult_scenario::sim::{RunHints, RunOutcome, SearchOptions, SimConfig, SourceLines};
@@ -444,6 +444,7 @@ pub(super) fn gaps(coverage: &Coverage, subject: &Subject) -> Vec<String> {
 mod tests {
     use super::*;
     use tumult_base::Time;
+    use tumult_scenario::fault::OutcomeInternals as _;
 
     #[test]
     fn many_faults_that_were_never_due_are_only_counted() {

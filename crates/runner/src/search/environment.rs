@@ -18,7 +18,7 @@ use super::shard::shard;
 use super::token::Token;
 use tumult_base::{Bytes, Error, Kind, Seed, parse_duration, parse_size};
 use tumult_kernel::disk::DiskModel;
-use tumult_kernel::trace::LogFilter;
+use tumult_kernel::trace::{LogFilter, LogFilterInternals as _};
 
 /// The runs that are repeated to check that they are deterministic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -250,7 +250,6 @@ fn check_variables_of_runs(lookup: Lookup<'_>) -> Result<(), Error> {
 ///
 /// # Errors
 /// Names the first invalid variable and the fix.
-#[doc(hidden)]
 pub fn check_environment() -> Result<(), Error> {
     Environment::of_process().map(drop)
 }

@@ -9,7 +9,7 @@ use super::worker::SearchPosition;
 use tumult_base::Seed;
 use tumult_runtime::runtime::Failure;
 use tumult_scenario::fault::{Outcome, Plan};
-use tumult_scenario::invariant::Coverage;
+use tumult_scenario::invariant::{Coverage, ViolationInternals as _};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 
 /// The result of a search.

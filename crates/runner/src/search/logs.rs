@@ -12,7 +12,7 @@ use super::padding::Padding;
 use super::runner::Runner;
 use crate::report::RunView;
 use tumult_kernel::sites::FIRED_MAX;
-use tumult_kernel::trace::LogFilter;
+use tumult_kernel::trace::{LogFilter, LogFilterInternals as _, RecordingInternals as _};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 
 /// Selects the events that are recorded for the report, and those that are printed.

@@ -27,7 +27,7 @@ use crate::text::visible;
 use tumult_base::{Seed, Time};
 use tumult_kernel::trace::{Feature, TraceHash};
 use tumult_runtime::runtime::{Cause, Failure};
-use tumult_scenario::invariant::{Coverage, SiteCounts};
+use tumult_scenario::invariant::{Coverage, CoverageInternals as _, SiteCounts};
 use tumult_scenario::sim::{RunOutcome, SimConfig, Surprise, nested};
 
 /// Number of seeds that `Check::Sample` repeats.

@@ -33,7 +33,6 @@ pub(super) struct ResultFiles {
 
 /// The facts about a search by which `cargo tumult run --total-time` continues it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[doc(hidden)]
 pub struct Progress {
     /// The number, counted from 1, of the last seed that reached a new site or feature; 0 if none did.
     pub last_new_seed: u64,

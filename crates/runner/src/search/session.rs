@@ -25,7 +25,7 @@ use super::worker;
 use crate::text::visible;
 use tumult_base::{Error, OrPanic as _};
 use tumult_journal::recoveries::recoveries;
-use tumult_journal::{Journal, RunRecord};
+use tumult_journal::{Journal, RunRecord, RunRecordInternals as _};
 use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::experiments::trend;
 

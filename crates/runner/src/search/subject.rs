@@ -6,15 +6,12 @@ use std::sync::OnceLock;
 use super::token::Token;
 
 /// The option with which `cargo tumult` builds instrumented tests.
-#[doc(hidden)]
 pub const INSTRUMENT: &str = "--instrument";
 
 /// The words with which the user has started the command, if this process is a part of `tumult`.
-#[doc(hidden)]
 pub static COMMAND_NAME: OnceLock<String> = OnceLock::new();
 
 /// Returns the words that start the command in a shell. A machine without Rust has no `cargo tumult`.
-#[doc(hidden)]
 pub fn command_name() -> &'static str {
     COMMAND_NAME.get().map_or("cargo tumult", String::as_str)
 }

@@ -29,7 +29,6 @@ const TICKS: u32 = 10;
 const TICK_MIN: Duration = Duration::from_millis(1);
 
 /// Returns the beginning of each line of progress of a test.
-#[doc(hidden)]
 pub fn progress_prefix(test: &str) -> String {
     visible(&format!("progress: {test}: "))
 }

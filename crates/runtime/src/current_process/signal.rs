@@ -4,7 +4,7 @@ use std::future::poll_fn;
 use std::task::Poll;
 
 use crate::runtime::{waiter, with};
-use tumult_base::Signal;
+use tumult_base::{Signal, SignalInternals as _};
 use tumult_kernel::process::Process;
 
 /// Waits for the next such signal to the current process, sent by `Fault::signal`.

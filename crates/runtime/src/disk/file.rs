@@ -179,7 +179,7 @@ impl File {
     ///
     /// # Errors
     /// EIO by a fault. The state of all data written since the last successful sync is then unknown, and a later
-    /// successful sync does not change that. See [the module](super).
+    /// successful sync does not change that. See [After a failed sync](index.html#after-a-failed-sync).
     pub async fn sync_all(&self) -> io::Result<()> {
         let fd = self.fd;
         perform(self.place.process, At::File(fd), Action::Sync, &[], |d, _| d.sync_all(fd)).await

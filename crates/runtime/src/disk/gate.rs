@@ -7,7 +7,7 @@ use std::path::Path;
 use std::task::Poll;
 
 use crate::runtime::{current, waiter, with};
-use crate::time::Sleep;
+use crate::time::{Sleep, SleepInternals as _};
 use tumult_base::{ProcessId, Time};
 use tumult_kernel::disk::{Action, At, Disk, DiskError, Fd};
 use tumult_kernel::world::World;
@@ -55,6 +55,9 @@ async fn wait(process: ProcessId, at: At<'_>, action: Action, bytes: usize) -> i
 }
 
 /// Performs an operation on the disk of `process`. `what` is the path or the data, for the trace.
+///
+/// # Errors
+/// Fails if the disk refuses the operation, or a fault hits it.
 pub async fn perform<R>(
     process: ProcessId,
     at: At<'_>,
@@ -72,6 +75,9 @@ pub async fn perform<R>(
 
 /// Behaves like [`perform`], for an unmodified program. `f` gets the time that the wall clock of the process shows,
 /// because the program sees it in file times.
+///
+/// # Errors
+/// Fails if the disk refuses the operation, or a fault hits it.
 pub async fn perform_dated<R>(
     process: ProcessId,
     at: At<'_>,
@@ -88,6 +94,10 @@ pub async fn perform_dated<R>(
     })
 }
 
+/// Reads from an open file at `offset`, and returns the number of bytes.
+///
+/// # Errors
+/// Fails if the disk refuses the operation, or a fault hits it.
 pub async fn read_at(process: ProcessId, fd: Fd, offset: u64, buf: &mut [u8]) -> io::Result<usize> {
     wait(process, At::File(fd), Action::Read, buf.len()).await?;
     with(|w| {

@@ -4,7 +4,7 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use crate::runtime::with;
-use tumult_base::{NameId, ProcessId};
+use tumult_base::{NameFailureInternals as _, NameId, ProcessId};
 use tumult_kernel::net::{address_of, process_at};
 use tumult_kernel::world::World;
 
@@ -28,7 +28,6 @@ pub trait Target {
 }
 
 /// The name tables that targets are resolved with.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct Names<'a>(pub(crate) &'a World);
 

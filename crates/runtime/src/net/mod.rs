@@ -1,9 +1,6 @@
 //! The network API of a process: [`TcpStream`], [`UdpSocket`], [`Mailbox`], [`rpc`], names and addresses, packet rules.
 //!
-//! A process is reached by its name (`"server:9000"`) or its address. Unspecified and loopback addresses refer to the
-//! calling process. Each directed link has a [`LinkConfig`]: latency, jitter, bandwidth, queue length, loss, burst
-//! loss, duplication, reordering and corruption. A [`rule`] decides the fate of single packets by their content;
-//! [`packets`] builds one.
+//! `tumult_sim::net` lists the public items, and has the documentation for users.
 
 mod addr;
 mod bytes;
@@ -20,38 +17,27 @@ mod topology;
 mod udp;
 mod wire;
 
-#[doc(hidden)]
 pub use addr::Names;
 pub use addr::{Target, address, lookup};
-#[doc(hidden)]
 pub use addr::{bindable, is_own, process_for};
 pub use mailbox::Mailbox;
 pub use names::lookup_host;
 pub use packets::{Packets, packets};
 pub use pipe::{PipeReader, PipeWriter, UnixStream, pipe};
-#[doc(hidden)]
 pub use rule::make as make_rule;
 pub use rule::{RuleGuard, rule};
-pub use stub::{Answer, Stub};
+pub use sender::Sender;
+pub use stub::{Answer, Stub, StubInternals};
 pub use tcp::{OwnedReadHalf, OwnedWriteHalf, ReadHalf, ReuniteError, TcpListener, TcpSocket, TcpStream, WriteHalf};
-pub use topology::{Region, Topology};
+pub use topology::{Region, Topology, TopologyInternals};
 pub use tumult_base::{
     Bandwidth, BurstLoss, LinkChange, NameChange, NameFailure, NameId, OverlayId, Probability, RuleId,
 };
-// The former name. A deprecated type alias would break `use Drop::Lost`.
-#[doc(hidden)]
-pub use sender::Sender;
-#[doc(hidden)]
-pub use tumult_kernel::net::DropReason as Drop;
 pub use tumult_kernel::net::{
     DropReason, Latency, LinkConfig, PacketAction, PacketView, TcpConfig, TcpFlags, UdpConfig,
 };
 pub use udp::UdpSocket;
 pub use wire::{decode, encode};
-
-/// The former name of [`PacketAction`].
-#[deprecated(note = "use `PacketAction`")]
-pub type Verdict = PacketAction;
 
 /// Returns the current process, or `NotConnected` when it has ended.
 #[track_caller]

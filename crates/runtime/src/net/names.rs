@@ -1,8 +1,6 @@
 //! Name resolution: lookups, and changes of a name during a run.
 //!
-//! Every process is found by its own name, immediately and at any time. A name that the simulation declares with
-//! `Sim::alias` behaves like a name of a name server: a lookup takes time, its answer can change,
-//! and it can fail.
+//! `tumult_sim::net::names` lists the public items, and has the documentation for users.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};

@@ -165,9 +165,36 @@ impl Stub {
         Self { framing: Framing::Lengths, ..self }
     }
 
+    fn decide(&self, request: &[u8]) -> Answer {
+        (self.decide.borrow_mut())(request)
+    }
+
+    /// Answers the requests of one connection in order, until it ends.
+    async fn serve_connection(self, mut stream: TcpStream) {
+        let (mut unread, mut buffer) = (vec![], [0; 4096]);
+        loop {
+            while let Some(request) = self.framing.take(&mut unread) {
+                if !self.decide(&request).stream(&mut stream, self.framing).await {
+                    return;
+                }
+            }
+            match stream.read(&mut buffer).await {
+                Ok(n @ 1..) if unread.len() + n <= REQUEST_MAX => unread.extend_from_slice(&buffer[..n]),
+                _ => return,
+            }
+        }
+    }
+}
+
+/// The parts of [`Stub`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait StubInternals: Sized {
     /// Runs the stub's process.
-    #[doc(hidden)]
-    pub async fn serve(self, port: u16) -> io::Result<()> {
+    fn serve(self, port: u16) -> impl Future<Output = io::Result<()>>;
+}
+
+impl StubInternals for Stub {
+    async fn serve(self, port: u16) -> io::Result<()> {
         let socket = Rc::new(UdpSocket::bind(port).await?);
         let listener = TcpListener::bind(port).await?;
         let datagrams = self.clone();
@@ -186,26 +213,6 @@ impl Stub {
             match listener.accept().await {
                 Ok((stream, _)) => drop(spawn(self.clone().serve_connection(stream))),
                 Err(_) => sleep(Duration::from_millis(10)).await,
-            }
-        }
-    }
-
-    fn decide(&self, request: &[u8]) -> Answer {
-        (self.decide.borrow_mut())(request)
-    }
-
-    /// Answers the requests of one connection in order, until it ends.
-    async fn serve_connection(self, mut stream: TcpStream) {
-        let (mut unread, mut buffer) = (vec![], [0; 4096]);
-        loop {
-            while let Some(request) = self.framing.take(&mut unread) {
-                if !self.decide(&request).stream(&mut stream, self.framing).await {
-                    return;
-                }
-            }
-            match stream.read(&mut buffer).await {
-                Ok(n @ 1..) if unread.len() + n <= REQUEST_MAX => unread.extend_from_slice(&buffer[..n]),
-                _ => return,
             }
         }
     }

@@ -91,10 +91,17 @@ impl Topology {
     pub fn names(&self) -> &[String] {
         &self.zones
     }
+}
 
+/// The parts of [`Topology`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait TopologyInternals {
     /// Returns each link with the indices of its source and destination zone.
-    #[doc(hidden)]
-    pub fn links(&self) -> impl Iterator<Item = (u32, u32, &LinkConfig)> {
+    fn links(&self) -> impl Iterator<Item = (u32, u32, &LinkConfig)>;
+}
+
+impl TopologyInternals for Topology {
+    fn links(&self) -> impl Iterator<Item = (u32, u32, &LinkConfig)> {
         let row = |(from, row): (u32, &Vec<LinkConfig>)| (0..row.len() as u32).map(move |to| (from, to));
         (0..).zip(&self.links).flat_map(row).map(|(from, to)| (from, to, &self.links[from as usize][to as usize]))
     }

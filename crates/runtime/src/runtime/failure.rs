@@ -198,44 +198,54 @@ impl Failure {
         self.process.as_ref().map_or_else(|| "client processes have".to_owned(), |name| format!("{name} has"))
     }
 
-    /// Returns the signature and the text of the failure, without numbers. It distinguishes different violations of the
-    /// same invariant.
-    #[doc(hidden)]
-    pub fn wording(&self) -> String {
-        match &self.cause {
-            Cause::Violation { what, .. } => format!("{} {}", self.signature(), normalised(what)),
-            _ => self.signature(),
-        }
-    }
-
-    /// Returns whether a thread of an executable has reached the limit of CPU time for a computation.
-    #[doc(hidden)]
-    pub fn is_at_watchdog(&self) -> bool {
-        matches!(&self.cause, Cause::Error { message } if message.contains("TUMULT_WATCHDOG"))
-    }
-
-    /// Returns whether the same run can be expected to fail again in the same way. This is not so if something outside
-    /// the run affected it, or if the simulation did not run.
-    #[doc(hidden)]
-    pub fn is_reproducible(&self) -> bool {
-        !matches!(
-            self.cause,
-            Cause::Tainted { .. } | Cause::Hung { .. } | Cause::Nondeterminism { .. } | Cause::Setup { .. }
-        )
-    }
-
-    /// Returns whether the run failed because its tasks make no progress. The failure then lists them.
-    #[doc(hidden)]
-    pub fn is_hang(&self) -> bool {
-        matches!(self.cause, Cause::Deadlock { .. } | Cause::Stall { .. } | Cause::TimeLimit { .. })
-    }
-
     /// Returns the ID of the violated invariant, if that is the cause.
     pub fn invariant(&self) -> Option<&'static str> {
         match self.cause {
             Cause::Violation { id, .. } => Some(id),
             _ => None,
         }
+    }
+}
+
+/// The parts of [`Failure`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait FailureInternals {
+    /// Returns the signature and the text of the failure, without numbers. It distinguishes different violations of the
+    /// same invariant.
+    fn wording(&self) -> String;
+
+    /// Returns whether a thread of an executable has reached the limit of CPU time for a computation.
+    fn is_at_watchdog(&self) -> bool;
+
+    /// Returns whether the same run can be expected to fail again in the same way. This is not so if something outside
+    /// the run affected it, or if the simulation did not run.
+    fn is_reproducible(&self) -> bool;
+
+    /// Returns whether the run failed because its tasks make no progress. The failure then lists them.
+    fn is_hang(&self) -> bool;
+}
+
+impl FailureInternals for Failure {
+    fn wording(&self) -> String {
+        match &self.cause {
+            Cause::Violation { what, .. } => format!("{} {}", self.signature(), normalised(what)),
+            _ => self.signature(),
+        }
+    }
+
+    fn is_at_watchdog(&self) -> bool {
+        matches!(&self.cause, Cause::Error { message } if message.contains("TUMULT_WATCHDOG"))
+    }
+
+    fn is_reproducible(&self) -> bool {
+        !matches!(
+            self.cause,
+            Cause::Tainted { .. } | Cause::Hung { .. } | Cause::Nondeterminism { .. } | Cause::Setup { .. }
+        )
+    }
+
+    fn is_hang(&self) -> bool {
+        matches!(self.cause, Cause::Deadlock { .. } | Cause::Stall { .. } | Cause::TimeLimit { .. })
     }
 }
 

@@ -23,7 +23,7 @@ use tracing_core::span::Current;
 use super::run::{Inert, Run, Unpreempted};
 use super::try_current;
 use tumult_interpose as interpose;
-use tumult_kernel::trace::{Log, LogFilter, Mark, Trace};
+use tumult_kernel::trace::{Log, LogFilter, LogFilterInternals as _, Mark, Trace};
 
 /// Maximum number of characters recorded per event.
 const EVENT_CHARS_MAX: usize = 4096;

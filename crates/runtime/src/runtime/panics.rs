@@ -7,7 +7,7 @@ use std::panic::PanicHookInfo;
 use super::hook::Hook;
 use super::{Moment, Run, within_packages};
 use tumult_kernel::task::TaskId;
-use tumult_kernel::trace::{Log, Mark};
+use tumult_kernel::trace::{Log, LogInternals as _, Mark};
 
 /// The message and the location of a caught panic.
 #[derive(Clone, Debug)]

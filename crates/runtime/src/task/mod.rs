@@ -6,11 +6,8 @@ mod select;
 mod spawn;
 
 pub use crate::runtime::{TaskRow, ThreadRow};
-#[doc(hidden)]
 pub use executor::{Stop, Until, before_next_step, deadlock, poll_any, poll_now, run_until, table, threads_of};
 pub use join::{JoinError, JoinHandle};
-#[doc(hidden)]
 pub use select::start as select_start;
-#[doc(hidden)]
 pub use spawn::spawn_in;
 pub use spawn::{Builder, YieldNow, spawn, yield_now};

@@ -1,7 +1,6 @@
 //! `select!`: waits for the first of several futures, which it polls in a seeded order.
 
 /// Returns the first of `n` branches that a `select!` polls at this wake.
-#[doc(hidden)]
 #[track_caller]
 pub fn start(n: u32, biased: bool) -> u32 {
     if biased {

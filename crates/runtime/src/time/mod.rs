@@ -1,12 +1,6 @@
 //! Time as a process sees it: [`sleep`], [`timeout`], [`interval`], [`Instant`], [`SystemTime`].
 //!
-//! All functions except [`now`] follow the clock of the current process. [`ClockConfig`] sets how it runs, and faults
-//! may set it or change its speed. On Linux, `std::time::Instant::now()` and `SystemTime::now()` read the same clock;
-//! the types of this module work on every platform.
-//!
-//! A process has two clocks. [`Instant`] reads the monotonic clock, which never goes back and starts at zero when the
-//! machine is switched on. [`SystemTime`] reads the wall clock, which may be wrong, be set, and go back. Both continue
-//! after a kill. A power loss restarts the monotonic clock only.
+//! `tumult_sim::time` lists the public items, and has the documentation for users.
 
 mod instant;
 mod interval;
@@ -16,7 +10,7 @@ mod wall;
 
 pub use instant::Instant;
 pub use interval::{Interval, interval};
-pub use sleep::{Sleep, sleep, sleep_until};
+pub use sleep::{Sleep, SleepInternals, sleep, sleep_until};
 pub use timeout::{Elapsed, Timeout, timeout};
 pub use tumult_base::{ClockChange, Time};
 pub use tumult_kernel::time::ClockConfig;

@@ -45,12 +45,6 @@ pub struct Sleep {
 }
 
 impl Sleep {
-    /// Waits until a point of virtual time, independent of the process's clock. Simulated machines use it.
-    #[doc(hidden)]
-    pub const fn at(until: Time) -> Self {
-        Self { until, deadline_ns: 0, timer: None }
-    }
-
     /// Returns whether the wait has ended.
     pub fn is_elapsed(&self) -> bool {
         with(|w| w.now() >= self.until && w.left_until(self.deadline_ns).is_none())
@@ -68,6 +62,19 @@ impl Sleep {
         let Some(left) = world.left_until(self.deadline_ns) else { return true };
         self.until = world.now() + left;
         false
+    }
+}
+
+/// The parts of [`Sleep`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait SleepInternals {
+    /// Waits until a point of virtual time, independent of the process's clock. Simulated machines use it.
+    fn at(until: Time) -> Self;
+}
+
+impl SleepInternals for Sleep {
+    fn at(until: Time) -> Self {
+        Self { until, deadline_ns: 0, timer: None }
     }
 }
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 use tumult_base::{Bytes, ProcessId};
 use tumult_kernel::process::{Exit, State};
 use tumult_kernel::trace::Kind;
+use tumult_scenario::sim::SimInternals as _;
 use tumult_sim::fault::{Condition, Fault};
 use tumult_sim::mem::{self, reserve, try_reserve};
 use tumult_sim::process::incarnation;

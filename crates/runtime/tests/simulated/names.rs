@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use tumult_base::NameFailure;
+use tumult_scenario::sim::SimInternals as _;
 use tumult_sim::Process;
 use tumult_sim::Sim;
 use tumult_sim::fault::Fault;

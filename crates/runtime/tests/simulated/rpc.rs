@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use tumult_base::Effect;
+use tumult_scenario::sim::SimInternals as _;
 use tumult_sim::Process;
 use tumult_sim::Report;
 use tumult_sim::Sim;

@@ -4,6 +4,7 @@ use std::io::ErrorKind;
 use std::net::Shutdown;
 use std::time::Duration;
 
+use tumult_scenario::sim::SimInternals as _;
 use tumult_sim::Sim;
 use tumult_sim::fault::Fault;
 use tumult_sim::net::TcpConfig;

@@ -3,6 +3,8 @@
 use std::time::Duration;
 
 use tumult_base::Time;
+use tumult_runtime::time::SleepInternals as _;
+use tumult_scenario::sim::SimInternals as _;
 use tumult_sim::fault::{Fault, ahead, behind};
 use tumult_sim::process::incarnation;
 use tumult_sim::time::{ClockConfig, Instant, SystemTime, now, sleep, sleep_until, timeout};

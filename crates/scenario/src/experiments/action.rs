@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::Experiment;
 use crate::sim::Process;
 use tumult_base::Time;
-use tumult_journal::{ActionRecord, ActionStatus, Epoch};
+use tumult_journal::{ActionRecord, ActionRecordInternals as _, ActionStatus, Epoch};
 use tumult_kernel::process::{Exit, State};
 
 /// Time limit of the recovery action and of each rollback action. An action that takes longer has failed.

@@ -2,7 +2,9 @@
 
 use super::accuracy::{Actual, Recovery, accuracy};
 use super::score::{Scored, compliance};
-use tumult_journal::{AnalysisRecord, BaselineRecord, DuringRecord, EstimateRecord, PostRecord, VerifyRecord};
+use tumult_journal::{
+    AnalysisRecord, BaselineRecord, DuringRecord, EstimateRecord, PostRecord, VerifyRecord, VerifyRecordInternals as _,
+};
 
 /// The results of the earlier phases. A phase that did not run is `None`.
 #[derive(Clone, Copy, Debug)]

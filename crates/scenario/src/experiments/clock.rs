@@ -28,12 +28,6 @@ impl Phases {
         self.shared.now.get()
     }
 
-    /// Returns the time at which `phase` has begun.
-    #[doc(hidden)]
-    pub fn start_of(&self, phase: Phase) -> Option<Time> {
-        self.shared.starts.borrow().iter().find_map(|(begun, at)| (*begun == phase).then_some(*at))
-    }
-
     /// Waits until `phase` has begun. Returns immediately if `phase` has begun or is over.
     pub async fn reached(&self, phase: Phase) {
         poll_fn(|cx| {
@@ -56,5 +50,18 @@ impl Phases {
         self.shared.now.set(Some(phase));
         let waiting = self.shared.waiting.take();
         waiting.into_iter().for_each(Waker::wake);
+    }
+}
+
+/// The parts of [`Phases`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait PhasesInternals {
+    /// Returns the time at which `phase` has begun.
+    fn start_of(&self, phase: Phase) -> Option<Time>;
+}
+
+impl PhasesInternals for Phases {
+    fn start_of(&self, phase: Phase) -> Option<Time> {
+        self.shared.starts.borrow().iter().find_map(|(begun, at)| (*begun == phase).then_some(*at))
     }
 }

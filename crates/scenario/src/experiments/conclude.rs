@@ -9,9 +9,12 @@ use super::{
 };
 use crate::fault::Outcome;
 use crate::invariant::Violation;
-use crate::sim::Sim;
+use crate::sim::{Sim, SimInternals as _};
 use tumult_base::Time;
-use tumult_journal::{BaselineRecord, DuringRecord, Epoch, Journal, PostRecord, ProbeMode, ProbeSamples, VerifyRecord};
+use tumult_journal::{
+    BaselineRecord, DuringRecord, Epoch, Journal, JournalInternals as _, PostRecord, ProbeMode, ProbeSamples,
+    ProbeSamplesInternals as _, VerifyRecord, VerifyRecordInternals as _,
+};
 
 /// Completes `journal` and hands it to the simulation.
 pub(super) fn conclude(

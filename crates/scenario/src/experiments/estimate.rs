@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use tumult_base::{Error, Kind, OrPanic as _};
-use tumult_journal::{EstimateRecord, Outcome};
+use tumult_journal::{EstimateRecord, Outcome, estimate_of};
 
 /// The author's prediction, declared before the run. Unspecified values are not judged.
 ///
@@ -41,7 +41,7 @@ impl Estimate {
     }
     /// Predicts `outcome`.
     pub const fn of(outcome: Outcome) -> Self {
-        Self(EstimateRecord::of(outcome))
+        Self(estimate_of(outcome))
     }
 
     /// Sets the expected time from the start of rollback to recovery.
@@ -124,7 +124,7 @@ mod tests {
     #[test]
     fn unspecified_predictions_are_absent() {
         let bare = Estimate::full_outage();
-        assert_eq!(bare.record(), &EstimateRecord::of(Outcome::FullOutage));
+        assert_eq!(bare.record(), &estimate_of(Outcome::FullOutage));
         assert_eq!(bare.record().expected_data_loss, None);
         let outcomes = [Estimate::no_impact(), Estimate::degraded(), Estimate::partial_outage(), bare];
         assert_eq!(outcomes.map(|e| e.record().expected_outcome.rank()), [0, 1, 2, 3]);

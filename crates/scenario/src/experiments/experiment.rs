@@ -115,35 +115,7 @@ impl<I: IntoIterator<Item = Fault>> IntoFaults for I {
     }
 }
 
-impl<'a> Experiment<'a> {
-    #[doc(hidden)]
-    pub fn new(sim: &'a mut Sim, title: impl Into<String>, role: Role) -> Self {
-        let declared = Declared {
-            title: title.into(),
-            target: None,
-            tags: BTreeMap::new(),
-            regulatory: vec![],
-            estimate: None,
-            recovery_target_s: None,
-            probes: vec![],
-            hypotheses: vec![],
-            baseline: Duration::from_secs(10),
-            during: Duration::from_secs(30),
-            warmup: 0,
-            rules: BaselineRules::default(),
-            post: PostRules::default(),
-            triggers: vec![],
-            severity: None,
-            blast_radius: None,
-            actions: vec![],
-            recovery: None,
-            rollback: RollbackPolicy::default(),
-            rollback_actions: vec![],
-            keep_samples: false,
-        };
-        Self { sim, role, declared, phases: Phases::default(), failed_action: None }
-    }
-
+impl Experiment<'_> {
     /// Whether the guard is active: `false` in the repro test, `true` in the prevent test.
     pub fn guarded(&self) -> bool {
         self.role == Role::Prevent
@@ -218,14 +190,6 @@ impl<'a> Experiment<'a> {
         tolerance: impl Into<Tolerance>,
     ) -> &mut Hypothesis {
         self.late_hypothesis(title.into(), Box::new(move |_, _| Some(source().into())), tolerance.into())
-    }
-
-    /// Adds a claim whose reading for the check with a mode and a time can be unknown until later. BASELINE and POST last
-    /// until all their readings are known, so `source` must bound that time.
-    #[doc(hidden)]
-    pub fn late_hypothesis(&mut self, title: String, source: Source, tolerance: Tolerance) -> &mut Hypothesis {
-        self.declared.hypotheses.push(Hypothesis::new(title, source, tolerance));
-        self.declared.hypotheses.last_mut().expect("just pushed")
     }
 
     /// Sets the duration of BASELINE, and of POST. Default: 10 s.
@@ -343,16 +307,63 @@ impl<'a> Experiment<'a> {
             _ => &self.declared.triggers,
         }
     }
+}
+
+/// The parts of [`Experiment`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait ExperimentInternals<'a> {
+    /// Creates an experiment on `sim`, without declarations.
+    fn new(sim: &'a mut Sim, title: impl Into<String>, role: Role) -> Self;
+
+    /// Adds a claim whose reading for the check with a mode and a time can be unknown until later. BASELINE and POST last
+    /// until all their readings are known, so `source` must bound that time.
+    fn late_hypothesis(&mut self, title: String, source: Source, tolerance: Tolerance) -> &mut Hypothesis;
 
     /// Returns the action of the method or the rollback that failed, with the reason.
-    #[doc(hidden)]
-    pub fn failed_action(&self) -> Option<&str> {
+    fn failed_action(&self) -> Option<&str>;
+
+    /// Whether a recovery was declared.
+    fn has_recovery(&self) -> bool;
+}
+
+impl<'a> ExperimentInternals<'a> for Experiment<'a> {
+    fn new(sim: &'a mut Sim, title: impl Into<String>, role: Role) -> Self {
+        let declared = Declared {
+            title: title.into(),
+            target: None,
+            tags: BTreeMap::new(),
+            regulatory: vec![],
+            estimate: None,
+            recovery_target_s: None,
+            probes: vec![],
+            hypotheses: vec![],
+            baseline: Duration::from_secs(10),
+            during: Duration::from_secs(30),
+            warmup: 0,
+            rules: BaselineRules::default(),
+            post: PostRules::default(),
+            triggers: vec![],
+            severity: None,
+            blast_radius: None,
+            actions: vec![],
+            recovery: None,
+            rollback: RollbackPolicy::default(),
+            rollback_actions: vec![],
+            keep_samples: false,
+        };
+        Self { sim, role, declared, phases: Phases::default(), failed_action: None }
+    }
+
+    fn late_hypothesis(&mut self, title: String, source: Source, tolerance: Tolerance) -> &mut Hypothesis {
+        self.declared.hypotheses.push(Hypothesis::new(title, source, tolerance));
+        self.declared.hypotheses.last_mut().expect("just pushed")
+    }
+
+    fn failed_action(&self) -> Option<&str> {
         self.failed_action.as_deref()
     }
 
-    /// Whether a recovery was declared.
-    #[doc(hidden)]
-    pub fn has_recovery(&self) -> bool {
+    fn has_recovery(&self) -> bool {
         self.declared.recovery.is_some()
     }
 }

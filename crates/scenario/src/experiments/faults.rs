@@ -2,7 +2,7 @@
 
 use super::Experiment;
 use crate::fault::{Category, FaultKind, Outcome, When};
-use tumult_journal::{BlastRadius, Epoch, FaultRecord, FaultType};
+use tumult_journal::{BlastRadius, Epoch, FaultRecord, FaultRecordInternals as _, FaultType};
 
 /// Returns one record for each fault, in the order of the plan.
 pub(super) fn records(x: &Experiment<'_>, outcomes: &[Outcome], epoch: Epoch) -> Vec<FaultRecord> {

@@ -1,7 +1,7 @@
 //! The journal records of all process incarnations.
 
 use super::Experiment;
-use tumult_journal::{Epoch, ExitKind, LifeRecord};
+use tumult_journal::{Epoch, ExitKind, LifeRecord, LifeRecordInternals as _};
 use tumult_kernel::process::Exit;
 
 /// Returns one record for each incarnation, ordered by the declaration of the processes and then by start.

@@ -45,13 +45,11 @@ mod trend;
 mod weighted;
 
 pub use action::ActionOutput;
-pub use clock::Phases;
+pub use clock::{Phases, PhasesInternals};
 pub use estimate::Estimate;
-#[doc(hidden)]
 pub use experiment::Role;
-pub use experiment::{Experiment, IntoFaults};
+pub use experiment::{Experiment, ExperimentInternals, IntoFaults};
 pub use hypothesis::{Hypothesis, Reading};
-#[doc(hidden)]
 pub use pipeline::{run, run_with_epilogue};
 pub use probe::Probe;
 pub use rollback::RollbackPolicy;

@@ -11,9 +11,9 @@ use super::experiment::Declared;
 use super::experiment::{Experiment, Role};
 use super::{Facts, logging};
 use crate::fault::Outcome;
-use crate::sim::Sim;
+use crate::sim::{Sim, SimInternals as _};
 use tumult_base::Time;
-use tumult_journal::{ActionRecord, Epoch, Journal, Phase, ProbeMode, Status};
+use tumult_journal::{ActionRecord, Epoch, Journal, JournalInternals as _, Phase, ProbeMode, Status};
 use tumult_kernel::trace::Kind;
 use tumult_runtime::runtime::Cause;
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Estimate, Experiment, Role, RollbackPolicy, Unit, run};
+use super::{Estimate, Experiment, ExperimentInternals as _, Role, RollbackPolicy, Unit, run};
 use crate::fault::Fault;
 use crate::invariant::{Invariant, InvariantInfo, Verdict};
 use crate::sim::{RunOutcome, RunServices, Sim, SimConfig, run_once};

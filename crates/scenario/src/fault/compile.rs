@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use super::{Between, PlannedFault, When};
 use tumult_base::{
-    DiskChange, Effect, Error, Kind, LinkChange, NameChange, NameId, OverlayId, ProcessId, ProcessSet, Reach, RuleId,
+    DiskChange, DiskChangeInternals as _, Effect, Error, Kind, LinkChange, NameChange, NameId, OverlayId, ProcessId,
+    ProcessSet, Reach, RuleId,
 };
 use tumult_kernel::process::Release;
 

@@ -10,7 +10,7 @@ use super::compile::{Action, Compiled, Known, compile};
 use super::layers::{self, Layers};
 use super::moment::Moment;
 use super::outcome::Step;
-use super::{Outcome, Plan, What, When};
+use super::{Outcome, OutcomeInternals as _, Plan, What, When};
 use inspect::{is_met_at_once, obstacle, restoring_effect, uses};
 use tumult_base::{Effect, Error, Incarnation, LinkChange, ProcessId, ProcessSet, Time};
 use tumult_kernel::process::{Exit, State};

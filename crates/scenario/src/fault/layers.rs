@@ -1,7 +1,7 @@
 //! Settings that several faults can change at once. The latest active fault determines the value; healing the last
 //! fault restores the original value.
 
-use tumult_base::{ClockChange, Effect};
+use tumult_base::{ClockChange, DiskChangeInternals as _, Effect};
 
 /// Identifies a setting: the ID of its process, or from [`OF_NAMES`] on that of its name, and the number of the
 /// setting.

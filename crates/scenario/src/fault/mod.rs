@@ -1,13 +1,6 @@
 //! Fault injection: faults, plans, and the injector that applies them to a world.
 //!
-//! Tests declare a [`Fault`]. A [`Plan`] contains faults as data, which can be printed, saved, edited, shrunk and
-//! replayed. A [`Profile`] draws a plan from a seed.
-//!
-//! *May*: kill, pause and restart processes, affect packets, move clocks, make disks fail, and take CPU time and
-//! memory, at a given time or when the code reaches a [`point`].
-//! *Must never*: do anything that is not in the plan, or draw random numbers during the run.
-//! *Why survivable*: each fault is healed after its duration, which restores the previous state, and a [`Budget`] keeps
-//! generated plans within the limits that the system claims to tolerate.
+//! `tumult_sim::fault` lists the public items, and has the documentation for users.
 
 mod amount;
 mod budget;
@@ -41,19 +34,17 @@ pub(crate) use injector::{Injector, replaceable_before};
 pub(crate) use kind::Category;
 pub use kinds::{FaultKind, What, ahead, behind};
 pub(crate) use moment::{Moment, moments};
-pub use outcome::Outcome;
-#[doc(hidden)]
 pub use outcome::Step;
+pub use outcome::{Outcome, OutcomeInternals};
 pub use plan::{Plan, PlannedFault};
 pub use profile::Profile;
 pub use quiet::quiet_since;
 pub(crate) use quorum::Quorum;
 pub use rolling::RollingUpgrade;
-#[doc(hidden)]
 pub use style::Style;
 #[doc(inline)]
 pub use tumult_marks::point;
 pub use what::Between;
 
 pub use tumult_base::Signal;
-pub use when::{Condition, When};
+pub use when::{Condition, ConditionInternals, When};

@@ -24,11 +24,6 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    #[doc(hidden)]
-    pub fn planned(fault: PlannedFault) -> Self {
-        Self { fault, injected_at: None, healed_at: None, skipped: None, met_at: None }
-    }
-
     /// Whether the fault took effect.
     pub fn is_met(&self) -> bool {
         self.met_at.is_some()
@@ -37,6 +32,19 @@ impl Outcome {
     /// Whether the fault is active: injected and not healed.
     pub fn is_active(&self) -> bool {
         self.injected_at.is_some() && self.healed_at.is_none()
+    }
+}
+
+/// The parts of [`Outcome`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait OutcomeInternals {
+    /// Creates the outcome of a fault that was not injected yet.
+    fn planned(fault: PlannedFault) -> Self;
+}
+
+impl OutcomeInternals for Outcome {
+    fn planned(fault: PlannedFault) -> Self {
+        Self { fault, injected_at: None, healed_at: None, skipped: None, met_at: None }
     }
 }
 

@@ -8,7 +8,7 @@
 //! storage fault atlas does the same.)
 
 use super::{PlannedFault, What};
-use tumult_base::{Bytes, Key, Part, Zone};
+use tumult_base::{Bytes, Key, Part, PartInternals as _, Zone, ZoneInternals as _};
 
 /// Processes whose disks store copies of the same data.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -52,15 +52,22 @@ impl Condition {
 }
 
 impl<P> Condition<P> {
-    /// Waits until `process` finishes for the `nth` time.
-    #[doc(hidden)]
-    pub fn finish_of(process: P, nth: u64) -> Self {
-        Self { point: FINISH_POINT.into(), by: Some(process), nth }
-    }
-
     /// Returns the name of the point.
     pub fn name(&self) -> &str {
         &self.point
+    }
+}
+
+/// The parts of [`Condition`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait ConditionInternals<P> {
+    /// Waits until `process` finishes for the `nth` time.
+    fn finish_of(process: P, nth: u64) -> Self;
+}
+
+impl<P> ConditionInternals<P> for Condition<P> {
+    fn finish_of(process: P, nth: u64) -> Self {
+        Self { point: FINISH_POINT.into(), by: Some(process), nth }
     }
 }
 

@@ -28,10 +28,15 @@ pub struct Violation {
     pub at: Time,
 }
 
-impl Violation {
+/// The parts of [`Violation`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait ViolationInternals {
     /// Whether the invariant has the tag `recovery` and was violated after the recovery action began.
-    #[doc(hidden)]
-    pub fn is_new(&self, recovery_from: Option<Time>) -> bool {
+    fn is_new(&self, recovery_from: Option<Time>) -> bool;
+}
+
+impl ViolationInternals for Violation {
+    fn is_new(&self, recovery_from: Option<Time>) -> bool {
         self.invariant.has_tag("recovery") && recovery_from.is_some_and(|from| self.at >= from)
     }
 }

@@ -79,17 +79,6 @@ impl Coverage {
         }
     }
 
-    /// Returns whether a run has hit a site that none of these runs has hit.
-    #[doc(hidden)]
-    pub fn would_grow(&self, run: &SiteCounts) -> bool {
-        let is_known = |site: &ForeignSite| {
-            self.of_executables.iter().any(|(other, (_, runs))| *runs > 0 && are_same(other.info(), site.info()))
-        };
-        let mut linked = run.by_index.iter().enumerate().filter(|(_, count)| count.hits > 0);
-        linked.any(|(index, _)| self.by_index.get(index).is_none_or(|(_, runs)| *runs == 0))
-            || run.of_executables.iter().any(|(site, count)| count.hits > 0 && !is_known(site))
-    }
-
     /// Adds the coverage of another part of the search.
     pub fn merge(&mut self, other: &Self) {
         self.runs += other.runs;
@@ -161,6 +150,24 @@ impl Coverage {
             (open && listed).then_some(Gap { site: row.site, reached: row.count.reached })
         };
         self.rows().into_iter().filter_map(gap).collect()
+    }
+}
+
+/// The parts of [`Coverage`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait CoverageInternals {
+    /// Returns whether a run has hit a site that none of these runs has hit.
+    fn would_grow(&self, run: &SiteCounts) -> bool;
+}
+
+impl CoverageInternals for Coverage {
+    fn would_grow(&self, run: &SiteCounts) -> bool {
+        let is_known = |site: &ForeignSite| {
+            self.of_executables.iter().any(|(other, (_, runs))| *runs > 0 && are_same(other.info(), site.info()))
+        };
+        let mut linked = run.by_index.iter().enumerate().filter(|(_, count)| count.hits > 0);
+        linked.any(|(index, _)| self.by_index.get(index).is_none_or(|(_, runs)| *runs == 0))
+            || run.of_executables.iter().any(|(site, count)| count.hits > 0 && !is_known(site))
     }
 }
 

@@ -1,19 +1,6 @@
 //! Process functions, and the current process as seen from inside.
 //!
-//! A process runs a function, which is called again at each restart. There are four kinds:
-//!
-//! - native: any async closure, `|| async { … }` or `async || …`, that uses the time, net and disk modules of
-//!   `tumult_sim`;
-//! - [`program`]: a plain function of unmodified code, such as a `main`, with threads, sockets and files of std and any
-//!   crate;
-//! - `tokio` (feature `tokio`): an async closure on a regular tokio runtime, like a program whose `main` is a
-//!   `block_on`;
-//! - `command` (feature `executables`): a Linux executable in any language.
-//!
-//! A function that owns a value, such as the receiver of a channel, can run only once. Pass the future itself to
-//! [`Sim::client`](crate::sim::Sim::client), use `tokio_once`, or wrap a plain function in [`once`].
-//!
-//! Unmodified programs run only on Linux with glibc (docs/reference/limits.md).
+//! `tumult_sim::process` lists the public items, and has the documentation for users.
 
 #[cfg(feature = "executables")]
 mod command;
@@ -34,9 +21,8 @@ pub use function::{ProcessFunction, Restarts, RunsOnce};
 pub use once::once;
 pub use ordinary::{OrdinaryFault, OrdinaryMachine};
 #[cfg(feature = "tokio")]
-#[doc(hidden)]
 pub use program::tokio_sharing;
-pub use program::{Program, program};
+pub use program::{Program, program, program_sharing};
 #[cfg(feature = "tokio")]
 pub use program::{tokio, tokio_once};
 pub(crate) use readiness::Readiness;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use crate::fault::Fault;
 use crate::linux;
-use crate::sim::{LONGEST_STALL, Process, Sim};
+use crate::sim::{LONGEST_STALL, Process, Sim, SimInternals as _};
 use tumult_base::{EARLY_WAKE, Error, Kind, OrPanic as _, SPLIT};
 use tumult_runtime::net::TcpConfig;
 

@@ -76,8 +76,7 @@ pub struct Program<F> {
 
 impl<F> Program<F> {
     /// Creates a program that shares the statics of the test, and whose output need not implement `Debug`.
-    #[doc(hidden)]
-    pub const fn sharing(main: F) -> Self {
+    pub(crate) const fn sharing(main: F) -> Self {
         Self {
             main,
             arguments: Vec::new(),
@@ -266,6 +265,11 @@ where
     F: Future<Output: Debug> + 'static,
 {
     program(super::once(move || runtime().block_on(main)))
+}
+
+/// Runs a plain function like [`program`], with the statics of the test.
+pub const fn program_sharing<F>(main: F) -> Program<F> {
+    Program::sharing(main)
 }
 
 /// Runs an async closure like [`tokio()`], with the statics of the test.

@@ -58,7 +58,7 @@ fn last_common_time(one: &SimConfig, other: &SimConfig) -> Option<Time> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use tumult_base::{Branch, Drawn, Redraw, Seed, Variation};
+    use tumult_base::{Branch, Drawn, Redraw, Seed, Variation, VariedChoices as _};
 
     fn planned(plan: &str) -> SimConfig {
         SimConfig { plan: Some(plan.parse().unwrap()), ..SimConfig::default() }

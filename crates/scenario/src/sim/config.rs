@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::fault::{Plan, Style};
-use tumult_base::{Choices, Redraw, Seed};
+use tumult_base::{Choices, Redraw, Seed, VariedChoices as _};
 use tumult_kernel::disk::DiskModel;
 use tumult_kernel::task::Schedule;
 use tumult_kernel::trace::LogFilter;

@@ -4,7 +4,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::{Report, Sim};
-use tumult_base::{SUSPENSION, Time};
+use tumult_base::{SUSPENSION, Time, VariedChoices as _};
 use tumult_runtime::runtime::{Cause, Failure};
 use tumult_runtime::task::{Stop, Until, deadlock, table};
 
@@ -175,8 +175,7 @@ impl Sim {
     }
 
     /// Runs until `limit`, whether or not the client processes have finished. Returns false if the run has failed.
-    #[doc(hidden)]
-    pub fn advance_to(&mut self, limit: Time) -> bool {
+    pub(crate) fn advance_to(&mut self, limit: Time) -> bool {
         self.start();
         if self.execute(limit, Until::Limit) == Stop::Empty {
             self.run.world.borrow_mut().idle_until(limit);

@@ -60,8 +60,7 @@ impl Sim {
 
     /// Passes the fingerprint of a disk to the search, if that wants it and all faults have occurred. Then it returns true, and
     /// the test can end.
-    #[doc(hidden)]
-    pub fn offer_fingerprint(&mut self, process: Process) -> bool {
+    pub(crate) fn offer_fingerprint(&mut self, process: Process) -> bool {
         let is_due =
             self.config.search.wants_fingerprint && self.fault_outcomes().iter().all(|it| it.injected_at.is_some());
         let fingerprint = is_due.then(|| self.run.world.borrow_mut().disks.get_mut(process).fingerprint());

@@ -262,18 +262,22 @@ impl Sim {
     }
 
     /// Returns the outcome of each fault.
-    #[doc(hidden)]
-    pub fn fault_outcomes(&self) -> Vec<Outcome> {
+    pub(crate) fn fault_outcomes(&self) -> Vec<Outcome> {
         let mut injector = self.hooks.injector.borrow_mut();
         injector.settle(&mut self.run.world.borrow_mut());
         injector.outcomes().to_vec()
     }
 }
 
-impl PlannedFault {
+/// The parts of [`PlannedFault`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait PlannedFaultInternals {
     /// Returns whether this is a trigger of an experiment, whose time counts from the start of phase DURING.
-    #[doc(hidden)]
-    pub fn is_trigger(&self) -> bool {
+    fn is_trigger(&self) -> bool;
+}
+
+impl PlannedFaultInternals for PlannedFault {
+    fn is_trigger(&self) -> bool {
         self.id.starts_with(TRIGGER)
     }
 }

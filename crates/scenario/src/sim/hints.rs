@@ -1,10 +1,10 @@
 //! The hints of a failing run as text: what the simulation did that a user may not expect, and the crashes of executables.
 
 use super::{RunOutcome, Sim};
-use tumult_base::{Choices, Drawn, EARLY_WAKE, FEW_EARLY_WAKES, Fired, SPLIT, Time};
-use tumult_kernel::trace::Hint;
-use tumult_runtime::runtime::Failure;
+use tumult_base::{Choices, Drawn, EARLY_WAKE, FEW_EARLY_WAKES, Fired, SPLIT, Time, VariedChoices as _};
+use tumult_kernel::trace::{Hint, RecordingInternals as _};
 use tumult_runtime::runtime::executables::{ExecutablesOutcome, Limit};
+use tumult_runtime::runtime::{Failure, FailureInternals as _};
 
 /// The hints of a run, one line each.
 #[derive(Debug)]

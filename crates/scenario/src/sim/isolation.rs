@@ -20,8 +20,7 @@ struct NeedsIsolation;
 impl Sim {
     /// Requests a separate operating system process for this run. In a search, the run unwinds and is repeated in one.
     /// Otherwise it continues here, after it has waited until no other such run is active.
-    #[doc(hidden)]
-    pub fn isolate(&mut self) {
+    pub(crate) fn isolate(&mut self) {
         if isolation::isolated() {
             return;
         }

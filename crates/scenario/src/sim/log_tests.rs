@@ -12,7 +12,7 @@ use tracing::{Event, Instrument as _, Level, Metadata, Subscriber, debug, error,
 use super::{Sim, SimConfig};
 use crate::process;
 use tumult_base::Time;
-use tumult_kernel::trace::{Mark, Recording, TraceHash};
+use tumult_kernel::trace::{Mark, Recording, RecordingInternals as _, TraceHash};
 use tumult_runtime::task::spawn;
 use tumult_runtime::time::sleep;
 

@@ -12,6 +12,7 @@ mod faults;
 mod hints;
 mod histories;
 mod hooks;
+mod internals;
 mod isolation;
 mod judge;
 mod links;
@@ -66,10 +67,11 @@ use tumult_runtime::runtime::{Cause, Factory, Guard, Locator, Run};
 pub use common_past::common_past;
 pub use config::{SearchOptions, SimConfig, SourceLines};
 pub use disks::write_file;
-pub use faults::{DRAWN, since_start_up};
+pub use faults::{DRAWN, PlannedFaultInternals, since_start_up};
 pub use hints::RunHints;
 pub use histories::HistoryFile;
 pub(crate) use hooks::RunHooks;
+pub use internals::SimInternals;
 pub use links::LinkSetter;
 pub use machines::MachineSetter;
 pub use names::AliasSetter;
@@ -447,16 +449,6 @@ impl Sim {
     }
 
     // ---- for the upper layers and their tests
-
-    #[doc(hidden)]
-    pub fn inner(&self) -> &Rc<Run> {
-        &self.run
-    }
-
-    #[doc(hidden)]
-    pub fn hooks(&self) -> &Rc<RunHooks> {
-        &self.hooks
-    }
 
     /// Returns the current virtual time.
     pub fn now(&self) -> Time {

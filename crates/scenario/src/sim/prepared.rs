@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Process, Sim, SimConfig};
+use super::{Process, Sim, SimConfig, SimInternals as _};
 use crate::process::{Command, ProcessFunction as _, preparation};
 use tumult_base::{Seed, nanos};
 use tumult_kernel::disk::Snapshot;

@@ -19,8 +19,7 @@ const IDLE_MIN: Duration = Duration::from_micros(500);
 impl Sim {
     /// Runs until the clients have finished or hang. This sets the time limit, so [`try_run`](Self::try_run) then returns
     /// the result.
-    #[doc(hidden)]
-    pub fn run_while_progressing(&mut self) {
+    pub(crate) fn run_while_progressing(&mut self) {
         self.start();
         let run = Rc::clone(&self.run);
         let (mut wake_ups, mut last) = (0, Time::ZERO);

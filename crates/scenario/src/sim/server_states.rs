@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use super::Sim;
 use tumult_base::{ProcessId, Time, VecMap};
-use tumult_kernel::net::TcpFlags;
+use tumult_kernel::net::{TcpFlags, TcpFlagsInternals as _};
 use tumult_kernel::trace::{Kind, Recording};
-use tumult_runtime::runtime::{Cause, Failure, describe_waits};
+use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _, describe_waits};
 use tumult_runtime::task::threads_of;
 
 /// A server counts as stuck if it has left its clients without an answer for this long.

@@ -1,13 +1,11 @@
 //! Methods of [`Sim`] for callers that run it phase by phase.
 
 use super::{RunFailed, Sim, SimConfig};
-use crate::fault::Outcome;
-use crate::invariant::Violation;
 use tumult_base::{ProcessId, Time};
 use tumult_journal::Journal;
 use tumult_kernel::process::{IncarnationSpan, State};
 use tumult_kernel::trace::Kind;
-use tumult_runtime::runtime::{Cause, Failure};
+use tumult_runtime::runtime::Failure;
 
 impl Sim {
     /// Returns the settings with which the simulation was created.
@@ -22,11 +20,6 @@ impl Sim {
 
     pub(crate) fn has_failed(&self) -> bool {
         self.run.failed.get()
-    }
-
-    #[doc(hidden)]
-    pub fn violations(&self) -> Vec<Violation> {
-        self.hooks.checks.found()
     }
 
     /// Returns how often invariants were evaluated.
@@ -73,25 +66,6 @@ impl Sim {
         std::panic::resume_unwind(Box::new(RunFailed(failure)));
     }
 
-    /// Fails the run as of `at`, and unwinds to the caller of the run.
-    #[track_caller]
-    #[doc(hidden)]
-    pub fn fail_at(&self, at: Time, cause: Cause) -> ! {
-        self.unwind(Failure { cause, at, process: None })
-    }
-
-    /// Returns whether every fault took effect; true if there are no faults.
-    #[doc(hidden)]
-    pub fn all_triggers_met(&self) -> bool {
-        self.fault_outcomes().iter().all(Outcome::is_met)
-    }
-
-    /// Returns whether the violation is new, see [`Violation::is_new`].
-    #[doc(hidden)]
-    pub fn is_new(&self, violation: &Violation) -> bool {
-        violation.is_new(self.results.recovery_from)
-    }
-
     /// Marks the start of a recovery: later violations count as new.
     pub(crate) fn note_recovery(&mut self, from: Time) {
         self.results.recovery_from = Some(from);
@@ -99,11 +73,6 @@ impl Sim {
 
     pub(crate) fn set_journal(&mut self, journal: Journal) {
         self.results.journal = Some(Box::new(journal));
-    }
-
-    #[doc(hidden)]
-    pub fn take_journal(&mut self) -> Option<Journal> {
-        self.results.journal.take().map(|journal| *journal)
     }
 
     /// Ends the run. A failure unwinds to the caller of the run; collected violations do not.

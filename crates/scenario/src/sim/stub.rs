@@ -1,7 +1,7 @@
 //! [`Sim::stub`]: services outside the system under test.
 
 use super::{Process, Sim};
-use tumult_runtime::net::Stub;
+use tumult_runtime::net::{Stub, StubInternals as _};
 
 impl Sim {
     /// Declares a process that replaces a service outside the system under test. `at` is its name and port, such as

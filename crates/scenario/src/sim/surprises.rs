@@ -46,8 +46,7 @@ impl fmt::Display for Surprise {
 
 impl Sim {
     /// Returns the surprises so far: the crashes, and then the skipped faults.
-    #[doc(hidden)]
-    pub fn surprises(&self) -> Vec<Surprise> {
+    pub(crate) fn surprises(&self) -> Vec<Surprise> {
         let injector = self.hooks.injector.borrow();
         let faults = injector.outcomes();
         let is_hit = |process: &String, at: Time| {

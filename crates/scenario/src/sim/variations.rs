@@ -2,22 +2,14 @@
 
 use std::time::Duration;
 
-use super::{Process, Sim};
+use super::{Process, Sim, SimInternals as _};
 use crate::fault::Fault;
 use tumult_base::Variation;
-use tumult_kernel::disk::{Attribute, Of};
 use tumult_runtime::runtime::executables::Loading;
 
 impl Sim {
-    /// Returns the variations of the run's choices.
-    #[doc(hidden)]
-    pub fn variations(&self) -> Vec<Variation> {
-        self.config.choices.variations()
-    }
-
     /// Makes `process` the ordinary program to which the variations apply.
-    #[doc(hidden)]
-    pub fn apply_variations(&mut self, process: Process) {
+    pub(crate) fn apply_variations(&mut self, process: Process) {
         // The runs of older tokens have no start-up.
         let has_start_up = self.config.search.keeps_start_up;
         let mut executables = self.run.executables.borrow_mut();
@@ -53,11 +45,5 @@ impl Sim {
         if let Some(Loading::Done(task)) = executables.loading.take() {
             world.core.tasks.wake(task);
         }
-    }
-
-    /// Gives the root folder of a process's disk to root.
-    #[doc(hidden)]
-    pub fn protect_root_folder(&mut self, process: Process) {
-        self.run.world.borrow_mut().disks.get_mut(process).set_initial(Of::Path("/"), Attribute::Owner(Some((0, 0))));
     }
 }

@@ -4,7 +4,7 @@ use super::links::LinkSelection;
 use super::{LinkSetter, Process, Sim};
 use crate::fault::{Fault, Profile};
 use tumult_base::ProcessId;
-use tumult_runtime::net::Topology;
+use tumult_runtime::net::{Topology, TopologyInternals as _};
 
 /// The zones of a simulation and their processes.
 #[derive(Debug, Default)]

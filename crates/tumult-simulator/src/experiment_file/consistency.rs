@@ -16,6 +16,7 @@ use super::surprises::{self, AS_PLANNED};
 #[cfg(test)]
 use super::values::names_of;
 use super::values::{Named, Names, Span};
+use tumult_scenario::sim::SimInternals as _;
 
 /// A ready workload, and the guarantee that its history must show.
 #[derive(Debug, Deserialize, PartialEq)]

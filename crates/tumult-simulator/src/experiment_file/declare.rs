@@ -5,9 +5,10 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::time::Duration;
 
 use tumult_base::Key;
+use tumult_scenario::experiments::{ExperimentInternals as _, Role, run_with_epilogue};
 use tumult_servers::Servers;
 use tumult_sim::disk::DiskConfig;
-use tumult_sim::experiments::{self, Estimate, Role, Unit};
+use tumult_sim::experiments::{Estimate, Unit};
 use tumult_sim::process::{self, Command};
 use tumult_sim::{Cause, Experiment, Fault, InvariantInfo, Observed, Sim, Time, time};
 
@@ -20,6 +21,7 @@ use super::results::{Recent, Results};
 use super::surprises::{self, AS_PLANNED};
 use super::values::Words;
 use super::verify::{self, READ_BACK};
+use tumult_scenario::sim::SimInternals as _;
 
 /// Runs the experiment with the seed of `sim`. The run fails if a hypothesis or a `verify` does not hold, or at a
 /// surprise.
@@ -45,7 +47,7 @@ pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static
     let unplanned = x.observe("surprises", vec![]);
     x.at_end(AS_PLANNED, &unplanned);
 
-    experiments::run_with_epilogue(&mut x, |sim| {
+    run_with_epilogue(&mut x, |sim| {
         for results in clients.values() {
             results.update(|results| results.is_over = true);
         }

@@ -9,6 +9,8 @@ use tumult_sim::{Cause, Experiment, Observed, Time, time, trace};
 
 use super::definition::{Hypothesis, Measure, Phases, When};
 use super::results::{Recent, Results, Window};
+use tumult_scenario::experiments::{ExperimentInternals as _, PhasesInternals as _};
+use tumult_scenario::sim::SimInternals as _;
 
 /// The first violation of any hypothesis of a run.
 pub(super) type FirstViolation = Rc<OnceCell<(Time, Cause)>>;

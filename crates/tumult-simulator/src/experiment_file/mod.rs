@@ -39,8 +39,8 @@ mod verify;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use tumult_runner::failure_modes::run_standalone;
 use tumult_sim::Sim;
-use tumult_sim::failure_modes::run_standalone;
 use tumult_sim::search::{TestDecl, TestKind};
 
 use definition::Definition;

@@ -4,6 +4,7 @@ use tumult_sim::invariant::InvariantInfo;
 use tumult_sim::{Invariant, Sim, Surprise, Verdict, violated};
 
 use super::definition::{Allowed, Definition};
+use tumult_scenario::sim::SimInternals as _;
 
 /// The invariant of the descriptions that [`forbidden`] returns.
 pub(super) const AS_PLANNED: Invariant<Vec<String>> = Invariant {

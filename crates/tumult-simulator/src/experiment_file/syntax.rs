@@ -5,7 +5,7 @@ use std::path::Path;
 use serde_json::Value;
 use serde_toon::{DecodeOptions, Indent};
 use toml::de::{DeTable, DeValue};
-use tumult_sim::journal::check_toon_nesting;
+use tumult_journal::check_toon_nesting;
 
 use super::definition::Definition;
 use super::problem::Problem;

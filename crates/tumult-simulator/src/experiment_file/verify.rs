@@ -10,6 +10,7 @@ use tumult_sim::{Invariant, Observed, Sim, Verdict, violated};
 use super::definition::Request;
 use super::request::send;
 use super::results::{Recent, Results};
+use tumult_scenario::sim::SimInternals as _;
 
 /// The number of times in the duration of POST at which a wait looks at its condition, or a failed request is repeated.
 const STEPS: u32 = 20;

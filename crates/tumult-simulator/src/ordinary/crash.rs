@@ -18,7 +18,7 @@ use tumult_kernel::process::{Exit, State};
 use tumult_kernel::world::World;
 use tumult_runner::search::{CauseOptions, search_causes};
 use tumult_runtime::runtime::{self, Factory};
-use tumult_scenario::sim::write_file;
+use tumult_scenario::sim::{SimInternals as _, write_file};
 use tumult_sim::disk::{DiskConfig, DiskModel};
 use tumult_sim::process::{self, Command, OrdinaryMachine, ProcessFunction};
 use tumult_sim::{Cause, Sim};

@@ -20,15 +20,16 @@ use std::panic::AssertUnwindSafe;
 use std::path::Path;
 use std::time::Duration;
 
+use tumult_runner::search::census::{Census, Ending, Finding, Settings, Verdict, headline};
 use tumult_runner::search::why_not_started;
 use tumult_runner::text::visible;
-use tumult_sim::search::census::{Census, Ending, Finding, Settings, Verdict, headline};
 use tumult_sim::search::{Found, Summary};
 use tumult_sim::{Cause, Failure, Sim};
 
 use crate::Ended;
 use native::Native;
 use request::Request;
+use tumult_runtime::runtime::FailureInternals as _;
 
 /// The default limits of a native run: if it decides whether a test passes, and if it only says more about a failure.
 const NATIVE_LIMIT: Duration = Duration::from_secs(300);

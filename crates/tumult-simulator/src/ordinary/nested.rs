@@ -1,7 +1,7 @@
 //! Recognizes a test that is a simulation itself. The library ends it with a special code, which any test could use.
 
+use tumult_runner::search::census::{Census, NESTED_EXIT_CODE, SIMULATED};
 use tumult_sim::Cause;
-use tumult_sim::search::census::{Census, NESTED_EXIT_CODE, SIMULATED};
 
 use super::request::Request;
 

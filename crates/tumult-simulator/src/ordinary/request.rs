@@ -4,7 +4,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::Deserialize;
-use tumult_sim::search::{TestDecl, census};
+use tumult_runner::search::census;
+use tumult_sim::search::TestDecl;
 
 use super::variations::Kind;
 

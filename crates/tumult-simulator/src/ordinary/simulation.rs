@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use tumult_base::Variation;
+use tumult_runner::search::census::{SCANS, SIMULATED};
 use tumult_sim::process::{self, OrdinaryFault, OrdinaryMachine};
-use tumult_sim::search::census::{SCANS, SIMULATED};
 use tumult_sim::{Cause, Failure, Process, Sim};
 
 use super::request::Request;
 use super::tools::{Tools, variables_of_shell};
 use super::{cargo_config, variations};
+use tumult_scenario::sim::SimInternals as _;
 
 /// The lines with which std and the test harness continue after the message of a panic.
 const AFTER_MESSAGE: [&str; 6] =

@@ -7,9 +7,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use std::{fs, thread};
 
+use tumult_runner::search::continue_from_drawn_moments;
 use tumult_sim::fault::{FaultKind, Profile};
 use tumult_sim::process::{self, program};
-use tumult_sim::search::{Check, Found, Search, continue_from_drawn_moments};
+use tumult_sim::search::{Check, Found, Search};
 use tumult_sim::{Bytes, Cause, time};
 
 use super::*;

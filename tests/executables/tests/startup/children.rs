@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use tumult_scenario::sim::SimInternals as _;
 use tumult_sim::fault::{FaultKind, Profile, Signal};
 use tumult_sim::process::command;
 use tumult_sim::search::Search;

@@ -3,9 +3,9 @@
 
 use std::env;
 
+use tumult_runner::search::continue_from_drawn_moments;
 use tumult_server_tests::scenarios;
 use tumult_servers::Etcd;
-use tumult_sim::search::continue_from_drawn_moments;
 
 use super::*;
 

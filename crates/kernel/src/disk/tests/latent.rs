@@ -3,7 +3,7 @@
 use super::super::tests::CREATE;
 use super::super::{Disk, DiskConfig};
 use super::*;
-use tumult_base::{Bytes, Key, Part, Seed};
+use tumult_base::{Bytes, DiskChangeInternals as _, Key, Part, Seed};
 
 const NOW: Time = Time::ZERO;
 const FILES: [&str; 2] = ["/a/log", "/b/log"];

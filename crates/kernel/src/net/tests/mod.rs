@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use super::{DropReason, LinkConfig, Net, RuleOutcome, Scope, SocketId};
 use crate::core::Core;
+use crate::net::DropReasonInternals as _;
 use crate::task::Schedule;
 use crate::time::Pending;
 use crate::trace::Kind;

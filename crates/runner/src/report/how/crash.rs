@@ -5,7 +5,7 @@ use super::super::packet::Packet;
 use super::{FINISHED, POWER_LOST, RunView};
 use tumult_base::shortened;
 use tumult_kernel::disk::{Action, CREATES};
-use tumult_kernel::trace::{Kind, Record};
+use tumult_kernel::trace::{Kind, Record, RecordingInternals as _};
 
 /// Maximum number of lost operations that are shown, and of characters in the description of an event.
 const LOST_MAX: usize = 3;

@@ -7,7 +7,7 @@ use super::super::packet::Packet;
 use super::slice::{Slice, changes_disk};
 use super::{KILLED, RunView};
 use tumult_base::VecMap;
-use tumult_kernel::trace::Kind;
+use tumult_kernel::trace::{Kind, RecordingInternals as _};
 use tumult_scenario::fault::Step;
 
 /// Maximum number of lines that show the effects of faults.

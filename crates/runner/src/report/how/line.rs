@@ -5,7 +5,8 @@ use super::super::packet::{Packet, RESETS};
 use super::super::words::payload;
 use super::{POWER_LOST, SYNC, WRITE};
 use tumult_base::{Time, shortened};
-use tumult_kernel::trace::Kind;
+use tumult_kernel::net::DropReasonInternals as _;
+use tumult_kernel::trace::{Kind, RecordInternals as _, RecordingInternals as _};
 use tumult_runtime::net::DropReason;
 use tumult_scenario::invariant::site_of_hash;
 

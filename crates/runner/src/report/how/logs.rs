@@ -6,7 +6,7 @@ use super::RunView;
 use super::line::Line;
 use super::slice::Slice;
 use crate::report::event::log_text;
-use tumult_kernel::trace::{Kind, Log};
+use tumult_kernel::trace::{Kind, Log, LogInternals as _};
 use tumult_runtime::runtime::within_packages;
 
 /// Maximum number of these lines. The last ones are kept, since they are the closest to the failure.

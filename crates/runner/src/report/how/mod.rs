@@ -14,7 +14,7 @@ pub(crate) use crash::FileChange;
 use line::Line;
 use slice::{Slice, is_meaningful};
 use tumult_base::collections::HashMap;
-use tumult_kernel::trace::Kind;
+use tumult_kernel::trace::{Kind, RecordInternals as _};
 use tumult_runtime::net::DropReason;
 use tumult_runtime::runtime::{Cause, Failure};
 

@@ -11,7 +11,7 @@ use std::collections::BinaryHeap;
 use super::super::packet::Packet;
 use super::{POWER_LOST, SYNC, WRITE};
 use tumult_base::VecMap;
-use tumult_kernel::trace::{Effects, Kind, Record, Recording};
+use tumult_kernel::trace::{Effects, Kind, Record, RecordInternals as _, Recording, RecordingInternals as _};
 use tumult_runtime::net::DropReason;
 
 /// Extra distance of the previous update of an observed state. It equals two messages, so that the causes of an update

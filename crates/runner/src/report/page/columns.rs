@@ -7,7 +7,7 @@ use super::lane::{Lane, ProcessState};
 use crate::report::event::{RunView, log_text_with_site};
 use crate::report::words::hex;
 use tumult_base::{Time, VecMap, shortened};
-use tumult_kernel::trace::{Kind, Mark, Record};
+use tumult_kernel::trace::{Kind, Mark, Record, RecordingInternals as _};
 
 /// Maximum number of characters of an event's text.
 const CHARS: usize = 400;

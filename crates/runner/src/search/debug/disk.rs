@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::{fs, io};
 
-use tumult_kernel::disk::{Snapshot, SnapshotEntry as Entry};
+use tumult_kernel::disk::{Snapshot, SnapshotEntry as Entry, SnapshotInternals as _};
 
 /// Writes the directories, files and links below `to`, which must be empty or missing.
 pub(super) fn write(snapshot: &Snapshot, to: &Path) -> io::Result<()> {

@@ -3,8 +3,8 @@
 use super::{At, Output, Position, Request};
 use crate::report::RunView;
 use tumult_base::Time;
-use tumult_kernel::trace::{Kind, Log, Recording};
-use tumult_runtime::runtime::{Cause, Failure, Moment};
+use tumult_kernel::trace::{Kind, Log, LogInternals as _, Recording};
+use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _, Moment};
 use tumult_scenario::sim::RunOutcome;
 
 /// Numbers of the events that are listed before and after the moment.

@@ -11,7 +11,7 @@ use tumult_base::ProcessId;
 use tumult_interpose::outside;
 use tumult_runtime::runtime::{Moment, current};
 use tumult_scenario::linux;
-use tumult_scenario::sim::Sim;
+use tumult_scenario::sim::{Sim, SimInternals as _};
 
 /// The file by which the debugger lets the run continue.
 const ATTACHED: &str = "attached";

@@ -21,8 +21,8 @@ use crate::search::seeds::Cases;
 use crate::search::shrink::ddmin;
 use tumult_base::{Key, Seed, Time};
 use tumult_kernel::disk::{CrashMoment, CrashPoint};
-use tumult_runtime::runtime::Failure;
-use tumult_scenario::fault::{Condition, Plan, PlannedFault, What, When};
+use tumult_runtime::runtime::{Failure, FailureInternals as _};
+use tumult_scenario::fault::{Condition, ConditionInternals as _, Plan, PlannedFault, What, When};
 use tumult_scenario::sim::{RunOutcome, START_UP_CYCLE, SearchOptions, SimConfig, since_start_up};
 
 /// A batch of runs has whole crash points, and at least this many states.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::bounds::CompleteBounds;
 use tumult_base::{Time, VecMap};
-use tumult_kernel::trace::{Kind, Recording};
+use tumult_kernel::trace::{Kind, RecordInternals as _, Recording};
 use tumult_scenario::fault::{Plan, PlannedFault, What, When};
 use tumult_scenario::sim::Roles;
 

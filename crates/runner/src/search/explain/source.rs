@@ -12,7 +12,7 @@ use crate::search::runner::Runner;
 use crate::search::shrink::ddmin;
 use crate::search::starts::with_other_seed;
 use crate::search::time_limit::TimeLimit;
-use tumult_base::{Choices, Fired, Key, STALL, STALL_IN_TURN, SUSPENSION, Seed, Variation};
+use tumult_base::{Choices, Fired, Key, STALL, STALL_IN_TURN, SUSPENSION, Seed, Variation, VariedChoices as _};
 use tumult_runtime::runtime::steps::{Act, Step, ThreadId};
 use tumult_scenario::fault::FaultKind;
 use tumult_scenario::sim::SimConfig;

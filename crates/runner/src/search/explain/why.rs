@@ -3,10 +3,12 @@
 use super::{Rate, Rerunner, branches};
 use crate::search::shrink::{Shrunk, with};
 use crate::search::starts::{after_start_up, seed_of_run};
-use tumult_base::{Choices, Drawn, EARLY_WAKE, FEW_EARLY_WAKES, Fired, MessageName, SPLIT, SUSPENSION, Seed};
-use tumult_kernel::trace::{Kind, Recording};
+use tumult_base::{
+    Choices, Drawn, EARLY_WAKE, FEW_EARLY_WAKES, Fired, MessageName, SPLIT, SUSPENSION, Seed, VariedChoices as _,
+};
+use tumult_kernel::trace::{Kind, RecordInternals as _, Recording};
 use tumult_scenario::fault::{PlannedFault, When};
-use tumult_scenario::sim::SimConfig;
+use tumult_scenario::sim::{PlannedFaultInternals as _, SimConfig};
 
 /// Number of runs that measure how often the test fails without a fault.
 const RUNS: usize = 100;

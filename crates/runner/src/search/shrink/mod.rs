@@ -30,7 +30,7 @@ use super::padding::Padding;
 use super::runner::Runner;
 use super::starts::seed_of_run;
 use super::time_limit::TimeLimit;
-use tumult_base::{Seed, VecMap};
+use tumult_base::{ChoicesInternals as _, Seed, VecMap};
 use tumult_runtime::runtime::Failure;
 use tumult_scenario::fault::Plan;
 use tumult_scenario::sim::{RunOutcome, SimConfig};

@@ -3,7 +3,7 @@
 use super::Shrinker;
 use super::ddmin::ddmin;
 use tumult_base::{Choices, Drawn, MessageName, SUSPENSION, Step, Time, collections::HashMap};
-use tumult_kernel::trace::{Kind, Recording};
+use tumult_kernel::trace::{Kind, RecordInternals as _, Recording};
 use tumult_runtime::net::DropReason;
 
 /// Maximum number of shrinking steps for one workload.

@@ -9,7 +9,7 @@ use super::Shrinker;
 use super::faults::{with, without};
 use tumult_base::{Choices, Drawn};
 use tumult_kernel::trace::{Kind, Recording};
-use tumult_runtime::runtime::Failure;
+use tumult_runtime::runtime::{Failure, FailureInternals as _};
 use tumult_scenario::fault::PlannedFault;
 use tumult_scenario::sim::SimConfig;
 

@@ -24,10 +24,10 @@ use std::str::FromStr;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 
-use tumult_base::{Choices, Error, Kind, Redraw, Seed};
+use tumult_base::{Choices, ChoicesInternals as _, Error, Kind, Redraw, Seed};
 use tumult_kernel::disk::DiskModel;
 use tumult_kernel::task::Schedule;
-use tumult_kernel::trace::TraceHash;
+use tumult_kernel::trace::{TraceHash, TraceHashInternals as _};
 use tumult_scenario::fault::{Plan, Style};
 use tumult_scenario::sim::{SearchOptions, SimConfig};
 

@@ -2,6 +2,7 @@
 
 use super::*;
 use tumult_base::{Drawn, MessageName, Time};
+use tumult_kernel::trace::TraceHashInternals as _;
 
 fn token() -> Token {
     Token::new("kv::kv::tests::linearizable", Seed(0x5eed_1f3a), Schedule::default())

@@ -5,7 +5,8 @@ use std::process::Command;
 
 use super::{Dice, random, search_of, small};
 use crate::search::token::Token;
-use tumult_kernel::trace::TraceHash;
+use tumult_base::ChoicesInternals as _;
+use tumult_kernel::trace::{TraceHash, TraceHashInternals as _};
 
 /// Names a file for the new process. Each line has a token and the failure of its run.
 const TOKENS: &str = "TUMULT_TEST_TOKENS";

@@ -7,7 +7,9 @@ use std::io::Write as _;
 
 use tumult_base::{Site, Time};
 use tumult_interpose::fork::SharedMemory;
-use tumult_kernel::trace::{Echo, Kind, Place, Record, Recording, TraceHash};
+use tumult_kernel::trace::{
+    Echo, Kind, Place, Record, Recording, RecordingInternals as _, TraceHash, TraceHashInternals as _,
+};
 
 /// Range of the memory that contains the process names. The 16 bytes before it are two counters.
 const NAMES: std::ops::Range<usize> = 16..(16 << 10);

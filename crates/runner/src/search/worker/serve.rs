@@ -20,7 +20,7 @@ use crate::search::threads::in_series;
 use tumult_base::Time;
 use tumult_interpose::ReusableThread;
 use tumult_interpose::fork::{self, Ending, Forks, Order, OutputTail, PremappedCode, SharedMemory, Slots};
-use tumult_kernel::trace::Recording;
+use tumult_kernel::trace::{Recording, RecordingInternals as _};
 use tumult_runtime::runtime::{Cause, isolation};
 use tumult_scenario::linux::{self, undo};
 use tumult_scenario::process::program;

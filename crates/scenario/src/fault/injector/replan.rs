@@ -3,7 +3,7 @@
 use super::{INJECTOR_CUE, Injector, known};
 use crate::fault::compile::compile;
 use crate::fault::outcome::Step;
-use crate::fault::{Outcome, PlannedFault, What, When};
+use crate::fault::{Outcome, OutcomeInternals as _, PlannedFault, What, When};
 use tumult_base::{Error, Time};
 use tumult_kernel::trace::Kind;
 use tumult_kernel::world::World;

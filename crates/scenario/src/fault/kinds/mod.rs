@@ -44,7 +44,7 @@ use super::text::{ParseError, Tokens, serde_ns};
 use super::what::{Between, Field};
 use tumult_base::{
     Bandwidth, BurstLoss, Bytes, ClockChange, DiskChange, Effect, Error, Latent, LinkChange, NameChange, NameFailure,
-    Probability, ProcessId, Signal, SmearId, Zone, nanos,
+    PartInternals as _, Probability, ProcessId, Signal, SmearId, Zone, nanos,
 };
 use tumult_kernel::process::Release;
 

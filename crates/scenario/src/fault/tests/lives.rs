@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::lab::MS;
 use crate::fault::{Fault, Signal};
-use crate::sim::{Process, Sim, SimConfig};
+use crate::sim::{Process, Sim, SimConfig, SimInternals as _};
 use tumult_base::Time;
 use tumult_kernel::trace::{Kind, Recording};
 use tumult_runtime::current_process::{incarnation, note, shutdown_requested, signal};

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use crate::sim::output_folder;
 use tumult_base::collections::StableHasher;
 use tumult_executables::real_files::{self, Inputs, Stamp};
-use tumult_kernel::disk::Snapshot;
+use tumult_kernel::disk::{Snapshot, SnapshotInternals as _};
 
 /// Above this total size of the snapshots in bytes, the oldest ones are removed.
 const SIZE_MAX: u64 = 4 << 30;

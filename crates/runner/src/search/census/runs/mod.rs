@@ -24,8 +24,8 @@ use crate::search::summary::{Status, Summary, TestKind};
 use crate::search::ticker::Ticker;
 use crate::search::worker::SearchPosition;
 pub use ending::Ending;
-use tumult_base::{Choices, Error, Seed, Variation};
-use tumult_runtime::runtime::{Cause, Failure, snapshots::Wanted};
+use tumult_base::{Choices, ChoicesInternals as _, Error, Seed, Variation, VariedChoices as _};
+use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _, snapshots::Wanted};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 
 /// Number of failing seeds that suffice to estimate their share.

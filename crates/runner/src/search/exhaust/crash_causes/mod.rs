@@ -25,7 +25,7 @@ pub use list::{search_causes, why_not_started};
 use survey::{Loss, State, Subject, Survey};
 use tried::Tried;
 use tumult_base::{Probability, Time};
-use tumult_runtime::runtime::{Cause, Failure};
+use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
 use tumult_scenario::fault::{Plan, What};
 use tumult_scenario::sim::{SearchOptions, SimConfig, SourceLines};
 

@@ -1,0 +1,133 @@
+//! [`SimInternals`]: the methods of [`Sim`] that only tumult's own crates use.
+
+use std::rc::Rc;
+
+use super::{Process, RunHooks, Sim, Surprise};
+use crate::fault::Outcome;
+use crate::invariant::{Violation, ViolationInternals as _};
+use tumult_base::{Time, Variation, VariedChoices as _};
+use tumult_journal::Journal;
+use tumult_kernel::disk::{Attribute, Of};
+use tumult_runtime::runtime::{Cause, Failure, Run};
+
+/// The parts of [`Sim`] that only tumult's own crates use.
+#[doc(hidden)]
+pub trait SimInternals {
+    /// Runs until `limit`, whether or not the client processes have finished. Returns false if the run has failed.
+    fn advance_to(&mut self, limit: Time) -> bool;
+
+    /// Passes the fingerprint of a disk to the search, if that wants it and all faults have occurred. Then it returns true, and
+    /// the test can end.
+    fn offer_fingerprint(&mut self, process: Process) -> bool;
+
+    /// Returns the outcome of each fault.
+    fn fault_outcomes(&self) -> Vec<Outcome>;
+
+    /// Requests a separate operating system process for this run. In a search, the run unwinds and is repeated in one.
+    /// Otherwise it continues here, after it has waited until no other such run is active.
+    fn isolate(&mut self);
+
+    /// Returns the state of the run.
+    fn inner(&self) -> &Rc<Run>;
+
+    /// Returns the hooks that the executor calls.
+    fn hooks(&self) -> &Rc<RunHooks>;
+
+    /// Runs until the clients have finished or hang. This sets the time limit, so [`try_run`](Sim::try_run) then returns
+    /// the result.
+    fn run_while_progressing(&mut self);
+
+    /// Returns the violations that the run has collected.
+    fn violations(&self) -> Vec<Violation>;
+
+    /// Fails the run as of `at`, and unwinds to the caller of the run.
+    fn fail_at(&self, at: Time, cause: Cause) -> !;
+
+    /// Returns whether every fault took effect; true if there are no faults.
+    fn all_triggers_met(&self) -> bool;
+
+    /// Returns whether the violation is new: that of a `recovery` invariant, after the recovery action began.
+    fn is_new(&self, violation: &Violation) -> bool;
+
+    /// Takes the journal of the experiment that has run, if any.
+    fn take_journal(&mut self) -> Option<Journal>;
+
+    /// Returns the surprises so far: the crashes, and then the skipped faults.
+    fn surprises(&self) -> Vec<Surprise>;
+
+    /// Returns the variations of the run's choices.
+    fn variations(&self) -> Vec<Variation>;
+
+    /// Makes `process` the ordinary program to which the variations apply.
+    fn apply_variations(&mut self, process: Process);
+
+    /// Gives the root folder of a process's disk to root.
+    fn protect_root_folder(&mut self, process: Process);
+}
+
+impl SimInternals for Sim {
+    fn advance_to(&mut self, limit: Time) -> bool {
+        Self::advance_to(self, limit)
+    }
+
+    fn offer_fingerprint(&mut self, process: Process) -> bool {
+        Self::offer_fingerprint(self, process)
+    }
+
+    fn fault_outcomes(&self) -> Vec<Outcome> {
+        Self::fault_outcomes(self)
+    }
+
+    fn isolate(&mut self) {
+        Self::isolate(self);
+    }
+
+    fn inner(&self) -> &Rc<Run> {
+        &self.run
+    }
+
+    fn hooks(&self) -> &Rc<RunHooks> {
+        &self.hooks
+    }
+
+    fn run_while_progressing(&mut self) {
+        Self::run_while_progressing(self);
+    }
+
+    fn violations(&self) -> Vec<Violation> {
+        self.hooks.checks.found()
+    }
+
+    #[track_caller]
+    fn fail_at(&self, at: Time, cause: Cause) -> ! {
+        self.unwind(Failure { cause, at, process: None })
+    }
+
+    fn all_triggers_met(&self) -> bool {
+        self.fault_outcomes().iter().all(Outcome::is_met)
+    }
+
+    fn is_new(&self, violation: &Violation) -> bool {
+        violation.is_new(self.results.recovery_from)
+    }
+
+    fn take_journal(&mut self) -> Option<Journal> {
+        self.results.journal.take().map(|journal| *journal)
+    }
+
+    fn surprises(&self) -> Vec<Surprise> {
+        Self::surprises(self)
+    }
+
+    fn variations(&self) -> Vec<Variation> {
+        self.config.choices.variations()
+    }
+
+    fn apply_variations(&mut self, process: Process) {
+        Self::apply_variations(self, process);
+    }
+
+    fn protect_root_folder(&mut self, process: Process) {
+        self.run.world.borrow_mut().disks.get_mut(process).set_initial(Of::Path("/"), Attribute::Owner(Some((0, 0))));
+    }
+}
