@@ -5,6 +5,7 @@
 //! files, and the tests below apply it to the workspace.
 
 mod absences;
+mod api;
 mod documents;
 mod faults;
 mod files;
@@ -44,6 +45,18 @@ fn architecture_page_lists_the_tested_layers() {
 #[test]
 fn forbidden_code_is_absent() {
     none(&absences::violations(&tree()));
+}
+
+#[test]
+fn library_reexports_only_named_items() {
+    none(&api::open_reexports(&tree()));
+}
+
+#[test]
+fn public_types_have_few_hidden_members() {
+    let found = api::hidden_members(&tree());
+    let fix = "make the new one `pub(crate)`, or move it to a trait such as `SimInternals`";
+    assert!(found.len() <= api::HIDDEN_MEMBERS_MAX, "{} hidden members: {fix}\n{}", found.len(), found.join("\n"));
 }
 
 #[test]
