@@ -170,6 +170,9 @@ pub use tumult_runtime::runtime::{TaskRow, ThreadRow};
 #[deprecated(note = "use `tumult_sim::experiments`")]
 pub mod phase {
     pub use crate::experiments::*;
+    // Releases have hidden these, but `cargo semver-checks` counts each item of a deprecated module as public.
+    #[doc(hidden)]
+    pub use tumult_scenario::experiments::{Role, run};
 }
 
 /// The former name of [`failure_modes`].
@@ -177,6 +180,11 @@ pub mod phase {
 #[deprecated(note = "use `tumult_sim::failure_modes`")]
 pub mod lab {
     pub use crate::failure_modes::*;
+    // These stay for the same reason as those in `phase`.
+    #[doc(hidden)]
+    pub use tumult_runner::failure_modes::{
+        FAILURE_MODES, INVARIANTS, prevent, recover, repro, run_experiment, run_standalone, run_test,
+    };
 }
 
 /// The former name of [`process`]. Its programs share the statics of the test, as they always have.
