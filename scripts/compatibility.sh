@@ -35,6 +35,8 @@ for revision in "${@:-main}"; do
   baseline=$released/tumult-sim
   if [ -d "$released/crates" ]; then
     baseline=$released-single && "$released/scripts/single_crate" "$baseline"
+    # This part is a public module only in the copy, and users cannot name it.
+    sed -i 's/^pub mod tumult_linux;/#[doc(hidden)] &/' "$baseline/src/lib.rs"
   fi
   # Macros have no signatures to compare.
   cargo semver-checks --manifest-path "$single/current/Cargo.toml" --baseline-root "$baseline" --package tumult-sim
