@@ -6,19 +6,8 @@
 pub(super) const PACKAGES: &str = "/registry/src/";
 
 /// Parts of the paths of std and of libc.
-const SYSTEM: [&str; 11] = [
-    "/rustc/",
-    "/src/rustc-",
-    "/rust/deps/",
-    "/rustlib/",
-    "/library/std/",
-    "/library/core/",
-    "/library/alloc/",
-    "/usr/include/",
-    "/sysdeps/",
-    "/nptl/",
-    "/csu/",
-];
+const SYSTEM: [&str; 8] =
+    ["/rustc/", "/src/rustc-", "/rust/deps/", "/rustlib/", "/usr/include/", "/sysdeps/", "/nptl/", "/csu/"];
 
 /// A function on a stack. The debug information of the code decides how complete the frame is.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -7,8 +7,11 @@ use std::backtrace::{Backtrace, BacktraceStatus};
 
 use tumult_interpose::Assumption;
 
-use super::StackFrame;
 use super::function_names::normal_form;
+use super::{Origin, StackFrame};
+
+/// The folders of std, which a backtrace can name without the compiler's folder before them.
+const STD: [&str; 3] = ["/library/std/", "/library/core/", "/library/alloc/"];
 
 /// Resolves the frames of a backtrace, innermost first. Takes about a millisecond, and more stack than a small thread has.
 pub fn stack_frames(backtrace: &Backtrace) -> Vec<StackFrame> {
@@ -25,6 +28,9 @@ fn parse(text: &str) -> Option<Vec<StackFrame>> {
         if let Some(location) = line.strip_prefix("at ") {
             let (frame, (file, line)) = (frames.last_mut()?, file_and_line(location)?);
             *frame = StackFrame::new(&frame.function, file.strip_prefix("./").unwrap_or(file), line);
+            if STD.iter().any(|folder| format!("/{file}").contains(folder)) {
+                frame.origin = Origin::System;
+            }
         } else {
             let (_, function) = line.split_once(": ").filter(|(number, _)| number.parse::<u32>().is_ok())?;
             frames.push(StackFrame::new(&normal_form(function), "", 0));
@@ -61,6 +67,13 @@ mod tests {
         assert!(own.len() >= 2 && own[0].function.ends_with("capture_with_line"), "{backtrace}");
         assert_eq!((own[0].line, own[1].line), (inner, outer), "{backtrace}");
         assert!(std::path::Path::new(&own[0].file).is_file(), "{backtrace}");
+    }
+
+    #[test]
+    fn folders_of_std_belong_to_the_system_only_in_a_backtrace() {
+        let file = "library/core/src/a.rs";
+        assert_eq!(parse(&format!("   0: f\n             at {file}:1:1\n")).unwrap()[0].origin, Origin::System);
+        assert_eq!(StackFrame::new("f", file, 1).origin, Origin::Program, "the project of an executable may have them");
     }
 
     #[test]
