@@ -219,7 +219,7 @@ impl Search {
         let mut all = vec![("TUMULT_OUT", out), ("TUMULT_JOBS", jobs.to_string().into())];
         all.extend(self.seeds.map(|seeds| ("TUMULT_SEEDS", seeds.to_string().into())));
         all.extend(self.seed.map(|seed| ("TUMULT_SEED", seed.to_string().into())));
-        all.extend(self.time.as_ref().map(|time| ("TUMULT_TIME", time.into())));
+        all.extend(self.time.iter().flat_map(|time| crate::run::time_variables(time)));
         all
     }
 }
