@@ -24,6 +24,7 @@ fn defines_libc() -> bool {
     cfg("TARGET_OS") == "linux"
         && cfg("TARGET_ENV") == "gnu"
         && cfg("TARGET_POINTER_WIDTH") == "64"
+        && cfg("TARGET_ENDIAN") == "little"
         && ["x86_64", "aarch64"].contains(&cfg("TARGET_ARCH").as_str())
         && !cfg("TARGET_FEATURE").split(',').any(|feature| feature == "crt-static")
         && env::var_os("CARGO_CFG_MIRI").is_none()

@@ -21,7 +21,7 @@ const STATES: u32 = 16;
 const NO_SEARCH: u8 = 2;
 /// The exit status if `--time` has ended the search without a finding, and that of the simulator.
 const INCOMPLETE: u8 = 3;
-const INCOMPLETE_IN_HOST: i32 = 4;
+const INCOMPLETE_IN_SIMULATOR: i32 = 4;
 
 /// Options of `cargo tumult crash`.
 #[derive(Debug, Args)]
@@ -112,7 +112,7 @@ fn search(args: &Crash) -> Result<ExitCode, Error> {
     let status = Launcher::find(&variables)?.command(&request)?.status().map_err(|e| Simulator::not_started(&e))?;
     match status.code() {
         Some(code @ 0..=2) => Ok(ExitCode::from(code as u8)),
-        Some(INCOMPLETE_IN_HOST) => Ok(ExitCode::from(INCOMPLETE)),
+        Some(INCOMPLETE_IN_SIMULATOR) => Ok(ExitCode::from(INCOMPLETE)),
         _ => Err(Error::new(format!("search: the simulator ended with {status}"))),
     }
 }

@@ -88,8 +88,7 @@ pub struct Row {
     pub process: ProcessId,
     /// The name of the task.
     pub name: &'static str,
-    /// The place at which the task was spawned.
-    /// The place at which it was spawned. A thread of a program has none.
+    /// The place at which the task was spawned. A thread of a program has none.
     pub site: Option<Site>,
     /// The number of times that the task was woken.
     pub wakes: u64,

@@ -448,8 +448,6 @@ impl Sim {
         self.hooks.check(&self.run, invariant, of, When::Eventually(within));
     }
 
-    // ---- for the upper layers and their tests
-
     /// Returns the current virtual time.
     pub fn now(&self) -> Time {
         self.run.world.borrow().now()

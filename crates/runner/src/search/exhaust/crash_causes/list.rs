@@ -60,7 +60,7 @@ pub fn search_causes(
 pub fn why_not_started(failure: &Failure) -> Option<&str> {
     match &failure.cause {
         Cause::Setup { message } => Some(message),
-        // Only the simulator panics in a process or before the run. The host reports a panic of a test without a process.
+        // Only the simulator panics in a process or before the run. The caller reports a panic of a test without a process.
         Cause::Panic { message, .. } if failure.process.is_some() || failure.at == Time::ZERO => Some(message),
         _ => None,
     }
