@@ -15,6 +15,7 @@
 //!
 //! Unmodified programs run only on Linux with glibc (docs/reference/limits.md).
 
+pub use tumult_base::ProcessId;
 #[cfg(feature = "executables")]
 pub use tumult_scenario::process::{Command, command};
 pub use tumult_scenario::process::{
