@@ -4,8 +4,12 @@ import sys
 from collections.abc import Sequence
 
 
+def format_row(*cells: object) -> str:
+    return "| " + " | ".join(str(cell).replace("|", r"\|") for cell in cells) + " |"
+
+
 def print_row(*cells: object) -> None:
-    print("|", " | ".join(str(cell).replace("|", r"\|") for cell in cells), "|", flush=True)
+    print(format_row(*cells), flush=True)
 
 
 def print_head(*titles: str, numbers: int = 0) -> None:
