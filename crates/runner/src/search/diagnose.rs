@@ -123,7 +123,7 @@ impl Diagnosis<'_> {
             recorded = runner.run_one(&config, true, Padding::NONE);
         }
         let case = &Case { config, trace: recorded.trace, ..case.clone() };
-        let budget = self.explains.filter(|_| failure.is_reproducible());
+        let budget = self.explains.filter(|_| failure.is_reproducible() && !fails_in_set_up(&recorded));
         let limit = budget.map(|budget| TimeLimit::start(&self.determinism.subject.path, budget, first_run));
         let shrunk = limit.as_ref().and_then(|limit| {
             if self.shrinks {
@@ -354,6 +354,13 @@ impl Diagnosis<'_> {
     }
 }
 
+/// Returns whether the test function has panicked before the first event of its run, for example because a server is not
+/// installed. Unless it has drawn a workload, there is nothing to shrink or to explain.
+fn fails_in_set_up(run: &RunOutcome) -> bool {
+    let has_panicked = matches!(run.failure, Some(Failure { cause: Cause::Panic { .. }, .. }));
+    has_panicked && run.trace == TraceHash::default() && run.workloads.is_empty()
+}
+
 /// Removes the call at the end of a hint, which the users of files and commands cannot make.
 fn without_rust_setting(hint: &str) -> &str {
     hint.split_once("; `sim.").map_or(hint, |(general, _)| general)
@@ -422,7 +429,10 @@ fn describe_causes(
     let best = if located.recording.is_some() { located } else { recorded };
     let ExecutablesOutcome { crashes, stuck, output, .. } = best.executables.clone();
     let cause = if recording.has_places() { view.crash_cause() } else { vec![] };
-    let RunHints { causes: hints, start_up: start_up_hints } = best.hints(&config.choices, has_split_message);
+    let RunHints { causes: mut hints, start_up: start_up_hints } = best.hints(&config.choices, has_split_message);
+    if fails_in_set_up(recorded) {
+        hints.push("the test has failed in its set-up, before anything was simulated".to_owned());
+    }
     let needs_fault = !cause.is_empty();
     Details { cause, crashes, stuck, output, hints, start_up_hints, needs_fault, race, how, last, ..Details::default() }
 }
