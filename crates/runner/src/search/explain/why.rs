@@ -14,6 +14,8 @@ use tumult_scenario::sim::{PlannedFaultInternals as _, SimConfig};
 const RUNS: usize = 100;
 /// A share of fewer runs would mislead.
 const RUNS_MIN: usize = 3;
+/// Fewer runs can all pass by chance, although the faults make one in ten fail.
+const RUNS_WITHOUT_FAILURE_MIN: usize = 50;
 /// Number of bisection steps that find the least amount of a fault.
 const HALVINGS: u32 = 8;
 
@@ -43,17 +45,21 @@ pub(super) fn why(reruns: &Rerunner<'_>, shrunk: &Shrunk) -> Vec<String> {
     let row = |(what, said): &(String, String)| format!("  {what:<width$}   {said}").trim_end().to_owned();
     let mut lines = vec![head(shrunk)];
     lines.extend(rows.iter().map(row));
-    if !faults.is_empty()
-        && let Rate { failing, runs: runs @ RUNS_MIN.. } =
-            reruns.failing(&other_runs(config, shrunk, reruns.sample(1, RUNS, 2)))
-    {
-        let those = if faults.len() == 1 { "with it" } else { "with all of them" };
-        let reason = if failing == 0 { ": the shrunk run also needs its own timing" } else { "" };
-        lines.push(format!("  {those} {failing} of {runs} runs fail with other random decisions{reason}"));
+    if !faults.is_empty() {
+        let rate = reruns.failing(&other_runs(config, shrunk, reruns.sample(1, RUNS, 2)));
+        lines.extend(with_faults(faults.len(), rate));
     }
     lines.extend(drawn(&config.choices).into_iter().map(|line| format!("  {line}")));
     lines.extend(not_shrunk(shrunk));
     lines
+}
+
+/// Says how often runs with all `faults` of the shrunk run fail, if there are enough runs.
+fn with_faults(faults: usize, Rate { failing, runs }: Rate) -> Option<String> {
+    let those = if faults == 1 { "with it" } else { "with all of them" };
+    let needs_timing = failing == 0 && runs >= RUNS_WITHOUT_FAILURE_MIN;
+    let reason = if needs_timing { ": the shrunk run also needs its own timing" } else { "" };
+    (runs >= RUNS_MIN).then(|| format!("  {those} {failing} of {runs} runs fail with other random decisions{reason}"))
 }
 
 /// Returns a fault with its time from the start of the run, like all times of a report. In a plan, the triggers of an
@@ -222,4 +228,18 @@ fn drawn(choices: &Choices) -> Vec<String> {
         }
     }
     lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_many_runs_without_a_failure_show_that_it_needs_its_timing() {
+        let names_timing = |failing, runs| with_faults(1, Rate { failing, runs }).map(|line| line.contains("timing"));
+        assert_eq!(names_timing(0, 100), Some(true));
+        assert_eq!(names_timing(1, 100), Some(false));
+        assert_eq!(names_timing(0, 4), Some(false));
+        assert_eq!(names_timing(0, 2), None);
+    }
 }
