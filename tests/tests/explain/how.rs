@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use tumult_sim::net::{TcpListener, TcpStream, rpc};
-use tumult_sim::search::Search;
+use tumult_sim::search::{Found, Search};
 use tumult_sim::time::sleep;
 use tumult_sim::{Fault, Sim, disk};
 
@@ -151,6 +151,16 @@ fn token_of_another_signature_is_shrunk_by_its_replay() {
     let other = replay(&scope[scope.find("tm1:").expect(&scope)..].replace("\")", " "));
     assert!(part(other.report().unwrap(), "WHY")[0].starts_with("no fault needed"), "{}", other.report().unwrap());
     assert!(part(replay(other.token().unwrap()).report().unwrap(), "WHY").is_empty(), "a run is explained once");
+}
+
+#[test]
+fn only_a_panic_before_the_run_is_blamed_on_the_set_up() {
+    let is_blamed = |found: Found| part(found.report().unwrap(), "HINT").concat().contains("in its set-up");
+    assert!(is_blamed(explained("early panic", |_| panic!("no server"))));
+    assert!(!is_blamed(explained("late panic", |sim| {
+        sim.client::<(), _>("client", async { panic!("no answer") });
+        sim.run();
+    })));
 }
 
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
