@@ -31,7 +31,7 @@ fn each_source_of_variation_is_named_with_its_line() {
         ("random", "random bytes"),
         ("race", "a race between two operations"),
     ] {
-        // The points of a race depend on the addresses that the compiler has chosen.
+        // The points of a race depend on the code that the compiler has generated.
         let found = user.run(&format!("{TEST} flawed::{test} --seeds {}", if test == "race" { 200 } else { 20 }));
         explains(found.has(1, &["1 flaky"]), why, test);
         assert!(!found.text.contains("running 1 test") && !found.text.contains("\nand "), "{}", found.text);

@@ -16,9 +16,12 @@ fn run_has_the_same_trace_in_another_checkout_and_its_pin_notes_a_change() {
     let copy = format!("{folder}/{}/copy", "long-".repeat(40));
     user.run(&format!("mkdir -p {copy} && cp -r .cargo Cargo.* macros src tests {copy}")).has(0, &[]);
     let there = |line: &str| user.run(&format!("cd {copy} && export CARGO_TARGET_DIR={folder}/built && {line}"));
-    let replayed = there(found.line("REPLAY "));
-    assert_eq!(trace(replayed.has(1, &["fails with seed"])), trace(&found));
-    assert!(!replayed.text.contains("has changed"), "{}", replayed.text);
+    let race = user.run("cargo tumult test --test outcomes loses_an_update --seeds 200 --no-native");
+    for found in [&found, &race] {
+        let replayed = there(found.line("REPLAY "));
+        assert_eq!(trace(replayed.has(1, &["fails with seed"])), trace(found));
+        assert!(!replayed.text.contains("has changed"), "{}", replayed.text);
+    }
 
     there(found.pin()).has(0, &["pinned in "]);
     there(&format!("touch repaired && {test}")).has(0, &["no longer fails and stays pinned", "but this run has trace"]);

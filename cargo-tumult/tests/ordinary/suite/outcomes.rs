@@ -73,3 +73,12 @@ fn uses_real_paths() {
     eprintln!("{:#}", std::backtrace::Backtrace::force_capture());
     assert!(fs::exists("repaired").unwrap());
 }
+
+/// The paths of the previous test are in the same executable, and move the code of this one.
+#[test]
+fn loses_an_update() {
+    let counter = AtomicU64::new(0);
+    let count = || (0..4).for_each(|_| counter.store(counter.load(Ordering::SeqCst) + 1, Ordering::SeqCst));
+    thread::scope(|scope| drop([scope.spawn(count), scope.spawn(count)]));
+    assert_eq!(counter.into_inner(), 8);
+}

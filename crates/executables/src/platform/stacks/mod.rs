@@ -15,7 +15,6 @@ use std::io;
 use std::path::Path;
 use std::rc::Rc;
 
-use tumult_interpose::atomics::Operation;
 use tumult_linux::inspection::Inspector;
 use tumult_runtime::runtime::executables::ForeignStack;
 use tumult_runtime::runtime::steps::Caller;
@@ -69,8 +68,8 @@ impl Inspector for InspectedThread {
     }
 }
 
-/// Returns the address, the kind and the first byte of the atomic operations of a real executable.
-pub(crate) fn atomic_operations(path: &str) -> &'static [(usize, Operation, u8)] {
+/// Returns the atomic operations of a real executable.
+pub(crate) fn atomic_operations(path: &str) -> &'static [crate::atomics::Instruction] {
     Module::open(path).map(Module::atomic_operations).unwrap_or_default()
 }
 
