@@ -11,6 +11,7 @@ use std::path::Path;
 use std::rc::Rc;
 
 use super::binaries::{self, Binary, Start};
+use super::libraries;
 use super::listing::Listed;
 use crate::cargo;
 use crate::error::Error;
@@ -78,6 +79,7 @@ fn parse(output: &str) -> Vec<Listed> {
         let Some((before, json)) = line.split_once(MARK) else { continue };
         let Ok(mut start) = serde_json::from_str::<Start>(json) else { continue };
         let Some(package) = start.keep_variables_of_cargo() else { continue };
+        libraries::shorten_path(&mut start);
         let name = before.strip_prefix("test ").and_then(|rest| rest.strip_suffix(" ... ")).map(str::to_owned);
         let earlier =
             tests.iter().filter(|it| it.binary.package == package && it.name_in_harness().starts_with(MERGED)).count();

@@ -1,8 +1,11 @@
 //! Shortens the path of libraries that cargo gives a test.
 //!
-//! The dynamic linker makes up to 40 system calls for each folder of this path, more than a short test makes in all.
+//! The dynamic linker makes up to 40 system calls for each folder of this path, more than a short test makes in all. The
+//! folders also differ between installations of Rust, and with them the run would.
 
 use std::env::{join_paths, split_paths};
+use std::fs::File;
+use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -15,17 +18,28 @@ pub(super) const PATH: &str = "LD_LIBRARY_PATH";
 pub(super) fn shorten_path(start: &mut Start) {
     let Some(index) = start.variables.iter().position(|(name, _)| name == PATH) else { return };
     let path = &start.variables[index].1;
-    // With this variable, the linker prints the libraries and does not start the program. A static program does start.
-    let mut command = Command::new(&start.program);
-    command.arg("--list").env(PATH, path).env("LD_TRACE_LOADED_OBJECTS", "1").current_dir(&start.directory);
-    let Ok(output) = command.stdin(Stdio::null()).output() else { return };
-    let linked = String::from_utf8_lossy(&output.stdout);
+    let Ok(linked) = linked_libraries(start, path) else { return };
     let is_needed = |folder: &PathBuf| linked.contains(&*folder.to_string_lossy()) || has_other_libraries(folder);
     match join_paths(split_paths(path).filter(is_needed)).ok().and_then(|path| path.into_string().ok()) {
         Some(path) if path.is_empty() => drop(start.variables.remove(index)),
         Some(path) => start.variables[index].1 = path,
         None => {}
     }
+}
+
+/// Returns the list of the libraries that glibc's linker finds for the binary in this `path`.
+fn linked_libraries(start: &Start, path: &str) -> io::Result<String> {
+    const LINKER: &[u8] = b"/ld-linux";
+    // The path of the linker follows the headers of the file.
+    let mut head = vec![];
+    File::open(&start.program)?.take(4096).read_to_end(&mut head)?;
+    if !head.windows(LINKER.len()).any(|bytes| bytes == LINKER) {
+        return Ok(String::new());
+    }
+    // With this variable, the linker prints the libraries and does not start the program.
+    let mut command = Command::new(&start.program);
+    command.env(PATH, path).env("LD_TRACE_LOADED_OBJECTS", "1").current_dir(&start.directory);
+    Ok(String::from_utf8_lossy(&command.stdin(Stdio::null()).output()?.stdout).into_owned())
 }
 
 /// Returns whether a folder has a library that a test could load while it runs.

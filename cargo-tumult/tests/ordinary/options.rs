@@ -32,6 +32,8 @@ fn doctests_run_in_each_edition() {
             .has(1, &["fails with seed"]);
     }
     let test = "cargo tumult test --doc --seeds 1";
+    let searches_no_build = r#"assert!(!std::env::var("LD_LIBRARY_PATH").unwrap_or_default().contains("/doctests/"));"#;
+    run_in(&user, "", &doctest("", searches_no_build), test).has(0, &[": 1 passed"]);
     let hidden = doctest("", "std::process::exit(0);") + &doctest("", "panic!();");
     run_in(&user, "edition = '2024'", &hidden, test).has(1, &["1 always failing"]);
     run_in(&user, "", &doctest("should_panic", "let _ = 1;"), test).has(1, &["1 always failing"]);
