@@ -256,7 +256,7 @@ impl Token {
         let length = input.varint().ok_or_else(|| damaged("it is cut off at its beginning"))?;
         let have = input.0.len().saturating_sub(4);
         if (have as u64) < length {
-            let missing = (length - have as u64) * 4 / 3;
+            let missing = (length - have as u64).saturating_mul(4) / 3;
             return Err(damaged(&format!("it is cut off: about {missing} characters are missing")));
         }
         let Some((sealed, sum)) = all.split_last_chunk::<4>() else {

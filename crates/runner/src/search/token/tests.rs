@@ -113,6 +113,8 @@ fn truncated_token_is_reported_as_cut_off() {
     let half = message(&text[..36]);
     assert!(half.contains("it is cut off: about 30 characters are missing"), "{half}");
     assert!(message("tm1:").contains("cut off at its beginning"));
+    // Its length field has the largest value.
+    assert!(message("tm1:__________9_").contains("characters are missing"));
     // Their length field is 0, and they are too short for a checksum.
     for short in ["tm1:AA", "tm1:AAE", "tm1:AAEC", "tm1:AAAAAA"] {
         message(short);
