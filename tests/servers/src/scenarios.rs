@@ -71,8 +71,11 @@ pub fn etcd(sim: &mut Sim, etcd: Etcd) {
 pub fn failover(sim: &mut Sim, replication: Replication) {
     let db = database().standby(replication).declare(sim);
     let clients = Workload::set().clients(1).duration(30 * SECOND).pause(SECOND / 5).declare(sim, &db);
-    let profile = Profile::default().only([FaultKind::PowerLoss]).every(3 * SECOND).lasting(SECOND / 10, 3 * SECOND);
-    sim.draw_faults(clients.spared_in(profile).spare("operator"), 27 * SECOND);
+    let profile = Profile::default().only([FaultKind::PowerLoss]).every(6 * SECOND).lasting(SECOND / 10, 3 * SECOND);
+    let profile = clients.spared_in(profile).spare("operator");
+    // A primary without power would skip its last loss, and later return beside the promoted standby.
+    sim.draw_faults(profile.clone().spare("db-standby"), 13 * SECOND);
+    sim.draw_faults(profile.spare("db"), 27 * SECOND);
     sim.fault(Fault::power_loss(db.process()).at(15 * SECOND));
     let promote = move || {
         sleep(16 * SECOND);
