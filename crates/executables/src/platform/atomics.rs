@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use tumult_base::{Variation, stable_hash};
+use tumult_base::Variation;
 use tumult_interpose::atomics::Operation;
 use tumult_linux::remote::Remote as _;
 use tumult_linux::steps;
@@ -41,27 +41,13 @@ pub(crate) struct Breakpoints {
 
 #[derive(Clone, Copy, Debug)]
 struct Breakpoint {
-    instruction: Instruction,
+    /// Its rank by address, which selects its random decisions. The address itself moves with the paths in the executable.
+    number: usize,
+    operation: Operation,
+    /// The byte that it replaces.
+    byte: u8,
     visits: u32,
     steps: u32,
-}
-
-/// An atomic operation in the file of an executable.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Instruction {
-    pub(crate) address: usize,
-    /// Selects its random decisions. The address cannot, because it moves with the lengths of the paths in the executable.
-    pub(crate) name: usize,
-    pub(crate) operation: Operation,
-    /// The first byte, which a breakpoint replaces.
-    pub(crate) byte: u8,
-}
-
-impl Instruction {
-    /// Returns the name of the instruction at the offset `at` of a function with `len` bytes.
-    pub(crate) fn name_in_function(len: usize, at: usize) -> usize {
-        stable_hash([len, at].map(usize::to_le_bytes).as_flattened()) as usize
-    }
 }
 
 impl Breakpoints {
@@ -92,8 +78,11 @@ impl Thread {
             return Ok(());
         }
         if state.all.is_none() {
-            let found = atomic_operations(&self.process.executable()).iter();
-            let new = found.map(|it| (state.base + it.address, Breakpoint { instruction: *it, visits: 0, steps: 0 }));
+            let mut found = atomic_operations(&self.process.executable()).to_vec();
+            found.sort_unstable_by_key(|(at, ..)| *at);
+            let new = found.into_iter().enumerate().map(|(number, (at, operation, byte))| {
+                (state.base + at, Breakpoint { number, operation, byte, visits: 0, steps: 0 })
+            });
             let all: BTreeMap<_, _> = new.collect();
             (state.removed, state.all) = (all.keys().copied().collect(), Some(all));
         }
@@ -115,7 +104,7 @@ impl Thread {
         let (is_visit, is_step) =
             (can_switch && point.visits < VISITS_MAX, steps::are_wanted() && point.steps < STEPS_MAX);
         (point.visits, point.steps) = (point.visits + u32::from(is_visit), point.steps + u32::from(is_step));
-        let Breakpoint { instruction: Instruction { name, operation, byte, .. }, visits, .. } = *point;
+        let Breakpoint { number, operation, byte, visits, .. } = *point;
         if !is_visit && !is_step {
             state.removed.extend((visits < VISITS_MAX).then_some(place));
             return image.tracee.write_code(place, byte);
@@ -131,7 +120,7 @@ impl Thread {
         if is_visit {
             // The depth of the stack distinguishes the callers of a function that many share.
             let depth = self.first_stack.get().wrapping_sub(rsp) as usize;
-            self.proxy.before_atomic(name ^ depth << 14, address, operation);
+            self.proxy.before_atomic(number ^ depth << 14, address, operation);
             if self.proxy.is_dismissed() {
                 return Ok(());
             }

@@ -15,6 +15,7 @@ use std::io;
 use std::path::Path;
 use std::rc::Rc;
 
+use tumult_interpose::atomics::Operation;
 use tumult_linux::inspection::Inspector;
 use tumult_runtime::runtime::executables::ForeignStack;
 use tumult_runtime::runtime::steps::Caller;
@@ -68,8 +69,8 @@ impl Inspector for InspectedThread {
     }
 }
 
-/// Returns the atomic operations of a real executable.
-pub(crate) fn atomic_operations(path: &str) -> &'static [crate::atomics::Instruction] {
+/// Returns the address, the kind and the first byte of the atomic operations of a real executable.
+pub(crate) fn atomic_operations(path: &str) -> &'static [(usize, Operation, u8)] {
     Module::open(path).map(Module::atomic_operations).unwrap_or_default()
 }
 

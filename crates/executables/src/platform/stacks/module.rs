@@ -7,13 +7,12 @@ use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use addr2line::gimli::{self, Dwarf, EndianSlice};
 use object::LittleEndian as LE;
 use object::elf::{self, Sym64};
-use tumult_interpose::atomics::operations_of;
+use tumult_interpose::atomics::{Operation, operations_of};
 use tumult_interpose::elf::{ElfFile, Symbols};
 use tumult_runtime::runtime::{Origin, StackFrame, normal_form};
 
 use super::go;
 use super::unwind::Rule;
-use crate::atomics::Instruction;
 use crate::real_files::{self, Stamp};
 use crate::scans;
 
@@ -35,7 +34,7 @@ pub(super) struct Module {
     file: Option<ElfFile<&'static [u8]>>,
     /// The start, the end and the index in the symbol table of each function, sorted.
     functions: OnceLock<Vec<(u64, u64, usize)>>,
-    atomics: OnceLock<Vec<Instruction>>,
+    atomics: OnceLock<Vec<(usize, Operation, u8)>>,
     go: OnceLock<Option<go::Table>>,
     dwarf: OnceLock<Option<Mutex<addr2line::Context<Slice>>>>,
     frames: Mutex<BTreeMap<u64, Vec<StackFrame>>>,
@@ -92,18 +91,14 @@ impl Module {
         table.all().iter().find(|it| table.name(it) == Some(name.as_bytes())).map(|it| it.st_value.get(LE))
     }
 
-    /// Returns the atomic operations in the functions that have a symbol.
-    pub(super) fn atomic_operations(&self) -> &[Instruction] {
+    /// Returns the address, the kind and the first byte of each atomic operation in a function with a symbol.
+    pub(super) fn atomic_operations(&self) -> &[(usize, Operation, u8)] {
         let table = self.symbols();
         let of_function = |symbol: &Sym64<LE>| {
             let (start, name) = (symbol.st_value.get(LE), str::from_utf8(table.name(symbol)?).ok()?);
-            let (code, len) = (self.bytes_at(start)?, symbol.st_size.get(LE) as usize);
-            Some(operations_of(name, code, len).into_iter().map(move |(at, operation)| Instruction {
-                address: start as usize + at,
-                name: Instruction::name_in_function(len, at),
-                operation,
-                byte: code[at],
-            }))
+            let code = self.bytes_at(start)?;
+            let found = operations_of(name, code, symbol.st_size.get(LE) as usize).into_iter();
+            Some(found.map(move |(at, operation)| (start as usize + at, operation, code[at])))
         };
         let has_any = |symbol: &Sym64<LE>| {
             symbol.st_type() == elf::STT_FUNC
