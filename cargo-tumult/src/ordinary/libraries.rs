@@ -1,7 +1,7 @@
 //! Shortens the path of libraries that cargo gives a test.
 //!
 //! The dynamic linker makes up to 40 system calls for each folder of this path, more than a short test makes in all. The
-//! folders also differ between installations of Rust, and with them the run would.
+//! folders also differ between installations of Rust, so these calls would keep a token from replaying elsewhere.
 
 use std::env::{join_paths, split_paths};
 use std::fs::File;
@@ -30,7 +30,7 @@ pub(super) fn shorten_path(start: &mut Start) {
 /// Returns the list of the libraries that glibc's linker finds for the binary in this `path`.
 fn linked_libraries(start: &Start, path: &str) -> io::Result<String> {
     const LINKER: &[u8] = b"/ld-linux";
-    // The path of the linker follows the headers of the file.
+    // A binary without this linker would run its tests. The path of the linker follows the headers of the file.
     let mut head = vec![];
     File::open(&start.program)?.take(4096).read_to_end(&mut head)?;
     if !head.windows(LINKER.len()).any(|bytes| bytes == LINKER) {
