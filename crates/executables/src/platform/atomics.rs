@@ -78,9 +78,8 @@ impl Thread {
             return Ok(());
         }
         if state.all.is_none() {
-            let mut found = atomic_operations(&self.process.executable()).to_vec();
-            found.sort_unstable_by_key(|(at, ..)| *at);
-            let new = found.into_iter().enumerate().map(|(number, (at, operation, byte))| {
+            let found = atomic_operations(&self.process.executable());
+            let new = found.iter().enumerate().map(|(number, &(at, operation, byte))| {
                 (state.base + at, Breakpoint { number, operation, byte, visits: 0, steps: 0 })
             });
             let all: BTreeMap<_, _> = new.collect();

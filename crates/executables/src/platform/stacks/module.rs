@@ -91,7 +91,8 @@ impl Module {
         table.all().iter().find(|it| table.name(it) == Some(name.as_bytes())).map(|it| it.st_value.get(LE))
     }
 
-    /// Returns the address, the kind and the first byte of each atomic operation in a function with a symbol.
+    /// Returns the address, the kind and the first byte of each atomic operation in a function with a symbol, sorted by
+    /// address.
     pub(super) fn atomic_operations(&self) -> &[(usize, Operation, u8)] {
         let table = self.symbols();
         let of_function = |symbol: &Sym64<LE>| {
@@ -109,7 +110,10 @@ impl Module {
             let symbols = table.all();
             let search = || (0..symbols.len()).filter(|n| has_any(&symbols[*n])).collect();
             let functions = scans::shared("atomics", self.version, search);
-            functions.into_iter().filter_map(|n| of_function(symbols.get(n)?)).flatten().collect()
+            let mut all: Vec<_> =
+                functions.into_iter().filter_map(|n| of_function(symbols.get(n)?)).flatten().collect();
+            all.sort_unstable_by_key(|(at, ..)| *at);
+            all
         })
     }
 
