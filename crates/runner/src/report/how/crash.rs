@@ -7,7 +7,7 @@ use tumult_base::shortened;
 use tumult_kernel::disk::{Action, CREATES};
 use tumult_kernel::trace::{Kind, Record, RecordingInternals as _};
 
-/// Maximum number of lost operations that are shown, and of characters in the description of an event.
+/// Maximum number of lost operations that are shown, and of characters in the description of a message or a printed line.
 const LOST_MAX: usize = 3;
 const TEXT_MAX: usize = 200;
 /// The changes of processes with which an incarnation begins, and with which it ends with an error.
@@ -155,10 +155,12 @@ impl RunView<'_> {
         let (_, what) = self.describe(event, &r);
         let what = match r.kind {
             Kind::Process => format!("the program exits with {}", (r.b >> 32) as i32),
-            Kind::Send => format!("sends {what}"),
-            _ => what.trim_start_matches("disk ").to_owned(),
+            // Only paths make this text long, and their ends say the most.
+            Kind::Disk => what.trim_start_matches("disk ").to_owned(),
+            Kind::Send => shortened(&format!("sends {what}"), TEXT_MAX),
+            _ => shortened(&what, TEXT_MAX),
         };
-        let row = labelled(label, &shortened(&what, TEXT_MAX));
+        let row = labelled(label, &what);
         let code: Vec<&str> =
             [self.recording.functions(event), self.recording.site(event)].into_iter().flatten().collect();
         if code.is_empty() || r.kind != Kind::Disk {
