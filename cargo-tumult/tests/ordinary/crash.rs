@@ -33,6 +33,14 @@ fn rename_without_a_sync_is_named_replayed_and_pinned() {
     search(&user, "", IS_WHOLE, "echo new >next; sync next; mv next file").has(0, &["passed: no counterexample in"]);
 }
 
+/// `mv` first tries a rename that must not replace the file.
+#[test]
+fn cause_names_the_files_of_a_deep_folder_and_omits_a_refused_rename() {
+    let found = search(&User::new(&"deep/".repeat(40)), "", IS_WHOLE, "echo new >next; mv next file");
+    found.has(1, &["lost write next 4 bytes", "then rename next -> file"]);
+    assert_eq!(found.text.matches("then rename").count(), 1, "{}", found.text);
+}
+
 #[test]
 fn each_cause_is_listed_once() {
     let script = "for n in 1 2; do echo new >log$n.tmp; mv log$n.tmp log$n; done; echo new >file";

@@ -219,6 +219,14 @@ impl Disk {
         self.at(from, Last::Entry, "rename", |d, from| d.rename(from, &to, now))
     }
 
+    /// Like [`rename`](Self::rename), but `to` must not exist.
+    pub fn rename_to_new(&mut self, from: &str, to: &str, now: Time) -> Result<(), DiskError> {
+        if self.metadata_as(from, Last::Entry).is_ok() && self.metadata_as(to, Last::Entry).is_ok() {
+            return Err(DiskError::new(Cause::Exists, "rename", from));
+        }
+        self.rename(from, to, now)
+    }
+
     /// Creates a hard link `name` to a file. The name must not exist.
     pub fn hard_link(&mut self, file: &str, name: &str, now: Time) -> Result<(), DiskError> {
         let name = self.resolve(name, Last::Entry)?;

@@ -84,15 +84,11 @@ pub(crate) fn renameat2(
     ordinary::import_names(me, to);
     let traced = [from, to].join("\0");
     let moved = gate::perform_dated(me.process.id, At::Entry(to), Action::Rename, traced.as_bytes(), |d, now| {
-        // The check that `to` does not exist and the move are one step.
-        if flags != 0 && d.metadata_as(from, Last::Entry).is_ok() && d.metadata_as(to, Last::Entry).is_ok() {
-            return Ok(Err(Errno(libc::EEXIST)));
-        }
-        d.rename(from, to, now).map(Ok)
+        if flags == 0 { d.rename(from, to, now) } else { d.rename_to_new(from, to, now) }
     });
     let watches = &me.machine().files.watches;
     let (file, replaced) = (watches.find(from), watches.find(to));
-    block_on("the disk", moved)??;
+    block_on("the disk", moved)?;
     watches.report_move(file.as_ref(), to, replaced.as_ref());
     Ok(())
 }
