@@ -35,10 +35,12 @@ fn rename_without_a_sync_is_named_replayed_and_pinned() {
 
 /// `mv` first tries a rename that must not replace the file.
 #[test]
-fn cause_names_the_files_of_a_deep_folder_and_omits_a_refused_rename() {
-    let found = search(&User::new(&"deep/".repeat(40)), "", IS_WHOLE, "echo new >next; mv next file");
+fn reports_name_the_files_of_a_deep_folder_and_omit_a_refused_rename() {
+    let user = User::new(&"deep/".repeat(40));
+    let found = search(&user, "", IS_WHOLE, "echo new >next; mv next file");
     found.has(1, &["lost write next 4 bytes", "then rename next -> file"]);
     assert_eq!(found.text.matches("then rename").count(), 1, "{}", found.text);
+    run(&user, found.line("REPLAY ")).has(1, &["/work/next 4 bytes \"new\\n\" not synced before the power loss"]);
 }
 
 #[test]

@@ -2,8 +2,8 @@
 //! have relied on them, and the missing sync.
 
 use super::super::packet::Packet;
+use super::line::cut;
 use super::{FINISHED, POWER_LOST, RunView};
-use tumult_base::shortened;
 use tumult_kernel::disk::{Action, CREATES};
 use tumult_kernel::trace::{Kind, Record, RecordingInternals as _};
 
@@ -155,12 +155,11 @@ impl RunView<'_> {
         let (_, what) = self.describe(event, &r);
         let what = match r.kind {
             Kind::Process => format!("the program exits with {}", (r.b >> 32) as i32),
-            // Only paths make this text long, and their ends say the most.
             Kind::Disk => what.trim_start_matches("disk ").to_owned(),
-            Kind::Send => shortened(&format!("sends {what}"), TEXT_MAX),
-            _ => shortened(&what, TEXT_MAX),
+            Kind::Send => format!("sends {what}"),
+            _ => what,
         };
-        let row = labelled(label, &what);
+        let row = labelled(label, &cut(r.kind, &what, TEXT_MAX));
         let code: Vec<&str> =
             [self.recording.functions(event), self.recording.site(event)].into_iter().flatten().collect();
         if code.is_empty() || r.kind != Kind::Disk {

@@ -6,14 +6,14 @@ use super::super::words::payload;
 use super::{POWER_LOST, SYNC, WRITE};
 use tumult_base::{Time, shortened};
 use tumult_kernel::net::DropReasonInternals as _;
-use tumult_kernel::trace::{Kind, RecordInternals as _, RecordingInternals as _};
+use tumult_kernel::trace::{Kind, Record, RecordInternals as _, RecordingInternals as _};
 use tumult_runtime::net::DropReason;
 use tumult_scenario::invariant::site_of_hash;
 
 /// Longer texts do not widen their column.
 const COLUMN_MAX: usize = 60;
 /// Longer texts are cut.
-const TEXT_MAX: usize = 160;
+pub(super) const TEXT_MAX: usize = 160;
 /// The note on a segment that the network has split.
 const IN_PIECES: &str = " in two pieces";
 
@@ -66,7 +66,7 @@ pub(super) fn render(lines: &[Line]) -> Vec<String> {
     let text = |line: &Line| {
         let more = if line.more > 0 { format!("   … {} more", line.more) } else { String::new() };
         // A long text extends into the next column.
-        let both = format!("{:<what$}  {}", shortened(&line.what, TEXT_MAX), line.outcome);
+        let both = format!("{:<what$}  {}", line.what, line.outcome);
         let (at, both, width) = (line.at.to_string(), both.trim_end(), what + 2 + outcome);
         let text = format!("{at:>time$}  {both:<width$}  {}", line.site);
         format!("{}{more}", text.trim_end())
@@ -74,10 +74,20 @@ pub(super) fn render(lines: &[Line]) -> Vec<String> {
     lines.iter().map(text).collect()
 }
 
+/// Cuts the description of an event. Only paths make that of a disk operation long, and their ends say the most.
+pub(super) fn cut(kind: Kind, text: &str, chars_max: usize) -> String {
+    if kind == Kind::Disk { text.to_owned() } else { shortened(text, chars_max) }
+}
+
 impl RunView<'_> {
     /// Describes an event.
     pub(super) fn event_line(&self, event: usize) -> Line {
         let r = self.recording.get(event).expect("the index is within the recording");
+        let line = self.whole_line(event, &r);
+        Line { what: cut(r.kind, &line.what, TEXT_MAX), ..line }
+    }
+
+    fn whole_line(&self, event: usize, r: &Record<'_>) -> Line {
         let by = self.fault_of(event).map(|fault| self.fault_name(fault));
         let by_fault = by.as_ref().map_or_else(String::new, |fault| format!("by {fault}"));
         // A mark knows its own line, which the debug information of optimised code can lack.
@@ -102,7 +112,7 @@ impl RunView<'_> {
             }
             // The explanation of this event is its path, which the description contains.
             Kind::Disk => {
-                let (who, what) = self.describe(event, &r);
+                let (who, what) = self.describe(event, r);
                 if let Some((_, damage)) = self.recording.corruptions().find(|(corrupted, _)| *corrupted == event) {
                     // The first bytes of the data say less than the damage, and would push it out of sight.
                     let what = what.split_once(" bytes ").map_or(what.clone(), |(start, _)| format!("{start} bytes"));
@@ -117,7 +127,7 @@ impl RunView<'_> {
                 Line { what: format!("{who} {what}"), outcome, ..line }
             }
             _ => {
-                let (who, what) = self.describe(event, &r);
+                let (who, what) = self.describe(event, r);
                 let outcome = match self.recording.explanation(event) {
                     Some(more) if line.outcome.is_empty() => more.to_owned(),
                     Some(more) => format!("{}: {more}", line.outcome),

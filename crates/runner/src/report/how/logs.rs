@@ -3,9 +3,10 @@
 use std::ops::RangeInclusive;
 
 use super::RunView;
-use super::line::Line;
+use super::line::{Line, TEXT_MAX};
 use super::slice::Slice;
 use crate::report::event::log_text;
+use tumult_base::shortened;
 use tumult_kernel::trace::{Kind, Log, LogInternals as _};
 use tumult_runtime::runtime::within_packages;
 
@@ -56,7 +57,7 @@ impl RunView<'_> {
     fn log_line(&self, log: &Log<'_>, text: &str, outcome: &str) -> Line {
         let who = log.process.map_or("", |process| self.name(process));
         let site = within_packages(log.site).unwrap_or(log.site).to_owned();
-        let (what, outcome) = (format!("{who} {text}"), outcome.to_owned());
+        let (what, outcome) = (shortened(&format!("{who} {text}"), TEXT_MAX), outcome.to_owned());
         Line { at: log.at, event: log.after.saturating_sub(1), what, outcome, site, more: 0 }
     }
 }
