@@ -175,15 +175,16 @@ pub(super) fn throttle_clock_reads(me: &Thread) {
     }
 }
 
-/// Ends a turn on an ordinary machine. If reads have advanced its clock, virtual time must catch up, or they would make the
-/// sleeps of other threads longer. Returns the time before which the reader must not continue.
+/// Ends a turn. If reads have advanced a ticking clock, virtual time must catch up, or they would make the sleeps of other
+/// threads longer. Returns the time before which the reader must not continue.
 #[inline]
 pub(super) fn end_of_reads(me: &Thread) -> Option<Time> {
     let stop_clock = |w: &mut World| {
         let now = w.now();
-        w.processes.get_mut(me.process.id).clock.await_virtual_time(now)
+        let clock = &mut w.processes.get_mut(me.process.id).clock;
+        (clock.tick_us > 0).then(|| clock.await_virtual_time(now))?
     };
-    (me.machine().ordinary.is_some() && can_be_delayed(me)).then(|| runtime::with(stop_clock))?
+    can_be_delayed(me).then(|| runtime::with(stop_clock))?
 }
 
 /// Waits until the result of [`end_of_reads`].

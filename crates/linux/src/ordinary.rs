@@ -61,7 +61,7 @@ pub fn make_ordinary(
     }
     let directory = directory.map(spellings).transpose()?.map(|[_, without_links]| without_links);
     let mut world = run.world.borrow_mut();
-    world.processes.get_mut(process).clock.ticks = true;
+    world.processes.get_mut(process).clock.tick_us = 1;
     // This also creates the standard directories if there is no folder.
     copy_to_disk(&mut world, process, "/", None)?;
     for path in &paths {

@@ -29,6 +29,8 @@ pub(crate) struct Elf {
     pub(crate) library_path: String,
     /// The names of the libraries that it needs.
     pub(crate) needed: Vec<String>,
+    /// Its own name, if it is a library.
+    pub(crate) name: Option<String>,
 }
 
 impl Elf {
@@ -61,6 +63,7 @@ impl Elf {
             linker: linker.map(|path| OsStr::from_bytes(&path).into()),
             library_path: [texts(elf::DT_RUNPATH)?, texts(elf::DT_RPATH)?].concat().join(":"),
             needed: texts(elf::DT_NEEDED)?,
+            name: texts(elf::DT_SONAME)?.pop(),
             segments,
             file,
         })

@@ -21,6 +21,11 @@ use crate::image::{Image, Launch};
 use crate::space::{self, STACK_END};
 use crate::{entropy, libraries};
 
+/// The runtime of .NET calibrates itself with ever more work between two reads of the clock, until they differ by more than a
+/// microsecond. Computations take no virtual time, so the reads themselves must take that long.
+const DOTNET: &str = "libcoreclr.so";
+const DOTNET_TICK_US: u32 = 2;
+
 /// The function that gets the exit status of a machine's first process.
 pub(crate) type Finished = Rc<dyn Fn(ExitStatus)>;
 
@@ -53,6 +58,9 @@ impl Process {
             path.to_str().filter(|path| !path.starts_with("/memfd:")).inspect(|path| inspection::note_file(path));
         let Ok(elf) = File::open(link).and_then(Elf::read) else { return Ok(()) };
         remote::mount(&libraries::needed_by(real.map(Path::new), &elf, &image.launch.borrow().environment));
+        if elf.name.as_deref() == Some(DOTNET) {
+            remote::let_clock_tick(DOTNET_TICK_US);
+        }
         if image.has_fixed_cpuid.get() { Ok(()) } else { entropy::trap(&image.tracee, &elf, pages, offset) }
     }
 

@@ -55,8 +55,8 @@ pub struct Clock {
     total_reads: u64,
     wall_reads: u64,
     bent_timers: Cell<u64>,
-    /// Whether each read advances the clock, and not only those of a busy wait.
-    pub ticks: bool,
+    /// The time by which each read advances the clock. With zero, only those of a busy wait do.
+    pub tick_us: u32,
     /// The trace event of the last clock fault.
     pub changed: u32,
 }
@@ -76,7 +76,7 @@ impl Clock {
             total_reads: 0,
             wall_reads: 0,
             bent_timers: Cell::new(0),
-            ticks: false,
+            tick_us: 0,
             changed: NO_EVENT,
         }
     }
@@ -98,8 +98,8 @@ impl Clock {
     pub fn read_monotonic(&mut self, now: Time) -> u64 {
         self.reads += 1;
         self.total_reads += 1;
-        if self.reads >= SPIN_READS || self.ticks {
-            self.gain(SPIN_STEP_NS);
+        if self.reads >= SPIN_READS || self.tick_us > 0 {
+            self.gain(self.tick_ns().max(SPIN_STEP_NS));
         }
         self.mono_at(now)
     }
@@ -133,7 +133,7 @@ impl Clock {
     /// Returns the time by which each of the [steady reads](Self::steady_reads) advances the clock.
     #[inline]
     pub const fn tick_ns(&self) -> u64 {
-        if self.ticks { SPIN_STEP_NS } else { 0 }
+        self.tick_us as u64 * 1_000
     }
 
     /// Returns how many further reads are no busy wait. They return the same value if no time passes, unless the clock
@@ -223,7 +223,7 @@ impl Clock {
 
     /// Applies a configuration, before the run begins.
     pub fn configure(&mut self, now: Time, epoch_ns: i64, config: ClockConfig) {
-        *self = Self { ticks: self.ticks, ..Self::new(now, epoch_ns) };
+        *self = Self { tick_us: self.tick_us, ..Self::new(now, epoch_ns) };
         self.step(config.offset_ns);
         self.set_drift(now, config.drift_ppm * 1_000);
     }

@@ -85,7 +85,7 @@ static HOSTING: Hosting = Hosting {
             // A thread that has read the clock so often may have to wait first.
             let is_steady = clock.steady_reads() > 0;
             let reading = is_steady.then(|| since_boot(clock.read_monotonic(now)))?;
-            Some((reading, if clock.ticks { 0 } else { clock.steady_reads() }))
+            Some((reading, if clock.tick_us > 0 { 0 } else { clock.steady_reads() }))
         })
     },
     sleep_until: |wall_ns| {

@@ -28,7 +28,7 @@ pub use self::core::{core, move_to_core};
 pub use crate::files::names::to_text;
 pub use crate::memory::Pages;
 pub use crate::signals::SignalInfo;
-pub use programs::{ProgramFile, mount};
+pub use programs::{ProgramFile, let_clock_tick, mount};
 pub use proxy::{Body, Caught, Proxy, SteadyClocks};
 pub use spawn::{Blank, Inputs, StartBlank, allow_children};
 

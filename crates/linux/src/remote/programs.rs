@@ -26,6 +26,11 @@ pub fn mount(paths: &[PathBuf]) {
     tumult_interpose::outside(|| Proxy(me).mount(paths));
 }
 
+/// From now on, each read advances the clock of the calling thread's machine by `tick_us`.
+pub fn let_clock_tick(tick_us: u32) {
+    tumult_runtime::runtime::with(|w| w.clock().tick_us = tick_us);
+}
+
 /// An executable or a script that is about to run.
 #[derive(Debug)]
 pub struct ProgramFile {

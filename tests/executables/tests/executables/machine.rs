@@ -79,6 +79,30 @@ fn libraries_are_found_through_those_of_other_libraries() {
 }
 
 #[test]
+fn reads_of_the_clock_take_time_for_the_runtime_of_dotnet() {
+    let code = r#"
+        #include <stdio.h>
+        #include <time.h>
+        static long now(void) {
+            struct timespec time;
+            clock_gettime(CLOCK_MONOTONIC, &time);
+            return time.tv_sec * 1000000000 + time.tv_nsec;
+        }
+        int main(void) {
+            long begun = now();
+            printf("%ld\n", now() - begun);
+        }"#;
+    let folder = folder("dotnet");
+    let program = build(folder.join("main"), code, &[]);
+    let duration_with = |name: &str| {
+        let library = build(folder.join(name), "", &["-shared", &format!("-Wl,-soname,{name}")]);
+        printed(1, command(&program).env("LD_PRELOAD", library.display().to_string()))
+    };
+    assert_eq!(duration_with("libcoreclr.so"), ["2000"]);
+    assert_eq!(duration_with("libother.so"), ["0"]);
+}
+
+#[test]
 fn address_sanitizer_finds_an_overflow_and_nothing_else() {
     let code = "#include <stdlib.h>\nint main(int count, char **words) { return ((char *)calloc(2, 1))[count]; }";
     let program = build(folder("sanitizer").join("main"), code, &["-fsanitize=address"]);
