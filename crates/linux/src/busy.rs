@@ -181,10 +181,9 @@ pub(super) fn throttle_clock_reads(me: &Thread) {
 pub(super) fn end_of_reads(me: &Thread) -> Option<Time> {
     let stop_clock = |w: &mut World| {
         let now = w.now();
-        let clock = &mut w.processes.get_mut(me.process.id).clock;
-        (clock.tick_us > 0).then(|| clock.await_virtual_time(now))?
+        w.processes.get_mut(me.process.id).clock.await_virtual_time(now)
     };
-    can_be_delayed(me).then(|| runtime::with(stop_clock))?
+    (me.machine().clock_ticks.get() && can_be_delayed(me)).then(|| runtime::with(stop_clock))?
 }
 
 /// Waits until the result of [`end_of_reads`].

@@ -81,25 +81,37 @@ fn libraries_are_found_through_those_of_other_libraries() {
 #[test]
 fn reads_of_the_clock_take_time_for_the_runtime_of_dotnet() {
     let code = r#"
+        #include <pthread.h>
         #include <stdio.h>
         #include <time.h>
+        #include <unistd.h>
         static long now(void) {
             struct timespec time;
             clock_gettime(CLOCK_MONOTONIC, &time);
             return time.tv_sec * 1000000000 + time.tv_nsec;
         }
+        static void *read_often(void *unused) {
+            usleep(100);
+            for (int n = 0; n < 2000; n++) now();
+            return unused;
+        }
         int main(void) {
             long begun = now();
-            printf("%ld\n", now() - begun);
+            printf("a read: %ld ns\n", now() - begun);
+            pthread_t reader;
+            pthread_create(&reader, NULL, read_often, NULL);
+            begun = now();
+            usleep(10000);
+            printf("a sleep: %ld ms\n", (now() - begun) / 1000000);
         }"#;
     let folder = folder("dotnet");
-    let program = build(folder.join("main"), code, &[]);
-    let duration_with = |name: &str| {
+    let program = build(folder.join("main"), code, &["-pthread"]);
+    let durations_with = |name: &str| {
         let library = build(folder.join(name), "", &["-shared", &format!("-Wl,-soname,{name}")]);
         printed(1, command(&program).env("LD_PRELOAD", library.display().to_string()))
     };
-    assert_eq!(duration_with("libcoreclr.so"), ["2000"]);
-    assert_eq!(duration_with("libother.so"), ["0"]);
+    assert_eq!(durations_with("libcoreclr.so"), ["a read: 2000 ns", "a sleep: 10 ms"]);
+    assert_eq!(durations_with("libother.so")[0], "a read: 0 ns");
 }
 
 #[test]
