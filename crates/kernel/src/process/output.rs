@@ -2,6 +2,8 @@
 
 use std::collections::VecDeque;
 
+use tumult_base::is_outer_frame;
+
 /// Number of lines that are kept for a report.
 const LINES_MAX: usize = 12;
 /// A transcript keeps at least this many of the last bytes.
@@ -27,6 +29,9 @@ impl OutputWatch {
         }
         let line = String::from_utf8_lossy(line);
         self.missing.retain(|text| !line.contains(text));
+        if is_outer_frame(&line, self.last_lines.iter().map(String::as_str)) {
+            return;
+        }
         // A readiness command prints the same lines at each attempt, which would displace those of the server.
         self.last_lines.retain(|earlier| *earlier != line);
         if self.last_lines.len() == LINES_MAX {

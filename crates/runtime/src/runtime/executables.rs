@@ -16,7 +16,7 @@ use super::output::{self, Line, cut};
 use super::snapshots::Snapshot;
 use super::steps::{Caller, Step, Steps};
 use super::{CodeLine, Locator};
-use tumult_base::{ProcessId, Time, Variation, VecMap};
+use tumult_base::{ProcessId, Time, Variation, VecMap, is_outer_frame};
 use tumult_kernel::task::TaskId;
 
 /// Stands for the real processor among the files of a run.
@@ -234,6 +234,9 @@ impl Executables {
             *left -= 1;
             return entry.output.push(line);
         }
+        if is_outer_frame(&line.1, output.iter().map(|(_, text)| text.as_str())) {
+            return;
+        }
         if output.len() == KEPT_LINES {
             output.pop_front();
         }
@@ -384,6 +387,15 @@ mod tests {
         all.add_file(DB, "/db");
         lines.for_each(|line| all.add_line(DB, Time::ZERO, line.as_bytes()));
         all
+    }
+
+    #[test]
+    fn deep_stack_does_not_displace_its_message() {
+        let stack = |message: &str| [message.to_owned()].into_iter().chain((0..300).map(|n| format!("\tat f{n}")));
+        let mut all = after(stack("cannot start").chain(stack("Caused by: empty file")));
+        all.add_crash(crash("ended"), false);
+        let shown: Vec<&str> = all.crashes[0].output.iter().map(|(_, text)| text.trim()).collect();
+        assert_eq!(shown, ["cannot start", "at f0", "at f1", "Caused by: empty file", "at f0", "at f1"]);
     }
 
     #[test]

@@ -46,6 +46,15 @@ fn server_that_exits_fails_at_once_with_its_output() {
     );
 }
 
+#[test]
+fn server_that_exits_with_a_deep_stack_shows_the_message_above_it() {
+    let mut sim = Sim::new(1);
+    let script = r"echo no keystore; printf '\tat Main.f%s\n' $(seq 40); exit 1";
+    sim.process("store", command("sh").args(["-c", script]).ready_on_port(7000));
+    let text = sim.try_run().unwrap_err().to_string();
+    assert!(text.contains("no keystore\n  \tat Main.f1\n  \tat Main.f2") && !text.contains("Main.f3"), "{text}");
+}
+
 #[tumult_sim::test(seeds = 3)]
 fn program_waits_for_its_database_and_the_client_for_both(sim: &mut Sim) {
     sim.process("store", store().ready_on_port(7000));
