@@ -181,9 +181,10 @@ pub(super) fn throttle_clock_reads(me: &Thread) {
 pub(super) fn end_of_reads(me: &Thread) -> Option<Time> {
     let stop_clock = |w: &mut World| {
         let now = w.now();
-        w.processes.get_mut(me.process.id).clock.await_virtual_time(now)
+        let clock = &mut w.processes.get_mut(me.process.id).clock;
+        (clock.tick_us > 0).then(|| clock.await_virtual_time(now))?
     };
-    (me.machine().clock_ticks.get() && can_be_delayed(me)).then(|| runtime::with(stop_clock))?
+    can_be_delayed(me).then(|| runtime::with(stop_clock))?
 }
 
 /// Waits until the result of [`end_of_reads`].

@@ -44,8 +44,6 @@ pub(crate) struct Machine {
     pub(crate) salt: Cell<Option<u64>>,
     /// The difference between the monotonic clock that programs read and that of the simulation's process.
     pub(crate) booted_ns: u64,
-    /// Whether each read advances its clock. The clock knows that too, but this is cheaper to ask at each switch of threads.
-    pub(crate) clock_ticks: Cell<bool>,
     /// The ID of the first process, and the last ID that a process or a thread has got.
     pub(crate) first_pid: pid_t,
     last_id: Cell<pid_t>,
@@ -77,11 +75,11 @@ pub(crate) struct Machine {
 impl Machine {
     /// Begins the current incarnation of the process `id`.
     pub(crate) fn begin(id: ProcessId, shares_statics: bool) -> Rc<Self> {
-        let (incarnation, key, clock_ticks) = runtime::with(|w| {
+        let (incarnation, key) = runtime::with(|w| {
             let process = w.processes.get_mut(id);
             // The first process handles every signal itself, in `signals`.
             process.takes_signals = u64::MAX;
-            (process.incarnation, process.incarnation_key(), process.clock.tick_us > 0)
+            (process.incarnation, process.incarnation_key())
         });
         let choices = key.child("choices of threads").counter();
         // Generators such as that of `fastrand` are seeded with the time and the number of the thread. With their own
@@ -95,7 +93,6 @@ impl Machine {
             key,
             salt: Cell::new(None),
             booted_ns: UPTIME_NS + if shares_statics { 0 } else { drawn_ns },
-            clock_ticks: Cell::new(clock_ticks),
             first_pid,
             last_id: Cell::new(first_pid),
             processes: RefCell::default(),

@@ -28,8 +28,6 @@ pub fn mount(paths: &[PathBuf]) {
 
 /// From now on, each read advances the clock of the calling thread's machine by `tick_us`.
 pub fn let_clock_tick(tick_us: u32) {
-    let me = crate::thread::me().expect("a simulated thread makes the call");
-    me.machine().clock_ticks.set(tick_us > 0);
     tumult_runtime::runtime::with(|w| w.clock().tick_us = tick_us);
 }
 
