@@ -6,7 +6,7 @@ mod child;
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -219,26 +219,51 @@ fn planted_failure_waits_for_input(sim: &mut Sim) {
     sim.run();
 }
 
-#[test]
-fn progress_and_failure_are_printed_before_the_report() {
-    const TEST: &str = "planted_failure_waits_for_input";
+/// The same, but each run passes.
+#[ignore = "another test runs it"]
+#[tumult_sim::test(seeds = 3)]
+fn passing_run_waits_for_input(sim: &mut Sim) {
+    tumult_interpose::outside(|| std::io::stdin().read_line(&mut String::new())).unwrap();
+    sim.run();
+}
+
+/// Starts a test with this `TUMULT_CHECK`. The function waits for a line of progress by its start, and returns its rest.
+fn start_with_progress(test: &'static str, check: &str) -> (Child, impl FnMut(&str) -> String + use<>) {
     let mut command = Command::new(std::env::current_exe().unwrap());
-    command.args(["--exact", TEST, "--ignored"]).envs([("TUMULT_PROGRESS", "20ms"), ("TUMULT_JOBS", "1")]);
-    command.envs([("TUMULT_CHECK", "off"), ("TUMULT_SEEDS", "3")]);
+    command.args(["--exact", test, "--ignored"]).envs([("TUMULT_PROGRESS", "20ms"), ("TUMULT_JOBS", "1")]);
+    command.envs([("TUMULT_CHECK", check), ("TUMULT_SEEDS", "3")]);
     command.env("TUMULT_OUT", concat!(env!("CARGO_TARGET_TMPDIR"), "/planted"));
     let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let mut lines = BufReader::new(child.stderr.take().unwrap()).lines().map(Result::unwrap);
-    let mut wait_for = |start: &str| {
-        let start = format!("progress: {TEST}: {start}");
+    let wait_for = move |start: &str| {
+        let start = format!("progress: {test}: {start}");
         lines.find_map(|line| line.strip_prefix(&start).map(str::to_owned)).expect(&start)
     };
+    (child, wait_for)
+}
+
+#[test]
+fn progress_names_the_check_of_determinism() {
+    let (mut child, mut wait_for) = start_with_progress("passing_run_waits_for_input", "all");
+    write!(child.stdin.as_ref().unwrap(), "\n\n").unwrap();
+    wait_for("2 of 3 seeds done after ");
+    writeln!(child.stdin.as_ref().unwrap()).unwrap();
+    wait_for("checking determinism after ");
+    child.kill().unwrap();
+    child.wait().unwrap();
+}
+
+#[test]
+fn progress_and_failure_are_printed_before_the_report() {
+    const TEST: &str = "planted_failure_waits_for_input";
+    let (child, mut wait_for) = start_with_progress(TEST, "off");
     wait_for("0 of 3 seeds done after ");
     // Only the first run can end, so the report cannot be ready.
     writeln!(child.stdin.as_ref().unwrap()).unwrap();
     assert!(wait_for("WHAT: seed 0x").ends_with(": lost"));
     let replay = wait_for("REPLAY: TUMULT_REPLAY=");
     wait_for("examining the failure after ");
-    drop(lines);
+    drop(wait_for);
     let report = String::from_utf8(child.wait_with_output().unwrap().stdout).unwrap();
     assert!(report.contains(" WHAT    loser panicked: lost"), "{report}");
 

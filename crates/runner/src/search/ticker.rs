@@ -4,7 +4,7 @@
 //! thread prints them, so that they also appear during one long run.
 
 use std::io::{IsTerminal as _, Write as _};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, OnceLock};
 use std::thread::{self, JoinHandle};
@@ -38,6 +38,8 @@ pub fn progress_prefix(test: &str) -> String {
 pub(super) struct SearchState {
     /// Number of cases that have ended.
     runs: AtomicU64,
+    /// Whether cases that have passed are being repeated.
+    is_checking_determinism: AtomicBool,
     /// The lines about the first failure.
     failure: OnceLock<Vec<String>>,
 }
@@ -46,6 +48,14 @@ impl SearchState {
     /// Notes the end of a case.
     pub(super) fn count_run(&self) {
         self.runs.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Calls `check`, which repeats cases that have passed. The progress says so meanwhile.
+    pub(super) fn while_checking_determinism<R>(&self, check: impl FnOnce() -> R) -> R {
+        self.is_checking_determinism.store(true, Ordering::Relaxed);
+        let result = check();
+        self.is_checking_determinism.store(false, Ordering::Relaxed);
+        result
     }
 
     /// Notes the failure of the run with these settings, unless another one is known.
@@ -120,6 +130,7 @@ impl Lines {
         let runs = state.runs.load(Ordering::Relaxed);
         let doing = match self.seeds {
             _ if self.has_shown_failure => "examining the failure".to_owned(),
+            _ if state.is_checking_determinism.load(Ordering::Relaxed) => "checking determinism".to_owned(),
             Some(seeds @ 2..) => format!("{runs} of {seeds} seeds done"),
             None if runs > 1 => format!("{runs} runs done"),
             _ => "still running".to_owned(),
