@@ -219,15 +219,16 @@ fn planted_failure_waits_for_input(sim: &mut Sim) {
     sim.run();
 }
 
-/// The same, but each run passes.
-#[ignore = "another test runs it"]
+/// Each run waits for a line of input, and then passes.
+#[ignore = "reads standard input: another test runs it"]
 #[tumult_sim::test(seeds = 3)]
 fn passing_run_waits_for_input(sim: &mut Sim) {
     tumult_interpose::outside(|| std::io::stdin().read_line(&mut String::new())).unwrap();
     sim.run();
 }
 
-/// Starts a test with this `TUMULT_CHECK`. The function waits for a line of progress by its start, and returns its rest.
+/// Starts `test` in a child process, with `TUMULT_CHECK` set to `check`. The returned closure waits for a line of
+/// progress that begins with its argument, and returns the rest of that line.
 fn start_with_progress(test: &'static str, check: &str) -> (Child, impl FnMut(&str) -> String + use<>) {
     let mut command = Command::new(std::env::current_exe().unwrap());
     command.args(["--exact", test, "--ignored"]).envs([("TUMULT_PROGRESS", "20ms"), ("TUMULT_JOBS", "1")]);
