@@ -35,8 +35,9 @@ impl Pick {
         }
     }
 
-    pub(crate) fn of<T: Copy + Debug>(&self, values: &[T]) -> T {
-        let value = *self.stream.borrow_mut().choose(values).unwrap();
+    // With `&[T]`, Rust 1.90 rejects a list of functions: it takes the type of the first one for `T`.
+    pub(crate) fn of<T: Copy + Debug>(&self, values: &impl AsRef<[T]>) -> T {
+        let value = *self.stream.borrow_mut().choose(values.as_ref()).unwrap();
         write!(self.calls.borrow_mut(), " {value:?}").unwrap();
         value
     }
