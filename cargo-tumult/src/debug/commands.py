@@ -21,11 +21,12 @@ SYSTEM = r"/rustc/|/rust/deps/|/library/(std|core|alloc)/|sysdeps/|nptl/"
 PACKAGES = r"/registry/src/"
 # The `si_code` of the SIGSEGV by which the simulation answers `rdtsc`.
 SI_KERNEL = 128
+GDB_VERSION = int(re.match(r"\D*(\d+)", gdb.VERSION)[1])
 
 
 def quietly(command):
     # Before version 12, gdb lacks this setting, and prints the frame after each change of the thread.
-    prefix = "with suppress-cli-notifications on -- " if int(re.match(r"\D*(\d+)", gdb.VERSION)[1]) >= 12 else ""
+    prefix = "with suppress-cli-notifications on -- " if GDB_VERSION >= 12 else ""
     gdb.execute(prefix + command, to_string=True)
 
 
@@ -62,7 +63,8 @@ class Session:
         if "core" in self.state:
             executable, core = self.state["core"]
             load(executable)
-            quietly(f"core-file {core}")
+            # Since version 16, a path with spaces needs quotes. Earlier versions take them for a part of the path.
+            quietly(f'core-file "{core}"' if GDB_VERSION >= 16 else f"core-file {core}")
         else:
             self.attach(*self.state["waiting"])
             (folder / "attached").touch()
