@@ -372,7 +372,7 @@ impl Search {
         let digests = &digests[skipped..];
         let sample: Vec<(SimConfig, TraceHash)> =
             digests.iter().take(many).map(|(n, b)| (b.case(*n, 0, determinism.runner).config, b.trace)).collect();
-        let (n, cause) = match self.state.while_checking_determinism(|| determinism.differs(&sample)) {
+        let (n, cause) = match self.state.while_doing("checking determinism", || determinism.differs(&sample)) {
             Ok(differs) => differs?,
             Err(error) => (0, Cause::Setup { message: error.to_string() }),
         };

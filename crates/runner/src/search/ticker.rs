@@ -4,9 +4,9 @@
 //! thread prints them, so that they also appear during one long run.
 
 use std::io::{IsTerminal as _, Write as _};
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
@@ -38,8 +38,8 @@ pub fn progress_prefix(test: &str) -> String {
 pub(super) struct SearchState {
     /// Number of cases that have ended.
     runs: AtomicU64,
-    /// Whether cases that have passed are being repeated.
-    is_checking_determinism: AtomicBool,
+    /// The current work, if its runs are not among the cases.
+    activity: Mutex<Option<&'static str>>,
     /// The lines about the first failure.
     failure: OnceLock<Vec<String>>,
 }
@@ -50,12 +50,16 @@ impl SearchState {
         self.runs.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Calls `check`, which repeats cases that have passed. The progress says so meanwhile.
-    pub(super) fn while_checking_determinism<R>(&self, check: impl FnOnce() -> R) -> R {
-        self.is_checking_determinism.store(true, Ordering::Relaxed);
-        let result = check();
-        self.is_checking_determinism.store(false, Ordering::Relaxed);
+    /// Calls `work`, whose runs are not among the cases. Meanwhile the progress shows `activity` instead of their number.
+    pub(super) fn while_doing<R>(&self, activity: &'static str, work: impl FnOnce() -> R) -> R {
+        *self.activity() = Some(activity);
+        let result = work();
+        *self.activity() = None;
         result
+    }
+
+    fn activity(&self) -> MutexGuard<'_, Option<&'static str>> {
+        self.activity.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Notes the failure of the run with these settings, unless another one is known.
@@ -127,12 +131,12 @@ impl Lines {
             return vec![];
         }
         self.next = elapsed + elapsed.min(self.interval * INTERVALS_MAX);
-        let runs = state.runs.load(Ordering::Relaxed);
-        let doing = match self.seeds {
+        let (runs, activity) = (state.runs.load(Ordering::Relaxed), *state.activity());
+        let doing = match (activity, self.seeds) {
             _ if self.has_shown_failure => "examining the failure".to_owned(),
-            _ if state.is_checking_determinism.load(Ordering::Relaxed) => "checking determinism".to_owned(),
-            Some(seeds @ 2..) => format!("{runs} of {seeds} seeds done"),
-            None if runs > 1 => format!("{runs} runs done"),
+            (Some(activity), _) => activity.to_owned(),
+            (_, Some(seeds @ 2..)) => format!("{runs} of {seeds} seeds done"),
+            (_, None) if runs > 1 => format!("{runs} runs done"),
             _ => "still running".to_owned(),
         };
         vec![format!("{doing} after {} s", elapsed.as_secs())]
@@ -152,5 +156,13 @@ mod tests {
         assert_eq!(due(200), ["1 of 5 seeds done after 200 s"]);
         state.failure.set(vec!["lost".into()]).unwrap();
         assert_eq!([due(201), due(202), due(260)].concat(), ["lost", "examining the failure after 260 s"]);
+    }
+
+    #[test]
+    fn activity_replaces_the_number_of_seeds_while_it_lasts() {
+        let (state, mut lines) = (SearchState::default(), Lines::new(Some(5), INTERVAL));
+        let mut due = |seconds| lines.due(&state, Duration::from_secs(seconds));
+        assert_eq!(state.while_doing("counting", || due(10)), ["counting after 10 s"]);
+        assert_eq!(due(20), ["0 of 5 seeds done after 20 s"]);
     }
 }

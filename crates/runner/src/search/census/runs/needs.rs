@@ -50,7 +50,8 @@ impl Census<'_> {
         let Some((case, slow)) = &self.slow else { return };
         let seeds = (1..=SEEDS_WITHOUT_STALLS).map(|n| Seed(slow.seed.0.wrapping_add(n)));
         let mut runs = seeds.map(|seed| self.run_varied(seed, &without_stalls(vary(seed))));
-        if let Some((ending, run)) = runs.find(|(ending, _)| *ending != Ending::Passed) {
+        let first_failure = || runs.find(|(ending, _)| *ending != Ending::Passed);
+        if let Some((ending, run)) = self.search.state.while_doing("trying seeds without slow threads", first_failure) {
             self.add(*case, ending, run);
         }
     }
