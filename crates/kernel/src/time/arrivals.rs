@@ -1,5 +1,5 @@
-//! The next arrivals of packets, in order. This ring exists only for speed: with the heap alone, a message of the
-//! benchmark `pingpong` takes 230 instructions more, about a fifth.
+//! The next arrivals of packets, in order. This ring exists only for speed; `docs/contributing/benchmarks.md` has
+//! the cost of using the heap alone.
 
 use super::{Entry, Pending};
 use tumult_base::Time;

@@ -2,8 +2,8 @@
 //!
 //! Most time-outs are cancelled long before they are due. So after a cancellation, the next timers in the same slot are
 //! *parked*: they do not enter the event queue, but wait for a common review when the first of them is due. Only those
-//! that are still pending then get entries of their own. Parking exists only for speed: without it, a message of the
-//! benchmark `pingpong` takes 140 instructions more, about a seventh.
+//! that are still pending then get entries of their own. Parking exists only for speed;
+//! `docs/contributing/benchmarks.md` has the cost of removing it.
 //!
 //! Cancelling a timer that has an entry leaves this in the queue, which is swept when most of its entries are stale.
 

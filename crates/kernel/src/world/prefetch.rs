@@ -1,5 +1,5 @@
 //! Loads the state that the next events need into the cache, in runs whose state does not fit into it. This exists only
-//! for speed: without it, messages among 16,000 processes take 1.6 to 2 times as long. It works on x86-64 only.
+//! for speed, and works on x86-64 only; `docs/contributing/benchmarks.md` has the cost of removing it.
 //!
 //! An event needs about ten pieces of memory, and most of them contain the address of the next one. While events are
 //! applied, the processor waits for each piece. In the short loops of this module it waits for many at once. This *must
