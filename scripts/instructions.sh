@@ -7,7 +7,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/common/shell.sh
-expected=1181 # in the release profile; link-time optimisation saves an eighth
+expected=1181 # in the release profile; docs/contributing/benchmarks.md has the current number
 
 budget=${BUDGET:-$(
   cargo test --quiet --release --no-run --message-format=json "$@" -p tumult-sim --bench budget | executable_of budget
