@@ -45,7 +45,7 @@ fn default_features_stay_within_the_dependency_limit() {
         all
     };
     let all = crates(&[]);
-    assert!(all.len() > 10 && all.keys().any(|c| c.starts_with("chacha20 ")), "the list is incomplete: {all:?}");
+    assert!(all.len() > 10 && all.keys().any(|c| c.starts_with("rand_chacha ")), "the list is incomplete: {all:?}");
     assert!(all.len() <= LIMIT, "{} crates exceed the limit of {LIMIT}: {all:#?}", all.len());
     for heavy in ["tokio ", "futures-io ", "proptest ", "tracing-subscriber "] {
         assert!(!all.keys().any(|c| c.starts_with(heavy)), "{heavy}is behind a feature");

@@ -9,8 +9,8 @@
 use std::fmt;
 use std::time::Duration;
 
-use chacha20::ChaCha8Rng;
-use chacha20::rand_core::{Rng as _, SeedableRng as _};
+use rand_chacha::ChaCha8Rng;
+use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
 
 use super::{Probability, Seed, time::nanos};
 
@@ -164,7 +164,7 @@ pub const fn unit(draw: u64) -> f64 {
 }
 
 /// An ordered stream of ChaCha8 random numbers.
-#[derive(PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct Stream(ChaCha8Rng);
 
 impl Stream {
@@ -216,13 +216,6 @@ impl Stream {
         for i in (1..items.len()).rev() {
             items.swap(i, self.below(i as u64 + 1) as usize);
         }
-    }
-}
-
-impl Clone for Stream {
-    fn clone(&self) -> Self {
-        // The generator is not `Clone`, because cryptography must not use its numbers twice.
-        Self(ChaCha8Rng::deserialize_state(&self.0.serialize_state()))
     }
 }
 
