@@ -1,8 +1,12 @@
 //! Serializes journals and run records as JSON. Equal values give equal bytes, and reading them back gives the same
 //! value.
 
+use std::collections::BTreeMap;
+
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::Value;
+use serde_json::value::RawValue;
 
 use super::{Journal, RunRecord};
 use tumult_base::{Error, Kind};
@@ -49,7 +53,7 @@ fn print<T: Serialize + DeserializeOwned + PartialEq>(value: &T, what: &str) -> 
     let mut json = serde_json::to_string_pretty(value).map_err(|e| fail(e.to_string()))?;
     json.push('\n');
     // JSON replaces an infinity or NaN by null, so reading the value back reveals it.
-    match deserialize::<T>(&json) {
+    match serde_json::to_value(value).and_then(T::deserialize) {
         Ok(back) if back == *value => Ok(json),
         _ => Err(fail("it contains a number that is not finite".to_owned())),
     }
@@ -107,15 +111,38 @@ impl Version {
 /// Parses a value. Error messages call it `what`, such as `journal` or ``journal `a/b.json` ``.
 pub(super) fn parse<T: Versioned>(json: &str, what: &str) -> Result<T, Error> {
     let fail = |why: String| Error::new(Kind::Journal, format!("read the {what}: {why}"));
-    let version: Version = serde_json::from_str(json).map_err(|e| fail(format!("it is damaged: {e}")))?;
+    let damaged = |error: serde_json::Error| fail(format!("it is damaged: {error}"));
+    let version: Version = serde_json::from_str(json).map_err(damaged)?;
     version.check::<T>().map_err(fail)?;
-    deserialize(json).map(T::with_current_version).map_err(fail)
+    // Only the text gives an error its line, and only a `Value` can get exact numbers.
+    deserialize::<T>(&mut serde_json::Deserializer::from_str(json)).map_err(fail)?;
+    let mut value: Value = serde_json::from_str(json).map_err(damaged)?;
+    restore_floats(&mut value, json).map_err(damaged)?;
+    deserialize(value).map(T::with_current_version).map_err(fail)
 }
 
-/// Deserializes a value of any schema version. The error names the field, the reason and the line.
-pub(super) fn deserialize<T: DeserializeOwned>(json: &str) -> Result<T, String> {
-    serde_path_to_error::deserialize(&mut serde_json::Deserializer::from_str(json))
-        .map_err(|error| format!("at `{}`: {}", error.path(), error.inner()))
+/// Gives the floats of `value`, which was parsed from `json`, their exact values.
+///
+/// `serde_json` may get the last digit wrong. Its feature `float_roundtrip` would also change the program under test.
+fn restore_floats(value: &mut Value, json: &str) -> serde_json::Result<()> {
+    match value {
+        Value::Array(items) => {
+            let texts: Vec<&RawValue> = serde_json::from_str(json)?;
+            items.iter_mut().zip(texts).try_for_each(|(item, text)| restore_floats(item, text.get()))?;
+        }
+        Value::Object(fields) => {
+            let texts: BTreeMap<String, &RawValue> = serde_json::from_str(json)?;
+            fields.iter_mut().try_for_each(|(name, field)| restore_floats(field, texts[name].get()))?;
+        }
+        float if float.is_f64() => *float = json.parse::<f64>().ok().into(),
+        _ => {}
+    }
+    Ok(())
+}
+
+/// Deserializes a value of any schema version. The error names the field and the reason.
+pub(super) fn deserialize<'de, T: Deserialize<'de>>(source: impl Deserializer<'de>) -> Result<T, String> {
+    serde_path_to_error::deserialize(source).map_err(|error| format!("at `{}`: {}", error.path(), error.inner()))
 }
 
 #[cfg(test)]

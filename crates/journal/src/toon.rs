@@ -3,7 +3,9 @@
 //! The `serde_toon` crate is tested with the fixtures of the format's specification. In addition, each journal is read
 //! back after it was serialized, and rejected if it differs.
 
+use serde::Deserialize as _;
 use serde_json::Value;
+use serde_toon::DecodeOptions;
 
 use super::Journal;
 use super::json::{Version, Versioned as _, deserialize};
@@ -16,7 +18,8 @@ impl Journal {
     /// Returns an error if the journal contains a number that is not finite, since TOON cannot represent it.
     pub fn to_toon(&self) -> Result<String, Error> {
         let fail = |why: String| Error::new(Kind::Journal, format!("write the journal as TOON: {why}"));
-        let toon = serde_toon::to_string(self).map_err(|e| fail(e.to_string()))?;
+        let value = serde_toon::to_value(self).map_err(|e| fail(e.to_string()))?;
+        let toon = serde_toon::to_string(&with_marks(value)).map_err(|e| fail(e.to_string()))?.replace(MARK, "");
         match Self::from_toon(&toon) {
             Ok(back) if back == *self => Ok(toon),
             Ok(_) => Err(fail("it contains a number that is not finite".to_owned())),
@@ -33,14 +36,36 @@ impl Journal {
         let fail = |why: String| Error::new(Kind::Journal, format!("read the journal: {why}"));
         check_toon_nesting(toon).map_err(|(line, why)| fail(format!("it is damaged in line {line}: {why}")))?;
         // Convert to JSON first: the fields of a TOON table are known only after the whole table was read.
-        let value: Value = serde_toon::from_str(toon).map_err(|e| fail(format!("it is damaged: {e}")))?;
-        let json = value.to_string();
-        let version: Version = serde_json::from_str(&json).map_err(|e| fail(format!("it is damaged: {e}")))?;
+        let value: Value = serde_toon::from_str_with_options(toon, DecodeOptions::strict())
+            .map_err(|e| fail(format!("it is damaged: {e}")))?;
+        let version = Version::deserialize(&value).map_err(|e| fail(format!("it is damaged: {e}")))?;
         version.check::<Self>().map_err(fail)?;
-        // The position in the JSON text means nothing to the reader of the TOON text.
-        let journal: Self =
-            deserialize(&json).map_err(|why| fail(why.split(" at line ").next().unwrap_or(&why).to_owned()))?;
-        Ok(journal.with_current_version())
+        deserialize(value).map(Self::with_current_version).map_err(fail)
+    }
+}
+
+/// Makes the encoder put a string in quotes. Unicode reserves the second character for such internal uses.
+const MARK: &str = ":\u{10ffff}";
+
+/// Marks the strings that resemble numbers, such as `11.4.1` and `09f1`. TOON needs no quotes for them, but journals have
+/// them, and their bytes are stable.
+fn with_marks(value: serde_toon::Value) -> serde_toon::Value {
+    use serde_toon::Value::{Array, Object, String};
+    match value {
+        Array(items) => Array(items.into_iter().map(with_marks).collect()),
+        Object(fields) => Object(fields.into_iter().map(|(name, field)| (name, with_marks(field))).collect()),
+        String(text) if resembles_a_number(&text) => String(text + MARK),
+        other => other,
+    }
+}
+
+fn resembles_a_number(text: &str) -> bool {
+    match text.as_bytes() {
+        [b'0', b'0'..=b'9', ..] => true,
+        [b'0'..=b'9', rest @ ..] | [b'+', b'0'..=b'9', rest @ ..] => {
+            rest.iter().all(|c| b"0123456789.eE+-".contains(c))
+        }
+        _ => false,
     }
 }
 

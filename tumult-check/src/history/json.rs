@@ -1,8 +1,10 @@
 //! Reads events in JSON: one object per line, objects on several lines, or an array of objects.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 use serde_json::Value;
+use serde_json::value::RawValue;
 
 use super::event::ReadError;
 use super::fields::Events;
@@ -32,7 +34,7 @@ pub(super) fn read(text: &str, events: &mut Events) -> Result<(), ReadError> {
         return read_values(&lines().map(|line| with_exact_numbers(line) + "\n").collect::<String>(), events);
     }
     for (text, line) in lines().zip(1..).filter(|(text, _)| !text.is_empty()) {
-        let value = serde_json::from_str(&with_exact_numbers(text))
+        let value = parse_exactly(&with_exact_numbers(text))
             .map_err(|error| ReadError::new(line, format!("invalid JSON ({error}): expected one object per line")))?;
         events.add(line, value)?;
     }
@@ -51,12 +53,13 @@ fn read_values(text: &str, events: &mut Events) -> Result<(), ReadError> {
             _ if next == ',' || next.is_whitespace() => {}
             _ => {
                 let mut values = serde_json::Deserializer::from_str(rest).into_iter::<Value>();
-                let value = values.next().transpose().map_err(|error| {
+                let invalid = |error: serde_json::Error| {
                     let expected = "expected an array of objects, or one object per line";
                     ReadError::new(line, format!("invalid JSON ({error}): {expected}"))
-                })?;
-                events.add(line, value.unwrap_or_default())?;
+                };
+                let value = values.next().transpose().map_err(invalid)?.unwrap_or_default();
                 len = values.byte_offset();
+                events.add(line, with_exact_floats(value, &rest[..len]).map_err(invalid)?)?;
             }
         }
         line += rest[..len].matches('\n').count();
@@ -66,6 +69,35 @@ fn read_values(text: &str, events: &mut Events) -> Result<(), ReadError> {
         return Err(ReadError::new(line, "the array is not closed: the file is cut off, or `]` is missing"));
     }
     Ok(())
+}
+
+/// Parses a value without rounding its floats.
+pub(crate) fn parse_exactly(json: &str) -> serde_json::Result<Value> {
+    with_exact_floats(serde_json::from_str(json)?, json)
+}
+
+/// Parses the floats of `value` from its text again.
+///
+/// `serde_json` may get the last digit wrong. Its feature `float_roundtrip` would also change the program under test.
+fn with_exact_floats(value: Value, json: &str) -> serde_json::Result<Value> {
+    let inner = |text: &RawValue| parse_exactly(text.get());
+    match value {
+        _ if !has_float(&value) => Ok(value),
+        Value::Array(_) => serde_json::from_str::<Vec<&RawValue>>(json)?.into_iter().map(inner).collect(),
+        Value::Object(fields) => {
+            let texts: BTreeMap<String, &RawValue> = serde_json::from_str(json)?;
+            fields.into_iter().map(|(name, _)| inner(texts[&name]).map(|field| (name, field))).collect()
+        }
+        _ => Ok(json.trim().parse::<f64>().ok().into()),
+    }
+}
+
+fn has_float(value: &Value) -> bool {
+    match value {
+        Value::Array(items) => items.iter().any(has_float),
+        Value::Object(fields) => fields.values().any(has_float),
+        leaf => leaf.is_f64(),
+    }
 }
 
 /// Rewrites the numbers in a line that `serde_json` might round.

@@ -59,6 +59,7 @@ pub use event::{Call, ReadError, RecordedHistory};
 pub(crate) use fields::{Recording, WithoutValue};
 pub(crate) use file::read_recording;
 pub use file::{read, write};
+pub(crate) use json::parse_exactly;
 
 /// A client that performs one operation at a time: a thread, a connection or a session.
 pub type ClientId = u64;

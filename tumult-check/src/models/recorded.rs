@@ -8,7 +8,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 
 use super::Model;
-use crate::history::{Call, ReadError, RecordedHistory};
+use crate::history::{Call, ReadError, RecordedHistory, parse_exactly};
 use crate::{ClientId, History, Operation};
 
 /// A model whose operations can be written to a file and read from it.
@@ -121,7 +121,7 @@ impl fmt::Debug for Json {
 
 impl Serialize for Json {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serde_json::from_str::<Value>(&self.0).map_err(serde::ser::Error::custom)?.serialize(serializer)
+        parse_exactly(&self.0).map_err(serde::ser::Error::custom)?.serialize(serializer)
     }
 }
 

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use serde_json::Value;
-use serde_toon::{DecodeOptions, Indent};
+use serde_toon::{DecodeOptions, Error};
 use toml::de::{DeTable, DeValue};
 use tumult_journal::check_toon_nesting;
 
@@ -53,7 +53,8 @@ impl<'a> Document<'a> {
                 serde_path_to_error::deserialize(table).map_err(|e| of_serde(e.path(), e.inner().message()))
             }
             Self::Toon(toon) => {
-                serde_path_to_error::deserialize(toon.value()?).map_err(|e| of_serde(e.path(), &e.inner().to_string()))
+                let value = with_integers(toon.value()?);
+                serde_path_to_error::deserialize(value).map_err(|e| of_serde(e.path(), &e.inner().to_string()))
             }
         }
     }
@@ -116,8 +117,7 @@ fn of_serde(path: &serde_path_to_error::Path, message: &str) -> Problem {
 
 /// The lines of a TOON file.
 ///
-/// The decoder gives no positions of values, and only some of errors. So a position is found as the first line up to which
-/// the text has the value or the error.
+/// The decoder gives no positions of values. So a position is found as the first line up to which the text has the value.
 #[derive(Debug)]
 pub(super) struct Toon<'a> {
     lines: Vec<&'a str>,
@@ -135,16 +135,9 @@ impl<'a> Toon<'a> {
         Self { indent: indent.unwrap_or(2), lines }
     }
 
-    /// Decodes the first `count` lines. Unless `is_strict`, the declared lengths of lists are not checked.
-    fn decode(&self, count: usize, is_strict: bool) -> serde_toon::Result<Value> {
-        let options = DecodeOptions::new().with_indent(Indent::spaces(self.indent)).with_strict(is_strict);
-        serde_toon::decode_to_value_with_options(&self.lines[..count].join("\n"), &options)
-    }
-
-    /// Finds by bisection the first line from which `is_reached` holds.
-    fn first_line(&self, is_reached: impl Fn(usize) -> bool) -> usize {
-        let counts: Vec<usize> = (1..=self.lines.len()).collect();
-        counts.get(counts.partition_point(|count| !is_reached(*count))).copied().unwrap_or(1)
+    /// Decodes the first `count` lines.
+    fn decode(&self, count: usize, options: DecodeOptions) -> serde_toon::Result<Value> {
+        serde_toon::from_str_with_options(&self.lines[..count].join("\n"), options.with_indent_size(self.indent))
     }
 
     fn value(&self) -> Result<Value, Problem> {
@@ -152,50 +145,45 @@ impl<'a> Toon<'a> {
         for (number, line) in (1..).zip(&self.lines).filter(|(_, line)| !line.trim_start().starts_with('#')) {
             surprise(line).map_or(Ok(()), |reason| Err(Problem::in_line(number, reason)))?;
         }
-        self.decode(self.lines.len(), true).map_err(|error| {
-            if let Some(problem) = self.wrong_length().filter(|_| is_about_length(&error.message)) {
-                return problem;
-            }
-            let is_same = |count| self.decode(count, true).is_err_and(|other| other.message == error.message);
-            let fix = match &error.message {
-                m if m.contains("indentation") => format!("indent each level by {} spaces", self.indent),
-                m if m.contains("duplicate") => "remove one of them".to_owned(),
-                m if m.contains("field count") => {
-                    "write one value for each key, in quotes if it has a comma".to_owned()
-                }
-                m if m.contains("escape") => r"write \\ for a backslash in quotes".to_owned(),
-                m if m.contains("quoted") || m.contains("string") => {
-                    r#"put the whole value in quotes, write \" inside, and give comments their own lines"#.to_owned()
-                }
-                _ => "expected `key: value`, `key[N]:` before a list of N items, or `- item`".to_owned(),
+        self.decode(self.lines.len(), DecodeOptions::strict()).map_err(|error| {
+            let (line, reason) = match error {
+                Error::Syntax { line, msg, .. } | Error::InvalidFormat { line, msg, .. } => (line, self.with_fix(&msg)),
+                Error::IndentationError { line, .. } => (line, self.with_fix("wrong indentation")),
+                other => (self.lines.len(), self.with_fix(&other.to_string())),
             };
-            Problem::in_line(self.first_line(is_same), format!("invalid TOON: {}; {fix}", error.message))
+            Problem::in_line(line, format!("invalid TOON: {reason}"))
         })
     }
 
-    /// Returns the problem of the first list whose header has another length than the list.
-    fn wrong_length(&self) -> Option<Problem> {
-        let mut lists = vec![];
-        let whole = self.decode(self.lines.len(), false).ok()?;
-        collect_lists(&whole, &[], &mut lists);
-        lists.into_iter().find_map(|(steps, len)| {
-            let line = self.line_of(&steps.iter().map(String::as_str).collect::<Vec<_>>());
-            let (_, header) = self.lines[line - 1].split_once('[')?;
-            let declared: usize = header.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()?;
-            let reason = format!(
-                "invalid TOON: the list declares {declared} items, but has {len}; correct the number, and put items \
-                 with commas in quotes"
-            );
-            (declared != len).then(|| Problem::in_line(line, reason))
-        })
+    /// Returns a message of the decoder in the words of the documentation, followed by the fix.
+    fn with_fix(&self, message: &str) -> String {
+        let counts = message.split_once("header declares ").and_then(|(_, counts)| counts.split_once(", found "));
+        match (message, counts) {
+            (m, _) if m.contains("row width") => {
+                format!("{m}; write one value for each key, in quotes if it has a comma")
+            }
+            (_, Some((declared, found))) => format!(
+                "the list declares {declared} items, but has {found}; correct the number, and put items with commas in \
+                 quotes"
+            ),
+            (m, _) if m.starts_with("tab ") => format!("tabs not allowed; indent each level by {} spaces", self.indent),
+            (m, _) if m.contains("indent") => format!("{m}; indent each level by {} spaces", self.indent),
+            (m, _) if m.contains("duplicate") => format!("{m}; remove one of them"),
+            (m, _) if m.contains("escape") => format!(r"{m}; write \\ for a backslash in quotes"),
+            (m, _) if m.contains("quote") || m.contains("string") => {
+                format!(r#"{m}; put the whole value in quotes, write \" inside, and give comments their own lines"#)
+            }
+            (m, _) => format!("{m}; expected `key: value`, `key[N]:` before a list of N items, or `- item`"),
+        }
     }
 
     fn line_of(&self, steps: &[&str]) -> usize {
         // A text that ends with the header of a list may be invalid.
-        let decoded = |count| (1..=count).rev().find_map(|count| self.decode(count, false).ok());
+        let decoded = |count| (1..=count).rev().find_map(|count| self.decode(count, DecodeOptions::lenient()).ok());
         let depth = |count| decoded(count).map_or(0, |value| depth(&value, steps));
         let deepest = depth(self.lines.len());
-        self.first_line(|count| depth(count) == deepest)
+        let counts: Vec<usize> = (1..=self.lines.len()).collect();
+        counts.get(counts.partition_point(|count| depth(*count) != deepest)).copied().unwrap_or(1)
     }
 }
 
@@ -218,8 +206,16 @@ fn surprise(line: &str) -> Option<&'static str> {
     }
 }
 
-fn is_about_length(message: &str) -> bool {
-    ["length mismatch", "payload required", "expected list item"].iter().any(|words| message.contains(words))
+/// Converts whole numbers such as `2.0` and `1e3` to integers. TOON has only one kind of number.
+fn with_integers(value: Value) -> Value {
+    match value {
+        Value::Array(items) => items.into_iter().map(with_integers).collect(),
+        Value::Object(keys) => keys.into_iter().map(|(key, item)| (key, with_integers(item))).collect(),
+        _ => {
+            let whole = value.as_f64().filter(|number| value.is_f64() && number.fract() == 0.0 && number.abs() < 9e18);
+            whole.map_or(value, |number| Value::from(number as i64))
+        }
+    }
 }
 
 /// Returns the number of `steps` that can be followed from `value`.
@@ -227,19 +223,4 @@ fn depth(value: &Value, steps: &[&str]) -> usize {
     let Some((step, rest)) = steps.split_first() else { return 0 };
     let inner = step.parse::<usize>().ok().and_then(|n| value.get(n)).or_else(|| value.get(step));
     inner.map_or(0, |inner| 1 + depth(inner, rest))
-}
-
-/// Adds the path and the length of each list in `value`, which is at `path`.
-fn collect_lists(value: &Value, path: &[String], lists: &mut Vec<(Vec<String>, usize)>) {
-    let inner: Vec<(String, &Value)> = match value {
-        Value::Array(items) => {
-            lists.push((path.to_vec(), items.len()));
-            items.iter().enumerate().map(|(n, item)| (n.to_string(), item)).collect()
-        }
-        Value::Object(keys) => keys.iter().map(|(key, item)| (key.clone(), item)).collect(),
-        _ => vec![],
-    };
-    for (step, item) in inner {
-        collect_lists(item, &[path, &[step]].concat(), lists);
-    }
 }

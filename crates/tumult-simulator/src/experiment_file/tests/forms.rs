@@ -45,6 +45,14 @@ fn encodings_line_ends_and_spacing_change_nothing() {
 }
 
 #[test]
+fn whole_number_in_toon_may_have_a_decimal_point_or_an_exponent() {
+    for seeds in ["seeds: 2.0", "seeds: 0.2e1"] {
+        assert_eq!(read("x.toon", TOON.replace("seeds: 2", seeds)), read("x.toon", TOON));
+    }
+    assert!(read("x.toon", TOON.replace("seeds: 2", "seeds: 2.5")).unwrap_err().contains("a whole number"));
+}
+
+#[test]
 fn toon_may_be_indented_by_four_spaces() {
     let wide = TOON.lines().map(|line| " ".repeat(line.len() - line.trim_start().len()) + line).collect::<Vec<_>>();
     assert_eq!(read("x.toon", wide.join("\n")), read("x.toon", TOON));
