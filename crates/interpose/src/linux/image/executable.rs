@@ -8,7 +8,7 @@ use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
 
 use libc::Elf64_Phdr;
-use object::elf::{self, FileHeader64, Rela64, Sym64};
+use object::elf::{self, FileHeader64, Sym64};
 #[cfg(target_arch = "aarch64")]
 use object::elf::{
     R_AARCH64_ABS64 as R_ABS64, R_AARCH64_COPY as R_COPY, R_AARCH64_GLOB_DAT as R_GLOB_DAT,
@@ -158,16 +158,16 @@ impl Executable {
         for offset in RelrIterator::<FileHeader64<NE>>::new(NE, dynamic.table(DT_RELR, DT_RELRSZ)) {
             self.record_pointer(base + offset as usize, None);
         }
-        let of_functions = dynamic.table::<Rela64<NE>>(elf::DT_JMPREL, elf::DT_PLTRELSZ);
-        for entry in dynamic.table::<Rela64<NE>>(elf::DT_RELA, elf::DT_RELASZ).iter().chain(of_functions) {
-            let (at, addend) = (base + entry.r_offset.get(NE) as usize, entry.r_addend.get(NE) as usize);
-            let kind = entry.r_type(NE, false);
+        // A program has a hundred thousand entries. In a debug build, the accessors of `object` would triple their time.
+        let of_functions = dynamic.table::<[u64; 3]>(elf::DT_JMPREL, elf::DT_PLTRELSZ);
+        for &[offset, info, addend] in dynamic.table(elf::DT_RELA, elf::DT_RELASZ).iter().chain(of_functions) {
+            let (at, kind, addend) = (base + offset as usize, info as u32, addend as usize);
             if kind == R_RELATIVE {
                 self.record_pointer(at, Some(base.wrapping_add(addend)));
                 continue;
             }
             // SAFETY: the dynamic linker has used the same index into the table of symbols, which stays mapped.
-            let symbol = unsafe { &*symbols.add(entry.r_sym(NE, false) as usize) };
+            let symbol = unsafe { &*symbols.add((info >> 32) as usize) };
             let is_own =
                 (1..elf::SHN_LORESERVE).contains(&symbol.st_shndx.get(NE)) && symbol.st_type() != elf::STT_GNU_IFUNC;
             match kind {
@@ -202,7 +202,7 @@ impl Executable {
     /// Notes that the word at `at` contains an address of the image: `to`, or otherwise one that is in the word as an
     /// address of the file.
     fn record_pointer(&mut self, at: usize, to: Option<usize>) {
-        if self.constants.contains(&at) {
+        if self.constants.start <= at && at < self.constants.end {
             return self.constant_pointers.push(at);
         }
         self.variable_pointers.push(at);

@@ -2,16 +2,16 @@
 
 use std::fmt::Write as _;
 use std::fs::File;
-use std::io::{self, Write as _};
+use std::io::{self, Read as _, Seek as _, SeekFrom, Take, Write as _};
 use std::ops::Range;
 use std::os::fd::{AsRawFd as _, FromRawFd as _};
-use std::os::unix::fs::FileExt as _;
 use std::sync::OnceLock;
 
 use super::super::area::map;
 use super::super::executable::{Executable, Segment, load};
 use super::super::file;
 use super::Operation;
+use super::patch::{Cache, Patch};
 use super::scan::{ACCESSORS, Program, Window};
 use super::stubs::{self, Stubs};
 use crate::Assumption;
@@ -111,22 +111,7 @@ fn create(executable: &Executable) -> io::Result<File> {
     if !is_x86_feature_detected!("xsave") {
         return Err(io::Error::other("the processor lacks the instruction `xsave`"));
     }
-    let mut parts = Parts::read(executable)?;
-    let (windows, _) = parts.windows(executable);
-    let room = (stubs::room(&windows) + 1).next_multiple_of(page_size());
-    let position = |address: usize| address.wrapping_sub(segment(executable).pages.start);
-    let mut stubs = Stubs {
-        bytes: Vec::with_capacity(room),
-        start: position(executable.pages.start - room),
-        enter: position(stubs::enter as *const () as usize),
-        watcher: super::watcher_offset(),
-    };
-    for window in &windows {
-        stubs.add(window, &mut parts.code);
-    }
-    assert!(stubs.bytes.len() <= room, "the stubs exceed their room");
-    stubs.bytes.resize(room, 0);
-
+    let patch = patch(executable)?;
     // SAFETY: the name ends with a zero.
     let descriptor = unsafe { libc::memfd_create(c"tumult-code".as_ptr(), libc::MFD_CLOEXEC) };
     if descriptor < 0 {
@@ -134,8 +119,8 @@ fn create(executable: &Executable) -> io::Result<File> {
     }
     // SAFETY: the descriptor is new, and nothing else owns it.
     let mut file = unsafe { File::from_raw_fd(descriptor) };
-    file.write_all(&parts.code)?;
-    file.write_all(&stubs.bytes)?;
+    io::copy(&mut stored_code(executable)?, &mut file)?;
+    patch.apply(&file)?;
     // A security policy may forbid to execute such a file.
     let trial = map(0, page_size(), EXECUTABLE, libc::MAP_PRIVATE, Some((descriptor, 0))).map_err(io::Error::other)?;
     // SAFETY: nothing uses this page.
@@ -143,9 +128,32 @@ fn create(executable: &Executable) -> io::Result<File> {
     Ok(file)
 }
 
+/// Returns the patch from the cache, or else searches the code.
+fn patch(executable: &Executable) -> io::Result<Patch> {
+    // Only a search warns of missing symbols, so its result is not cached then.
+    let has_symbols = || Assumption::AtomicFunctions.verify(true);
+    let program = file::open()?;
+    let cache = std::env::current_exe().ok().and_then(|path| Cache::of(&path, &program));
+    if let Some(patch) = cache.as_ref().filter(|_| has_symbols()).and_then(Cache::load) {
+        return Ok(patch);
+    }
+    let patch = Parts::read(executable)?.into_patch(executable);
+    if let Some(cache) = cache.filter(|_| has_symbols()) {
+        // In a read-only directory, each process searches for itself.
+        let _ = cache.store(&patch);
+    }
+    Ok(patch)
+}
+
+/// Opens the code in the file of the program, because a debugger may have set breakpoints in the memory.
+fn stored_code(executable: &Executable) -> io::Result<Take<File>> {
+    let (mut program, Segment { pages, offset, .. }) = (file::open()?, segment(executable));
+    program.seek(SeekFrom::Start(*offset as u64))?;
+    Ok(program.take(pages.len() as u64))
+}
+
 /// The parts of the executable that the search for atomic operations needs.
 pub(super) struct Parts {
-    /// It is read from the file, because a debugger may have set breakpoints in the memory.
     pub(super) code: Vec<u8>,
     pub(super) functions: Vec<Range<usize>>,
     accessors: Vec<(usize, Operation)>,
@@ -153,10 +161,10 @@ pub(super) struct Parts {
 
 impl Parts {
     pub(super) fn read(executable: &Executable) -> io::Result<Self> {
-        let (program, Segment { pages, offset, .. }) = (file::open()?, segment(executable));
-        let mut code = vec![0; pages.len()];
-        let stored = code.len().min(program.metadata()?.len() as usize - *offset as usize);
-        program.read_exact_at(&mut code[..stored], *offset as u64)?;
+        let pages = &segment(executable).pages;
+        let mut code = Vec::with_capacity(pages.len());
+        stored_code(executable)?.read_to_end(&mut code)?;
+        code.resize(pages.len(), 0);
         let mut accessors = vec![];
         file::find_symbols(&ACCESSORS.map(|(name, _)| name), &mut |index, value| {
             accessors.push(((executable.base + value).wrapping_sub(pages.start), ACCESSORS[index].1));
@@ -170,6 +178,28 @@ impl Parts {
         let functions =
             functions(executable.frames, pages).ok_or_else(|| io::Error::other("the program has no unwind tables"))?;
         Ok(Self { code, functions, accessors })
+    }
+
+    /// Returns the jumps that replace the windows, and the stubs, which follow the code in its file.
+    pub(super) fn into_patch(mut self, executable: &Executable) -> Patch {
+        let (windows, _) = self.windows(executable);
+        let room = (stubs::room(&windows) + 1).next_multiple_of(page_size());
+        let position = |address: usize| address.wrapping_sub(segment(executable).pages.start);
+        let mut stubs = Stubs {
+            bytes: Vec::with_capacity(room),
+            start: position(executable.pages.start - room),
+            enter: position(stubs::enter as *const () as usize),
+            watcher: super::watcher_offset(),
+        };
+        let mut patch = Patch::default();
+        for window in &windows {
+            let replaced = stubs.add(window, &mut self.code);
+            patch.add(replaced.start, &self.code[replaced]);
+        }
+        assert!(stubs.bytes.len() <= room, "the stubs exceed their room");
+        stubs.bytes.resize(room, 0);
+        patch.add(self.code.len(), &stubs.bytes);
+        patch
     }
 
     /// Returns the result of [`Program::windows`].

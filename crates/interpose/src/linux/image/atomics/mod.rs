@@ -8,13 +8,15 @@
 //! instructions; they are found only in unoptimised code, which calls a function of std for each.
 //!
 //! - `decode`: instructions; `scan`: the operations, and the instructions around them that make room for the jump
-//! - `stubs`: the machine code of the stubs; `code`: the changed copy of the code
+//! - `stubs`: the machine code of the stubs; `patch`: all changes, and their cache; `code`: the changed copy of the code
 
 #[cfg(target_arch = "x86_64")]
 mod code;
 #[cfg(target_arch = "x86_64")]
 #[allow(clippy::cast_lossless, reason = "in a debug build, `from` would be a call for each instruction")]
 mod decode;
+#[cfg(target_arch = "x86_64")]
+mod patch;
 #[cfg(target_arch = "x86_64")]
 mod scan;
 #[cfg(target_arch = "x86_64")]

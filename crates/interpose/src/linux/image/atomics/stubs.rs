@@ -2,6 +2,7 @@
 //! executes the instructions of the operation's window.
 
 use std::arch::naked_asm;
+use std::ops::Range;
 
 use super::Operation;
 use super::decode::Instruction;
@@ -45,8 +46,8 @@ pub(super) struct Stubs {
 }
 
 impl Stubs {
-    /// Adds the stub of a window, and replaces the window by a jump to it.
-    pub(super) fn add(&mut self, window: &Window, code: &mut [u8]) {
+    /// Adds the stub of a window, and replaces the window by a jump to it. Returns the replaced positions.
+    pub(super) fn add(&mut self, window: &Window, code: &mut [u8]) -> Range<usize> {
         let stub = self.here();
         for (instruction, operation) in &window.instructions {
             if let Some(operation) = operation {
@@ -62,6 +63,7 @@ impl Stubs {
         code[start..end].fill(BREAKPOINT);
         code[start] = JUMP;
         code[start + 1..start + JUMP_LEN].copy_from_slice(&distance(start + JUMP_LEN, stub));
+        start..end
     }
 
     fn here(&self) -> usize {
