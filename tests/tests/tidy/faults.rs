@@ -1,5 +1,7 @@
 //! The reference of faults: every kind has a row on the page, and tests of its effect and of its limit.
 
+use std::collections::BTreeMap;
+
 use tumult_sim::fault::FaultKind;
 
 use super::source::Tree;
@@ -31,6 +33,7 @@ pub(crate) fn violations(tree: &Tree) -> Vec<String> {
             found.push(format!("{PAGE}: the row of `{}` must have two cells with text", row[0]));
         }
     }
+    let files = TestFiles::of(tree);
     for (kind, entry) in &tests {
         if FaultKind::of_verb(kind).is_none() {
             found.push(format!("{DATA}: `{kind}` is not a fault kind"));
@@ -42,7 +45,7 @@ pub(crate) fn violations(tree: &Tree) -> Vec<String> {
         if text("effect") == text("limit") {
             found.push(format!("{DATA}: `{kind}` needs two tests, one of its effect and one of its limit"));
         }
-        for test in [text("effect"), text("limit")].into_iter().filter(|test| !exists(tree, test)) {
+        for test in [text("effect"), text("limit")].into_iter().filter(|test| !files.has(test)) {
             found.push(format!("{DATA}: `{kind}`: unknown test `{test}`"));
         }
     }
@@ -55,21 +58,36 @@ fn rows(page: &str) -> Vec<Vec<&str>> {
     lines.map(|l| l.trim_matches('|').split('|').map(str::trim).collect()).collect()
 }
 
-/// Returns whether `path` names a test function in `tests/tests`, or in `crates` or `tests` if it begins with the name of a
-/// folder there. The function may be in the `tests` module of its file, or in a file of the folder `tests` beside it.
-pub(crate) fn exists(tree: &Tree, path: &str) -> bool {
-    let Some((place, name)) = path.rsplit_once("::") else { return false };
-    let declared = format!("fn {name}(");
-    tree.rust().any(|(file, text)| {
-        let Some(file) = ["crates/", "tests/tests/", "tests/"].iter().find_map(|root| file.strip_prefix(root)) else {
-            return false;
-        };
-        let file = file.replacen("executables/tests/", "executables/", 1);
-        let here = module(&file.replacen("/src/", "/", 1).replacen("/tests/simulated/", "/", 1)).join("::");
-        let beside = here.rsplit_once("::tests::").map(|(above, name)| format!("{above}::{name}::tests"));
-        (here == place || format!("{here}::tests") == place || beside.is_some_and(|beside| beside == place))
-            && (text.match_indices(&declared).any(|(at, _)| is_test(&text[..at])) || is_case(text, name))
-    })
+/// The texts of the files that can contain tests, by the modules under which the data names their tests.
+pub(crate) struct TestFiles<'a>(BTreeMap<String, Vec<&'a str>>);
+
+impl<'a> TestFiles<'a> {
+    /// A module is in `tests/tests`, or in `crates` or `tests` if it begins with the name of a folder there. Its tests may be
+    /// in the `tests` module of its file, or in a file of the folder `tests` beside it.
+    pub(crate) fn of(tree: &'a Tree) -> Self {
+        let mut files: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+        for (file, text) in tree.rust() {
+            let Some(file) = ["crates/", "tests/tests/", "tests/"].iter().find_map(|root| file.strip_prefix(root))
+            else {
+                continue;
+            };
+            let file = file.replacen("executables/tests/", "executables/", 1);
+            let here = module(&file.replacen("/src/", "/", 1).replacen("/tests/simulated/", "/", 1)).join("::");
+            let beside = here.rsplit_once("::tests::").map(|(above, name)| format!("{above}::{name}::tests"));
+            for place in [format!("{here}::tests"), here].into_iter().chain(beside) {
+                files.entry(place).or_default().push(text);
+            }
+        }
+        Self(files)
+    }
+
+    /// Returns whether `path` names a test function.
+    pub(crate) fn has(&self, path: &str) -> bool {
+        let Some((place, name)) = path.rsplit_once("::") else { return false };
+        let declared = format!("fn {name}(");
+        let declares = |text: &str| text.match_indices(&declared).any(|(at, _)| is_test(&text[..at]));
+        self.0.get(place).is_some_and(|texts| texts.iter().any(|text| declares(text) || is_case(text, name)))
+    }
 }
 
 /// Returns whether the attributes and comments at the end of `before` make a test of the function that follows.

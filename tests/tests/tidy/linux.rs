@@ -3,7 +3,7 @@
 
 use toml::{Table, Value};
 
-use super::faults::exists;
+use super::faults::TestFiles;
 use super::source::Tree;
 
 const CALLS: &str = "docs/reference/calls.md";
@@ -43,12 +43,13 @@ pub(crate) fn violations(tree: &Tree) -> Vec<String> {
     let missing = leaks.keys().filter(|leak| !properties.contains(&leak.as_str()));
     found.extend(missing.map(|leak| format!("{PAGE}: {leak} has no row")));
 
+    let files = TestFiles::of(tree);
     for (name, value) in functions.iter().chain(&leaks).chain(refused.get_key_value("tests")) {
         let tests: Vec<&str> = strings(Some(value)).collect();
         if tests.is_empty() {
             found.push(format!("{DATA}: {name} has no tests"));
         }
-        let gone = tests.iter().filter(|test| !exists(tree, test));
+        let gone = tests.iter().filter(|test| !files.has(test));
         found.extend(gone.map(|test| format!("{DATA}: {name}: unknown test `{test}`")));
     }
     let tests = tree.text(TESTS).split("#[test]\nfn ").skip(1).filter_map(|rest| rest.split('(').next());
