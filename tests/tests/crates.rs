@@ -1,4 +1,5 @@
-//! Limits what a user has to build: the crates on which `tumult-sim` depends, and the crates that are built twice.
+//! Limits the effects of tumult on a build: the crates on which `tumult-sim` depends, the features that it enables in them,
+//! and the crates that are built twice.
 #![forbid(unsafe_code)]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,20 +8,21 @@ use std::process::Command;
 /// Maximum number of crates of other projects that `tumult-sim` with its default features depends on.
 const LIMIT: usize = 40;
 
-/// Returns the crates that a package is built from, each with the features that it is built with.
-fn built(package: &str, edges: &str, features: &[&str]) -> BTreeMap<String, BTreeSet<String>> {
+/// Crates, each with the sets of features that it is built with.
+type Crates = BTreeMap<String, BTreeSet<String>>;
+
+/// Returns the crates that `cargo tree` lists with these options.
+fn built(options: &str) -> Crates {
     let cargo = std::env::var_os("CARGO").expect("run by cargo");
     let output = Command::new(cargo)
-        .args(["tree", "--package", package, "--edges", edges, "--prefix", "none", "--format", "{p}|{f}"])
-        .args(["--features", &features.join(",")])
-        // The alias `cargo tumult` builds the command in this way.
-        .args((package == "cargo-tumult").then_some("--no-default-features"))
+        .args(["tree", "--prefix", "none", "--format", "{p}|{f}"])
+        .args(options.split(' '))
         .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/.."))
         .output()
         .expect("cargo runs");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let text = String::from_utf8(output.stdout).expect("text");
-    let mut all: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    let mut all = Crates::new();
     for (name, features) in text.lines().filter_map(|line| line.split_once('|')) {
         let name = name.split_whitespace().take(2).collect::<Vec<_>>().join(" ");
         all.entry(name).or_default().insert(features.trim_end_matches(" (*)").to_owned());
@@ -28,19 +30,31 @@ fn built(package: &str, edges: &str, features: &[&str]) -> BTreeMap<String, BTre
     all
 }
 
-/// Returns the crates that both packages need, but with different features.
-fn built_twice(
-    one: &BTreeMap<String, BTreeSet<String>>,
-    other: &BTreeMap<String, BTreeSet<String>>,
-) -> BTreeSet<String> {
-    let differs = |(name, features): &(&String, &BTreeSet<String>)| other.get(*name).is_some_and(|o| o != *features);
-    one.iter().filter(differs).map(|(name, _)| name.clone()).collect()
+/// Returns the crates that `part` needs with other features than `whole`.
+fn built_twice(part: &Crates, whole: &Crates) -> BTreeSet<String> {
+    let differs = |(name, features): &(&String, &BTreeSet<String>)| !features.is_subset(&whole[*name]);
+    part.iter().filter(differs).map(|(name, _)| name.clone()).collect()
+}
+
+/// Returns the features of other projects' crates that are not in `crates.txt`, as `crate/feature`.
+fn unreviewed_features(crates: &Crates) -> BTreeSet<String> {
+    let reviewed: BTreeMap<&str, &str> =
+        include_str!("crates.txt").lines().filter_map(|l| l.split_once(": ")).collect();
+    let mut found = BTreeSet::new();
+    for (package, sets) in crates.iter().filter(|(package, _)| !package.contains("tumult")) {
+        let name = package.split(' ').next().expect("a package has a name");
+        let known: Vec<&str> =
+            reviewed.get(name).unwrap_or(&"").split(' ').chain(["", "default", "std", "alloc"]).collect();
+        let features = sets.iter().flat_map(|set| set.split(','));
+        found.extend(features.filter(|feature| !known.contains(feature)).map(|feature| format!("{name}/{feature}")));
+    }
+    found
 }
 
 #[test]
 fn default_features_stay_within_the_dependency_limit() {
     let crates = |features: &[&str]| {
-        let mut all = built("tumult-sim", "normal,build", features);
+        let mut all = built(&format!("-p tumult-sim --edges normal,build --features={}", features.join(",")));
         all.retain(|name, _| !name.starts_with("tumult-"));
         all
     };
@@ -55,13 +69,26 @@ fn default_features_stay_within_the_dependency_limit() {
 }
 
 #[test]
-fn first_run_builds_no_crate_twice() {
-    let command = built("cargo-tumult", "normal,build", &[]);
-    let catalogue = built("tumult-failure-modes", "normal,build,dev", &[]);
-    assert!(command.keys().any(|c| c.starts_with("tumult-runner ") && catalogue.contains_key(c)), "{command:?}");
-    let twice = built_twice(&command, &catalogue);
-    assert!(twice.is_empty(), "give these crates the same features in both packages: {twice:?}");
+fn no_feature_changes_how_a_dependency_behaves() {
+    let libraries = "-p tumult-sim -p tumult-marks -p tumult-check -p tumult-servers -p tumult-s3";
+    let found = unreviewed_features(&built(&format!("{libraries} --all-features --edges normal,no-proc-macro")));
+    assert!(found.is_empty(), "disable these features, or add them to tests/tests/crates.txt: {found:?}");
 
-    let other = built("tumult-sim", "normal,build", &["tokio"]);
-    assert!(built_twice(&command, &other).iter().any(|c| c.starts_with("tumult-scenario ")), "a difference is found");
+    // The command is no part of a user's test, so it may have such features.
+    let command = unreviewed_features(&built("-p cargo-tumult --edges normal,no-proc-macro"));
+    assert!(command.contains("serde_json/float_roundtrip"), "such a feature is found: {command:?}");
+}
+
+#[test]
+fn first_run_builds_no_crate_twice() {
+    let tests = built("--edges normal,build,dev");
+    for package in ["cargo-tumult", "tumult-failure-modes"] {
+        let part = built(&format!("-p {package} --edges normal,build,dev"));
+        assert!(part.keys().any(|c| c.starts_with("tumult-runner ")), "{part:?}");
+        let twice = built_twice(&part, &tests);
+        assert!(twice.is_empty(), "give these crates the same features in {package} as in `cargo test`: {twice:?}");
+    }
+
+    let other = built("-p tumult-sim --edges normal,build --features tokio");
+    assert!(built_twice(&other, &tests).iter().any(|c| c.starts_with("tumult-scenario ")), "a difference is found");
 }
