@@ -76,7 +76,7 @@ fn no_feature_changes_how_a_dependency_behaves() {
 
     // The command is no part of a user's test, so it may have such features.
     let command = unreviewed_features(&built("-p cargo-tumult --edges normal,no-proc-macro"));
-    assert!(command.contains("serde_json/float_roundtrip"), "such a feature is found: {command:?}");
+    assert!(command.contains("serde_json/preserve_order"), "such a feature is found: {command:?}");
 }
 
 #[test]

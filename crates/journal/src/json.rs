@@ -132,7 +132,9 @@ fn restore_floats(value: &mut Value, json: &str) -> serde_json::Result<()> {
         }
         Value::Object(fields) => {
             let texts: BTreeMap<String, &RawValue> = serde_json::from_str(json)?;
-            fields.iter_mut().try_for_each(|(name, field)| restore_floats(field, texts[name].get()))?;
+            for (name, text) in texts {
+                fields.get_mut(&name).map_or(Ok(()), |field| restore_floats(field, text.get()))?;
+            }
         }
         float if float.is_f64() => *float = json.parse::<f64>().ok().into(),
         _ => {}

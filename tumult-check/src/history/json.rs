@@ -84,9 +84,9 @@ fn with_exact_floats(value: Value, json: &str) -> serde_json::Result<Value> {
     match value {
         _ if !has_float(&value) => Ok(value),
         Value::Array(_) => serde_json::from_str::<Vec<&RawValue>>(json)?.into_iter().map(inner).collect(),
-        Value::Object(fields) => {
+        Value::Object(_) => {
             let texts: BTreeMap<String, &RawValue> = serde_json::from_str(json)?;
-            fields.into_iter().map(|(name, _)| inner(texts[&name]).map(|field| (name, field))).collect()
+            texts.into_iter().map(|(name, text)| inner(text).map(|field| (name, field))).collect()
         }
         _ => Ok(json.trim().parse::<f64>().ok().into()),
     }
