@@ -173,7 +173,10 @@ impl<'a> Toon<'a> {
             (m, _) if m.contains("quote") || m.contains("string") => {
                 format!(r#"{m}; put the whole value in quotes, write \" inside, and give comments their own lines"#)
             }
-            (m, _) => format!("{m}; expected `key: value`, `key[N]:` before a list of N items, or `- item`"),
+            (m, _) => {
+                let m = m.trim_start_matches("expected `key: value`, ");
+                format!("{m}; expected `key: value`, `key[N]:` before a list of N items, or `- item`")
+            }
         }
     }
 

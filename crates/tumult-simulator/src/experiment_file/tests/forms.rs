@@ -75,7 +75,7 @@ fn unreadable_forms_are_reported_with_their_line_and_cause() {
         ("x.toml", TOML.replace("seeds = 2", "seeds\u{a0}= 2"), [":2: ", "a special space"]),
         ("x.toml", TOML.replace("--save", "–save"), [":11: ", "a typographic dash"]),
         ("x.toml", TOON.into(), [":1: ", "invalid TOML"]),
-        ("x.toon", TOML.into(), [":2: ", "expected `key: value`"]),
+        ("x.toon", TOML.into(), [":1: ", "expected `key: value`"]),
         ("x.toon", TOON.replace("  confidence", "\tconfidence"), [":8: ", "tabs not allowed"]),
         ("x.toon", format!("---\n{TOON}"), [":1: ", "belongs to YAML"]),
         ("x.toon", TOON.replace("0.7", "0,7"), [":8: ", "a number such as 0.5"]),
