@@ -26,7 +26,14 @@ fn lengths_of_this_program_are_those_of_a_complete_decoder() {
         let mut at = function.start;
         while at < function.end {
             let len = decode(&code, at).map(|instruction| instruction.end - at);
-            assert_eq!(len, complete_len(&code[at..]), "{:02x?}", &code[at..at + 15]);
+            let mut bytes = code[at..at + 15].to_vec();
+            // The complete decoder knows `vpclmulqdq`, which crc32fast has, only with 128 bits. Its length is the same.
+            if let [0xc4, table, width, 0x44, ..] = &mut bytes[..]
+                && *table & 0x1f == 3
+            {
+                *width &= !4;
+            }
+            assert_eq!(len, complete_len(&bytes), "{bytes:02x?}");
             at += len.unwrap();
         }
     }
