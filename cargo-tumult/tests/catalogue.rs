@@ -18,8 +18,7 @@ impl Artifacts {
         for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("TUMULT_")) {
             command.env_remove(name);
         }
-        // The feature prevents that the library is built again.
-        command.arg("tumult").args(arguments).args(["--features", "tests"]).env("TUMULT_OUT", &self.0);
+        command.arg("tumult").args(arguments).env("TUMULT_OUT", &self.0);
         command.output().expect("the command was just built")
     }
 }
