@@ -218,8 +218,10 @@ const LABELS: [&str; 12] =
 fn report_of(test: &str) -> String {
     let out = std::env::temp_dir().join(format!("tumult-whole-{test}-{}", std::process::id()).replace("::", "-"));
     let folder = out.to_str().unwrap();
-    // Long enough that no run is cut short, even on a slow machine.
-    let (passed, text) = child::run(test, &[("TUMULT_OUT", folder), ("TUMULT_EXPLAIN", "10m")]);
+    // The time is long enough that no run is cut short, even on a slow machine. Without the strict mode, threads are not
+    // suspended at atomic operations, whose places depend on the build and would change the hashes in the tokens.
+    let (passed, text) =
+        child::run(test, &[("TUMULT_OUT", folder), ("TUMULT_EXPLAIN", "10m"), ("TUMULT_STRICT", "off")]);
     assert!(!passed, "{text}");
     let begins = text.find(" FOUND ").expect("a report");
     let lines = text[begins..].lines().take_while(|line| line.starts_with(' '));
