@@ -115,15 +115,25 @@ pub(super) fn parse<T: Versioned>(json: &str, what: &str) -> Result<T, Error> {
     let version: Version = serde_json::from_str(json).map_err(damaged)?;
     version.check::<T>().map_err(fail)?;
     // Only the text gives an error its line, and only a `Value` can get exact numbers.
-    deserialize::<T>(&mut serde_json::Deserializer::from_str(json)).map_err(fail)?;
-    let mut value: Value = serde_json::from_str(json).map_err(damaged)?;
-    restore_floats(&mut value, json).map_err(damaged)?;
-    deserialize(value).map(T::with_current_version).map_err(fail)
+    let mut parsed: T = deserialize(&mut serde_json::Deserializer::from_str(json)).map_err(fail)?;
+    if has_misread_float(json) {
+        let mut value: Value = serde_json::from_str(json).map_err(damaged)?;
+        restore_floats(&mut value, json).map_err(damaged)?;
+        parsed = deserialize(value).map_err(fail)?;
+    }
+    Ok(parsed.with_current_version())
+}
+
+/// Returns whether `serde_json` gets the last digit of a number in `json` wrong. Numbers within strings may count too.
+///
+/// Its feature `float_roundtrip` prevents that, but would also change the program under test.
+fn has_misread_float(json: &str) -> bool {
+    let words = json.split(|c: char| c.is_ascii_whitespace() || matches!(c, ',' | ':' | '[' | ']' | '}'));
+    let mut numbers = words.filter(|word| word.ends_with(|c: char| c.is_ascii_digit()));
+    numbers.any(|number| serde_json::from_str::<f64>(number).is_ok_and(|read| number.parse() != Ok(read)))
 }
 
 /// Gives the floats of `value`, which was parsed from `json`, their exact values.
-///
-/// `serde_json` may get the last digit wrong. Its feature `float_roundtrip` would also change the program under test.
 fn restore_floats(value: &mut Value, json: &str) -> serde_json::Result<()> {
     match value {
         Value::Array(items) => {
@@ -244,7 +254,8 @@ mod tests {
             let json = journal.to_json().unwrap();
             let back = Journal::from_json(&json).unwrap();
             prop_assert_eq!(back.duration_s.to_bits(), x.to_bits());
-            prop_assert_eq!(back, journal);
+            prop_assert_eq!(&back, &journal);
+            prop_assert_eq!(Journal::from_json(&serde_json::to_string(&journal).unwrap()).unwrap(), journal);
         }
     }
 }
