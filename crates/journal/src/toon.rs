@@ -53,10 +53,17 @@ fn with_marks(value: serde_toon::Value) -> serde_toon::Value {
     use serde_toon::Value::{Array, Object, String};
     match value {
         Array(items) => Array(items.into_iter().map(with_marks).collect()),
-        Object(fields) => Object(fields.into_iter().map(|(name, field)| (name, with_marks(field))).collect()),
+        Object(fields) => Object(fields.into_iter().map(|(name, field)| (escape(&name), with_marks(field))).collect()),
         String(text) if resembles_a_number(&text) => String(text + MARK),
+        String(text) => String(escape(&text)),
         other => other,
     }
+}
+
+/// Protects the marks that `text` itself contains. Each gets a second mark in its middle, whose removal restores it.
+fn escape(text: &str) -> String {
+    let (start, end) = MARK.split_at(1);
+    text.replace(MARK, &[start, MARK, end].concat())
 }
 
 fn resembles_a_number(text: &str) -> bool {
@@ -181,6 +188,7 @@ mod tests {
             "\u{0}",
             "\u{7f}",
             "\u{2028}",
+            MARK,
             "é",
             "🦀",
         ];
