@@ -6,6 +6,7 @@
 
 mod absences;
 mod api;
+mod ci;
 mod documents;
 mod faults;
 mod files;
@@ -33,6 +34,11 @@ fn packages_depend_only_on_lower_layers() {
 #[test]
 fn packages_inherit_the_workspace_settings() {
     none(&packages::inherited(&tree()));
+}
+
+#[test]
+fn ci_names_each_target_that_cargo_test_omits() {
+    none(&ci::forgotten_targets(&tree()));
 }
 
 #[test]
