@@ -51,6 +51,7 @@ cd user
 cp "$checkout/Cargo.lock" .
 cargo add --quiet --dev --git "file://$repository" tumult-sim --features check,toon
 cargo add --quiet --dev serde --features rc
+cargo add --quiet --dev serde_json --features float_roundtrip,preserve_order,unbounded_depth
 mkdir tests
 cp "$checkout/examples/tests/guide/faults.rs" tests
 cargo tumult run
