@@ -50,11 +50,16 @@ impl Database {
         // The first limit also ends idle sessions without a transaction, so it is longer.
         let (idle_s, lock_s) = ((5 * timeout).as_secs().max(1), (timeout / 2).as_secs().max(1));
         db.query(&format!("SET wait_timeout = {idle_s}, innodb_lock_wait_timeout = {lock_s}"))?;
-        if db.query("SELECT @@read_only + 0")? != [["0"]] {
+        if is_read_only(&db.query("SELECT @@read_only")?.concat().concat()) {
             return Err(Error::Refused("the server is read-only".into()));
         }
         Ok(Self::Mysql(db))
     }
+}
+
+/// Interprets the variable `read_only`. It is 0 or 1, except that `MariaDB` 12 has named levels.
+fn is_read_only(value: &str) -> bool {
+    !matches!(value, "0" | "OFF")
 }
 
 struct Table {
@@ -221,5 +226,16 @@ impl BankClient for Table {
     fn balances(&mut self) -> Result<Vec<(u64, i64)>, Error> {
         let rows = self.query("SELECT id, balance FROM $table")?;
         rows.iter().map(|row| Ok((number(&row[0])?, number(&row[1])?))).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_read_only;
+
+    #[test]
+    fn read_only_is_understood_as_a_number_and_as_a_level() {
+        assert_eq!(["0", "OFF"].map(is_read_only), [false; 2]);
+        assert_eq!(["1", "ON", "NO_LOCK", "NO_LOCK_NO_ADMIN"].map(is_read_only), [true; 4]);
     }
 }

@@ -45,3 +45,12 @@ fn statements_run_in_the_preparation_and_an_error_is_named() {
     sim.run();
     assert_contains(&declarations::refusal(|sim| MariaDb::new("db").sql("CREATE TABEL t ()").declare(sim)), &["TABEL"]);
 }
+
+#[test]
+fn read_only_server_is_not_taken_for_a_primary() {
+    let failure = first_failure(|sim| {
+        let db = MariaDb::new("db").option("read_only", "ON").declare(sim);
+        short(Kind::Set).declare(sim, &db);
+    });
+    assert_contains(&failure, &["the server is read-only"]);
+}
