@@ -18,6 +18,8 @@ pub enum Error {
     Unknown(String),
     /// No fault explains the answer, such as a text in place of a number. A workload fails the run.
     Unexpected(String),
+    /// The operation may have taken effect, and the client must connect to another server, as after an HTTP redirect.
+    Redirected(String),
 }
 
 impl Error {
@@ -32,7 +34,11 @@ impl Error {
 
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (Self::Aborted(reason) | Self::Refused(reason) | Self::Unknown(reason) | Self::Unexpected(reason)) = self;
+        let (Self::Aborted(reason)
+        | Self::Refused(reason)
+        | Self::Unknown(reason)
+        | Self::Unexpected(reason)
+        | Self::Redirected(reason)) = self;
         f.write_str(reason)
     }
 }

@@ -12,7 +12,18 @@ use super::Error;
 use super::stream::{Stream, malformed};
 
 /// The errors with which Redis rejects a command before it runs.
-const REFUSALS: [&str; 6] = ["EXECABORT", "LOADING", "MASTERDOWN", "MISCONF", "NOREPLICAS", "READONLY"];
+const REFUSALS: [&str; 10] = [
+    "ASK",
+    "CLUSTERDOWN",
+    "EXECABORT",
+    "LOADING",
+    "MASTERDOWN",
+    "MISCONF",
+    "MOVED",
+    "NOREPLICAS",
+    "READONLY",
+    "TRYAGAIN",
+];
 
 /// A connection to Redis or Sentinel.
 #[derive(Debug)]
@@ -30,8 +41,8 @@ impl RedisClient {
     /// Sends a command such as `["SET", "key", "1"]`, and returns its answer: a string, a number, an array or `null`.
     ///
     /// # Errors
-    /// Returns [`Error::Refused`] if the server accepts no such commands at present, as a replica does for writes. Other
-    /// errors of the server or the connection are [`Error::Unknown`].
+    /// Returns [`Error::Refused`] if the server accepts no such commands at present, as a replica does for writes, or
+    /// a node of a cluster for the keys of another node. Other errors of the server or the connection are [`Error::Unknown`].
     pub fn call(&mut self, command: impl IntoIterator<Item = impl AsRef<str>>) -> Result<Value, Error> {
         let words = command.into_iter().map(|word| OwnedFrame::BulkString(word.as_ref().into()));
         let command = OwnedFrame::Array(words.collect());

@@ -164,7 +164,9 @@ impl<S: Script> Driver<S> {
                 S::confirm(client, &output).map(|()| output)
             }
             // Dropping the invocation leaves its outcome unknown.
-            Err(error @ (Error::Unknown(_) | Error::Unexpected(_))) if S::is_write(input) => Err(error),
+            Err(error @ (Error::Unknown(_) | Error::Redirected(_) | Error::Unexpected(_))) if S::is_write(input) => {
+                Err(error)
+            }
             Err(error) => {
                 invocation.fail();
                 Err(error)
@@ -175,7 +177,8 @@ impl<S: Script> Driver<S> {
     fn acknowledged_writes(&self) -> u64 {
         self.history.read(|recorded| {
             let operations = recorded.history().operations.iter();
-            operations.filter(|it| it.outcome.answer().is_some() && S::is_write(&it.input)).count() as u64
+            operations.filter(|it| S::is_write(&it.input) && it.outcome.answer().is_some_and(S::has_written)).count()
+                as u64
         })
     }
 }
@@ -216,8 +219,12 @@ impl<'a, S: Script> Session<'a, S> {
             Error::Aborted(_) if self.client.is_some() => sleep(BACKOFF / 10),
             _ => {
                 let was_connected = self.client.take().is_some();
-                self.position += usize::from(!(self.stays && was_connected && matches!(error, Error::Unknown(_))));
                 sleep(BACKOFF);
+                let may_stay = self.stays && was_connected && matches!(error, Error::Unknown(_));
+                // Before the first write, all clients may be at followers that only return errors.
+                if !may_stay || self.driver.acknowledged_writes() == 0 {
+                    self.position += 1;
+                }
             }
         }
         self.last_error = Some(text);

@@ -108,7 +108,7 @@ impl Workload {
     }
 
     /// Sets the number of writes that must succeed. The clients continue after the [`duration`](Self::duration) until they
-    /// have. Default: 10.
+    /// have. A compare-and-set that finds another value does not count. Default: 10.
     pub fn min_writes(self, count: u64) -> Self {
         Self { min_writes: count, ..self }
     }

@@ -14,7 +14,7 @@ use crate::{Node, Servers};
 /// [requests](Self::http), [commands](Self::commands) or a client of your own.
 ///
 /// Each address has the form `host:port`. The clients begin at different addresses, and take the next one if a server is
-/// unreachable or refuses an operation.
+/// unreachable, or refuses or redirects an operation.
 ///
 /// A client of your own is opened by a function that gets an address and the [time-out](super::Workload::timeout). It runs
 /// in a [`program`](tumult_sim::process::program), so it can use std's sockets and any blocking library.
@@ -137,7 +137,7 @@ impl Target {
     /// an answer may be JSON or plain text.
     ///
     /// A status from 200 to 299 is a success, and so is 404 for `read` and `receive`. With 409 or 412, the operation had no
-    /// effect. With any other status, its outcome is unknown.
+    /// effect. With any other status, its outcome is unknown. After a redirect, the client takes the next address.
     pub fn http(
         addresses: impl IntoIterator<Item = impl Into<String>>,
         requests: impl IntoIterator<Item = (impl Into<String>, impl Into<String>)>,

@@ -57,7 +57,7 @@ pub(super) struct Consistency {
     recovery: Option<Span>,
     /// The wait before the last reads. Default: none.
     settle: Option<Span>,
-    /// The number of writes that must succeed. Default: 10.
+    /// The number of writes that must succeed, not counting failed comparisons. Default: 10.
     min_writes: Option<u64>,
     /// The number of registers, lists or accounts. Default: 3.
     keys: Option<u16>,

@@ -40,6 +40,11 @@ pub(super) trait Script: Clone + Send + 'static {
     /// Returns whether an operation changes data. Others are recorded as failed after any error, which shortens the check.
     fn is_write(input: &Input<Self>) -> bool;
 
+    /// Returns whether a write with this answer has changed data.
+    fn has_written(_: &Output<Self>) -> bool {
+        true
+    }
+
     /// Returns the operations that read all data at the end.
     fn last_operations(&self) -> Vec<Input<Self>>;
 

@@ -2,13 +2,13 @@
 
 use tumult_sim::check::models::{Keyed, Register, RegisterInput, RegisterOutput};
 use tumult_sim::check::transactions::{self, RegisterOp, RegisterTransactions};
-use tumult_sim::process::{random_bool, random_u64};
+use tumult_sim::process::{random_below, random_bool, random_u64};
 
 use super::{Input, Output, Script, transactions_of};
 use crate::clients::{Error, number};
 use crate::workloads::{RegisterClient, Target, Workload};
 
-/// Writes 1, 2, 3 and so on to each register. Half of the writes have the condition that the previous one took effect.
+/// Writes 1, 2, 3 and so on to each register. Half of the writes are compare-and-sets.
 #[derive(Clone)]
 pub(in crate::workloads) struct RegisterScript {
     settings: transactions::Workload,
@@ -37,7 +37,7 @@ impl Script for RegisterScript {
         let (key, input) = match operations.next().expect("the operations are endless")[0] {
             RegisterOp::Read { key, .. } => (key, RegisterInput::Read),
             RegisterOp::Write { key, value } if self.has_compare_and_set && value > 1 && random_bool(0.5) => {
-                (key, RegisterInput::CompareAndSet { expected: value - 1, new: value })
+                (key, RegisterInput::CompareAndSet { expected: draw_expected(value), new: value })
             }
             RegisterOp::Write { key, value } => (key, RegisterInput::Write(value)),
         };
@@ -60,7 +60,17 @@ impl Script for RegisterScript {
         *input != RegisterInput::Read
     }
 
+    fn has_written(output: &Output<Self>) -> bool {
+        *output != RegisterOutput::Swapped(false)
+    }
+
     fn last_operations(&self) -> Vec<Input<Self>> {
         (0..=self.last_key).map(|key| (key.to_string(), RegisterInput::Read)).collect()
     }
+}
+
+/// Returns the expected value of a compare-and-set that writes `new`. Usually that is the previous value. Otherwise it may be
+/// an older one, or one that was never written, because only a comparison that must fail shows that the server compares.
+fn draw_expected(new: u64) -> u64 {
+    if random_bool(1.0 / 3.0) { 1 + random_below(new) } else { new - 1 }
 }

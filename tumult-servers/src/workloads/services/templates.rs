@@ -124,6 +124,8 @@ impl Caller {
         match status {
             200..300 => Ok(body),
             404 if ["read", "receive"].contains(&operation) => Ok(String::new()),
+            // Some servers redirect after they have performed the operation.
+            300..400 => Err(Error::Redirected(describe(status, &body))),
             409 | 412 => Err(Error::Aborted(describe(status, &body))),
             _ => Err(Error::Unknown(describe(status, &body))),
         }

@@ -1,6 +1,8 @@
 //! The ready workloads. Each finds a defect on each of its servers, and accepts the correct server under drawn faults.
 
+mod compare_and_set;
 mod etcd;
+mod followers;
 mod mariadb;
 mod mysql;
 mod nats;

@@ -66,7 +66,9 @@ fn failure_with(fails: fn(u64) -> bool, error: fn(String) -> Error) -> String {
 
 #[test]
 fn only_an_unknown_outcome_may_take_effect() {
-    assert_eq!(failure_with(|element| element == 5, Error::Unknown), "");
+    for unknown in [Error::Unknown, Error::Redirected] {
+        assert_eq!(failure_with(|element| element == 5, unknown), "");
+    }
     for certain in [Error::Aborted, Error::Refused] {
         assert_contains(&failure_with(|element| element == 5, certain), &["unexpected-element", "read 5"]);
     }

@@ -1,6 +1,9 @@
 //! The workloads on Redis.
 
+use std::net::ToSocketAddrs as _;
+
 use tumult_servers::Redis;
+use tumult_servers::clients::RedisClient;
 
 use super::*;
 
@@ -35,5 +38,30 @@ fn failover_by_sentinels_loses_acknowledged_elements() {
 #[tumult_sim::test(seeds = 2)]
 fn failover_by_sentinels_keeps_the_elements_that_all_replicas_have(sim: &mut Sim) {
     add_despite_partitions(sim, Workload::set().wait_for_replicas(2));
+    sim.run();
+}
+
+#[test]
+fn node_of_a_cluster_refuses_the_keys_that_it_does_not_serve() {
+    let mut sim = Sim::new(1);
+    for name in ["owner", "other"] {
+        Redis::new(name).option("cluster-enabled", "yes").declare(&mut sim);
+    }
+    let main = || {
+        let [mut owner, mut other] =
+            ["owner:6379", "other:6379"].map(|node| RedisClient::connect(node, TIMEOUT).unwrap());
+        let mut refusal = || match other.call(["SET", "key", "1"]) {
+            Err(Error::Refused(reason)) => reason,
+            answer => panic!("expected a refusal, got {answer:?}"),
+        };
+        assert_contains(&refusal(), &["CLUSTERDOWN"]);
+        let address = "other:6379".to_socket_addrs().unwrap().next().unwrap();
+        owner.call(["CLUSTER", "ADDSLOTSRANGE", "0", "16383"]).unwrap();
+        owner.call(["CLUSTER", "MEET", &address.ip().to_string(), "6379"]).unwrap();
+        std::thread::sleep(8 * SECOND);
+        assert_contains(&refusal(), &["MOVED"]);
+        assert_eq!(owner.call(["SET", "key", "1"]).unwrap(), "OK");
+    };
+    sim.client("client", program(main));
     sim.run();
 }

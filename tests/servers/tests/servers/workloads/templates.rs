@@ -76,7 +76,7 @@ impl Store {
 }
 
 /// Declares a store that keeps its data in memory.
-fn declare_store(sim: &mut Sim) -> tumult_sim::Process {
+pub(super) fn declare_store(sim: &mut Sim) -> tumult_sim::Process {
     let main = || {
         let mut store = Store::default();
         for stream in TcpListener::bind("0.0.0.0:80").unwrap().incoming().flatten() {
