@@ -115,13 +115,21 @@ impl<S: Script> Driver<S> {
             end = *progress.start.get_or_insert(end) + duration;
             progress.is_working[index] = true;
         });
+        // A client that had to leave its server moves on until one accepts its write.
+        let mut home = session.position;
         while time::now() < end || self.acknowledged_writes() < min_writes {
             if time::now() > end + recovery {
                 let what = format!("only {} of {min_writes} required writes succeeded", self.acknowledged_writes());
                 return Err(session.give_up(&what, RECOVERY_FIX));
             }
-            session.stays = time::now() < end;
-            session.attempt(|client| self.perform(client, &self.draw()))?;
+            session.stays = time::now() < end && session.position == home;
+            let performed = session.attempt(|client| {
+                let input = self.draw();
+                self.perform(client, &input).map(|_| input)
+            })?;
+            if performed.is_some_and(|input| S::is_write(&input)) {
+                home = session.position;
+            }
             sleep(process::random_duration(Duration::ZERO, 2 * pause));
         }
         self.progress.update(|progress| {

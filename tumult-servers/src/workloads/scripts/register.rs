@@ -36,7 +36,7 @@ impl Script for RegisterScript {
         let operations = self.operations.get_or_insert_with(|| self.settings.rw_register(random_u64()));
         let (key, input) = match operations.next().expect("the operations are endless")[0] {
             RegisterOp::Read { key, .. } => (key, RegisterInput::Read),
-            RegisterOp::Write { key, value } if self.has_compare_and_set && value > 1 && random_bool(0.5) => {
+            RegisterOp::Write { key, value } if self.has_compare_and_set && random_bool(0.5) => {
                 (key, RegisterInput::CompareAndSet { expected: draw_expected(value), new: value })
             }
             RegisterOp::Write { key, value } => (key, RegisterInput::Write(value)),
@@ -72,5 +72,5 @@ impl Script for RegisterScript {
 /// Returns the expected value of a compare-and-set that writes `new`. Usually that is the previous value. Otherwise it may be
 /// an older one, or one that was never written, because only a comparison that must fail shows that the server compares.
 fn draw_expected(new: u64) -> u64 {
-    if random_bool(1.0 / 3.0) { 1 + random_below(new) } else { new - 1 }
+    if new == 1 || random_bool(1.0 / 3.0) { 1 + random_below(new) } else { new - 1 }
 }

@@ -49,7 +49,8 @@ fn comparison_for_equality_passes(sim: &mut Sim) {
 
 #[test]
 fn each_wrong_comparison_is_found() {
-    let comparisons: [Comparison; 4] = [|_, _| true, |_, _| false, u64::le, u64::ge];
+    let ignores_missing_key: Comparison = |found, expected| *found == 0 || found == expected;
+    let comparisons: [Comparison; 5] = [|_, _| true, |_, _| false, u64::le, u64::ge, ignores_missing_key];
     for matches in comparisons {
         assert_contains(&first_failure(|sim| declare(sim, matches, true)), &[violation_of(Kind::Register)]);
     }
