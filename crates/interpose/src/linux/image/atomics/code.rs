@@ -130,8 +130,8 @@ fn create(executable: &Executable) -> io::Result<File> {
 
 /// Returns the patch from the cache, or else searches the code.
 fn patch(executable: &Executable) -> io::Result<Patch> {
-    // `Parts::read` warns if the symbols of loads and stores are missing. Such a program gets no cache, which would hide
-    // the warning from later runs. Unlike `holds`, `verify` also obeys `TUMULT_TEST_BROKEN` before the symbols are read.
+    // `Parts::read` warns if the symbols of loads and stores are missing. A cache would hide that warning from later
+    // runs, so such a program gets none. Unlike `holds`, `verify` also obeys `TUMULT_TEST_BROKEN` before the symbols are read.
     let has_symbols = || Assumption::AtomicFunctions.verify(true);
     let program = file::open()?;
     let cache = std::env::current_exe().ok().and_then(|path| Cache::of(&path, &program));
