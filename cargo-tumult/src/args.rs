@@ -16,6 +16,7 @@ use crate::instrument;
 use crate::messages;
 use crate::ordinary::{Build, Crash, Exec, Machine, Test};
 use crate::replay::Token;
+use crate::strict::Strict;
 
 /// Deterministic simulation testing: runs the tests, experiments and failure modes of a package or workspace.
 #[derive(Debug, Parser)]
@@ -170,6 +171,8 @@ pub(crate) struct Run {
     /// Model of all disks at a power loss [default: as declared, or ext4 for experiment files and posix for tests].
     #[arg(long, value_name = "MODEL", value_parser = ["ext4", "posix"])]
     pub(crate) disk: Option<String>,
+    #[command(flatten)]
+    pub(crate) strict: Strict,
     /// Form of the results on standard output.
     #[arg(long, value_name = "FORMAT", value_enum, default_value_t)]
     pub(crate) message_format: messages::Format,
@@ -225,6 +228,8 @@ pub(crate) struct Merge {
     /// Folder for merged.json, report.html and junit.xml [default: target/tumult-merged].
     #[arg(long, value_name = "DIR")]
     pub(crate) output: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) strict: Strict,
 }
 
 /// Options of `cargo tumult new`.
@@ -316,7 +321,7 @@ fn prepared(args: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
     if all.get(1).is_some_and(|command| command == "test")
         && let Some(separator) = all.iter().position(|word| word == "--")
     {
-        all.remove(separator);
+        all[separator] = "--from-harness".into();
     }
     all
 }
@@ -392,6 +397,7 @@ mod tests {
         assert_eq!(
             all,
             Run {
+                strict: Strict::default(),
                 message_format: messages::Format::Human,
                 filter,
                 seeds: Some(10_000),

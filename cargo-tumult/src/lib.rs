@@ -45,6 +45,7 @@ mod replay;
 mod report;
 mod role;
 mod run;
+mod strict;
 mod summaries;
 mod table;
 mod text;

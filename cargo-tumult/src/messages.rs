@@ -40,6 +40,8 @@ pub(crate) fn print(
             "reason": record.verdict.as_ref().map(|it| &it.reason).or(record.signature.as_ref()).filter(|it| !it.is_empty()),
             "replay": replay(record),
             "report": record.report,
+            "problems": record.problems(),
+            "covered": record.covered(),
         })
     });
     let others = failed.iter().filter(|name| records.iter().all(|record| record.test != **name));

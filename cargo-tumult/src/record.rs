@@ -6,8 +6,9 @@ use std::ops::Deref;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
+use tumult_base::judge::{Judgement, Ledger, Problem, Severity};
 use tumult_runner::search::census::{CRATE, Finding, Verdict};
-use tumult_runner::search::{Progress, Status, Summary, command_name};
+use tumult_runner::search::{Progress, Status, Summary, command_name, problem_line};
 
 use crate::text::{printed_words, shell_words};
 
@@ -30,6 +31,11 @@ pub(crate) struct Record {
     pub(crate) verdict: Option<Verdict>,
     /// The remarks that the user should see although the test has passed.
     pub(crate) notes: Vec<String>,
+    /// The evidence of a test in which no run has failed. The files of earlier versions have none.
+    pub(crate) obligations: Option<Ledger>,
+    pub(crate) judgement: Option<Judgement>,
+    /// The mark of the command that has started the test.
+    pub(crate) invocation: Option<String>,
     /// Whether the test started and left no result. Its status is then `Failed`.
     pub(crate) is_unfinished: bool,
     /// Whether another record has the same seeds, so that those of this one do not count.
@@ -83,7 +89,10 @@ impl Record {
             tumult: Option<String>,
         }
         #[derive(Deserialize)]
-        struct Invocation {
+        struct Extras {
+            obligations: Option<Ledger>,
+            judgement: Option<Judgement>,
+            invocation: Option<String>,
             share: Option<String>,
             features: Option<String>,
             seeds_left: Option<u64>,
@@ -106,7 +115,7 @@ impl Record {
         }
         let damaged = |why: &dyn fmt::Display| format!("it is damaged: {why}; run its test again");
         let summary: Summary = serde_json::from_str(json).map_err(|e| damaged(&e))?;
-        let Invocation { share, features, seeds_left, progress, verdict, notes } =
+        let Extras { obligations, judgement, invocation, share, features, seeds_left, progress, verdict, notes } =
             serde_json::from_str(json).map_err(|e| damaged(&e))?;
         if summary.seeds > MOST_SEEDS {
             return Err(damaged(&format_args!("no test runs {} seeds", summary.seeds)));
@@ -120,6 +129,9 @@ impl Record {
             progress,
             verdict,
             notes,
+            obligations,
+            judgement,
+            invocation,
             is_unfinished: is_start(file),
             is_repeated: false,
             folder: file.parent().unwrap_or(file).to_owned(),
@@ -146,9 +158,9 @@ impl Record {
         self.verdict.as_ref().map(|verdict| verdict.finding)
     }
 
-    /// Returns whether the simulation does not support the test, and the user has allowed that.
+    /// Returns whether the simulation could not decide the test, and the user has allowed that.
     pub(crate) fn is_skipped(&self) -> bool {
-        self.finding() == Some(Finding::Unsupported) && !self.is_failed()
+        matches!(self.finding(), Some(Finding::Unsupported | Finding::Inconclusive)) && !self.is_failed()
     }
 
     /// Returns whether the record is that of an ordinary test, which may not have come to a verdict.
@@ -162,11 +174,31 @@ impl Record {
         self.notes.iter().map(|note| format!("{}: {note}", self.full_name()))
     }
 
+    /// Returns the warnings, and the reasons for which the test fails although no run has.
+    pub(crate) fn problems(&self) -> &[Problem] {
+        self.judgement.as_ref().map_or(&[], |judgement| &judgement.problems)
+    }
+
+    /// Returns these problems as lines, each with the name of the test.
+    pub(crate) fn problem_lines(&self) -> Vec<String> {
+        self.problems().iter().map(|problem| problem_line(&self.full_name(), problem)).collect()
+    }
+
+    /// Returns what the runs of a passing test have exercised.
+    pub(crate) fn covered(&self) -> Option<&str> {
+        Some(&self.judgement.as_ref().filter(|_| !self.is_failed())?.covered)
+    }
+
     /// Returns the result as a word for a page.
     pub(crate) fn outcome(&self) -> &'static str {
+        let severity = self.judgement.as_ref().and_then(Judgement::reason).map(|reason| reason.severity);
         match (self.finding(), self.status) {
             (Some(Finding::Flaky), _) => "flaky",
             (Some(Finding::Together), _) => "failing together",
+            _ if severity == Some(Severity::Warning) => "failing by a warning",
+            (finding, _) if finding == Some(Finding::Inconclusive) || severity == Some(Severity::Inconclusive) => {
+                "inconclusive"
+            }
             (Some(Finding::Slow), _) => "failing with slow threads",
             (Some(Finding::Repeated), _) => "failing in a repeated run",
             (Some(Finding::Broken), _) => "simulator failed",
@@ -210,6 +242,9 @@ impl From<Summary> for Record {
             progress: None,
             verdict: None,
             notes: vec![],
+            obligations: None,
+            judgement: None,
+            invocation: None,
             is_unfinished: false,
             is_repeated: false,
             folder: PathBuf::new(),

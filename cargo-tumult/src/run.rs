@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-use tumult_runner::search::TestKind;
+use tumult_runner::search::{INVOCATION, TestKind};
 
 use crate::args::Run;
 use crate::budget::{self, Suite};
@@ -52,9 +52,9 @@ pub(crate) fn run(args: &Run) -> Result<ExitCode, Error> {
     if let Some(budget) = &args.total_time {
         let suite = Suite { arguments: arguments(args, &packages, &[]), variables: variables(args, &out), out: &out };
         let budget = tumult_base::parse_duration(budget).expect("the option was checked");
-        suite.spend(budget, Summaries::worst(&out, &packages, since).read, &mut tested)?;
+        suite.spend(budget, own_results(&out, &packages, since).read, &mut tested)?;
     }
-    let mut summaries = Summaries::worst(&out, &packages, since);
+    let mut summaries = own_results(&out, &packages, since);
     if tested.success {
         // All tests of this run have finished, so the others belong to another process.
         summaries.read.retain(|record| !record.is_unfinished);
@@ -85,9 +85,16 @@ fn run_files(args: &Run, files: &[&Path], begun: Instant) -> Result<ExitCode, Er
         tested.success &= files::run(file, &variables(args, &out))?;
     }
     mark.finish()?;
-    let summaries = Summaries::worst(&out, &[files::PACKAGE.to_owned()], since);
+    let summaries = own_results(&out, &[files::PACKAGE.to_owned()], since);
     tested.lines.failed.extend(summaries.read.iter().filter(|s| s.is_failed()).map(|s| s.test.clone()));
     conclude(&summaries, &tested, Record::replay, &out, begun, args.message_format)
+}
+
+/// Reads the results without those of another command that runs at the same time. Earlier libraries do not mark theirs.
+fn own_results(out: &Path, packages: &[String], since: Since) -> Summaries {
+    let mut all = Summaries::worst(out, packages, since);
+    all.read.retain(|record| record.invocation.as_ref().is_none_or(|mark| *mark == std::process::id().to_string()));
+    all
 }
 
 /// Prints the table of the results. `command` returns the command that replays a failed test.
@@ -167,10 +174,11 @@ fn nothing_ran(filter: Option<&str>, packages: &[String], modes: &[(String, Stri
 
 /// Returns the environment variables that configure the tests.
 fn variables(args: &Run, out: &Path) -> Vec<(&'static str, PathBuf)> {
-    let mut all = vec![("TUMULT_OUT", out.to_owned())];
+    let mut all = vec![("TUMULT_OUT", out.to_owned()), (INVOCATION, std::process::id().to_string().into())];
     all.extend(args.seeds.map(|n| ("TUMULT_SEEDS", n.to_string().into())));
     all.extend(args.jobs.map(|n| ("TUMULT_JOBS", n.to_string().into())));
     all.extend(args.time.iter().flat_map(|time| time_variables(time)));
+    all.extend(args.strict.variable());
     all.extend(args.disk.as_ref().map(|model| ("TUMULT_DISK", model.into())));
     all
 }
@@ -219,13 +227,14 @@ mod tests {
     #[test]
     fn only_given_options_set_environment_variables() {
         let out = Path::new("/w/target/tumult");
-        assert_eq!(variables(&Run::default(), out), [("TUMULT_OUT", out.to_owned())]);
+        let mark = (INVOCATION, std::process::id().to_string().into());
+        assert_eq!(variables(&Run::default(), out), [("TUMULT_OUT", out.to_owned()), mark]);
         let args = Run { seeds: Some(500), jobs: Some(2), time: Some("60s".into()), ..Run::default() };
         let set =
             [("TUMULT_SEEDS", "500"), ("TUMULT_JOBS", "2"), ("TUMULT_TIME", "60s"), ("TUMULT_TIME_BUDGET", "60s")];
-        assert_eq!(variables(&args, out)[1..], set.map(|(name, value)| (name, PathBuf::from(value))));
+        assert_eq!(variables(&args, out)[2..], set.map(|(name, value)| (name, PathBuf::from(value))));
         let args = Run { disk: Some("posix".into()), ..Run::default() };
-        assert_eq!(variables(&args, out)[1..], [("TUMULT_DISK", PathBuf::from("posix"))]);
+        assert_eq!(variables(&args, out)[2..], [("TUMULT_DISK", PathBuf::from("posix"))]);
     }
 
     #[test]

@@ -35,7 +35,8 @@ pub(crate) fn render(
     let several = others.iter().any(|s| s.package != others[0].package);
     let others: Vec<Row> = others.into_iter().map(|s| other(s, several)).collect();
     let failures = failures(summaries, failed, command);
-    let parts = [columns(modes), columns(others), budgets(summaries) + &notes(summaries), failures];
+    let remarks = [covered(summaries), budgets(summaries), notes(summaries)].concat();
+    let parts = [columns(modes), columns(others), remarks, failures];
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n")
 }
 
@@ -83,8 +84,7 @@ fn role(s: &Record) -> String {
     let shown = match (s.kind, violated.is_empty()) {
         (TestKind::Repro, true) => format!("nothing violated in {} seeds", s.seeds),
         (TestKind::Repro, false) => format!("{} of {} seeds", violated.join(", "), s.seeds),
-        // Violations are shown only if the test failed. A passing test may have violations in seeds in which the
-        // trigger did not take effect.
+        // Violations are shown only if the test failed. Those of a passing one were expected.
         (_, false) if failed => format!("{} of {} seeds", violated.join(", "), s.seeds),
         _ => format!("{} of {} triggered", s.met.unwrap_or(0), s.seeds),
     };
@@ -111,9 +111,17 @@ fn budgets(summaries: &[Record]) -> String {
     summaries.iter().filter(|s| s.seeds_left > 0).map(note).collect()
 }
 
-/// Lists the remarks of the tests.
+/// Lists the remarks and the problems of the tests.
 pub(crate) fn notes(summaries: &[Record]) -> String {
-    summaries.iter().flat_map(Record::remarks).map(|remark| ["note: ", &one_line(&remark), "\n"].concat()).collect()
+    let remarks = summaries.iter().flat_map(Record::remarks).map(|remark| format!("note: {remark}"));
+    remarks.chain(summaries.iter().flat_map(Record::problem_lines)).map(|line| one_line(&line) + "\n").collect()
+}
+
+/// Says what the passing tests have covered, if they are few. The result files always say it.
+fn covered(summaries: &[Record]) -> String {
+    const TESTS_MAX: usize = 6;
+    let line = |s: &Record| Some(one_line(&format!("covered: {}: {}", s.test, s.covered()?)) + "\n");
+    summaries.iter().filter(|_| summaries.len() <= TESTS_MAX).filter_map(line).collect()
 }
 
 fn wall_time(s: &Record) -> Duration {

@@ -163,7 +163,7 @@ impl Workspace {
         Ok(selected)
     }
 
-    fn root_manifest(&self) -> PathBuf {
+    pub(crate) fn root_manifest(&self) -> PathBuf {
         self.metadata.workspace_root.join("Cargo.toml").into()
     }
 
@@ -214,6 +214,10 @@ impl Workspace {
     /// Returns whether the project has settings for nextest, which runs each test in its own process.
     pub(crate) fn uses_nextest(&self) -> bool {
         self.metadata.workspace_root.join(".config/nextest.toml").exists()
+    }
+
+    pub(crate) fn package_count(&self) -> usize {
+        self.packages.len()
     }
 
     /// Returns the package called `name`.

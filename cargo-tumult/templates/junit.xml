@@ -10,6 +10,9 @@
 {%- if let Some(what) = case.unsupported %}
 <skipped message="the simulation does not support {{ what }}"/>
 {%- endif %}
+{%- if !case.problems.is_empty() %}
+<system-err>{{ case.problems }}</system-err>
+{%- endif %}
 </testcase>
 {% endfor -%}
 </testsuite>

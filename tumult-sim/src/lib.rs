@@ -126,6 +126,7 @@ pub mod search;
 pub mod task;
 pub mod time;
 pub mod trace;
+pub mod verdict;
 
 #[doc(inline)]
 pub use tumult_base::{Bytes, Error, Seed, Time};

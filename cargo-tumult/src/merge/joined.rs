@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tumult_base::judge::{Extent, Ledger, judge};
 use tumult_runner::search::Status;
 use tumult_runner::search::census::{Finding, Tally};
 
@@ -15,14 +16,30 @@ pub(super) fn find_flaky_tests(machines: &mut [Machine]) {
     let records = machines.iter().flat_map(|machine| &machine.records);
     let good: BTreeSet<String> = records.filter(|it| tally(it).has_good_seed()).map(Record::full_name).collect();
     for record in machines.iter_mut().flat_map(|machine| &mut machine.records) {
-        let name = record.full_name();
-        if tally(record).has_bad_seed()
-            && record.finding() != Some(Finding::Together)
-            && good.contains(&name)
+        let (name, seeds) = (record.full_name(), tally(record));
+        if good.contains(&name)
             && let Some(verdict) = &mut record.verdict
+            && verdict.finding.beside_good_seed(seeds) == Finding::Flaky
         {
             (verdict.finding, record.summary.status) = (Finding::Flaky, Status::Failed);
             record.summary.signature.get_or_insert_with(|| format!("{name}: {}", verdict.reason));
+        }
+    }
+}
+
+/// Judges each test by the records of all its passing shards. No shard alone can say that a fault took effect in no seed.
+pub(super) fn judge_shards(machines: &mut [Machine], is_strict: bool) {
+    let mut tests: BTreeMap<String, Vec<&mut Record>> = BTreeMap::new();
+    for record in machines.iter_mut().flat_map(|machine| &mut machine.records).filter(|it| it.seeds > 0) {
+        tests.entry(record.full_name()).or_default().push(record);
+    }
+    for shards in tests.into_values().filter(|all| all.iter().all(|it| !it.is_failed() && it.obligations.is_some())) {
+        let mut sum = Ledger::default();
+        shards.iter().filter(|it| !it.is_repeated).filter_map(|it| it.obligations.clone()).for_each(|it| sum.add(it));
+        let judgement = judge(&sum, Extent::Sample, is_strict);
+        for shard in shards {
+            shard.summary.status = if judgement.passes { Status::Passed } else { Status::Failed };
+            shard.judgement = Some(judgement.clone());
         }
     }
 }
@@ -50,7 +67,7 @@ fn of(shares: &[&Record]) -> Record {
         .filter(|s| s.is_failed())
         .min_by_key(|s| (s.is_unfinished, s.finding(), size(s.token.as_deref())));
     let with = |finding| shares.iter().find(|s| s.finding() == Some(finding));
-    let notable = with(Finding::Unsupported).or_else(|| with(Finding::Slow));
+    let notable = [Finding::Inconclusive, Finding::Unsupported, Finding::Slow].into_iter().find_map(with);
     let first = *failing.or(notable).or_else(|| shares.iter().find(|s| s.seeds > 0)).unwrap_or(&shares[0]);
     let mut joined = first.summary.clone();
     let ran: Vec<&&Record> = shares.iter().filter(|s| s.seeds > 0 && !s.is_repeated).collect();

@@ -34,6 +34,8 @@ struct Case<'a> {
     seconds: String,
     /// The feature that the test needs, if the simulation lacks it.
     unsupported: Option<&'a str>,
+    /// The warnings, and the other problems that no run reports.
+    problems: String,
     /// The failures of this test, each with its text.
     failures: Vec<(&'a Failure, String)>,
 }
@@ -48,6 +50,7 @@ impl<'a> JUnit<'a> {
                 name: &test.test,
                 seconds: format!("{:.3}", test.wall_ms as f64 / 1000.0),
                 unsupported: test.verdict.as_ref().filter(|_| test.is_skipped()).map(|it| &*it.reason),
+                problems: test.problem_lines().join("\n"),
                 failures: own.map(|failure| (failure, text(test, failure))).collect(),
             });
         }
@@ -65,5 +68,5 @@ impl<'a> JUnit<'a> {
 fn text(test: &Record, failure: &Failure) -> String {
     let share = test.verdict.as_ref().map(|_| format!("{}: {} of {} seeds", test.outcome(), test.failures, test.seeds));
     let parts = [Some(failure.signature.clone()), share, failure.replay(), failure.report.clone()];
-    parts.into_iter().flatten().collect::<Vec<_>>().join("\n")
+    parts.into_iter().flatten().chain(test.problem_lines()).collect::<Vec<_>>().join("\n")
 }

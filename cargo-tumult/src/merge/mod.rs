@@ -63,6 +63,7 @@ pub(crate) fn merge(args: &Merge) -> Result<ExitCode, Error> {
     missing.extend(shares::missing(&machines));
     missing.extend(machines.iter().flat_map(|machine| machine.damaged.clone()));
     joined::find_flaky_tests(&mut machines);
+    joined::judge_shards(&mut machines, args.strict.is_on());
     let tests = joined::join(&machines);
     missing.extend(ordinary::nothing_simulated(&tests).map(|error| error.to_string()));
     let last = Night::read(&args.last.clone().unwrap_or_else(|| out.join("merged.json")), args.last.is_some())?;

@@ -5,12 +5,14 @@ use std::path::PathBuf;
 use clap::builder::{PossibleValue, PossibleValuesParser};
 use clap::{Args, ColorChoice, ValueEnum};
 use tumult_base::Seed;
+use tumult_base::judge::Allowance;
 use tumult_scenario::process::OrdinaryFault;
 
 use super::kinds::Kind;
 use crate::args::{Features, at_least_one, time};
 use crate::error::Error;
 use crate::messages::Format;
+use crate::strict::Strict;
 use crate::workspace::Workspace;
 
 /// The value of `--faults` that stands for all others.
@@ -122,10 +124,14 @@ impl Partition {
 /// The options that select tests by their names.
 #[derive(Debug, Default, Args)]
 #[command(next_help_heading = "Tests")]
+#[expect(clippy::struct_excessive_bools, reason = "each is an option of the command")]
 pub(super) struct Filter {
     /// Run only tests whose name contains one of these texts.
     #[arg(value_name = "FILTER", help_heading = None)]
     names: Vec<String>,
+    /// Stands for the separator `--`.
+    #[arg(long, hide = true)]
+    from_harness: bool,
     /// Match whole names, also with `--skip`.
     #[arg(long)]
     exact: bool,
@@ -152,9 +158,11 @@ enum Ignored {
 }
 
 impl Filter {
-    /// Returns whether a doctest could be selected. As in `cargo test`, they do not run with a filter, unless `--doc` asks for them.
+    /// Returns whether a doctest could be selected. As in `cargo test`, a filter leaves them out, unless `--` passes it to the
+    /// harness or `--doc` asks for them.
     pub(super) fn allows_doctests(&self) -> bool {
-        self.names.is_empty() && self.selects("", false)
+        let only_ignored = self.ignored || self.run_ignored == Some(Ignored::Only);
+        (self.names.is_empty() || self.from_harness) && !only_ignored
     }
 
     /// Returns whether the test with this name in its harness runs.
@@ -191,6 +199,11 @@ pub(super) struct Search {
     /// Fail for each test that fails only with slow threads.
     #[arg(long)]
     pub(super) deny_slow_threads: bool,
+    /// Accept the warning or inconclusive result with this name; can be repeated.
+    #[arg(long, value_name = "NAME[: TEXT]")]
+    pub(super) allow: Vec<Allowance>,
+    #[command(flatten)]
+    pub(super) strict: Strict,
     /// Vary these things too, separated by commas [default: all for `test`, none for `exec`].
     #[arg(long, value_name = "KINDS", value_delimiter = ',')]
     pub(super) vary: Vec<Kind>,
@@ -218,6 +231,7 @@ impl Search {
     pub(super) fn variables(&self, jobs: usize, out: PathBuf) -> Vec<(&'static str, PathBuf)> {
         let mut all = vec![("TUMULT_OUT", out), ("TUMULT_JOBS", jobs.to_string().into())];
         all.extend(self.seeds.map(|seeds| ("TUMULT_SEEDS", seeds.to_string().into())));
+        all.extend(self.strict.variable());
         all.extend(self.seed.map(|seed| ("TUMULT_SEED", seed.to_string().into())));
         all.extend(self.time.iter().flat_map(|time| crate::run::time_variables(time)));
         all

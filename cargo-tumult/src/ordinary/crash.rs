@@ -5,6 +5,7 @@ use std::process::ExitCode;
 
 use clap::Args;
 use serde::Serialize;
+use tumult_base::judge::Allowance;
 
 use super::Machine;
 use super::request::{Launcher, Request};
@@ -12,6 +13,7 @@ use crate::args::{at_least_one, time};
 use crate::companion::Simulator;
 use crate::error::Error;
 use crate::output::say;
+use crate::strict::Strict;
 use crate::text::shell_words;
 use crate::workspace;
 
@@ -58,6 +60,11 @@ pub(crate) struct Crash {
     /// Number of runs in parallel [default: number of cores].
     #[arg(long, short, value_name = "N", value_parser = at_least_one, allow_negative_numbers = true)]
     jobs: Option<u64>,
+    /// Accept the warning or inconclusive result with this name; can be repeated.
+    #[arg(long, value_name = "NAME[: TEXT]")]
+    allow: Vec<Allowance>,
+    #[command(flatten)]
+    strict: Strict,
     #[command(flatten)]
     machine: Machine,
 }
@@ -103,8 +110,10 @@ fn search(args: &Crash) -> Result<ExitCode, Error> {
         ));
     }
     let search = Search { states, twice, errors, ..Search::of(args.setup.as_ref(), &args.check) };
-    let request = Request::on(&args.machine)?.for_program(&args.command)?.with_crashes(search);
+    let mut request = Request::on(&args.machine)?.for_program(&args.command)?.with_crashes(search);
+    request.allowed.clone_from(&args.allow);
     let mut variables = vec![("TUMULT_OUT", workspace::artifacts_of_files())];
+    variables.extend(args.strict.variable());
     let jobs = args.jobs.map(|jobs| jobs.to_string());
     for (name, value) in [("TUMULT_DISK", &args.disk), ("TUMULT_TIME", &args.time), ("TUMULT_JOBS", &jobs)] {
         variables.extend(value.as_ref().map(|value| (name, PathBuf::from(value))));

@@ -6,6 +6,7 @@ use std::process::{Command, ExitStatus, Output, Stdio};
 use std::time::Duration;
 
 use serde::Serialize;
+use tumult_base::judge::Allowance;
 use tumult_runner::search::progress_prefix;
 use tumult_scenario::process::OrdinaryFault;
 
@@ -45,6 +46,8 @@ pub(super) struct Request {
     pub(super) runs_natively: bool,
     pub(super) denies_unsupported: bool,
     pub(super) denies_slow_threads: bool,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) allowed: Vec<Allowance>,
     pub(super) varies: Vec<Kind>,
     pub(super) group: Vec<Member>,
     pub(super) earlier: Vec<String>,
@@ -90,6 +93,7 @@ impl Request {
     pub(super) fn apply(&mut self, search: &Search) {
         self.denies_unsupported |= search.deny_unsupported;
         self.denies_slow_threads |= search.deny_slow_threads;
+        self.allowed.extend_from_slice(&search.allow);
         self.varies = Kind::changed(&self.varies, &search.vary, &search.no_vary);
         let is_fault = self.has_slow_threads();
         self.varies.retain(|kind| *kind != Kind::SlowThreads || !is_fault && search.seed.is_none());

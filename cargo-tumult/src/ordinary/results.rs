@@ -30,8 +30,10 @@ pub(crate) fn table(records: &[Record]) -> String {
         let reason = record.verdict.as_ref().map(|verdict| &verdict.reason).or(record.signature.as_ref());
         vec![record.outcome().to_owned(), name, share, shortened(reason.map_or("", String::as_str), REASON_LEN_MAX)]
     };
-    let notable =
-        |record: &&Record| record.is_failed() || matches!(record.finding(), Some(Finding::Unsupported | Finding::Slow));
+    let notable = |record: &&Record| {
+        record.is_failed()
+            || matches!(record.finding(), Some(Finding::Inconclusive | Finding::Unsupported | Finding::Slow))
+    };
     columns(by_urgency(records).into_iter().filter(notable).map(row).collect()) + &notes(records)
 }
 
@@ -82,13 +84,16 @@ pub(super) fn varied(requests: &[Request], records: &[Record], has_groups: bool,
     {
         if is_on { &mut varied } else { &mut fixed }.push(words.to_owned());
     }
+    if !is_instrumented && requests.iter().all(|request| !request.varies.contains(&Kind::Atomics)) {
+        fixed.push("preemption of threads that compute (they switch only at system calls)".to_owned());
+    }
     fixed.push("weak orders of memory".to_owned());
     format!("varied: {}\nnot varied: {}", varied.join(", "), fixed.join(", "))
 }
 
 /// Returns whether a record only says that tests also pass together. It does not count as a test.
 fn is_passing_group(record: &Record) -> bool {
-    is_group(&record.test) && record.finding() == Some(Finding::Passed)
+    is_group(&record.test) && record.finding() == Some(Finding::Passed) && !record.is_failed()
 }
 
 fn by_urgency(records: &[Record]) -> Vec<&Record> {

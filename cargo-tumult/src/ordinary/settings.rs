@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use serde::Deserialize;
+use tumult_base::judge::Allowance;
 
 use super::args::Machine;
 use super::kinds::Kind;
@@ -14,7 +15,13 @@ use crate::workspace::Workspace;
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Settings {
     /// The table applies to the tests whose name contains this.
-    filter: String,
+    pub(super) filter: String,
+    /// Whether the table is that of the workspace, and not of a package.
+    #[serde(skip)]
+    pub(super) is_of_workspace: bool,
+    allow: Vec<String>,
+    #[serde(skip)]
+    pub(super) allowed: Vec<Allowance>,
     pub(super) skip: Option<bool>,
     pub(super) seeds: Option<std::num::NonZero<u64>>,
     pub(super) vary: Vec<Kind>,
@@ -30,8 +37,8 @@ pub(super) struct Settings {
 }
 
 impl Settings {
-    /// Returns the tables that apply to a test. Later ones take precedence.
-    pub(super) fn of_test(workspace: &Workspace, package: &str, test: &str) -> Result<Vec<Self>, Error> {
+    /// Returns the tables for the tests of a package. Later ones take precedence.
+    pub(super) fn of_package(workspace: &Workspace, package: &str) -> Result<Vec<Self>, Error> {
         let mut all = vec![];
         for (manifest, table) in workspace.test_settings(package) {
             let invalid = |why: String| {
@@ -44,7 +51,7 @@ impl Settings {
             let overrides = std::mem::take(&mut first.overrides);
             for mut table in [first].into_iter().chain(overrides) {
                 table.resolve(&manifest).map_err(invalid)?;
-                all.extend(Some(table).filter(|table| test.contains(&table.filter)));
+                all.push(Self { is_of_workspace: manifest == workspace.root_manifest(), ..table });
             }
         }
         Ok(all)
@@ -61,6 +68,12 @@ impl Settings {
         for name in self.faults.iter().filter(|name| *name != super::args::ALL_FAULTS) {
             name.parse::<tumult_scenario::process::OrdinaryFault>().map_err(|e| e.to_string())?;
         }
+        self.allowed = self
+            .allow
+            .iter()
+            .map(|text| text.parse::<Allowance>())
+            .collect::<Result<_, _>>()
+            .map_err(|e| e.to_string())?;
         for folder in &mut self.folders {
             *folder = manifest.with_file_name(&folder).display().to_string();
         }

@@ -1,10 +1,13 @@
 //! [`Suite`]: builds the tests of a workspace, and makes their requests.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use tumult_base::judge::{Extent, Ledger, Obligation, judge};
 use tumult_runner::search::census::{Finding, Tally};
+use tumult_runner::search::problem_line;
 
-use super::args::{Build, Machine, Shown, Test};
+use super::args::{Build, Machine, Search, Shown, Test};
 use super::kinds::Kind;
 use super::listing::{self, Listed};
 use super::request::Request;
@@ -36,6 +39,9 @@ impl Suite<'_> {
         let mut tests = if args.targets.doc { vec![] } else { self.tests(&targets)? };
         if args.targets.doc || targets.is_empty() && args.filter.allows_doctests() && !self.build.is_instrumented() {
             tests.extend(self.doctests(&|name| args.filter.selects(name, false))?);
+            if !args.targets.doc {
+                self.check_filters(&tests, &args.search)?;
+            }
         }
         let (mut single, mut groups) = (vec![], vec![]);
         for test in
@@ -115,11 +121,35 @@ impl Suite<'_> {
     }
 
     fn settings(&self, test: &Listed) -> Result<Vec<Settings>, Error> {
-        Settings::of_test(
-            self.workspace,
-            &test.binary.package,
-            &format!("{}::{}", test.binary.label, test.name_in_harness()),
-        )
+        let all = Settings::of_package(self.workspace, &test.binary.package)?;
+        Ok(all.into_iter().filter(|table| applies(table, test)).collect())
+    }
+
+    /// Warns about each stored filter that matches none of the `tests`, which are all those of their packages.
+    fn check_filters(&self, tests: &[Listed], search: &Search) -> Result<(), Error> {
+        let packages: BTreeSet<&str> = tests.iter().map(|test| &*test.binary.package).collect();
+        let has_all = self.options.iter().any(|it| it == "--workspace")
+            && self.options.iter().all(|it| it != "--exclude")
+            || packages.len() == self.workspace.package_count();
+        let mut ledger = Ledger::default();
+        ledger.meet(Obligation::Run, "", 0);
+        for package in packages {
+            for table in Settings::of_package(self.workspace, package)? {
+                table.allowed.iter().chain(&search.allow).for_each(|allowance| ledger.allow(allowance.clone()));
+                let may_apply_elsewhere = table.is_of_workspace && !has_all;
+                let is_used = tests.iter().any(|test| test.binary.package == package && applies(&table, test));
+                ledger.record(Obligation::Override, &table.filter, is_used || may_apply_elsewhere, &|| {
+                    format!("the filter `{}` matches no test; `--list` prints their names", table.filter)
+                });
+            }
+        }
+        let judgement = judge(&ledger, Extent::Whole, search.strict.is_on());
+        judgement.problems.iter().for_each(|problem| say(problem_line("metadata.tumult.test", problem)));
+        if judgement.passes {
+            Ok(())
+        } else {
+            Err(Error::new("use the stored settings: strict mode allows no warning"))
+        }
     }
 
     /// Returns the request of a test with its machine, which suffices for a replay.
@@ -142,6 +172,7 @@ impl Suite<'_> {
         request.varies = Kind::EACH.into_iter().filter(|kind| *kind != Kind::Tests || !is_isolated).collect();
         for stored in self.settings(test)? {
             request.varies = Kind::changed(&request.varies, &stored.vary, &stored.no_vary);
+            request.allowed.extend(stored.allowed);
             request.seeds = stored.seeds.map(u64::from).or(request.seeds);
             request.denies_unsupported = stored.deny_unsupported.unwrap_or(request.denies_unsupported);
             request.denies_slow_threads = stored.deny_slow_threads.unwrap_or(request.denies_slow_threads);
@@ -152,6 +183,10 @@ impl Suite<'_> {
         request.may_instrument = !self.build.is_instrumented() && test.binary.label != doctests::LABEL;
         Ok(request)
     }
+}
+
+fn applies(table: &Settings, test: &Listed) -> bool {
+    format!("{}::{}", test.binary.label, test.name_in_harness()).contains(&table.filter)
 }
 
 /// The variable with the number of tests that the harness runs at a time.

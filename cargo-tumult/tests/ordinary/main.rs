@@ -12,6 +12,7 @@ mod starts;
 mod stress;
 mod tokens;
 mod verdicts;
+mod warnings;
 
 use std::fs;
 use std::path::{Path, PathBuf};

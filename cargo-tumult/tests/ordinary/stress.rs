@@ -53,7 +53,7 @@ fn endless_seed_is_a_hang_only_if_the_passing_ones_are_far_shorter() {
         run_in(&user, "edition = '2021'", source, &line)
     };
     run(10).has(1, &["1 flaky, 1 passed", "TUMULT_PATIENCE"]);
-    run(22_000).has(0, &["1 not supported, 1 passed", "TUMULT_PATIENCE"]);
+    run(22_000).has(1, &["1 inconclusive, 1 passed", "TUMULT_PATIENCE"]);
 }
 
 #[test]
@@ -68,11 +68,13 @@ fn run_with_stalls_may_be_shorter_still_before_another_is_a_hang() {
         }"#;
     let user = User::new("short with stalls");
     let run = |calls: u32| {
-        let line = format!("TUMULT_PATIENCE=6s cargo tumult test --lib --no-native --seeds 3 --env CALLS={calls}");
+        let line = format!(
+            "TUMULT_PATIENCE=6s cargo tumult test --lib --no-native --seeds 3 --allow long-runs --env CALLS={calls}"
+        );
         run_in(&user, "edition = '2021'", source, &line)
     };
     run(0).has(1, &["1 flaky, 1 passed", "TUMULT_PATIENCE"]);
-    run(4_000).has(0, &["1 not supported, 1 passed", "TUMULT_PATIENCE"]);
+    run(4_000).has(0, &["1 inconclusive, 1 passed", "TUMULT_PATIENCE"]);
 }
 
 #[test]

@@ -26,7 +26,8 @@ fn expected(seeds: &[Outcome]) -> &'static str {
         () if has(&[Panic, Exit86, Deadlock, Loop]) && has(&[Pass, Gap]) => "flaky",
         () if has(&[Crash]) => "simulator failed",
         () if has(&[Panic, Exit86, Deadlock]) => "failing only in the simulation",
-        () if has(&[Gap, Loop]) => "not supported",
+        () if has(&[Loop]) => "inconclusive",
+        () if has(&[Gap]) => "not supported",
         () => "passed",
     }
 }

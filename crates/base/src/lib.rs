@@ -1,4 +1,4 @@
-//! The lowest layer: units, IDs, seeds, keys and random streams, effects, errors.
+//! The lowest layer: units, IDs, seeds, keys and random streams, effects, errors, and the judge.
 //!
 //! This crate is a part of [tumult-sim](https://docs.rs/tumult-sim), and has no stable interface of its own.
 
@@ -11,6 +11,7 @@ mod effect;
 mod error;
 pub mod fold;
 mod ids;
+pub mod judge;
 mod key;
 mod name_change;
 mod names;

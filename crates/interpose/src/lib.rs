@@ -132,8 +132,9 @@ pub fn is_strict() -> bool {
         let asked = outside(|| std::env::var("TUMULT_STRICT"));
         match asked.as_deref().map(str::trim) {
             Ok("off") => false,
-            Ok("on" | "") | Err(_) => true,
-            Ok(other) => panic!("invalid value `{other}` of TUMULT_STRICT: expected `on` or `off`"),
+            // The numbers only say whether warnings fail a test.
+            Ok("on" | "0" | "1" | "") | Err(_) => true,
+            Ok(other) => panic!("invalid value `{other}` of TUMULT_STRICT: expected `1`, `0`, `on` or `off`"),
         }
     })
 }

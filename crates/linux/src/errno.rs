@@ -5,6 +5,7 @@ use std::ffi::c_int;
 use std::io;
 
 use super::thread::me;
+use tumult_base::judge::Obligation;
 use tumult_kernel::disk::DiskError;
 use tumult_kernel::trace::Hint;
 use tumult_runtime::runtime;
@@ -25,6 +26,15 @@ impl Errno {
     pub(super) fn refused(number: c_int, what: impl Into<Cow<'static, str>>) -> Self {
         note(what.into(), &|what| Hint::Refused { what, errno: number });
         Self(number)
+    }
+
+    /// Behaves like [`refused`](Self::refused) for a way to write files. A program that still passes has taken another one.
+    #[cold]
+    pub(super) fn forces_fallback(number: c_int, what: &str) -> Self {
+        let why =
+            || format!("the simulation refused {what}, so it tested a fallback that the program does not use on Linux");
+        runtime::current().with_ledger(|ledger| ledger.miss(Obligation::Call, what, &why));
+        Self::refused(number, what.to_owned())
     }
 }
 

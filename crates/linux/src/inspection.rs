@@ -93,10 +93,17 @@ pub(crate) fn note_end(me: &Thread, status: c_int) {
         let failure = || Some((status, failed_child.clone().or_else(|| command_of(&me.process))?));
         *parent.family.failed_child.borrow_mut() = (status != 0).then(failure).flatten();
     }
+    if me.process.is_first()
+        && let Some(programs) = &*runtime::current().programs.borrow()
+    {
+        let commands = programs.children(me.process.id).into_iter().map(|(_, command)| command).collect();
+        runtime::current().executables.borrow_mut().orphans = commands;
+    }
     if me.process.remote.is_some() && is_notable {
         me.process.flush_streams();
         let how = if signal == 0 { format!("exit({code})") } else { signals::name(signal) };
-        let mut crash = Crash { failed_child, ..crash(me, format!("ended by {how}")) };
+        let mut crash =
+            Crash { failed_child, is_exit: signal == 0 && code != PANICKED, ..crash(me, format!("ended by {how}")) };
         if signal == 0 && is_shell(&me.process) {
             crash.stacks.clear();
         }
@@ -200,7 +207,7 @@ fn crash(me: &Thread, what: String) -> Crash {
     let (who, at) = (name_of(process), runtime::with(|w| w.now()));
     runtime::current().stop_if(|moment| moment == Moment::Crash(process.id.0, at));
     let (since, stacks) = (runtime::with(|w| w.processes.get(process.id).since), named_stack(me).into_iter().collect());
-    Crash { process: process.id, pid: process.pid(), at, since, failed_child: None, who, what, stacks }
+    Crash { process: process.id, pid: process.pid(), at, since, failed_child: None, who, what, is_exit: false, stacks }
 }
 
 fn name_of(process: &Process) -> String {

@@ -45,7 +45,7 @@ pub fn run_ordinary_test(decl: &'static TestDecl, faults: &[&str], once: fn() ->
     };
     let session = Session::begin(subject, decl, TestKind::Test, None, None);
     if !session.runs_on_another_machine() {
-        session.end(&session.search().run(test), &test, |_| true, Ok(()));
+        session.end(session.search().run(test), &test, |_| true);
     }
 }
 
@@ -75,6 +75,7 @@ pub fn must_succeed(output: impl Termination + Debug) -> Result<(), Failed> {
 /// # Errors
 /// The function has returned, or has panicked with another message.
 pub fn must_panic(test: fn(), expected: &str) -> Result<(), Failed> {
+    tumult_scenario::verdict::allow("panics");
     let Err(payload) = catch_unwind(test) else {
         return Err(Failed("the test did not panic, but has `#[should_panic]`".into()));
     };

@@ -12,6 +12,7 @@ pub mod invariant;
 pub mod linux;
 pub mod process;
 pub mod sim;
+pub mod verdict;
 
 #[cfg(all(answers_libc, feature = "programs"))]
 pub use tumult_linux as linux;

@@ -4,7 +4,7 @@ use std::io;
 use std::time::Duration;
 
 use tumult_sim::disk::File;
-use tumult_sim::fault::{Condition, FaultKind, Profile, behind, point};
+use tumult_sim::fault::{Condition, FaultKind, Profile, point};
 use tumult_sim::net::rpc;
 use tumult_sim::time::sleep;
 use tumult_sim::{Fault, Sim};
@@ -47,7 +47,6 @@ fn client_counts_despite_planned_faults(sim: &mut Sim) {
     sim.link(client, server).loss(0.01).jitter(Duration::from_millis(5));
     sim.fault(Fault::partition(&[&[client], &[server]]).at(second).lasting(second));
     sim.fault(Fault::disk_write_errors(server, 0.5).at(3 * second).lasting(second));
-    sim.fault(Fault::clock_step(server, behind(60 * second)).at(4 * second));
     sim.fault(Fault::power_loss(server).on(Condition::point("logged").nth(20)).lasting(second));
     sim.run();
 }

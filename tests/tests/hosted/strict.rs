@@ -115,7 +115,7 @@ fn tumult_strict_off_disables_trapping() {
     let real = counts("off");
     assert!(!real.0 && real.1.contains("1 failed"), "{}", real.1);
     let wrong = counts("perhaps").1;
-    assert!(wrong.contains("invalid value `perhaps` of TUMULT_STRICT: expected `on` or `off`"), "{wrong}");
+    assert!(wrong.contains("invalid value `perhaps` of TUMULT_STRICT: expected `1`, `0`, `on` or `off`"), "{wrong}");
 }
 
 #[test]

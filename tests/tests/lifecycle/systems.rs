@@ -8,7 +8,7 @@ use tumult_sim::fault::Fault;
 use tumult_sim::journal::{BlastRadius, ProbeMode, Severity};
 use tumult_sim::net::rpc;
 use tumult_sim::time::{Instant, sleep};
-use tumult_sim::{Experiment, Invariant, InvariantInfo, Observed, Process, Verdict, violated};
+use tumult_sim::{Experiment, Invariant, InvariantInfo, Observed, Process, Verdict, verdict, violated};
 
 const MS: fn(u64) -> Duration = Duration::from_millis;
 const S: fn(u64) -> Duration = Duration::from_secs;
@@ -163,6 +163,7 @@ fn anomalous_and_aborted(x: &mut Experiment<'_>) {
     service.latency(x);
     short(x);
     x.abort_on_anomaly();
+    verdict::allow("aborted-experiments");
     x.trigger(Fault::delay(service.client, service.server, MS(50)).at(S(5)));
     x.rollback(RollbackPolicy::Always).rollback_action("clean up", async || {});
 }
@@ -174,6 +175,7 @@ fn deviated(x: &mut Experiment<'_>) {
     service.latency(x);
     let took = service.took.clone();
     x.hypothesis("answers within 100 ms", move || took.get().map(|t| t.as_secs_f64() * 1e3), 0.0..=100.0);
+    verdict::allow("hypotheses");
     short(x);
     x.trigger(Fault::delay(service.client, service.server, MS(50)).at(S(20)).lasting(S(4)));
     x.action("load", S(2), || sleep(S(1)));

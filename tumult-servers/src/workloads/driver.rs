@@ -1,12 +1,13 @@
 //! The processes of a workload: they connect, perform the operations of a script, and record the outcomes.
 
+use std::cell::Cell;
 use std::fmt;
 use std::rc::Rc;
 use std::time::Duration;
 
 use tumult_sim::history::History;
 use tumult_sim::process::{self, Program, program};
-use tumult_sim::{Observed, Sim, Time, time};
+use tumult_sim::{Observed, Sim, Time, time, verdict};
 
 use super::scripts::{Input, Output, Script};
 use super::target::{Connect, Service};
@@ -39,6 +40,8 @@ struct Driver<S: Script> {
     connect_last: Connect<S::Client>,
     history: History<S::Recorded>,
     progress: Observed<Progress<S>>,
+    /// Number of acknowledged writes that have changed data.
+    writes: Cell<u64>,
 }
 
 /// The reason that a process fails the run. Reports print the `Debug` form of an error.
@@ -70,6 +73,7 @@ pub(super) fn declare_processes<S: Script>(
         connect_last,
         history,
         progress: progress.clone(),
+        writes: Cell::new(0),
     });
 
     let for_setup = Rc::clone(&driver);
@@ -115,20 +119,18 @@ impl<S: Script> Driver<S> {
             end = *progress.start.get_or_insert(end) + duration;
             progress.is_working[index] = true;
         });
-        // A client that had to leave its server moves on until one accepts its write.
-        let mut home = session.position;
-        while time::now() < end || self.acknowledged_writes() < min_writes {
+        session.stays_until = end;
+        while time::now() < end || self.writes.get() < min_writes {
             if time::now() > end + recovery {
-                let what = format!("only {} of {min_writes} required writes succeeded", self.acknowledged_writes());
+                let what = format!("only {} of {min_writes} required writes succeeded", self.writes.get());
                 return Err(session.give_up(&what, RECOVERY_FIX));
             }
-            session.stays = time::now() < end && session.position == home;
-            let performed = session.attempt(|client| {
+            let has_written = session.attempt(|client| {
                 let input = self.draw();
-                self.perform(client, &input).map(|_| input)
+                self.perform(client, &input).map(|output| S::is_write(&input) && S::has_written(&output))
             })?;
-            if performed.is_some_and(|input| S::is_write(&input)) {
-                home = session.position;
+            if has_written == Some(true) {
+                session.home = session.position;
             }
             sleep(process::random_duration(Duration::ZERO, 2 * pause));
         }
@@ -166,7 +168,9 @@ impl<S: Script> Driver<S> {
     fn perform(&self, client: &mut S::Client, input: &Input<S>) -> Result<Output<S>, Error> {
         let script = self.progress.read(|progress| progress.script.clone());
         let invocation = self.history.invoke(input.clone());
-        match script.perform(client, input) {
+        let result = script.perform(client, input);
+        self.count(input, &result);
+        match result {
             Ok(output) => {
                 invocation.ok(output.clone());
                 S::confirm(client, &output).map(|()| output)
@@ -182,12 +186,20 @@ impl<S: Script> Driver<S> {
         }
     }
 
-    fn acknowledged_writes(&self) -> u64 {
-        self.history.read(|recorded| {
-            let operations = recorded.history().operations.iter();
-            operations.filter(|it| S::is_write(&it.input) && it.outcome.answer().is_some_and(S::has_written)).count()
-                as u64
-        })
+    /// Counts an operation for `min_writes`, and for the verdict of the test.
+    fn count(&self, input: &Input<S>, result: &Result<Output<S>, Error>) {
+        let name = format!("{} {}", self.workload.name, S::name(input));
+        let result: Result<(), &dyn fmt::Display> = match result {
+            Ok(output) if S::has_written(output) => Ok(()),
+            Ok(_) => Err(&"the value was different or missing"),
+            Err(error) => Err(error),
+        };
+        if S::is_write(input) {
+            self.writes.update(|count| count + u64::from(result.is_ok()));
+            verdict::record_write(&name, result);
+        } else {
+            verdict::record_read(&name, result);
+        }
     }
 }
 
@@ -198,9 +210,10 @@ struct Session<'a, S: Script> {
     driver: &'a Driver<S>,
     connect: &'a Connect<S::Client>,
     position: usize,
-    /// Whether an unknown outcome leaves the address as it is. A server that is cut off from the others shows its stale data
-    /// only to clients that stay with it.
-    stays: bool,
+    /// The position at which the client began, or at which it last wrote.
+    home: usize,
+    /// The end of the time in which the client [may stay](Self::stays_after) at a failing server.
+    stays_until: Time,
     client: Option<Box<S::Client>>,
     /// The last error, with its address.
     last_error: Option<String>,
@@ -208,7 +221,8 @@ struct Session<'a, S: Script> {
 
 impl<'a, S: Script> Session<'a, S> {
     fn new(driver: &'a Driver<S>, position: usize) -> Self {
-        Self { driver, connect: &driver.connect, position, stays: false, client: None, last_error: None }
+        let (connect, stays_until) = (&driver.connect, Time::ZERO);
+        Self { driver, connect, position, home: position, stays_until, client: None, last_error: None }
     }
 
     /// Connects if necessary, and calls `operation` once. Returns `None` after an error that faults can explain.
@@ -228,15 +242,21 @@ impl<'a, S: Script> Session<'a, S> {
             _ => {
                 let was_connected = self.client.take().is_some();
                 sleep(BACKOFF);
-                let may_stay = self.stays && was_connected && matches!(error, Error::Unknown(_));
-                // Before the first write, all clients may be at followers that only return errors.
-                if !may_stay || self.driver.acknowledged_writes() == 0 {
+                if !was_connected || !self.stays_after(&error) {
                     self.position += 1;
                 }
             }
         }
         self.last_error = Some(text);
         Ok(None)
+    }
+
+    /// Returns whether the client keeps its address. A server that is cut off from the others shows its stale data only to
+    /// clients that stay with it. But a client that had to leave moves on until a server accepts its write, and before the first
+    /// write, all clients may be at followers that return nothing but errors.
+    fn stays_after(&self, error: &Error) -> bool {
+        let is_settled = self.position == self.home && self.driver.writes.get() > 0;
+        matches!(error, Error::Unknown(_)) && is_settled && time::now() < self.stays_until
     }
 
     fn give_up(&self, what: &str, fix: &str) -> Failure {

@@ -81,13 +81,17 @@ impl Hints {
         self.0.push(Entry { hint, count: 1, process, at, place });
     }
 
-    /// Returns the feature that was refused last.
-    pub fn last_refusal(&self) -> Option<&str> {
-        let refusals = self.0.iter().filter_map(|entry| match &entry.hint {
+    /// Returns the features that were refused, each with the last time.
+    pub fn refusals(&self) -> impl Iterator<Item = (Time, &str)> {
+        self.0.iter().filter_map(|entry| match &entry.hint {
             Hint::Refused { what, .. } => Some((entry.at, &**what)),
             _ => None,
-        });
-        refusals.max_by_key(|(at, _)| *at).map(|(_, what)| what)
+        })
+    }
+
+    /// Returns the feature that was refused last.
+    pub fn last_refusal(&self) -> Option<&str> {
+        self.refusals().max_by_key(|(at, _)| *at).map(|(_, what)| what)
     }
 
     /// Describes each hint in two lines: what happened, and the fix or the setting. The latest one comes first. `names`

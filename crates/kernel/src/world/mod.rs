@@ -74,6 +74,8 @@ pub struct World {
     config: WorldConfig,
     /// Named points for which a cue is waiting.
     watched: Vec<Watch>,
+    /// The first few names of the points that were reached meanwhile, and all that a cue has waited for.
+    reached: Vec<String>,
     /// Polls for which a cue is waiting.
     awaited: Vec<polls::Awaited>,
     /// Whether polls are needed for more than the hash of the trace.
@@ -114,6 +116,7 @@ impl World {
             polls_left: config.microstep_limit,
             config,
             watched: vec![],
+            reached: vec![],
             awaited: vec![],
             observes_polls: false,
             setup_clock: Clock::new(Time::ZERO, config.epoch_ns),
@@ -264,7 +267,17 @@ impl World {
 
     /// Records that the current process reaches a named point. Returns `true` if a cue was waiting for it.
     pub fn point(&mut self, name: &str) -> bool {
+        const NAMES_MAX: usize = 12;
+        let is_of_interest = |watch: &Watch| self.reached.len() < NAMES_MAX || *watch.name == *name;
+        if self.watched.iter().any(is_of_interest) && self.reached.iter().all(|known| known != name) {
+            self.reached.push(name.to_owned());
+        }
         self.reach(self.living_actor(), name)
+    }
+
+    /// Returns the names of points that were reached while a cue was waiting for one.
+    pub fn reached_points(&self) -> &[String] {
+        &self.reached
     }
 
     /// Records that `process` reaches a named point. Returns `true` if a cue was waiting for it.

@@ -70,7 +70,9 @@ impl Device {
     /// Returns the device number that Linux uses.
     pub(super) const fn number(self) -> libc::dev_t {
         let (major, minor) = match self {
-            Self::Null | Self::Antithesis => (1, 3),
+            Self::Null => (1, 3),
+            // glibc flushes each line for the numbers of terminals. The SDK for C++ never flushes, and servers never exit.
+            Self::Antithesis => (143, 0),
             Self::Zero => (1, 5),
             Self::Full => (1, 7),
             Self::Random => (1, 8),

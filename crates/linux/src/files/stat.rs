@@ -10,6 +10,7 @@ use crate::credentials::{Credentials, USER};
 use crate::descriptors::Open;
 use crate::errno::Errno;
 use crate::memory::zeroed;
+use crate::objects::assertions::Assertions;
 use crate::objects::pipe::End;
 use crate::objects::terminal;
 use crate::streams::is_standard;
@@ -86,6 +87,9 @@ impl FileStatus {
         }
         if let Ok(device) = open.downcast::<Device>(0) {
             return Ok(Self::Device(*device));
+        }
+        if open.downcast::<Assertions>(0).is_ok() {
+            return Ok(Self::Device(Device::Antithesis));
         }
         if let Ok(end) = open.downcast::<terminal::End>(0) {
             return Ok(Self::Device(end.device()));

@@ -71,6 +71,8 @@ impl Observers {
             sim.always(INV_205, &seen.paging);
             sim.always(INV_206, &seen.recoveries);
             sim.always(INV_009, &seen.control);
+            // Only some scenarios make the control plane recover.
+            tumult_sim::verdict::allow("idle-checks: INV_206");
         }
         seen
     }

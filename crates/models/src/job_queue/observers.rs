@@ -59,6 +59,9 @@ impl Observers {
         sim.always(INV_007, &attempts);
         sim.always(INV_009, &control);
         sim.always(INV_010, &backlog);
+        // Only some scenarios have replicas or control messages.
+        tumult_sim::verdict::allow("idle-checks: INV_008");
+        tumult_sim::verdict::allow("idle-checks: INV_009");
         Self { effects, log, transitions, work, outcomes, replicas, ends, attempts, control, backlog, goodput }
     }
 

@@ -1,10 +1,10 @@
 //! Runs the tests of failure modes, and experiments.
 
 use super::FailureMode;
-use super::rules::{Tally, has_effect, reproduced, took_effect_in_half};
+use super::rules;
 use crate::search::{Found, PassedRun, Session, Subject, TestDecl, TestKind};
 use tumult_base::OrPanic as _;
-use tumult_runtime::runtime::Cause;
+use tumult_base::judge::{Extent, Obligation};
 use tumult_scenario::experiments::{self, Experiment, ExperimentInternals as _, Role};
 use tumult_scenario::invariant::Violation;
 use tumult_scenario::sim::{Sim, SimInternals as _};
@@ -17,7 +17,7 @@ pub fn run_test(decl: &'static TestDecl, body: fn(&mut Sim), expected_panic: Opt
         return;
     }
     let found = session.search().run(body);
-    session.end(&found, &body, |_| true, Ok(()));
+    session.end(found, &body, |_| true);
 }
 
 /// Runs a function declared with `#[experiment]`. `expected_panic` is the text of its `#[should_panic]`.
@@ -29,16 +29,13 @@ pub fn run_experiment(decl: &'static TestDecl, body: fn(&mut Experiment<'_>), ex
         let mut x = Experiment::new(sim, title.clone(), Role::Plain);
         body(&mut x);
         experiments::run(&mut x);
-        let found = x.violations();
-        fail_on(&x, found.first());
-        fail_on_failed_action(&x);
     };
     let session = Session::begin(subject, decl, TestKind::Experiment, None, expected_panic);
     if session.runs_on_another_machine() {
         return;
     }
     let found = session.search().run(&test);
-    session.end(&found, &test, |_| true, Ok(()));
+    session.end(found, &test, |_| true);
 }
 
 /// Runs a test for a part of `cargo tumult`, which must call this on its main thread. The words after the name in the
@@ -49,7 +46,7 @@ pub fn run_standalone(decl: &'static TestDecl, kind: TestKind, test: &(dyn Fn(&m
     subject.is_standalone = true;
     let session = Session::begin(subject, decl, kind, None, None);
     if !session.runs_on_another_machine() {
-        session.end(&session.search().run(test), test, |_| true, Ok(()));
+        session.end(session.search().run(test), test, |_| true);
     }
 }
 
@@ -62,17 +59,11 @@ pub fn repro(mode: &'static FailureMode) {
     }
     // A single seed reports its violation as a failure. In a search the violation is the expected result.
     let alone = session.is_single();
-    let test = move |sim: &mut Sim| {
-        let x = scenario(mode, sim, Role::Repro);
-        let found = x.violations();
-        let named = |v: &&Violation| mode.violates.iter().any(|i| i.id == v.invariant.id);
-        fail_on(&x, found.iter().find(|v| alone || !named(v)));
-    };
-    let found = session.search().run(test);
-    let tally = tally(found.passed(), |_| true);
-    let verdict =
-        if session.is_partial() || found.failure().is_some() { Ok(()) } else { reproduced(&tally, mode.violates) };
-    session.end(&found, &test, |run| !run.violated.is_empty(), verdict);
+    let test =
+        move |sim: &mut Sim| scenario(mode, sim, Role::Repro).expect_violations(&|it| !alone && is_named(mode, it));
+    let mut found = session.search().run(test);
+    rules::record_reproduction(&mut found.ledger, &found.passed, mode.violates);
+    session.end(found, &test, |run| !run.violated.is_empty());
 }
 
 /// Runs the failure mode with its guard.
@@ -82,18 +73,11 @@ pub fn prevent(mode: &'static FailureMode) {
     if session.runs_on_another_machine() {
         return;
     }
-    let test = move |sim: &mut Sim| {
-        let x = scenario(mode, sim, Role::Prevent);
-        let found = x.violations();
-        if x.all_triggers_met() {
-            fail_on(&x, found.first());
-        }
-        fail_on_failed_action(&x);
-    };
-    let found = session.search().run(test);
-    let unguarded = move |sim: &mut Sim| drop(scenario(mode, sim, Role::Repro));
-    let verdict = check_without(&session, &found, unguarded, |run| !run.violated.is_empty(), "the guard");
-    session.end(&found, &test, |run| run.met, verdict);
+    let test = move |sim: &mut Sim| drop(scenario(mode, sim, Role::Prevent));
+    let mut found = session.search().run(test);
+    let unguarded = move |sim: &mut Sim| scenario(mode, sim, Role::Repro).expect_violations(&|_| true);
+    compare(&session, &mut found, unguarded, |run| !run.violated.is_empty(), "the guard");
+    session.end(found, &test, |run| run.met);
 }
 
 /// Runs the recovery of the failure mode.
@@ -104,43 +88,42 @@ pub fn recover(mode: &'static FailureMode) {
         return;
     }
     let run = move |sim: &mut Sim, act: bool| {
-        let x = scenario(mode, sim, Role::Recover { act });
+        let mut x = scenario(mode, sim, Role::Recover { act });
         assert!(
             x.has_recovery(),
             "{} has `recover` in its attribute but declares no recovery: call `x.recover(trigger, action)` in it",
             mode.id
         );
         let new: Vec<Violation> = x.violations().into_iter().filter(|v| x.is_new(v)).collect();
-        (x.all_triggers_met(), new)
+        // The guard is off, so the failure itself occurs.
+        let is_symptom = |it: &Violation| is_named(mode, it) || it.invariant.has_tag("recovery");
+        x.expect_violations(&|it| !act || is_symptom(it) && !new.contains(it));
     };
-    let test = move |sim: &mut Sim| {
-        let (met, new) = run(sim, true);
-        if met {
-            fail_on(sim, new.first());
-        }
-    };
-    let found = session.search().run(test);
-    let idle = move |sim: &mut Sim| drop(run(sim, false));
-    let verdict = check_without(&session, &found, idle, |run| run.met && run.newly_violated, "the action");
-    session.end(&found, &test, |run| run.met, verdict);
+    let test = move |sim: &mut Sim| run(sim, true);
+    let mut found = session.search().run(test);
+    compare(&session, &mut found, |sim| run(sim, false), |run| run.met && run.newly_violated, "the action");
+    session.end(found, &test, |run| run.met);
 }
 
-/// Checks that the trigger took effect in enough seeds, and that some of the same seeds fail without `what`, the guard
-/// or the action.
-fn check_without(
+/// Records whether the trigger took effect, and whether some of the same seeds fail without `what`, the guard or the action.
+fn compare(
     session: &Session,
-    found: &Found,
+    found: &mut Found,
     without: impl Fn(&mut Sim) + Sync,
-    hit: impl Fn(&PassedRun) -> bool,
+    fails: impl Fn(&PassedRun) -> bool,
     what: &str,
-) -> Result<(), String> {
-    if session.is_partial() || found.failure().is_some() {
-        return Ok(());
+) {
+    rules::record_trigger(&mut found.ledger, &found.passed);
+    if session.extent() != Extent::Whole || found.failure().is_some() {
+        return;
     }
-    took_effect_in_half(&tally(found.passed(), |run| run.met))?;
     let without = session.search().unchecked().run(without);
-    ended(&without)?;
-    has_effect(&Tally { violating: count(without.passed(), hit), ..tally(without.passed(), |_| true) }, what)
+    if let Some(failure) = without.failure() {
+        let why = || format!("a run without the guard or the action did not finish: {failure}");
+        return found.ledger.miss(Obligation::Guard, "", &why);
+    }
+    rules::record_effect(&mut found.ledger, without.passed.iter().any(fails), without.runs(), what);
+    rules::record_completion(&mut found.ledger, &without.ledger, what);
 }
 
 #[track_caller]
@@ -160,44 +143,15 @@ fn session(mode: &'static FailureMode, kind: TestKind) -> Session {
 fn scenario<'a>(mode: &FailureMode, sim: &'a mut Sim, role: Role) -> Experiment<'a> {
     let mut x = Experiment::new(sim, format!("{} {}", mode.id, mode.title), role);
     x.tag("failure_mode", mode.id);
+    if role == Role::Repro {
+        // The failure may stop the system before it has updated all states. `prevent` reports those that are never updated.
+        tumult_scenario::verdict::allow("idle-checks");
+    }
     (mode.scenario)(&mut x);
     experiments::run(&mut x);
     x
 }
 
-/// Fails the run with `violation`, if there is one.
-#[track_caller]
-fn fail_on(sim: &Sim, violation: Option<&Violation>) {
-    if let Some(v) = violation {
-        sim.fail_at(v.at, Cause::from(v));
-    }
-}
-
-/// Fails the run if an action of the method or the rollback failed.
-#[track_caller]
-fn fail_on_failed_action(x: &Experiment<'_>) {
-    if let Some(what) = x.failed_action() {
-        x.fail_at(x.now(), Cause::Error { message: what.to_owned() });
-    }
-}
-
-fn count(passed: &[PassedRun], which: impl Fn(&PassedRun) -> bool) -> u64 {
-    passed.iter().filter(|s| which(s)).count() as u64
-}
-
-/// Counts the results of the seeds. Violations count only in seeds that `counts` selects.
-fn tally(passed: &[PassedRun], counts: impl Fn(&PassedRun) -> bool) -> Tally {
-    let mut tally = Tally { runs: passed.len() as u64, met: count(passed, |s| s.met), ..Tally::default() };
-    for s in passed.iter().filter(|s| counts(s)) {
-        tally.violating += u64::from(!s.violated.is_empty());
-        for id in &s.violated {
-            *tally.violated.get_or_insert(id, 0) += 1;
-        }
-    }
-    tally
-}
-
-/// Checks that every seed ran to its end.
-fn ended(found: &Found) -> Result<(), String> {
-    found.failure().map_or(Ok(()), |f| Err(format!("a run without the guard or the action did not finish: {f}")))
+fn is_named(mode: &FailureMode, violation: &Violation) -> bool {
+    mode.violates.iter().any(|named| named.id == violation.invariant.id)
 }

@@ -1,112 +1,129 @@
-//! Judges the combined results of all seeds of a failure mode's test. Pure functions: counts in, a verdict out.
+//! Records the obligations of a failure mode that concern all its seeds together.
 
-use tumult_base::VecMap;
+use crate::search::PassedRun;
+use tumult_base::judge::{Ledger, Obligation};
 use tumult_scenario::invariant::InvariantInfo;
 
-/// The results of all seeds of one test.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Tally {
-    /// Number of seeds that ran to their end.
-    pub(crate) runs: u64,
-    /// Number of seeds in which the trigger took effect.
-    pub(crate) met: u64,
-    /// For each invariant, the number of seeds that violated it, among those that count for the test.
-    pub(crate) violated: VecMap<&'static str, u64>,
-    /// Number of seeds that violated any invariant.
-    pub(crate) violating: u64,
+/// Records whether each `named` invariant was violated, and some of them after the trigger.
+pub(super) fn record_reproduction(ledger: &mut Ledger, runs: &[PassedRun], named: &[&InvariantInfo]) {
+    for InvariantInfo { id, .. } in named {
+        let advice = if ledger.counts(Obligation::Check).any(|(checked, _)| checked == *id) {
+            advice(runs, "widen the trigger, raise `seeds`, or correct `violates` and say why in spec.md").to_owned()
+        } else {
+            format!("the scenario never checks it; call `x.always({id}, &state)`")
+        };
+        let (count, met) = (runs.len(), triggered(runs));
+        let why =
+            || format!("not reproduced: no seed of {count} violated {id} (the trigger took effect in {met}): {advice}");
+        for run in runs {
+            ledger.record(Obligation::Reproduction, id, run.violated.contains(id), &why);
+        }
+    }
+    for run in runs.iter().filter(|run| !run.violated.is_empty()) {
+        ledger.record(Obligation::Causation, "", run.violated.len() > run.early_violations, &|| {
+            format!("{} was only violated before the trigger, so the trigger is not its cause", run.violated[0])
+        });
+    }
 }
 
-/// Checks that each named invariant was violated by some seed. (Each seed has already checked that no other was.)
-pub(super) fn reproduced(tally: &Tally, named: &[&InvariantInfo]) -> Result<(), String> {
-    let missing: Vec<&str> = named.iter().map(|i| i.id).filter(|id| !tally.violated.contains_key(id)).collect();
-    if missing.is_empty() {
-        return Ok(());
+/// Records the seeds in which the trigger took effect.
+pub(super) fn record_trigger(ledger: &mut Ledger, runs: &[PassedRun]) {
+    let why = || {
+        format!(
+            "not shown: the trigger took effect in {} of {} seeds, but must do so in at least half of them; {}",
+            triggered(runs),
+            runs.len(),
+            advice(runs, "make the trigger wait for the state that it should hit"),
+        )
+    };
+    for run in runs {
+        ledger.record(Obligation::Trigger, "", run.met, &why);
     }
-    let usual = "widen the trigger, raise `seeds`, or correct `violates` and say why in spec.md";
-    Err(format!(
-        "not reproduced: no seed of {} violated {} (the trigger took effect in {}): {}",
-        tally.runs,
-        missing.join(", "),
-        tally.met,
-        advice(tally, usual),
-    ))
 }
 
-/// Checks that the trigger took effect in at least half of the seeds.
-pub(super) fn took_effect_in_half(tally: &Tally) -> Result<(), String> {
-    if tally.met > 0 && tally.met * 2 >= tally.runs {
-        return Ok(());
+/// Records whether some of the same `seeds` fail without `what`, the guard or the action.
+pub(super) fn record_effect(ledger: &mut Ledger, fails: bool, seeds: u64, what: &str) {
+    ledger.record(Obligation::Guard, "", fails, &|| {
+        format!("not shown: without {what} none of the same {seeds} seeds violates an invariant either, so {what} has no effect")
+    });
+}
+
+/// Records whether each client that finishes `without` the guard or the action also finishes with it.
+pub(super) fn record_completion(ledger: &mut Ledger, without: &Ledger, what: &str) {
+    for (client, _) in without.counts(Obligation::Finishes) {
+        let finishes = ledger.counts(Obligation::Finishes).any(|(name, _)| name == client);
+        ledger.record(Obligation::Completion, client, finishes, &|| {
+            format!("{client} finishes without {what}, but in no seed with it; it may retry forever")
+        });
     }
-    Err(format!(
-        "not shown: the trigger took effect in {} of {} seeds, but must do so in at least half of them; {}",
-        tally.met,
-        tally.runs,
-        advice(tally, "make the trigger wait for the state that it should hit"),
-    ))
+}
+
+fn triggered(runs: &[PassedRun]) -> usize {
+    runs.iter().filter(|run| run.met).count()
 }
 
 /// Returns the `usual` advice, or the most common reason if the trigger has never taken effect.
-fn advice(tally: &Tally, usual: &'static str) -> &'static str {
-    if tally.met > 0 {
+fn advice(runs: &[PassedRun], usual: &'static str) -> &'static str {
+    if triggered(runs) > 0 {
         return usual;
     }
     "a trigger works only in the phase DURING; check its condition, and let the workload wait for this phase with \
      `phases.reached(Phase::During).await`"
 }
 
-/// Checks that some of the same seeds violate an invariant without `what`, the guard or the action.
-pub(super) fn has_effect(without: &Tally, what: &str) -> Result<(), String> {
-    if without.violating > 0 {
-        return Ok(());
-    }
-    Err(format!(
-        "not shown: without {what} none of the same {} seeds violates an invariant either, so {what} has no effect",
-        without.runs,
-    ))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use tumult_base::judge::{Extent, judge};
 
     static ONE: InvariantInfo =
         InvariantInfo { id: "INV_001", title: "", tags: &[], name: "", module: "", file: "", line: 0 };
     static TWO: InvariantInfo = InvariantInfo { id: "INV_002", ..ONE };
 
-    fn tally(met: u64, violating: u64) -> Tally {
-        let mut violated = VecMap::new();
-        if violating > 0 {
-            violated.insert("INV_001", violating);
-        }
-        Tally { runs: 64, met, violated, violating }
+    fn runs(met: u64, violating: u64) -> Vec<PassedRun> {
+        let run = |n: u64| {
+            let mut run = PassedRun::default();
+            (run.met, run.violated) = (n < met, Vec::from_iter((n < violating).then_some(ONE.id)));
+            run
+        };
+        (0..64).map(run).collect()
+    }
+
+    /// Returns the problems of a test that checks the first invariant.
+    fn problems(record: impl Fn(&mut Ledger)) -> String {
+        let mut ledger = Ledger::default();
+        ledger.meet(Obligation::Run, "", 64);
+        ledger.meet(Obligation::Check, ONE.id, 64);
+        record(&mut ledger);
+        judge(&ledger, Extent::Whole, false).problems.into_iter().map(|problem| problem.text).collect()
     }
 
     #[test]
     fn repro_fails_unless_each_named_invariant_is_violated() {
-        assert_eq!(reproduced(&tally(64, 1), &[&ONE]), Ok(()));
-        assert!(reproduced(&tally(64, 0), &[&ONE]).unwrap_err().contains("no seed of 64 violated INV_001"));
-        assert!(reproduced(&tally(64, 9), &[&ONE, &TWO]).unwrap_err().contains("violated INV_002 (the trigger"));
+        let of = |violating, named: &[_]| problems(|ledger| record_reproduction(ledger, &runs(64, violating), named));
+        assert_eq!(of(1, &[&ONE]), "");
+        assert!(of(0, &[&ONE]).contains("no seed of 64 violated INV_001"));
+        assert!(of(9, &[&ONE, &TWO]).contains("INV_002 (the trigger took effect in 64): the scenario never checks it"));
     }
 
     #[test]
     fn trigger_must_take_effect_in_half_of_the_seeds() {
-        assert_eq!(took_effect_in_half(&tally(32, 0)), Ok(()));
-        assert!(took_effect_in_half(&tally(31, 0)).unwrap_err().contains("took effect in 31 of 64"));
-        assert!(took_effect_in_half(&Tally::default()).is_err(), "a trigger without any effect is a failure");
+        assert_eq!(problems(|ledger| record_trigger(ledger, &runs(32, 0))), "");
+        assert!(problems(|ledger| record_trigger(ledger, &runs(31, 0))).contains("took effect in 31 of 64"));
     }
 
     #[test]
     fn only_a_trigger_that_never_takes_effect_gets_the_advice_on_phases() {
-        for (met, expected) in [(0, true), (1, false)] {
-            for result in [reproduced(&tally(met, 0), &[&ONE]), took_effect_in_half(&tally(met, 0))] {
-                assert_eq!(result.unwrap_err().contains("Phase::During"), expected);
-            }
+        for (runs, expected) in [(runs(0, 0), true), (runs(1, 0), false)] {
+            assert_eq!(problems(|ledger| record_trigger(ledger, &runs)).contains("Phase::During"), expected);
+            assert_eq!(problems(|it| record_reproduction(it, &runs, &[&ONE])).contains("Phase::During"), expected);
         }
     }
 
     #[test]
     fn guard_without_effect_is_reported() {
-        assert_eq!(has_effect(&tally(64, 1), "the guard"), Ok(()));
-        assert!(has_effect(&tally(64, 0), "the guard").unwrap_err().contains("without the guard none"));
+        let of = |fails| problems(|ledger| record_effect(ledger, fails, 64, "the guard"));
+        assert_eq!(of(true), "");
+        assert!(of(false).contains("without the guard none"));
     }
 }

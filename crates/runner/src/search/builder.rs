@@ -367,6 +367,7 @@ impl Search {
     /// Panics if no thread can be started for a run.
     #[track_caller]
     pub fn run(&self, test: impl Fn(&mut Sim) + Sync) -> Found {
-        self.search_for_failure(&test)
+        // Copies of a search can run at the same time.
+        Self { state: std::sync::Arc::default(), ..self.clone() }.search_for_failure(&test)
     }
 }

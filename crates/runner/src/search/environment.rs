@@ -44,6 +44,8 @@ pub(crate) struct Environment {
     pub(crate) shard: Shard,
     /// Whether the user asked for a share of the seeds, which may be all of them.
     pub(crate) is_shared: bool,
+    /// Whether warnings fail a test.
+    pub(crate) is_strict: bool,
     pub(crate) check: Option<Check>,
     /// The check that applies if neither the variable nor the test sets one.
     pub(crate) usual_check: Check,
@@ -105,6 +107,7 @@ impl Environment {
             })?,
             shard: shard(lookup)?.unwrap_or(Shard::WHOLE),
             is_shared: trimmed_value(lookup, "TUMULT_SHARD")?.is_some(),
+            is_strict: parse(lookup, "TUMULT_STRICT", is_strict)?.unwrap_or(false),
             check: parse(lookup, "TUMULT_CHECK", check)?,
             usual_check: if in_ci(lookup) { Check::Sample } else { Check::Light },
             time_budget: parse(lookup, "TUMULT_TIME", duration)?.or(parse(lookup, FORMER_TIME, duration)?),
@@ -194,6 +197,15 @@ fn check(value: &str) -> Result<Check, String> {
     }
 }
 
+/// The words concern only the interception of calls, which a run reads itself.
+fn is_strict(value: &str) -> Result<bool, String> {
+    match value {
+        "1" => Ok(true),
+        "0" | "on" | "off" => Ok(false),
+        _ => Err("expected `1`, `0`, `on` or `off`".into()),
+    }
+}
+
 fn isolation(value: &str) -> Result<Isolation, String> {
     match value {
         "process" => Ok(Isolation::Process),
@@ -236,10 +248,9 @@ pub(super) fn duration(value: &str) -> Result<Duration, String> {
 
 /// Checks the variables that a run reads itself, where a mistake would look like a failure of the test.
 fn check_variables_of_runs(lookup: Lookup<'_>) -> Result<(), Error> {
-    for (name, [one, other]) in [("TUMULT_STRICT", ["on", "off"]), ("TUMULT_HANDOVER", ["switch", "futex"])] {
-        let fix = || format!("expected `{one}` or `{other}`");
-        parse(lookup, name, |value| [one, other].contains(&value).then_some(()).ok_or_else(fix))?;
-    }
+    parse(lookup, "TUMULT_HANDOVER", |value| {
+        ["switch", "futex"].contains(&value).then_some(()).ok_or_else(|| "expected `switch` or `futex`".into())
+    })?;
     // Other builds have no watchdog.
     #[cfg(answers_libc)]
     parse(lookup, "TUMULT_WATCHDOG", tumult_runtime::runtime::busy_thread::parse_limits)?;
@@ -356,7 +367,7 @@ mod tests {
             ("TUMULT_TIME", "1x", "with a unit: `500ms`"),
             #[cfg(answers_libc)]
             ("TUMULT_WATCHDOG", "5s,soon", "expected two durations"),
-            ("TUMULT_STRICT", "no", "expected `on` or `off`"),
+            ("TUMULT_STRICT", "no", "expected `1`, `0`, `on` or `off`"),
             ("TUMULT_HANDOVER", "pipe", "expected `switch` or `futex`"),
             ("TUMULT_TIME", "s", "with a unit: `500ms`"),
             ("TUMULT_TIME", "99999999999999999999h", "with a unit: `500ms`"),

@@ -3,20 +3,24 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use super::announce;
 use super::exhaust::CrashStates;
 use super::token::Token;
 use super::worker::SearchPosition;
-use tumult_base::Seed;
+use tumult_base::judge::{Extent, Judgement, Ledger, judge};
+use tumult_base::{Seed, Time};
 use tumult_runtime::runtime::Failure;
-use tumult_scenario::fault::{Outcome, Plan};
+use tumult_scenario::fault::Plan;
 use tumult_scenario::invariant::{Coverage, ViolationInternals as _};
-use tumult_scenario::sim::{RunOutcome, SimConfig};
+use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SimConfig};
 
 /// The result of a search.
 #[derive(Debug)]
 pub struct Found {
     /// Results of the passing runs, in the order of the cases.
-    pub(super) passed: Vec<PassedRun>,
+    pub(crate) passed: Vec<PassedRun>,
+    /// The obligations that these runs have met and missed.
+    pub(crate) ledger: Ledger,
     pub(super) coverage: Coverage,
     pub(super) runs: u64,
     pub(super) continued_runs: u64,
@@ -27,20 +31,22 @@ pub struct Found {
     pub(super) tolerated: Option<u32>,
     /// The extent of a search of crash points that has found no failure.
     pub(super) crash_states: Option<CrashStates>,
-    /// The pinned runs that pass, and the surprises of passing runs.
+    /// Remarks, such as the pinned runs that pass.
     pub(super) notes: Vec<String>,
     /// If the runs are isolated: the position of the search in its program, for further runs of it.
     pub(super) isolated: Option<SearchPosition>,
 }
 
 /// The part of a passing run's outcome that is kept, to judge many runs together.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct PassedRun {
     pub(crate) seed: Seed,
     /// Whether every fault of the trigger took effect; true if there is no trigger.
     pub(crate) met: bool,
     /// IDs of the violated invariants, in runs that collect violations.
     pub(crate) violated: Vec<&'static str>,
+    /// Number of those, from the first, that were violated before the trigger.
+    pub(crate) early_violations: usize,
     /// Whether an invariant tagged `recovery` was violated after a recovery action had begun.
     pub(crate) newly_violated: bool,
     /// The resilience score of the run's journal.
@@ -54,9 +60,12 @@ pub(crate) struct PassedRun {
 
 impl PassedRun {
     pub(super) fn of(outcome: &RunOutcome) -> Self {
+        let triggers = outcome.faults.iter().filter(|it| it.fault.is_trigger());
+        let trigger = triggers.map(|it| it.injected_at.unwrap_or(Time::MAX)).min().unwrap_or(Time::ZERO);
         Self {
             seed: outcome.seed,
-            met: outcome.faults.iter().all(Outcome::is_met),
+            met: outcome.all_triggers_met(),
+            early_violations: outcome.violations.iter().take_while(|it| it.at < trigger).count(),
             violated: outcome.violations.iter().map(|v| v.invariant.id).collect(),
             newly_violated: outcome.violations.iter().any(|v| v.is_new(outcome.recovery_from)),
             score: outcome.journal.as_ref().and_then(|j| j.analysis.as_ref()?.resilience_score),
@@ -88,6 +97,7 @@ impl Found {
     pub(super) fn nothing() -> Self {
         Self {
             passed: vec![],
+            ledger: Ledger::default(),
             coverage: Coverage::default(),
             runs: 0,
             continued_runs: 0,
@@ -126,6 +136,17 @@ impl Found {
     /// Returns the remarks that a test prints after its search, such as the reason for which it had no snapshots.
     pub fn notes(&self) -> &[String] {
         &self.notes
+    }
+
+    /// Returns the reasons to distrust a pass, such as a fault that took effect in no run, or a requirement that was not
+    /// decided. Empty after a failure.
+    pub fn warnings(&self) -> Vec<String> {
+        let problems = self.judgement().problems.into_iter().filter(|_| self.failed.is_none());
+        problems.map(|problem| problem.to_string()).collect()
+    }
+
+    fn judgement(&self) -> Judgement {
+        judge(&self.ledger, if self.runs > 1 { Extent::Sample } else { Extent::Part }, false)
     }
 
     /// Returns the sum of the virtual time of all runs.
@@ -188,11 +209,20 @@ impl Found {
         self.failed.as_ref()?.page.as_deref()
     }
 
-    /// Fails the calling test if a case failed.
+    /// Fails the calling test if a case failed or the search is inconclusive, and prints the warnings.
     ///
     /// # Panics
     /// Panics with the report of the first failing case, after printing it.
     pub fn assert_held(&self) {
+        self.raise_failure();
+        let (thread, judgement) = (std::thread::current(), self.judgement());
+        let test = thread.name().unwrap_or("a search");
+        announce::warn(test, &judgement);
+        announce::enforce(test, &judgement);
+    }
+
+    /// Panics with the report of the first failing case, if there is one.
+    pub(super) fn raise_failure(&self) {
         if let Some(failed) = &self.failed {
             // Unwinds without the panic hook: it would print the report a second time, with a backtrace that shows only
             // this library.

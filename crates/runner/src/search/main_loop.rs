@@ -1,6 +1,5 @@
 //! The main loop of a search: runs all cases, then diagnoses the first failure or checks determinism.
 
-use std::collections::BTreeSet;
 use std::io::Write as _;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -28,14 +27,12 @@ use tumult_base::{Seed, Time};
 use tumult_kernel::trace::{Feature, TraceHash};
 use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::invariant::{Coverage, CoverageInternals as _, SiteCounts};
-use tumult_scenario::sim::{RunOutcome, SimConfig, Surprise, nested};
+use tumult_scenario::sim::{RunOutcome, SimConfig, nested};
 
 /// Number of seeds that `Check::Sample` repeats.
 const SAMPLE: usize = 4;
 /// `Check::Light` repeats one seed if at least this many ran, so that the check costs at most an eighth.
 const LIGHT_FROM: usize = 8;
-/// Maximum number of different surprises that a result names.
-const SURPRISES_MAX: usize = 4;
 
 /// The summary that is kept of every run. It is small, since there may be a million runs.
 #[derive(Debug)]
@@ -52,7 +49,6 @@ pub(super) struct RunDigest {
     output_lines: u64,
     passed: PassedRun,
     sites: SiteCounts,
-    surprises: Box<[Surprise]>,
     /// The paths of its executables and libraries, if it is a replay.
     files: Box<[String]>,
     /// The settings of the run, if they differ from the search's settings with this seed.
@@ -71,7 +67,6 @@ impl RunDigest {
             output_lines: outcome.executables.output_lines,
             passed: PassedRun::of(&outcome),
             sites: outcome.sites,
-            surprises: outcome.surprises.into(),
             files: Box::default(),
             config: None,
             failure: outcome.failure.map(Box::new),
@@ -180,6 +175,7 @@ impl Search {
         if self.pinned_at.is_none() {
             self.state.count_run();
         }
+        self.state.ledger().add(std::mem::take(&mut outcome.ledger));
         let files = if self.replays { std::mem::take(&mut outcome.executables.files) } else { vec![] };
         let config = (outcome.seed != config.seed).then(|| Box::new(config.clone()));
         RunDigest { files: files.into(), config, ..RunDigest::of(outcome) }
@@ -255,7 +251,7 @@ impl Search {
             self.print_passing_run(runner, digests);
             self.print_hashes(runner, digests);
         }
-        let mut notes = surprises(digests);
+        let mut notes = vec![];
         match &self.pinned_at {
             _ if failed.is_some() || !self.replays => {}
             Some(place) => {
@@ -266,6 +262,7 @@ impl Search {
         }
         Found {
             passed,
+            ledger: std::mem::take(&mut self.state.ledger()),
             coverage,
             runs: digests.len() as u64,
             continued_runs: runner.isolator.continued_runs(),
@@ -404,15 +401,6 @@ fn is_due_to_snapshot(failed: &Failed, runner: &Runner<'_>) -> bool {
         ends.iter().all(|end| *end == ends[0])
     };
     is_suspect && failed.token.parse::<Token>().and_then(|token| token.settings(&runner.config)).is_ok_and(repeats)
-}
-
-/// Describes the different surprises of passing runs, each with its first seed.
-fn surprises(digests: &[(u64, RunDigest)]) -> Vec<String> {
-    let passing = digests.iter().map(|(_, digest)| digest).filter(|digest| digest.failure.is_none());
-    let all = passing.flat_map(|digest| digest.surprises.iter().map(|it| (it.to_string(), digest.seed)));
-    let mut seen = BTreeSet::new();
-    let different = all.filter(|(text, _)| seen.insert(text.clone())).take(SURPRISES_MAX);
-    different.map(|(text, seed)| format!("{text} (seed {seed})")).collect()
 }
 
 /// In a worker process, returns the known result of an earlier search, or serves runs if this is the requested search.

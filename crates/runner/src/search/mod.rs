@@ -7,8 +7,8 @@
     reason = "a search runs outside the simulation: it starts threads and processes, and reads the real clock"
 )]
 
+mod announce;
 mod artifacts;
-
 mod builder;
 pub mod census;
 mod confirm;
@@ -49,6 +49,7 @@ mod token;
 mod trials;
 mod worker;
 
+pub use announce::problem_line;
 pub use builder::Search;
 pub use environment::{Check, check_environment};
 pub use exhaust::CrashStates;
@@ -59,7 +60,7 @@ pub(crate) use found::PassedRun;
 pub use isolation::Isolation;
 pub use regressions::Regressions;
 pub use replay::Replay;
-pub use result_files::Progress;
+pub use result_files::{INVOCATION, Progress};
 pub(crate) use session::Session;
 pub use snapshots::continue_from_drawn_moments;
 pub(crate) use subject::Subject;

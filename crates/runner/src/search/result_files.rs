@@ -20,7 +20,11 @@ use super::seeds::Shard;
 use super::subject::Subject;
 use super::summary::{Status, Summary};
 use tumult_base::Error;
+use tumult_base::judge::{Judgement, Ledger};
 use tumult_journal::atomic_file;
+
+/// The variable with which a command marks its results, because another one may write to the same directory meanwhile.
+pub const INVOCATION: &str = "TUMULT_INVOCATION";
 
 /// The result files of one test.
 #[derive(Debug)]
@@ -51,6 +55,9 @@ struct Written<'a> {
     /// The options of cargo that select the features of the test, for the command that replays it.
     #[serde(skip_serializing_if = "str::is_empty")]
     features: &'a str,
+    /// The value of [`INVOCATION`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    invocation: Option<String>,
     #[serde(flatten)]
     extras: &'a Extras<'a>,
 }
@@ -70,6 +77,19 @@ pub(super) struct Extras<'a> {
     /// Only the ordinary tests of `cargo tumult test` have one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) verdict: Option<&'a Verdict>,
+    /// The evidence for a test in which no run has failed. `merge` judges the sum of all shards again.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) obligations: Option<&'a Ledger>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) judgement: Option<&'a Judgement>,
+}
+
+impl<'a> Extras<'a> {
+    /// Returns the parts with the judgement of a ledger. A run that `has_failed` has a report instead.
+    pub(super) fn judged(ledger: &'a Ledger, judgement: &'a Judgement, has_failed: bool) -> Self {
+        let (obligations, judgement) = (!has_failed).then_some((ledger, judgement)).unzip();
+        Self { obligations, judgement, ..Self::default() }
+    }
 }
 
 impl ResultFiles {
@@ -116,7 +136,8 @@ impl ResultFiles {
 
     fn json(&self, summary: &Summary, extras: &Extras<'_>) -> Vec<u8> {
         let share = self.share.map(|Shard { index, count }| format!("{index}/{count}"));
-        let written = Written { summary, share, features: self.features, extras };
+        let invocation = std::env::var(INVOCATION).ok();
+        let written = Written { summary, share, features: self.features, invocation, extras };
         serde_json::to_vec_pretty(&written).expect("a summary is serializable")
     }
 }

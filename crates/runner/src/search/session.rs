@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Once};
 use std::time::{Duration, Instant, SystemTime};
 
+use super::announce::{enforce, warn};
 use super::artifacts;
 use super::builder::Search;
 use super::diagnose::{gaps, with_explicit_plan};
@@ -23,6 +24,7 @@ use super::summary::{Status, Summary, TestKind};
 use super::token::Token;
 use super::worker;
 use crate::text::visible;
+use tumult_base::judge::{Extent, Judgement, Ledger, Obligation, judge};
 use tumult_base::{Error, OrPanic as _};
 use tumult_journal::recoveries::recoveries;
 use tumult_journal::{Journal, RunRecord, RunRecordInternals as _};
@@ -140,11 +142,28 @@ impl Session {
         true
     }
 
-    /// Returns whether only some of the declared seeds run, so that nothing can be concluded about all of them
-    /// together: one seed, a token, a share of the seeds, another number of seeds, or a time budget.
-    pub(crate) fn is_partial(&self) -> bool {
-        let env = &self.env;
-        self.is_single() || env.shard.count > 1 || env.seeds.is_some() || env.time_budget.is_some()
+    /// Returns the share of the declared seeds that runs.
+    pub(crate) fn extent(&self) -> Extent {
+        if self.is_single() || self.env.shard.count > 1 {
+            Extent::Part
+        } else if self.env.seeds.is_some() || self.env.time_budget.is_some() {
+            Extent::Sample
+        } else {
+            Extent::Whole
+        }
+    }
+
+    /// Judges the records of this test.
+    pub(super) fn judge(&self, ledger: &Ledger) -> Judgement {
+        judge(ledger, self.extent(), self.env.is_strict)
+    }
+
+    /// Adds the failure of a search to its records, and judges them.
+    pub(super) fn judge_search(&self, found: &mut Found) -> Judgement {
+        if let Some(failed) = &found.failed {
+            found.ledger.miss(Obligation::Run, "", &|| failed.failure.to_string());
+        }
+        self.judge(&found.ledger)
     }
 
     /// Returns whether the user asked for a single run.
@@ -161,26 +180,20 @@ impl Session {
         Search::for_test(self.subject.clone(), self.decl, &self.env).or_panic()
     }
 
-    /// Writes the summary and the journal, and fails the test unless all seeds passed and `together` is `Ok`. `shows`
+    /// Writes the summary and the journal, and fails the test unless the judge passes it. `shows`
     /// selects the passing run that represents the test.
     ///
     /// # Panics
     /// Panics with the failure.
     #[track_caller]
-    pub(crate) fn end(
-        &self,
-        found: &Found,
-        test: Test<'_>,
-        shows: impl Fn(&PassedRun) -> bool,
-        together: Result<(), String>,
-    ) {
+    pub(crate) fn end(&self, mut found: Found, test: Test<'_>, shows: impl Fn(&PassedRun) -> bool) {
         if worker::is_worker() {
-            return found.assert_held();
+            return found.raise_failure();
         }
-        let held = found.failure().is_none() && together.is_ok();
+        let (judgement, found) = (self.judge_search(&mut found), &found);
         let shown = found.passed().iter().find(|run| shows(run));
         let evidence = self.evidence(found, shown, test);
-        let summary = self.as_the_harness_judges(self.summary(found, evidence.as_ref(), held));
+        let summary = self.as_the_harness_judges(self.summary(found, evidence.as_ref(), judgement.passes));
         let seeds_left = self.seeds_left(found);
         if let Some(remaining) = seeds_left {
             let (test, ran) = (&self.subject.path, found.runs());
@@ -191,12 +204,19 @@ impl Session {
         for note in &found.notes {
             let _ = std::io::stderr().write_all(visible(&format!("note: {}: {note}\n", self.subject.path)).as_bytes());
         }
-        let extras = Extras { seeds_left, progress: self.progress(found), notes: &found.notes, verdict: None };
+        let judged = Extras::judged(&found.ledger, &judgement, found.failed.is_some());
+        let extras = Extras { seeds_left, progress: self.progress(found), notes: &found.notes, ..judged };
         let written = self.write_results(&summary, &extras, evidence);
         // Failures of the runs come first: a file that could not be written must not hide them.
-        found.assert_held();
-        if let Err(what) = together {
-            panic!("{}: {what}", self.subject.path);
+        found.raise_failure();
+        warn(&self.subject.path, &judgement);
+        // Only the failure of a run satisfies `#[should_panic]`.
+        if self.expected_panic.is_none() {
+            enforce(&self.subject.path, &judgement);
+        }
+        // The command prints this below its table.
+        if !self.subject.is_standalone {
+            eprintln!("{}", visible(&format!("covered: {}", judgement.covered)));
         }
         match written {
             Err(error) if self.env.out.is_some() => panic!("{error}; set TUMULT_OUT to a writable folder"),

@@ -16,6 +16,7 @@ use super::starts::seed_of_run;
 use super::subject::Subject;
 use super::token::Token;
 use crate::text::visible;
+use tumult_base::judge::Ledger;
 use tumult_runtime::runtime::Failure;
 use tumult_scenario::sim::SimConfig;
 
@@ -38,6 +39,8 @@ pub fn progress_prefix(test: &str) -> String {
 pub(super) struct SearchState {
     /// Number of cases that have ended.
     runs: AtomicU64,
+    /// The sum of their ledgers. A search of a million runs could not keep one for each.
+    ledger: Mutex<Ledger>,
     /// The current work, if its runs are not among the cases.
     activity: Mutex<Option<&'static str>>,
     /// The lines about the first failure.
@@ -48,6 +51,10 @@ impl SearchState {
     /// Notes the end of a case.
     pub(super) fn count_run(&self) {
         self.runs.fetch_add(1, Ordering::Relaxed);
+    }
+
+    pub(super) fn ledger(&self) -> MutexGuard<'_, Ledger> {
+        self.ledger.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Calls `work`, whose runs are not among the cases. Meanwhile the progress shows `activity` instead of their number.

@@ -16,6 +16,7 @@ use super::output::{self, Line, cut};
 use super::snapshots::Snapshot;
 use super::steps::{Caller, Step, Steps};
 use super::{CodeLine, Locator};
+use tumult_base::judge::plain::STRESS_CALLS;
 use tumult_base::{ProcessId, Time, Variation, VecMap, is_outer_frame};
 use tumult_kernel::task::TaskId;
 
@@ -23,8 +24,6 @@ use tumult_kernel::task::TaskId;
 pub const PROCESSOR: &str = "/proc/cpuinfo";
 /// The time limits of waits that are no polling. A longer one stands for a wait without end.
 pub const LONG_WAITS: Range<Duration> = Duration::from_secs(120)..Duration::from_secs(10 * 365 * 86_400);
-/// The system calls from which an ordinary test is a stress test. They take about half a second.
-pub const STRESS_CALLS: u64 = 20_000;
 
 /// Maximum number of different crashes. A further one replaces the last.
 const CRASHES_MAX: usize = 4;
@@ -71,6 +70,8 @@ pub struct Crash {
     pub who: String,
     /// Its predicate: `ended by SIGSEGV`.
     pub what: String,
+    /// Whether the process has exited by itself, without a signal or a panic.
+    pub is_exit: bool,
     /// The stacks, with the names of their threads.
     pub stacks: Vec<(String, Box<dyn ForeignStack>)>,
 }
@@ -149,6 +150,10 @@ pub struct Executables {
     pub images: Vec<Weak<dyn Any>>,
     /// The machines whose first process is an executable.
     pub launched: Vec<ProcessId>,
+    /// The real files and directories on which the run depends, besides executables and copied files.
+    pub inputs: Vec<PathBuf>,
+    /// The command lines of the children that were running when the first process of a machine last ended.
+    pub orphans: Vec<String>,
     files: Vec<String>,
     /// For each process with executables, the last lines that belong to no crash.
     output: VecMap<ProcessId, VecDeque<Line>>,
@@ -162,6 +167,8 @@ pub struct Executables {
 pub struct ExecutablesOutcome {
     /// The real paths of the executables and libraries, in the order in which they were first loaded.
     pub files: Vec<String>,
+    /// The last value of [`Executables::inputs`], and the files that were copied to disks.
+    pub inputs: Vec<String>,
     /// The lines that describe the crashes, if the run has failed and is recorded.
     pub crashes: Vec<String>,
     /// The numbers of the processes of these crashes, and their times.
@@ -300,6 +307,11 @@ impl Executables {
         self.crashes.iter().filter(|entry| !entry.is_panic || entry.end.is_some()).map(|entry| &entry.crash)
     }
 
+    /// Returns the panics that have not ended their process.
+    pub fn caught_panics(&self) -> impl Iterator<Item = &Crash> {
+        self.crashes.iter().filter(|entry| entry.is_panic && entry.end.is_none()).map(|entry| &entry.crash)
+    }
+
     /// Returns the last line that a process has printed.
     pub fn last_line(&self, process: ProcessId) -> Option<&str> {
         Some(&self.output.get(&process)?.back()?.1)
@@ -379,7 +391,7 @@ mod tests {
 
     fn crash(what: &str) -> Crash {
         let (who, what, at) = ("db".into(), what.into(), Time::ZERO);
-        Crash { process: DB, pid: 7, at, since: at, failed_child: None, who, what, stacks: vec![] }
+        Crash { process: DB, pid: 7, at, since: at, failed_child: None, who, what, is_exit: false, stacks: vec![] }
     }
 
     fn after(lines: impl Iterator<Item = String>) -> Executables {

@@ -6,6 +6,7 @@ use std::panic::PanicHookInfo;
 
 use super::hook::Hook;
 use super::{Moment, Run, within_packages};
+use tumult_base::judge::Obligation;
 use tumult_kernel::task::TaskId;
 use tumult_kernel::trace::{Log, LogInternals as _, Mark};
 
@@ -57,6 +58,9 @@ pub(super) fn on_panic(run: &Run, info: &PanicHookInfo<'_>, before: &Hook) {
             is_due && info.location().is_some_and(|place| place.line() == line)
         });
         log(run, &said, &site);
+        if !is_native {
+            warn(run, &said, &site);
+        }
         note(run, said, site);
     });
 }
@@ -72,6 +76,17 @@ fn log(run: &Run, text: &str, site: &str) {
         let (at, process, task) = (world.now(), Some(actor.process.0), actor.task.map(TaskId::index));
         let (level, target, mark) = (tracing::Level::ERROR, Log::PANIC, Mark::Event);
         world.core.trace.log(&Log { at, after: 0, process, task, level, target, text, site, mark });
+    }
+}
+
+/// Records the panic of an unmodified program. If the run passes, a thread or a runtime has caught it, perhaps for nobody.
+fn warn(run: &Run, text: &str, site: &str) {
+    if let Ok(world) = run.world.try_borrow()
+        && let Some(process) = world.living_actor().map(|id| world.processes.get(id)).filter(|it| !it.survives_panic)
+    {
+        let (place, first_line) = (within_packages(site).unwrap_or(site), text.lines().next().unwrap_or_default());
+        let why = || format!("{} panicked at {place}, and continued: {first_line}", process.name);
+        run.with_ledger(|ledger| ledger.miss(Obligation::Task, place, &why));
     }
 }
 

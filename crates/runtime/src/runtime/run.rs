@@ -16,6 +16,7 @@ use super::executables::{Executables, ForeignStack};
 use super::log::{self, EventText, Listening};
 use super::stop::Stop;
 use super::{Failure, Moment, ThreadRow, entered, own_thread, taint, waker};
+use tumult_base::judge::Ledger;
 use tumult_base::{Probability, ProcessId, RuleId, Time};
 use tumult_kernel::net::{PacketAction, PacketView};
 use tumult_kernel::task::TaskId;
@@ -120,6 +121,10 @@ pub struct Run {
     pub programs: RefCell<Option<Rc<dyn UnmodifiedPrograms>>>,
     /// The facts about executables, for reports.
     pub executables: RefCell<Executables>,
+    /// The obligations that the run has met or missed so far.
+    ledger: RefCell<Ledger>,
+    /// The time at which the first write of a workload succeeded.
+    pub first_write: Cell<Option<Time>>,
     /// The edges of instrumented code.
     pub edges: super::Edges,
     /// Whether panics print nothing, because the caller of the run reports them.
@@ -172,6 +177,8 @@ impl Run {
             on_change: RefCell::default(),
             programs: RefCell::default(),
             executables: RefCell::default(),
+            ledger: RefCell::default(),
+            first_write: Cell::new(None),
             edges: super::Edges::default(),
             quiet: Cell::new(false),
             preempts_at_allocations: Cell::new(None),
@@ -286,6 +293,12 @@ impl Run {
         if let Some(Some(check)) = self.on_change.borrow_mut().get(observed as usize) {
             check();
         }
+    }
+
+    /// Gives access to the records from which the verdict follows. They are no part of the trace.
+    pub fn with_ledger<R>(&self, access: impl FnOnce(&mut Ledger) -> R) -> R {
+        let _unpreempted = self.unpreempted();
+        tumult_interpose::outside(|| access(&mut self.ledger.borrow_mut()))
     }
 
     /// Fails the run. Only the first failure is kept.

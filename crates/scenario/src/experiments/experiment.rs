@@ -41,8 +41,6 @@ pub struct Experiment<'a> {
     pub(super) role: Role,
     pub(super) declared: Declared,
     pub(super) phases: Phases,
-    /// The failed action and the reason; set after the run.
-    pub(super) failed_action: Option<String>,
 }
 
 /// Everything that the author declared.
@@ -182,7 +180,8 @@ impl Experiment<'_> {
     }
 
     /// Adds a claim about the steady state. It is checked at the end of BASELINE, at each sample in DURING, and at the
-    /// end of POST; [`Hypothesis::only`] restricts this.
+    /// end of POST; [`Hypothesis::only`] restricts this. A failed check fails the test, except after the trigger of a failure
+    /// mode without its guard.
     pub fn hypothesis<V: Into<Reading>>(
         &mut self,
         title: impl Into<String>,
@@ -319,9 +318,6 @@ pub trait ExperimentInternals<'a> {
     /// until all their readings are known, so `source` must bound that time.
     fn late_hypothesis(&mut self, title: String, source: Source, tolerance: Tolerance) -> &mut Hypothesis;
 
-    /// Returns the action of the method or the rollback that failed, with the reason.
-    fn failed_action(&self) -> Option<&str>;
-
     /// Whether a recovery was declared.
     fn has_recovery(&self) -> bool;
 }
@@ -351,16 +347,12 @@ impl<'a> ExperimentInternals<'a> for Experiment<'a> {
             rollback_actions: vec![],
             keep_samples: false,
         };
-        Self { sim, role, declared, phases: Phases::default(), failed_action: None }
+        Self { sim, role, declared, phases: Phases::default() }
     }
 
     fn late_hypothesis(&mut self, title: String, source: Source, tolerance: Tolerance) -> &mut Hypothesis {
         self.declared.hypotheses.push(Hypothesis::new(title, source, tolerance));
         self.declared.hypotheses.last_mut().expect("just pushed")
-    }
-
-    fn failed_action(&self) -> Option<&str> {
-        self.failed_action.as_deref()
     }
 
     fn has_recovery(&self) -> bool {

@@ -27,6 +27,7 @@ mod hypothesis;
 mod incarnations;
 mod logging;
 mod method;
+mod obligations;
 mod outcome;
 mod pipeline;
 #[cfg(test)]

@@ -9,7 +9,7 @@ use super::action::{ACTION_LIMIT, StartedAction};
 use super::conclude::{conclude, hypothesis_violated};
 use super::experiment::Declared;
 use super::experiment::{Experiment, Role};
-use super::{Facts, logging};
+use super::{Facts, logging, obligations};
 use crate::fault::Outcome;
 use crate::sim::{Sim, SimInternals as _};
 use tumult_base::Time;
@@ -70,8 +70,8 @@ pub fn run_with_epilogue(experiment: &mut Experiment<'_>, epilogue: impl FnOnce(
     let mut pipeline = Pipeline { x: experiment, journal, facts, times, epoch, failed: None };
     pipeline.run_phases(epilogue);
     let Pipeline { journal, facts, times, failed, .. } = pipeline;
+    obligations::record(experiment, &journal, facts.failed_before_fault, failed);
     conclude(experiment, journal, facts, times, epoch);
-    experiment.failed_action = failed;
     experiment.outside_any_process(|| drop(span));
     experiment.end();
 }
@@ -202,6 +202,11 @@ impl Pipeline<'_, '_> {
         self.check_hypotheses(ProbeMode::After);
         self.wait_for_readings(self.times.end);
         epilogue(self.x);
+        // After a violation, a stuck client would only hide the better report.
+        if self.x.role.requires_health() && self.x.violations().is_empty() {
+            self.x.await_clients();
+        }
+        self.x.decide_deadlines();
         self.times.end = self.times.end.max(self.x.now());
     }
 

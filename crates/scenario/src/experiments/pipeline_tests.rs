@@ -148,19 +148,16 @@ fn run_continues_after_a_violation() {
     assert_eq!(j.post.as_ref().unwrap().data_loss_detected, Some(true));
 }
 
-/// Returns the journal of an experiment without a fault, to which `declare` adds, and the failed action.
+/// Returns the journal of an experiment without a fault, to which `declare` adds, and its failure.
 fn journal_of(declare: impl Fn(&mut Experiment<'_>)) -> (Journal, Option<String>) {
     let config = SimConfig { seed: Seed(7), ..SimConfig::default() };
-    let failed = std::cell::RefCell::new(None);
     let outcome = once(config, &|sim: &mut Sim| {
         let mut x = Experiment::new(sim, "beats", Role::Plain);
         experiment(&mut x, |_| None);
         declare(&mut x);
         run(&mut x);
-        failed.replace(x.failed_action().map(str::to_owned));
     });
-    assert_eq!(outcome.failure, None);
-    (*outcome.journal.unwrap(), failed.take())
+    (*outcome.journal.unwrap(), outcome.failure.map(|failure| failure.to_string()))
 }
 
 #[test]

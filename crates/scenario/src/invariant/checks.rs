@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::{InvariantInfo, Verdict};
 use tumult_base::Time;
+use tumult_base::judge::{Ledger, Obligation};
 use tumult_runtime::runtime::Cause;
 
 /// The times at which an invariant must hold.
@@ -56,12 +57,30 @@ pub(crate) struct Deadline {
     pub(crate) at: Time,
 }
 
+/// Returns why a check has had nothing to check, if that is so.
+type WhyIdle = Box<dyn Fn() -> Option<&'static str>>;
+
+/// An `eventually` that has failed since a certain time.
+pub(crate) struct OpenDeadline(Rc<Check>, Time);
+
+impl OpenDeadline {
+    pub(crate) fn id(&self) -> &'static str {
+        self.0.info.id
+    }
+
+    /// Returns whether the invariant has held again, or has missed the deadline.
+    pub(crate) fn is_decided(&self) -> bool {
+        self.0.violated.get() || self.0.failing_since.get() != Some(self.1)
+    }
+}
+
 /// An invariant over one observed state.
 pub(crate) struct Check {
     observed: u32,
     when: When,
     info: &'static InvariantInfo,
     run: Box<dyn Fn() -> Verdict>,
+    why_idle: WhyIdle,
     /// Number of its evaluations.
     evaluations: Cell<u64>,
     /// The invariant has been violated. It is not checked again.
@@ -101,9 +120,10 @@ impl Checks {
         when: When,
         info: &'static InvariantInfo,
         run: Box<dyn Fn() -> Verdict>,
+        why_idle: WhyIdle,
     ) -> Rc<Check> {
         let (evaluations, violated, failing_since) = Default::default();
-        let check = Rc::new(Check { observed, when, info, run, evaluations, violated, failing_since });
+        let check = Rc::new(Check { observed, when, info, run, why_idle, evaluations, violated, failing_since });
         self.all.borrow_mut().push(Rc::clone(&check));
         check
     }
@@ -119,6 +139,23 @@ impl Checks {
     /// Returns how many times invariants were evaluated.
     pub(crate) fn evaluations(&self) -> u64 {
         self.all.borrow().iter().map(|check| check.evaluations.get()).sum()
+    }
+
+    /// Returns the checks that fail now, and may still hold again in time.
+    pub(crate) fn open_deadlines(&self) -> Vec<OpenDeadline> {
+        let open = |check: &Rc<Check>| Some(OpenDeadline(Rc::clone(check), check.failing_since.get()?));
+        self.all.borrow().iter().filter_map(open).filter(|open| !open.is_decided()).collect()
+    }
+
+    /// Records whether each check has seen the system at work.
+    pub(crate) fn record(&self, ledger: &mut Ledger) {
+        for check in &*self.all.borrow() {
+            let id = check.info.id;
+            match (check.why_idle)() {
+                Some(why) => ledger.miss(Obligation::Check, id, &|| format!("`{id}` checked nothing: {why}")),
+                None => ledger.meet(Obligation::Check, id, check.evaluations.get()),
+            }
+        }
     }
 
     /// Returns the number of violations.

@@ -37,7 +37,7 @@ pub(crate) fn apply_mark(run: &Run, record: &[u8], value: Option<u64>) -> bool {
 ///
 /// An SDK lists each assertion with `hit` false, and reports at least its first success and its first failure.
 pub(crate) fn apply_assertion(run: &Run, line: &[u8]) -> Option<Violation> {
-    let message: Result<Value, _> = serde_json::from_slice(line);
+    let message: Result<Value, _> = serde_json::from_slice(line).or_else(|_| parse_with_infinities(line));
     // The other messages describe the SDK, announce the end of the setup, or guide the search of Antithesis.
     let fields = message.as_ref().map(|message| message.get("antithesis_assert")).transpose()?;
     let Some(assertion) = fields.ok().and_then(Assertion::parse) else {
@@ -64,6 +64,12 @@ pub(crate) fn apply_assertion(run: &Run, line: &[u8]) -> Option<Violation> {
     let invariant = intern::invariant(InvariantInfo { id: name, title, tags: &[], name, module: "", file, line });
     let what = details.map_or_else(|| what.to_owned(), |details| format!("{what}\n{details}"));
     Some(Violation { invariant, what, at: world.now() })
+}
+
+/// Parses JSON with the numbers that only Python writes. They become `null`.
+fn parse_with_infinities(line: &[u8]) -> serde_json::Result<Value> {
+    let text = String::from_utf8_lossy(line).into_owned();
+    serde_json::from_str(&["-Infinity", "Infinity", "NaN"].iter().fold(text, |text, word| text.replace(word, "null")))
 }
 
 /// The fields of an `antithesis_assert`.

@@ -18,7 +18,7 @@ mod verdict;
 
 pub use catalogue::Catalogue;
 pub use catalogue::site_of_hash;
-pub(crate) use checks::{Check, Checks, Deadline, When};
+pub(crate) use checks::{Check, Checks, Deadline, OpenDeadline, When};
 pub use checks::{Violation, ViolationInternals};
 pub use coverage::{Coverage, CoverageInternals, Covered, Gap, SiteCount, SiteCounts};
 pub(crate) use goodput::History;

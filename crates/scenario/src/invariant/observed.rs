@@ -17,6 +17,7 @@ struct ObservedCell<T> {
     run: u16,
     id: u32,
     borrowed: Cell<bool>,
+    was_updated: Cell<bool>,
     value: UnsafeCell<T>,
 }
 
@@ -54,12 +55,18 @@ impl Drop for Borrow<'_> {
 
 impl<T: Send + 'static> Observed<T> {
     pub(crate) fn new(id: u32, value: T) -> Self {
-        let cell = ObservedCell { run: current().id, id, borrowed: Cell::new(false), value: UnsafeCell::new(value) };
+        let (borrowed, was_updated) = Default::default();
+        let cell = ObservedCell { run: current().id, id, borrowed, was_updated, value: UnsafeCell::new(value) };
         Self { cell: Arc::new(cell) }
     }
 
     pub(crate) fn id(&self) -> u32 {
         self.cell.id
+    }
+
+    pub(crate) fn was_updated(&self) -> bool {
+        self.cell.own(try_current());
+        self.cell.was_updated.get()
     }
 
     /// Returns whether a thread waits within an access, or was killed there.
@@ -119,6 +126,7 @@ impl<T: Send + 'static> Observed<T> {
         }
         {
             let _borrow = self.access(Some(run));
+            self.cell.was_updated.set(true);
             // SAFETY: `access` ensured that this is the only access, on the run's current thread.
             change(unsafe { &mut *self.cell.value.get() });
         }

@@ -200,6 +200,7 @@ impl ProcessFunction<ExitStatus> for Command {
 }
 
 fn factory(invocation: Invocation, finished: Rc<dyn Fn(ExitStatus)>) -> Factory {
+    tumult_runtime::runtime::current().executables.borrow_mut().inputs.extend_from_slice(&invocation.read_only);
     let executable = Executable::find(invocation).or_panic();
     linux::check().or_panic();
     Rc::new(move || executable.start(Rc::clone(&finished)).or_panic())

@@ -172,15 +172,15 @@ impl Sim {
             self.spurious_wakeups(0.0);
         }
         if allows(OrdinaryFault::SlowThreads) {
-            self.fault(Fault::slow_threads(process, LONGEST_STALL));
+            self.offer_fault(&Fault::slow_threads(process, LONGEST_STALL));
         }
         if allows(OrdinaryFault::SlowDisk) {
-            self.fault(Fault::disk_slow(process, DISK_DELAY));
+            self.offer_fault(&Fault::disk_slow(process, DISK_DELAY));
         }
         if allows(OrdinaryFault::DiskErrors) {
-            self.fault(Fault::disk_read_errors(process, DISK_ERRORS));
-            self.fault(Fault::disk_write_errors(process, DISK_ERRORS));
-            self.fault(Fault::disk_sync_errors(process, DISK_ERRORS));
+            self.offer_fault(&Fault::disk_read_errors(process, DISK_ERRORS));
+            self.offer_fault(&Fault::disk_write_errors(process, DISK_ERRORS));
+            self.offer_fault(&Fault::disk_sync_errors(process, DISK_ERRORS));
         }
         self.inner().world.borrow_mut().sites.splits_writes |= splits;
     }

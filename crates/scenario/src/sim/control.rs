@@ -35,6 +35,10 @@ impl Sim {
         if self.judge_recovery() {
             self.until_clients_finish();
         }
+        // A system that has lost its quorum need not meet its deadlines either.
+        if self.liveness.excused.is_none() {
+            self.decide_deadlines();
+        }
         self.finish()
     }
 
@@ -205,7 +209,7 @@ impl Sim {
         if let Some(failure) = self.run.failure() {
             return Err(failure);
         }
-        let verdicts = (self.budget_excess(), self.liveness.excused.take());
+        let verdicts = (self.budget_excess(), self.liveness.excused.clone());
         let surprises = self.surprises();
         Ok(Report::new(&self.run.world.borrow(), self.hooks.checks.found(), self.outputs.take(), verdicts, surprises))
     }

@@ -33,6 +33,44 @@ pub(super) struct Faults {
     pub(super) budget: Option<Budget>,
     /// Every fault that was armed, as planned.
     pub(super) plan: Plan,
+    /// The IDs of the declared faults that an option has added.
+    offered: Vec<String>,
+    /// The number of the first trigger that was drawn, if the test draws triggers itself.
+    pub(super) first_drawn_trigger: Option<usize>,
+}
+
+/// The origin of a fault, which decides whether it must take effect.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Origin {
+    /// The fault itself must take effect.
+    Test,
+    /// Some fault of this origin must take effect.
+    Seed,
+    /// A search or an option has added the fault, without knowing whether it applies.
+    Tumult,
+}
+
+impl Faults {
+    pub(super) fn origin(&self, PlannedFault { id, .. }: &PlannedFault) -> Origin {
+        let trigger: Option<usize> = id.strip_prefix(TRIGGER).and_then(|number| number.parse().ok());
+        if id.starts_with(DRAWN) || trigger.zip(self.first_drawn_trigger).is_some_and(|(number, first)| number >= first)
+        {
+            Origin::Seed
+        } else if id.starts_with([DECLARED, INJECTED, TRIGGER]) && !self.offered.contains(id) {
+            Origin::Test
+        } else {
+            Origin::Tumult
+        }
+    }
+
+    pub(super) fn has_random(&self) -> bool {
+        !self.profiles.is_empty() || self.first_drawn_trigger.is_some()
+    }
+}
+
+/// Returns whether each fault took effect, except for the drawn ones.
+pub(super) fn are_met(faults: &[Outcome]) -> bool {
+    faults.iter().all(|outcome| outcome.is_met() || outcome.fault.id.starts_with(DRAWN))
 }
 
 impl Sim {
@@ -58,9 +96,16 @@ impl Sim {
         if self.started { self.inject(&fault) } else { self.declare_fault(&fault) }
     }
 
+    /// Declares a fault that need not take effect, for the end of the start-up.
+    #[track_caller]
+    pub(crate) fn offer_fault(&mut self, fault: &Fault) {
+        self.declare_fault(fault);
+        self.faults.offered.extend(self.faults.declared.iter().last().map(|planned| planned.id.clone()));
+    }
+
     /// Adds a fault to those that are armed at the end of the start-up.
     #[track_caller]
-    pub(super) fn declare_fault(&mut self, fault: &Fault) {
+    fn declare_fault(&mut self, fault: &Fault) {
         let id = format!("{DECLARED}{}", self.faults.declared.len() + 1);
         let fault = fault.planned(id, |p| self.name(p));
         self.faults.declared.push(fault).or_panic();

@@ -1,6 +1,7 @@
 //! The hints of a failing run as text: what the simulation did that a user may not expect, and the crashes of executables.
 
 use super::{RunOutcome, Sim};
+use crate::process::FileSource;
 use tumult_base::{Choices, Drawn, EARLY_WAKE, FEW_EARLY_WAKES, Fired, SPLIT, Time, VariedChoices as _};
 use tumult_kernel::trace::{Hint, RecordingInternals as _};
 use tumult_runtime::runtime::executables::{ExecutablesOutcome, Limit};
@@ -53,6 +54,10 @@ impl Sim {
         let all = self.run.executables.borrow();
         let hang = reported.filter(|failure| failure.is_hang());
         let refusal = || Some(Limit::Refused(self.run.world.borrow().core.trace.hints().last_refusal()?.to_owned()));
+        let copied = self.initial_files.iter().filter_map(|(_, (_, source))| match source {
+            FileSource::Real(path) => Some(path),
+            FileSource::Directory | FileSource::Bytes(_) => None,
+        });
         ExecutablesOutcome {
             ready_at: self.ready_at(),
             first_event: self.snapshots.after_servers.unwrap_or(0),
@@ -66,6 +71,7 @@ impl Sim {
             output_lines: all.output_lines,
             tests: all.tests.clone(),
             files: all.files().to_vec(),
+            inputs: all.inputs.iter().chain(copied).map(|path| path.display().to_string()).collect(),
             crashes: reported.map(|_| all.describe_crashes()).unwrap_or_default(),
             endless_loop: reported.map(|_| all.describe_loop()).unwrap_or_default(),
             crashed: reported.map(|_| all.crashed()).unwrap_or_default(),

@@ -137,7 +137,13 @@ mod checks {
             let info = InvariantInfo { id: name, title, tags: &["data"], name, module: "", file, line };
             let observed = history.clone();
             let run = move || observed.read(&check);
-            self.hooks.checks.add(history.id(), When::AtEnd, intern::invariant(info), Box::new(run));
+            let recorded = history.clone();
+            let why_idle = Box::new(move || {
+                let is_idle =
+                    recorded.read(|all| all.history().operations.iter().all(|it| it.outcome.answer().is_none()));
+                is_idle.then_some("no operation of this history succeeded in any seed")
+            });
+            self.hooks.checks.add(history.id(), When::AtEnd, intern::invariant(info), Box::new(run), why_idle);
         }
     }
 }

@@ -49,10 +49,10 @@ impl RunHooks {
         when: When,
     ) {
         let hooks = Rc::clone(self);
-        let check = self.checks.add(of.id(), when, invariant.info, {
-            let observed = of.clone();
-            Box::new(move || observed.read(invariant.check))
-        });
+        let (checked, updated) = (of.clone(), of.clone());
+        let evaluate = Box::new(move || checked.read(invariant.check));
+        let why_idle = Box::new(move || (!updated.was_updated()).then_some("no seed updated its observed state"));
+        let check = self.checks.add(of.id(), when, invariant.info, evaluate, why_idle);
         if when != When::AtEnd {
             of.on_change(run, invariant.check, move |verdict| {
                 if let Some(what) = check.evaluate(verdict) {

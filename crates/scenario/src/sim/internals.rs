@@ -43,7 +43,13 @@ pub trait SimInternals {
     /// Fails the run as of `at`, and unwinds to the caller of the run.
     fn fail_at(&self, at: Time, cause: Cause) -> !;
 
-    /// Returns whether every fault took effect; true if there are no faults.
+    /// Lets the run pass with the collected violations that `is_expected` accepts. Any other one fails it.
+    fn expect_violations(&mut self, is_expected: &dyn Fn(&Violation) -> bool);
+
+    /// Notes that the test has drawn all triggers after the first `count`.
+    fn draws_triggers_after(&mut self, count: usize);
+
+    /// Returns whether each fault took effect that was not drawn.
     fn all_triggers_met(&self) -> bool;
 
     /// Returns whether the violation is new: that of a `recovery` invariant, after the recovery action began.
@@ -103,8 +109,17 @@ impl SimInternals for Sim {
         self.unwind(Failure { cause, at, process: None })
     }
 
+    fn expect_violations(&mut self, is_expected: &dyn Fn(&Violation) -> bool) {
+        self.results.expected =
+            self.violations().iter().filter(|it| is_expected(it)).map(|it| it.invariant.id).collect();
+    }
+
+    fn draws_triggers_after(&mut self, count: usize) {
+        self.faults.first_drawn_trigger = Some(count + 1);
+    }
+
     fn all_triggers_met(&self) -> bool {
-        self.fault_outcomes().iter().all(Outcome::is_met)
+        super::faults::are_met(&self.fault_outcomes())
     }
 
     fn is_new(&self, violation: &Violation) -> bool {

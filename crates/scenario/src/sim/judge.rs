@@ -33,6 +33,7 @@ impl Sim {
     pub(super) fn judge_recovery(&mut self) -> bool {
         let requirements = std::mem::take(&mut self.liveness.requirements);
         let heals_core = self.liveness.heals_core_at.map(|at| at + self.ready_at().since_start());
+        self.liveness.was_required = !requirements.is_empty();
         if let Some(flaw) = self.liveness_flaw(&requirements) {
             self.run.fail(Cause::Setup { message: flaw }, None);
         }

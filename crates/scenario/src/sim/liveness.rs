@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::Sim;
 use super::states::States;
 use crate::invariant::{History, Load, Logs, Replicas, Requirement};
+use tumult_base::judge::{Ledger, Obligation};
 use tumult_base::{Time, nanos};
 
 /// The requirements of a simulation, and how its faults end.
@@ -16,10 +17,25 @@ pub(super) struct Liveness {
     pub(super) heals_core_at: Option<Time>,
     /// The names of all replicas that are compared.
     pub(super) replicas: Vec<String>,
+    /// Whether the run has begun to decide requirements.
+    pub(super) was_required: bool,
     /// The reason that the system did not have to recover.
     pub(super) excused: Option<String>,
     /// The states that the report of a failure prints.
     pub(super) states: States,
+}
+
+impl Liveness {
+    /// Records whether the requirements of a passing run were met, or only excused.
+    pub(super) fn record(&self, ledger: &mut Ledger) {
+        match &self.excused {
+            Some(why) => {
+                ledger.miss(Obligation::Recovery, "", &|| format!("the system had to recover in no seed: {why}"));
+            }
+            None if self.was_required => ledger.meet(Obligation::Recovery, "", 1),
+            None => {}
+        }
+    }
 }
 
 impl Sim {

@@ -7,6 +7,7 @@ mod choices_tests;
 mod common_past;
 mod config;
 mod control;
+mod crashes;
 mod disks;
 mod faults;
 mod hints;
@@ -27,6 +28,8 @@ mod moments_tests;
 mod names;
 pub mod nested;
 mod network;
+mod obligations;
+mod open_ends;
 mod preempt;
 #[cfg(feature = "executables")]
 mod prepared;
@@ -443,7 +446,8 @@ impl Sim {
         self.hooks.check(&self.run, invariant, of, When::AtEnd);
     }
 
-    /// Requires that the invariant, once violated, holds again after at most `within`.
+    /// Requires that the invariant, once violated, holds again after at most `within`. If it does not hold at the end of the
+    /// run, the run continues until that is decided.
     pub fn eventually<T: Send + 'static>(&mut self, invariant: Invariant<T>, of: &Observed<T>, within: Duration) {
         self.hooks.check(&self.run, invariant, of, When::Eventually(within));
     }

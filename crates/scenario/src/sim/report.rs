@@ -61,7 +61,7 @@ impl Report {
         self.excused.as_deref()
     }
 
-    /// Returns the servers that have crashed although no fault hit them, and the declared faults that were skipped: at most
+    /// Returns the servers that have crashed without a fault to explain it, and the declared faults that were skipped: at most
     /// eight of each. A test that allows neither asserts that this is empty.
     pub fn surprises(&self) -> &[Surprise] {
         &self.surprises

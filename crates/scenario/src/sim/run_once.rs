@@ -6,9 +6,10 @@ use std::panic::AssertUnwindSafe;
 use super::roles::Roles;
 use super::snapshots::Resume;
 use super::workload::DrawnWorkload;
-use super::{HistoryFile, Sim, SimConfig, Surprise};
+use super::{HistoryFile, Sim, SimConfig};
 use crate::fault::{Outcome, Plan};
 use crate::invariant::{SiteCounts, Violation};
+use tumult_base::judge::Ledger;
 use tumult_base::{Fired, Redraw, Seed, Time};
 use tumult_journal::Journal;
 use tumult_kernel::disk::{CrashPoint, CrashPoints};
@@ -37,8 +38,8 @@ pub struct RunOutcome {
     pub plan: Plan,
     /// The outcome of each fault.
     pub faults: Vec<Outcome>,
-    /// The events that the test has probably not meant.
-    pub surprises: Vec<Surprise>,
+    /// The obligations that a passing run has met and missed.
+    pub ledger: Ledger,
     /// The `buggify!` sites that fired.
     pub fired: Vec<Fired>,
     /// The features of the run, if the search asked for them.
@@ -75,6 +76,11 @@ impl RunOutcome {
         self.plan.iter().any(|fault| fault.id.starts_with(super::faults::DRAWN))
     }
 
+    /// Returns whether each fault took effect that was not drawn.
+    pub fn all_triggers_met(&self) -> bool {
+        super::faults::are_met(&self.faults)
+    }
+
     /// Returns the outcome of a run of which only the failure is known.
     pub fn failed(seed: Seed, cause: Cause, at: Time) -> Self {
         Self {
@@ -87,7 +93,7 @@ impl RunOutcome {
             violations: vec![],
             plan: Plan::new(),
             faults: vec![],
-            surprises: vec![],
+            ledger: Ledger::default(),
             fired: vec![],
             features: vec![],
             edges: vec![],
@@ -138,7 +144,7 @@ pub fn run_once(config: SimConfig, services: RunServices, test: &dyn Fn(&mut Sim
             at: Time::ZERO,
             process: None,
         }),
-        Ok(()) => None,
+        Ok(()) => sim.first_breach(),
     };
     Some(sim.outcome(failure, has_unused_reserve))
 }
@@ -168,7 +174,8 @@ impl Sim {
         let results = std::mem::take(&mut self.results);
         self.settle_plan();
         let faults = self.fault_outcomes();
-        let surprises = self.surprises();
+        let seed = Redraw::seed_of_run(self.config.seed, &self.config.search.redraws);
+        let ledger = if failure.is_none() { self.take_ledger(seed, &faults) } else { Ledger::default() };
         let roles = self.roles();
         let budget = self.budget_verdict();
         let mut executables = self.executables_outcome(failure.as_ref().filter(|_| recording.is_some()));
@@ -182,7 +189,7 @@ impl Sim {
         let now = world.now();
         let crash_points = world.disks.take_crash_points(now);
         RunOutcome {
-            seed: Redraw::seed_of_run(self.config.seed, &self.config.search.redraws),
+            seed,
             failure,
             killed_by: None,
             trace: world.core.trace.hash(),
@@ -191,7 +198,7 @@ impl Sim {
             violations: self.hooks.checks.found(),
             plan: self.faults.plan.clone(),
             faults,
-            surprises,
+            ledger,
             fired: world.sites.fired.clone(),
             features,
             edges,

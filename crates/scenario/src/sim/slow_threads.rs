@@ -35,7 +35,8 @@ impl Sim {
     pub(super) fn apply_slow_threads(&mut self, program: Process) {
         if self.slow_threads != SlowThreads::Off {
             self.slow_threads = SlowThreads::Used;
-            self.fault(Fault::slow_threads(program, LONGEST_STALL));
+            let fault = Fault::slow_threads(program, LONGEST_STALL);
+            if self.started { self.fault(fault) } else { self.offer_fault(&fault) }
         }
     }
 }

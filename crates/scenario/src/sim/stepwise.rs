@@ -1,6 +1,7 @@
 //! Methods of [`Sim`] for callers that run it phase by phase.
 
 use super::{RunFailed, Sim, SimConfig};
+use tumult_base::judge::Obligation;
 use tumult_base::{ProcessId, Time};
 use tumult_journal::Journal;
 use tumult_kernel::process::{IncarnationSpan, State};
@@ -89,4 +90,8 @@ impl Sim {
 pub(crate) struct ExperimentResults {
     pub(crate) journal: Option<Box<Journal>>,
     pub(crate) recovery_from: Option<Time>,
+    /// The IDs of the invariants that the run may violate.
+    pub(super) expected: Vec<&'static str>,
+    /// The failures, other than violations, after which the run has continued.
+    pub(super) breaches: Vec<(Obligation, Failure)>,
 }

@@ -33,7 +33,7 @@ impl Sim {
                     self.run.world.borrow_mut().processes.get_mut(process).clock.step(ahead_ns);
                 }
                 Variation::SlowThreads(ms) => {
-                    self.declare_fault(&Fault::slow_threads(process, Duration::from_millis(ms)));
+                    self.offer_fault(&Fault::slow_threads(process, Duration::from_millis(ms)));
                 }
                 _ => {}
             }

@@ -1,10 +1,11 @@
 //! The process of a probe or of a client of the workload.
 
+use std::fmt::Display;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use tumult_sim::experiments::Phases;
-use tumult_sim::{Observed, Time, time};
+use tumult_sim::{Observed, Time, time, verdict};
 
 use super::definition::{Client, Request};
 use super::request::send;
@@ -60,6 +61,9 @@ fn timed(request: &Request, number: Option<u64>, begun: Time) -> Ended {
 }
 
 fn record(results: &Observed<Results>, ended: Ended) {
+    // A file does not say which requests write.
+    let client = results.read(|results| results.client);
+    verdict::record_read(&client.name, ended.value.as_ref().map(drop).map_err(|error| -> &dyn Display { error }));
     results.update(|results| {
         if let Some(number) = ended.number {
             results.waiting.remove(&number);

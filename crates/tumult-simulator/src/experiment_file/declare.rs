@@ -5,12 +5,13 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::time::Duration;
 
 use tumult_base::Key;
+use tumult_base::judge::Obligation;
 use tumult_scenario::experiments::{ExperimentInternals as _, Role, run_with_epilogue};
 use tumult_servers::Servers;
 use tumult_sim::disk::DiskConfig;
 use tumult_sim::experiments::{Estimate, Unit};
 use tumult_sim::process::{self, Command};
-use tumult_sim::{Cause, Experiment, Fault, InvariantInfo, Observed, Sim, Time, time};
+use tumult_sim::{Cause, Experiment, Failure, Fault, InvariantInfo, Observed, Sim, Time, time};
 
 use super::check::parse_fault;
 use super::client;
@@ -39,6 +40,9 @@ pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static
     for fault in planned_faults(&x, definition).into_iter().chain(drawn_faults(&x, definition)) {
         x.trigger(fault);
     }
+    if definition.random_faults.is_some() {
+        x.draws_triggers_after(definition.faults.len());
+    }
     let first = FirstViolation::default();
     for (number, hypothesis) in (1..).zip(&definition.hypotheses) {
         let (results, durations) = (clients[&*hypothesis.of].clone(), &definition.phases);
@@ -61,16 +65,25 @@ pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static
         let found = x.violations().into_iter().find(|violation| violation.invariant.id == *id)?;
         Some((found.at, Cause::Violation { id, title, what: found.what, site: file.to_owned() }))
     };
-    // Lost data weighs more than a hypothesis, and their reports show a crash too.
-    let failure = violation(READ_BACK.info).or_else(|| first.get().cloned()).or_else(|| violation(AS_PLANNED.info));
-    if let Some((at, cause)) = failure {
-        x.fail_at(at, cause);
+    // Lost data weighs more than a hypothesis, and their reports show a crash too. The run itself fails for any other violation.
+    for (obligation, found) in [
+        (Obligation::Invariant, violation(READ_BACK.info)),
+        (Obligation::Hypothesis, first.get().cloned()),
+        (Obligation::Invariant, violation(AS_PLANNED.info)),
+    ] {
+        if let Some(failure) = found.map(|(at, cause)| Failure { cause, at, process: None })
+            && !surprises::is_allowed(&x, obligation, &failure.to_string())
+        {
+            x.fail_at(failure.at, failure.cause);
+        }
     }
 }
 
 /// Declares the servers and the machines, and returns the former.
 pub(super) fn system(sim: &mut Sim, definition: &Definition, file: &str) -> Vec<Servers> {
     sim.crash_first_start(definition.crash_first_start.unwrap_or(true));
+    surprises::allow(sim, definition);
+    sim.inner().executables.borrow_mut().inputs.push(file.into());
     let mut all = vec![];
     for (n, server) in definition.servers.iter().enumerate() {
         let declared = catch_unwind(AssertUnwindSafe(|| server.declare(sim))).unwrap_or_else(|panic| {

@@ -11,7 +11,8 @@ use super::consistency::Consistency;
 use super::random_faults::RandomFaults;
 use super::servers::Server;
 use super::settings::{Disks, Link};
-use super::values::{Names, Span, Words};
+use super::surprises::Allowed;
+use super::values::{Named, Names, Span, Words};
 
 /// An experiment for `cargo tumult run FILE`, in TOML or TOON.
 #[derive(Debug, Deserialize, PartialEq)]
@@ -66,9 +67,10 @@ pub(super) struct Definition {
     pub(super) faults: Vec<String>,
     /// Further faults, which each seed draws.
     pub(super) random_faults: Option<RandomFaults>,
-    /// The events that do not fail a run.
+    /// The problems that the experiment expects, such as `crashes`, `skipped_faults` or `unused-faults: pause db`.
     #[serde(default)]
-    pub(super) allow: Vec<Allowed>,
+    #[cfg_attr(test, schemars(with = "Vec<String>"))]
+    pub(super) allow: Vec<Named<Allowed>>,
     /// The claims about the answers that clients get.
     #[serde(default)]
     pub(super) hypotheses: Vec<Hypothesis>,
@@ -100,17 +102,6 @@ impl Definition {
 pub(super) fn keyed<I: IntoIterator>(key: &str, items: I) -> impl Iterator<Item = (String, I::Item)> + use<I> {
     let key = key.to_owned();
     items.into_iter().enumerate().map(move |(n, item)| (format!("{key}[{n}]"), item))
-}
-
-/// An event that fails a run by default.
-#[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
-#[serde(rename_all = "snake_case")]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub(super) enum Allowed {
-    /// A process of a machine crashes, or its command exits with an error, although no fault has hit the machine.
-    Crashes,
-    /// A fault cannot be injected, for example because its machine is down.
-    SkippedFaults,
 }
 
 /// The rules that decide which unsynced changes can survive a power loss.

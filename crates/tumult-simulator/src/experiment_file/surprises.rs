@@ -1,9 +1,12 @@
 //! Fails a run that was not the planned experiment: a server has crashed by itself, or a fault was skipped.
 
+use std::str::FromStr;
+
+use tumult_base::judge::{Allowance, Obligation};
 use tumult_sim::invariant::InvariantInfo;
 use tumult_sim::{Invariant, Sim, Surprise, Verdict, violated};
 
-use super::definition::{Allowed, Definition};
+use super::definition::Definition;
 use tumult_scenario::sim::SimInternals as _;
 
 /// The invariant of the descriptions that [`forbidden`] returns.
@@ -20,19 +23,46 @@ pub(super) const AS_PLANNED: Invariant<Vec<String>> = Invariant {
     check: |lines| if lines.is_empty() { Verdict::Holds } else { violated!("{}", lines.join("\n")) },
 };
 
+/// An entry of `allow`.
+#[derive(Debug, PartialEq)]
+pub(super) struct Allowed(Allowance);
+
+impl FromStr for Allowed {
+    type Err = tumult_base::Error;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        if text == "skipped_faults" { "unused-faults: was skipped" } else { text }.parse().map(Self)
+    }
+}
+
+/// Declares the problems that the file expects.
+pub(super) fn allow(sim: &Sim, definition: &Definition) {
+    sim.inner().with_ledger(|ledger| {
+        definition.allow.iter().for_each(|entry| ledger.allow(entry.0.0.clone()));
+        // The crash of a client's command is a failed request.
+        for (_, client) in definition.clients() {
+            ledger.allow(Allowance::new(Obligation::Server, &format!(" on {} ", client.name)));
+        }
+    });
+}
+
+/// Returns whether the file expects the problem with this message.
+pub(super) fn is_allowed(sim: &Sim, obligation: Obligation, message: &str) -> bool {
+    sim.inner().with_ledger(|ledger| ledger.allows(obligation, message))
+}
+
 /// Describes the surprises that the file does not allow, and the fix.
 pub(super) fn forbidden(sim: &Sim, definition: &Definition) -> Vec<String> {
     let (mut lines, mut values) = (vec![], vec![]);
     for surprise in sim.surprises() {
-        let (kind, value) = match &surprise {
-            // The crash of a client's command is a failed request.
+        let (obligation, value) = match &surprise {
             Surprise::Crash { process, .. } if definition.machine_names().all(|name| name != process) => continue,
-            Surprise::Crash { .. } => (Allowed::Crashes, "crashes"),
+            Surprise::Crash { .. } => (Obligation::Server, "crashes"),
             // A drawn fault can find its machine down, or take it down before a planned one.
             _ if definition.random_faults.is_some() => continue,
-            _ => (Allowed::SkippedFaults, "skipped_faults"),
+            _ => (Obligation::Fault, "skipped_faults"),
         };
-        if !definition.allow.contains(&kind) {
+        if !is_allowed(sim, obligation, &surprise.to_string()) {
             lines.push(surprise.to_string());
             values.push(value);
         }

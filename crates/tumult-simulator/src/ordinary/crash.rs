@@ -12,6 +12,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use serde::Deserialize;
+use tumult_base::judge::Obligation;
 use tumult_base::{Effect, ProcessId};
 use tumult_executables::installed_with;
 use tumult_kernel::process::{Exit, State};
@@ -91,6 +92,9 @@ pub(super) fn search(search: &Search, request: &Request, machine: &OrdinaryMachi
         sim.ordinary_machine(process, machine);
         sim.disk(process, DiskConfig::default().model(DiskModel::Ext4));
         sim.time_limit(request.timeout.unwrap_or(TIME_LIMIT));
+        sim.inner().with_ledger(|ledger| ledger.add(request.ledger()));
+        // The exit status of the check decides, however the program has ended.
+        tumult_sim::verdict::allow("crashes: machine ended by");
         Run { sim, boots }.run(commands.setup.is_some());
     };
     let options = CauseOptions { twice: search.twice, errors: search.errors };
@@ -145,6 +149,7 @@ impl ProcessFunction<()> for Machine {
             let (former, status) = (boots.stage.get(), boots.status.take());
             boots.count.update(|count| count + 1);
             let printed = runtime::with(take_output);
+            record_missing_commands(&printed);
             let (stage, start) = match (former, &setup) {
                 (None, Some(setup)) => (Stage::Setup, setup),
                 (Some(Stage::Setup | Stage::Void), _) if status.is_none() => {
@@ -177,6 +182,18 @@ fn take_output(world: &mut World) -> Vec<u8> {
     world.processes.get_mut(MACHINE).output.get_or_insert_default().transcript.replace(vec![]).unwrap_or_default()
 }
 
+/// Records the commands that a shell has not found. In a pipe or after `!`, that does not fail the script.
+fn record_missing_commands(output: &[u8]) {
+    let is_of_dash = |line: &str| {
+        line.ends_with(": not found") && line.split(": ").nth(1).is_some_and(|it| it.parse::<u32>().is_ok())
+    };
+    let output = String::from_utf8_lossy(output);
+    for line in output.lines().filter(|line| line.ends_with(": command not found") || is_of_dash(line)) {
+        let why = || format!("a script has continued after `{line}`");
+        runtime::current().with_ledger(|ledger| ledger.miss(Obligation::Command, line, &why));
+    }
+}
+
 /// Returns an exit status as a shell has it.
 fn exit_code(status: ExitStatus) -> i32 {
     status.code().unwrap_or(128 + status.signal().unwrap_or_default())
@@ -207,6 +224,7 @@ impl Run<'_> {
         if self.boots.stage.get() == Some(Stage::Program) {
             if !self.has_faults() {
                 self.require("the program", "it must exit with 0");
+                self.record_orphans();
             }
             // This loses only the data of failed syncs.
             self.change(|world| {
@@ -224,6 +242,8 @@ impl Run<'_> {
             let title = "the check passes after each fault";
             self.sim.fail_at(self.sim.now(), Cause::Violation { id: "CHECK", title, what, site: String::new() });
         }
+        let output = take_output(&mut self.sim.inner().world.borrow_mut());
+        record_missing_commands(&output);
         self.sim.run();
     }
 
@@ -248,6 +268,17 @@ impl Run<'_> {
             if boots.stage.get() == Some(Stage::Check) && self.sim.offer_fingerprint(MACHINE) {
                 self.change(|world| _ = world.apply(&Effect::Kill(MACHINE)));
             }
+        }
+    }
+
+    /// Records the children that have ended with the program, so that the search never sees the rest of their work.
+    fn record_orphans(&self) {
+        let run = self.sim.inner();
+        for command in &run.executables.borrow().orphans {
+            let why = || {
+                format!("`{command}` was still running when the program ended, so its work was not tested; wait for it")
+            };
+            run.with_ledger(|ledger| ledger.miss(Obligation::Child, "", &why));
         }
     }
 

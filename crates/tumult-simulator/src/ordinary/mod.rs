@@ -20,6 +20,8 @@ use std::panic::AssertUnwindSafe;
 use std::path::Path;
 use std::time::Duration;
 
+use tumult_base::judge::plain::{self, Decision, Observations, classify};
+use tumult_base::judge::{Ledger, Obligation};
 use tumult_runner::search::census::{Census, Ending, Finding, Settings, Verdict, headline};
 use tumult_runner::search::why_not_started;
 use tumult_runner::text::visible;
@@ -83,14 +85,7 @@ pub(crate) fn run(request: &str) -> Result<Ended, String> {
         return Err(crate::other_search(variable, if request.is_test { "an ordinary test" } else { "`exec`" }));
     }
     let has_seeds = !census.is_repetition();
-    let mut judged = match census.tally().finding() {
-        _ if !has_seeds => examine(&mut census, Finding::Repeated),
-        Some(finding @ (Finding::Broken | Finding::Slow)) => examine(&mut census, finding),
-        _ if request.is_group() => judge_group(&mut census, &request)?,
-        // Seeds that have passed can still turn out not to be deterministic.
-        Some(_) => examine(&mut census, Finding::Flaky),
-        None => judge_by_native_run(&mut census, &request)?,
-    };
+    let mut judged = classified(&mut census, &request)?;
     // Each further run up to the time limit takes seconds.
     let hangs = census.failures().any(|it| matches!(it.cause, Cause::TimeLimit { .. }));
     let may_differ = judged.finding == Finding::Differs || judged.finding == Finding::Failing && !request.runs_natively;
@@ -106,7 +101,11 @@ pub(crate) fn run(request: &str) -> Result<Ended, String> {
     if judged.finding == Finding::Failing && !hangs && census.tally().overran == 0 {
         name_needed_tests(&census, &request, &mut judged);
     }
-    finish(census, &request, judged, has_seeds).map(Ended::from)
+    let mut ledger = request.ledger();
+    if judged.finding == Finding::Passed && !request.is_group() {
+        record_withheld_variables(&mut ledger, &census, &machine);
+    }
+    finish(census, &request, judged, ledger, has_seeds).map(Ended::from)
 }
 
 /// Adds the earlier tests to the verdict, if the test passes only after some of them.
@@ -140,25 +139,65 @@ fn missing_parts(census: &Census<'_>, machine: &simulation::Machine) -> String {
     variables.chain(paths).collect()
 }
 
-/// Judges tests that have run together. Their sum can exceed a limit that each of them keeps, and one can leave a thread that
-/// computes, so a native run decides whether they hang.
-fn judge_group(census: &mut Census<'_>, request: &Request) -> Result<Judged, String> {
-    let Some(reason) = gap(census.endings(), request).filter(|_| census.tally().failed == 0) else {
-        let judged = examine(census, Finding::Together);
-        // A flaky test can have passed its own seeds by luck.
-        let is_alone = judged.finding == Finding::Together && census.needs_one_test();
-        return Ok(Judged { finding: if is_alone { Finding::Flaky } else { judged.finding }, ..judged });
-    };
-    let native =
-        request.runs_natively.then(|| native::run(request, request.timeout.or(Some(NATIVE_LIMIT)))).transpose()?;
-    let finding = if native.as_ref().is_none_or(|it| it.has_passed) { Finding::Unsupported } else { Finding::Together };
-    Ok(Judged { finding, reason, report: native.as_ref().map(Native::report), found: None })
+/// Records the variables of the shell that make a passing test fail. Without them, it probably skips its work.
+fn record_withheld_variables(ledger: &mut Ledger, census: &Census<'_>, machine: &simulation::Machine) {
+    let names = || machine.withheld.iter().map(|(name, _)| name).filter(|name| !describes_real_machine(name));
+    let decisive = census.fails_with(names().map(|name| variations::of_variable(name)).collect());
+    for name in names().filter(|name| decisive.contains(&variations::of_variable(name))) {
+        ledger.miss(Obligation::Variable, name, &|| {
+            format!(
+                "it passes only because the variable {name} of your shell is withheld; `--env {name}` shows the failure"
+            )
+        });
+    }
+}
+
+/// Returns whether a variable names a place, a user or a proxy that the simulated machine lacks.
+fn describes_real_machine(name: &str) -> bool {
+    ["HOME", "LOGNAME", "PATH", "PWD", "SHELL", "TMPDIR", "USER"].contains(&name)
+        || ["LD_", "SSL_CERT_", "XDG_"].iter().any(|prefix| name.starts_with(prefix))
+        || name.to_ascii_uppercase().ends_with("_PROXY")
+}
+
+/// Asks the judge for the finding, makes a native run if it needs one, and writes the report.
+fn classified(census: &mut Census<'_>, request: &Request) -> Result<Judged, String> {
+    let (gap, is_group) = (gap(census.endings(), request), request.is_group());
+    let seeds = (!census.is_repetition()).then(|| census.tally());
+    let native = if request.runs_natively { plain::Native::Available } else { plain::Native::Off };
+    let (mut seen, mut report) = (Observations { seeds, is_group, has_gap: gap.is_some(), native }, None);
+    loop {
+        match classify(seen) {
+            Decision::NeedsNativeRun => {
+                let limit = request.timeout.unwrap_or(if seen.has_gap { NATIVE_LIMIT } else { COMPARISON_LIMIT });
+                let run = native::run(request, Some(limit))?;
+                seen.native = if run.has_passed { plain::Native::Passed } else { plain::Native::Failed };
+                report = Some(run.report());
+            }
+            Decision::ByGap(finding) => {
+                let mut reason = gap.unwrap_or_default();
+                if seen.native == plain::Native::Failed && !is_group {
+                    reason.insert_str(0, "the native run fails; the simulation does not support ");
+                }
+                return Ok(Judged { finding, reason, report, found: None });
+            }
+            Decision::BySeeds(finding) => {
+                let mut judged = examine(census, finding);
+                if let Some(native) = report {
+                    judged.report.get_or_insert_default().push_str(&native);
+                } else if finding == Finding::Failing && request.is_test {
+                    judged.reason.insert_str(0, "(not run natively) ");
+                }
+                return Ok(judged);
+            }
+        }
+    }
 }
 
 /// Reports the failure of a census with this `finding`. Without a failure, the test has passed.
 fn examine(census: &mut Census<'_>, finding: Finding) -> Judged {
     let found = census.examine();
-    let (finding, reason) = found.failure().map_or((Finding::Passed, String::new()), |it| (finding, headline(it)));
+    let finding = finding.examined(found.failure().is_some(), census.needs_one_test());
+    let reason = found.failure().map(headline).unwrap_or_default();
     let overrun = census.endings().iter().find_map(|ending| match ending {
         Ending::Overran(limit) if census.tally().failed == 0 && finding != Finding::Broken => Some(limit.clone()),
         _ => None,
@@ -166,32 +205,10 @@ fn examine(census: &mut Census<'_>, finding: Finding) -> Judged {
     Judged { finding, reason: overrun.unwrap_or(reason), report: found.report().map(str::to_owned), found: Some(found) }
 }
 
-/// Judges a test whose seeds all fail, or that has met a gap of the simulation and has failed in no seed.
-fn judge_by_native_run(census: &mut Census<'_>, request: &Request) -> Result<Judged, String> {
-    let (tally, gap) = (census.tally(), gap(census.endings(), request));
-    let limit = request.timeout.unwrap_or(if gap.is_some() { NATIVE_LIMIT } else { COMPARISON_LIMIT });
-    let native = request.runs_natively.then(|| native::run(request, Some(limit))).transpose()?;
-    let (passes, native_report) = (native.as_ref().map(|it| it.has_passed), native.as_ref().map(Native::report));
-    let without_run = |finding, reason| Judged { finding, reason, report: native_report.clone(), found: None };
-    Ok(match (gap, passes, tally.has_bad_seed()) {
-        (Some(what), Some(true), _) | (Some(what), None, false) => without_run(Finding::Unsupported, what),
-        (Some(what), Some(false), false) => without_run(
-            if tally.passed > 0 { Finding::Flaky } else { Finding::Failing },
-            format!("the native run fails; the simulation does not support {what}"),
-        ),
-        _ => {
-            let mut judged = examine(census, if passes == Some(true) { Finding::Differs } else { Finding::Failing });
-            judged.reason.insert_str(0, if passes.is_none() && request.is_test { "(not run natively) " } else { "" });
-            judged.report.get_or_insert_default().extend(native_report);
-            judged
-        }
-    })
-}
-
 /// Returns the first thing that the simulation lacks, if such things can explain each seed that has not passed.
 fn gap(endings: &[Ending], request: &Request) -> Option<String> {
     let gaps = endings.iter().filter(|ending| **ending != Ending::Passed).map(|ending| match ending {
-        Ending::Unsupported(what) | Ending::Overran(what) => Some(what),
+        Ending::Unsupported(what) | Ending::Overran(what) | Ending::Long(what) => Some(what),
         // The native run has no faults, so its success would not show that the simulation is to blame.
         Ending::Failed { refused: Some(what) } if request.faults.is_empty() => Some(what),
         _ => None,
@@ -214,20 +231,23 @@ fn run_as_usual(census: Census<'_>, request: &Request) -> Result<bool, String> {
     let (finding, reason) =
         if has_passed { (Finding::Passed, "") } else { (Finding::Failing, "it is a simulation itself, and fails") };
     let judged = Judged { finding, reason: reason.to_owned(), report: (!has_passed).then_some(output), found: None };
-    finish(census, request, judged, false)
+    finish(census, request, judged, request.ledger(), false)
 }
 
 /// Prints the report, writes the result, and returns whether the test counts as passed.
-fn finish(census: Census<'_>, request: &Request, judged: Judged, has_seeds: bool) -> Result<bool, String> {
+fn finish(
+    census: Census<'_>,
+    request: &Request,
+    judged: Judged,
+    ledger: Ledger,
+    has_seeds: bool,
+) -> Result<bool, String> {
     let Judged { finding, reason, report, found } = judged;
     // The result file has the report too.
     let _ = write!(std::io::stderr(), "{}", visible(report.as_deref().unwrap_or_default()));
-    let has_passed = match finding {
-        Finding::Unsupported => !request.denies_unsupported,
-        Finding::Slow => !request.denies_slow_threads,
-        _ => finding == Finding::Passed,
-    };
+    let denied = [(Finding::Unsupported, request.denies_unsupported), (Finding::Slow, request.denies_slow_threads)];
+    let denied: Vec<Finding> = denied.into_iter().filter_map(|(it, is_denied)| is_denied.then_some(it)).collect();
     let verdict = Verdict { finding, reason, seeds: has_seeds.then(|| census.tally()) };
-    let written = census.finish(found.as_ref(), &verdict, report, has_passed);
-    written.map(|()| has_passed).map_err(|error| format!("{error}; set TUMULT_OUT to a writable folder"))
+    let written = census.finish(found.as_ref(), &verdict, report, ledger, &denied);
+    written.map(|judgement| judgement.passes).map_err(|error| format!("{error}; set TUMULT_OUT to a writable folder"))
 }

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::Deserialize;
+use tumult_base::judge::{Allowance, Ledger};
 use tumult_runner::search::census;
 use tumult_sim::search::TestDecl;
 
@@ -46,6 +47,9 @@ pub(super) struct Request {
     /// The same for a test that fails only with slow threads.
     #[serde(default)]
     pub(super) denies_slow_threads: bool,
+    /// The problems that the user expects.
+    #[serde(default)]
+    allowed: Vec<Allowance>,
     #[serde(default)]
     pub(super) varies: Vec<Kind>,
     /// The tests that can run together, if the request is not for a single one.
@@ -80,6 +84,13 @@ pub(super) struct Member {
 impl Request {
     pub(super) const fn is_group(&self) -> bool {
         !self.group.is_empty()
+    }
+
+    /// Returns a ledger with the allowances of the user.
+    pub(super) fn ledger(&self) -> Ledger {
+        let mut ledger = Ledger::default();
+        self.allowed.iter().cloned().for_each(|allowance| ledger.allow(allowance));
+        ledger
     }
 
     pub(super) fn parse(json: &str) -> Result<Self, String> {

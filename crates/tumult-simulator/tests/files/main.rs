@@ -4,6 +4,7 @@
 
 mod disks;
 mod drawn;
+mod obligations;
 mod reports;
 mod searches;
 mod verdicts;
@@ -45,6 +46,10 @@ fn run(name: &str, text: impl AsRef<[u8]>, variables: &[(&str, &str)]) -> Ran {
     let _ = fs::remove_dir_all(&folder);
     fs::create_dir_all(&folder).unwrap();
     fs::write(folder.join(name), text).unwrap();
+    run_in(folder, name, variables)
+}
+
+fn run_in(folder: PathBuf, name: &str, variables: &[(&str, &str)]) -> Ran {
     let mut command = Command::new(env!("CARGO_BIN_EXE_cargo-tumult-simulator"));
     command.args(["run", name]).current_dir(&folder).env("TUMULT_OUT", "out").env("TUMULT_EXPLAIN", "off");
     let output = command.env_remove("TUMULT_SEEDS").envs(variables.iter().copied()).output().unwrap();

@@ -58,7 +58,7 @@ fn verification_takes_the_time_that_it_needs() {
 fn crash_and_skipped_fault_fail_unless_they_are_allowed() {
     let other = |script: &str| format!("[[machines]]\nname = 'other'\ncommand = ['sh', '-c', {script:?}]");
     for (keys, tables, allowed, what) in [
-        ("", other("exit 3"), "crashes", "other ended by exit(3), although no fault had hit it"),
+        ("", other("exit 3"), "crashes", "other ended by exit(3), although no fault can explain that"),
         ("", other("sh -c 'kill -SEGV $$'; sleep 99"), "crashes", "on other ended by SIGSEGV"),
         ("faults = ['at 1s kill-child db named x']", String::new(), "skipped_faults", "was skipped: db has no child"),
     ] {
@@ -67,7 +67,9 @@ fn crash_and_skipped_fault_fail_unless_they_are_allowed() {
         ran.assert_fails_with(&[what, &allow]);
         assert_eq!(ran.journal(1).status, Status::Deviated);
         let ran = run("surprise.toml", experiment(&format!("{keys}\n{allow}"), &tables), &[]);
-        assert!(ran.code == 0 && ran.line("note:").contains(what), "{}", ran.report);
+        let summary = fs::read_to_string(ran.folder.join("out/experiment-files/the_store/summary.json")).unwrap();
+        let (_, covered) = summary.split_once("; allowed: ").expect(&summary);
+        assert!(ran.code == 0 && !ran.report.contains("warning:") && covered.contains(what), "{}", ran.report);
     }
     let hit = experiment("faults = ['at 0s disk-read-only other']", &other("sleep 4; touch /file"));
     run("surprise.toml", hit, &[]).journal(0);

@@ -40,6 +40,11 @@ pub(super) trait Script: Clone + Send + 'static {
     /// Returns whether an operation changes data. Others are recorded as failed after any error, which shortens the check.
     fn is_write(input: &Input<Self>) -> bool;
 
+    /// Returns the kind of an operation. Each kind must succeed in some seed.
+    fn name(input: &Input<Self>) -> &'static str {
+        if Self::is_write(input) { "write" } else { "read" }
+    }
+
     /// Returns whether a write with this answer has changed data.
     fn has_written(_: &Output<Self>) -> bool {
         true

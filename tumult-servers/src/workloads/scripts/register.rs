@@ -60,6 +60,14 @@ impl Script for RegisterScript {
         *input != RegisterInput::Read
     }
 
+    fn name((_, input): &Input<Self>) -> &'static str {
+        match input {
+            RegisterInput::Read => "read",
+            RegisterInput::Write(_) => "write",
+            RegisterInput::CompareAndSet { .. } => "compare-and-set",
+        }
+    }
+
     fn has_written(output: &Output<Self>) -> bool {
         *output != RegisterOutput::Swapped(false)
     }

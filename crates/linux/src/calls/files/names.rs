@@ -76,7 +76,7 @@ pub(crate) fn renameat2(
 ) -> Result<(), Errno> {
     let (from, to) = (&*path_to_change(me, from_dir, from)?, &*path_to_change(me, to_dir, to)?);
     if flags & !libc::RENAME_NOREPLACE != 0 {
-        return Err(Errno::refused(libc::EINVAL, "`renameat2` with RENAME_EXCHANGE or RENAME_WHITEOUT"));
+        return Err(Errno::forces_fallback(libc::EINVAL, "`renameat2` with RENAME_EXCHANGE or RENAME_WHITEOUT"));
     }
     permissions::check_removal(me, from)?;
     permissions::check_removal(me, to)?;

@@ -51,7 +51,7 @@ pub(crate) fn umask(me: &Thread, mask: mode_t) -> Result<mode_t, Errno> {
 pub(crate) fn open_location(me: &Thread, location: &Location, flags: Flags, mode: u32) -> Result<c_int, Errno> {
     const O_TMPFILE: c_int = 0o20_000_000;
     if flags.has(O_TMPFILE) {
-        return Err(Errno::refused(libc::EOPNOTSUPP, "O_TMPFILE"));
+        return Err(Errno::forces_fallback(libc::EOPNOTSUPP, "O_TMPFILE"));
     }
     if let Location::Descriptor(fd) = location {
         let open = me.process.open_at(*fd).map_err(|_| Errno(libc::ENOENT))?;

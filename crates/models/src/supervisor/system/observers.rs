@@ -58,6 +58,8 @@ impl Observers {
             operations: sim.observe("disk operations", 0),
         };
         sim.always(INV_010, &seen.backlog);
+        // Only some scenarios have a backlog.
+        tumult_sim::verdict::allow("idle-checks: INV_010");
         sim.always(INV_211, &seen.kernels);
         sim.always(INV_212, &seen.snapshots);
         sim.at_end(INV_213, &seen.safeguards);

@@ -3,13 +3,12 @@
 
 #[cfg(feature = "executables")]
 mod runs;
-mod verdict;
 
 #[cfg(feature = "executables")]
 pub use runs::{Census, Ending, Settings};
+pub use tumult_base::judge::plain::{Finding, Tally, Verdict};
 use tumult_runtime::runtime::{Cause, Failure};
 pub use tumult_scenario::sim::nested::{NESTED_EXIT_CODE, SIMULATED};
-pub use verdict::{Finding, Tally, Verdict};
 
 /// Stands for the crate in the names and tokens of these tests. No crate can have this name.
 pub const CRATE: &str = "ordinary-test";

@@ -19,6 +19,7 @@ use crate::search::padding::Padding;
 use crate::search::runner::Runner;
 use crate::search::seeds::Cases;
 use crate::search::shrink::ddmin;
+use tumult_base::judge::Obligation;
 use tumult_base::{Key, Seed, Time};
 use tumult_kernel::disk::{CrashMoment, CrashPoint};
 use tumult_runtime::runtime::{Failure, FailureInternals as _};
@@ -100,6 +101,9 @@ impl Search {
         let search = SearchOptions { crash_states: Some(limit), ..config.search.clone() };
         let mut first = runner.run_one(&SimConfig { search, ..config.clone() }, false, Padding::NONE);
         let points = if first.failure.is_none() { Some(ordered_points(&mut first)) } else { None };
+        let (schedule, disk) = (&config.schedule, config.search.disk);
+        let identity = format!("{} {seed} {schedule} {disk:?} crash_states = {limit}", self.subject.id);
+        let progress = Progress::new(self.folder.as_deref(), &identity, &first, "crash points", begun);
         let mut walk = CrashSearch {
             search: self,
             runner,
@@ -111,7 +115,7 @@ impl Search {
             passed: CrashStates::default(),
             note: "the run fails without a power cycle".into(),
         };
-        let end = points.as_ref().map_or(End::Failed, |points| walk.run_points(points, begun));
+        let end = points.as_ref().map_or(End::Failed, |points| walk.run_points(points, progress));
         walk.conclude(end, points.map_or(0, |points| points.len()), begun)
     }
 }
@@ -163,12 +167,8 @@ fn ordered_points(run: &mut RunOutcome) -> Vec<Point> {
 
 impl CrashSearch<'_> {
     /// Runs the states of all points, up to the first one that fails.
-    fn run_points(&mut self, points: &[Point], begun: Instant) -> End {
-        let (search, SimConfig { seed, schedule, .. }) = (self.search, &self.config);
-        let disk = self.config.search.disk;
-        let identity = format!("{} {seed} {schedule} {disk:?} crash_states = {}", search.subject.id, self.limit);
-        let mut progress = Progress::new(search.folder.as_deref(), &identity, "crash points", begun);
-        let (seed, resumed) = (*seed, progress.resume(1, points.len()));
+    fn run_points(&mut self, points: &[Point], mut progress: Progress) -> End {
+        let (seed, resumed) = (self.config.seed, progress.resume(1, points.len()));
         // For each point of the batch: the number of runs, and the extent of the search, at its end.
         let (mut batch, mut ends, mut next) = (vec![], vec![], self.passed);
         let (limited, unlimited) = (self.runner, self.runner.without_deadline());
@@ -281,21 +281,20 @@ impl CrashSearch<'_> {
         if end == End::Failed {
             one.warnings.push(note);
         }
-        let found = one.conclude(runner, &digests, None, begun.elapsed());
+        let mut found = one.conclude(runner, &digests, None, begun.elapsed());
         // A run that passed may turn out to be nondeterministic. Then nothing is known.
         if found.failure().is_some() {
             return found;
         }
-        let verdict = match end {
-            End::Passed => passed.to_string(),
-            _ => format!(
-                "the time budget ended the search after {} of {points} crash points; run the test again to continue",
-                passed.points
-            ),
-        };
-        if search.in_harness {
+        found.ledger.record(Obligation::Search, "", end == End::Passed, &|| {
+            let done = passed.points;
+            format!(
+                "the time budget ended the search after {done} of {points} crash points; run the test again to continue"
+            )
+        });
+        if search.in_harness && end == End::Passed {
             // The harness would hide captured output of passing tests.
-            _ = std::io::stderr().write_all(format!("note: {}: {verdict}\n", search.subject.path).as_bytes());
+            _ = std::io::stderr().write_all(format!("note: {}: {passed}\n", search.subject.path).as_bytes());
         }
         Found { crash_states: (end == End::Passed).then_some(passed), ..found }
     }

@@ -37,6 +37,7 @@ pub use crash_points::CrashStates;
 use progress::Progress;
 use step::{Step, extensions, plan, steps};
 use symmetry::{difference, is_least};
+use tumult_base::judge::Obligation;
 use tumult_base::{Choices, Drawn, Seed};
 use tumult_scenario::fault::Plan;
 use tumult_scenario::sim::{RunOutcome, SimConfig};
@@ -90,7 +91,7 @@ impl Search {
         }
         let disk = config.search.disk;
         let identity = format!("{} {seed} {} {disk:?} {bounds:?} {shard:?}", self.subject.id, config.schedule);
-        let progress = Progress::new(self.folder.as_deref(), &identity, "plans", begun);
+        let progress = Progress::new(self.folder.as_deref(), &identity, &first, "plans", begun);
         let mut walk =
             ExhaustiveSearch { search: self, runner, bounds, config, declared, first, digests: vec![], progress };
         let mut level = Level { plans: vec![vec![]], next: vec![] };
@@ -204,6 +205,8 @@ impl ExhaustiveSearch<'_> {
         };
         if end == End::Failed {
             one.warnings.push(note);
+        } else if end == End::Interrupted {
+            search.state.ledger().miss(Obligation::Search, "", &|| note.clone());
         } else if search.in_harness {
             eprintln!("note: {note}");
         }

@@ -1,17 +1,21 @@
 //! The progress of an exhaustive search: shown on a terminal, and saved so that an interrupted search can continue.
 //!
-//! The file contains the number of plans that have passed, and the identity of the search: its test, its bounds, and the
-//! test program's path, size and time of modification. If the identity differs, the search starts from the beginning. A
+//! The file contains the number of plans that have passed, and the identity of the search: its test, its bounds, the trace
+//! of its first run, and the sizes and times of the test program and of the real files that it uses.
+//! If the identity differs, the search starts from the beginning. A
 //! finished search removes the file.
 
 use std::fs;
 use std::io::{IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
+use tumult_base::stable_hash;
 use tumult_journal::atomic_file;
+use tumult_runtime::runtime::executables::PROCESSOR;
+use tumult_scenario::sim::RunOutcome;
 
 /// Name of the file in the folder of the test's artifacts.
 const FILE: &str = "exhaustive.progress";
@@ -42,8 +46,19 @@ pub(super) struct Progress {
 
 impl Progress {
     /// Creates the progress of a search. Without a folder, nothing is saved.
-    pub(super) fn new(folder: Option<&Path>, identity: &str, unit: &'static str, begun: Instant) -> Self {
-        let identity = format!("{identity} {}", program());
+    pub(super) fn new(
+        folder: Option<&Path>,
+        identity: &str,
+        first: &RunOutcome,
+        unit: &'static str,
+        begun: Instant,
+    ) -> Self {
+        let used = first.executables.files.iter().chain(&first.executables.inputs).filter(|path| *path != PROCESSOR);
+        let paths = used.map(PathBuf::from).chain(std::env::current_exe());
+        let artifacts = folder.and_then(|folder| folder.ancestors().nth(2)?.canonicalize().ok());
+        let versions: Vec<u64> =
+            paths.map(|path| version(&path.canonicalize().unwrap_or(path), artifacts.as_deref())).collect();
+        let identity = format!("{identity} {} {versions:x?}", first.trace);
         Self { path: folder.map(|folder| folder.join(FILE)), identity, unit, begun, updated: begun, shown: false }
     }
 
@@ -57,8 +72,8 @@ impl Progress {
             return passed;
         }
         eprintln!(
-            "note: an interrupted search starts from the beginning, because the test program or the bounds have changed \
-             since"
+            "note: an interrupted search starts from the beginning, because the test program, its files or the bounds \
+             have changed since"
         );
         0
     }
@@ -96,11 +111,16 @@ impl Progress {
     }
 }
 
-/// Identifies the build of the test program.
-fn program() -> String {
-    let exe = std::env::current_exe().unwrap_or_default();
-    let about = fs::metadata(&exe).ok();
-    let modified = about.as_ref().and_then(|about| about.modified().ok());
-    let modified = modified.and_then(|at| at.duration_since(SystemTime::UNIX_EPOCH).ok()).unwrap_or_default();
-    format!("{} {} {}", exe.display(), about.map_or(0, |about| about.len()), modified.as_nanos())
+/// Returns a number that changes with a file, or with any file below a directory, except for the `artifacts` of tests.
+fn version(path: &Path, artifacts: Option<&Path>) -> u64 {
+    if Some(path) == artifacts {
+        return 0;
+    }
+    if !path.is_symlink()
+        && let Ok(entries) = fs::read_dir(path)
+    {
+        return entries.flatten().map(|entry| version(&entry.path(), artifacts)).fold(0, u64::wrapping_add);
+    }
+    let about = fs::metadata(path).ok().map(|about| (about.len(), about.modified().ok()));
+    stable_hash(format!("{} {about:?}", path.display()).as_bytes())
 }

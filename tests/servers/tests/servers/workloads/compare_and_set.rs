@@ -60,3 +60,39 @@ fn each_wrong_comparison_is_found() {
 fn failed_comparisons_do_not_count_as_writes() {
     assert_contains(&first_failure(|sim| declare(sim, u64::eq, false)), &["only 0 of 10 required writes succeeded"]);
 }
+
+/// A server that lacks the operation.
+struct WithoutComparison(Registers);
+
+impl RegisterClient for WithoutComparison {
+    fn read(&mut self, key: u64) -> Result<u64, Error> {
+        self.0.read(key)
+    }
+
+    fn write(&mut self, key: u64, value: u64) -> Result<(), Error> {
+        self.0.write(key, value)
+    }
+
+    fn compare_and_set(&mut self, _: u64, _: u64, _: u64) -> Result<bool, Error> {
+        Err(Error::Unknown("status 404".into()))
+    }
+}
+
+#[test]
+fn operation_that_never_succeeds_is_a_warning() {
+    let search = tumult_sim::search::Search::new("comparisons").seeds(2);
+    let found = search.run(|sim: &mut Sim| {
+        let values = sim.observe("values", BTreeMap::new());
+        let connect = move |_: &str, _: Duration| {
+            Ok(WithoutComparison(Registers { values: values.clone(), matches: u64::eq, accepts_writes: true }))
+        };
+        Workload::register().clients(1).declare(sim, Target::register(["unused:1"], connect));
+        sim.run();
+    });
+    assert_contains(&found.warnings().concat(), &["`register compare-and-set` never succeeded", "status 404"]);
+    let found = search.run(|sim: &mut Sim| {
+        declare(sim, u64::eq, true);
+        sim.run();
+    });
+    assert!(found.failure().is_none() && found.warnings().is_empty(), "{found:?}");
+}

@@ -16,7 +16,9 @@ pub enum Ending {
     },
     /// The run has exceeded this limit of real time: the test hangs, or is too slow for the simulation.
     Overran(String),
-    /// The test has used this, which the simulation lacks, or is known to be too slow for this limit.
+    /// The same, but passing runs take a good part of that limit too.
+    Long(String),
+    /// The test has used this, which the simulation lacks.
     Unsupported(String),
     /// The simulator has failed.
     Broken,
@@ -41,20 +43,15 @@ impl Ending {
             _ => Self::Failed { refused: None },
         }
     }
-}
 
-impl Tally {
-    pub(super) const fn count(&mut self, ending: &Ending) {
-        *match ending {
-            Ending::Passed => &mut self.passed,
-            Ending::Failed { .. } => &mut self.failed,
-            Ending::Overran(_) => &mut self.overran,
-            Ending::Unsupported(_) => &mut self.unsupported,
-            Ending::Broken => &mut self.broken,
+    pub(super) const fn add_to(&self, tally: &mut Tally) {
+        *match self {
+            Self::Passed => &mut tally.passed,
+            Self::Failed { .. } => &mut tally.failed,
+            Self::Overran(_) => &mut tally.overran,
+            Self::Long(_) => &mut tally.long,
+            Self::Unsupported(_) => &mut tally.unsupported,
+            Self::Broken => &mut tally.broken,
         } += 1;
-    }
-
-    pub(super) const fn failures(self) -> u64 {
-        self.failed + self.overran + self.broken
     }
 }

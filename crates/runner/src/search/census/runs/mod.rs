@@ -9,6 +9,7 @@ mod needs;
 use std::time::{Duration, Instant};
 
 use super::{Finding, Tally, Verdict, headline};
+use crate::search::announce;
 use crate::search::builder::Search;
 use crate::search::environment::Check;
 use crate::search::found::Found;
@@ -24,6 +25,7 @@ use crate::search::summary::{Status, Summary, TestKind};
 use crate::search::ticker::Ticker;
 use crate::search::worker::SearchPosition;
 pub use ending::Ending;
+use tumult_base::judge::{Judgement, Ledger, Obligation};
 use tumult_base::{Choices, ChoicesInternals as _, Error, Seed, Variation, VariedChoices as _};
 use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _, snapshots::Wanted};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
@@ -185,9 +187,10 @@ impl<'a> Census<'a> {
             (case, config)
         };
         let state = &self.search.state;
-        let keep = |config: &SimConfig, outcome| {
+        let keep = |config: &SimConfig, mut outcome: RunOutcome| {
             state.count_run();
-            judge(config, outcome)
+            state.ledger().add(std::mem::take(&mut outcome.ledger));
+            ending_and_digest(config, outcome)
         };
         for (case, (mut ending, mut digest)) in runner.run_each(first..end, &case, &keep) {
             if has_stalls(&digest) && ![Ending::Passed, Ending::Broken].contains(&ending) {
@@ -217,11 +220,11 @@ impl<'a> Census<'a> {
     /// Makes one run with this seed and these variations.
     fn run_varied(&self, seed: Seed, variations: &[Variation]) -> (Ending, RunDigest) {
         let config = varied(&self.runner, seed, variations);
-        judge(&config, self.runner.run_one(&config, false, Padding::NONE))
+        ending_and_digest(&config, self.runner.run_one(&config, false, Padding::NONE))
     }
 
     fn add(&mut self, case: u64, ending: Ending, digest: RunDigest) {
-        self.tally.count(&ending);
+        ending.add_to(&mut self.tally);
         if digest.cost > LONG_RUN || matches!(ending, Ending::Overran(_)) {
             self.runner.isolator.stop_snapshots();
         }
@@ -275,7 +278,7 @@ impl<'a> Census<'a> {
             Ending::Broken => is_broken,
             Ending::Failed { .. } => !is_broken,
             Ending::Overran(_) => !is_broken && self.tally.failed == 0,
-            Ending::Passed | Ending::Unsupported(_) => false,
+            Ending::Passed | Ending::Long(_) | Ending::Unsupported(_) => false,
         };
         let all = self.endings.iter().zip(&self.digests).filter(|(ending, _)| shows_finding(ending));
         // An order of threads is easier to follow than a switch within a turn.
@@ -329,8 +332,8 @@ impl<'a> Census<'a> {
         lines.into_iter().take(OTHERS_MAX).collect()
     }
 
-    /// Writes the result files. `found` is the result of [`examine`](Self::examine), if that was called, and `report`
-    /// replaces its report. `held` is whether the test counts as passed.
+    /// Judges the test, and writes its files. `found` is the result of [`examine`](Self::examine), if that was called, and `report`
+    /// replaces its report. `ledger` has the records of the caller, and `denied` the findings that fail on request.
     ///
     /// # Errors
     /// Returns an error if the folder of artifacts cannot be written.
@@ -339,9 +342,18 @@ impl<'a> Census<'a> {
         found: Option<&Found>,
         verdict: &Verdict,
         report: Option<String>,
-        held: bool,
-    ) -> Result<(), Error> {
-        let mut summary = self.session.summary(found.unwrap_or(&Found::nothing()), None, held);
+        mut ledger: Ledger,
+        denied: &[Finding],
+    ) -> Result<Judgement, Error> {
+        ledger.add(found.map_or_else(|| self.search.state.ledger().clone(), |found| found.ledger.clone()));
+        // The finding may rest on a run outside the simulation alone.
+        ledger.meet(Obligation::Run, "", 0);
+        let missed = verdict.finding.missed(denied);
+        if let Some(obligation) = missed {
+            ledger.miss(obligation, "", &|| verdict.reason.clone());
+        }
+        let judgement = self.session.judge(&ledger);
+        let mut summary = self.session.summary(found.unwrap_or(&Found::nothing()), None, judgement.passes);
         if !self.digests.is_empty() {
             let virtual_ns = self.digests.iter().map(|(_, digest)| digest.virtual_time.as_nanos()).sum::<u128>();
             summary.virtual_ns = u64::try_from(virtual_ns).unwrap_or(u64::MAX);
@@ -351,10 +363,16 @@ impl<'a> Census<'a> {
         }
         // Equal failures of two tests of a suite, such as a deadlock, rarely have the same cause.
         let signature = self.session.signature(summary.signature.as_ref().unwrap_or(&verdict.reason));
-        let signature = (summary.status == Status::Failed).then_some(signature);
+        let signature = (summary.status == Status::Failed && missed.is_some()).then_some(signature);
         let notes: Vec<String> = self.notes.into_iter().chain(self.runner.isolator.note()).collect();
-        let extras = Extras { verdict: Some(verdict), notes: &notes, ..Extras::default() };
-        self.session.write_results(&Summary { signature, report, ..summary }, &extras, None)
+        let judged = Extras::judged(&ledger, &judgement, missed == Some(Obligation::Run));
+        let extras = Extras { verdict: Some(verdict), notes: &notes, ..judged };
+        self.session.write_results(&Summary { signature, report, ..summary }, &extras, None)?;
+        // The command lists the warnings of a search below its table.
+        if self.session.is_single() {
+            announce::warn(&self.search.subject.path, &judgement);
+        }
+        Ok(judgement)
     }
 
     /// Removes the result files, because the test has written its own.
@@ -395,7 +413,7 @@ fn varied(runner: &Runner<'_>, seed: Seed, variations: &[Variation]) -> SimConfi
     SimConfig { choices: Choices::varied(variations), ..runner.config_of(seed) }
 }
 
-fn judge(config: &SimConfig, mut outcome: RunOutcome) -> (Ending, RunDigest) {
+fn ending_and_digest(config: &SimConfig, mut outcome: RunOutcome) -> (Ending, RunDigest) {
     (Ending::of(outcome.failure.as_ref(), outcome.executables.limit.take()), digest(config, outcome))
 }
 

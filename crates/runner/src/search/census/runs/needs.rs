@@ -23,7 +23,7 @@ const HANG_FACTOR: u32 = 10;
 const HANG_FACTOR_WITH_STALLS: u32 = 100;
 
 impl Census<'_> {
-    /// Counts the runs at the limit of real time as unsupported, if a passing run takes a good part of that limit too. The work
+    /// Counts the runs at the limit of real time as merely long, if a passing run takes a good part of that limit too. The work
     /// of a stress test differs from seed to seed.
     pub(super) fn excuse_long_runs(&mut self) {
         let exceeded = |run: &RunDigest| match run.failure.as_ref()?.cause {
@@ -37,9 +37,9 @@ impl Census<'_> {
             if let Ending::Overran(limit) = ending
                 && exceeded(run).is_some_and(|patience| patience < needed)
             {
-                *ending = Ending::Unsupported(std::mem::take(limit));
+                *ending = Ending::Long(std::mem::take(limit));
                 self.tally.overran -= 1;
-                self.tally.unsupported += 1;
+                self.tally.long += 1;
             }
         }
     }
@@ -86,6 +86,16 @@ impl Census<'_> {
         let Some((_, first)) = self.digests.first() else { return vec![] };
         let mut passes = |part: &[Variation]| self.run_varied(first.seed, part).0 == Ending::Passed;
         if !offered.is_empty() && passes(&offered) { ddmin(offered, &mut passes) } else { vec![] }
+    }
+
+    /// Returns the fewest of the `offered` variations with which the first seed fails, although it has passed without them.
+    pub fn fails_with(&self, offered: Vec<Variation>) -> Vec<Variation> {
+        let Some((_, first)) = self.digests.first() else { return vec![] };
+        let usual = without_stalls(variations(first));
+        let mut fails = |part: &[Variation]| {
+            matches!(self.run_varied(first.seed, &[&usual, part].concat()).0, Ending::Failed { .. })
+        };
+        if !offered.is_empty() && fails(&offered) && !fails(&[]) { ddmin(offered, &mut fails) } else { vec![] }
     }
 
     /// Returns the paths that the first failing seed looks for, and that only the real machine has. The last one comes first.

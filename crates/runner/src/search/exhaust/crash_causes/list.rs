@@ -14,8 +14,9 @@ use crate::search::seeds::Cases;
 use crate::search::session::Session;
 use crate::search::subject::{Subject, TestDecl};
 use crate::search::token::Token;
-use crate::search::{TestKind, artifacts};
+use crate::search::{TestKind, announce, artifacts};
 use crate::text::visible;
+use tumult_base::judge::{Obligation, Severity};
 use tumult_base::{Seed, Time};
 use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::sim::Sim;
@@ -38,14 +39,20 @@ pub fn search_causes(
     if !search.replays {
         search = Search { causes: Some(options), ..search.crash_states(states) };
     }
-    let found = search.run(test);
-    let is_decided = search.replays || found.failure().is_some() || found.crash_states.is_some();
-    let has_passed = is_decided.then(|| found.failure().is_none());
-    let mut summary = session.summary(&found, None, has_passed == Some(true));
+    let mut found = search.run(test);
+    let judgement = session.judge_search(&mut found);
+    let is_decided = judgement.reason().is_none_or(|reason| reason.severity != Severity::Inconclusive);
+    let has_passed = is_decided.then_some(judgement.passes);
+    let mut summary = session.summary(&found, None, judgement.passes);
     summary.signature = summary.signature.or((!is_decided).then(|| session.signature("the search is incomplete")));
-    let written = session.write_results(&summary, &Extras::default(), None);
+    let extras = Extras::judged(&found.ledger, &judgement, found.failed.is_some());
+    let written = session.write_results(&summary, &extras, None);
     if let Some(message) = found.failure().and_then(why_not_started) {
         return Err(message.to_owned());
+    }
+    announce::warn(decl.name, &judgement);
+    if let Some(extent) = found.crash_states {
+        found.notes.push(format!("{}: {extent}", if judgement.passes { "passed" } else { "failed by a warning" }));
     }
     let notes = found.notes.iter().map(|note| visible(note) + "\n");
     let text: String = found.report().map(str::to_owned).into_iter().chain(notes).collect();
@@ -82,13 +89,14 @@ impl CauseSearch<'_> {
         let mut causes = (0..).zip(causes.into_iter().take(CAUSES_MAX));
         let Some(first) = causes.next() else {
             let mut found = one.conclude(&runner, &passed, None, begun.elapsed());
+            found.ledger = std::mem::take(&mut search.state.ledger());
             // A run that passed may turn out to be nondeterministic. Then nothing is known.
-            found.notes.extend(found.failure().is_none().then(|| match stop {
-                None => format!("passed: {extent}"),
-                Some(_) => {
-                    format!("incomplete: no counterexample in {finished} of {} states; allow more time", extent.states)
-                }
-            }));
+            if stop.is_some() && found.failure().is_none() {
+                let note =
+                    format!("incomplete: no counterexample in {finished} of {} states; allow more time", extent.states);
+                found.ledger.miss(Obligation::Search, "", &|| note.clone());
+                found.notes.push(note);
+            }
             return Found { crash_states: (stop.is_none() && found.failure().is_none()).then_some(extent), ..found };
         };
         let mut found = Found { runs, ..one.conclude(&runner, &[first], None, begun.elapsed()) };

@@ -138,6 +138,11 @@ impl CauseSearch<'_> {
             let message = "the command changes no file, so it has no crash points; use one that writes files".into();
             run.failure.get_or_insert(Failure { cause: Cause::Setup { message }, at: run.ended_at, process: None });
         }
+        if let Some(hang) = run.failure.as_mut().filter(|failure| failure.is_hang() && start == Time::ZERO) {
+            let message =
+                format!("without any power loss, the scripts and the program do not end; correct them: {hang}");
+            hang.cause = Cause::Setup { message };
+        }
         let digest = self.search.digest(self.passed.len() as u64, &survey.config, run);
         if digest.failure.is_some() {
             self.causes.push(digest);

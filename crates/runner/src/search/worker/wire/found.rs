@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::search::CrashStates;
 use crate::search::found::{Failed, Found, PassedRun};
 use tumult_base::Seed;
+use tumult_base::judge::Ledger;
 use tumult_runtime::runtime::{Failure, intern_str};
 use tumult_scenario::invariant::Coverage;
 
@@ -15,6 +16,7 @@ use tumult_scenario::invariant::Coverage;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(in crate::search) struct FoundWire {
     passed: Vec<PassedRunWire>,
+    ledger: Ledger,
     coverage: Coverage,
     runs: u64,
     continued_runs: u64,
@@ -32,6 +34,7 @@ struct PassedRunWire {
     seed: Seed,
     met: bool,
     violated: Vec<String>,
+    early_violations: usize,
     newly_violated: bool,
     score: Option<f64>,
 }
@@ -53,6 +56,7 @@ impl FoundWire {
             seed: run.seed,
             met: run.met,
             violated: run.violated.iter().map(|id| (*id).to_owned()).collect(),
+            early_violations: run.early_violations,
             newly_violated: run.newly_violated,
             score: run.score,
         };
@@ -66,6 +70,7 @@ impl FoundWire {
         };
         Self {
             passed: found.passed.iter().map(passed).collect(),
+            ledger: found.ledger.clone(),
             coverage: found.coverage.clone(),
             runs: found.runs,
             continued_runs: found.continued_runs,
@@ -84,6 +89,7 @@ impl FoundWire {
             seed: wire.seed,
             met: wire.met,
             violated: wire.violated.iter().map(|id| intern_str(id)).collect(),
+            early_violations: wire.early_violations,
             newly_violated: wire.newly_violated,
             score: wire.score,
             config: None,
@@ -94,6 +100,7 @@ impl FoundWire {
         };
         Found {
             passed: self.passed.into_iter().map(passed).collect(),
+            ledger: self.ledger,
             coverage: self.coverage,
             runs: self.runs,
             continued_runs: self.continued_runs,
@@ -118,7 +125,7 @@ mod tests {
     fn search_result_round_trips() {
         let seed = Seed(u64::MAX);
         let (violated, score) = (vec!["INV_001"], Some(0.1));
-        let passed = PassedRun { seed, met: true, violated, newly_violated: true, score, is_new: false, config: None };
+        let passed = PassedRun { seed, met: true, violated, newly_violated: true, score, ..PassedRun::default() };
         let failure = Failure { cause: Cause::Error { message: "full".into() }, at: Time::ZERO, process: None };
         let (token, report) = ("tm1:x".into(), "FOUND".into());
         let failed = Failed { case: 3, seed, config: None, failure, cause: vec![], token, report, page: None };

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::violation::ViolationWire;
 use crate::search::worker::link;
+use tumult_base::judge::Ledger;
 use tumult_base::{Fired, Seed, Time};
 use tumult_journal::Journal;
 use tumult_kernel::disk::{CrashPoint, CrashPoints};
@@ -14,7 +15,7 @@ use tumult_runtime::runtime::executables::ExecutablesOutcome;
 use tumult_runtime::runtime::{Edge, Failure};
 use tumult_scenario::fault::{Outcome, Plan};
 use tumult_scenario::invariant::SiteCounts;
-use tumult_scenario::sim::{DrawnWorkload, HistoryFile, Roles, RunOutcome, Surprise};
+use tumult_scenario::sim::{DrawnWorkload, HistoryFile, Roles, RunOutcome};
 
 /// A [`RunOutcome`] without its recording.
 #[derive(Debug, Serialize, Deserialize)]
@@ -41,7 +42,7 @@ struct OutcomeWire {
     start_up_points: Vec<CrashPoint>,
     budget: Option<String>,
     executables: ExecutablesOutcome,
-    surprises: Vec<Surprise>,
+    ledger: Ledger,
 }
 
 /// Writes an outcome.
@@ -49,7 +50,7 @@ pub(in crate::search::worker) fn write(to: &mut impl io::Write, outcome: RunOutc
     let RunOutcome { seed, failure, trace, ended_at, process_names, violations, faults, journal, .. } = outcome;
     let RunOutcome { recovery_from, sites, recording, plan, fired, features, workloads, histories, roles, .. } =
         outcome;
-    let RunOutcome { crash_points, start_up_points, budget, executables, edges, surprises, .. } = outcome;
+    let RunOutcome { crash_points, start_up_points, budget, executables, edges, ledger, .. } = outcome;
 
     let violations = violations.iter().map(ViolationWire::from).collect();
     // Indented like the file of a journal, so that the compiler generates one serializer for both.
@@ -57,7 +58,7 @@ pub(in crate::search::worker) fn write(to: &mut impl io::Write, outcome: RunOutc
     #[rustfmt::skip]
     let wire = OutcomeWire {
         seed, failure, trace, ended_at, process_names, violations, plan, faults, fired, features, edges, workloads,
-        histories, journal, recovery_from, sites, roles, crash_points, start_up_points, budget, executables, surprises,
+        histories, journal, recovery_from, sites, roles, crash_points, start_up_points, budget, executables, ledger,
     };
     link::send(to, &wire)?;
     let recording = recording.map(|recording| postcard::to_allocvec(&recording).expect("the value is serializable"));
@@ -81,7 +82,7 @@ pub(in crate::search::worker) fn read(mut from: &[u8]) -> io::Result<Option<RunO
         violations: wire.violations.into_iter().map(Into::into).collect(),
         plan: wire.plan,
         faults: wire.faults,
-        surprises: wire.surprises,
+        ledger: wire.ledger,
         fired: wire.fired,
         features: wire.features,
         edges: wire.edges,

@@ -1,0 +1,81 @@
+//! A pass for which the program has skipped its work is a warning, in each form of the result.
+
+use crate::User;
+use crate::options::run_in;
+
+#[test]
+fn test_that_skips_itself_without_a_variable_warns() {
+    let source = r#"#[test] fn skips() { assert!(std::env::var("DATABASE").is_err()) }"#;
+    let user = User::new("withheld");
+    let run = |manifest: &str, line: &str| {
+        run_in(&user, manifest, source, &line.replace("TEST", "cargo tumult test --lib --seeds 2"))
+    };
+    let warning = "it passes only because the variable DATABASE of your shell is withheld";
+    run("", "TEST --strict").has(0, &["1 passed"]);
+    run("", "DATABASE=x TEST").has(0, &["\nwarning: ", warning]);
+    assert!(user.read("out/junit.xml").contains(warning));
+    let merge = r#"cargo tumult merge "$OWN/out" --output "$OWN/merged""#;
+    user.run(merge).has(0, &[warning]);
+    user.run(&format!("{merge} --strict")).has(1, &[warning]);
+    assert!(user.read("merged/junit.xml").contains("<failure "));
+    run("", "DATABASE=x TEST --strict --message-format json").has(1, &[warning, r#""result":"failing by a warning""#]);
+    run("", "DATABASE=x TEST --strict --allow 'withheld-variables: DATABASE'").has(0, &["1 passed"]);
+    run("metadata.tumult.test.allow = ['withheld-variables']", "DATABASE=x TEST --strict").has(0, &["1 passed"]);
+    run("", "TEST --allow variables").has(2, &["expected one of ", "withheld-variables"]);
+}
+
+#[test]
+fn override_that_matches_no_test_warns() {
+    let user = User::new("unused override");
+    for (filter, code, text) in [("fine", 0, "1 passed"), ("fien", 1, "the filter `fien` matches no test")] {
+        let manifest = format!("metadata.tumult.test.overrides = [{{ filter = '{filter}', seeds = 1 }}]");
+        run_in(&user, &manifest, "#[test] fn fine() {}", "cargo tumult test --strict").has(code, &[text]);
+    }
+}
+
+#[test]
+fn filter_after_the_separator_also_selects_doctests() {
+    let (user, source) =
+        (User::new("separator"), "/// ```\n/// panic!()\n/// ```\npub fn bad() {}\n#[test] fn bad_name() {}");
+    run_in(&user, "", source, "cargo tumult test --seeds 1 bad").has(0, &["1 passed"]);
+    run_in(&user, "", source, "cargo tumult test --seeds 1 -- bad").has(1, &["1 always failing, 1 passed"]);
+}
+
+#[test]
+fn search_of_crash_points_warns_about_work_that_it_has_not_seen() {
+    let user = User::new("crash warnings");
+    let search = |options: &str, check: &str, script: &str| {
+        user.run(&format!("cargo tumult crash {options} --check '{check}' -- sh -c 'echo 1 >f; {script}'"))
+    };
+    // The flags are O_TMPFILE and O_WRONLY.
+    let unnamed_file = r#"perl -e "sysopen F, q(.), 020200001""#;
+    for (check, script, name, text) in [
+        ("true", "(sleep 1; echo 2 >f) &", "running-children", "was still running"),
+        ("! fsckk f | grep -q corrupt", "", "missing-commands", "fsckk: command not found"),
+        ("true", unnamed_file, "fallbacks", "refused O_TMPFILE"),
+    ] {
+        search("", check, script).has(0, &["warning: ", text, "passed: "]);
+        search("--strict", check, script).has(1, &[text, "failed by a warning"]);
+        search(&format!("--strict --allow {name}"), check, script).has(0, &["passed: "]);
+    }
+    search("--strict", "sleep 9 & true", "(sleep 1; echo 2 >f) & wait").has(0, &["passed: "]);
+    search("", "sleep infinity", "").has(2, &["without any power loss"]);
+}
+
+/// With a time in the future, the files of one command look as if it had written them during the other.
+#[test]
+fn commands_in_one_folder_list_only_their_own_results() {
+    let user = User::new("two commands");
+    std::fs::create_dir_all(&user.0).unwrap();
+    for (name, command) in [("first", "true"), ("second", "false")] {
+        let text = format!(
+            "title = '{name}'\nseeds = 1\nmachines = [{{ name = 's', command = 'sleep 999' }}]\n\
+             workload = [{{ name = 'c', every = '2s', request.command = '{command}' }}]\n\
+             hypotheses = [{{ title = 'up', of = 'c', min = 1 }}]"
+        );
+        std::fs::write(user.0.join(format!("{name}.toml")), text).unwrap();
+    }
+    user.run(r#"cargo tumult run "$OWN/second.toml""#).has(1, &["FAILED second"]);
+    let ran = user.run(r#"touch -d tomorrow "$TUMULT_OUT"/*/second/*.json; cargo tumult run "$OWN/first.toml""#);
+    assert!(!ran.has(0, &["1 experiment: all passed", "covered: first: 1 run; "]).text.contains("second"));
+}

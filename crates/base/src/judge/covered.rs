@@ -1,0 +1,40 @@
+//! Describes in one line what the runs of a test have exercised, and what they have left out.
+
+use super::{Ledger, Obligation, Problem};
+
+/// Maximum number of items in each list.
+const ITEMS_MAX: usize = 6;
+
+/// Describes a ledger, and the problems that its test has `allowed`.
+pub(super) fn describe(ledger: &Ledger, allowed: &[Problem]) -> String {
+    let total = |obligation| ledger.counts(obligation).fold(0, |sum: u64, (_, met)| sum.saturating_add(met));
+    let subjects = |obligation| ledger.counts(obligation).map(|(subject, _)| subject.to_owned()).collect();
+    let faults = ledger.counts(Obligation::Effects).map(|(kind, count)| format!("{count} {kind}")).collect();
+    let (checks, operations) = (total(Obligation::Check), total(Obligation::Operation));
+    let under_faults = total(Obligation::OperationsUnderFaults);
+    let first_line = |problem: &Problem| problem.text.lines().next().unwrap_or_default().to_owned();
+    let parts = [
+        Some(counted(total(Obligation::Run), "run")),
+        list("faults that took effect", faults).or_else(|| Some("no fault took effect".into())),
+        (checks > 0).then(|| counted(checks, "check")),
+        (operations > 0)
+            .then(|| format!("{} succeeded, {under_faults} during faults", counted(operations, "operation"))),
+        list("still working at the end", subjects(Obligation::Load)),
+        list("excused", subjects(Obligation::ExcusedCrashes)),
+        list("not simulated", subjects(Obligation::Refusals)),
+        list("allowed", allowed.iter().map(first_line).collect()),
+    ];
+    parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
+}
+
+fn counted(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+fn list(label: &str, mut items: Vec<String>) -> Option<String> {
+    if let more @ 1.. = items.len().saturating_sub(ITEMS_MAX) {
+        items.truncate(ITEMS_MAX);
+        items.push(format!("and {more} more"));
+    }
+    (!items.is_empty()).then(|| format!("{label}: {}", items.join(", ")))
+}

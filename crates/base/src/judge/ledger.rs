@@ -1,0 +1,95 @@
+//! [`Ledger`]: the records of obligations, for one run or for many.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Allowance, Obligation};
+use crate::Seed;
+
+/// The record of one obligation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Entry {
+    pub(super) obligation: Obligation,
+    /// Identifies the declaration in all runs, such as the ID of a fault.
+    pub(super) subject: String,
+    pub(super) met: u64,
+    pub(super) missed: u64,
+    /// The description of a miss, from the lowest seed that has one.
+    pub(super) example: Option<(Option<Seed>, String)>,
+}
+
+/// The records of obligations. The sum of several ledgers gets the same judgement in any order.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Ledger {
+    /// Sorted by obligation and subject.
+    pub(super) entries: Vec<Entry>,
+    allowed: Vec<Allowance>,
+}
+
+impl Ledger {
+    /// Records that the obligation of `subject` was met this many `times`.
+    pub fn meet(&mut self, obligation: Obligation, subject: &str, times: u64) {
+        self.entry(obligation, subject).met += times;
+    }
+
+    /// Records that the obligation of `subject` was missed. `why` is called for the first miss only.
+    pub fn miss(&mut self, obligation: Obligation, subject: &str, why: &dyn Fn() -> String) {
+        let entry = self.entry(obligation, subject);
+        entry.missed += 1;
+        entry.example.get_or_insert_with(|| (None, why()));
+    }
+
+    /// Calls [`meet`](Self::meet) or [`miss`](Self::miss).
+    pub fn record(&mut self, obligation: Obligation, subject: &str, is_met: bool, why: &dyn Fn() -> String) {
+        if is_met { self.meet(obligation, subject, 1) } else { self.miss(obligation, subject, why) }
+    }
+
+    /// Adds an allowance, which also applies to earlier records.
+    pub fn allow(&mut self, allowance: Allowance) {
+        if !self.allowed.contains(&allowance) {
+            self.allowed.push(allowance);
+        }
+    }
+
+    /// Returns whether the test expects the problem with this `message`.
+    pub fn allows(&self, obligation: Obligation, message: &str) -> bool {
+        self.allowed.iter().any(|allowance| allowance.covers(obligation, message))
+    }
+
+    /// Returns the subjects of an obligation, each with the number of times that it was met.
+    pub fn counts(&self, obligation: Obligation) -> impl Iterator<Item = (&str, u64)> {
+        let entries = self.entries.iter().filter(move |entry| entry.obligation == obligation);
+        entries.map(|entry| (&*entry.subject, entry.met))
+    }
+
+    /// Completes the ledger of a run that has passed.
+    pub fn close_run(&mut self, seed: Seed) {
+        self.meet(Obligation::Run, "", 1);
+        for (of, _) in self.entries.iter_mut().filter_map(|entry| entry.example.as_mut()) {
+            *of = Some(seed);
+        }
+    }
+
+    /// Adds the records of other runs.
+    pub fn add(&mut self, other: Self) {
+        for added in other.entries {
+            let sum = self.entry(added.obligation, &added.subject);
+            // The numbers may come from files.
+            sum.met = sum.met.saturating_add(added.met);
+            sum.missed = sum.missed.saturating_add(added.missed);
+            sum.example = sum.example.take().into_iter().chain(added.example).min();
+        }
+        for allowance in other.allowed {
+            self.allow(allowance);
+        }
+    }
+
+    fn entry(&mut self, obligation: Obligation, subject: &str) -> &mut Entry {
+        let found = self.entries.binary_search_by(|it| (it.obligation, &*it.subject).cmp(&(obligation, subject)));
+        let index = found.unwrap_or_else(|index| {
+            let entry = Entry { obligation, subject: subject.to_owned(), met: 0, missed: 0, example: None };
+            self.entries.insert(index, entry);
+            index
+        });
+        &mut self.entries[index]
+    }
+}

@@ -1,0 +1,120 @@
+//! The decision table: each kind of [`Obligation`], the runs that must meet it, and the result if they do not.
+
+use serde::{Deserialize, Serialize};
+
+/// The effect of a missed obligation, from the most to the least severe.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Severity {
+    /// The system or the test is wrong.
+    Failure,
+    /// A requirement could not be decided.
+    Inconclusive,
+    /// The test probably checks less than its author thinks.
+    Warning,
+}
+
+/// The runs that must meet an obligation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Rule {
+    EveryRun(Severity),
+    SomeRun(Severity),
+    HalfOfRuns(Severity),
+    /// The records only say what a pass has covered.
+    Counted,
+}
+
+/// Defines the obligations. Each needs a rule, and has a name if a test can allow it to be missed.
+macro_rules! obligations {
+    ($($(#[$doc:meta])* $variant:ident => $rule:expr, $name:expr;)*) => {
+        /// Something that a test must show in order to pass. Result files contain the names of the variants.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+        #[serde(rename_all = "kebab-case")]
+        pub enum Obligation {
+            $($(#[$doc])* $variant,)*
+        }
+
+        impl Obligation {
+            pub(super) const ALL: &[Self] = &[$(Self::$variant),*];
+
+            pub(super) const fn terms(self) -> (Rule, Option<&'static str>) {
+                use {Rule::*, Severity::*};
+                match self {
+                    $(Self::$variant => ($rule, $name),)*
+                }
+            }
+        }
+    };
+}
+
+obligations! {
+    /// A run ends without a failure.
+    Run => EveryRun(Failure), None;
+    /// An invariant holds in an experiment, which continues after a violation.
+    Invariant => EveryRun(Failure), Some("violations");
+    /// A hypothesis holds.
+    Hypothesis => EveryRun(Failure), Some("hypotheses");
+    /// An action of an experiment succeeds.
+    Action => EveryRun(Failure), Some("failed-actions");
+    /// A client has finished at the end of an experiment, or still works.
+    Client => EveryRun(Failure), Some("stuck-clients");
+    /// A failure mode violates an invariant that it names.
+    Reproduction => SomeRun(Failure), None;
+    /// The trigger of a failure mode takes effect.
+    Trigger => HalfOfRuns(Failure), None;
+    /// The same seeds fail without the guard or the recovery action.
+    Guard => SomeRun(Failure), None;
+
+    /// An `eventually` is decided.
+    Deadline => EveryRun(Inconclusive), Some("open-deadlines");
+    /// A requirement such as `recovers` is decided, and not excused by a lost quorum.
+    Recovery => SomeRun(Inconclusive), Some("excused-recoveries");
+    /// An experiment gets past its baseline.
+    Baseline => SomeRun(Inconclusive), Some("aborted-experiments");
+    /// An exhaustive search runs all its cases.
+    Search => EveryRun(Inconclusive), Some("incomplete-searches");
+    /// A run ends within the limits of real time.
+    RealTime => EveryRun(Inconclusive), Some("long-runs");
+
+    /// An invariant, a history or a hypothesis has something to check.
+    Check => SomeRun(Warning), Some("idle-checks");
+    /// A declared fault takes effect, and so do some of the random ones.
+    Fault => SomeRun(Warning), Some("unused-faults");
+    /// A fault installs a new release.
+    Upgrade => SomeRun(Warning), Some("unused-upgrades");
+    /// The violation of a failure mode follows its trigger.
+    Causation => SomeRun(Warning), Some("early-violations");
+    /// A client that finishes without the guard also finishes with it.
+    Completion => SomeRun(Warning), Some("unfinished-clients");
+    /// An operation of a workload succeeds.
+    Operation => SomeRun(Warning), Some("failed-operations");
+    /// A write succeeds before the faults are over.
+    Progress => SomeRun(Warning), Some("late-progress");
+    /// A stored override applies to a test.
+    Override => SomeRun(Warning), Some("unused-overrides");
+    /// A server crashes only if a fault explains it.
+    Server => EveryRun(Warning), Some("crashes");
+    /// No task or thread panics unnoticed.
+    Task => EveryRun(Warning), Some("panics");
+    /// A pass does not depend on a withheld environment variable.
+    Variable => EveryRun(Warning), Some("withheld-variables");
+    /// No refused call makes a program write its files in another way.
+    Call => EveryRun(Warning), Some("fallbacks");
+    /// The children of a command end before it does.
+    Child => EveryRun(Warning), Some("running-children");
+    /// A script finds its commands.
+    Command => EveryRun(Warning), Some("missing-commands");
+
+    /// The faults of one kind that took effect.
+    Effects => Counted, None;
+    /// The operations that succeeded while a fault was active.
+    OperationsUnderFaults => Counted, None;
+    /// The runs in which a client of an experiment finished.
+    Finishes => Counted, None;
+    /// The runs that ended while such a client was still working.
+    Load => Counted, None;
+    /// The crashes that a fault explains.
+    ExcusedCrashes => Counted, None;
+    /// The calls that the simulation refused.
+    Refusals => Counted, None;
+}

@@ -1,0 +1,173 @@
+//! The decision tables of the judge.
+
+use proptest::prelude::*;
+
+use super::plain::{Decision, Finding, Native, Observations, STRESS_CALLS, Tally, classify};
+use super::*;
+use crate::Seed;
+use Extent::{Part, Sample, Whole};
+use Severity::{Failure, Inconclusive, Warning};
+
+fn run(seed: u64, obligation: Obligation, is_met: bool) -> Ledger {
+    let mut ledger = Ledger::default();
+    ledger.record(obligation, "a", is_met, &|| format!("a is wrong in {seed}"));
+    ledger.close_run(Seed(seed));
+    ledger
+}
+
+fn sum(ledgers: impl IntoIterator<Item = Ledger>) -> Ledger {
+    let mut sum = Ledger::default();
+    ledgers.into_iter().for_each(|ledger| sum.add(ledger));
+    sum
+}
+
+/// Returns the sum of runs that meet (`+`) or miss (`-`) an obligation.
+fn runs(obligation: Obligation, signs: &str) -> Ledger {
+    sum((1..).zip(signs.chars()).map(|(seed, sign)| run(seed, obligation, sign == '+')))
+}
+
+#[test]
+fn result_follows_from_the_rule_the_runs_and_the_extent() {
+    for (obligation, signs, expected) in [
+        (Obligation::Hypothesis, "++", [None; 3]),
+        (Obligation::Hypothesis, "++-", [Some(Failure); 3]),
+        (Obligation::Deadline, "-+", [Some(Inconclusive); 3]),
+        (Obligation::Server, "+-", [Some(Warning); 3]),
+        (Obligation::Fault, "--+", [None; 3]),
+        (Obligation::Fault, "--", [None, Some(Warning), Some(Warning)]),
+        (Obligation::Recovery, "-", [None, Some(Warning), Some(Inconclusive)]),
+        (Obligation::Reproduction, "--", [None, Some(Warning), Some(Failure)]),
+        (Obligation::Trigger, "+-", [None; 3]),
+        (Obligation::Trigger, "++-", [None; 3]),
+        (Obligation::Trigger, "+--", [None, Some(Warning), Some(Failure)]),
+        (Obligation::Effects, "-", [None; 3]),
+    ] {
+        for (extent, expected) in [Part, Sample, Whole].into_iter().zip(expected) {
+            let [lenient, strict] = [false, true].map(|is_strict| judge(&runs(obligation, signs), extent, is_strict));
+            assert_eq!(strict.reason().map(|it| it.severity), expected, "{obligation:?} {signs} {extent:?}");
+            assert_eq!(lenient.reason().map(|it| it.severity), expected.filter(|it| *it != Warning));
+            assert_eq!(lenient.warnings().count(), usize::from(expected == Some(Warning)));
+            assert_eq!((strict.passes, lenient.passes), (expected.is_none(), lenient.reason().is_none()));
+        }
+    }
+}
+
+#[test]
+fn test_without_runs_passes_only_as_a_shard() {
+    assert_eq!([Part, Sample, Whole].map(|it| judge(&Ledger::default(), it, false).passes), [true, false, false]);
+}
+
+#[test]
+fn severest_problem_comes_first_and_a_failed_run_hides_the_others() {
+    let mut ledger = sum([runs(Obligation::Reproduction, "-"), runs(Obligation::Deadline, "+--")]);
+    let texts =
+        |ledger: &Ledger| judge(ledger, Sample, false).problems.iter().map(Problem::to_string).collect::<Vec<_>>();
+    let open = format!("a is wrong in 2 (seed {}); if this is intended, allow `open-deadlines`", Seed(2));
+    assert_eq!(texts(&ledger), [&open, "a is wrong in 1"]);
+    ledger.miss(Obligation::Run, "", &|| "it failed".into());
+    assert_eq!(texts(&ledger), ["it failed"]);
+}
+
+#[test]
+fn allowance_applies_only_to_its_obligation_and_its_text() {
+    let passes = |obligation: Obligation, written: &str| {
+        let mut other_run = Ledger::default();
+        other_run.allow(written.parse().unwrap());
+        judge(&sum([runs(obligation, "-"), other_run]), Whole, true).passes
+    };
+    for obligation in Obligation::ALL.iter().filter(|it| it.terms().0 != Rule::Counted) {
+        for name in Allowance::names() {
+            assert_eq!(passes(*obligation, name), obligation.terms().1 == Some(name), "{obligation:?} {name}");
+        }
+    }
+    assert!(passes(Obligation::Fault, " unused_faults : a is") && !passes(Obligation::Fault, "unused-faults: b"));
+    let error = "panic".parse::<Allowance>().unwrap_err().to_string();
+    assert!(error.contains("allow `panic`: expected one of ") && error.contains(", panics,"), "{error}");
+}
+
+#[test]
+fn pass_says_what_it_has_covered() {
+    let mut ledger = runs(Obligation::Task, "-");
+    assert_eq!(judge(&ledger, Whole, false).covered, "1 run; no fault took effect");
+    ledger.allow(Allowance::new(Obligation::Task, ""));
+    for (obligation, subjects, times) in [
+        (Obligation::Effects, "pause kill kill", 2),
+        (Obligation::Check, "a b", 3),
+        (Obligation::Operation, "a", 9),
+        (Obligation::OperationsUnderFaults, "", 5),
+        (Obligation::Load, "a b c d e f g h", 1),
+        (Obligation::ExcusedCrashes, "db", 1),
+        (Obligation::Refusals, "bpf", 1),
+    ] {
+        subjects.split(' ').for_each(|subject| ledger.meet(obligation, subject, times));
+    }
+    let expected = "1 run; faults that took effect: 4 kill, 2 pause; 6 checks; 9 operations succeeded, 5 during faults; \
+                    still working at the end: a, b, c, d, e, f, and 2 more; excused: db; not simulated: bpf; allowed: ";
+    assert_eq!(judge(&ledger, Whole, false).covered, format!("{expected}a is wrong in 1 (seed {})", Seed(1)));
+}
+
+proptest! {
+    #[test]
+    fn judgement_does_not_depend_on_the_order_of_runs_or_on_shards(
+        records in prop::collection::vec((prop::sample::select(Obligation::ALL), any::<bool>()), 0..40),
+        shard_len in 1..9_usize,
+    ) {
+        let all: Vec<Ledger> = (0..).zip(records).map(|(seed, (it, is_met))| run(seed, it, is_met)).collect();
+        let shards = all.rchunks(shard_len).map(|shard| sum(shard.to_vec()));
+        prop_assert_eq!(judge(&sum(shards), Whole, false), judge(&sum(all.clone()), Whole, false));
+    }
+}
+
+/// Counts seeds by the first letters of their endings.
+fn tally(letters: &str) -> Tally {
+    let [passed, failed, overran, unsupported, broken, long, slow] =
+        ['p', 'f', 'o', 'u', 'b', 'l', 's'].map(|letter| letters.matches(letter).count() as u64);
+    Tally { passed, failed, overran, unsupported, broken, long, slow, calls: 0 }
+}
+
+#[test]
+fn plain_tests_are_classified_by_their_seeds_and_a_native_run() {
+    use Decision::{ByGap, BySeeds, NeedsNativeRun};
+    use Finding::{Broken, Differs, Failing, Flaky, Inconclusive, Slow, Together, Unsupported};
+    let by_gap = |usual: Finding, if_failed: Finding| [NeedsNativeRun, ByGap(usual), ByGap(usual), ByGap(if_failed)];
+    let failing = |if_passed: Decision| [NeedsNativeRun, BySeeds(Failing), if_passed, BySeeds(Failing)];
+    for (seeds, is_group, has_gap, expected) in [
+        ("p", false, false, [BySeeds(Flaky); 4]),
+        ("pf", false, false, [BySeeds(Flaky); 4]),
+        ("po", false, true, [BySeeds(Flaky); 4]),
+        ("uf", false, false, [BySeeds(Flaky); 4]),
+        ("pb", false, false, [BySeeds(Broken); 4]),
+        ("ps", false, false, [BySeeds(Slow); 4]),
+        ("f", false, false, failing(BySeeds(Differs))),
+        ("f", false, true, failing(ByGap(Unsupported))),
+        ("o", false, true, failing(ByGap(Inconclusive))),
+        ("u", false, true, by_gap(Unsupported, Failing)),
+        ("pu", false, true, by_gap(Unsupported, Flaky)),
+        ("pl", false, true, by_gap(Inconclusive, Flaky)),
+        ("p", true, false, [BySeeds(Together); 4]),
+        ("pf", true, true, [BySeeds(Together); 4]),
+        ("b", true, false, [BySeeds(Broken); 4]),
+        ("po", true, true, by_gap(Inconclusive, Together)),
+        ("u", true, true, by_gap(Unsupported, Together)),
+    ] {
+        let decide = |native| classify(Observations { seeds: Some(tally(seeds)), is_group, has_gap, native });
+        let decisions = [Native::Available, Native::Off, Native::Passed, Native::Failed].map(decide);
+        assert_eq!(decisions, expected, "{seeds}, group: {is_group}, gap: {has_gap}");
+    }
+    let repeated = Observations { seeds: None, is_group: false, has_gap: false, native: Native::Available };
+    assert_eq!(classify(repeated), BySeeds(Finding::Repeated));
+}
+
+#[test]
+fn findings_are_revised_and_become_obligations() {
+    use Finding::{Differs, Flaky, Passed, Slow, Together, Unsupported};
+    assert_eq!([Flaky.examined(false, false), Slow.examined(true, true)], [Passed, Slow]);
+    assert_eq!([false, true].map(|needs_one| Together.examined(true, needs_one)), [Together, Flaky]);
+    assert_eq!([Differs, Together].map(|it| it.beside_good_seed(tally("f"))), [Flaky, Together]);
+    assert_eq!(Unsupported.beside_good_seed(tally("u")), Unsupported);
+    let missed = [Passed, Unsupported, Slow, Flaky, Finding::Inconclusive].map(|it| it.missed(&[Slow]));
+    assert_eq!(missed, [None, None, Some(Obligation::Run), Some(Obligation::Run), Some(Obligation::RealTime)]);
+    assert_eq!(tally("pffooobbbbul").failures(), 9);
+    let is_stress_test = |calls| Tally { calls, ..Tally::default() }.is_stress_test();
+    assert_eq!([STRESS_CALLS - 1, STRESS_CALLS].map(is_stress_test), [false, true]);
+}

@@ -1,0 +1,144 @@
+//! Records what became of each declaration of a run, for the [judge](tumult_base::judge).
+
+use super::Sim;
+use super::faults::Origin;
+use crate::fault::{Outcome, What, When};
+use tumult_base::judge::{Ledger, Obligation};
+use tumult_base::{Seed, Time};
+use tumult_runtime::runtime::{Cause, Failure};
+
+impl Sim {
+    /// Records a failure after which the run has continued. Unless the test allows it, the first one fails the run at its end.
+    pub(crate) fn breach(&mut self, obligation: Obligation, at: Time, cause: Cause) {
+        self.results.breaches.push((obligation, Failure { cause, at, process: None }));
+    }
+
+    /// Returns the first violation or other breach that the test neither expects nor allows.
+    pub(super) fn first_breach(&mut self) -> Option<Failure> {
+        let unexpected =
+            self.hooks.checks.found().into_iter().filter(|it| !self.results.expected.contains(&it.invariant.id));
+        let violations = unexpected.map(|it| Failure { cause: Cause::from(&it), at: it.at, process: None });
+        let mut all = violations.map(|failure| (Obligation::Invariant, failure)).chain(self.results.breaches.drain(..));
+        self.run.with_ledger(|ledger| {
+            all.find_map(|(obligation, failure)| {
+                ledger.miss(obligation, &failure.signature(), &|| failure.to_string());
+                (!ledger.allows(obligation, &failure.to_string())).then_some(failure)
+            })
+        })
+    }
+
+    /// Returns the records of a run that has passed with these `faults`.
+    pub(super) fn take_ledger(&self, seed: Seed, faults: &[Outcome]) -> Ledger {
+        // The test may have used another simulation since, and the checks read observed state.
+        self.guard.resume();
+        let mut ledger = self.run.with_ledger(std::mem::take);
+        // The pattern has no `..`, so a new kind of declaration does not compile until it has a line here.
+        let Self {
+            hooks,
+            liveness,
+            faults: _,       // see `record_faults`
+            histories: _,    // their checks are among those of `hooks`
+            results: _,      // see `first_breach`
+            slow_threads: _, // fails the run if it has no effect
+            startup: _,      // fails the run unless each process becomes ready
+            // These require nothing.
+            run: _,
+            config: _,
+            outputs: _,
+            observed: _,
+            zones: _,
+            snapshots: _,
+            initial_files: _,
+            started: _,
+            finished: _,
+            isolation: _,
+            workloads: _,
+            symmetric: _,
+            declared_first: _,
+            guard: _,
+        } = self;
+        hooks.checks.record(&mut ledger);
+        liveness.record(&mut ledger);
+        self.record_faults(&mut ledger, faults);
+        self.record_upgrades(&mut ledger, faults);
+        self.record_progress(&mut ledger, faults);
+        self.record_crashes(&mut ledger, faults);
+        for (_, what) in self.run.world.borrow().core.trace.hints().refusals() {
+            ledger.meet(Obligation::Refusals, what, 1);
+        }
+        ledger.close_run(seed);
+        ledger
+    }
+
+    fn record_faults(&self, ledger: &mut Ledger, faults: &[Outcome]) {
+        let (mut drawn, mut has_hit) = (0, false);
+        for outcome @ Outcome { fault, .. } in faults {
+            if outcome.is_met() {
+                ledger.meet(Obligation::Effects, fault.what.kind().verb(), 1);
+            }
+            match self.faults.origin(fault) {
+                Origin::Test => ledger.record(Obligation::Fault, &fault.id, outcome.is_met(), &|| {
+                    format!(
+                        "the fault `{}` ({}) took effect in no seed: {}",
+                        fault.what,
+                        fault.id,
+                        self.why_unmet(outcome)
+                    )
+                }),
+                Origin::Seed => (drawn, has_hit) = (drawn + 1, has_hit || outcome.is_met()),
+                Origin::Tumult => {}
+            }
+        }
+        // A given plan replaces the random faults.
+        if self.faults.has_random() && (has_hit || self.config.plan.is_none()) {
+            ledger.record(Obligation::Fault, "", has_hit, &|| {
+                let why = match drawn {
+                    0 => "none was drawn; choose a shorter `every`, or let more processes fail",
+                    _ => "they hit nothing, or the run ended before them; let the workload last longer",
+                };
+                format!("random faults took effect in no seed: {why}")
+            });
+        }
+    }
+
+    fn why_unmet(&self, outcome: &Outcome) -> String {
+        let world = self.run.world.borrow();
+        match (&outcome.fault.when, &outcome.skipped) {
+            _ if outcome.injected_at.is_some() => "nothing that it affects was used while it lasted".into(),
+            (When::On(point), _) if world.reached_points().iter().all(|name| name != point.name()) => {
+                let reached = match world.reached_points() {
+                    [] => "no point was reached".to_owned(),
+                    names => format!("the reached points are `{}`", names.join("`, `")),
+                };
+                format!("no process reached the point `{}` while the fault waited; {reached}", point.name())
+            }
+            (_, Some(why)) => format!("it was skipped: {why}"),
+            (When::On(point), None) => {
+                format!("the point `{}` was reached too rarely, or by other processes", point.name())
+            }
+            (When::At(at), None) => format!("it is planned for {at}, but the run ended at {}", world.now()),
+        }
+    }
+
+    fn record_upgrades(&self, ledger: &mut Ledger, faults: &[Outcome]) {
+        for name in self.upgradable() {
+            let installs =
+                |it: &Outcome| it.is_met() && matches!(&it.fault.what, What::Upgrade(process, ..) if *process == name);
+            ledger.record(Obligation::Upgrade, &name, faults.iter().any(installs), &|| {
+                format!("the new release of {name} ran in no seed: add the fault `upgrade {name}`")
+            });
+        }
+    }
+
+    fn record_progress(&self, ledger: &mut Ledger, faults: &[Outcome]) {
+        let end = faults.iter().filter(|it| it.is_met()).map(|it| it.healed_at.unwrap_or(Time::MAX)).max();
+        if let Some((first, end)) = self.run.first_write.get().zip(end) {
+            ledger.record(Obligation::Progress, "", first <= end, &|| {
+                format!(
+                    "the faults put no data at risk: they ended at {end}, and the first write succeeded at {first}; plan later \
+                     faults, or check that the clients reach the leader"
+                )
+            });
+        }
+    }
+}

@@ -1,0 +1,77 @@
+//! A file does not pass silently if a server misbehaves, or if one of its declarations has no effect.
+
+use std::fs;
+
+use crate::{Ran, WEB_STORE, run};
+
+const WORKLOAD: &str = "consistency = [{ workload = 'set', of = 'store:80', duration = '3s', pause = '300ms', \
+                        http = { add = 'PUT /items/{element}', read = 'GET /items' } }]";
+const PHASES: &str = "phases = { warmup = '0s', baseline = '2s', during = '2s' }\n\
+                      workload = [{ name = 'c', request.command = 'true' }]\nhypotheses = [{ title = 'up', of = 'c', min = 1 }]";
+const IDLE: &str = "command = 'sleep 999'";
+
+/// Returns a file with these `keys`, a correct store, and the keys of an `other` machine.
+fn file(keys: &str, other: &str) -> String {
+    let store = format!("name = 'store'\ncommand = ['{}', 'none']\nready.port = 80", *WEB_STORE);
+    format!("title = 'obligations'\n{keys}\n[[machines]]\n{store}\n[[machines]]\nname = 'other'\n{other}")
+}
+
+/// Runs a strict file in both of its forms.
+fn both(name: &str, keys: &str, other: &str) -> [Ran; 2] {
+    [WORKLOAD, PHASES]
+        .map(|form| run(name, file(&format!("seeds = 2\n{form}\n{keys}"), other), &[("TUMULT_STRICT", "1")]))
+}
+
+#[test]
+fn declarations_without_effect_and_unexplained_crashes_are_reported() {
+    let upgrade = |command: &str| format!("{IDLE}\nupgrade = '{command}'");
+    let crashes = "command = ['sh', '-c', 'sleep 2.9; kill -SEGV $$']";
+    for (keys, other, message) in [
+        ("", &*upgrade("sleep 998"), "the new release of other ran in no seed"),
+        ("faults = ['at 500ms upgrade other for 100ms']", &upgrade("false"), "other ended by exit(1)"),
+        ("faults = ['at 100ms pause other for 1ms']", crashes, "other ended by SIGSEGV"),
+        ("random_faults = { every = '100h' }", IDLE, "random faults took effect in no seed"),
+        ("random_faults = { kinds = 'kill', max_down = 0 }", IDLE, "none was drawn"),
+    ] {
+        for ran in both("unused.toml", keys, other) {
+            ran.assert_fails_with(&[message]);
+        }
+    }
+    for (keys, other) in [
+        ("allow = ['unused_upgrades']", &*upgrade("sleep 998")),
+        ("faults = ['at 500ms upgrade other for 100ms']", &upgrade("sleep 998")),
+        ("random_faults = { kinds = 'kill', every = '200ms', lasting = ['1ms', '9ms'], spare = 'store' }", IDLE),
+    ] {
+        for ran in both("unused.toml", keys, other) {
+            assert_eq!(ran.code, 0, "{}", ran.report);
+        }
+    }
+}
+
+/// `cut` buffers its output like the SDK for C++, and Python writes `Infinity`.
+#[test]
+fn violated_assertion_of_antithesis_fails_although_it_is_not_flushed() {
+    for (holds, code) in [(true, 0), (false, 1)] {
+        let other = format!(
+            r#"command = ['sh', '-c', '(sleep 1; echo "$LINE"; sleep 999) | cut -b1- >$ANTITHESIS_SDK_LOCAL_OUTPUT']
+            env.LINE = '{{"antithesis_assert":{{"assert_type":"always","message":"sound","hit":true,"must_hit":true,"condition":{holds},"details":[-Infinity]}}}}'"#
+        );
+        for ran in both("assertion.toml", "", &other) {
+            assert!(ran.code == code && (holds || ran.report.contains("sound (always)")), "{}", ran.report);
+        }
+    }
+}
+
+#[test]
+fn interrupted_search_is_inconclusive_and_resumes_only_with_the_same_files() {
+    let script = concat!(env!("CARGO_TARGET_TMPDIR"), "/recovery.sh");
+    fs::write(script, "old").unwrap();
+    let text = file(&format!("crash_states = 2\n{WORKLOAD}"), &format!("{IDLE}\nfiles = {{ '/unread' = {script:?} }}"));
+    let brief = [("TUMULT_TIME", "1ms")];
+    let first = run("resumed.toml", text, &brief);
+    first.assert_fails_with(&["inconclusive: ", "run the test again to continue"]);
+    crate::run_in(first.folder.clone(), "resumed.toml", &brief)
+        .assert_fails_with(&["continuing an interrupted search"]);
+    fs::write(script, "new").unwrap();
+    crate::run_in(first.folder, "resumed.toml", &brief).assert_fails_with(&["starts from the beginning"]);
+}

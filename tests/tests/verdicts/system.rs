@@ -1,0 +1,139 @@
+//! One small system as a test, an experiment and a failure mode. The variable `SABOTAGE` breaks the system or disconnects a
+//! declaration, and `DELAY_MS` varies the timing.
+
+use std::future::pending;
+use std::time::Duration;
+
+use tumult_sim::experiments::{Phase, Phases};
+use tumult_sim::fault::{Condition, FaultKind, Profile, point};
+use tumult_sim::time::{now, sleep};
+use tumult_sim::{
+    Experiment, Fault, Observed, Sim, Verdict, experiment, failure_mode, invariant, process, verdict, violated,
+};
+
+const SECOND: Duration = Duration::from_secs(1);
+
+/// The job runs at most once.
+#[invariant(id = "INV_001")]
+fn once(runs: &u32) -> Verdict {
+    if *runs <= 1 { Verdict::Holds } else { violated!("{runs} runs") }
+}
+
+/// No receipt is pending.
+#[invariant(id = "INV_002")]
+fn idle(is_pending: &bool) -> Verdict {
+    if *is_pending { violated!("still pending") } else { Verdict::Holds }
+}
+
+#[expect(clippy::disallowed_methods, reason = "the variables are the same in each run")]
+fn variable(name: &str) -> Option<String> {
+    std::env::var(name).ok()
+}
+
+fn has(sabotage: &str) -> bool {
+    variable("SABOTAGE").as_deref() == Some(sabotage)
+}
+
+fn delay() -> Duration {
+    Duration::from_millis(variable("DELAY_MS").map_or(100, |ms| ms.parse().unwrap()))
+}
+
+/// Declares the system, and returns the fault that makes the worker repeat its job unless it `is_guarded`.
+fn declare(sim: &mut Sim, is_guarded: bool, phases: Option<Phases>) -> Fault {
+    variable("ALLOW").inspect(|problem| verdict::allow(problem));
+    let (runs, receipt, unused) = (sim.observe("runs", 0), sim.observe("receipt", false), sim.observe("unused", false));
+    if !has("unchecked") {
+        sim.always(INV_001, &runs);
+    }
+    let deadline = if has("endless deadline") { 1_000_000 * SECOND } else { 100 * SECOND };
+    sim.eventually(INV_002, if has("other state") { &unused } else { &receipt }, deadline);
+    let for_worker = receipt.clone();
+    let worker = sim.client("worker", move || work(runs.clone(), for_worker.clone(), is_guarded, phases.clone()));
+    // It meets its deadline after the last client, and after the last phase.
+    sim.process("mailer", move || {
+        let receipt = receipt.clone();
+        async move {
+            sleep(80 * SECOND).await;
+            receipt.update(|is_pending| *is_pending = has("lost receipt") || has("endless deadline"));
+        }
+    });
+    declare_servers(sim);
+    Fault::kill(worker).on(Condition::point(if has("misspelled point") { "run" } else { "ran" })).lasting(delay())
+}
+
+async fn work(runs: Observed<u32>, receipt: Observed<bool>, is_guarded: bool, phases: Option<Phases>) {
+    assert!(std::panic::catch_unwind(|| panic!("handled")).is_err());
+    verdict::record_write("log in", Ok(()));
+    if has("early violation") {
+        runs.update(|runs| *runs += 2);
+    }
+    match phases {
+        Some(phases) => phases.reached(Phase::During).await,
+        None => sleep(10 * SECOND).await,
+    }
+    if is_guarded && runs.get() > 0 {
+        while has("livelock") {
+            sleep(SECOND).await;
+        }
+        return if has("deadlock") {
+            pending().await
+        };
+    }
+    if has("violation without the trigger") && process::random_below(4) == 0 {
+        return runs.update(|runs| *runs += 2);
+    }
+    runs.update(|runs| *runs += 1);
+    receipt.update(|is_pending| *is_pending = true);
+    verdict::record_write("job", if has("wrong address") { Err(&404) } else { Ok(()) });
+    point("ran").await;
+}
+
+fn declare_servers(sim: &mut Sim) {
+    let (panics, exits) = (has("panicking task"), has("bad release"));
+    let serve = async move || {
+        tokio::spawn(async move { assert!(!panics, "planted") });
+        pending::<()>().await;
+    };
+    let server = sim.process("server", process::tokio(serve));
+    sim.new_release(server, process::program(move || std::process::exit(exits.into())));
+    if !has("no upgrade") {
+        sim.fault(Fault::upgrade(server).at(if has("late fault") { 1000 * SECOND } else { delay() }));
+    }
+    let others: Vec<String> = sim.processes().into_iter().map(|process| sim.name(process)).collect();
+    sim.process("cache", pending::<()>);
+    let kills =
+        Profile::default().only([FaultKind::Kill]).every(if has("rare faults") { 9_000_000 * SECOND } else { delay() });
+    sim.draw_faults(others.into_iter().fold(kills, Profile::spare), 5 * SECOND);
+}
+
+fn declare_experiment(x: &mut Experiment<'_>, is_guarded: bool) {
+    x.client("load", || async {
+        while now().since_start() < 200 * SECOND {
+            sleep(delay()).await;
+        }
+    });
+    let phases = x.phases();
+    let trigger = declare(x, is_guarded, Some(phases.clone()));
+    x.trigger(trigger);
+    let is_up = move || !(has("down") || has("outage") && phases.current() == Some(Phase::Post));
+    x.hypothesis("it is up", is_up, true);
+}
+
+#[tumult_sim::test(seeds = 16)]
+fn test(sim: &mut Sim) {
+    let fault = declare(sim, true, None);
+    sim.fault(fault);
+    sim.time_limit(60 * SECOND);
+    sim.run();
+}
+
+#[experiment(seeds = 16)]
+fn experiment(x: &mut Experiment<'_>) {
+    declare_experiment(x, true);
+}
+
+/// A restart repeats the job.
+#[failure_mode(id = "FM_001", violates = [INV_001], seeds = 16, spec = "spec.md")]
+fn repeated_job(x: &mut Experiment<'_>) {
+    declare_experiment(x, x.guarded() || has("no bug"));
+}
