@@ -40,6 +40,7 @@ pub(crate) fn print(
             "reason": record.verdict.as_ref().map(|it| &it.reason).or(record.signature.as_ref()).filter(|it| !it.is_empty()),
             "replay": replay(record),
             "report": record.report,
+            "sections": record.failure.as_ref().map(|report| &report.sections),
             "problems": record.problems(),
             "covered": record.covered(),
         })

@@ -7,12 +7,14 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use tumult_runner::search::Regressions;
+use tumult_runner::sections::{Label, Report, Section};
 
 use crate::args::Pin;
 use crate::error::Error;
 use crate::output;
 use crate::replay::{Place, Token};
 use crate::run::relative_path;
+use crate::text::visible;
 use crate::workspace::Package;
 
 /// Time limit for the explanation of the run, the same as in a test. `TUMULT_EXPLAIN` overrides it.
@@ -55,7 +57,7 @@ fn regressions(token: &Token, place: &Place<'_>) -> Result<Regressions, Error> {
 }
 
 /// Repeats the run and returns its report. Fails if the run passes.
-fn report(token: &Token, place: &Place<'_>) -> Result<String, Error> {
+fn report(token: &Token, place: &Place<'_>) -> Result<Report, Error> {
     let explain = std::env::var_os("TUMULT_EXPLAIN").is_none().then(|| ("TUMULT_EXPLAIN", EXPLAIN.into()));
     let path = &token.contents.path;
     let replayed = token.run(place, explain.as_slice())?;
@@ -64,67 +66,62 @@ fn report(token: &Token, place: &Place<'_>) -> Result<String, Error> {
             "pin: {path} passes with this run, so there is nothing to pin; check out the commit at which it fails"
         )));
     }
-    let report = replayed
+    let record = replayed
         .record
-        .and_then(|record| record.summary.report)
+        .filter(|record| record.report.is_some())
         .ok_or_else(|| Error::new(format!("pin: {path} failed without a report; see its output above")))?;
+    let report = record.failure.clone().unwrap_or_else(|| {
+        // The package uses an earlier version of the library.
+        let signature = record.signature.as_deref().unwrap_or_default();
+        let mut report = Report { is_unrepeatable: signature.ends_with("nondeterminism"), ..Report::default() };
+        report.add(Label::What, signature, "");
+        report
+    });
     // A run that is not deterministic is no reliable regression test.
-    if part(&report, "SOUND").iter().any(|line| line.starts_with("SOUND   no")) {
+    if report.is_unrepeatable {
         return Err(Error::new("pin: the run is not deterministic, see WHAT above; fix this first"));
     }
     Ok(report)
 }
 
 /// Returns the comment lines that are written above the token.
-fn comment_lines(token: &Token, report: &str) -> Vec<String> {
-    let mut about = vec![format!("SEED    {}", token.contents.seed)];
-    about.extend(part(report, "WHAT"));
-    about.extend(part(report, "WHY"));
+fn comment_lines(token: &Token, report: &Report) -> Vec<String> {
+    let mut comment = Report::default();
+    comment.add(Label::Seed, &token.contents.seed.to_string(), "");
+    comment
+        .sections
+        .extend([Label::What, Label::Why].into_iter().filter_map(|label| report.section(label)).map(shortened));
     match &token.contents.plan {
-        Some(plan) if plan.trim().is_empty() => about.push("PLAN    no faults".to_owned()),
-        Some(plan) => {
-            let label = |n| if n == 0 { "PLAN" } else { "" };
-            about.extend(plan.lines().enumerate().map(|(n, line)| format!("{:<7} {line}", label(n))));
-        }
-        None => about.extend(part(report, "PLAN")),
+        Some(plan) => comment.add(Label::Plan, if plan.trim().is_empty() { "no faults" } else { plan }, ""),
+        None => comment.sections.extend(report.section(Label::Plan).map(shortened)),
     }
-    about
+    comment.sections.iter().flat_map(Section::rows).map(|row| visible(&row)).collect()
 }
 
-/// Returns the lines of the part `label` of a report, without their common first column.
-fn part(report: &str, label: &str) -> Vec<String> {
-    let begins = |line: &str| line.split_whitespace().next() == Some(label) && line.starts_with(&format!(" {label}"));
-    let mut lines = report.lines().skip_while(|line| !begins(line));
-    let first = lines.next();
-    let rest = lines.take_while(|line| line.starts_with("         ") || line.is_empty());
-    let mut part: Vec<String> = first.into_iter().chain(rest).map(|l| l.get(1..).unwrap_or(l).to_owned()).collect();
-    if part.len() > LINES {
-        let more = part.len() - LINES;
-        part.truncate(LINES);
-        part.push(format!("        and {more} more lines"));
-    }
-    part
+fn shortened(Section { label, lines }: &Section) -> Section {
+    let more = (lines.len() > LINES).then(|| format!("and {} more lines", lines.len() - LINES));
+    Section { label: *label, lines: lines.iter().take(LINES).cloned().chain(more).collect() }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    const REPORT: &str = " FOUND   seed 0x5eed1f3a, after 3.1 s = 41 min of virtual time
- WHAT    INV_301 linearizable: WHY not
-         at 412s, by n1
- WHY     1 fault of 61      (212 replays, 1.9 s)
-           f1 410.900s partition {n1} | {n2,n3}   without it 0 of 100 runs fail
- PLAN    f1 at 410.9s partition {n1} | {n2, n3}   injected, met
- SOUND   replayed 3 times, trace 9f3c41d29f3c41d2 each time
- REPLAY  TUMULT_REPLAY=tm1:AAEC cargo test
-";
+    fn example() -> Report {
+        let mut report = Report::default();
+        report.add(Label::Found, "seed 0x5eed1f3a, after 3.1 s = 41 min of virtual time", "");
+        report.add(Label::What, "INV_301 linearizable: WHY not\nat 412s, by n1", "");
+        let fault = "f1 410.900s partition {n1} | {n2,n3}   without it 0 of 100 runs fail";
+        report.add(Label::Why, &format!("1 fault of 61      (212 replays, 1.9 s)\n{fault}"), "  ");
+        report.add(Label::Plan, "f1 at 410.9s partition {n1} | {n2, n3}   injected, met", "");
+        report
+    }
 
     #[test]
     fn comment_above_a_token_has_the_failure_and_its_cause() {
         let text = "tm1:KgUwLjEuMBtrdjo6a3Y6OnRlc3RzOjpsaW5lYXJpemFibGU6H-1eAAAAAKqtjlA";
         let mut token: Token = text.parse().unwrap();
-        insta::assert_snapshot!(comment_lines(&token, REPORT).join("\n"), @r"
+        insta::assert_snapshot!(comment_lines(&token, &example()).join("\n"), @r"
         SEED    0x5eed1f3a
         WHAT    INV_301 linearizable: WHY not
                 at 412s, by n1
@@ -133,17 +130,16 @@ mod tests {
         PLAN    f1 at 410.9s partition {n1} | {n2, n3}   injected, met
         ");
         token.contents.plan = Some("f1 at 1s kill a\nf2 at 2s kill b\n".into());
-        let plan = comment_lines(&token, REPORT).split_off(5);
+        let plan = comment_lines(&token, &example()).split_off(5);
         assert_eq!(plan, ["PLAN    f1 at 1s kill a", "        f2 at 2s kill b"]);
         token.contents.plan = Some(String::new());
-        assert_eq!(comment_lines(&token, REPORT).last().unwrap(), "PLAN    no faults");
+        assert_eq!(comment_lines(&token, &example()).last().unwrap(), "PLAN    no faults");
     }
 
     #[test]
     fn long_report_parts_are_truncated() {
-        let long = format!(" WHAT    it broke\n{} SOUND   yes\n", "         line\n".repeat(50));
-        assert_eq!(part(&long, "WHAT").len(), LINES + 1);
-        assert_eq!(part(&long, "SOUND"), ["SOUND   yes"]);
-        assert_eq!(part(&long, "TURN"), [""; 0]);
+        let of = |count: usize| shortened(&Section { label: Label::What, lines: vec!["line".into(); count] }).lines;
+        assert_eq!(of(LINES + 30)[LINES..], ["and 30 more lines"]);
+        assert_eq!(of(LINES).len(), LINES);
     }
 }

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use tumult_base::judge::{Judgement, Ledger, Problem, Severity};
 use tumult_runner::search::census::{CRATE, Finding, Verdict};
 use tumult_runner::search::{Progress, Status, Summary, command_name, problem_line};
+use tumult_runner::sections::Report;
 
 use crate::text::{printed_words, shell_words};
 
@@ -34,6 +35,8 @@ pub(crate) struct Record {
     /// The evidence of a test in which no run has failed. The files of earlier versions have none.
     pub(crate) obligations: Option<Ledger>,
     pub(crate) judgement: Option<Judgement>,
+    /// The report as data. Earlier versions wrote only its text.
+    pub(crate) failure: Option<Report>,
     /// The mark of the command that has started the test.
     pub(crate) invocation: Option<String>,
     /// Whether the test started and left no result. Its status is then `Failed`.
@@ -90,6 +93,7 @@ impl Record {
         }
         #[derive(Deserialize)]
         struct Extras {
+            failure: Option<Report>,
             obligations: Option<Ledger>,
             judgement: Option<Judgement>,
             invocation: Option<String>,
@@ -115,8 +119,18 @@ impl Record {
         }
         let damaged = |why: &dyn fmt::Display| format!("it is damaged: {why}; run its test again");
         let summary: Summary = serde_json::from_str(json).map_err(|e| damaged(&e))?;
-        let Extras { obligations, judgement, invocation, share, features, seeds_left, progress, verdict, notes } =
-            serde_json::from_str(json).map_err(|e| damaged(&e))?;
+        let Extras {
+            failure,
+            obligations,
+            judgement,
+            invocation,
+            share,
+            features,
+            seeds_left,
+            progress,
+            verdict,
+            notes,
+        } = serde_json::from_str(json).map_err(|e| damaged(&e))?;
         if summary.seeds > MOST_SEEDS {
             return Err(damaged(&format_args!("no test runs {} seeds", summary.seeds)));
         }
@@ -129,6 +143,7 @@ impl Record {
             progress,
             verdict,
             notes,
+            failure,
             obligations,
             judgement,
             invocation,
@@ -242,6 +257,7 @@ impl From<Summary> for Record {
             progress: None,
             verdict: None,
             notes: vec![],
+            failure: None,
             obligations: None,
             judgement: None,
             invocation: None,

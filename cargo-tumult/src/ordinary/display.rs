@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use indicatif::ProgressBar;
 use tumult_runner::search::census::Finding;
+use tumult_runner::sections::Label;
 
 use super::args::Shown;
 use crate::human::duration;
@@ -71,13 +72,15 @@ impl Display {
         self.bar.inc(1);
         let report = record.report.as_deref().unwrap_or(output);
         let is_slow = record.finding() == Some(Finding::Slow);
-        let first = cause(record, report).map(|cause| &*reported.entry(cause).or_insert_with(|| record.test.clone()));
+        let first = cause(record).map(|cause| &*reported.entry(cause).or_insert_with(|| record.test.clone()));
         let details = match first.filter(|first| **first != record.test) {
             _ if nocapture => output.to_owned(),
             _ if verbose => report.to_owned(),
             Some(first) => format!(" SAME    as {first}; `--verbose` prints each report\n"),
             None if record.is_failed() => report.to_owned(),
-            None if is_slow && !quiet => parts(report, &["WHAT", "WHY", "REPLAY"]),
+            None if is_slow && !quiet => {
+                record.failure.iter().map(|it| it.text_of(&[Label::What, Label::Why, Label::Replay])).collect()
+            }
             None => String::new(),
         };
         if details.is_empty() && !verbose && !record.is_failed() && (quiet || !self.bar.is_hidden()) {
@@ -102,22 +105,9 @@ impl Drop for Display {
 }
 
 /// Returns a text that is equal for tests which panic at one line, with one message, for one kind of reason.
-fn cause(record: &Record, report: &str) -> Option<String> {
-    let verdict =
-        record.verdict.as_ref().filter(|_| record.is_failed() && parts(report, &["WHAT"]).contains("panicked"))?;
-    let why = parts(report, &["WHY"]);
+fn cause(record: &Record) -> Option<String> {
+    let report = record.failure.as_ref().filter(|report| record.is_failed() && report.is_panic)?;
+    let [why, missing] = [Label::Why, Label::Missing].map(|label| report.text_of(&[label]));
     let kind = why.split([':', '(', '\n']).next()?;
-    Some(format!("{} {} {} {kind} {}", record.package, record.outcome(), verdict.reason, parts(report, &["MISSING"])))
-}
-
-/// Returns the parts of a report with these labels.
-fn parts(report: &str, labels: &[&str]) -> String {
-    let mut is_wanted = false;
-    let lines = report.split_inclusive('\n').filter(|line| {
-        if let Some(label) = line.split(' ').nth(1).filter(|label| !label.is_empty()) {
-            is_wanted = labels.contains(&label);
-        }
-        is_wanted
-    });
-    lines.collect()
+    Some(format!("{} {} {} {kind} {missing}", record.package, record.outcome(), record.verdict.as_ref()?.reason))
 }

@@ -146,3 +146,9 @@ fn token_of_another_setup_shows_nothing() {
     let replay = format!("{} --setup 'rm file; sleep 1; echo old >file'", found.has(1, &[]).line("REPLAY "));
     run(&user, &replay).has(0, &["has changed since", "passes with seed"]);
 }
+
+#[test]
+fn line_break_in_a_name_is_escaped() {
+    let script = r#"echo 1 >"$(printf "a\nb")"; : >done"#;
+    search(&User::new("crash line break"), "", "test ! -e done || test -s a*", script).has(1, &[r"a sync of a\nb"]);
+}

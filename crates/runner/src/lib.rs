@@ -13,3 +13,5 @@ pub mod protocols;
 mod report;
 pub mod search;
 pub mod text;
+
+pub use report::sections;

@@ -7,6 +7,7 @@ mod packet;
 mod page;
 mod perfetto;
 mod race;
+pub mod sections;
 mod shiviz;
 mod suspects;
 #[cfg(test)]
@@ -16,9 +17,9 @@ pub(crate) mod threads;
 mod words;
 
 pub(crate) use event::{EventView, RunView};
+#[cfg(feature = "executables")]
+pub(crate) use how::FileChange;
 pub(crate) use how::How;
 pub(crate) use page::{PageData, RunData, page};
 pub(crate) use suspects::{Suspect, Suspects};
 pub(crate) use text::{Details, FailureText};
-#[cfg(feature = "executables")]
-pub(crate) use {how::FileChange, text::part};

@@ -1,8 +1,8 @@
-//! The report of a failing seed as plain text, which a test prints.
+//! Arranges the findings about a failing seed as the sections of its report.
 
-use std::fmt::Write as _;
 use std::time::Duration;
 
+use super::sections::{Label, Report};
 use super::words::span;
 use tumult_base::{Seed, Time};
 use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
@@ -89,47 +89,45 @@ pub(crate) struct Details {
 }
 
 impl FailureText<'_> {
-    /// Returns the report, which ends with a line break.
-    pub(crate) fn render(&self) -> String {
-        let mut out = String::new();
-        let mut put = |label: &str, text: &str, indent: &str| out.push_str(&part(label, text, indent));
-        put("FOUND", &self.found(), "");
+    pub(crate) fn report(&self) -> Report {
+        let mut out = Report { is_panic: matches!(self.failure.cause, Cause::Panic { .. }), ..Report::default() };
+        out.add(Label::Found, &self.found(), "");
         let (what, waits) = self.what();
-        put("WHAT", &what, "  ");
-        put("CAUSE", &self.details.cause.join("\n"), "");
-        put("WHY", &self.details.source.join("\n"), "");
+        out.add(Label::What, &what, "  ");
+        out.add(Label::Cause, &self.details.cause.join("\n"), "");
+        out.add(Label::Why, &self.details.source.join("\n"), "");
         let Details { why, hints, start_up_hints, needs_fault, .. } = self.details;
         let ((first_why, last_why), (first_hints, last_hints)) = if *needs_fault {
             ((&**why, &[][..]), (&[][..], &**hints))
         } else {
             ((&[][..], &**why), (&**hints, &[][..]))
         };
-        put("WHY", &first_why.join("\n"), "");
-        put("CRASH", &self.details.crashes.join("\n"), "");
-        put("HINT", &first_hints.join("\n"), "");
+        out.add(Label::Why, &first_why.join("\n"), "");
+        out.add(Label::Crash, &self.details.crashes.join("\n"), "");
+        out.add(Label::Hint, &first_hints.join("\n"), "");
         let (stuck, stuck_waits) = split_waits(&self.details.stuck.join("\n"));
-        put("STUCK", &stuck, "");
-        put("WHY", &last_why.join("\n"), "");
-        put("RACE", &self.details.race.join("\n"), "");
-        put("PLAN", &self.details.plan.join("\n"), "");
-        put("BUDGET", self.budget, "  ");
-        put("SUSPECT", &self.details.suspects.text(), "");
-        put("HOW", &self.details.how.join("\n"), "");
-        put("LAST", &self.details.last.join("\n"), "");
-        put("HINT", &[last_hints, start_up_hints].concat().join("\n"), "");
+        out.add(Label::Stuck, &stuck, "");
+        out.add(Label::Why, &last_why.join("\n"), "");
+        out.add(Label::Race, &self.details.race.join("\n"), "");
+        out.add(Label::Plan, &self.details.plan.join("\n"), "");
+        out.add(Label::Budget, self.budget, "  ");
+        out.add(Label::Suspect, &self.details.suspects.text(), "");
+        out.add(Label::How, &self.details.how.join("\n"), "");
+        out.add(Label::Last, &self.details.last.join("\n"), "");
+        out.add(Label::Hint, &[last_hints, start_up_hints].concat().join("\n"), "");
         // A run that hangs has no part STUCK.
-        put("WAITS", &(waits + &stuck_waits), "");
-        put("OUTPUT", &self.details.output.join("\n"), "");
-        put("TURN", &self.details.turn, "  ");
-        put("NEAR", &self.details.near.join("\n"), "");
-        put("SCOPE", &self.details.scope, "  ");
-        put("GAPS", &self.details.gaps.join("\n"), "");
-        put("SUSPECT", &self.details.suspects_advice, "");
-        put("SOUND", &self.details.sound, "  ");
-        put("NOTE", &self.warnings.join("\n"), "");
-        put("REPLAY", self.replay, "");
-        put("PIN", self.pin, "");
-        put("OPEN", self.open, "");
+        out.add(Label::Waits, &(waits + &stuck_waits), "");
+        out.add(Label::Output, &self.details.output.join("\n"), "");
+        out.add(Label::Turn, &self.details.turn, "  ");
+        out.add(Label::Near, &self.details.near.join("\n"), "");
+        out.add(Label::Scope, &self.details.scope, "  ");
+        out.add(Label::Gaps, &self.details.gaps.join("\n"), "");
+        out.add(Label::Suspect, &self.details.suspects_advice, "");
+        out.add(Label::Sound, &self.details.sound, "  ");
+        out.add(Label::Note, &self.warnings.join("\n"), "");
+        out.add(Label::Replay, self.replay, "");
+        out.add(Label::Pin, self.pin, "");
+        out.add(Label::Open, self.open, "");
         out
     }
 
@@ -172,17 +170,6 @@ fn split_waits(text: &str) -> (String, String) {
     }
 }
 
-/// Returns a part of a report. Its further lines get the `indent`.
-pub(crate) fn part(label: &str, text: &str, indent: &str) -> String {
-    let mut out = String::new();
-    for (i, line) in text.lines().enumerate() {
-        let (label, indent) = if i == 0 { (label, "") } else { ("", indent) };
-        let line = format!(" {label:<7} {indent}{line}");
-        writeln!(out, "{}", line.trim_end()).expect("writing to a String cannot fail");
-    }
-    out
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -192,6 +179,12 @@ mod tests {
         sound: "replayed 3 times, trace 9f3c41d29f3c41d2 each time".into(),
         ..Details::default()
     });
+
+    impl FailureText<'_> {
+        fn render(&self) -> String {
+            self.report().to_string()
+        }
+    }
 
     fn violation() -> Failure {
         Failure {

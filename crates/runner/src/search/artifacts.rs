@@ -10,6 +10,7 @@ use super::starts::seed_of_run;
 use super::subject::Subject;
 use super::summary::Summary;
 use crate::report::{Details, PageData, RunData, RunView, page};
+use crate::sections::Report;
 use tumult_base::{Error, Seed};
 use tumult_journal::atomic_file;
 use tumult_scenario::sim::{RunOutcome, SimConfig, output_folder};
@@ -41,7 +42,7 @@ pub(super) fn write_failure_files(
     folder: &Path,
     subject: &Subject,
     config: &SimConfig,
-    (text, details): (&str, &Details),
+    (report, details): (Report, &Details),
     runs: &[(&str, &RunOutcome)],
 ) -> Result<Option<PathBuf>, Error> {
     let recorded = runs.iter().filter(|(_, run)| run.recording.is_some());
@@ -58,7 +59,7 @@ pub(super) fn write_failure_files(
     let suspects = details.suspects.excerpts(|file| fs::read_to_string(file).ok());
     let page = page(&PageData {
         title: subject.path.clone(),
-        text: text.to_owned(),
+        sections: report.sections,
         suspects,
         lanes: details.lanes.clone(),
         runs,

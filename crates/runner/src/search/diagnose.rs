@@ -286,11 +286,15 @@ impl Diagnosis<'_> {
         details: Details,
         runs: &[(&str, &RunOutcome)],
     ) -> Box<Failed> {
-        let (failure, sound) = match self.confirm(case, failure, runs[0].1) {
+        let confirmed = self.confirm(case, failure, runs[0].1);
+        let is_unrepeatable = confirmed.is_err();
+        let (failure, sound) = match confirmed {
             Ok(sound) => (details.located.as_ref().unwrap_or(failure).clone(), sound),
             Err(cause) => (Failure { cause, ..failure.clone() }, "no: the run does not replay, see WHAT".to_owned()),
         };
-        self.report(case, failure, &Details { sound, ..details }, runs)
+        let mut failed = self.report(case, failure, &Details { sound, ..details }, runs);
+        failed.report.is_unrepeatable = is_unrepeatable;
+        failed
     }
 
     fn report(&self, case: &Case, failure: Failure, details: &Details, runs: &[(&str, &RunOutcome)]) -> Box<Failed> {
@@ -338,7 +342,7 @@ impl Diagnosis<'_> {
             open: "",
         };
         let left = self.folder.map(|folder| {
-            artifacts::write_failure_files(folder, subject, &case.config, (&text.render(), details), runs)
+            artifacts::write_failure_files(folder, subject, &case.config, (text.report(), details), runs)
         });
         let page = left.transpose().unwrap_or_else(|error| {
             warnings.push(error.to_string());
@@ -346,11 +350,11 @@ impl Diagnosis<'_> {
         });
         let page = page.flatten();
         let open = page.as_deref().map(artifacts::shown).unwrap_or_default();
-        let report = FailureText { warnings: &warnings, open: &open, ..text }.render();
+        let report = FailureText { warnings: &warnings, open: &open, ..text }.report();
         // Under `cargo test`, the message of an assertion keeps its colours.
-        let report = if subject.is_standalone { crate::text::visible(&report) } else { report };
-        let (token, seed, cause) = (token.to_string(), case.found, details.cause.clone());
-        Box::new(Failed { case: case.number, seed, config: None, failure, cause, token, report, page })
+        let text = if subject.is_standalone { crate::text::visible(&report.to_string()) } else { report.to_string() };
+        let (token, seed) = (token.to_string(), case.found);
+        Box::new(Failed { case: case.number, seed, config: None, failure, token, report, text, page })
     }
 }
 

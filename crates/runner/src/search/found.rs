@@ -7,6 +7,7 @@ use super::announce;
 use super::exhaust::CrashStates;
 use super::token::Token;
 use super::worker::SearchPosition;
+use crate::sections::Report;
 use tumult_base::judge::{Extent, Judgement, Ledger, judge};
 use tumult_base::{Seed, Time};
 use tumult_runtime::runtime::Failure;
@@ -84,10 +85,10 @@ pub(super) struct Failed {
     /// process found.
     pub(super) config: Option<Box<SimConfig>>,
     pub(super) failure: Failure,
-    /// The part CAUSE of the report. Unknown for failures that another process found.
-    pub(super) cause: Vec<String>,
     pub(super) token: String,
-    pub(super) report: String,
+    pub(super) report: Report,
+    /// The text that the test prints.
+    pub(super) text: String,
     /// Path of the report page, if one was requested and written.
     pub(super) page: Option<PathBuf>,
 }
@@ -201,7 +202,11 @@ impl Found {
 
     /// Returns the report of the first failing case.
     pub fn report(&self) -> Option<&str> {
-        self.failed.as_ref().map(|f| &*f.report)
+        self.failed.as_ref().map(|f| &*f.text)
+    }
+
+    pub(super) fn sections(&self) -> Option<&Report> {
+        self.failed.as_ref().map(|failed| &failed.report)
     }
 
     /// Returns the path of the report page of the first failing case, if the search has a folder for it.
@@ -226,8 +231,8 @@ impl Found {
         if let Some(failed) = &self.failed {
             // Unwinds without the panic hook: it would print the report a second time, with a backtrace that shows only
             // this library.
-            eprint!("{}", failed.report);
-            std::panic::resume_unwind(Box::new(failed.report.clone()));
+            eprint!("{}", failed.text);
+            std::panic::resume_unwind(Box::new(failed.text.clone()));
         }
     }
 }

@@ -19,6 +19,7 @@ use super::census::Verdict;
 use super::seeds::Shard;
 use super::subject::Subject;
 use super::summary::{Status, Summary};
+use crate::sections::Report;
 use tumult_base::Error;
 use tumult_base::judge::{Judgement, Ledger};
 use tumult_journal::atomic_file;
@@ -77,6 +78,9 @@ pub(super) struct Extras<'a> {
     /// Only the ordinary tests of `cargo tumult test` have one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) verdict: Option<&'a Verdict>,
+    /// The report of the summary, as data.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) failure: Option<&'a Report>,
     /// The evidence for a test in which no run has failed. `merge` judges the sum of all shards again.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) obligations: Option<&'a Ledger>,

@@ -205,7 +205,8 @@ impl Session {
             let _ = std::io::stderr().write_all(visible(&format!("note: {}: {note}\n", self.subject.path)).as_bytes());
         }
         let judged = Extras::judged(&found.ledger, &judgement, found.failed.is_some());
-        let extras = Extras { seeds_left, progress: self.progress(found), notes: &found.notes, ..judged };
+        let failure = found.sections().filter(|_| summary.report.is_some());
+        let extras = Extras { failure, seeds_left, progress: self.progress(found), notes: &found.notes, ..judged };
         let written = self.write_results(&summary, &extras, evidence);
         // Failures of the runs come first: a file that could not be written must not hide them.
         found.raise_failure();

@@ -24,6 +24,7 @@ use tumult_base::judge::plain::{self, Decision, Observations, classify};
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_runner::search::census::{Census, Ending, Finding, Settings, Verdict, headline};
 use tumult_runner::search::why_not_started;
+use tumult_runner::sections::{Label, Report};
 use tumult_runner::text::visible;
 use tumult_sim::search::{Found, Summary};
 use tumult_sim::{Cause, Failure, Sim};
@@ -44,7 +45,7 @@ const PATHS_MAX: usize = 3;
 struct Judged {
     finding: Finding,
     reason: String,
-    report: Option<String>,
+    report: Option<Report>,
     /// The result of the search, with the token of the reported run.
     found: Option<Found>,
 }
@@ -90,13 +91,15 @@ pub(crate) fn run(request: &str) -> Result<Ended, String> {
     let hangs = census.failures().any(|it| matches!(it.cause, Cause::TimeLimit { .. }));
     let may_differ = judged.finding == Finding::Differs || judged.finding == Finding::Failing && !request.runs_natively;
     if may_differ && request.is_test && census.tally().overran == 0 {
-        let missing = if hangs { String::new() } else { missing_parts(&census, &machine) };
+        let missing = if hangs { vec![] } else { missing_parts(&census, &machine) };
         // The test may expect that its computation takes time.
         if missing.is_empty() && request.may_instrument && judged.finding == Finding::Differs {
             census.discard();
             return Ok(Ended::NeedsInstrumentation);
         }
-        judged.report.get_or_insert_default().push_str(&missing);
+        for line in missing {
+            judged.report.get_or_insert_default().add(Label::Missing, &line, "");
+        }
     }
     if judged.finding == Finding::Failing && !hangs && census.tally().overran == 0 {
         name_needed_tests(&census, &request, &mut judged);
@@ -115,8 +118,8 @@ fn name_needed_tests(census: &Census<'_>, request: &Request, judged: &mut Judged
     let names = names.map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ");
     if !names.is_empty() {
         judged.reason.insert_str(0, &format!("(passes after {names}) "));
-        let line = format!(" MISSING another test: it fails alone, and passes after {names} in one process\n");
-        judged.report.get_or_insert_default().push_str(&line);
+        let line = format!("another test: it fails alone, and passes after {names} in one process");
+        judged.report.get_or_insert_default().add(Label::Missing, &line, "");
     }
 }
 
@@ -125,16 +128,16 @@ fn computes_too_long(census: &Census<'_>) -> bool {
     census.tally().failed + census.tally().broken == 0 && census.failures().any(Failure::is_at_watchdog)
 }
 
-/// Returns the part MISSING of a report: the variables and the paths that only the real machine has.
-fn missing_parts(census: &Census<'_>, machine: &simulation::Machine) -> String {
+/// Describes the variables and the paths that only the real machine has.
+fn missing_parts(census: &Census<'_>, machine: &simulation::Machine) -> Vec<String> {
     let names = || machine.withheld.iter().map(|(name, _)| name);
     let needed = census.passes_with(names().map(|name| variations::of_variable(name)).collect());
     let variables = names().filter(|name| needed.contains(&variations::of_variable(name)));
-    let variables = variables
-        .map(|name| format!(" MISSING the variable {name} of your shell: the test passes with `--env {name}`\n"));
+    let variables =
+        variables.map(|name| format!("the variable {name} of your shell: the test passes with `--env {name}`"));
     let paths = census.missing_paths().into_iter().take(PATHS_MAX).map(|path| {
         let folder = Path::new(&path).ancestors().find(|it| it.is_dir()).unwrap_or(Path::new("/")).display();
-        format!(" MISSING {path}, which only the real machine has: `--folder {folder}` makes it readable\n")
+        format!("{path}, which only the real machine has: `--folder {folder}` makes it readable")
     });
     variables.chain(paths).collect()
 }
@@ -164,26 +167,27 @@ fn classified(census: &mut Census<'_>, request: &Request) -> Result<Judged, Stri
     let (gap, is_group) = (gap(census.endings(), request), request.is_group());
     let seeds = (!census.is_repetition()).then(|| census.tally());
     let native = if request.runs_natively { plain::Native::Available } else { plain::Native::Off };
-    let (mut seen, mut report) = (Observations { seeds, is_group, has_gap: gap.is_some(), native }, None);
+    let (mut seen, mut comparison) = (Observations { seeds, is_group, has_gap: gap.is_some(), native }, None);
     loop {
         match classify(seen) {
             Decision::NeedsNativeRun => {
                 let limit = request.timeout.unwrap_or(if seen.has_gap { NATIVE_LIMIT } else { COMPARISON_LIMIT });
                 let run = native::run(request, Some(limit))?;
                 seen.native = if run.has_passed { plain::Native::Passed } else { plain::Native::Failed };
-                report = Some(run.report());
+                comparison = Some(run.section());
             }
             Decision::ByGap(finding) => {
                 let mut reason = gap.unwrap_or_default();
                 if seen.native == plain::Native::Failed && !is_group {
                     reason.insert_str(0, "the native run fails; the simulation does not support ");
                 }
+                let report = comparison.map(|section| Report { sections: vec![section], ..Report::default() });
                 return Ok(Judged { finding, reason, report, found: None });
             }
             Decision::BySeeds(finding) => {
                 let mut judged = examine(census, finding);
-                if let Some(native) = report {
-                    judged.report.get_or_insert_default().push_str(&native);
+                if let Some(section) = comparison {
+                    judged.report.get_or_insert_default().sections.push(section);
                 } else if finding == Finding::Failing && request.is_test {
                     judged.reason.insert_str(0, "(not run natively) ");
                 }
@@ -195,14 +199,14 @@ fn classified(census: &mut Census<'_>, request: &Request) -> Result<Judged, Stri
 
 /// Reports the failure of a census with this `finding`. Without a failure, the test has passed.
 fn examine(census: &mut Census<'_>, finding: Finding) -> Judged {
-    let found = census.examine();
+    let (found, report) = census.examine();
     let finding = finding.examined(found.failure().is_some(), census.needs_one_test());
     let reason = found.failure().map(headline).unwrap_or_default();
     let overrun = census.endings().iter().find_map(|ending| match ending {
         Ending::Overran(limit) if census.tally().failed == 0 && finding != Finding::Broken => Some(limit.clone()),
         _ => None,
     });
-    Judged { finding, reason: overrun.unwrap_or(reason), report: found.report().map(str::to_owned), found: Some(found) }
+    Judged { finding, reason: overrun.unwrap_or(reason), report, found: Some(found) }
 }
 
 /// Returns the first thing that the simulation lacks, if such things can explain each seed that has not passed.
@@ -230,7 +234,9 @@ fn run_as_usual(census: Census<'_>, request: &Request) -> Result<bool, String> {
     }
     let (finding, reason) =
         if has_passed { (Finding::Passed, "") } else { (Finding::Failing, "it is a simulation itself, and fails") };
-    let judged = Judged { finding, reason: reason.to_owned(), report: (!has_passed).then_some(output), found: None };
+    let mut report = Report::default();
+    report.add(Label::Output, &output, "");
+    let judged = Judged { finding, reason: reason.to_owned(), report: (!has_passed).then_some(report), found: None };
     finish(census, request, judged, request.ledger(), false)
 }
 
@@ -244,10 +250,10 @@ fn finish(
 ) -> Result<bool, String> {
     let Judged { finding, reason, report, found } = judged;
     // The result file has the report too.
-    let _ = write!(std::io::stderr(), "{}", visible(report.as_deref().unwrap_or_default()));
+    let _ = write!(std::io::stderr(), "{}", visible(&report.as_ref().map(Report::to_string).unwrap_or_default()));
     let denied = [(Finding::Unsupported, request.denies_unsupported), (Finding::Slow, request.denies_slow_threads)];
     let denied: Vec<Finding> = denied.into_iter().filter_map(|(it, is_denied)| is_denied.then_some(it)).collect();
     let verdict = Verdict { finding, reason, seeds: has_seeds.then(|| census.tally()) };
-    let written = census.finish(found.as_ref(), &verdict, report, ledger, &denied);
+    let written = census.finish(found.as_ref(), &verdict, report.as_ref(), ledger, &denied);
     written.map(|judgement| judgement.passes).map_err(|error| format!("{error}; set TUMULT_OUT to a writable folder"))
 }

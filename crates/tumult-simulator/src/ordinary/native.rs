@@ -1,10 +1,11 @@
 //! Runs a test once without the simulation.
 
-use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::io::{self, Read as _, Seek as _};
 use std::process::{Command, ExitStatus, Stdio};
 use std::time::Duration;
+
+use tumult_runner::sections::{Label, Section};
 
 use super::request::Request;
 
@@ -69,12 +70,10 @@ fn run_and_clean_up(_: &mut Command, _: Option<Duration>) -> io::Result<Option<E
 
 impl Native {
     /// Returns the part NATIVE of a report.
-    pub(super) fn report(&self) -> String {
-        let mut text = format!(" NATIVE  one run without the simulation {}\n", self.ending);
+    pub(super) fn section(&self) -> Section {
+        let first = format!("one run without the simulation {}", self.ending);
         let lines: Vec<&str> = self.output.lines().filter(|line| !self.has_passed && !line.trim().is_empty()).collect();
-        for line in &lines[lines.len().saturating_sub(LINES_MAX)..] {
-            writeln!(text, "           {line}").expect("writing to a String cannot fail");
-        }
-        text
+        let last = lines[lines.len().saturating_sub(LINES_MAX)..].iter().map(|line| format!("  {line}"));
+        Section { label: Label::Native, lines: [first].into_iter().chain(last).collect() }
     }
 }

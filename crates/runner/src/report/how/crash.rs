@@ -50,6 +50,8 @@ impl RunView<'_> {
             _ => action != SyncDir && of_paths.contains(&action),
         };
         let (former, path) = paths.split_once('\0').map_or((None, paths), |(former, path)| (Some(former), path));
+        // A line break in a name would split the lines of a report.
+        let normal = |path: &str| normal(path).replace('\n', "\\n");
         Some(FileChange { action, path: normal(path), former: former.map(normal), is_of_name })
     }
 

@@ -5,6 +5,7 @@ use serde::Serialize;
 use super::columns::Columns;
 use super::probes::Experiment;
 use crate::report::event::RunView;
+use crate::report::sections::Section;
 use crate::report::suspects::Excerpt;
 use crate::report::threads::Lanes;
 use tumult_scenario::fault::{FaultKind, Outcome};
@@ -15,8 +16,8 @@ use tumult_scenario::sim::{HistoryFile, RunOutcome};
 pub(crate) struct PageData {
     /// The name of the test.
     pub(crate) title: String,
-    /// The report as plain text.
-    pub(crate) text: String,
+    /// The sections of the report.
+    pub(crate) sections: Vec<Section>,
     /// The suspect lines.
     pub(crate) suspects: Vec<Excerpt>,
     /// The threads of an ordinary test, in the failing run and in a passing one.

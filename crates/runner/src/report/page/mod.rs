@@ -60,12 +60,13 @@ fn escaped(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::sections::{Label, Section};
 
     #[test]
     fn run_data_is_escaped_in_the_page() {
         let title = "</title><script>{{data}}".to_owned();
-        let text = "</script><!-- /*{{script}}*/".to_owned();
-        let page = page(&PageData { title, text, suspects: vec![], lanes: vec![], runs: vec![] });
+        let sections = vec![Section { label: Label::What, lines: vec!["</script><!-- /*{{script}}*/".to_owned()] }];
+        let page = page(&PageData { title, sections, suspects: vec![], lanes: vec![], runs: vec![] });
         assert!(page.contains("&lt;/title&gt;&lt;script&gt;{{data}}"), "the title is escaped and otherwise unchanged");
         assert!(page.contains(r"\u003c/script>\u003c!-- /*{{script}}*/"), "the text is escaped within the data");
         assert_eq!(page.matches("</script>").count(), 2, "one for the data and one for the script");
@@ -74,7 +75,7 @@ mod tests {
     #[test]
     fn page_refers_to_no_other_file() {
         let page =
-            page(&PageData { title: "t".into(), text: String::new(), suspects: vec![], lanes: vec![], runs: vec![] });
+            page(&PageData { title: "t".into(), sections: vec![], suspects: vec![], lanes: vec![], runs: vec![] });
         for outside in ["http://", "https://", "src=", "@import", "url(", "fetch(", "<link"] {
             assert!(!page.contains(outside), "{outside}");
         }

@@ -39,16 +39,15 @@ function fillHead() {
     badge(`${spanText(run.ended_ns)} of virtual time`);
   }
   const text = byId("text");
-  for (const line of page.text.trimEnd().split("\n")) {
-    const label = /^ ([A-Z]{2,7})( +)/.exec(line);
-    if (!label) { text.append(line + "\n"); continue; }
-    text.append(element("b", label[1] === "WHAT" ? { class: "what" } : {}, ` ${label[1]}`), line.slice(label[1].length + 1) + "\n");
+  for (const { label, lines } of page.sections) {
+    const rows = lines.map((line, n) => (" ".repeat(n ? 9 : 8 - label.length) + line).trimEnd() + "\n");
+    text.append(element("b", label === "WHAT" ? { class: "what" } : {}, ` ${label}`), rows.join(""));
   }
-  byId("report").hidden = !page.text.trim();
+  byId("report").hidden = !page.sections.length;
   byId("copy").addEventListener("click", () => {
     const chosen = getSelection();
     chosen.selectAllChildren(text);
-    const copied = navigator.clipboard ? navigator.clipboard.writeText(page.text) : Promise.reject();
+    const copied = navigator.clipboard ? navigator.clipboard.writeText(text.textContent) : Promise.reject();
     copied.catch(() => document.execCommand("copy")).finally(() => { byId("copy").textContent = "Copied"; chosen.removeAllRanges(); });
   });
 }

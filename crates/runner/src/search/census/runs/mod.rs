@@ -24,6 +24,8 @@ use crate::search::subject::{Subject, TestDecl};
 use crate::search::summary::{Status, Summary, TestKind};
 use crate::search::ticker::Ticker;
 use crate::search::worker::SearchPosition;
+use crate::sections::Report;
+use crate::text::visible;
 pub use ending::Ending;
 use tumult_base::judge::{Judgement, Ledger, Obligation};
 use tumult_base::{Choices, ChoicesInternals as _, Error, Seed, Variation, VariedChoices as _};
@@ -268,7 +270,13 @@ impl<'a> Census<'a> {
     }
 
     /// Returns the result, with the report of the first failure that shows the finding.
-    pub fn examine(&mut self) -> Found {
+    pub fn examine(&mut self) -> (Found, Option<Report>) {
+        let found = self.conclude();
+        let report = found.sections().cloned();
+        (found, report)
+    }
+
+    fn conclude(&mut self) -> Found {
         let _ticker = self.ticker.take();
         if let Some(found) = self.repeated.take() {
             return found;
@@ -341,7 +349,7 @@ impl<'a> Census<'a> {
         self,
         found: Option<&Found>,
         verdict: &Verdict,
-        report: Option<String>,
+        report: Option<&Report>,
         mut ledger: Ledger,
         denied: &[Finding],
     ) -> Result<Judgement, Error> {
@@ -366,7 +374,8 @@ impl<'a> Census<'a> {
         let signature = (summary.status == Status::Failed && missed.is_some()).then_some(signature);
         let notes: Vec<String> = self.notes.into_iter().chain(self.runner.isolator.note()).collect();
         let judged = Extras::judged(&ledger, &judgement, missed == Some(Obligation::Run));
-        let extras = Extras { verdict: Some(verdict), notes: &notes, ..judged };
+        let extras = Extras { verdict: Some(verdict), notes: &notes, failure: report, ..judged };
+        let report = report.map(|report| visible(&report.to_string()));
         self.session.write_results(&Summary { signature, report, ..summary }, &extras, None)?;
         // The command lists the warnings of a search below its table.
         if self.session.is_single() {

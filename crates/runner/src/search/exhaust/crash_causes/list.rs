@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use super::{CAUSES_MAX, CauseOptions, CauseSearch, Stop};
-use crate::report::part;
 use crate::search::builder::Search;
 use crate::search::confirm::Replays;
 use crate::search::found::{Failed, Found};
@@ -15,6 +14,7 @@ use crate::search::session::Session;
 use crate::search::subject::{Subject, TestDecl};
 use crate::search::token::Token;
 use crate::search::{TestKind, announce, artifacts};
+use crate::sections::{Label, Report};
 use crate::text::visible;
 use tumult_base::judge::{Obligation, Severity};
 use tumult_base::{Seed, Time};
@@ -46,7 +46,7 @@ pub fn search_causes(
     let mut summary = session.summary(&found, None, judgement.passes);
     summary.signature = summary.signature.or((!is_decided).then(|| session.signature("the search is incomplete")));
     let extras = Extras::judged(&found.ledger, &judgement, found.failed.is_some());
-    let written = session.write_results(&summary, &extras, None);
+    let written = session.write_results(&summary, &Extras { failure: found.sections(), ..extras }, None);
     if let Some(message) = found.failure().and_then(why_not_started) {
         return Err(message.to_owned());
     }
@@ -82,8 +82,8 @@ impl CauseSearch<'_> {
         let one = Search { state: Arc::default(), ..one };
         let mut failures = causes.iter().filter_map(|digest| digest.failure.as_deref());
         if let Some(failure) = failures.next().filter(|failure| why_not_started(failure).is_some()).cloned() {
-            let (token, report) = (String::new(), failure.to_string());
-            let failed = Failed { case: 0, seed, config: None, failure, cause: vec![], token, report, page: None };
+            let (token, report, text) = (String::new(), Report::default(), failure.to_string());
+            let failed = Failed { case: 0, seed, config: None, failure, token, report, text, page: None };
             return Found { failed: Some(Box::new(failed)), ..Found::nothing() };
         }
         let mut causes = (0..).zip(causes.into_iter().take(CAUSES_MAX));
@@ -113,7 +113,7 @@ impl CauseSearch<'_> {
             Some(Stop::ManyCauses | Stop::Failure) => "; there may be more, so repair these and search again",
         };
         let list: String = (1..).zip(&all).map(|(n, failed)| entry(search, (n, all.len()), failed)).collect();
-        first.report = visible(&list);
+        first.text = visible(&list);
         found.notes.push(format!("failed: {count} at {} crash points{more}", extent.points));
         found
     }
@@ -131,13 +131,11 @@ fn entry(search: &Search, (n, count): (usize, usize), failed: &Failed) -> String
         _ => failed.failure.to_string(),
     };
     let token: Token = failed.token.parse().expect("this search has made it");
-    [
-        format!("cause {n} of {count}\n"),
-        part("WHAT", &what, "  "),
-        part("CAUSE", &relative(&(failed.cause.join("\n") + "\n")), ""),
-        part("REPLAY", &search.subject.command(&token), ""),
-        part("OPEN", &failed.page.as_deref().map(artifacts::shown).unwrap_or_default(), ""),
-        "\n".to_owned(),
-    ]
-    .concat()
+    let cause = failed.report.section(Label::Cause).map(|section| section.lines.join("\n")).unwrap_or_default();
+    let mut short = Report::default();
+    short.add(Label::What, &what, "  ");
+    short.add(Label::Cause, &relative(&(cause + "\n")), "");
+    short.add(Label::Replay, &search.subject.command(&token), "");
+    short.add(Label::Open, &failed.page.as_deref().map(artifacts::shown).unwrap_or_default(), "");
+    format!("cause {n} of {count}\n{short}\n")
 }

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::search::CrashStates;
 use crate::search::found::{Failed, Found, PassedRun};
+use crate::sections::Report;
 use tumult_base::Seed;
 use tumult_base::judge::Ledger;
 use tumult_runtime::runtime::{Failure, intern_str};
@@ -46,7 +47,8 @@ struct FailedWire {
     seed: Seed,
     failure: Failure,
     token: String,
-    report: String,
+    report: Report,
+    text: String,
     page: Option<PathBuf>,
 }
 
@@ -66,6 +68,7 @@ impl FoundWire {
             failure: failed.failure.clone(),
             token: failed.token.clone(),
             report: failed.report.clone(),
+            text: failed.text.clone(),
             page: failed.page.clone(),
         };
         Self {
@@ -95,8 +98,8 @@ impl FoundWire {
             config: None,
         };
         let failed = |wire: FailedWire| {
-            let FailedWire { case, seed, failure, token, report, page } = wire;
-            Box::new(Failed { case, seed, config: None, failure, cause: vec![], token, report, page })
+            let FailedWire { case, seed, failure, token, report, text, page } = wire;
+            Box::new(Failed { case, seed, config: None, failure, token, report, text, page })
         };
         Found {
             passed: self.passed.into_iter().map(passed).collect(),
@@ -127,8 +130,8 @@ mod tests {
         let (violated, score) = (vec!["INV_001"], Some(0.1));
         let passed = PassedRun { seed, met: true, violated, newly_violated: true, score, ..PassedRun::default() };
         let failure = Failure { cause: Cause::Error { message: "full".into() }, at: Time::ZERO, process: None };
-        let (token, report) = ("tm1:x".into(), "FOUND".into());
-        let failed = Failed { case: 3, seed, config: None, failure, cause: vec![], token, report, page: None };
+        let (token, report, text) = ("tm1:x".into(), Report::default(), "FOUND".into());
+        let failed = Failed { case: 3, seed, config: None, failure, token, report, text, page: None };
         let found = Found {
             passed: vec![passed],
             runs: 4,
