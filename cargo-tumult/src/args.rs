@@ -152,8 +152,7 @@ pub(crate) struct Run {
     pub(crate) filter: Option<String>,
     /// Number of seeds for each test [default: the number that the test declares].
     ///
-    /// With this option, a failure mode's tests check each seed on its own, without requirements on the whole set of
-    /// seeds.
+    /// With this option, a failure mode that does not reproduce only warns.
     #[arg(long, value_name = "N", value_parser = at_least_one, allow_negative_numbers = true)]
     pub(crate) seeds: Option<u64>,
     /// Maximum search time for each test, for example 500ms, 60s, 5m or 1h.
@@ -321,7 +320,7 @@ fn prepared(args: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
     if all.get(1).is_some_and(|command| command == "test")
         && let Some(separator) = all.iter().position(|word| word == "--")
     {
-        all[separator] = "--from-harness".into();
+        all.remove(separator);
     }
     all
 }

@@ -28,6 +28,8 @@ pub(crate) fn print(
     success: bool,
 ) -> Result<(), Error> {
     let tests = records.iter().map(|record| {
+        let reasons = [record.verdict.as_ref().map(|it| &it.reason), record.signature.as_ref()];
+        let problem = record.problems().first().filter(|_| record.is_failed()).map(|it| &it.text);
         json!({
             "type": "test",
             "package": record.package,
@@ -37,7 +39,7 @@ pub(crate) fn print(
             "seeds": record.seeds,
             "failures": record.failures,
             "wall_ms": record.wall_ms,
-            "reason": record.verdict.as_ref().map(|it| &it.reason).or(record.signature.as_ref()).filter(|it| !it.is_empty()),
+            "reason": reasons.into_iter().flatten().find(|it| !it.is_empty()).or(problem),
             "replay": replay(record),
             "report": record.report,
             "sections": record.failure.as_ref().map(|report| &report.sections),

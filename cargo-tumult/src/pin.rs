@@ -73,7 +73,8 @@ fn report(token: &Token, place: &Place<'_>) -> Result<Report, Error> {
     let report = record.failure.clone().unwrap_or_else(|| {
         // The package uses an earlier version of the library.
         let signature = record.signature.as_deref().unwrap_or_default();
-        let mut report = Report { is_unrepeatable: signature.ends_with("nondeterminism"), ..Report::default() };
+        let mut report =
+            Report { is_unrepeatable: ["nondeterminism", "tainted", "hung"].contains(&signature), ..Report::default() };
         report.add(Label::What, signature, "");
         report
     });

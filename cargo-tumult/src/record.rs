@@ -173,9 +173,9 @@ impl Record {
         self.verdict.as_ref().map(|verdict| verdict.finding)
     }
 
-    /// Returns whether the simulation could not decide the test, and the user has allowed that.
+    /// Returns whether the simulation does not support the test, and the user has allowed that.
     pub(crate) fn is_skipped(&self) -> bool {
-        matches!(self.finding(), Some(Finding::Unsupported | Finding::Inconclusive)) && !self.is_failed()
+        self.finding() == Some(Finding::Unsupported) && !self.is_failed()
     }
 
     /// Returns whether the record is that of an ordinary test, which may not have come to a verdict.

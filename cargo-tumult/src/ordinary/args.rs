@@ -124,14 +124,10 @@ impl Partition {
 /// The options that select tests by their names.
 #[derive(Debug, Default, Args)]
 #[command(next_help_heading = "Tests")]
-#[expect(clippy::struct_excessive_bools, reason = "each is an option of the command")]
 pub(super) struct Filter {
     /// Run only tests whose name contains one of these texts.
     #[arg(value_name = "FILTER", help_heading = None)]
     names: Vec<String>,
-    /// Stands for the separator `--`.
-    #[arg(long, hide = true)]
-    from_harness: bool,
     /// Match whole names, also with `--skip`.
     #[arg(long)]
     exact: bool,
@@ -158,11 +154,9 @@ enum Ignored {
 }
 
 impl Filter {
-    /// Returns whether a doctest could be selected. As in `cargo test`, a filter leaves them out, unless `--` passes it to the
-    /// harness or `--doc` asks for them.
+    /// Returns whether a doctest could be selected. As in `cargo test`, they do not run with a filter, unless `--doc` asks for them.
     pub(super) fn allows_doctests(&self) -> bool {
-        let only_ignored = self.ignored || self.run_ignored == Some(Ignored::Only);
-        (self.names.is_empty() || self.from_harness) && !only_ignored
+        self.names.is_empty() && self.selects("", false)
     }
 
     /// Returns whether the test with this name in its harness runs.

@@ -152,3 +152,10 @@ fn line_break_in_a_name_is_escaped() {
     let script = r#"echo 1 >"$(printf "a\nb")"; : >done"#;
     search(&User::new("crash line break"), "", "test ! -e done || test -s a*", script).has(1, &[r"a sync of a\nb"]);
 }
+
+#[test]
+fn time_budget_ends_a_check_that_waits_forever() {
+    let check = "until test -s file; do sleep 1; done";
+    let ran = search(&User::new("crash waits"), "--time 15s --timeout 100d", check, "echo new >file");
+    ran.has(3, &["the check has not ended"]);
+}

@@ -34,14 +34,6 @@ fn override_that_matches_no_test_warns() {
 }
 
 #[test]
-fn filter_after_the_separator_also_selects_doctests() {
-    let (user, source) =
-        (User::new("separator"), "/// ```\n/// panic!()\n/// ```\npub fn bad() {}\n#[test] fn bad_name() {}");
-    run_in(&user, "", source, "cargo tumult test --seeds 1 bad").has(0, &["1 passed"]);
-    run_in(&user, "", source, "cargo tumult test --seeds 1 -- bad").has(1, &["1 always failing, 1 passed"]);
-}
-
-#[test]
 fn search_of_crash_points_warns_about_work_that_it_has_not_seen() {
     let user = User::new("crash warnings");
     let search = |options: &str, check: &str, script: &str| {
@@ -51,7 +43,9 @@ fn search_of_crash_points_warns_about_work_that_it_has_not_seen() {
     let unnamed_file = r#"perl -e "sysopen F, q(.), 020200001""#;
     for (check, script, name, text) in [
         ("true", "(sleep 1; echo 2 >f) &", "running-children", "was still running"),
-        ("! fsckk f | grep -q corrupt", "", "missing-commands", "fsckk: command not found"),
+        ("! fsckk f | grep -q corrupt", "", "script-errors", "fsckk: command not found"),
+        ("! ./fsckk", "", "script-errors", "./fsckk: No such file"),
+        ("! [ $UNSET = 1 ]", "", "script-errors", "operator expected"),
         ("true", unnamed_file, "fallbacks", "refused O_TMPFILE"),
     ] {
         search("", check, script).has(0, &["warning: ", text, "passed: "]);
@@ -59,6 +53,7 @@ fn search_of_crash_points_warns_about_work_that_it_has_not_seen() {
         search(&format!("--strict --allow {name}"), check, script).has(0, &["passed: "]);
     }
     search("--strict", "sleep 9 & true", "(sleep 1; echo 2 >f) & wait").has(0, &["passed: "]);
+    user.run(&format!("cargo tumult exec --strict --seeds 1 -- {unnamed_file}")).has(0, &["preemption of threads"]);
     search("", "sleep infinity", "").has(2, &["without any power loss"]);
 }
 

@@ -5,7 +5,6 @@ use std::ffi::c_int;
 use std::io;
 
 use super::thread::me;
-use tumult_base::judge::Obligation;
 use tumult_kernel::disk::DiskError;
 use tumult_kernel::trace::Hint;
 use tumult_runtime::runtime;
@@ -30,11 +29,11 @@ impl Errno {
 
     /// Behaves like [`refused`](Self::refused) for a way to write files. A program that still passes has taken another one.
     #[cold]
-    pub(super) fn forces_fallback(number: c_int, what: &str) -> Self {
-        let why =
-            || format!("the simulation refused {what}, so it tested a fallback that the program does not use on Linux");
-        runtime::current().with_ledger(|ledger| ledger.miss(Obligation::Call, what, &why));
-        Self::refused(number, what.to_owned())
+    pub(super) fn forces_fallback(number: c_int, what: &'static str) -> Self {
+        let program = me().and_then(|me| me.process.program_name());
+        let used = program.map_or_else(|| what.to_owned(), |program| format!("{what} in `{program}`"));
+        runtime::current().executables.borrow_mut().fallbacks.insert(used);
+        Self::refused(number, what)
     }
 }
 

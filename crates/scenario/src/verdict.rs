@@ -5,7 +5,7 @@ use std::fmt::Display;
 use crate::fault::quiet_since;
 use tumult_base::OrPanic as _;
 use tumult_base::judge::Obligation;
-use tumult_runtime::runtime::{current, try_current};
+use tumult_runtime::runtime::{Writes, current, try_current};
 
 /// Declares that the test expects a problem, which then neither warns nor fails the test.
 ///
@@ -44,15 +44,17 @@ pub fn record_read(name: &str, result: Result<(), &dyn Display>) {
     });
 }
 
-/// Records the result of a write, like [`record_read`]. The test also warns if writes succeed only after the last fault.
+/// Records the result of a write, like [`record_read`]. The test also warns if writes succeed only after the last fault, or
+/// never again after it.
 ///
 /// # Panics
 /// Panics outside a simulation.
 #[track_caller]
 pub fn record_write(name: &str, result: Result<(), &dyn Display>) {
     record_read(name, result);
-    if result.is_ok() {
-        let now = tumult_runtime::time::now();
-        current().first_write.update(|first| first.or(Some(now)));
-    }
+    let now = tumult_runtime::time::now();
+    current().writes.update(|earlier| match result {
+        Ok(()) => Some(Writes { first: earlier.map_or(now, |it| it.first), last: now, last_attempt: now }),
+        Err(_) => earlier.map(|it| Writes { last_attempt: now, ..it }),
+    });
 }

@@ -41,7 +41,7 @@ fn broken_systems_fail() {
         ("violation without the trigger", HEALTHY, "2 runs"),
         ("deadlock", HEALTHY, "worker has not finished"),
         ("down", &[EXPERIMENT, REPRO, PREVENT], "(before the faults) it is up"),
-        ("outage", &[EXPERIMENT, PREVENT], "(after the faults) it is up"),
+        ("outage", &[EXPERIMENT, PREVENT], "(during the faults) it is up"),
         ("unchecked", &[REPRO], "the scenario never checks it"),
         ("misspelled point", &[REPRO, PREVENT], "the reached points are `ran`"),
         ("no bug", &[PREVENT], "the guard has no effect"),
@@ -58,7 +58,12 @@ fn mistakes_warn_and_fail_a_strict_test_unless_they_are_allowed() {
     for (sabotage, tests, name, message) in [
         ("other state", HEALTHY, "idle-checks", "`INV_002` checked nothing"),
         ("misspelled point", &[TEST, EXPERIMENT], "unused-faults", "the reached points are `ran`"),
-        ("rare faults", ALL, "unused-faults", "random faults took effect in no seed"),
+        ("unchecked guard", &[PREVENT], "idle-checks", "never checks INV_001"),
+        ("unused recovery", &[PREVENT], "idle-checks", "add `recover` to the attribute"),
+        ("empty probe", &[EXPERIMENT, PREVENT], "idle-checks", "`up` never had a value"),
+        ("silent replicas", &[TEST], "idle-checks", "compared nothing"),
+        ("slow recovery", &[EXPERIMENT, PREVENT], "slow-recoveries", "did not recover within POST"),
+        ("rare faults", ALL, "rare-faults", "had no random fault"),
         ("no upgrade", ALL, "unused-upgrades", "the new release of server ran in no seed"),
         ("bad release", ALL, "crashes", "server ended by exit(1)"),
         ("panicking task", ALL, "panics", "server panicked at tests/tests/verdicts/system.rs:"),
@@ -88,6 +93,13 @@ fn expected_failures_can_be_allowed() {
     ] {
         assert!(run(EXPERIMENT, sabotage, &[("ALLOW", allowed)]).0, "{sabotage}");
     }
+    assert!(!run(EXPERIMENT, "outage", &[("ALLOW", "hypotheses: during")]).0, "it also fails afterwards");
+}
+
+#[test]
+fn guard_is_also_compared_with_another_number_of_seeds() {
+    let (passes, text) = run(PREVENT, "no bug", &[("TUMULT_SEEDS", "20")]);
+    assert!(passes && text.contains("none of the same 16 seeds violates"));
 }
 
 #[test]
@@ -97,21 +109,22 @@ fn one_shard_does_not_judge_all_seeds() {
 }
 
 #[test]
-fn search_warns_if_writes_succeed_only_after_the_faults() {
-    let warnings = |kill_at: u64| {
+fn search_warns_if_writes_succeed_only_before_or_only_after_the_faults() {
+    let warnings = |kill_at: u64, successes: u32| {
         let found = Search::new("writes").seeds(2).run(|sim: &mut Sim| {
             let db = sim.process("db", std::future::pending::<()>);
             sim.fault(Fault::kill(db).at(Duration::from_secs(kill_at)).lasting(Duration::from_secs(1)));
-            sim.client("writer", async {
-                for _ in 0..2 {
+            sim.client("writer", async move {
+                for n in 0..2 {
                     sleep(Duration::from_secs(5)).await;
-                    verdict::record_write("put", Ok(()));
+                    verdict::record_write("put", if n < successes { Ok(()) } else { Err(&503) });
                 }
             });
             sim.run();
         });
         found.warnings().concat()
     };
-    assert!(warnings(1).starts_with("the faults put no data at risk"));
-    assert_eq!(warnings(7), "");
+    assert!(warnings(1, 2).starts_with("the faults put no data at risk"));
+    assert!(warnings(7, 1).starts_with("no write succeeded after the faults"));
+    assert_eq!(warnings(7, 2), "");
 }

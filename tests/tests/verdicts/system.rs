@@ -4,7 +4,7 @@
 use std::future::pending;
 use std::time::Duration;
 
-use tumult_sim::experiments::{Phase, Phases};
+use tumult_sim::experiments::{Phase, Phases, Unit};
 use tumult_sim::fault::{Condition, FaultKind, Profile, point};
 use tumult_sim::time::{now, sleep};
 use tumult_sim::{
@@ -42,7 +42,7 @@ fn delay() -> Duration {
 fn declare(sim: &mut Sim, is_guarded: bool, phases: Option<Phases>) -> Fault {
     variable("ALLOW").inspect(|problem| verdict::allow(problem));
     let (runs, receipt, unused) = (sim.observe("runs", 0), sim.observe("receipt", false), sim.observe("unused", false));
-    if !has("unchecked") {
+    if !(has("unchecked") || is_guarded && has("unchecked guard")) {
         sim.always(INV_001, &runs);
     }
     let deadline = if has("endless deadline") { 1_000_000 * SECOND } else { 100 * SECOND };
@@ -112,10 +112,21 @@ fn declare_experiment(x: &mut Experiment<'_>, is_guarded: bool) {
             sleep(delay()).await;
         }
     });
+    // The phases take longer, which is no reason to fail.
+    x.time_limit(20 * SECOND);
     let phases = x.phases();
     let trigger = declare(x, is_guarded, Some(phases.clone()));
+    if has("unused recovery") {
+        x.recover(trigger.clone(), async || {});
+    }
     x.trigger(trigger);
-    let is_up = move || !(has("down") || has("outage") && phases.current() == Some(Phase::Post));
+    let is_degraded = || has("slow recovery") && now().since_start() > 20 * SECOND;
+    x.probe("up", Unit::Ratio, SECOND / 2, move || (!has("empty probe")).then(|| f64::from(!is_degraded())))
+        .availability();
+    if !has("empty probe") {
+        x.recovery_target(SECOND);
+    }
+    let is_up = move || !(has("down") || has("outage") && phases.current() >= Some(Phase::During));
     x.hypothesis("it is up", is_up, true);
 }
 
@@ -123,6 +134,9 @@ fn declare_experiment(x: &mut Experiment<'_>, is_guarded: bool) {
 fn test(sim: &mut Sim) {
     let fault = declare(sim, true, None);
     sim.fault(fault);
+    if has("silent replicas") {
+        sim.replicas_converge(SECOND, ["server", "cache"]);
+    }
     sim.time_limit(60 * SECOND);
     sim.run();
 }
@@ -136,4 +150,15 @@ fn experiment(x: &mut Experiment<'_>) {
 #[failure_mode(id = "FM_001", violates = [INV_001], seeds = 16, spec = "spec.md")]
 fn repeated_job(x: &mut Experiment<'_>) {
     declare_experiment(x, x.guarded() || has("no bug"));
+}
+
+#[test]
+fn deadline_that_is_declared_after_the_last_change_is_decided() {
+    for is_pending in [false, true] {
+        let mut sim = Sim::new(1);
+        let receipt = sim.observe("receipt", is_pending);
+        sim.run_for(SECOND);
+        sim.eventually(INV_002, &receipt, SECOND);
+        assert_eq!(sim.try_run().is_err(), is_pending);
+    }
 }

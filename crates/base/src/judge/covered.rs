@@ -19,7 +19,7 @@ pub(super) fn describe(ledger: &Ledger, allowed: &[Problem]) -> String {
         (checks > 0).then(|| counted(checks, "check")),
         (operations > 0)
             .then(|| format!("{} succeeded, {under_faults} during faults", counted(operations, "operation"))),
-        list("still working at the end", subjects(Obligation::Load)),
+        list("unfinished clients", subjects(Obligation::Load)),
         list("excused", subjects(Obligation::ExcusedCrashes)),
         list("not simulated", subjects(Obligation::Refusals)),
         list("allowed", allowed.iter().map(first_line).collect()),

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Allowance, Obligation};
+use super::{Allowance, Obligation, Rule};
 use crate::Seed;
 
 /// The record of one obligation.
@@ -26,12 +26,12 @@ pub struct Ledger {
 }
 
 impl Ledger {
-    /// Records that the obligation of `subject` was met this many `times`.
+    /// Records that `subject` has met its obligation this many `times`.
     pub fn meet(&mut self, obligation: Obligation, subject: &str, times: u64) {
         self.entry(obligation, subject).met += times;
     }
 
-    /// Records that the obligation of `subject` was missed. `why` is called for the first miss only.
+    /// Records that `subject` has missed its obligation. `why` is called for the first miss only.
     pub fn miss(&mut self, obligation: Obligation, subject: &str, why: &dyn Fn() -> String) {
         let entry = self.entry(obligation, subject);
         entry.missed += 1;
@@ -55,7 +55,7 @@ impl Ledger {
         self.allowed.iter().any(|allowance| allowance.covers(obligation, message))
     }
 
-    /// Returns the subjects of an obligation, each with the number of times that it was met.
+    /// Returns the subjects of an obligation, each with the number of times that it has met it.
     pub fn counts(&self, obligation: Obligation) -> impl Iterator<Item = (&str, u64)> {
         let entries = self.entries.iter().filter(move |entry| entry.obligation == obligation);
         entries.map(|entry| (&*entry.subject, entry.met))
@@ -67,6 +67,12 @@ impl Ledger {
         for (of, _) in self.entries.iter_mut().filter_map(|entry| entry.example.as_mut()) {
             *of = Some(seed);
         }
+    }
+
+    /// Keeps only the misses that no other run can make up for.
+    pub fn only_breaches(mut self) -> Self {
+        self.entries.retain(|entry| entry.missed > 0 && matches!(entry.obligation.terms().0, Rule::EveryRun(_)));
+        self
     }
 
     /// Adds the records of other runs.

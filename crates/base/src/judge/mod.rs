@@ -108,7 +108,8 @@ fn problem_of(entry: &Entry, extent: Extent) -> Option<Problem> {
         Rule::EveryRun(severity) => (severity, seed.map_or_else(|| why.clone(), |seed| format!("{why} (seed {seed})"))),
         Rule::SomeRun(severity) if entry.met == 0 => across_runs(severity)?,
         Rule::HalfOfRuns(severity) if entry.met < entry.missed => across_runs(severity)?,
-        Rule::SomeRun(_) | Rule::HalfOfRuns(_) | Rule::Counted => return None,
+        Rule::SeveralRuns(enough, severity) if entry.met < entry.missed.min(enough) => across_runs(severity)?,
+        Rule::SomeRun(_) | Rule::HalfOfRuns(_) | Rule::SeveralRuns(..) | Rule::Counted => return None,
     };
     Some(Problem { severity, name: name.map(str::to_owned), text })
 }

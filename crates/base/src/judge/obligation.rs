@@ -20,6 +20,8 @@ pub(super) enum Rule {
     EveryRun(Severity),
     SomeRun(Severity),
     HalfOfRuns(Severity),
+    /// This number of runs, or half of them.
+    SeveralRuns(u64, Severity),
     /// The records only say what a pass has covered.
     Counted,
 }
@@ -76,10 +78,12 @@ obligations! {
     /// A run ends within the limits of real time.
     RealTime => EveryRun(Inconclusive), Some("long-runs");
 
-    /// An invariant, a history or a hypothesis has something to check.
+    /// An invariant, a history, a probe or a hypothesis has something to check.
     Check => SomeRun(Warning), Some("idle-checks");
-    /// A declared fault takes effect, and so do some of the random ones.
+    /// A declared fault takes effect.
     Fault => SomeRun(Warning), Some("unused-faults");
+    /// Random faults take effect.
+    RandomFaults => SeveralRuns(3, Warning), Some("rare-faults");
     /// A fault installs a new release.
     Upgrade => SomeRun(Warning), Some("unused-upgrades");
     /// The violation of a failure mode follows its trigger.
@@ -88,8 +92,10 @@ obligations! {
     Completion => SomeRun(Warning), Some("unfinished-clients");
     /// An operation of a workload succeeds.
     Operation => SomeRun(Warning), Some("failed-operations");
-    /// A write succeeds before the faults are over.
-    Progress => SomeRun(Warning), Some("late-progress");
+    /// A write succeeds before the faults are over, and another afterwards.
+    Progress => SomeRun(Warning), Some("missing-progress");
+    /// The probes recover within the declared target.
+    RecoveryTime => SomeRun(Warning), Some("slow-recoveries");
     /// A stored override applies to a test.
     Override => SomeRun(Warning), Some("unused-overrides");
     /// A server crashes only if a fault explains it.
@@ -102,8 +108,8 @@ obligations! {
     Call => EveryRun(Warning), Some("fallbacks");
     /// The children of a command end before it does.
     Child => EveryRun(Warning), Some("running-children");
-    /// A script finds its commands.
-    Command => EveryRun(Warning), Some("missing-commands");
+    /// The shell can run each command of a script.
+    Command => EveryRun(Warning), Some("script-errors");
 
     /// The faults of one kind that took effect.
     Effects => Counted, None;
@@ -111,7 +117,7 @@ obligations! {
     OperationsUnderFaults => Counted, None;
     /// The runs in which a client of an experiment finished.
     Finishes => Counted, None;
-    /// The runs that ended while such a client was still working.
+    /// The runs that ended before such a client did.
     Load => Counted, None;
     /// The crashes that a fault explains.
     ExcusedCrashes => Counted, None;

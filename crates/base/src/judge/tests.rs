@@ -40,6 +40,9 @@ fn result_follows_from_the_rule_the_runs_and_the_extent() {
         (Obligation::Trigger, "+-", [None; 3]),
         (Obligation::Trigger, "++-", [None; 3]),
         (Obligation::Trigger, "+--", [None, Some(Warning), Some(Failure)]),
+        (Obligation::RandomFaults, "+-", [None; 3]),
+        (Obligation::RandomFaults, "+++-----", [None; 3]),
+        (Obligation::RandomFaults, "++---", [None, Some(Warning), Some(Warning)]),
         (Obligation::Effects, "-", [None; 3]),
     ] {
         for (extent, expected) in [Part, Sample, Whole].into_iter().zip(expected) {
@@ -50,6 +53,12 @@ fn result_follows_from_the_rule_the_runs_and_the_extent() {
             assert_eq!((strict.passes, lenient.passes), (expected.is_none(), lenient.reason().is_none()));
         }
     }
+}
+
+#[test]
+fn breaches_are_the_misses_that_count_in_any_run() {
+    let all = sum([runs(Obligation::Server, "-"), runs(Obligation::Fault, "-"), runs(Obligation::Task, "+")]);
+    assert_eq!(all.only_breaches().entries.iter().map(|it| it.obligation).collect::<Vec<_>>(), [Obligation::Server]);
 }
 
 #[test]
@@ -102,7 +111,7 @@ fn pass_says_what_it_has_covered() {
         subjects.split(' ').for_each(|subject| ledger.meet(obligation, subject, times));
     }
     let expected = "1 run; faults that took effect: 4 kill, 2 pause; 6 checks; 9 operations succeeded, 5 during faults; \
-                    still working at the end: a, b, c, d, e, f, and 2 more; excused: db; not simulated: bpf; allowed: ";
+                    unfinished clients: a, b, c, d, e, f, and 2 more; excused: db; not simulated: bpf; allowed: ";
     assert_eq!(judge(&ledger, Whole, false).covered, format!("{expected}a is wrong in 1 (seed {})", Seed(1)));
 }
 

@@ -4,7 +4,7 @@ use super::FailureMode;
 use super::rules;
 use crate::search::{Found, PassedRun, Session, Subject, TestDecl, TestKind};
 use tumult_base::OrPanic as _;
-use tumult_base::judge::{Extent, Obligation};
+use tumult_base::judge::Obligation;
 use tumult_scenario::experiments::{self, Experiment, ExperimentInternals as _, Role};
 use tumult_scenario::invariant::Violation;
 use tumult_scenario::sim::{Sim, SimInternals as _};
@@ -76,7 +76,8 @@ pub fn prevent(mode: &'static FailureMode) {
     let test = move |sim: &mut Sim| drop(scenario(mode, sim, Role::Prevent));
     let mut found = session.search().run(test);
     let unguarded = move |sim: &mut Sim| scenario(mode, sim, Role::Repro).expect_violations(&|_| true);
-    compare(&session, &mut found, unguarded, |run| !run.violated.is_empty(), "the guard");
+    rules::record_checks(&mut found.ledger, mode.violates);
+    compare(mode, &session, &mut found, unguarded, |run| !run.violated.is_empty(), "the guard");
     session.end(found, &test, |run| run.met);
 }
 
@@ -101,12 +102,13 @@ pub fn recover(mode: &'static FailureMode) {
     };
     let test = move |sim: &mut Sim| run(sim, true);
     let mut found = session.search().run(test);
-    compare(&session, &mut found, |sim| run(sim, false), |run| run.met && run.newly_violated, "the action");
+    compare(mode, &session, &mut found, |sim| run(sim, false), |run| run.met && run.newly_violated, "the action");
     session.end(found, &test, |run| run.met);
 }
 
 /// Records whether the trigger took effect, and whether some of the same seeds fail without `what`, the guard or the action.
 fn compare(
+    mode: &FailureMode,
     session: &Session,
     found: &mut Found,
     without: impl Fn(&mut Sim) + Sync,
@@ -114,10 +116,11 @@ fn compare(
     what: &str,
 ) {
     rules::record_trigger(&mut found.ledger, &found.passed);
-    if session.extent() != Extent::Whole || found.failure().is_some() {
+    let seeds = found.runs().min(mode.seeds);
+    if session.is_single() || seeds == 0 || found.failure().is_some() {
         return;
     }
-    let without = session.search().unchecked().run(without);
+    let without = session.search().seeds(seeds).unchecked().run(without);
     if let Some(failure) = without.failure() {
         let why = || format!("a run without the guard or the action did not finish: {failure}");
         return found.ledger.miss(Obligation::Guard, "", &why);
@@ -148,6 +151,10 @@ fn scenario<'a>(mode: &FailureMode, sim: &'a mut Sim, role: Role) -> Experiment<
         tumult_scenario::verdict::allow("idle-checks");
     }
     (mode.scenario)(&mut x);
+    if role == Role::Prevent && x.has_recovery() && !mode.recover {
+        let why = || "no test runs the declared recovery: add `recover` to the attribute".to_owned();
+        x.inner().with_ledger(|ledger| ledger.miss(Obligation::Check, "x.recover", &why));
+    }
     experiments::run(&mut x);
     x
 }

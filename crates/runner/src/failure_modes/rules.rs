@@ -7,7 +7,7 @@ use tumult_scenario::invariant::InvariantInfo;
 /// Records whether each `named` invariant was violated, and some of them after the trigger.
 pub(super) fn record_reproduction(ledger: &mut Ledger, runs: &[PassedRun], named: &[&InvariantInfo]) {
     for InvariantInfo { id, .. } in named {
-        let advice = if ledger.counts(Obligation::Check).any(|(checked, _)| checked == *id) {
+        let advice = if is_declared(ledger, id) {
             advice(runs, "widen the trigger, raise `seeds`, or correct `violates` and say why in spec.md").to_owned()
         } else {
             format!("the scenario never checks it; call `x.always({id}, &state)`")
@@ -24,6 +24,19 @@ pub(super) fn record_reproduction(ledger: &mut Ledger, runs: &[PassedRun], named
             format!("{} was only violated before the trigger, so the trigger is not its cause", run.violated[0])
         });
     }
+}
+
+/// Records the `named` invariants that the guarded scenario does not check.
+pub(super) fn record_checks(ledger: &mut Ledger, named: &[&InvariantInfo]) {
+    for InvariantInfo { id, .. } in named {
+        if !is_declared(ledger, id) {
+            ledger.miss(Obligation::Check, id, &|| format!("with its guard, the scenario never checks {id}"));
+        }
+    }
+}
+
+fn is_declared(ledger: &Ledger, id: &str) -> bool {
+    ledger.counts(Obligation::Check).any(|(checked, _)| checked == id)
 }
 
 /// Records the seeds in which the trigger took effect.

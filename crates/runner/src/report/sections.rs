@@ -71,7 +71,7 @@ pub struct Report {
     pub sections: Vec<Section>,
     /// Whether the failure is a panic.
     pub is_panic: bool,
-    /// Whether a replay of the run has differed from it.
+    /// Whether a replay may end differently, because something outside the run has affected it.
     pub is_unrepeatable: bool,
 }
 

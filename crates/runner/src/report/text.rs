@@ -90,7 +90,11 @@ pub(crate) struct Details {
 
 impl FailureText<'_> {
     pub(crate) fn report(&self) -> Report {
-        let mut out = Report { is_panic: matches!(self.failure.cause, Cause::Panic { .. }), ..Report::default() };
+        let mut out = Report {
+            is_panic: matches!(self.failure.cause, Cause::Panic { .. }),
+            is_unrepeatable: !self.failure.is_reproducible(),
+            sections: vec![],
+        };
         out.add(Label::Found, &self.found(), "");
         let (what, waits) = self.what();
         out.add(Label::What, &what, "  ");
@@ -232,6 +236,12 @@ mod tests {
             ..text(&failure)
         };
         insta::assert_snapshot!(text.render());
+    }
+
+    #[test]
+    fn report_says_whether_its_run_can_be_pinned() {
+        let differs = Failure { cause: Cause::Nondeterminism { what: String::new() }, ..violation() };
+        assert_eq!([violation(), differs].map(|failure| text(&failure).report().is_unrepeatable), [false, true]);
     }
 
     #[test]

@@ -286,15 +286,11 @@ impl Diagnosis<'_> {
         details: Details,
         runs: &[(&str, &RunOutcome)],
     ) -> Box<Failed> {
-        let confirmed = self.confirm(case, failure, runs[0].1);
-        let is_unrepeatable = confirmed.is_err();
-        let (failure, sound) = match confirmed {
+        let (failure, sound) = match self.confirm(case, failure, runs[0].1) {
             Ok(sound) => (details.located.as_ref().unwrap_or(failure).clone(), sound),
             Err(cause) => (Failure { cause, ..failure.clone() }, "no: the run does not replay, see WHAT".to_owned()),
         };
-        let mut failed = self.report(case, failure, &Details { sound, ..details }, runs);
-        failed.report.is_unrepeatable = is_unrepeatable;
-        failed
+        self.report(case, failure, &Details { sound, ..details }, runs)
     }
 
     fn report(&self, case: &Case, failure: Failure, details: &Details, runs: &[(&str, &RunOutcome)]) -> Box<Failed> {

@@ -202,7 +202,10 @@ fn is_strict(value: &str) -> Result<bool, String> {
     match value {
         "1" => Ok(true),
         "0" | "on" | "off" => Ok(false),
-        _ => Err("expected `1`, `0`, `on` or `off`".into()),
+        _ => Err(
+            "expected `1` or `0` to say whether warnings fail a test, or `on` or `off` for the traps of system calls"
+                .into(),
+        ),
     }
 }
 
@@ -367,7 +370,7 @@ mod tests {
             ("TUMULT_TIME", "1x", "with a unit: `500ms`"),
             #[cfg(answers_libc)]
             ("TUMULT_WATCHDOG", "5s,soon", "expected two durations"),
-            ("TUMULT_STRICT", "no", "expected `1`, `0`, `on` or `off`"),
+            ("TUMULT_STRICT", "no", "expected `1` or `0`"),
             ("TUMULT_HANDOVER", "pipe", "expected `switch` or `futex`"),
             ("TUMULT_TIME", "s", "with a unit: `500ms`"),
             ("TUMULT_TIME", "99999999999999999999h", "with a unit: `500ms`"),

@@ -38,6 +38,8 @@ impl Search {
             };
             let mut found = one.run_all(&runner, Instant::now());
             notes.append(&mut found.notes);
+            // Its plan is an old one, so it says nothing about the faults that the test declares today.
+            self.state.ledger().add(std::mem::take(&mut found.ledger).only_breaches());
             found.failure().is_some().then_some(found)
         })
     }

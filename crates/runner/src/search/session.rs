@@ -16,7 +16,7 @@ use super::found::{Found, PassedRun};
 use super::isolation::{Isolation, Isolator, PATIENCE};
 use super::padding::Padding;
 use super::portfolio::Strategy;
-use super::result_files::{Extras, Progress, ResultFiles};
+use super::result_files::{Extras, INVOCATION, Progress, ResultFiles};
 use super::runner::{Runner, Test};
 use super::seeds::Shard;
 use super::subject::{Subject, TestDecl};
@@ -143,7 +143,7 @@ impl Session {
     }
 
     /// Returns the share of the declared seeds that runs.
-    pub(crate) fn extent(&self) -> Extent {
+    fn extent(&self) -> Extent {
         if self.is_single() || self.env.shard.count > 1 {
             Extent::Part
         } else if self.env.seeds.is_some() || self.env.time_budget.is_some() {
@@ -210,7 +210,10 @@ impl Session {
         let written = self.write_results(&summary, &extras, evidence);
         // Failures of the runs come first: a file that could not be written must not hide them.
         found.raise_failure();
-        warn(&self.subject.path, &judgement);
+        // `cargo tumult run` lists the warnings below its table.
+        if std::env::var_os(INVOCATION).is_none() {
+            warn(&self.subject.path, &judgement);
+        }
         // Only the failure of a run satisfies `#[should_panic]`.
         if self.expected_panic.is_none() {
             enforce(&self.subject.path, &judgement);

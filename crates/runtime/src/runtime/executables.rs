@@ -3,7 +3,7 @@
 //! None of them is a part of the trace.
 
 use std::any::Any;
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::fmt::Debug;
 use std::ops::Range;
 use std::path::PathBuf;
@@ -154,6 +154,8 @@ pub struct Executables {
     pub inputs: Vec<PathBuf>,
     /// The command lines of the children that were running when the first process of a machine last ended.
     pub orphans: Vec<String>,
+    /// The refused ways to write files, each with its program.
+    pub fallbacks: BTreeSet<String>,
     files: Vec<String>,
     /// For each process with executables, the last lines that belong to no crash.
     output: VecMap<ProcessId, VecDeque<Line>>,

@@ -86,7 +86,7 @@ fn warn(run: &Run, text: &str, site: &str) {
     {
         let (place, first_line) = (within_packages(site).unwrap_or(site), text.lines().next().unwrap_or_default());
         let why = || format!("{} panicked at {place}, and continued: {first_line}", process.name);
-        run.with_ledger(|ledger| ledger.miss(Obligation::Task, place, &why));
+        run.with_ledger(|ledger| ledger.miss(Obligation::Task, &[&process.name, place].join(" "), &why));
     }
 }
 

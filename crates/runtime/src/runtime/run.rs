@@ -97,6 +97,17 @@ pub trait UnmodifiedPrograms: Any {
 /// A step of the executor that precedes all others.
 pub type UrgentStep = Box<dyn FnOnce(&Run)>;
 
+/// The times of the writes of a run in which some have succeeded.
+#[derive(Clone, Copy, Debug)]
+pub struct Writes {
+    /// The first success.
+    pub first: Time,
+    /// The last success.
+    pub last: Time,
+    /// The last success or failure.
+    pub last_attempt: Time,
+}
+
 /// One run. Only one thread at a time uses it; the world in it is `Send`.
 pub struct Run {
     /// The number by which wakers and observed states recognize their run.
@@ -123,8 +134,8 @@ pub struct Run {
     pub executables: RefCell<Executables>,
     /// The obligations that the run has met or missed so far.
     ledger: RefCell<Ledger>,
-    /// The time at which the first write of a workload succeeded.
-    pub first_write: Cell<Option<Time>>,
+    /// The writes of the workloads.
+    pub writes: Cell<Option<Writes>>,
     /// The edges of instrumented code.
     pub edges: super::Edges,
     /// Whether panics print nothing, because the caller of the run reports them.
@@ -178,7 +189,7 @@ impl Run {
             programs: RefCell::default(),
             executables: RefCell::default(),
             ledger: RefCell::default(),
-            first_write: Cell::new(None),
+            writes: Cell::new(None),
             edges: super::Edges::default(),
             quiet: Cell::new(false),
             preempts_at_allocations: Cell::new(None),

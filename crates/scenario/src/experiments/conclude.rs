@@ -16,14 +16,14 @@ use tumult_journal::{
     ProbeSamplesInternals as _, VerifyRecord, VerifyRecordInternals as _,
 };
 
-/// Completes `journal` and hands it to the simulation.
+/// Completes `journal`.
 pub(super) fn conclude(
-    x: &mut Experiment<'_>,
+    x: &Experiment<'_>,
     mut journal: Journal,
     mut facts: Facts,
     times: PhaseTimes,
     epoch: Epoch,
-) {
+) -> Journal {
     x.check_end();
     let (outcomes, found) = (x.fault_outcomes(), x.violations());
     let window = window(&outcomes, times.rollback);
@@ -63,7 +63,7 @@ pub(super) fn conclude(
         journal.samples = Some(probes.iter().map(samples).collect());
     }
     journal.end(facts.status(), epoch.at(times.end));
-    x.set_journal(journal);
+    journal
 }
 
 /// Whether a hypothesis failed during the fault or after it.

@@ -1,10 +1,10 @@
-//! Records what became of the hypotheses, the actions and the phases of an experiment.
+//! Records what became of the probes, the hypotheses, the actions and the phases of an experiment.
 
 use super::{Experiment, Role};
 use crate::sim::SimInternals as _;
 use tumult_base::Time;
-use tumult_base::judge::Obligation;
-use tumult_journal::{Journal, ProbeMode};
+use tumult_base::judge::{Ledger, Obligation};
+use tumult_journal::{HypothesisCheck, HypothesisRecord, Journal, ProbeMode};
 use tumult_runtime::runtime::{Cause, intern_str};
 
 impl Role {
@@ -15,10 +15,11 @@ impl Role {
 }
 
 /// Records the results of an experiment that has ended, or `was_aborted` after its baseline.
-pub(super) fn record(x: &mut Experiment<'_>, journal: &Journal, was_aborted: bool, failed_action: Option<String>) {
+pub(super) fn record(x: &mut Experiment<'_>, journal: &Journal, was_aborted: bool, failed_actions: Vec<String>) {
     let (requires_health, now) = (x.role.requires_health(), x.now());
     x.record_clients();
     x.inner().with_ledger(|ledger| {
+        record_probes(ledger, x, journal);
         ledger.record(Obligation::Baseline, "", !was_aborted, &|| {
             "each experiment was aborted before its faults; the journal shows what is wrong with the baseline".into()
         });
@@ -29,23 +30,42 @@ pub(super) fn record(x: &mut Experiment<'_>, journal: &Journal, was_aborted: boo
             let why = || format!("the hypothesis `{title}` was never checked");
             ledger.record(Obligation::Check, title, !hypothesis.checks.is_empty(), &why);
         });
-        let mut untrue = hypothesis.checks.iter().filter(|check| !check.held);
-        let Some(check) = untrue.find(|check| requires_health || check.mode == ProbeMode::Before) else { continue };
-        let id = match check.mode {
-            ProbeMode::Before => "hypothesis (before the faults)",
-            ProbeMode::Continuous => "hypothesis (during the faults)",
-            ProbeMode::After => "hypothesis (after the faults)",
-        };
-        let reading = check.value.map(|value| value.to_string()).or_else(|| check.text.clone());
-        let what = format!("it is {}, expected {}", reading.as_deref().unwrap_or("unknown"), hypothesis.tolerance);
-        let at = Time::from_nanos(check.epoch_ns.abs_diff(x.config().epoch_ns));
-        x.breach(
-            Obligation::Hypothesis,
-            at,
-            Cause::Violation { id, title: intern_str(title), what, site: String::new() },
-        );
+        let modes = [ProbeMode::Before, ProbeMode::Continuous, ProbeMode::After];
+        for mode in modes.iter().filter(|mode| requires_health || **mode == ProbeMode::Before) {
+            if let Some(check) = hypothesis.checks.iter().find(|check| check.mode == *mode && !check.held) {
+                let at = Time::from_nanos(check.epoch_ns.abs_diff(x.config().epoch_ns));
+                x.breach(Obligation::Hypothesis, at, violation(hypothesis, check));
+            }
+        }
     }
-    if let Some(message) = failed_action.filter(|_| requires_health) {
+    for message in failed_actions.into_iter().filter(|_| requires_health) {
         x.breach(Obligation::Action, now, Cause::Error { message });
     }
+}
+
+fn record_probes(ledger: &mut Ledger, x: &Experiment<'_>, journal: &Journal) {
+    for sampled in &x.declared.probes {
+        let (name, has_value) = (sampled.probe.name(), sampled.series.iter().any(|(_, value)| value.is_some()));
+        ledger.record(Obligation::Check, name, has_value, &|| format!("the probe `{name}` never had a value"));
+    }
+    if let Some((target, post)) = x.declared.recovery_target_s.zip(journal.post.as_ref())
+        && x.role.requires_health()
+    {
+        let took = post.recovery_duration_s;
+        ledger.record(Obligation::RecoveryTime, "", took.is_some_and(|took| took <= target), &|| {
+            let result = took.map_or_else(|| "did not recover within POST".to_owned(), |took| format!("took {took} s"));
+            format!("no seed recovered within the target of {target} s; one {result}")
+        });
+    }
+}
+
+fn violation(hypothesis: &HypothesisRecord, check: &HypothesisCheck) -> Cause {
+    let id = match check.mode {
+        ProbeMode::Before => "hypothesis (before the faults)",
+        ProbeMode::Continuous => "hypothesis (during the faults)",
+        ProbeMode::After => "hypothesis (after the faults)",
+    };
+    let reading = check.value.map(|value| value.to_string()).or_else(|| check.text.clone());
+    let what = format!("it is {}, expected {}", reading.as_deref().unwrap_or("unknown"), hypothesis.tolerance);
+    Cause::Violation { id, title: intern_str(&hypothesis.title), what, site: String::new() }
 }

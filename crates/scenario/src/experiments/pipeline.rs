@@ -38,8 +38,8 @@ struct Pipeline<'x, 'a> {
     facts: Facts,
     times: PhaseTimes,
     epoch: Epoch,
-    /// The first failed action, with the reason.
-    failed: Option<String>,
+    /// The failed actions, with the reasons.
+    failed: Vec<String>,
 }
 
 /// Runs an experiment to its end and hands its journal to the simulation.
@@ -67,11 +67,12 @@ pub fn run_with_epilogue(experiment: &mut Experiment<'_>, epilogue: impl FnOnce(
     journal.hypotheses = declared.hypotheses.iter().map(super::Hypothesis::record).collect();
     let span = experiment.outside_any_process(|| logging::experiment(experiment));
     let (facts, times) = (Facts::default(), PhaseTimes::default());
-    let mut pipeline = Pipeline { x: experiment, journal, facts, times, epoch, failed: None };
+    let mut pipeline = Pipeline { x: experiment, journal, facts, times, epoch, failed: vec![] };
     pipeline.run_phases(epilogue);
     let Pipeline { journal, facts, times, failed, .. } = pipeline;
+    let journal = conclude(experiment, journal, facts, times, epoch);
     obligations::record(experiment, &journal, facts.failed_before_fault, failed);
-    conclude(experiment, journal, facts, times, epoch);
+    experiment.set_journal(journal);
     experiment.outside_any_process(|| drop(span));
     experiment.end();
 }
@@ -202,8 +203,7 @@ impl Pipeline<'_, '_> {
         self.check_hypotheses(ProbeMode::After);
         self.wait_for_readings(self.times.end);
         epilogue(self.x);
-        // After a violation, a stuck client would only hide the better report.
-        if self.x.role.requires_health() && self.x.violations().is_empty() {
+        if self.x.role.requires_health() {
             self.x.await_clients();
         }
         self.x.decide_deadlines();
@@ -334,6 +334,6 @@ impl Pipeline<'_, '_> {
         let Some(error) = &record.error else { return };
         self.x.outside_any_process(|| logging::action_failed(what, record));
         self.facts.action_failed = true;
-        self.failed.get_or_insert_with(|| format!("the {what} `{}` failed: {error}", record.name));
+        self.failed.push(format!("the {what} `{}` failed: {error}", record.name));
     }
 }

@@ -212,6 +212,11 @@ impl Checks {
         self.run(now, |c| matches!(c.when, When::Eventually(_)) && c.observed == observed, false);
     }
 
+    /// Runs the checks that have a time to hold again.
+    pub(crate) fn with_deadlines(&self, now: Time) -> Vec<Deadline> {
+        self.run(now, |c| matches!(c.when, When::Eventually(_)), false)
+    }
+
     /// Runs the checks at a phase boundary, or at the end of the run if `end`.
     pub(crate) fn boundary(&self, now: Time, end: bool) -> Vec<Deadline> {
         self.run(now, |c| end || c.when != When::AtEnd, end)

@@ -11,6 +11,9 @@ use tumult_kernel::process::Exit;
 /// The time that a server may take to react to a fault that has ended. After a longer fault, it may take as long as that lasted.
 const REACTION: Duration = Duration::from_secs(1);
 
+/// The exit status of a Rust program that has panicked.
+const PANICKED: i32 = 101;
+
 /// The end of a server, or of one of its children, by a signal, a panic or an exit with an error.
 #[derive(Debug)]
 pub(super) struct ServerCrash {
@@ -65,7 +68,7 @@ impl Sim {
         // A test harness catches the panics that its tests expect.
         for panic in executables.caught_panics().filter(|_| executables.tests.is_empty()) {
             let text = format!("{} {}, and continued", panic.who, panic.what);
-            ledger.miss(Obligation::Task, &panic.what, &|| text.clone());
+            ledger.miss(Obligation::Task, &text, &|| text.clone());
         }
     }
 
@@ -83,7 +86,7 @@ impl Sim {
         for incarnation in world.processes.ended_incarnations() {
             let (at, how, is_exit) = match incarnation.end {
                 _ if !is_server(incarnation.process) => continue,
-                Some((at, Exit::Exited(code))) => (at, format!("exit({code})"), true),
+                Some((at, Exit::Exited(code))) => (at, format!("exit({code})"), code != PANICKED),
                 Some((at, Exit::Aborted)) => (at, "a signal".to_owned(), false),
                 _ => continue,
             };

@@ -51,7 +51,9 @@ impl RunHooks {
         let hooks = Rc::clone(self);
         let (checked, updated) = (of.clone(), of.clone());
         let evaluate = Box::new(move || checked.read(invariant.check));
-        let why_idle = Box::new(move || (!updated.was_updated()).then_some("no seed updated its observed state"));
+        let why_idle = Box::new(move || {
+            (!updated.was_updated()).then_some("no seed updated its observed state; update it after a success too")
+        });
         let check = self.checks.add(of.id(), when, invariant.info, evaluate, why_idle);
         if when != When::AtEnd {
             of.on_change(run, invariant.check, move |verdict| {
@@ -69,6 +71,11 @@ impl RunHooks {
 
     pub(crate) fn boundary(&self, end: bool) {
         self.conclude(self.checks.boundary(now(), end));
+    }
+
+    /// Evaluates each `eventually`, which may have been declared after the last change of its state.
+    pub(super) fn check_deadlines(&self) {
+        self.conclude(self.checks.with_deadlines(now()));
     }
 
     /// Registers cues for the deadlines of `eventually` checks, and reports new violations.

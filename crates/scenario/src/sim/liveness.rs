@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::Sim;
 use super::states::States;
-use crate::invariant::{History, Load, Logs, Replicas, Requirement};
+use crate::invariant::{History, Load, Logs, Observed, Replicas, Requirement};
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_base::{Time, nanos};
 
@@ -17,6 +17,8 @@ pub(super) struct Liveness {
     pub(super) heals_core_at: Option<Time>,
     /// The names of all replicas that are compared.
     pub(super) replicas: Vec<String>,
+    /// The operations of each group of them.
+    logs: Vec<Observed<Logs>>,
     /// Whether the run has begun to decide requirements.
     pub(super) was_required: bool,
     /// The reason that the system did not have to recover.
@@ -28,6 +30,10 @@ pub(super) struct Liveness {
 impl Liveness {
     /// Records whether the requirements of a passing run were met, or only excused.
     pub(super) fn record(&self, ledger: &mut Ledger) {
+        for logs in &self.logs {
+            let why = || "`replicas_converge` compared nothing: no replica called `applied` on its result".to_owned();
+            ledger.record(Obligation::Check, "replicas_converge", logs.was_updated(), &why);
+        }
         match &self.excused {
             Some(why) => {
                 ledger.miss(Obligation::Recovery, "", &|| format!("the system had to recover in no seed: {why}"));
@@ -123,7 +129,9 @@ impl Sim {
             named.len()
         );
         self.liveness.replicas.extend(named.iter().cloned());
-        let replicas = Replicas::new(self.observe_unnamed(Logs::new(named)));
+        let logs = self.observe_unnamed(Logs::new(named));
+        self.liveness.logs.push(logs.clone());
+        let replicas = Replicas::new(logs);
         let (compared, explained) = (replicas.clone(), replicas.clone());
         self.require(Requirement {
             within,
@@ -178,7 +186,7 @@ impl Sim {
     }
 
     /// Declares an observed value without a name.
-    fn observe_unnamed<T: Send + 'static>(&mut self, value: T) -> crate::invariant::Observed<T> {
+    fn observe_unnamed<T: Send + 'static>(&mut self, value: T) -> Observed<T> {
         self.observed_as((std::any::type_name::<T>(), ""), value)
     }
 }

@@ -1,11 +1,16 @@
 //! Records what became of each declaration of a run, for the [judge](tumult_base::judge).
 
+use std::time::Duration;
+
 use super::Sim;
 use super::faults::Origin;
 use crate::fault::{Outcome, What, When};
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_base::{Seed, Time};
-use tumult_runtime::runtime::{Cause, Failure};
+use tumult_runtime::runtime::{Cause, Failure, Writes};
+
+/// The time after the last fault in which failing writes say nothing about the recovery.
+const RESTART: Duration = Duration::from_secs(1);
 
 impl Sim {
     /// Records a failure after which the run has continued. Unless the test allows it, the first one fails the run at its end.
@@ -13,11 +18,22 @@ impl Sim {
         self.results.breaches.push((obligation, Failure { cause, at, process: None }));
     }
 
-    /// Returns the first violation or other breach that the test neither expects nor allows.
-    pub(super) fn first_breach(&mut self) -> Option<Failure> {
+    fn unexpected_violations(&self) -> Vec<Failure> {
         let unexpected =
             self.hooks.checks.found().into_iter().filter(|it| !self.results.expected.contains(&it.invariant.id));
-        let violations = unexpected.map(|it| Failure { cause: Cause::from(&it), at: it.at, process: None });
+        unexpected.map(|it| Failure { cause: Cause::from(&it), at: it.at, process: None }).collect()
+    }
+
+    /// Returns whether a collected violation will fail the run.
+    pub(super) fn has_forbidden_violation(&self) -> bool {
+        let is_allowed =
+            |it: &Failure| self.run.with_ledger(|ledger| ledger.allows(Obligation::Invariant, &it.to_string()));
+        !self.unexpected_violations().iter().all(is_allowed)
+    }
+
+    /// Returns the first violation or other breach that the test neither expects nor allows.
+    pub(super) fn first_breach(&mut self) -> Option<Failure> {
+        let violations = self.unexpected_violations().into_iter();
         let mut all = violations.map(|failure| (Obligation::Invariant, failure)).chain(self.results.breaches.drain(..));
         self.run.with_ledger(|ledger| {
             all.find_map(|(obligation, failure)| {
@@ -63,9 +79,7 @@ impl Sim {
         self.record_upgrades(&mut ledger, faults);
         self.record_progress(&mut ledger, faults);
         self.record_crashes(&mut ledger, faults);
-        for (_, what) in self.run.world.borrow().core.trace.hints().refusals() {
-            ledger.meet(Obligation::Refusals, what, 1);
-        }
+        self.record_refusals(&mut ledger, faults);
         ledger.close_run(seed);
         ledger
     }
@@ -76,8 +90,13 @@ impl Sim {
             if outcome.is_met() {
                 ledger.meet(Obligation::Effects, fault.what.kind().verb(), 1);
             }
+            // Seeds can choose among several points for the fault with one ID.
+            let subject = || match &fault.when {
+                When::At(_) => fault.id.clone(),
+                When::On(point) => [&fault.id, point.name()].join(" "),
+            };
             match self.faults.origin(fault) {
-                Origin::Test => ledger.record(Obligation::Fault, &fault.id, outcome.is_met(), &|| {
+                Origin::Test => ledger.record(Obligation::Fault, &subject(), outcome.is_met(), &|| {
                     format!(
                         "the fault `{}` ({}) took effect in no seed: {}",
                         fault.what,
@@ -91,12 +110,12 @@ impl Sim {
         }
         // A given plan replaces the random faults.
         if self.faults.has_random() && (has_hit || self.config.plan.is_none()) {
-            ledger.record(Obligation::Fault, "", has_hit, &|| {
+            ledger.record(Obligation::RandomFaults, "", has_hit, &|| {
                 let why = match drawn {
                     0 => "none was drawn; choose a shorter `every`, or let more processes fail",
                     _ => "they hit nothing, or the run ended before them; let the workload last longer",
                 };
-                format!("random faults took effect in no seed: {why}")
+                format!("most seeds had no random fault that took effect: {why}")
             });
         }
     }
@@ -132,12 +151,30 @@ impl Sim {
 
     fn record_progress(&self, ledger: &mut Ledger, faults: &[Outcome]) {
         let end = faults.iter().filter(|it| it.is_met()).map(|it| it.healed_at.unwrap_or(Time::MAX)).max();
-        if let Some((first, end)) = self.run.first_write.get().zip(end) {
-            ledger.record(Obligation::Progress, "", first <= end, &|| {
+        let Some((Writes { first, last, last_attempt }, end)) = self.run.writes.get().zip(end) else { return };
+        ledger.record(Obligation::Progress, "before", first <= end, &|| {
                 format!(
                     "the faults put no data at risk: they ended at {end}, and the first write succeeded at {first}; plan later \
                      faults, or check that the clients reach the leader"
-                )
+            )
+        });
+        if last > end || last_attempt.saturating_since(end) > RESTART {
+            ledger.record(Obligation::Progress, "after", last > end, &|| {
+                format!("no write succeeded after the faults, from {end} to {last_attempt}; the system is stuck, or needs longer")
+            });
+        }
+    }
+
+    /// Records the calls that the simulation has refused. Another way to write a file matters only at a power loss.
+    fn record_refusals(&self, ledger: &mut Ledger, faults: &[Outcome]) {
+        for (_, what) in self.run.world.borrow().core.trace.hints().refusals() {
+            ledger.meet(Obligation::Refusals, what, 1);
+        }
+        let cuts_power =
+            |it: &Outcome| it.is_met() && matches!(it.fault.what, What::PowerLoss(..) | What::PowerCycle(..));
+        for what in self.run.executables.borrow().fallbacks.iter().filter(|_| faults.iter().any(cuts_power)) {
+            ledger.miss(Obligation::Call, what, &|| {
+                format!("the simulation refused {what}, so it tested a fallback that the program does not use on Linux")
             });
         }
     }

@@ -8,7 +8,8 @@ use crate::invariant::OpenDeadline;
 use tumult_base::ProcessId;
 use tumult_base::judge::Obligation;
 use tumult_kernel::process::{Exit, State};
-use tumult_runtime::task::Until;
+use tumult_runtime::runtime::Cause;
+use tumult_runtime::task::{Stop, Until, deadlock, table};
 
 /// The longest wait for a deadline, unless the time limit of the run is longer.
 const WAIT_MAX: Duration = Duration::from_secs(86_400);
@@ -17,8 +18,12 @@ impl Sim {
     /// Runs until each `eventually` that fails now holds again or misses its deadline. Later failures do not prolong the run,
     /// because a system under load always has some.
     pub(crate) fn decide_deadlines(&mut self) {
+        if self.has_failed() {
+            return;
+        }
+        self.outside_any_process(|| self.hooks.check_deadlines());
         let open = self.hooks.checks.open_deadlines();
-        if open.is_empty() || self.has_failed() {
+        if open.is_empty() {
             return;
         }
         let wait = self.config.time_limit.max(WAIT_MAX);
@@ -39,11 +44,16 @@ impl Sim {
             |client: ProcessId| run.with_ledger(|ledger| ledger.allows(Obligation::Client, &self.name(client)));
         let awaited = self.clients().into_iter().filter(|client| !may_be_stuck(*client));
         let waiting: Vec<(ProcessId, u64)> = awaited.filter_map(|client| Some((client, polls(client)?))).collect();
-        // The caller of a single run judges it itself.
-        if !waiting.is_empty() && !self.has_failed() && run.quiet.get() {
-            self.advance(Until::Condition(&mut || {
-                waiting.iter().all(|(client, before)| polls(*client) != Some(*before))
-            }));
+        // A stuck client would hide the report of a violation. Outside a search, the caller judges the run itself.
+        if waiting.is_empty() || self.has_failed() || self.has_forbidden_violation() || !run.quiet.get() {
+            return;
+        }
+        let stuck =
+            || waiting.iter().find(|(client, before)| polls(*client) == Some(*before)).map(|(client, _)| *client);
+        match self.execute(self.now() + self.config.time_limit, Until::Condition(&mut || stuck().is_none())) {
+            Stop::Done | Stop::Failed => {}
+            Stop::Empty => deadlock(&run),
+            Stop::Reached => run.fail(Cause::TimeLimit { tasks: table(&run) }, stuck()),
         }
     }
 

@@ -15,7 +15,7 @@ use tumult_sim::{Cause, Experiment, Failure, Fault, InvariantInfo, Observed, Sim
 
 use super::check::parse_fault;
 use super::client;
-use super::definition::{self, Client, Definition, Machine};
+use super::definition::{self, Client, Definition, Machine, When};
 use super::hypothesis::{FirstViolation, Judge};
 use super::placeholders::Placeholders;
 use super::results::{Recent, Results};
@@ -48,6 +48,7 @@ pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static
         let (results, durations) = (clients[&*hypothesis.of].clone(), &definition.phases);
         Judge { hypothesis, number, file, results, durations }.declare(&mut x, first.clone());
     }
+    record_idle_faults(&x, definition);
     let unplanned = x.observe("surprises", vec![]);
     x.at_end(AS_PLANNED, &unplanned);
 
@@ -65,17 +66,30 @@ pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static
         let found = x.violations().into_iter().find(|violation| violation.invariant.id == *id)?;
         Some((found.at, Cause::Violation { id, title, what: found.what, site: file.to_owned() }))
     };
+    let is_forbidden = |obligation, (at, cause): &(Time, Cause)| {
+        !surprises::is_allowed(&x, obligation, &Failure { cause: cause.clone(), at: *at, process: None }.to_string())
+    };
     // Lost data weighs more than a hypothesis, and their reports show a crash too. The run itself fails for any other violation.
-    for (obligation, found) in [
-        (Obligation::Invariant, violation(READ_BACK.info)),
-        (Obligation::Hypothesis, first.get().cloned()),
-        (Obligation::Invariant, violation(AS_PLANNED.info)),
-    ] {
-        if let Some(failure) = found.map(|(at, cause)| Failure { cause, at, process: None })
-            && !surprises::is_allowed(&x, obligation, &failure.to_string())
-        {
-            x.fail_at(failure.at, failure.cause);
-        }
+    let failure = violation(READ_BACK.info)
+        .filter(|lost| is_forbidden(Obligation::Invariant, lost))
+        .or_else(|| first.get().filter(|untrue| is_forbidden(Obligation::Hypothesis, untrue)).cloned())
+        .or_else(|| violation(AS_PLANNED.info));
+    if let Some((at, cause)) = failure {
+        x.fail_at(at, cause);
+    }
+}
+
+/// Records whether anything is checked once the faults have begun.
+fn record_idle_faults(sim: &Sim, definition: &Definition) {
+    let has_faults = !definition.faults.is_empty() || definition.random_faults.is_some();
+    let is_checked = definition.clients().any(|(_, client)| client.verify.is_some())
+        || definition.hypotheses.iter().flat_map(|it| &it.when).any(|when| !matches!(when, When::Before));
+    if has_faults && !is_checked {
+        let why = || {
+            "nothing is checked after the faults begin; add `during` or `after` to the `when` of a hypothesis"
+                .to_owned()
+        };
+        sim.inner().with_ledger(|ledger| ledger.miss(Obligation::Check, "", &why));
     }
 }
 

@@ -149,7 +149,7 @@ impl ProcessFunction<()> for Machine {
             let (former, status) = (boots.stage.get(), boots.status.take());
             boots.count.update(|count| count + 1);
             let printed = runtime::with(take_output);
-            record_missing_commands(&printed);
+            record_script_errors(&printed);
             let (stage, start) = match (former, &setup) {
                 (None, Some(setup)) => (Stage::Setup, setup),
                 (Some(Stage::Setup | Stage::Void), _) if status.is_none() => {
@@ -182,13 +182,19 @@ fn take_output(world: &mut World) -> Vec<u8> {
     world.processes.get_mut(MACHINE).output.get_or_insert_default().transcript.replace(vec![]).unwrap_or_default()
 }
 
-/// Records the commands that a shell has not found. In a pipe or after `!`, that does not fail the script.
-fn record_missing_commands(output: &[u8]) {
-    let is_of_dash = |line: &str| {
-        line.ends_with(": not found") && line.split(": ").nth(1).is_some_and(|it| it.parse::<u32>().is_ok())
-    };
-    let output = String::from_utf8_lossy(output);
-    for line in output.lines().filter(|line| line.ends_with(": command not found") || is_of_dash(line)) {
+/// Returns whether bash or dash says that it could not run a command, as in `check: line 1: fsckk: command not found`.
+fn is_script_error(line: &str) -> bool {
+    const ENDS: [&str; 4] = ["not found", "operator expected", "unexpected operator", "integer expression expected"];
+    let [_, place, command, ..] = line.split(": ").collect::<Vec<_>>()[..] else { return false };
+    // Any other missing file may be one that the power loss has taken.
+    let is_missing = command.starts_with("./") && line.ends_with("No such file or directory");
+    place.trim_start_matches("line ").parse::<u32>().is_ok()
+        && (is_missing || ENDS.iter().any(|end| line.ends_with(end)))
+}
+
+/// Records such errors. In a pipe, in a condition or after `!`, they do not fail the script.
+fn record_script_errors(output: &[u8]) {
+    for line in String::from_utf8_lossy(output).lines().filter(|line| is_script_error(line)) {
         let why = || format!("a script has continued after `{line}`");
         runtime::current().with_ledger(|ledger| ledger.miss(Obligation::Command, line, &why));
     }
@@ -243,7 +249,7 @@ impl Run<'_> {
             self.sim.fail_at(self.sim.now(), Cause::Violation { id: "CHECK", title, what, site: String::new() });
         }
         let output = take_output(&mut self.sim.inner().world.borrow_mut());
-        record_missing_commands(&output);
+        record_script_errors(&output);
         self.sim.run();
     }
 
@@ -278,7 +284,7 @@ impl Run<'_> {
             let why = || {
                 format!("`{command}` was still running when the program ended, so its work was not tested; wait for it")
             };
-            run.with_ledger(|ledger| ledger.miss(Obligation::Child, "", &why));
+            run.with_ledger(|ledger| ledger.miss(Obligation::Child, command, &why));
         }
     }
 

@@ -30,7 +30,7 @@ fn declarations_without_effect_and_unexplained_crashes_are_reported() {
         ("", &*upgrade("sleep 998"), "the new release of other ran in no seed"),
         ("faults = ['at 500ms upgrade other for 100ms']", &upgrade("false"), "other ended by exit(1)"),
         ("faults = ['at 100ms pause other for 1ms']", crashes, "other ended by SIGSEGV"),
-        ("random_faults = { every = '100h' }", IDLE, "random faults took effect in no seed"),
+        ("random_faults = { every = '100h' }", IDLE, "had no random fault"),
         ("random_faults = { kinds = 'kill', max_down = 0 }", IDLE, "none was drawn"),
     ] {
         for ran in both("unused.toml", keys, other) {
@@ -74,4 +74,13 @@ fn interrupted_search_is_inconclusive_and_resumes_only_with_the_same_files() {
         .assert_fails_with(&["continuing an interrupted search"]);
     fs::write(script, "new").unwrap();
     crate::run_in(first.folder, "resumed.toml", &brief).assert_fails_with(&["starts from the beginning"]);
+}
+
+#[test]
+fn file_that_checks_only_before_its_faults_warns() {
+    for (when, warns) in [("before", true), ("after", false)] {
+        let keys = PHASES.replace("min = 1", &format!("min = 1, when = ['{when}']"));
+        let ran = run("before.toml", file(&format!("seeds = 1\nfaults = ['at 1s kill other']\n{keys}"), IDLE), &[]);
+        assert!(ran.code == 0 && ran.report.contains("nothing is checked after") == warns, "{}", ran.report);
+    }
 }

@@ -54,7 +54,7 @@ impl Progress {
         begun: Instant,
     ) -> Self {
         let used = first.executables.files.iter().chain(&first.executables.inputs).filter(|path| *path != PROCESSOR);
-        let paths = used.map(PathBuf::from).chain(std::env::current_exe());
+        let paths = used.map(PathBuf::from).chain(std::env::current_exe()).filter(|_| folder.is_some());
         let artifacts = folder.and_then(|folder| folder.ancestors().nth(2)?.canonicalize().ok());
         let versions: Vec<u64> =
             paths.map(|path| version(&path.canonicalize().unwrap_or(path), artifacts.as_deref())).collect();
@@ -113,7 +113,7 @@ impl Progress {
 
 /// Returns a number that changes with a file, or with any file below a directory, except for the `artifacts` of tests.
 fn version(path: &Path, artifacts: Option<&Path>) -> u64 {
-    if Some(path) == artifacts {
+    if Some(path) == artifacts || path.ends_with(".git") {
         return 0;
     }
     if !path.is_symlink()

@@ -2,7 +2,7 @@
 
 use std::io::Write as _;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use super::{CAUSES_MAX, CauseOptions, CauseSearch, Stop};
 use crate::search::builder::Search;
@@ -21,6 +21,9 @@ use tumult_base::{Seed, Time};
 use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::sim::Sim;
 
+/// The time budget also limits each run, but a run gets at least this long.
+const RUN_TIME_MIN: Duration = Duration::from_secs(10);
+
 /// Runs the search of `tumult crash` with up to `states` states at each point, or the replay that the environment asks for.
 /// Prints the result, and returns whether it has passed; `None` if its time has not sufficed.
 ///
@@ -37,7 +40,9 @@ pub fn search_causes(
     let session = Session::begin(subject.clone(), decl, TestKind::Test, None, None);
     let mut search = Search::for_test(subject, decl, &session.env).map_err(|error| error.to_string())?;
     if !search.replays {
-        search = Search { causes: Some(options), ..search.crash_states(states) };
+        let patience =
+            search.time_budget.map_or(search.patience, |budget| budget.max(RUN_TIME_MIN).min(search.patience));
+        search = Search { causes: Some(options), patience, ..search.crash_states(states) };
     }
     let mut found = search.run(test);
     let judgement = session.judge_search(&mut found);
@@ -92,8 +97,15 @@ impl CauseSearch<'_> {
             found.ledger = std::mem::take(&mut search.state.ledger());
             // A run that passed may turn out to be nondeterministic. Then nothing is known.
             if stop.is_some() && found.failure().is_none() {
-                let note =
-                    format!("incomplete: no counterexample in {finished} of {} states; allow more time", extent.states);
+                let why = match stop {
+                    Some(Stop::LongRun) if passed.is_empty() => "the run without a power loss has not ended; ",
+                    Some(Stop::LongRun) => "after a fault, the check has not ended, and may wait forever; ",
+                    _ => "",
+                };
+                let note = format!(
+                    "incomplete: no counterexample in {finished} of {} states; {why}allow more time",
+                    extent.states
+                );
                 found.ledger.miss(Obligation::Search, "", &|| note.clone());
                 found.notes.push(note);
             }
@@ -109,7 +121,7 @@ impl CauseSearch<'_> {
         let count = if all.len() == 1 { "1 cause".to_owned() } else { format!("{} causes", all.len()) };
         let more = match stop {
             None => "",
-            Some(Stop::Time) => "; there may be more, so allow more time, or repair these",
+            Some(Stop::Time | Stop::LongRun) => "; there may be more, so allow more time, or repair these",
             Some(Stop::ManyCauses | Stop::Failure) => "; there may be more, so repair these and search again",
         };
         let list: String = (1..).zip(&all).map(|(n, failed)| entry(search, (n, all.len()), failed)).collect();

@@ -47,6 +47,8 @@ pub struct CauseOptions {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stop {
     Time,
+    /// The time has ended during a run that may hang.
+    LongRun,
     ManyCauses,
     /// The run without a fault has failed, or a run that cannot be repeated.
     Failure,
@@ -145,8 +147,7 @@ impl CauseSearch<'_> {
         }
         let digest = self.search.digest(self.passed.len() as u64, &survey.config, run);
         if digest.failure.is_some() {
-            self.causes.push(digest);
-            return Err(Stop::Failure);
+            return Err(self.give_up(digest));
         }
         self.passed.push((self.passed.len() as u64, digest));
         Ok(survey)
@@ -236,6 +237,18 @@ impl CauseSearch<'_> {
         }
     }
 
+    /// Ends the search at a failing run. One that has only outlasted the time budget is no finding.
+    fn give_up(&mut self, run: RunDigest) -> Stop {
+        let is_limit = |budget: Duration| budget <= self.search.patience;
+        if matches!(run.failure.as_deref(), Some(Failure { cause: Cause::Hung { .. }, .. }))
+            && self.search.time_budget.is_some_and(is_limit)
+        {
+            return Stop::LongRun;
+        }
+        self.causes.push(run);
+        Stop::Failure
+    }
+
     fn may_continue(&self) -> Result<(), Stop> {
         match self.runner.deadline {
             _ if self.causes.len() >= CAUSES_MAX => Err(Stop::ManyCauses),
@@ -259,8 +272,7 @@ impl CauseSearch<'_> {
         self.passed.extend(made);
         let Some((number, digest)) = failing else { return if is_complete { Ok(None) } else { Err(Stop::Time) } };
         if !digest.failure.as_deref().is_some_and(Failure::is_reproducible) {
-            self.causes.push(digest);
-            return Err(Stop::Failure);
+            return Err(self.give_up(digest));
         }
         if self.runner.deadline.is_none() {
             self.runner.deadline = Some(Instant::now() + FURTHER_TIME);
