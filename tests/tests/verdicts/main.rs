@@ -63,6 +63,8 @@ fn mistakes_warn_and_fail_a_strict_test_unless_they_are_allowed() {
         ("empty probe", &[EXPERIMENT, PREVENT], "idle-checks", "`up` never had a value"),
         ("silent replicas", &[TEST], "idle-checks", "compared nothing"),
         ("slow recovery", &[EXPERIMENT, PREVENT], "slow-recoveries", "did not recover within POST"),
+        ("unchecked", &[TEST], "idle-checks", "declared after the end of the run"),
+        ("late restart", &[TEST], "unused-faults", "the restart was not tested"),
         ("rare faults", ALL, "rare-faults", "had no random fault"),
         ("no upgrade", ALL, "unused-upgrades", "the new release of server ran in no seed"),
         ("bad release", ALL, "crashes", "server ended by exit(1)"),

@@ -137,8 +137,14 @@ fn test(sim: &mut Sim) {
     if has("silent replicas") {
         sim.replicas_converge(SECOND, ["server", "cache"]);
     }
+    let standby = sim.process("standby", pending::<()>);
+    sim.fault(Fault::kill(standby).at(2 * SECOND).lasting(if has("late restart") { 99 * SECOND } else { SECOND }));
+    let spare = sim.observe("spare", 2);
     sim.time_limit(60 * SECOND);
     sim.run();
+    if has("unchecked") {
+        sim.at_end(INV_001, &spare);
+    }
 }
 
 #[experiment(seeds = 16)]

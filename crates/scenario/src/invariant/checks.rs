@@ -151,7 +151,8 @@ impl Checks {
     pub(crate) fn record(&self, ledger: &mut Ledger) {
         for check in &*self.all.borrow() {
             let id = check.info.id;
-            match (check.why_idle)() {
+            let late = (check.evaluations.get() == 0).then_some("it is declared after the end of the run");
+            match late.or_else(&check.why_idle) {
                 Some(why) => ledger.miss(Obligation::Check, id, &|| format!("`{id}` checked nothing: {why}")),
                 None => ledger.meet(Obligation::Check, id, check.evaluations.get()),
             }

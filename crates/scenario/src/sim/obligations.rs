@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::Sim;
 use super::faults::Origin;
-use crate::fault::{Outcome, What, When};
+use crate::fault::{Category, Outcome, What, When};
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_base::{Seed, Time};
 use tumult_runtime::runtime::{Cause, Failure, Writes};
@@ -76,6 +76,7 @@ impl Sim {
         hooks.checks.record(&mut ledger);
         liveness.record(&mut ledger);
         self.record_faults(&mut ledger, faults);
+        self.record_restarts(&mut ledger, faults);
         self.record_upgrades(&mut ledger, faults);
         self.record_progress(&mut ledger, faults);
         self.record_crashes(&mut ledger, faults);
@@ -117,6 +118,18 @@ impl Sim {
                 };
                 format!("most seeds had no random fault that took effect: {why}")
             });
+        }
+    }
+
+    /// Records whether the run has lasted until the restarts that the test has planned. A healed core leaves them out on purpose.
+    fn record_restarts(&self, ledger: &mut Ledger, faults: &[Outcome]) {
+        for outcome @ Outcome { fault, .. } in faults.iter().filter(|_| self.liveness.heals_core_at.is_none()) {
+            let restarts = fault.lasts.is_some() && matches!(fault.what.kind().category(), Category::Termination);
+            if restarts && outcome.is_met() && matches!(self.faults.origin(fault), Origin::Test) {
+                ledger.record(Obligation::Fault, &format!("end of {}", fault.id), !outcome.is_active(), &|| {
+                    format!("each run ended during `{}` ({}), so the restart was not tested", fault.what, fault.id)
+                });
+            }
         }
     }
 

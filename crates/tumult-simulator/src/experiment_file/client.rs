@@ -61,9 +61,11 @@ fn timed(request: &Request, number: Option<u64>, begun: Time) -> Ended {
 }
 
 fn record(results: &Observed<Results>, ended: Ended) {
-    // A file does not say which requests write.
     let client = results.read(|results| results.client);
-    verdict::record_read(&client.name, ended.value.as_ref().map(drop).map_err(|error| -> &dyn Display { error }));
+    // Only `verify` shows that a request writes.
+    let count =
+        if client.verify.is_some() && ended.number.is_some() { verdict::record_write } else { verdict::record_read };
+    count(&client.name, ended.value.as_ref().map(drop).map_err(|error| -> &dyn Display { error }));
     results.update(|results| {
         if let Some(number) = ended.number {
             results.waiting.remove(&number);

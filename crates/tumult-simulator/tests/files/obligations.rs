@@ -84,3 +84,15 @@ fn file_that_checks_only_before_its_faults_warns() {
         assert!(ran.code == 0 && ran.report.contains("nothing is checked after") == warns, "{}", ran.report);
     }
 }
+
+#[test]
+fn verified_requests_that_end_with_a_fault_warn() {
+    for (request, warns) in [("test {n} -lt 12", true), ("test {n} -lt 999", false)] {
+        let keys = format!(
+            "seeds = 1\nfaults = ['at 1s kill other for 1s']\nphases = {{ warmup = '0s', during = '3s' }}\n\
+             workload = [{{ name = 'c', every = '1s', request.command = '{request}', verify.command = 'test {{n}}' }}]"
+        );
+        let ran = run("stopped.toml", file(&keys, IDLE), &[]);
+        assert!(ran.code == 0 && ran.report.contains("no write succeeded after") == warns, "{}", ran.report);
+    }
+}

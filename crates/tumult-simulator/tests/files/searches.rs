@@ -166,7 +166,9 @@ fn examples_find_their_anomalies_and_their_controls_pass() {
     run("sentinel.toml", redis, &[]).assert_fails_with(&["lost-element"]);
     let first_start = include_str!("../../../../examples/experiments/etcd-first-start.toml");
     run("first.toml", first_start, &[]).assert_fails_with(&["db is not ready after 60s", "nothing is lost"]);
-    let later = run("later.toml", changed(first_start, "servers = ", "crash_first_start = false\nservers = "), &[]);
+    // Only the crash points of a second write put an acknowledged one at risk.
+    let two_writes = changed(first_start, "min_writes = 1", "min_writes = 2");
+    let later = run("later.toml", changed(&two_writes, "servers = ", "crash_first_start = false\nservers = "), &[]);
     assert_eq!(later.code, 0, "{}", later.report);
     let mariadb = changed(postgres, "\"postgres\"", "\"mariadb\"");
     run("mariadb.toml", mariadb, &[]).assert_fails_with(&["must be serializable"]);
