@@ -25,7 +25,6 @@ fn idle(is_pending: &bool) -> Verdict {
     if *is_pending { violated!("still pending") } else { Verdict::Holds }
 }
 
-#[expect(clippy::disallowed_methods, reason = "the variables are the same in each run")]
 fn variable(name: &str) -> Option<String> {
     std::env::var(name).ok()
 }
@@ -76,7 +75,7 @@ async fn work(runs: Observed<u32>, receipt: Observed<bool>, is_guarded: bool, ph
             sleep(SECOND).await;
         }
         return if has("deadlock") {
-            pending().await
+            pending::<()>().await;
         };
     }
     if has("violation without the trigger") && process::random_below(4) == 0 {
