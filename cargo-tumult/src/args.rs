@@ -320,7 +320,7 @@ fn prepared(args: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
     if all.get(1).is_some_and(|command| command == "test")
         && let Some(separator) = all.iter().position(|word| word == "--")
     {
-        all.remove(separator);
+        all[separator] = "--after-separator".into();
     }
     all
 }

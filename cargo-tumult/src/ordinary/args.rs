@@ -143,6 +143,9 @@ pub(super) struct Filter {
     /// The same two options, as nextest names them.
     #[arg(long, value_name = "WHICH", group = "of_ignored")]
     run_ignored: Option<Ignored>,
+    /// Stands for `--`.
+    #[arg(long, hide = true)]
+    after_separator: bool,
 }
 
 /// The values of `--run-ignored`.
@@ -154,9 +157,13 @@ enum Ignored {
 }
 
 impl Filter {
-    /// Returns whether a doctest could be selected. As in `cargo test`, they do not run with a filter, unless `--doc` asks for them.
+    /// Returns whether a doctest could be selected. As in `cargo test`, a filter applies to them only after `--` or with `--doc`.
     pub(super) fn allows_doctests(&self) -> bool {
-        self.names.is_empty() && self.selects("", false)
+        if self.has_names() { self.after_separator } else { self.selects("", false) }
+    }
+
+    pub(super) const fn has_names(&self) -> bool {
+        !self.names.is_empty()
     }
 
     /// Returns whether the test with this name in its harness runs.

@@ -12,7 +12,7 @@ use std::rc::Rc;
 
 use super::binaries::{self, Binary, Start};
 use super::libraries;
-use super::listing::Listed;
+use super::listing::{self, Listed};
 use crate::cargo;
 use crate::error::Error;
 
@@ -73,6 +73,18 @@ pub(super) fn build(
     Ok(tests)
 }
 
+/// Returns the names of the doctests that the `options` of cargo select, including those that are merged.
+pub(super) fn names(options: &[String]) -> Result<Vec<String>, Error> {
+    let output =
+        cargo::test_command(options)?.args(["--doc", "--", "--list"]).output().map_err(|e| cargo::not_started(&e))?;
+    Ok(listing::names(&String::from_utf8_lossy(&output.stdout)).unwrap_or_default())
+}
+
+/// Returns whether a test stands for several doctests, which can only run together.
+pub(super) fn is_merged(test: &Listed) -> bool {
+    test.binary.label == LABEL && test.name_in_harness().starts_with(MERGED)
+}
+
 fn parse(output: &str) -> Vec<Listed> {
     let mut tests: Vec<Listed> = vec![];
     for (line, next) in output.lines().zip(output.lines().skip(1).chain([""])) {
@@ -81,8 +93,7 @@ fn parse(output: &str) -> Vec<Listed> {
         let Some(package) = start.keep_variables_of_cargo() else { continue };
         libraries::shorten_path(&mut start);
         let name = before.strip_prefix("test ").and_then(|rest| rest.strip_suffix(" ... ")).map(str::to_owned);
-        let earlier =
-            tests.iter().filter(|it| it.binary.package == package && it.name_in_harness().starts_with(MERGED)).count();
+        let earlier = tests.iter().filter(|it| it.binary.package == package && is_merged(it)).count();
         let name =
             name.unwrap_or_else(|| if earlier == 0 { MERGED.to_owned() } else { format!("{MERGED}-{}", earlier + 1) });
         let binary = Rc::new(Binary { package, label: LABEL.to_owned(), start });

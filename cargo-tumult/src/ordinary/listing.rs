@@ -112,7 +112,7 @@ fn ask(binary: &Binary, arguments: &[&str]) -> Result<String, Error> {
 }
 
 /// Parses a list. Other test runners read it too, so its form is stable. `cargo test` runs a benchmark once, as a test.
-fn names(list: &str) -> Option<Vec<String>> {
+pub(super) fn names(list: &str) -> Option<Vec<String>> {
     let name = |line: &str| {
         [": test", ": benchmark", ": bench"].iter().find_map(|end| line.strip_suffix(end)).map(str::to_owned)
     };

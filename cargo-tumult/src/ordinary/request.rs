@@ -48,6 +48,8 @@ pub(super) struct Request {
     pub(super) denies_slow_threads: bool,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) allowed: Vec<Allowance>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) unused_filters: Vec<String>,
     pub(super) varies: Vec<Kind>,
     pub(super) group: Vec<Member>,
     pub(super) earlier: Vec<String>,

@@ -3,11 +3,9 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use tumult_base::judge::{Extent, Ledger, Obligation, judge};
 use tumult_runner::search::census::{Finding, Tally};
-use tumult_runner::search::problem_line;
 
-use super::args::{Build, Machine, Search, Shown, Test};
+use super::args::{Build, Filter, Machine, Shown, Test};
 use super::kinds::Kind;
 use super::listing::{self, Listed};
 use super::request::Request;
@@ -37,16 +35,19 @@ impl Suite<'_> {
         Request::on(self.machine)?;
         let targets = args.targets.options();
         let mut tests = if args.targets.doc { vec![] } else { self.tests(&targets)? };
+        let (mut unused_filters, mut needs_merged) = (vec![], false);
         if args.targets.doc || targets.is_empty() && args.filter.allows_doctests() && !self.build.is_instrumented() {
             tests.extend(self.doctests(&|name| args.filter.selects(name, false))?);
+            needs_merged = self.selects_merged_doctest(&tests, &args.filter)?;
             if !args.targets.doc {
-                self.check_filters(&tests, &args.search)?;
+                unused_filters = self.unused_filters(&tests)?;
             }
         }
         let (mut single, mut groups) = (vec![], vec![]);
-        for test in
-            tests.iter().filter(|it| !it.members.is_empty() || args.filter.selects(it.name_in_harness(), it.is_ignored))
-        {
+        let is_selected = |it: &Listed| {
+            args.filter.selects(it.name_in_harness(), it.is_ignored) || needs_merged && doctests::is_merged(it)
+        };
+        for test in tests.iter().filter(|it| !it.members.is_empty() || is_selected(it)) {
             if self.settings(test)?.iter().rev().find_map(|it| it.skip) != Some(true) {
                 if test.members.is_empty() { &mut single } else { &mut groups }.push(self.search_request(test, args)?);
             }
@@ -55,6 +56,7 @@ impl Suite<'_> {
             let why = if tests.is_empty() { "the targets have none" } else { "the filters select none" };
             return Err(Error::new(format!("find a test: {why}; `--list --include-ignored` prints all")));
         }
+        single[0].unused_filters = unused_filters;
         let is_in_part = |(n, it): &(usize, Request)| args.partition.is_none_or(|part| part.contains(*n, &it.name));
         let mut single: Vec<Request> =
             single.into_iter().enumerate().filter(is_in_part).map(|(_, request)| request).collect();
@@ -91,6 +93,7 @@ impl Suite<'_> {
                 let test = tests.iter().find(|test| test.name() == old.name);
                 let mut new = test.map_or_else(|| Ok(old.clone()), |test| suite.search_request(test, args))?;
                 new.may_instrument = false;
+                new.unused_filters.clone_from(&old.unused_filters);
                 all.push(new);
             }
         }
@@ -125,31 +128,29 @@ impl Suite<'_> {
         Ok(all.into_iter().filter(|table| applies(table, test)).collect())
     }
 
-    /// Warns about each stored filter that matches none of the `tests`, which are all those of their packages.
-    fn check_filters(&self, tests: &[Listed], search: &Search) -> Result<(), Error> {
+    /// Returns whether a filter names a doctest that is none of the `tests`, because it is merged with others.
+    fn selects_merged_doctest(&self, tests: &[Listed], filter: &Filter) -> Result<bool, Error> {
+        let is_merged = |name: &String| tests.iter().all(|test| test.name_in_harness() != name);
+        Ok(filter.has_names()
+            && tests.iter().any(doctests::is_merged)
+            && doctests::names(&self.options)?.iter().any(|name| filter.selects(name, false) && is_merged(name)))
+    }
+
+    /// Returns the stored filters that match none of the `tests`, which are all those of their packages.
+    fn unused_filters(&self, tests: &[Listed]) -> Result<Vec<String>, Error> {
         let packages: BTreeSet<&str> = tests.iter().map(|test| &*test.binary.package).collect();
         let has_all = self.options.iter().any(|it| it == "--workspace")
             && self.options.iter().all(|it| it != "--exclude")
             || packages.len() == self.workspace.package_count();
-        let mut ledger = Ledger::default();
-        ledger.meet(Obligation::Run, "", 0);
+        let (mut used, mut unused) = (BTreeSet::new(), BTreeSet::new());
         for package in packages {
             for table in Settings::of_package(self.workspace, package)? {
-                table.allowed.iter().chain(&search.allow).for_each(|allowance| ledger.allow(allowance.clone()));
                 let may_apply_elsewhere = table.is_of_workspace && !has_all;
                 let is_used = tests.iter().any(|test| test.binary.package == package && applies(&table, test));
-                ledger.record(Obligation::Override, &table.filter, is_used || may_apply_elsewhere, &|| {
-                    format!("the filter `{}` matches no test; `--list` prints their names", table.filter)
-                });
+                if is_used || may_apply_elsewhere { &mut used } else { &mut unused }.insert(table.filter);
             }
         }
-        let judgement = judge(&ledger, Extent::Whole, search.strict.is_on());
-        judgement.problems.iter().for_each(|problem| say(problem_line("metadata.tumult.test", problem)));
-        if judgement.passes {
-            Ok(())
-        } else {
-            Err(Error::new("use the stored settings: strict mode allows no warning"))
-        }
+        Ok(unused.difference(&used).cloned().collect())
     }
 
     /// Returns the request of a test with its machine, which suffices for a replay.

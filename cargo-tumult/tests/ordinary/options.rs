@@ -30,6 +30,10 @@ fn doctests_run_in_each_edition() {
         let found = run_in(&user, edition, &flaky, "cargo tumult test --doc --seeds 12");
         run_in(&user, edition, &flaky, found.has(1, &["\nflaky lib.doc::"]).line("REPLAY "))
             .has(1, &["fails with seed"]);
+        let named = "/// ```\n/// panic!();\n/// ```\npub fn bad() {}\n#[test] fn bad_name_only() {}";
+        for (filter, code) in [("bad", 0), ("-- bad", 1), ("-- only", 0)] {
+            run_in(&user, edition, named, &format!("cargo tumult test --seeds 1 {filter}")).has(code, &["1 passed"]);
+        }
     }
     let test = "cargo tumult test --doc --seeds 1";
     let searches_no_build = r#"assert!(!std::env::var("LD_LIBRARY_PATH").unwrap_or_default().contains("/doctests/"));"#;

@@ -25,12 +25,9 @@ fn test_that_skips_itself_without_a_variable_warns() {
 }
 
 #[test]
-fn override_that_matches_no_test_warns() {
-    let user = User::new("unused override");
-    for (filter, code, text) in [("fine", 0, "1 passed"), ("fien", 1, "the filter `fien` matches no test")] {
-        let manifest = format!("metadata.tumult.test.overrides = [{{ filter = '{filter}', seeds = 1 }}]");
-        run_in(&user, &manifest, "#[test] fn fine() {}", "cargo tumult test --strict").has(code, &[text]);
-    }
+fn time_budget_ends_a_run_that_hangs() {
+    let line = "cargo tumult exec --time 1s --timeout 999h -- perl -e 'mkdir q(d) and rmdir q(d) while 1'";
+    User::new("budget").run(line).has(1, &["20 s of real time", "the time budget also limits each run"]);
 }
 
 #[test]

@@ -42,6 +42,8 @@ pub struct Sites {
     key: Key,
     /// Whether `buggify!` sites can fire. The default is off.
     pub buggify: bool,
+    /// Number of visits of such sites while that was off.
+    pub skipped_buggify: u64,
     chances: Vec<Option<Box<Chance>>>,
     /// The probability that a wait of an unmodified program returns early, and the decisions about that.
     pub wakes_early: Probability,
@@ -79,6 +81,7 @@ impl Sites {
             others: vec![],
             key: key.child("buggify"),
             buggify: false,
+            skipped_buggify: 0,
             chances: vec![],
             wakes_early: Probability::new(WAKES_EARLY).expect("it is within 0..=1"),
             early: None,
@@ -138,6 +141,7 @@ impl Sites {
     /// processes and draws do not affect it.
     pub fn draw_buggify(&mut self, index: usize, name: &str, p: Probability, by: Option<(ProcessId, &str)>) -> bool {
         if !self.buggify {
+            self.skipped_buggify += 1;
             return false;
         }
         if self.chances.len() <= index {

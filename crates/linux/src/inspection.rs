@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use tumult_base::{ProcessId, Time, Variation};
 use tumult_runtime::runtime::executables::{Crash, ForeignStack, LONG_WAITS, Limit};
+use tumult_runtime::runtime::incidents::{Death, Manner, PANICKED};
 use tumult_runtime::runtime::{self, Moment, ThreadRow};
 
 use crate::process::Process;
@@ -18,8 +19,6 @@ use crate::thread::{Thread, me};
 
 /// Maximum number of threads whose stacks a crash shows.
 const THREADS_MAX: usize = 8;
-/// The exit status of a Rust program whose main thread has panicked.
-const PANICKED: c_int = 101;
 /// The signals that report a defect of the process that gets them.
 const CRASHES: [c_int; 6] = [libc::SIGSEGV, libc::SIGBUS, libc::SIGILL, libc::SIGFPE, libc::SIGABRT, libc::SIGTRAP];
 
@@ -102,12 +101,20 @@ pub(crate) fn note_end(me: &Thread, status: c_int) {
     if me.process.remote.is_some() && is_notable {
         me.process.flush_streams();
         let how = if signal == 0 { format!("exit({code})") } else { signals::name(signal) };
-        let mut crash =
-            Crash { failed_child, is_exit: signal == 0 && code != PANICKED, ..crash(me, format!("ended by {how}")) };
+        let mut crash = Crash { failed_child, ..crash(me, format!("ended by {how}")) };
         if signal == 0 && is_shell(&me.process) {
             crash.stacks.clear();
         }
-        runtime::current().executables.borrow_mut().add_crash(crash, code == PANICKED || signal == libc::SIGABRT);
+        let manner = match signal {
+            0 => Manner::of_exit(code),
+            libc::SIGSEGV | libc::SIGBUS | libc::SIGILL | libc::SIGFPE => Manner::Trap,
+            _ => Manner::Abort,
+        };
+        let Crash { process, at, since, .. } = crash;
+        let mut all = runtime::current().executables.borrow_mut();
+        let what = all.add_crash(crash, code == PANICKED || signal == libc::SIGABRT).sentence();
+        all.incidents.panics.remove(&what);
+        all.incidents.deaths.push(Death { process, is_of_child: !me.process.is_first(), at, since, what, manner });
     }
 }
 
@@ -151,7 +158,9 @@ pub(crate) fn note_line(process: ProcessId, line: &[u8]) {
         && !follows_panic_of_test(me, now)
     {
         let panic = crash(me, format!("panicked at {}", place.trim_end_matches(':')));
-        run.executables.borrow_mut().add_panic(panic);
+        let mut all = run.executables.borrow_mut();
+        all.incidents.panics.entry(panic.sentence()).or_insert_with(|| stack_of(me));
+        all.add_panic(panic);
     }
 }
 
@@ -207,7 +216,7 @@ fn crash(me: &Thread, what: String) -> Crash {
     let (who, at) = (name_of(process), runtime::with(|w| w.now()));
     runtime::current().stop_if(|moment| moment == Moment::Crash(process.id.0, at));
     let (since, stacks) = (runtime::with(|w| w.processes.get(process.id).since), named_stack(me).into_iter().collect());
-    Crash { process: process.id, pid: process.pid(), at, since, failed_child: None, who, what, is_exit: false, stacks }
+    Crash { process: process.id, pid: process.pid(), at, since, failed_child: None, who, what, stacks }
 }
 
 fn name_of(process: &Process) -> String {

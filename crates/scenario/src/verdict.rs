@@ -1,11 +1,16 @@
 //! The functions with which a test, or a workload, adds to the records from which its verdict follows.
 
 use std::fmt::Display;
+use std::time::Duration;
 
 use crate::fault::quiet_since;
 use tumult_base::OrPanic as _;
 use tumult_base::judge::Obligation;
+use tumult_kernel::process::Release;
 use tumult_runtime::runtime::{Writes, current, try_current};
+
+/// The time after a start in which failing writes say nothing about a server.
+pub(crate) const RESTART: Duration = Duration::from_secs(1);
 
 /// Declares that the test expects a problem, which then neither warns nor fails the test.
 ///
@@ -44,17 +49,35 @@ pub fn record_read(name: &str, result: Result<(), &dyn Display>) {
     });
 }
 
-/// Records the result of a write, like [`record_read`]. The test also warns if writes succeed only after the last fault, or
-/// never again after it.
+/// Records the result of a write, like [`record_read`]. The test also warns if writes succeed only after the last fault,
+/// never again after it, or never with a new release.
 ///
 /// # Panics
 /// Panics outside a simulation.
 #[track_caller]
 pub fn record_write(name: &str, result: Result<(), &dyn Display>) {
     record_read(name, result);
+    if is_upgraded() {
+        let why = || "no write succeeded while all servers ran their new release".to_owned();
+        current().with_ledger(|ledger| ledger.record(Obligation::Progress, "upgraded", result.is_ok(), &why));
+    }
     let now = tumult_runtime::time::now();
     current().writes.update(|earlier| match result {
         Ok(()) => Some(Writes { first: earlier.map_or(now, |it| it.first), last: now, last_attempt: now }),
         Err(_) => earlier.map(|it| Writes { last_attempt: now, ..it }),
     });
+}
+
+/// Returns whether each process with a new release has been running it for a while.
+fn is_upgraded() -> bool {
+    tumult_runtime::runtime::with(|world| {
+        let mut upgradable = world.processes.iter().filter(|(_, it)| it.release.is_some()).peekable();
+        upgradable.peek().is_some()
+            && upgradable.all(|(_, it)| {
+                it.release == Some(Release::New)
+                    && it.is_alive()
+                    && !it.asked_to_end
+                    && world.now() > it.since + RESTART
+            })
+    })
 }

@@ -1,88 +1,49 @@
-//! No sabotaged test passes silently, and no intact one fails or warns.
+//! The verdicts of all kinds of tests. `sabotage` has the main property, whose subjects are in `system` and `commands`.
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 #[path = "../common/child.rs"]
 mod child;
+mod commands;
+mod sabotage;
 mod system;
 
 use std::time::Duration;
 
 use tumult_sim::search::Search;
-use tumult_sim::{Fault, Key, Seed, Sim, time::sleep, verdict};
+use tumult_sim::{Fault, Sim, time::sleep, verdict};
 
 const TEST: &str = "system::test";
 const EXPERIMENT: &str = "system::experiment";
 const REPRO: &str = "system::fm_001::repro";
 const PREVENT: &str = "system::fm_001::prevent";
-const HEALTHY: &[&str] = &[TEST, EXPERIMENT, PREVENT];
-const ALL: &[&str] = &[TEST, EXPERIMENT, REPRO, PREVENT];
 
-/// Runs a test with a delay that is drawn for each case.
+/// Runs a test of `system`.
 fn run(test: &str, sabotage: &str, variables: &[(&str, &str)]) -> (bool, String) {
-    let delay = (50 + Key::root(Seed(1)).child(test).child(sabotage).stream().below(900)).to_string();
-    let usual = [("SABOTAGE", sabotage), ("DELAY_MS", &delay), ("TUMULT_EXPLAIN", "off"), ("TUMULT_STRICT", "0")];
+    let usual = [("SABOTAGE", sabotage), ("TUMULT_EXPLAIN", "off"), ("TUMULT_STRICT", "0")];
     child::run(test, &[&usual, variables].concat())
 }
 
 #[test]
-fn intact_tests_pass_in_strict_mode_and_say_what_they_covered() {
-    for (test, timing) in ALL.iter().flat_map(|test| ["a", "b", "c"].map(|timing| (test, timing))) {
-        let (passes, text) = run(test, timing, &[("TUMULT_STRICT", "1")]);
-        assert!(passes && text.contains("covered: 16 runs; faults that took effect: "), "{test}");
+fn pass_says_what_it_has_covered() {
+    for test in [TEST, EXPERIMENT, REPRO, PREVENT] {
+        let text = run(test, "", &[]).1;
+        assert!(text.contains("covered: 16 runs; faults that took effect: "), "{test}");
+        assert_eq!(text.contains("not explored: `buggify!`"), test != TEST);
     }
 }
 
 #[test]
-fn broken_systems_fail() {
-    for (sabotage, tests, message) in [
-        ("lost receipt", ALL, "still pending (for 100s"),
-        ("endless deadline", ALL, "inconclusive: "),
-        ("violation without the trigger", HEALTHY, "2 runs"),
-        ("deadlock", HEALTHY, "worker has not finished"),
-        ("down", &[EXPERIMENT, REPRO, PREVENT], "(before the faults) it is up"),
-        ("outage", &[EXPERIMENT, PREVENT], "(during the faults) it is up"),
-        ("unchecked", &[REPRO], "the scenario never checks it"),
-        ("misspelled point", &[REPRO, PREVENT], "the reached points are `ran`"),
-        ("no bug", &[PREVENT], "the guard has no effect"),
-    ] {
-        for test in tests {
-            let (passes, text) = run(test, sabotage, &[]);
-            assert!(!passes && text.contains(message), "{test}: {sabotage}");
-        }
-    }
-}
-
-#[test]
-fn mistakes_warn_and_fail_a_strict_test_unless_they_are_allowed() {
-    for (sabotage, tests, name, message) in [
-        ("other state", HEALTHY, "idle-checks", "`INV_002` checked nothing"),
-        ("misspelled point", &[TEST, EXPERIMENT], "unused-faults", "the reached points are `ran`"),
-        ("unchecked guard", &[PREVENT], "idle-checks", "never checks INV_001"),
-        ("unused recovery", &[PREVENT], "idle-checks", "add `recover` to the attribute"),
-        ("empty probe", &[EXPERIMENT, PREVENT], "idle-checks", "`up` never had a value"),
-        ("silent replicas", &[TEST], "idle-checks", "compared nothing"),
-        ("slow recovery", &[EXPERIMENT, PREVENT], "slow-recoveries", "did not recover within POST"),
-        ("unchecked", &[TEST], "idle-checks", "declared after the end of the run"),
-        ("late restart", &[TEST], "unused-faults", "the restart was not tested"),
-        ("rare faults", ALL, "rare-faults", "had no random fault"),
-        ("no upgrade", ALL, "unused-upgrades", "the new release of server ran in no seed"),
-        ("bad release", ALL, "crashes", "server ended by exit(1)"),
-        ("panicking task", ALL, "panics", "server panicked at tests/tests/verdicts/system.rs:"),
-        ("wrong address", ALL, "failed-operations", "`job` never succeeded"),
-        ("early violation", &[REPRO], "early-violations", "only violated before the trigger"),
-        ("livelock", &[PREVENT], "unfinished-clients", "worker finishes without the guard"),
-    ] {
-        for test in tests {
-            let (passes, text) = run(test, sabotage, &[]);
-            assert!(
-                passes && text.contains(&format!("warning: {test}: ")) && text.contains(message),
-                "{test}: {sabotage}"
-            );
-        }
-        let strict = |allowed: &str| run(tests[0], sabotage, &[("TUMULT_STRICT", "1"), ("ALLOW", allowed)]).0;
-        assert_eq!([strict("long-runs"), strict(name)], [false, true], "{sabotage}");
-    }
+fn notes_of_a_search_name_skipped_faults() {
+    let notes = |kills: u32| {
+        let found = Search::new("notes").seeds(1).run(|sim: &mut Sim| {
+            let db = sim.process("db", std::future::pending::<()>);
+            (1..=kills).for_each(|n| sim.fault(Fault::kill(db).at(n * Duration::from_secs(1))));
+            sim.run();
+        });
+        found.notes().concat()
+    };
+    assert!(notes(1).is_empty() && notes(2).starts_with("the fault `kill db` was skipped"));
 }
 
 #[test]

@@ -4,6 +4,7 @@
 use std::future::pending;
 use std::time::Duration;
 
+use tumult_sim::check::models::{Counter, CounterInput, CounterOutput};
 use tumult_sim::experiments::{Phase, Phases, Unit};
 use tumult_sim::fault::{Condition, FaultKind, Profile, point};
 use tumult_sim::time::{now, sleep};
@@ -62,6 +63,9 @@ fn declare(sim: &mut Sim, is_guarded: bool, phases: Option<Phases>) -> Fault {
 
 async fn work(runs: Observed<u32>, receipt: Observed<bool>, is_guarded: bool, phases: Option<Phases>) {
     assert!(std::panic::catch_unwind(|| panic!("handled")).is_err());
+    if tumult_sim::buggify!("slow start") {
+        sleep(SECOND).await;
+    }
     verdict::record_write("log in", Ok(()));
     if has("early violation") {
         runs.update(|runs| *runs += 2);
@@ -78,6 +82,9 @@ async fn work(runs: Observed<u32>, receipt: Observed<bool>, is_guarded: bool, ph
             pending::<()>().await;
         };
     }
+    if has("needless trigger") {
+        runs.update(|runs| *runs += 1);
+    }
     if has("violation without the trigger") && process::random_below(4) == 0 {
         return runs.update(|runs| *runs += 2);
     }
@@ -90,6 +97,7 @@ async fn work(runs: Observed<u32>, receipt: Observed<bool>, is_guarded: bool, ph
 fn declare_servers(sim: &mut Sim) {
     let (panics, exits) = (has("panicking task"), has("bad release"));
     let serve = async move || {
+        assert!(std::panic::catch_unwind(|| panic!("handled")).is_err());
         tokio::spawn(async move { assert!(!panics, "planted") });
         pending::<()>().await;
     };
@@ -131,6 +139,12 @@ fn declare_experiment(x: &mut Experiment<'_>, is_guarded: bool) {
 
 #[tumult_sim::test(seeds = 16)]
 fn test(sim: &mut Sim) {
+    sim.buggify(true);
+    let history = sim.history::<Counter>("likes");
+    if !has("no checker") {
+        sim.linearizable(&history, Counter::default());
+    }
+    sim.client("fan", async move { history.invoke(CounterInput::Add(1)).ok(CounterOutput::Added) });
     let fault = declare(sim, true, None);
     sim.fault(fault);
     if has("silent replicas") {
@@ -138,6 +152,10 @@ fn test(sim: &mut Sim) {
     }
     let standby = sim.process("standby", pending::<()>);
     sim.fault(Fault::kill(standby).at(2 * SECOND).lasting(if has("late restart") { 99 * SECOND } else { SECOND }));
+    // A test that draws its own faults cannot know which of them take effect.
+    if sim.seed().0.is_multiple_of(2) {
+        sim.fault(Fault::kill(standby).on(Condition::point("ran").nth(9)));
+    }
     let spare = sim.observe("spare", 2);
     sim.time_limit(60 * SECOND);
     sim.run();
@@ -149,6 +167,18 @@ fn test(sim: &mut Sim) {
 #[experiment(seeds = 16)]
 fn experiment(x: &mut Experiment<'_>) {
     declare_experiment(x, true);
+}
+
+#[experiment(seeds = 4)]
+fn load(x: &mut Experiment<'_>) {
+    variable("ALLOW").inspect(|problem| verdict::allow(problem));
+    let (server, runs) = (x.process("server", pending::<()>), x.observe("runs", 0));
+    x.always(INV_001, &runs);
+    x.client("load", async move {
+        runs.update(|runs| *runs += 1);
+        sleep(if has("short load") { delay() } else { 20 * SECOND }).await;
+    });
+    x.trigger(Fault::kill(server).lasting(delay()));
 }
 
 /// A restart repeats the job.

@@ -190,8 +190,8 @@ impl<S: Script> Driver<S> {
     fn count(&self, input: &Input<S>, result: &Result<Output<S>, Error>) {
         let name = format!("{} {}", self.workload.name, S::name(input));
         let result: Result<(), &dyn fmt::Display> = match result {
-            Ok(output) if S::has_written(output) => Ok(()),
-            Ok(_) => Err(&"the value was different or missing"),
+            Ok(output) if S::is_write(input) && !S::has_written(output) => Err(&"the value was different or missing"),
+            Ok(_) => Ok(()),
             Err(error) => Err(error),
         };
         if S::is_write(input) {

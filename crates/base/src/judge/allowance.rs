@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::Obligation;
 use crate::{Error, Kind};
 
-/// Allows the problems of one obligation whose message contains a text. It is written as `NAME` or `NAME: TEXT`.
+/// Allows the problems with one name whose message contains a text. It is written as `NAME` or `NAME: TEXT`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Allowance {
     obligation: Obligation,
@@ -22,11 +22,12 @@ impl Allowance {
 
     /// Returns the names that a test can allow.
     pub fn names() -> impl Iterator<Item = &'static str> {
-        Obligation::ALL.iter().filter_map(|obligation| obligation.terms().1)
+        Obligation::ALL.chunk_by(|a, b| a.terms().1 == b.terms().1).filter_map(|equal| equal[0].terms().1)
     }
 
     pub(super) fn covers(&self, obligation: Obligation, message: &str) -> bool {
-        self.obligation == obligation && message.contains(&self.text)
+        let name = obligation.terms().1;
+        name.is_some() && name == self.obligation.terms().1 && message.contains(&self.text)
     }
 }
 

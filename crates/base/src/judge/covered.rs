@@ -19,9 +19,10 @@ pub(super) fn describe(ledger: &Ledger, allowed: &[Problem]) -> String {
         (checks > 0).then(|| counted(checks, "check")),
         (operations > 0)
             .then(|| format!("{} succeeded, {under_faults} during faults", counted(operations, "operation"))),
-        list("unfinished clients", subjects(Obligation::Load)),
+        list("unfinished clients", subjects(Obligation::UnfinishedClients)),
         list("excused", subjects(Obligation::ExcusedCrashes)),
         list("not simulated", subjects(Obligation::Refusals)),
+        list("not explored", subjects(Obligation::Omissions)),
         list("allowed", allowed.iter().map(first_line).collect()),
     ];
     parts.into_iter().flatten().collect::<Vec<_>>().join("; ")

@@ -70,7 +70,7 @@ impl Ledger {
     }
 
     /// Keeps only the misses that no other run can make up for.
-    pub fn only_breaches(mut self) -> Self {
+    pub fn only_final_misses(mut self) -> Self {
         self.entries.retain(|entry| entry.missed > 0 && matches!(entry.obligation.terms().0, Rule::EveryRun(_)));
         self
     }

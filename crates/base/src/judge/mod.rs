@@ -78,17 +78,21 @@ impl Judgement {
 
 /// Judges the runs of a test. If the judge `is_strict`, warnings fail the test too.
 pub fn judge(ledger: &Ledger, extent: Extent, is_strict: bool) -> Judgement {
+    let run = ledger.entries.iter().find(|entry| entry.obligation == Obligation::Run);
+    let runs = run.map_or(0, |run| run.met);
     let (mut problems, mut allowed) = (vec![], vec![]);
     for entry in &ledger.entries {
-        let Some(problem) = problem_of(entry, extent) else { continue };
-        if ledger.allows(entry.obligation, &problem.text) { &mut allowed } else { &mut problems }.push(problem);
+        let Some(problem) = problem_of(entry, runs, extent) else { continue };
+        let list = if ledger.allows(entry.obligation, &problem.text) { &mut allowed } else { &mut problems };
+        if !list.contains(&problem) {
+            list.push(problem);
+        }
     }
-    let run = ledger.entries.iter().find(|entry| entry.obligation == Obligation::Run);
     if run.is_none() && extent != Extent::Part {
         problems.push(Problem { severity: Severity::Inconclusive, name: None, text: "no seed has run".into() });
     }
     // A failure ends a search early, so the other records are incomplete.
-    if let Some(failure) = run.and_then(|run| problem_of(run, extent)) {
+    if let Some(failure) = run.and_then(|run| problem_of(run, runs, extent)) {
         problems = vec![failure];
     }
     problems.sort_by_key(|problem| problem.severity);
@@ -96,7 +100,7 @@ pub fn judge(ledger: &Ledger, extent: Extent, is_strict: bool) -> Judgement {
     Judgement { passes, problems, covered: covered::describe(ledger, &allowed) }
 }
 
-fn problem_of(entry: &Entry, extent: Extent) -> Option<Problem> {
+fn problem_of(entry: &Entry, runs: u64, extent: Extent) -> Option<Problem> {
     let (rule, name) = entry.obligation.terms();
     let (seed, why) = entry.example.as_ref()?;
     let across_runs = |severity| match extent {
@@ -107,9 +111,12 @@ fn problem_of(entry: &Entry, extent: Extent) -> Option<Problem> {
     let (severity, text) = match rule {
         Rule::EveryRun(severity) => (severity, seed.map_or_else(|| why.clone(), |seed| format!("{why} (seed {seed})"))),
         Rule::SomeRun(severity) if entry.met == 0 => across_runs(severity)?,
+        Rule::SomeRunOfAll(severity) if entry.met == 0 && entry.missed >= runs => across_runs(severity)?,
         Rule::HalfOfRuns(severity) if entry.met < entry.missed => across_runs(severity)?,
         Rule::SeveralRuns(enough, severity) if entry.met < entry.missed.min(enough) => across_runs(severity)?,
-        Rule::SomeRun(_) | Rule::HalfOfRuns(_) | Rule::SeveralRuns(..) | Rule::Counted => return None,
+        Rule::SomeRun(_) | Rule::SomeRunOfAll(_) | Rule::HalfOfRuns(_) | Rule::SeveralRuns(..) | Rule::Counted => {
+            return None;
+        }
     };
     Some(Problem { severity, name: name.map(str::to_owned), text })
 }

@@ -19,6 +19,8 @@ pub enum Severity {
 pub(super) enum Rule {
     EveryRun(Severity),
     SomeRun(Severity),
+    /// Some run, if all runs have the obligation.
+    SomeRunOfAll(Severity),
     HalfOfRuns(Severity),
     /// This number of runs, or half of them.
     SeveralRuns(u64, Severity),
@@ -80,24 +82,26 @@ obligations! {
 
     /// An invariant, a history, a probe or a hypothesis has something to check.
     Check => SomeRun(Warning), Some("idle-checks");
-    /// A declared fault takes effect.
-    Fault => SomeRun(Warning), Some("unused-faults");
+    /// A declared fault takes effect. One that only some seeds declare was drawn by the test, and may miss.
+    Fault => SomeRunOfAll(Warning), Some("unused-faults");
+    /// One of several similar faults takes effect.
+    FaultGroup => SomeRun(Warning), Some("unused-faults");
     /// Random faults take effect.
     RandomFaults => SeveralRuns(3, Warning), Some("rare-faults");
     /// A fault installs a new release.
     Upgrade => SomeRun(Warning), Some("unused-upgrades");
-    /// The violation of a failure mode follows its trigger.
-    Causation => SomeRun(Warning), Some("early-violations");
+    /// The violation of a failure mode needs its trigger.
+    Causation => SomeRun(Warning), Some("needless-triggers");
     /// A client that finishes without the guard also finishes with it.
     Completion => SomeRun(Warning), Some("unfinished-clients");
     /// An operation of a workload succeeds.
     Operation => SomeRun(Warning), Some("failed-operations");
-    /// A write succeeds before the faults are over, and another afterwards.
+    /// The workload makes progress before the faults are over, afterwards, and with a new release.
     Progress => SomeRun(Warning), Some("missing-progress");
     /// The probes recover within the declared target.
     RecoveryTime => SomeRun(Warning), Some("slow-recoveries");
     /// A stored override applies to a test.
-    Override => SomeRun(Warning), Some("unused-overrides");
+    Override => EveryRun(Warning), Some("unused-overrides");
     /// A server crashes only if a fault explains it.
     Server => EveryRun(Warning), Some("crashes");
     /// No task or thread panics unnoticed.
@@ -108,6 +112,8 @@ obligations! {
     Call => EveryRun(Warning), Some("fallbacks");
     /// The children of a command end before it does.
     Child => EveryRun(Warning), Some("running-children");
+    /// A plain test returns to its harness.
+    Harness => EveryRun(Warning), Some("early-exits");
     /// The shell can run each command of a script.
     Command => EveryRun(Warning), Some("script-errors");
 
@@ -118,9 +124,12 @@ obligations! {
     /// The runs in which a client of an experiment finished.
     Finishes => Counted, None;
     /// The runs that ended before such a client did.
-    Load => Counted, None;
+    #[serde(alias = "load")]
+    UnfinishedClients => Counted, None;
     /// The crashes that a fault explains.
     ExcusedCrashes => Counted, None;
     /// The calls that the simulation refused.
     Refusals => Counted, None;
+    /// The behaviour that the test could have explored.
+    Omissions => Counted, None;
 }

@@ -35,6 +35,7 @@ fn result_follows_from_the_rule_the_runs_and_the_extent() {
         (Obligation::Server, "+-", [Some(Warning); 3]),
         (Obligation::Fault, "--+", [None; 3]),
         (Obligation::Fault, "--", [None, Some(Warning), Some(Warning)]),
+        (Obligation::Recovery, "-+", [None; 3]),
         (Obligation::Recovery, "-", [None, Some(Warning), Some(Inconclusive)]),
         (Obligation::Reproduction, "--", [None, Some(Warning), Some(Failure)]),
         (Obligation::Trigger, "+-", [None; 3]),
@@ -56,9 +57,27 @@ fn result_follows_from_the_rule_the_runs_and_the_extent() {
 }
 
 #[test]
-fn breaches_are_the_misses_that_count_in_any_run() {
+fn final_misses_are_those_that_count_in_any_run() {
     let all = sum([runs(Obligation::Server, "-"), runs(Obligation::Fault, "-"), runs(Obligation::Task, "+")]);
-    assert_eq!(all.only_breaches().entries.iter().map(|it| it.obligation).collect::<Vec<_>>(), [Obligation::Server]);
+    assert_eq!(
+        all.only_final_misses().entries.iter().map(|it| it.obligation).collect::<Vec<_>>(),
+        [Obligation::Server]
+    );
+}
+
+#[test]
+fn fault_that_only_some_seeds_declare_is_judged_with_its_group() {
+    let warnings = |second_run: Option<bool>| {
+        let mut first = Ledger::default();
+        for obligation in [Obligation::Fault, Obligation::FaultGroup] {
+            first.miss(obligation, "a", &|| "a has no effect".into());
+        }
+        first.close_run(Seed(1));
+        let second = second_run.map(|is_met| run(2, Obligation::FaultGroup, is_met));
+        judge(&sum([first].into_iter().chain(second)), Whole, false).warnings().count()
+    };
+    assert_eq!([None, Some(false), Some(true)].map(warnings), [1, 1, 0]);
+    assert_eq!(Allowance::names().filter(|name| *name == "unused-faults").count(), 1);
 }
 
 #[test]
@@ -104,14 +123,16 @@ fn pass_says_what_it_has_covered() {
         (Obligation::Check, "a b", 3),
         (Obligation::Operation, "a", 9),
         (Obligation::OperationsUnderFaults, "", 5),
-        (Obligation::Load, "a b c d e f g h", 1),
+        (Obligation::UnfinishedClients, "a b c d e f g h", 1),
         (Obligation::ExcusedCrashes, "db", 1),
         (Obligation::Refusals, "bpf", 1),
+        (Obligation::Omissions, "races", 1),
     ] {
         subjects.split(' ').for_each(|subject| ledger.meet(obligation, subject, times));
     }
     let expected = "1 run; faults that took effect: 4 kill, 2 pause; 6 checks; 9 operations succeeded, 5 during faults; \
-                    unfinished clients: a, b, c, d, e, f, and 2 more; excused: db; not simulated: bpf; allowed: ";
+                    unfinished clients: a, b, c, d, e, f, and 2 more; excused: db; not simulated: bpf; not explored: races; \
+                    allowed: ";
     assert_eq!(judge(&ledger, Whole, false).covered, format!("{expected}a is wrong in 1 (seed {})", Seed(1)));
 }
 

@@ -1,5 +1,7 @@
 //! Runs the tests of failure modes, and experiments.
 
+use std::time::Duration;
+
 use super::FailureMode;
 use super::rules;
 use crate::search::{Found, PassedRun, Session, Subject, TestDecl, TestKind};
@@ -8,6 +10,9 @@ use tumult_base::judge::Obligation;
 use tumult_scenario::experiments::{self, Experiment, ExperimentInternals as _, Role};
 use tumult_scenario::invariant::Violation;
 use tumult_scenario::sim::{Sim, SimInternals as _};
+
+/// Maximum number of runs with which `repro` tries to show that its trigger matters.
+const UNTRIGGERED_MAX: usize = 8;
 
 /// Runs a function declared with `#[tumult_sim::test]`. `expected_panic` is the text of its `#[should_panic]`.
 #[track_caller]
@@ -63,7 +68,27 @@ pub fn repro(mode: &'static FailureMode) {
         move |sim: &mut Sim| scenario(mode, sim, Role::Repro).expect_violations(&|it| !alone && is_named(mode, it));
     let mut found = session.search().run(test);
     rules::record_reproduction(&mut found.ledger, &found.passed, mode.violates);
+    if !alone && found.failure().is_none() {
+        try_without_trigger(mode, &session, &mut found);
+    }
     session.end(found, &test, |run| !run.violated.is_empty());
+}
+
+/// Repeats reproducing runs without their trigger, until one shows that the violation needs it.
+fn try_without_trigger(mode: &'static FailureMode, session: &Session, found: &mut Found) {
+    let untriggered = |sim: &mut Sim| {
+        let mut x = declare(mode, sim, Role::Repro);
+        x.disarm();
+        experiments::run(&mut x);
+        x.expect_violations(&|_| true);
+    };
+    for run in found.passed.iter().filter(|run| run.has_trigger && !run.violated.is_empty()).take(UNTRIGGERED_MAX) {
+        let without = session.search().seed(run.seed).unchecked().explain(Duration::ZERO).run(untriggered);
+        // A scenario that cannot run without its trigger needs it too.
+        if rules::record_causation(&mut found.ledger, run, without.passed.first().unwrap_or(&PassedRun::default())) {
+            break;
+        }
+    }
 }
 
 /// Runs the failure mode with its guard.
@@ -144,6 +169,12 @@ fn session(mode: &'static FailureMode, kind: TestKind) -> Session {
 
 /// Runs the scenario through all phases.
 fn scenario<'a>(mode: &FailureMode, sim: &'a mut Sim, role: Role) -> Experiment<'a> {
+    let mut x = declare(mode, sim, role);
+    experiments::run(&mut x);
+    x
+}
+
+fn declare<'a>(mode: &FailureMode, sim: &'a mut Sim, role: Role) -> Experiment<'a> {
     let mut x = Experiment::new(sim, format!("{} {}", mode.id, mode.title), role);
     x.tag("failure_mode", mode.id);
     if role == Role::Repro {
@@ -155,7 +186,6 @@ fn scenario<'a>(mode: &FailureMode, sim: &'a mut Sim, role: Role) -> Experiment<
         let why = || "no test runs the declared recovery: add `recover` to the attribute".to_owned();
         x.inner().with_ledger(|ledger| ledger.miss(Obligation::Check, "x.recover", &why));
     }
-    experiments::run(&mut x);
     x
 }
 

@@ -4,7 +4,7 @@ use crate::search::PassedRun;
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_scenario::invariant::InvariantInfo;
 
-/// Records whether each `named` invariant was violated, and some of them after the trigger.
+/// Records whether each `named` invariant was violated.
 pub(super) fn record_reproduction(ledger: &mut Ledger, runs: &[PassedRun], named: &[&InvariantInfo]) {
     for InvariantInfo { id, .. } in named {
         let advice = if is_declared(ledger, id) {
@@ -19,11 +19,18 @@ pub(super) fn record_reproduction(ledger: &mut Ledger, runs: &[PassedRun], named
             ledger.record(Obligation::Reproduction, id, run.violated.contains(id), &why);
         }
     }
-    for run in runs.iter().filter(|run| !run.violated.is_empty()) {
-        ledger.record(Obligation::Causation, "", run.violated.len() > run.early_violations, &|| {
-            format!("{} was only violated before the trigger, so the trigger is not its cause", run.violated[0])
-        });
-    }
+}
+
+/// Records and returns whether a `run` has violated an invariant that holds in the same run `without` its trigger.
+pub(super) fn record_causation(ledger: &mut Ledger, run: &PassedRun, without: &PassedRun) -> bool {
+    let is_needed = run.violated.iter().any(|id| !without.violated.contains(id));
+    ledger.record(Obligation::Causation, "", is_needed, &|| {
+        format!(
+            "the same seeds violate {} without the trigger, so the trigger is not the cause",
+            run.violated.join(", ")
+        )
+    });
+    is_needed
 }
 
 /// Records the `named` invariants that the guarded scenario does not check.

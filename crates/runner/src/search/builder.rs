@@ -146,7 +146,7 @@ impl Search {
         search.time_budget = env.time_budget;
         search.config.search.disk = env.disk;
         search.isolation = env.isolation.unwrap_or(if decl.isolated { Isolation::Process } else { Isolation::Auto });
-        search.patience = env.patience.unwrap_or(PATIENCE);
+        search.patience = env.run_time_limit();
         search.snapshots = env.snapshots.unwrap_or(snapshots::BUDGET);
         search = search.explain(env.explain.unwrap_or(EXPLAIN));
         if search.explains.is_none() && search.check != Check::All {

@@ -10,7 +10,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use super::debug;
-use super::isolation::Isolation;
+use super::isolation::{Isolation, PATIENCE, PATIENCE_MIN};
 use super::logs::TraceOutput;
 use super::portfolio::Strategy;
 use super::seeds::Shard;
@@ -85,6 +85,11 @@ pub(crate) struct Environment {
 pub(super) type Lookup<'a> = &'a dyn Fn(&str) -> Option<OsString>;
 
 impl Environment {
+    /// Returns the real time after which an isolated run counts as hung. A time budget shortens the default.
+    pub(crate) fn run_time_limit(&self) -> Duration {
+        self.patience.or(self.time_budget.map(|budget| budget.clamp(PATIENCE_MIN, PATIENCE))).unwrap_or(PATIENCE)
+    }
+
     /// Reads the environment of this process.
     pub(crate) fn of_process() -> Result<Self, Error> {
         Self::from_lookup(&|name| std::env::var_os(name))
@@ -197,7 +202,7 @@ fn check(value: &str) -> Result<Check, String> {
     }
 }
 
-/// The words concern only the interception of calls, which a run reads itself.
+/// Returns whether warnings fail a test. `on` and `off` switch the traps of system calls instead, which `tumult-interpose` reads.
 fn is_strict(value: &str) -> Result<bool, String> {
     match value {
         "1" => Ok(true),
@@ -393,5 +398,13 @@ mod tests {
         let lookup = |name: &str| (name == "TUMULT_SEEDS").then(|| OsString::from_vec(vec![b'1', 0xff]));
         let message = Environment::from_lookup(&lookup).unwrap_err().to_string();
         assert!(message.contains("TUMULT_SEEDS") && message.contains("UTF-8"), "{message}");
+    }
+
+    #[test]
+    fn time_budget_shortens_only_the_default_limit_of_a_run() {
+        let limit = |time: &'static str| read(&[("TUMULT_TIME", time)]).unwrap().run_time_limit();
+        assert_eq!(["1ms", "50s", "1h"].map(limit), [PATIENCE_MIN, Duration::from_secs(50), PATIENCE]);
+        let chosen = read(&[("TUMULT_TIME", "1s"), ("TUMULT_PATIENCE", "5m")]).unwrap();
+        assert_eq!(chosen.run_time_limit(), Duration::from_secs(300));
     }
 }

@@ -8,8 +8,8 @@ use super::exhaust::CrashStates;
 use super::token::Token;
 use super::worker::SearchPosition;
 use crate::sections::Report;
+use tumult_base::Seed;
 use tumult_base::judge::{Extent, Judgement, Ledger, judge};
-use tumult_base::{Seed, Time};
 use tumult_runtime::runtime::Failure;
 use tumult_scenario::fault::Plan;
 use tumult_scenario::invariant::{Coverage, ViolationInternals as _};
@@ -46,8 +46,8 @@ pub(crate) struct PassedRun {
     pub(crate) met: bool,
     /// IDs of the violated invariants, in runs that collect violations.
     pub(crate) violated: Vec<&'static str>,
-    /// Number of those, from the first, that were violated before the trigger.
-    pub(crate) early_violations: usize,
+    /// Whether the run had a trigger.
+    pub(crate) has_trigger: bool,
     /// Whether an invariant tagged `recovery` was violated after a recovery action had begun.
     pub(crate) newly_violated: bool,
     /// The resilience score of the run's journal.
@@ -61,12 +61,10 @@ pub(crate) struct PassedRun {
 
 impl PassedRun {
     pub(super) fn of(outcome: &RunOutcome) -> Self {
-        let triggers = outcome.faults.iter().filter(|it| it.fault.is_trigger());
-        let trigger = triggers.map(|it| it.injected_at.unwrap_or(Time::MAX)).min().unwrap_or(Time::ZERO);
         Self {
             seed: outcome.seed,
             met: outcome.all_triggers_met(),
-            early_violations: outcome.violations.iter().take_while(|it| it.at < trigger).count(),
+            has_trigger: outcome.faults.iter().any(|it| it.fault.is_trigger()),
             violated: outcome.violations.iter().map(|v| v.invariant.id).collect(),
             newly_violated: outcome.violations.iter().any(|v| v.is_new(outcome.recovery_from)),
             score: outcome.journal.as_ref().and_then(|j| j.analysis.as_ref()?.resilience_score),
@@ -134,7 +132,7 @@ impl Found {
         self.continued_runs
     }
 
-    /// Returns the remarks that a test prints after its search, such as the reason for which it had no snapshots.
+    /// Returns remarks on the search: unexplained crashes, skipped faults, or the reason for which it had no snapshots.
     pub fn notes(&self) -> &[String] {
         &self.notes
     }

@@ -1,5 +1,6 @@
 //! The main loop of a search: runs all cases, then diagnoses the first failure or checks determinism.
 
+use std::collections::BTreeSet;
 use std::io::Write as _;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -27,12 +28,14 @@ use tumult_base::{Seed, Time};
 use tumult_kernel::trace::{Feature, TraceHash};
 use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::invariant::{Coverage, CoverageInternals as _, SiteCounts};
-use tumult_scenario::sim::{RunOutcome, SimConfig, nested};
+use tumult_scenario::sim::{RunOutcome, SimConfig, Surprise, nested};
 
 /// Number of seeds that `Check::Sample` repeats.
 const SAMPLE: usize = 4;
 /// `Check::Light` repeats one seed if at least this many ran, so that the check costs at most an eighth.
 const LIGHT_FROM: usize = 8;
+/// Maximum number of different surprises that a result names.
+const SURPRISES_MAX: usize = 4;
 
 /// The summary that is kept of every run. It is small, since there may be a million runs.
 #[derive(Debug)]
@@ -49,6 +52,7 @@ pub(super) struct RunDigest {
     output_lines: u64,
     passed: PassedRun,
     sites: SiteCounts,
+    surprises: Box<[Surprise]>,
     /// The paths of its executables and libraries, if it is a replay.
     files: Box<[String]>,
     /// The settings of the run, if they differ from the search's settings with this seed.
@@ -67,6 +71,7 @@ impl RunDigest {
             output_lines: outcome.executables.output_lines,
             passed: PassedRun::of(&outcome),
             sites: outcome.sites,
+            surprises: outcome.surprises.into(),
             files: Box::default(),
             config: None,
             failure: outcome.failure.map(Box::new),
@@ -207,7 +212,12 @@ impl Search {
         let compares_files = diverged.is_some() || self.subject.own_crate() != super::census::CRATE;
         let files = digests.first().filter(|_| compares_files).map_or(&[][..], |(_, digest)| &digest.files);
         let changes = self.expected_files.changes(files, diverged.is_some());
-        let warnings: Vec<String> = self.warnings.iter().cloned().chain(diverged).chain(changes).collect();
+        let hangs = digests
+            .iter()
+            .any(|(_, it)| matches!(it.failure.as_deref(), Some(Failure { cause: Cause::Hung { .. }, .. })));
+        let limit = (hangs && self.time_budget.is_some_and(|budget| budget <= self.patience))
+            .then(|| "the time budget also limits each run; if this one is only slow, set TUMULT_PATIENCE".to_owned());
+        let warnings: Vec<String> = self.warnings.iter().cloned().chain(diverged).chain(changes).chain(limit).collect();
         let diagnosis = Diagnosis {
             determinism: &determinism,
             cases: &self.cases,
@@ -251,7 +261,8 @@ impl Search {
             self.print_passing_run(runner, digests);
             self.print_hashes(runner, digests);
         }
-        let mut notes = vec![];
+        // A test of the harness prints them as warnings.
+        let mut notes = if self.in_harness { vec![] } else { surprises(digests) };
         match &self.pinned_at {
             _ if failed.is_some() || !self.replays => {}
             Some(place) => {
@@ -401,6 +412,15 @@ fn is_due_to_snapshot(failed: &Failed, runner: &Runner<'_>) -> bool {
         ends.iter().all(|end| *end == ends[0])
     };
     is_suspect && failed.token.parse::<Token>().and_then(|token| token.settings(&runner.config)).is_ok_and(repeats)
+}
+
+/// Describes the different surprises of passing runs, each with its first seed.
+fn surprises(digests: &[(u64, RunDigest)]) -> Vec<String> {
+    let passing = digests.iter().map(|(_, digest)| digest).filter(|digest| digest.failure.is_none());
+    let all = passing.flat_map(|digest| digest.surprises.iter().map(|it| (it.to_string(), digest.seed)));
+    let mut seen = BTreeSet::new();
+    let different = all.filter(|(text, _)| seen.insert(text.clone())).take(SURPRISES_MAX);
+    different.map(|(text, seed)| format!("{text} (seed {seed})")).collect()
 }
 
 /// In a worker process, returns the known result of an earlier search, or serves runs if this is the requested search.

@@ -39,7 +39,7 @@ impl Search {
             let mut found = one.run_all(&runner, Instant::now());
             notes.append(&mut found.notes);
             // Its plan is an old one, so it says nothing about the faults that the test declares today.
-            self.state.ledger().add(std::mem::take(&mut found.ledger).only_breaches());
+            self.state.ledger().add(std::mem::take(&mut found.ledger).only_final_misses());
             found.failure().is_some().then_some(found)
         })
     }

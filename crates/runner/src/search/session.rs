@@ -13,7 +13,7 @@ use super::diagnose::{gaps, with_explicit_plan};
 use super::environment::Environment;
 use super::exhaust::Bounds;
 use super::found::{Found, PassedRun};
-use super::isolation::{Isolation, Isolator, PATIENCE};
+use super::isolation::{Isolation, Isolator};
 use super::padding::Padding;
 use super::portfolio::Strategy;
 use super::result_files::{Extras, INVOCATION, Progress, ResultFiles};
@@ -331,7 +331,7 @@ impl Session {
         let config = config.as_deref().cloned().unwrap_or_else(|| search.strategy.settings(seed, &search.config));
         let mut runner = Runner::new(test, config.clone(), 1);
         if let Some(position) = &found.isolated {
-            let patience = self.env.patience.unwrap_or(PATIENCE);
+            let patience = self.env.run_time_limit();
             runner.isolator = Arc::new(Isolator::new(Isolation::Process, position.clone(), patience));
         }
         let outcome = runner.run_one(&config, false, Padding::NONE);

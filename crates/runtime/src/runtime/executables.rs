@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::incidents::Incidents;
 use super::output::{self, Line, cut};
 use super::snapshots::Snapshot;
 use super::steps::{Caller, Step, Steps};
@@ -43,6 +44,8 @@ pub trait ForeignStack: Debug {
     fn place(&self, locator: &Locator) -> String;
     /// Returns the names of a few functions outside the system, innermost first, or else one address.
     fn functions(&self) -> String;
+    /// Returns the symbols of all frames, innermost first, without reading debug information.
+    fn symbols(&self) -> Vec<String>;
     /// Returns the lines of the program and of its packages, innermost first.
     fn code_lines(&self, locator: &Locator) -> Vec<CodeLine>;
     /// Describes the frames that matter to a reader, innermost first.
@@ -70,10 +73,15 @@ pub struct Crash {
     pub who: String,
     /// Its predicate: `ended by SIGSEGV`.
     pub what: String,
-    /// Whether the process has exited by itself, without a signal or a panic.
-    pub is_exit: bool,
     /// The stacks, with the names of their threads.
     pub stacks: Vec<(String, Box<dyn ForeignStack>)>,
+}
+
+impl Crash {
+    /// Describes the crash in one sentence.
+    pub fn sentence(&self) -> String {
+        format!("{} {}", self.who, self.what)
+    }
 }
 
 /// A limit of the simulation at which a run has failed.
@@ -100,7 +108,6 @@ pub enum Loading {
 #[derive(Debug)]
 struct Entry {
     crash: Crash,
-    is_panic: bool,
     count: u64,
     output: Vec<Line>,
     /// The index in `output` at which the message of a panic begins.
@@ -156,6 +163,8 @@ pub struct Executables {
     pub orphans: Vec<String>,
     /// The refused ways to write files, each with its program.
     pub fallbacks: BTreeSet<String>,
+    /// The crashes and panics for the verdict.
+    pub incidents: Incidents,
     files: Vec<String>,
     /// For each process with executables, the last lines that belong to no crash.
     output: VecMap<ProcessId, VecDeque<Line>>,
@@ -235,6 +244,7 @@ impl Executables {
         let window = self.panic_window(MESSAGE_TIME);
         let Some(output) = self.output.get_mut(&process).filter(|_| !line.trim_ascii().is_empty()) else { return };
         let line = (at, String::from_utf8_lossy(line).into_owned());
+        self.incidents.add_line(&line.1);
         if let Some((index, left @ 1..)) = &mut self.panic
             && let entry = &mut self.crashes[*index]
             && entry.crash.process == process
@@ -254,21 +264,23 @@ impl Executables {
 
     /// Adds a panic of a Rust program, whose message follows.
     pub fn add_panic(&mut self, panic: Crash) {
-        self.panic = Some((self.insert(panic, true), MESSAGE_LINES));
+        self.panic = Some((self.insert(panic), MESSAGE_LINES));
     }
 
-    /// Adds a crash. If a panic `may_be_the_cause`, and the same process has just panicked, that stack says more.
-    pub fn add_crash(&mut self, crash: Crash, may_be_the_cause: bool) {
+    /// Adds a crash. If a panic `may_be_the_cause`, and the same process has just panicked, that stack says more. Returns the
+    /// one that the report shows.
+    pub fn add_crash(&mut self, crash: Crash, may_be_the_cause: bool) -> &Crash {
         let window = self.panic_window(Duration::from_secs(1));
         let panic = self.panic.take().map(|(index, _)| &mut self.crashes[index]).filter(|_| may_be_the_cause);
         match panic.filter(|panic| (panic.crash.process, panic.crash.pid) == (crash.process, crash.pid)) {
             Some(panic) if panic.crash.at + window > crash.at => panic.end = Some(crash.what),
-            _ => drop(self.insert(crash, false)),
+            _ => drop(self.insert(crash)),
         }
+        &self.crashes.last().expect("it is the panic or the crash").crash
     }
 
     /// Gives a crash the last output of its process, and returns its index.
-    fn insert(&mut self, crash: Crash, is_panic: bool) -> usize {
+    fn insert(&mut self, crash: Crash) -> usize {
         let mut output = self.output.get_mut(&crash.process).map(std::mem::take).unwrap_or_default();
         output.retain(|(at, _)| *at >= crash.since);
         let equal =
@@ -276,7 +288,7 @@ impl Executables {
         let count = equal.map_or(0, |index| self.crashes.remove(index).count) + 1;
         self.crashes.truncate(CRASHES_MAX - 1);
         let output = output::last(&output);
-        self.crashes.push(Entry { crash, is_panic, count, message: output.len(), output, end: None });
+        self.crashes.push(Entry { crash, count, message: output.len(), output, end: None });
         self.crashes.len() - 1
     }
 
@@ -302,16 +314,6 @@ impl Executables {
     /// Returns the real paths of the executables and libraries.
     pub fn files(&self) -> &[String] {
         &self.files
-    }
-
-    /// Returns the crashes that have ended a process, unlike a panic that was caught.
-    pub fn fatal_crashes(&self) -> impl Iterator<Item = &Crash> {
-        self.crashes.iter().filter(|entry| !entry.is_panic || entry.end.is_some()).map(|entry| &entry.crash)
-    }
-
-    /// Returns the panics that have not ended their process.
-    pub fn caught_panics(&self) -> impl Iterator<Item = &Crash> {
-        self.crashes.iter().filter(|entry| entry.is_panic && entry.end.is_none()).map(|entry| &entry.crash)
     }
 
     /// Returns the last line that a process has printed.
@@ -393,7 +395,7 @@ mod tests {
 
     fn crash(what: &str) -> Crash {
         let (who, what, at) = ("db".into(), what.into(), Time::ZERO);
-        Crash { process: DB, pid: 7, at, since: at, failed_child: None, who, what, is_exit: false, stacks: vec![] }
+        Crash { process: DB, pid: 7, at, since: at, failed_child: None, who, what, stacks: vec![] }
     }
 
     fn after(lines: impl Iterator<Item = String>) -> Executables {

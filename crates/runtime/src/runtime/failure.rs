@@ -195,7 +195,7 @@ impl Failure {
 
     /// Returns the client process that has not finished, with its verb.
     fn waiting(&self) -> String {
-        self.process.as_ref().map_or_else(|| "client processes have".to_owned(), |name| format!("{name} has"))
+        self.process.as_ref().map_or_else(|| "the test has".to_owned(), |name| format!("{name} has"))
     }
 
     /// Returns the ID of the violated invariant, if that is the cause.

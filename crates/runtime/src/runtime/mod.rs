@@ -15,6 +15,7 @@ mod frame;
 mod function_names;
 mod futures;
 pub mod hook;
+pub mod incidents;
 mod intern;
 pub mod isolation;
 mod locate;

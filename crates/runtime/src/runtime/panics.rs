@@ -44,7 +44,7 @@ pub(super) fn on_panic(run: &Run, info: &PanicHookInfo<'_>, before: &Hook) {
     let is_native = !tumult_interpose::is_hosting();
     // Calls of libc in this closure are not those of the simulated program.
     tumult_interpose::outside(|| {
-        if !run.quiet.get() {
+        if !run.is_in_search.get() {
             before(info);
         }
         let mut said = text(info.payload()).unwrap_or("a payload that is no text").to_owned();
@@ -80,14 +80,24 @@ fn log(run: &Run, text: &str, site: &str) {
 }
 
 /// Records the panic of an unmodified program. If the run passes, a thread or a runtime has caught it, perhaps for nobody.
+/// On the main thread and outside a task, only the program itself can catch it.
 fn warn(run: &Run, text: &str, site: &str) {
     if let Ok(world) = run.world.try_borrow()
         && let Some(process) = world.living_actor().map(|id| world.processes.get(id)).filter(|it| !it.survives_panic)
+        && (may_be_in_task() || world.actor().is_none_or(|actor| actor.task != process.main))
     {
         let (place, first_line) = (within_packages(site).unwrap_or(site), text.lines().next().unwrap_or_default());
         let why = || format!("{} panicked at {place}, and continued: {first_line}", process.name);
         run.with_ledger(|ledger| ledger.miss(Obligation::Task, &[&process.name, place].join(" "), &why));
     }
+}
+
+/// Returns whether the calling thread may be polling a task of tokio.
+fn may_be_in_task() -> bool {
+    #[cfg(feature = "tokio")]
+    return tokio::task::try_id().is_some();
+    #[cfg(not(feature = "tokio"))]
+    true
 }
 
 /// Stores the message of a panic for the code that catches it.

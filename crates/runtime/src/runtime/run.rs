@@ -16,7 +16,7 @@ use super::executables::{Executables, ForeignStack};
 use super::log::{self, EventText, Listening};
 use super::stop::Stop;
 use super::{Failure, Moment, ThreadRow, entered, own_thread, taint, waker};
-use tumult_base::judge::Ledger;
+use tumult_base::judge::{Ledger, Obligation};
 use tumult_base::{Probability, ProcessId, RuleId, Time};
 use tumult_kernel::net::{PacketAction, PacketView};
 use tumult_kernel::task::TaskId;
@@ -138,8 +138,8 @@ pub struct Run {
     pub writes: Cell<Option<Writes>>,
     /// The edges of instrumented code.
     pub edges: super::Edges,
-    /// Whether panics print nothing, because the caller of the run reports them.
-    pub quiet: Cell<bool>,
+    /// Whether a search makes the run and reports its result, so that panics print nothing.
+    pub is_in_search: Cell<bool>,
     /// The probability that a thread of an unmodified program yields at an allocation.
     pub preempts_at_allocations: Cell<Option<Probability>>,
     pub(crate) urgent_step: Cell<Option<UrgentStep>>,
@@ -191,7 +191,7 @@ impl Run {
             ledger: RefCell::default(),
             writes: Cell::new(None),
             edges: super::Edges::default(),
-            quiet: Cell::new(false),
+            is_in_search: Cell::new(false),
             preempts_at_allocations: Cell::new(None),
             urgent_step: Cell::new(None),
             unpreempted: Cell::new(0),
@@ -255,7 +255,7 @@ impl Run {
     /// Returns whether a report of this run would show stacks. A search needs those of one run only, and to find them takes
     /// longer than most runs.
     pub fn finds_lines(&self) -> bool {
-        !self.quiet.get() || self.world.borrow().core.trace.locates()
+        !self.is_in_search.get() || self.world.borrow().core.trace.locates()
     }
 
     /// Returns the waker of a task.
@@ -310,6 +310,11 @@ impl Run {
     pub fn with_ledger<R>(&self, access: impl FnOnce(&mut Ledger) -> R) -> R {
         let _unpreempted = self.unpreempted();
         tumult_interpose::outside(|| access(&mut self.ledger.borrow_mut()))
+    }
+
+    /// Returns whether the test expects the problem with this `message`.
+    pub fn allows(&self, obligation: Obligation, message: &str) -> bool {
+        self.with_ledger(|ledger| ledger.allows(obligation, message))
     }
 
     /// Fails the run. Only the first failure is kept.

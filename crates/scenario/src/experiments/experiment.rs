@@ -320,6 +320,9 @@ pub trait ExperimentInternals<'a> {
 
     /// Whether a recovery was declared.
     fn has_recovery(&self) -> bool;
+
+    /// Removes the declared triggers.
+    fn disarm(&mut self);
 }
 
 impl<'a> ExperimentInternals<'a> for Experiment<'a> {
@@ -353,6 +356,10 @@ impl<'a> ExperimentInternals<'a> for Experiment<'a> {
     fn late_hypothesis(&mut self, title: String, source: Source, tolerance: Tolerance) -> &mut Hypothesis {
         self.declared.hypotheses.push(Hypothesis::new(title, source, tolerance));
         self.declared.hypotheses.last_mut().expect("just pushed")
+    }
+
+    fn disarm(&mut self) {
+        self.declared.triggers.clear();
     }
 
     fn has_recovery(&self) -> bool {

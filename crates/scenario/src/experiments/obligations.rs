@@ -43,6 +43,17 @@ pub(super) fn record(x: &mut Experiment<'_>, journal: &Journal, was_aborted: boo
     }
 }
 
+/// Records whether DURING had a workload, or changed a checked state. `before` is the result of `checks_without_load` at its
+/// start. A failure mode shows this by its violation.
+pub(super) fn record_load(x: &Experiment<'_>, before: Option<u64>) {
+    if x.role == Role::Plain && !x.triggers().is_empty() && x.declared.actions.is_empty() {
+        let why =
+            || "the faults hit an idle system: all clients had finished in BASELINE; let them run longer".to_owned();
+        let was_busy = before.is_none() || before != x.checks_without_load();
+        x.inner().with_ledger(|ledger| ledger.record(Obligation::Progress, "load", was_busy, &why));
+    }
+}
+
 fn record_probes(ledger: &mut Ledger, x: &Experiment<'_>, journal: &Journal) {
     for sampled in &x.declared.probes {
         let (name, has_value) = (sampled.probe.name(), sampled.series.iter().any(|(_, value)| value.is_some()));

@@ -154,7 +154,7 @@ impl Pipeline<'_, '_> {
     }
 
     fn during(&mut self) {
-        let triggers = self.x.triggers().to_vec();
+        let (triggers, checks) = (self.x.triggers().to_vec(), self.x.checks_without_load());
         self.x.arm_triggers(&triggers);
         // The other phases are the measure for this one, so a search of crash points leaves them without faults.
         self.x.inner().world.borrow_mut().disks.begin_crash_points();
@@ -182,6 +182,7 @@ impl Pipeline<'_, '_> {
             }
         }
         self.x.inner().world.borrow_mut().disks.end_crash_points(self.times.rollback);
+        obligations::record_load(self.x, checks);
         for action in started {
             let record = action.record(self.x, self.epoch);
             self.record_action_failure("action", &record);

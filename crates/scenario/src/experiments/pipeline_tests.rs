@@ -102,7 +102,7 @@ fn journal_lists_each_incarnation_with_its_exit() {
     };
     let first = ("server".to_owned(), 0, 0, Some(6000), Some(ExitKind::Killed));
     assert_eq!(incarnations(&j), [first, ("server".to_owned(), 1, 8000, None, None)]);
-    let (j, _) = journal_of(|x| {
+    let (j, failure) = journal_of(|x| {
         let fragile = x.process("fragile", async || {
             sleep(Duration::from_millis(7)).await;
             assert!(std::hint::black_box(false), "planted");
@@ -110,6 +110,7 @@ fn journal_lists_each_incarnation_with_its_exit() {
         x.survives_panic(fragile);
         x.process("brief", || sleep(Duration::from_millis(5)));
     });
+    assert_eq!(failure, None);
     let ends: Vec<_> = incarnations(&j).into_iter().map(|(name, _, _, end, exit)| (name, end, exit)).collect();
     assert_eq!(ends[1], ("fragile".to_owned(), Some(7), Some(ExitKind::Panicked)));
     assert_eq!(ends[2], ("brief".to_owned(), Some(5), Some(ExitKind::Finished)));
@@ -162,18 +163,19 @@ fn journal_of(declare: impl Fn(&mut Experiment<'_>)) -> (Journal, Option<String>
 
 #[test]
 fn hypothesis_that_fails_before_the_fault_aborts_the_experiment() {
-    let (j, _) = journal_of(|x| {
+    let (j, failure) = journal_of(|x| {
         x.hypothesis("is up", || false, true);
         x.rollback_action("reroute", async || {});
     });
     assert_eq!((j.status, j.phases.len(), j.during), (Status::Aborted, 1, None));
     assert_eq!(j.rollback_results[0].status, ActionStatus::Skipped);
-    let (j, _) = journal_of(|x| {
+    assert!(failure.unwrap().contains("(before the faults) is up"));
+    let (j, failure) = journal_of(|x| {
         // The first hypothesis would fail if it were checked in any mode.
         x.hypothesis("is up", || false, true).only([]);
         x.hypothesis("is up", || "up", "up");
     });
-    assert_eq!((j.status, j.hypotheses[0].checks.len()), (Status::Completed, 0));
+    assert_eq!((j.status, j.hypotheses[0].checks.len(), failure), (Status::Completed, 0, None));
     assert_eq!(j.hypotheses[1].held(ProbeMode::Continuous), Some(true));
 }
 

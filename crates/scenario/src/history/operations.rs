@@ -28,6 +28,7 @@ pub struct Operations<W: Recorded> {
     next: u64,
     /// The contradiction that a check found, as SVG.
     contradiction: OnceLock<String>,
+    was_read: OnceLock<()>,
 }
 
 /// A sequence of operations that do not overlap, by one process.
@@ -46,6 +47,7 @@ impl<W: Recorded> Operations<W> {
             clients: vec![],
             next: 0,
             contradiction: OnceLock::new(),
+            was_read: OnceLock::new(),
         }
     }
 
@@ -58,12 +60,18 @@ impl<W: Recorded> Operations<W> {
     ///
     /// Their times are nanoseconds of virtual time. Steps at one instant are a nanosecond apart.
     pub fn history(&self) -> &History<W::Input, W::Output> {
+        _ = self.was_read.set(());
         &self.history
+    }
+
+    /// Returns whether a checker or the test has looked at the operations.
+    pub(crate) fn was_read(&self) -> bool {
+        self.was_read.get().is_some()
     }
 
     /// Returns the operations as JSON lines, which `cargo tumult check` reads.
     pub fn to_json_lines(&self) -> String {
-        history::write(&self.history.map(W::call, W::answer))
+        history::write(&self.history().map(W::call, W::answer))
     }
 
     /// Returns the contradiction that a check found, as SVG.
@@ -164,7 +172,7 @@ where
 
     /// Checks whether the operations are linearizable, and gives up at `limits`.
     pub fn linearizable_within(&self, model: &M, limits: Limits) -> Verdict {
-        let violation = match check_within(model, &self.history, limits) {
+        let violation = match check_within(model, self.history(), limits) {
             linearizability::Decision::Linearizable => return Verdict::Holds,
             linearizability::Decision::Violation(violation) => violation,
             linearizability::Decision::Unknown(limit) => {
@@ -210,7 +218,7 @@ impl<W: Transactional> Operations<W> {
 
     /// Like [`isolation`](Self::isolation), also for the stronger forms of snapshot isolation.
     pub fn provides(&self, isolation: Isolation) -> Verdict {
-        let report = match W::report(&self.history) {
+        let report = match W::report(self.history()) {
             Ok(report) => report,
             Err(error) => return self.undecided(&format!("cannot check the isolation of transactions: {error}")),
         };
@@ -230,7 +238,7 @@ impl<W: Workload<Input: Send, Output: Send> + 'static> Operations<OfWorkload<W>>
     /// The text of a violation has an example of each kind. If the operations show too little, for example because no read
     /// succeeded, the run fails with [`Cause::Undecided`].
     pub fn satisfies(&self, workload: &W) -> Verdict {
-        let findings = match workload.check(&self.history) {
+        let findings = match workload.check(self.history()) {
             Assessment::Holds(_) => return Verdict::Holds,
             Assessment::Undecided(reason) => return self.undecided(&reason),
             Assessment::Violated(findings) => findings,

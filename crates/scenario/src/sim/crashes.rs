@@ -1,101 +1,135 @@
-//! The crashes of servers, and the faults that can explain them.
+//! Records the crashes and the panics that a run has survived, and finds the faults that can explain them.
 
 use std::time::Duration;
 
 use super::Sim;
 use crate::fault::{Category, FaultKind, Outcome};
+use tumult_base::Time;
 use tumult_base::judge::{Ledger, Obligation};
-use tumult_base::{ProcessId, Time};
 use tumult_kernel::process::Exit;
+use tumult_runtime::runtime::incidents::{Death, Manner, may_be_detached};
 
 /// The time that a server may take to react to a fault that has ended. After a longer fault, it may take as long as that lasted.
 const REACTION: Duration = Duration::from_secs(1);
 
-/// The exit status of a Rust program that has panicked.
-const PANICKED: i32 = 101;
+/// A plain test with one of these words in its name lets threads panic on purpose.
+const PANICS_ON_PURPOSE: [&str; 3] = ["panic", "poison", "unwind"];
 
-/// The end of a server, or of one of its children, by a signal, a panic or an exit with an error.
-#[derive(Debug)]
-pub(super) struct ServerCrash {
-    pub(super) server: String,
-    pub(super) at: Time,
-    /// The crash in words: `db ended by SIGSEGV`.
-    pub(super) what: String,
-    /// The start of the server's incarnation.
-    since: Time,
-    /// Whether the server has chosen to exit.
-    is_exit: bool,
+/// Returns whether a correct server may end like this after a fault with these times.
+fn can_follow(death: &Death, kind: FaultKind, start: Time, end: Option<Time>) -> bool {
+    let is_soon = end.is_none_or(|end| death.at <= end + REACTION.max(end.saturating_since(start)));
+    start <= death.at
+        && match kind.category() {
+            // A server may find damaged data at any later time.
+            Category::Data => true,
+            Category::Resources => is_soon,
+            // The next incarnation must recover.
+            Category::Termination => is_soon && death.since < start && death.manner != Manner::Trap,
+            // A server may give up when it loses a lease or its peers, but must not crash.
+            Category::Network | Category::State => is_soon && death.manner == Manner::Exit,
+        }
 }
 
-impl ServerCrash {
-    /// Returns the last fault that can explain the crash.
-    pub(super) fn excuse<'a>(&self, faults: &'a [Outcome]) -> Option<&'a Outcome> {
-        faults.iter().rfind(|outcome| {
+impl Sim {
+    /// Returns the kind of the last fault that can explain a crash.
+    pub(super) fn excuse(&self, death: &Death, faults: &[Outcome]) -> Option<FaultKind> {
+        let name = self.name(death.process);
+        let explains = |outcome: &&Outcome| {
             // A fault without processes hits all of them.
             let targets = outcome.fault.what.processes();
             // The effect of an active fault may not have been noticed yet.
             let start = outcome.injected_at.filter(|_| outcome.is_met() || outcome.is_active());
-            (targets.is_empty() || targets.contains(&&self.server))
-                && start.is_some_and(|start| self.can_follow(outcome.fault.what.kind(), start, outcome.healed_at))
-        })
+            (targets.is_empty() || targets.contains(&&name))
+                && start.is_some_and(|start| can_follow(death, outcome.fault.what.kind(), start, outcome.healed_at))
+        };
+        faults.iter().rfind(explains).map(|outcome| outcome.fault.what.kind())
     }
 
-    /// Returns whether a correct server may end like this after a fault with these times.
-    fn can_follow(&self, kind: FaultKind, start: Time, end: Option<Time>) -> bool {
-        let is_soon = end.is_none_or(|end| self.at <= end + REACTION.max(end.saturating_since(start)));
-        start <= self.at
-            && match kind.category() {
-                // A server may find damaged data at any later time.
-                Category::Data => true,
-                Category::Resources => is_soon,
-                // The next incarnation must recover.
-                Category::Termination => is_soon && self.since < start,
-                // A server may give up when it loses a lease or its peers, but must not crash.
-                Category::Network | Category::State => is_soon && self.is_exit,
-            }
-    }
-}
-
-impl Sim {
-    pub(super) fn record_crashes(&self, ledger: &mut Ledger, faults: &[Outcome]) {
-        for crash @ ServerCrash { what, .. } in &self.crashes_of_servers() {
-            match crash.excuse(faults).map(|outcome| outcome.fault.what.kind()) {
+    pub(super) fn record_incidents(&self, ledger: &mut Ledger, faults: &[Outcome]) {
+        let executables = self.run.executables.borrow();
+        let incidents = &executables.incidents;
+        self.record_panics(ledger);
+        // A plain test judges its own children, which often must fail.
+        if !executables.tests.is_empty() {
+            return;
+        }
+        let of_clients = incidents.deaths.iter().filter(|it| it.is_of_child && !self.is_server(it)).cloned();
+        for ref death @ Death { ref what, .. } in of_clients.chain(self.crashes_of_servers()).chain(self.quiet_exits())
+        {
+            match self.excuse(death, faults) {
                 Some(kind) => ledger.meet(Obligation::ExcusedCrashes, &format!("{what} after `{kind}`"), 1),
                 None => ledger.miss(Obligation::Server, what, &|| unexplained(what)),
             }
         }
-        let executables = self.run.executables.borrow();
-        // A test harness catches the panics that its tests expect.
-        for panic in executables.caught_panics().filter(|_| executables.tests.is_empty()) {
-            let text = format!("{} {}, and continued", panic.who, panic.what);
-            ledger.miss(Obligation::Task, &text, &|| text.clone());
+        // In a pipe, in a condition or after `!`, such an error does not fail a script.
+        for line in &incidents.script_errors {
+            ledger.miss(Obligation::Command, line, &|| format!("a script has continued after `{line}`"));
         }
     }
 
-    pub(super) fn crashes_of_servers(&self) -> Vec<ServerCrash> {
-        let (executables, world) = (self.run.executables.borrow(), self.run.world.borrow());
-        let is_server = |process: ProcessId| !world.processes.get(process).is_client;
+    /// Records the panics of executables that may have gone unnoticed.
+    fn record_panics(&self, ledger: &mut Ledger) {
+        let executables = self.run.executables.borrow();
+        let (tests, panics) = (&executables.tests, &executables.incidents.panics);
+        // The tests of a group have been judged alone.
+        if tests.len() > 1 || tests.iter().any(|name| PANICS_ON_PURPOSE.iter().any(|word| name.contains(word))) {
+            return;
+        }
+        let (detached, caught): (Vec<_>, Vec<_>) = panics.iter().partition(|(_, stack)| {
+            stack.as_ref().is_none_or(|stack| may_be_detached(&tumult_interpose::outside(|| stack.symbols())))
+        });
+        // A test with `#[should_panic]` passes on the panics of its threads.
+        for (text, _) in detached.into_iter().filter(|_| tests.is_empty() || caught.is_empty()) {
+            ledger.miss(Obligation::Task, text, &|| format!("{text}, and continued"));
+        }
+    }
+
+    fn is_server(&self, death: &Death) -> bool {
+        !self.run.world.borrow().processes.get(death.process).is_client
+    }
+
+    /// Returns the ends of servers, and of their children, by a signal, a panic or an exit with an error.
+    pub(super) fn crashes_of_servers(&self) -> Vec<Death> {
+        let mut all = self.run.executables.borrow().incidents.deaths.clone();
         // The commands that test for readiness fail until the start-up has ended.
-        let known = executables.fatal_crashes().filter(|it| is_server(it.process) && it.at > self.ready_at());
-        let mut all: Vec<ServerCrash> = known
-            .map(|it| {
-                let (server, what) = (self.name(it.process), format!("{} {}", it.who, it.what));
-                ServerCrash { server, at: it.at, what, since: it.since, is_exit: it.is_exit }
-            })
-            .collect();
-        for incarnation in world.processes.ended_incarnations() {
-            let (at, how, is_exit) = match incarnation.end {
-                _ if !is_server(incarnation.process) => continue,
-                Some((at, Exit::Exited(code))) => (at, format!("exit({code})"), code != PANICKED),
-                Some((at, Exit::Aborted)) => (at, "a signal".to_owned(), false),
-                _ => continue,
-            };
-            let (server, since) = (self.name(incarnation.process), incarnation.from);
-            if !all.iter().any(|known| known.server == server && known.since == since) {
-                all.push(ServerCrash { what: format!("{server} ended by {how}"), server, at, since, is_exit });
+        all.retain(|death| death.at > self.ready_at());
+        for end in self.ends(&|exit| match exit {
+            Exit::Exited(code) => Some((format!("exit({code})"), Manner::of_exit(code))),
+            Exit::Aborted => Some(("a signal".to_owned(), Manner::Abort)),
+            _ => None,
+        }) {
+            if !all.iter().any(|known| !known.is_of_child && (known.process, known.since) == (end.process, end.since)) {
+                all.push(end);
             }
         }
+        let supervised = self.run.executables.borrow().incidents.supervised;
+        all.retain(|death| self.is_server(death) && (death.is_of_child || supervised != Some(death.process)));
         all
+    }
+
+    /// Returns the exits with 0 of executables that are meant to keep serving a port.
+    fn quiet_exits(&self) -> Vec<Death> {
+        let launched = &self.run.executables.borrow().launched;
+        if launched.is_empty() {
+            return vec![];
+        }
+        let mut all = self.ends(&|exit| (exit == Exit::Finished).then(|| ("exit(0)".to_owned(), Manner::Exit)));
+        all.retain(|it| {
+            launched.contains(&it.process) && self.startup.listeners.contains(&it.process) && self.is_server(it)
+        });
+        all
+    }
+
+    /// Returns the ends of those incarnations for which `describe` has a result.
+    fn ends(&self, describe: &dyn Fn(Exit) -> Option<(String, Manner)>) -> Vec<Death> {
+        let world = self.run.world.borrow();
+        let ends = world.processes.ended_incarnations().iter().filter_map(|span| {
+            let (at, exit) = span.end?;
+            let (how, manner) = describe(exit)?;
+            let what = format!("{} ended by {how}", self.name(span.process));
+            Some(Death { process: span.process, is_of_child: false, at, since: span.from, what, manner })
+        });
+        ends.collect()
     }
 }
 
@@ -114,22 +148,26 @@ mod tests {
         let second = |n: u64| Time::ZERO + Duration::from_secs(n);
         // Each fault lasts from 10 s to 12 s.
         for (kind, since, at, expected) in [
-            (DiskBitRot, 12, 99, [true, true]),
-            (DiskBitRot, 1, 9, [false, false]),
-            (DiskFull, 1, 14, [true, true]),
-            (DiskFull, 1, 15, [false, false]),
-            (Shutdown, 1, 11, [true, true]),
-            (Upgrade, 12, 12, [false, false]),
-            (PowerLoss, 12, 13, [false, false]),
-            (Partition, 1, 11, [true, false]),
-            (Pause, 1, 15, [false, false]),
+            (DiskBitRot, 12, 99, [true; 3]),
+            (DiskBitRot, 1, 9, [false; 3]),
+            (DiskFull, 1, 14, [true; 3]),
+            (DiskFull, 1, 15, [false; 3]),
+            (Shutdown, 1, 11, [true, true, false]),
+            (Upgrade, 12, 12, [false; 3]),
+            (PowerLoss, 12, 13, [false; 3]),
+            (Partition, 1, 11, [true, false, false]),
+            (Pause, 1, 15, [false; 3]),
         ] {
-            let is_excused = |is_exit: bool| {
-                let (server, what) = (String::new(), String::new());
-                let crash = ServerCrash { server, what, at: second(at), since: second(since), is_exit };
-                crash.can_follow(kind, second(10), Some(second(12)))
+            let is_excused = |manner: Manner| {
+                let (process, what) = (tumult_base::ProcessId(0), String::new());
+                let death = Death { process, is_of_child: false, what, at: second(at), since: second(since), manner };
+                can_follow(&death, kind, second(10), Some(second(12)))
             };
-            assert_eq!([true, false].map(is_excused), expected, "{kind} and an end at {at} s");
+            assert_eq!(
+                [Manner::Exit, Manner::Abort, Manner::Trap].map(is_excused),
+                expected,
+                "{kind} and an end at {at} s"
+            );
         }
     }
 }

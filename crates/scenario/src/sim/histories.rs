@@ -2,8 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Returns the operations of a history after the run.
-pub(super) type Export = Box<dyn Fn() -> HistoryFile>;
+use tumult_base::judge::Ledger;
+
+/// A history of any type, after the run.
+pub(super) trait AnyHistory {
+    fn export(&self) -> HistoryFile;
+    /// Records a history whose operations nothing has read.
+    fn record(&self, ledger: &mut Ledger);
+}
 
 /// The operations of a history, for the files of a failing run and for its page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,12 +30,31 @@ mod checks {
     use tumult_check::transactions::{Isolation, Level};
     use tumult_check::workloads::Workload;
 
+    use tumult_base::judge::{Ledger, Obligation};
     use tumult_runtime::runtime::intern_str;
 
-    use super::HistoryFile;
+    use super::{AnyHistory, HistoryFile};
     use crate::history::{History, OfWorkload, Operations, Recorded, Transactional};
     use crate::invariant::{InvariantInfo, Verdict, When, intern};
     use crate::sim::Sim;
+
+    impl<W: Recorded> AnyHistory for History<W> {
+        fn export(&self) -> HistoryFile {
+            self.read(|operations| HistoryFile {
+                name: operations.name().to_owned(),
+                lines: operations.to_json_lines(),
+                contradiction: operations.contradiction().map(str::to_owned),
+            })
+        }
+
+        fn record(&self, ledger: &mut Ledger) {
+            if let (name, false) = self.read(|operations| (operations.name(), operations.was_read())) {
+                let why =
+                    || format!("nothing checks the history `{name}`; declare a check, such as `sim.linearizable`");
+                ledger.miss(Obligation::Check, name, &why);
+            }
+        }
+    }
 
     impl Sim {
         /// Declares a history, in which clients record their operations. `W` is a
@@ -58,14 +83,7 @@ mod checks {
         #[track_caller]
         pub fn history<W: Recorded>(&mut self, name: &'static str) -> History<W> {
             let history = History::new(self.observe(name, Operations::new(name)));
-            let exported = history.clone();
-            self.histories.push(Box::new(move || {
-                exported.read(|operations| HistoryFile {
-                    name: name.to_owned(),
-                    lines: operations.to_json_lines(),
-                    contradiction: operations.contradiction().map(str::to_owned),
-                })
-            }));
+            self.histories.push(Box::new(history.clone()));
             history
         }
 

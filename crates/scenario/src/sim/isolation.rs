@@ -36,7 +36,7 @@ impl Sim {
     /// done work that later runs do not repeat, and unmodified programs depend on the addresses of their heap.
     #[cfg(feature = "executables")]
     pub(super) fn repeat_in_clean_process(&mut self) {
-        if isolation::isolated() && self.run.quiet.get() {
+        if isolation::isolated() && self.run.is_in_search.get() {
             self.isolation.wanted = true;
             std::panic::resume_unwind(Box::new(NeedsIsolation));
         }

@@ -139,7 +139,7 @@ pub struct Sim {
     /// The workloads drawn so far.
     workloads: Vec<workload::DrawnWorkload>,
     /// The histories declared so far.
-    histories: Vec<histories::Export>,
+    histories: Vec<Box<dyn histories::AnyHistory>>,
     symmetric: Vec<Vec<u32>>,
     /// Number of processes that were declared before the run.
     declared_first: usize,

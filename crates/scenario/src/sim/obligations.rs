@@ -1,16 +1,12 @@
 //! Records what became of each declaration of a run, for the [judge](tumult_base::judge).
 
-use std::time::Duration;
-
 use super::Sim;
 use super::faults::Origin;
 use crate::fault::{Category, Outcome, What, When};
+use crate::verdict::RESTART;
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_base::{Seed, Time};
 use tumult_runtime::runtime::{Cause, Failure, Writes};
-
-/// The time after the last fault in which failing writes say nothing about the recovery.
-const RESTART: Duration = Duration::from_secs(1);
 
 impl Sim {
     /// Records a failure after which the run has continued. Unless the test allows it, the first one fails the run at its end.
@@ -26,8 +22,7 @@ impl Sim {
 
     /// Returns whether a collected violation will fail the run.
     pub(super) fn has_forbidden_violation(&self) -> bool {
-        let is_allowed =
-            |it: &Failure| self.run.with_ledger(|ledger| ledger.allows(Obligation::Invariant, &it.to_string()));
+        let is_allowed = |it: &Failure| self.run.allows(Obligation::Invariant, &it.to_string());
         !self.unexpected_violations().iter().all(is_allowed)
     }
 
@@ -52,8 +47,8 @@ impl Sim {
         let Self {
             hooks,
             liveness,
+            histories,
             faults: _,       // see `record_faults`
-            histories: _,    // their checks are among those of `hooks`
             results: _,      // see `first_breach`
             slow_threads: _, // fails the run if it has no effect
             startup: _,      // fails the run unless each process becomes ready
@@ -75,12 +70,16 @@ impl Sim {
         } = self;
         hooks.checks.record(&mut ledger);
         liveness.record(&mut ledger);
+        histories.iter().for_each(|history| history.record(&mut ledger));
         self.record_faults(&mut ledger, faults);
         self.record_restarts(&mut ledger, faults);
         self.record_upgrades(&mut ledger, faults);
         self.record_progress(&mut ledger, faults);
-        self.record_crashes(&mut ledger, faults);
+        self.record_incidents(&mut ledger, faults);
         self.record_refusals(&mut ledger, faults);
+        if self.run.world.borrow().sites.skipped_buggify > 0 {
+            ledger.meet(Obligation::Omissions, "`buggify!`, which needs `sim.buggify(true)`", 1);
+        }
         ledger.close_run(seed);
         ledger
     }
@@ -91,20 +90,8 @@ impl Sim {
             if outcome.is_met() {
                 ledger.meet(Obligation::Effects, fault.what.kind().verb(), 1);
             }
-            // Seeds can choose among several points for the fault with one ID.
-            let subject = || match &fault.when {
-                When::At(_) => fault.id.clone(),
-                When::On(point) => [&fault.id, point.name()].join(" "),
-            };
             match self.faults.origin(fault) {
-                Origin::Test => ledger.record(Obligation::Fault, &subject(), outcome.is_met(), &|| {
-                    format!(
-                        "the fault `{}` ({}) took effect in no seed: {}",
-                        fault.what,
-                        fault.id,
-                        self.why_unmet(outcome)
-                    )
-                }),
+                Origin::Test => self.record_declared_fault(ledger, outcome),
                 Origin::Seed => (drawn, has_hit) = (drawn + 1, has_hit || outcome.is_met()),
                 Origin::Tumult => {}
             }
@@ -121,12 +108,23 @@ impl Sim {
         }
     }
 
+    fn record_declared_fault(&self, ledger: &mut Ledger, outcome @ Outcome { fault, .. }: &Outcome) {
+        let group = match &fault.when {
+            When::At(_) => fault.what.kind().verb(),
+            When::On(point) => point.name(),
+        };
+        let why =
+            || format!("the fault `{}` ({}) took effect in no seed: {}", fault.what, fault.id, self.why_unmet(outcome));
+        ledger.record(Obligation::Fault, &fault.id, outcome.is_met(), &why);
+        ledger.record(Obligation::FaultGroup, group, outcome.is_met(), &why);
+    }
+
     /// Records whether the run has lasted until the restarts that the test has planned. A healed core leaves them out on purpose.
     fn record_restarts(&self, ledger: &mut Ledger, faults: &[Outcome]) {
         for outcome @ Outcome { fault, .. } in faults.iter().filter(|_| self.liveness.heals_core_at.is_none()) {
             let restarts = fault.lasts.is_some() && matches!(fault.what.kind().category(), Category::Termination);
             if restarts && outcome.is_met() && matches!(self.faults.origin(fault), Origin::Test) {
-                ledger.record(Obligation::Fault, &format!("end of {}", fault.id), !outcome.is_active(), &|| {
+                ledger.record(Obligation::FaultGroup, &fault.what.to_string(), !outcome.is_active(), &|| {
                     format!("each run ended during `{}` ({}), so the restart was not tested", fault.what, fault.id)
                 });
             }
@@ -166,9 +164,9 @@ impl Sim {
         let end = faults.iter().filter(|it| it.is_met()).map(|it| it.healed_at.unwrap_or(Time::MAX)).max();
         let Some((Writes { first, last, last_attempt }, end)) = self.run.writes.get().zip(end) else { return };
         ledger.record(Obligation::Progress, "before", first <= end, &|| {
-                format!(
-                    "the faults put no data at risk: they ended at {end}, and the first write succeeded at {first}; plan later \
-                     faults, or check that the clients reach the leader"
+            let fix = "plan later faults, or check that the clients reach the leader";
+            format!(
+                "the faults put no data at risk: they ended at {end}, and the first write succeeded at {first}; {fix}"
             )
         });
         if last > end || last_attempt.saturating_since(end) > RESTART {

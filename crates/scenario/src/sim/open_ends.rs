@@ -40,12 +40,11 @@ impl Sim {
         let polls = |client: ProcessId| {
             Some(run.world.borrow().processes.get(client)).filter(|it| it.is_alive()).map(|it| it.polls)
         };
-        let may_be_stuck =
-            |client: ProcessId| run.with_ledger(|ledger| ledger.allows(Obligation::Client, &self.name(client)));
+        let may_be_stuck = |client: ProcessId| run.allows(Obligation::Client, &self.name(client));
         let awaited = self.clients().into_iter().filter(|client| !may_be_stuck(*client));
         let waiting: Vec<(ProcessId, u64)> = awaited.filter_map(|client| Some((client, polls(client)?))).collect();
         // A stuck client would hide the report of a violation. Outside a search, the caller judges the run itself.
-        if waiting.is_empty() || self.has_failed() || self.has_forbidden_violation() || !run.quiet.get() {
+        if waiting.is_empty() || self.has_failed() || self.has_forbidden_violation() || !run.is_in_search.get() {
             return;
         }
         let stuck =
@@ -61,9 +60,16 @@ impl Sim {
     pub(crate) fn record_clients(&self) {
         for client in self.clients() {
             let has_finished = self.state(client) == State::Ended(Exit::Finished);
-            let obligation = if has_finished { Obligation::Finishes } else { Obligation::Load };
+            let obligation = if has_finished { Obligation::Finishes } else { Obligation::UnfinishedClients };
             self.run.with_ledger(|ledger| ledger.meet(obligation, &self.name(client), 1));
         }
+    }
+
+    /// Returns the number of checks so far, if the run has clients and all of them have finished.
+    pub(crate) fn checks_without_load(&self) -> Option<u64> {
+        let clients = self.clients();
+        let is_over = !clients.is_empty() && clients.iter().all(|it| self.state(*it) == State::Ended(Exit::Finished));
+        is_over.then(|| self.hooks.checks.evaluations())
     }
 
     fn clients(&self) -> Vec<ProcessId> {

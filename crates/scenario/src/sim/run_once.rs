@@ -6,7 +6,7 @@ use std::panic::AssertUnwindSafe;
 use super::roles::Roles;
 use super::snapshots::Resume;
 use super::workload::DrawnWorkload;
-use super::{HistoryFile, Sim, SimConfig};
+use super::{HistoryFile, Sim, SimConfig, Surprise};
 use crate::fault::{Outcome, Plan};
 use crate::invariant::{SiteCounts, Violation};
 use tumult_base::judge::Ledger;
@@ -40,6 +40,8 @@ pub struct RunOutcome {
     pub faults: Vec<Outcome>,
     /// The obligations that a passing run has met and missed.
     pub ledger: Ledger,
+    /// The events that the test has probably not meant.
+    pub surprises: Vec<Surprise>,
     /// The `buggify!` sites that fired.
     pub fired: Vec<Fired>,
     /// The features of the run, if the search asked for them.
@@ -94,6 +96,7 @@ impl RunOutcome {
             plan: Plan::new(),
             faults: vec![],
             ledger: Ledger::default(),
+            surprises: vec![],
             fired: vec![],
             features: vec![],
             edges: vec![],
@@ -140,7 +143,9 @@ pub fn run_once(config: SimConfig, services: RunServices, test: &dyn Fn(&mut Sim
         }
         Ok(()) if sim.run.failed.get() => sim.run.failure(),
         Ok(()) if !sim.has_run() => Some(Failure {
-            cause: Cause::Setup { message: "the test did not run its simulation: call `sim.run()`".into() },
+            cause: Cause::Setup {
+                message: "the test did not run its simulation to the end: call `sim.run()` last".into(),
+            },
             at: Time::ZERO,
             process: None,
         }),
@@ -153,7 +158,7 @@ impl Sim {
     /// Prepares a run whose caller reports its failure and provides these services.
     fn use_services(&mut self, RunServices { offers_isolation, echo, reserved, resume }: RunServices) {
         self.snapshots.resume = resume;
-        self.run.quiet.set(true);
+        self.run.is_in_search.set(true);
         self.isolation.offered = offers_isolation;
         let core = &mut self.run.world.borrow_mut().core;
         if let Some(echo) = echo {
@@ -170,12 +175,13 @@ impl Sim {
         let servers = failure.as_ref().map(|failure| self.server_states(failure)).unwrap_or_default();
         let (edges, recording) = (self.run.edges.take(), self.recording());
         let histories =
-            if recording.is_some() { self.histories.iter().map(|export| export()).collect() } else { vec![] };
+            if recording.is_some() { self.histories.iter().map(|history| history.export()).collect() } else { vec![] };
         let results = std::mem::take(&mut self.results);
         self.settle_plan();
         let faults = self.fault_outcomes();
         let seed = Redraw::seed_of_run(self.config.seed, &self.config.search.redraws);
         let ledger = if failure.is_none() { self.take_ledger(seed, &faults) } else { Ledger::default() };
+        let surprises = self.surprises();
         let roles = self.roles();
         let budget = self.budget_verdict();
         let mut executables = self.executables_outcome(failure.as_ref().filter(|_| recording.is_some()));
@@ -199,6 +205,7 @@ impl Sim {
             plan: self.faults.plan.clone(),
             faults,
             ledger,
+            surprises,
             fired: world.sites.fired.clone(),
             features,
             edges,

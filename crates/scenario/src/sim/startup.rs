@@ -26,6 +26,8 @@ pub(super) struct Startup {
     pub(super) loaded: Option<Process>,
     ended_at: Time,
     pub(super) crashes: crashes::Crashes,
+    /// The processes that are ready once they listen on a port.
+    pub(super) listeners: Vec<Process>,
 }
 
 impl Sim {
@@ -132,6 +134,8 @@ impl Sim {
             present.retain(is_present);
         }
         self.startup.conditions.retain(|process, _| present.contains(process));
+        let listeners = self.startup.conditions.iter().filter(|(_, it)| !it.declared.ports.is_empty());
+        self.startup.listeners = listeners.map(|(process, _)| *process).collect();
         self.arm_start_up_cycle();
         if let Some(program) = self.startup.loaded {
             return self.load(program) && self.end_start_up(&[program]);

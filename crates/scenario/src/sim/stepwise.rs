@@ -58,7 +58,7 @@ impl Sim {
     #[track_caller]
     pub(super) fn unwind(&self, failure: Failure) -> ! {
         assert!(
-            self.run.quiet.get(),
+            self.run.is_in_search.get(),
             "seed {}, at {}: {failure}{}",
             self.config.seed,
             failure.at,

@@ -49,8 +49,9 @@ impl Sim {
     pub(crate) fn surprises(&self) -> Vec<Surprise> {
         let injector = self.hooks.injector.borrow();
         let faults = injector.outcomes();
-        let crashes = self.crashes_of_servers().into_iter().filter(|crash| crash.excuse(faults).is_none());
-        let crashes = crashes.map(|crash| Surprise::Crash { process: crash.server, at: crash.at, what: crash.what });
+        let crashes = self.crashes_of_servers().into_iter().filter(|crash| self.excuse(crash, faults).is_none());
+        let crashes =
+            crashes.map(|crash| Surprise::Crash { process: self.name(crash.process), at: crash.at, what: crash.what });
         // A fault that waits for a condition need not occur, and a drawn one cannot know the state of the run.
         let is_meant = |it: &&Outcome| matches!(it.fault.when, When::At(_)) && !it.fault.id.starts_with(DRAWN);
         let skipped = faults.iter().filter(is_meant).filter_map(|Outcome { fault, skipped, .. }| {

@@ -48,7 +48,7 @@ pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static
         let (results, durations) = (clients[&*hypothesis.of].clone(), &definition.phases);
         Judge { hypothesis, number, file, results, durations }.declare(&mut x, first.clone());
     }
-    record_idle_faults(&x, definition);
+    record_missing_check(&x, definition);
     let unplanned = x.observe("surprises", vec![]);
     x.at_end(AS_PLANNED, &unplanned);
 
@@ -67,7 +67,7 @@ pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static
         Some((found.at, Cause::Violation { id, title, what: found.what, site: file.to_owned() }))
     };
     let is_forbidden = |obligation, (at, cause): &(Time, Cause)| {
-        !surprises::is_allowed(&x, obligation, &Failure { cause: cause.clone(), at: *at, process: None }.to_string())
+        !x.inner().allows(obligation, &Failure { cause: cause.clone(), at: *at, process: None }.to_string())
     };
     // Lost data weighs more than a hypothesis, and their reports show a crash too. The run itself fails for any other violation.
     let failure = violation(READ_BACK.info)
@@ -80,7 +80,7 @@ pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static
 }
 
 /// Records whether anything is checked once the faults have begun.
-fn record_idle_faults(sim: &Sim, definition: &Definition) {
+fn record_missing_check(sim: &Sim, definition: &Definition) {
     let has_faults = !definition.faults.is_empty() || definition.random_faults.is_some();
     let is_checked = definition.clients().any(|(_, client)| client.verify.is_some())
         || definition.hypotheses.iter().flat_map(|it| &it.when).any(|when| !matches!(when, When::Before));

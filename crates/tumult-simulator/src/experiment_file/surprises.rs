@@ -46,11 +46,6 @@ pub(super) fn allow(sim: &Sim, definition: &Definition) {
     });
 }
 
-/// Returns whether the file expects the problem with this message.
-pub(super) fn is_allowed(sim: &Sim, obligation: Obligation, message: &str) -> bool {
-    sim.inner().with_ledger(|ledger| ledger.allows(obligation, message))
-}
-
 /// Describes the surprises that the file does not allow, and the fix.
 pub(super) fn forbidden(sim: &Sim, definition: &Definition) -> Vec<String> {
     let (mut lines, mut values) = (vec![], vec![]);
@@ -62,7 +57,7 @@ pub(super) fn forbidden(sim: &Sim, definition: &Definition) -> Vec<String> {
             _ if definition.random_faults.is_some() => continue,
             _ => (Obligation::Fault, "skipped_faults"),
         };
-        if !is_allowed(sim, obligation, &surprise.to_string()) {
+        if !sim.inner().allows(obligation, &surprise.to_string()) {
             lines.push(surprise.to_string());
             values.push(value);
         }

@@ -3,6 +3,8 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
+use tumult_base::judge::Obligation;
+use tumult_runtime::runtime;
 use tumult_sim::experiments::{Phase, Phases};
 use tumult_sim::invariant::InvariantInfo;
 use tumult_sim::{Invariant, Observed, Sim, Verdict, violated};
@@ -14,6 +16,9 @@ use tumult_scenario::sim::SimInternals as _;
 
 /// The number of times in the duration of POST at which a wait looks at its condition, or a failed request is repeated.
 const STEPS: u32 = 20;
+
+/// A number that no request has, and for which `verify` must therefore fail.
+const NEVER_SENT: u64 = 987_654_321;
 
 /// The progress of `verify`.
 #[derive(Debug, Default)]
@@ -80,6 +85,14 @@ fn read_back(verify: &Request, results: &Observed<Results>, post: Duration) -> R
         }
         results.update(|results| results.read_back.done += 1);
     }
+    let can_fail = send(verify, NEVER_SENT).is_err();
+    let why = || {
+        format!(
+            "`verify` of `{name}` cannot notice a loss: it also succeeds for {{n}} = {NEVER_SENT}, which was never sent"
+        )
+    };
+    runtime::current()
+        .with_ledger(|ledger| ledger.record(Obligation::Check, &format!("verify {name}"), can_fail, &why));
     Ok(())
 }
 

@@ -94,7 +94,7 @@ pub(super) fn search(search: &Search, request: &Request, machine: &OrdinaryMachi
         sim.time_limit(request.timeout.unwrap_or(TIME_LIMIT));
         sim.inner().with_ledger(|ledger| ledger.add(request.ledger()));
         // The exit status of the check decides, however the program has ended.
-        tumult_sim::verdict::allow("crashes: machine ended by");
+        sim.inner().executables.borrow_mut().incidents.supervised = Some(process);
         Run { sim, boots }.run(commands.setup.is_some());
     };
     let options = CauseOptions { twice: search.twice, errors: search.errors };
@@ -149,7 +149,6 @@ impl ProcessFunction<()> for Machine {
             let (former, status) = (boots.stage.get(), boots.status.take());
             boots.count.update(|count| count + 1);
             let printed = runtime::with(take_output);
-            record_script_errors(&printed);
             let (stage, start) = match (former, &setup) {
                 (None, Some(setup)) => (Stage::Setup, setup),
                 (Some(Stage::Setup | Stage::Void), _) if status.is_none() => {
@@ -180,24 +179,6 @@ impl ProcessFunction<()> for Machine {
 /// Returns the lines that the machine has printed since the last call.
 fn take_output(world: &mut World) -> Vec<u8> {
     world.processes.get_mut(MACHINE).output.get_or_insert_default().transcript.replace(vec![]).unwrap_or_default()
-}
-
-/// Returns whether bash or dash says that it could not run a command, as in `check: line 1: fsckk: command not found`.
-fn is_script_error(line: &str) -> bool {
-    const ENDS: [&str; 4] = ["not found", "operator expected", "unexpected operator", "integer expression expected"];
-    let [_, place, command, ..] = line.split(": ").collect::<Vec<_>>()[..] else { return false };
-    // Any other missing file may be one that the power loss has taken.
-    let is_missing = command.starts_with("./") && line.ends_with("No such file or directory");
-    place.trim_start_matches("line ").parse::<u32>().is_ok()
-        && (is_missing || ENDS.iter().any(|end| line.ends_with(end)))
-}
-
-/// Records such errors. In a pipe, in a condition or after `!`, they do not fail the script.
-fn record_script_errors(output: &[u8]) {
-    for line in String::from_utf8_lossy(output).lines().filter(|line| is_script_error(line)) {
-        let why = || format!("a script has continued after `{line}`");
-        runtime::current().with_ledger(|ledger| ledger.miss(Obligation::Command, line, &why));
-    }
 }
 
 /// Returns an exit status as a shell has it.
@@ -248,8 +229,6 @@ impl Run<'_> {
             let title = "the check passes after each fault";
             self.sim.fail_at(self.sim.now(), Cause::Violation { id: "CHECK", title, what, site: String::new() });
         }
-        let output = take_output(&mut self.sim.inner().world.borrow_mut());
-        record_script_errors(&output);
         self.sim.run();
     }
 

@@ -20,6 +20,7 @@ use std::panic::AssertUnwindSafe;
 use std::path::Path;
 use std::time::Duration;
 
+use tumult_base::Variation;
 use tumult_base::judge::plain::{self, Decision, Observations, classify};
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_runner::search::census::{Census, Ending, Finding, Settings, Verdict, headline};
@@ -128,11 +129,18 @@ fn computes_too_long(census: &Census<'_>) -> bool {
     census.tally().failed + census.tally().broken == 0 && census.failures().any(Failure::is_at_watchdog)
 }
 
+/// Returns those of the variables with these `names` that `shrink` keeps.
+fn decisive_variables<'a>(
+    names: impl Iterator<Item = &'a String> + Clone,
+    shrink: impl FnOnce(Vec<Variation>) -> Vec<Variation>,
+) -> impl Iterator<Item = &'a String> {
+    let kept = shrink(names.clone().map(|name| variations::of_variable(name)).collect());
+    names.filter(move |name| kept.contains(&variations::of_variable(name)))
+}
+
 /// Describes the variables and the paths that only the real machine has.
 fn missing_parts(census: &Census<'_>, machine: &simulation::Machine) -> Vec<String> {
-    let names = || machine.withheld.iter().map(|(name, _)| name);
-    let needed = census.passes_with(names().map(|name| variations::of_variable(name)).collect());
-    let variables = names().filter(|name| needed.contains(&variations::of_variable(name)));
+    let variables = decisive_variables(machine.withheld.iter().map(|(name, _)| name), |all| census.passes_with(all));
     let variables =
         variables.map(|name| format!("the variable {name} of your shell: the test passes with `--env {name}`"));
     let paths = census.missing_paths().into_iter().take(PATHS_MAX).map(|path| {
@@ -144,9 +152,8 @@ fn missing_parts(census: &Census<'_>, machine: &simulation::Machine) -> Vec<Stri
 
 /// Records the variables of the shell that make a passing test fail. Without them, it probably skips its work.
 fn record_withheld_variables(ledger: &mut Ledger, census: &Census<'_>, machine: &simulation::Machine) {
-    let names = || machine.withheld.iter().map(|(name, _)| name).filter(|name| !describes_real_machine(name));
-    let decisive = census.fails_with(names().map(|name| variations::of_variable(name)).collect());
-    for name in names().filter(|name| decisive.contains(&variations::of_variable(name))) {
+    let names = machine.withheld.iter().map(|(name, _)| name).filter(|name| !describes_real_machine(name));
+    for name in decisive_variables(names, |all| census.fails_with(all)) {
         ledger.miss(Obligation::Variable, name, &|| {
             format!(
                 "it passes only because the variable {name} of your shell is withheld; `--env {name}` shows the failure"
@@ -171,7 +178,8 @@ fn classified(census: &mut Census<'_>, request: &Request) -> Result<Judged, Stri
     loop {
         match classify(seen) {
             Decision::NeedsNativeRun => {
-                let limit = request.timeout.unwrap_or(if seen.has_gap { NATIVE_LIMIT } else { COMPARISON_LIMIT });
+                let usual = if seen.has_gap { NATIVE_LIMIT } else { COMPARISON_LIMIT };
+                let limit = request.timeout.unwrap_or(usual.min(census.budget_of_run().unwrap_or(usual)));
                 let run = native::run(request, Some(limit))?;
                 seen.native = if run.has_passed { plain::Native::Passed } else { plain::Native::Failed };
                 comparison = Some(run.section());
@@ -227,7 +235,7 @@ fn run_as_usual(census: Census<'_>, request: &Request) -> Result<bool, String> {
     let written = || own.metadata().and_then(|file| file.modified()).ok();
     let before = written();
     let Native { has_passed, output, .. } = native::run(request, None)?;
-    if written() != before {
+    if written() != before && request.unused_filters.is_empty() {
         census.discard();
         let _ = write!(std::io::stderr(), "{}", visible(&output));
         return Ok(has_passed);

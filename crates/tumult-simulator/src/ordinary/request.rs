@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::Deserialize;
-use tumult_base::judge::{Allowance, Ledger};
+use tumult_base::judge::{Allowance, Ledger, Obligation};
 use tumult_runner::search::census;
 use tumult_sim::search::TestDecl;
 
@@ -50,6 +50,9 @@ pub(super) struct Request {
     /// The problems that the user expects.
     #[serde(default)]
     allowed: Vec<Allowance>,
+    /// The stored filters that match no test. The first test of a command reports them.
+    #[serde(default)]
+    pub(super) unused_filters: Vec<String>,
     #[serde(default)]
     pub(super) varies: Vec<Kind>,
     /// The tests that can run together, if the request is not for a single one.
@@ -86,10 +89,21 @@ impl Request {
         !self.group.is_empty()
     }
 
-    /// Returns a ledger with the allowances of the user.
+    /// Returns whether the program is a test of the standard harness, which alone gets this argument.
+    pub(super) fn has_standard_harness(&self) -> bool {
+        self.is_test && self.arguments.iter().any(|it| it == "--quiet")
+    }
+
+    /// Returns a ledger with the allowances and the unused filters of the user.
     pub(super) fn ledger(&self) -> Ledger {
         let mut ledger = Ledger::default();
         self.allowed.iter().cloned().for_each(|allowance| ledger.allow(allowance));
+        for filter in &self.unused_filters {
+            let why = || {
+                format!("in metadata.tumult.test, the filter `{filter}` matches no test; `--list` prints their names")
+            };
+            ledger.miss(Obligation::Override, filter, &why);
+        }
         ledger
     }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use tumult_base::Variation;
+use tumult_base::judge::Obligation;
 use tumult_runner::search::census::{SCANS, SIMULATED};
 use tumult_sim::process::{self, OrdinaryFault, OrdinaryMachine};
 use tumult_sim::{Cause, Failure, Process, Sim};
@@ -100,6 +101,10 @@ pub(super) fn run(sim: &mut Sim, request: &Request, machine: &Machine) {
     // The tests of verdicts crash the simulator with this.
     if cfg!(debug_assertions) && sim.inner().executables.borrow().last_line(process) == Some("TUMULT_TEST_CRASH") {
         std::process::abort();
+    }
+    if request.has_standard_harness() && !sim.inner().executables.borrow().incidents.has_test_result {
+        let why = || "the process exited with 0 before the test had ended, so the rest of it did not run".to_owned();
+        sim.inner().with_ledger(|ledger| ledger.miss(Obligation::Harness, "", &why));
     }
     if let Some(cause) = cause {
         sim.fail_at(sim.now(), cause);

@@ -165,6 +165,11 @@ impl ForeignStack for Stack {
         if named.is_empty() { functions().next().unwrap_or_default() } else { named.join(" < ") }
     }
 
+    fn symbols(&self) -> Vec<String> {
+        let mangled = self.0.iter().filter_map(|address| address.module?.function_at(address.value));
+        mangled.map(|name| format!("{:#}", rustc_demangle::demangle(&name))).collect()
+    }
+
     fn code_lines(&self, locator: &Locator) -> Vec<CodeLine> {
         let frames = self.frames().filter(|frame| matches!(frame.origin, Origin::Program | Origin::Package));
         let line = |frame: StackFrame| CodeLine {

@@ -185,7 +185,7 @@ impl Module {
         table(elf::SHT_SYMTAB).or_else(|| table(elf::SHT_DYNSYM)).unwrap_or_default()
     }
 
-    fn function_at(&self, address: u64) -> Option<String> {
+    pub(super) fn function_at(&self, address: u64) -> Option<String> {
         let table = self.symbols();
         let functions = self.functions.get_or_init(|| {
             let all = table.all().iter().enumerate().filter(|(_, symbol)| symbol.st_type() == elf::STT_FUNC);

@@ -50,6 +50,8 @@ pub(super) struct Isolator {
 const BRIEF: Duration = Duration::from_secs(3);
 /// Default limit of real time after which a run counts as hung.
 pub(super) const PATIENCE: Duration = Duration::from_secs(120);
+/// The limit to which a time budget can shorten it.
+pub(super) const PATIENCE_MIN: Duration = Duration::from_secs(20);
 
 impl Isolator {
     pub(super) fn new(isolation: Isolation, position: SearchPosition, patience: Duration) -> Self {

@@ -238,6 +238,11 @@ impl<'a> Census<'a> {
         }
     }
 
+    /// Returns the limit of real time for each run, if the search has a time budget.
+    pub fn budget_of_run(&self) -> Option<Duration> {
+        self.search.time_budget.map(|budget| budget.max(self.search.patience))
+    }
+
     /// Returns the number of runs.
     pub fn runs(&self) -> u64 {
         self.repeated.as_ref().map_or(self.digests.len() as u64, Found::runs)

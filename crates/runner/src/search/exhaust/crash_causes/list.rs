@@ -2,7 +2,7 @@
 
 use std::io::Write as _;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use super::{CAUSES_MAX, CauseOptions, CauseSearch, Stop};
 use crate::search::builder::Search;
@@ -21,9 +21,6 @@ use tumult_base::{Seed, Time};
 use tumult_runtime::runtime::{Cause, Failure};
 use tumult_scenario::sim::Sim;
 
-/// The time budget also limits each run, but a run gets at least this long.
-const RUN_TIME_MIN: Duration = Duration::from_secs(10);
-
 /// Runs the search of `tumult crash` with up to `states` states at each point, or the replay that the environment asks for.
 /// Prints the result, and returns whether it has passed; `None` if its time has not sufficed.
 ///
@@ -40,9 +37,7 @@ pub fn search_causes(
     let session = Session::begin(subject.clone(), decl, TestKind::Test, None, None);
     let mut search = Search::for_test(subject, decl, &session.env).map_err(|error| error.to_string())?;
     if !search.replays {
-        let patience =
-            search.time_budget.map_or(search.patience, |budget| budget.max(RUN_TIME_MIN).min(search.patience));
-        search = Search { causes: Some(options), patience, ..search.crash_states(states) };
+        search = Search { causes: Some(options), ..search.crash_states(states) };
     }
     let mut found = search.run(test);
     let judgement = session.judge_search(&mut found);

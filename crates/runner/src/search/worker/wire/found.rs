@@ -35,7 +35,7 @@ struct PassedRunWire {
     seed: Seed,
     met: bool,
     violated: Vec<String>,
-    early_violations: usize,
+    has_trigger: bool,
     newly_violated: bool,
     score: Option<f64>,
 }
@@ -58,7 +58,7 @@ impl FoundWire {
             seed: run.seed,
             met: run.met,
             violated: run.violated.iter().map(|id| (*id).to_owned()).collect(),
-            early_violations: run.early_violations,
+            has_trigger: run.has_trigger,
             newly_violated: run.newly_violated,
             score: run.score,
         };
@@ -92,7 +92,7 @@ impl FoundWire {
             seed: wire.seed,
             met: wire.met,
             violated: wire.violated.iter().map(|id| intern_str(id)).collect(),
-            early_violations: wire.early_violations,
+            has_trigger: wire.has_trigger,
             newly_violated: wire.newly_violated,
             score: wire.score,
             config: None,

@@ -15,7 +15,7 @@ use tumult_runtime::runtime::executables::ExecutablesOutcome;
 use tumult_runtime::runtime::{Edge, Failure};
 use tumult_scenario::fault::{Outcome, Plan};
 use tumult_scenario::invariant::SiteCounts;
-use tumult_scenario::sim::{DrawnWorkload, HistoryFile, Roles, RunOutcome};
+use tumult_scenario::sim::{DrawnWorkload, HistoryFile, Roles, RunOutcome, Surprise};
 
 /// A [`RunOutcome`] without its recording.
 #[derive(Debug, Serialize, Deserialize)]
@@ -43,6 +43,7 @@ struct OutcomeWire {
     budget: Option<String>,
     executables: ExecutablesOutcome,
     ledger: Ledger,
+    surprises: Vec<Surprise>,
 }
 
 /// Writes an outcome.
@@ -50,7 +51,7 @@ pub(in crate::search::worker) fn write(to: &mut impl io::Write, outcome: RunOutc
     let RunOutcome { seed, failure, trace, ended_at, process_names, violations, faults, journal, .. } = outcome;
     let RunOutcome { recovery_from, sites, recording, plan, fired, features, workloads, histories, roles, .. } =
         outcome;
-    let RunOutcome { crash_points, start_up_points, budget, executables, edges, ledger, .. } = outcome;
+    let RunOutcome { crash_points, start_up_points, budget, executables, edges, ledger, surprises, .. } = outcome;
 
     let violations = violations.iter().map(ViolationWire::from).collect();
     // Indented like the file of a journal, so that the compiler generates one serializer for both.
@@ -59,6 +60,7 @@ pub(in crate::search::worker) fn write(to: &mut impl io::Write, outcome: RunOutc
     let wire = OutcomeWire {
         seed, failure, trace, ended_at, process_names, violations, plan, faults, fired, features, edges, workloads,
         histories, journal, recovery_from, sites, roles, crash_points, start_up_points, budget, executables, ledger,
+        surprises,
     };
     link::send(to, &wire)?;
     let recording = recording.map(|recording| postcard::to_allocvec(&recording).expect("the value is serializable"));
@@ -83,6 +85,7 @@ pub(in crate::search::worker) fn read(mut from: &[u8]) -> io::Result<Option<RunO
         plan: wire.plan,
         faults: wire.faults,
         ledger: wire.ledger,
+        surprises: wire.surprises,
         fired: wire.fired,
         features: wire.features,
         edges: wire.edges,

@@ -1,0 +1,131 @@
+//! [`Incidents`]: the misbehaviour of executables that a run survives. The verdict needs all of it, whereas a report shows only
+//! the last few crashes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::executables::ForeignStack;
+use tumult_base::{ProcessId, Time};
+
+/// The exit status of a Rust program whose main thread has panicked.
+pub const PANICKED: i32 = 101;
+
+/// The way in which a process has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Manner {
+    /// It has chosen to exit.
+    Exit,
+    /// A panic or a signal has ended it.
+    Abort,
+    /// The processor has refused an instruction, as with `SIGSEGV`.
+    Trap,
+}
+
+impl Manner {
+    /// Returns the manner of an exit with this status.
+    pub const fn of_exit(code: i32) -> Self {
+        if code == PANICKED { Self::Abort } else { Self::Exit }
+    }
+}
+
+/// The unplanned end of a machine's first process, or the crash of a child.
+#[derive(Clone, Debug)]
+pub struct Death {
+    /// The machine.
+    pub process: ProcessId,
+    /// Whether the machine's first process continues.
+    pub is_of_child: bool,
+    /// The virtual time.
+    pub at: Time,
+    /// The start of the machine's incarnation.
+    pub since: Time,
+    /// The end in words: `db ended by SIGSEGV`.
+    pub what: String,
+    /// Decides which faults can explain it.
+    pub manner: Manner,
+}
+
+/// The incidents of a run.
+#[derive(Debug, Default)]
+pub struct Incidents {
+    /// In the order of their times.
+    pub deaths: Vec<Death>,
+    /// The machine whose exit status the test reads itself, so that only its children can crash.
+    pub supervised: Option<ProcessId>,
+    /// The description of each panic that has not ended its process, with the stack of its first occurrence.
+    pub panics: BTreeMap<String, Option<Box<dyn ForeignStack>>>,
+    /// The lines in which a shell has said that it could not run a command.
+    pub script_errors: BTreeSet<String>,
+    /// Whether a test harness has printed its result. An `exit` within the test prevents that.
+    pub has_test_result: bool,
+}
+
+impl Incidents {
+    /// Examines a line of output.
+    pub(super) fn add_line(&mut self, line: &str) {
+        self.has_test_result |= line.starts_with("test result: ");
+        if is_script_error(line) {
+            self.script_errors.insert(line.to_owned());
+        }
+    }
+}
+
+/// Returns whether bash or dash says that it could not run a command, as in `check: line 1: fsckk: command not found`.
+fn is_script_error(line: &str) -> bool {
+    const ENDS: [&str; 5] = [
+        ": not found",
+        ": command not found",
+        "operator expected",
+        "unexpected operator",
+        "integer expression expected",
+    ];
+    // Any other missing file may be one that a power loss has taken.
+    let is_missing = line.ends_with("No such file or directory") && line.contains(": ./");
+    (is_missing || ENDS.iter().any(|end| line.ends_with(end)))
+        && matches!(
+            line.split(": ").collect::<Vec<_>>()[..],
+            [_, place, _, _, ..] if place.trim_start_matches("line ").parse::<u32>().is_ok()
+        )
+}
+
+/// Returns whether a panic ends a task of tokio or a spawned thread, whose result nobody has to read. Otherwise the program
+/// catches the panic itself. `symbols` are those of its stack, innermost first; if they are unknown, the answer is yes.
+pub fn may_be_detached(symbols: &[String]) -> bool {
+    let is_main = symbols.iter().any(|symbol| symbol.contains("lang_start"));
+    let answer = |symbol: &String| match () {
+        () if symbol.contains("tokio::runtime::task") => Some(true),
+        () if ["catch_unwind", "__rust_try", "test::__rust_begin"].iter().any(|it| symbol.contains(it)) => Some(false),
+        () => symbol.contains("__rust_begin_short_backtrace").then_some(!is_main),
+    };
+    symbols.iter().find_map(answer).unwrap_or(true)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn innermost_handler_decides_whether_a_panic_may_be_detached() {
+        let (start, catch) = ("std::sys::backtrace::__rust_begin_short_backtrace", "std::panic::catch_unwind");
+        for (stack, expected) in [
+            (&["work", start, catch][..], true),
+            (&["work", "tokio::runtime::task::raw::poll", catch, start, "std::rt::lang_start"], true),
+            (&[], true),
+            (&["work", catch, "tokio::runtime::task::raw::poll"], false),
+            (&["work", start, "std::rt::lang_start"], false),
+            (&["work", "test::__rust_begin_short_backtrace", start], false),
+        ] {
+            assert_eq!(
+                may_be_detached(&stack.iter().copied().map(str::to_owned).collect::<Vec<_>>()),
+                expected,
+                "{stack:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn errors_of_a_shell_are_told_from_other_output() {
+        let errors = ["sh: 1: fsckk: not found", "check: line 1: ./fsckk: No such file or directory"];
+        let others = ["GET: 404: not found", "cat: ./f: No such file or directory", "db: 12: get: key not found"];
+        assert_eq!((errors.map(is_script_error), others.map(is_script_error)), ([true; 2], [false; 3]));
+    }
+}
