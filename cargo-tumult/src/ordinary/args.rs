@@ -124,6 +124,7 @@ impl Partition {
 /// The options that select tests by their names.
 #[derive(Debug, Default, Args)]
 #[command(next_help_heading = "Tests")]
+#[expect(clippy::struct_excessive_bools, reason = "each is an option of the command")]
 pub(super) struct Filter {
     /// Run only tests whose name contains one of these texts.
     #[arg(value_name = "FILTER", help_heading = None)]
@@ -166,9 +167,18 @@ impl Filter {
         !self.names.is_empty()
     }
 
+    /// Returns the filters that match none of the `tests`.
+    pub(super) fn unused(&self, tests: &[&str]) -> Vec<String> {
+        self.names.iter().filter(|filter| !tests.iter().any(|name| self.matches(filter, name))).cloned().collect()
+    }
+
+    fn matches(&self, filter: &str, name: &str) -> bool {
+        if self.exact { name == filter } else { name.contains(filter) }
+    }
+
     /// Returns whether the test with this name in its harness runs.
     pub(super) fn selects(&self, name: &str, is_ignored: bool) -> bool {
-        let matches = |filter: &String| if self.exact { name == filter } else { name.contains(filter) };
+        let matches = |filter: &String| self.matches(filter, name);
         let only = self.ignored || self.run_ignored == Some(Ignored::Only);
         let all = self.include_ignored || self.run_ignored == Some(Ignored::All);
         (all || is_ignored == only)

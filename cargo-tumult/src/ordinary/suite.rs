@@ -56,6 +56,9 @@ impl Suite<'_> {
             let why = if tests.is_empty() { "the targets have none" } else { "the filters select none" };
             return Err(Error::new(format!("find a test: {why}; `--list --include-ignored` prints all")));
         }
+        if !needs_merged {
+            unused_filters.extend(args.filter.unused(&tests.iter().map(Listed::name_in_harness).collect::<Vec<_>>()));
+        }
         single[0].unused_filters = unused_filters;
         let is_in_part = |(n, it): &(usize, Request)| args.partition.is_none_or(|part| part.contains(*n, &it.name));
         let mut single: Vec<Request> =

@@ -25,6 +25,28 @@ fn test_that_skips_itself_without_a_variable_warns() {
 }
 
 #[test]
+fn one_filter_of_several_that_matches_no_test_warns() {
+    for (filters, code) in [("one two", 0), ("one tow", 1)] {
+        let line = format!("cargo tumult test --seeds 1 --strict --message-format json {filters}");
+        let ran = run_in(&User::new("unused filter"), "", "#[test] fn one() {} #[test] fn two() {}", &line);
+        assert_eq!(ran.has(code, &[]).stdout.contains("the filter `tow` matches no test"), code == 1);
+    }
+}
+
+#[test]
+fn check_sees_changes_through_links_listings_and_removed_names() {
+    for (program, check, code) in [
+        ("ln -s d link", "test ! -d link/f", 0),
+        ("touch d/new", "echo d/*", 0),
+        ("rm d/f", "test ! -d d/f", 0),
+        ("touch d/new", "test -e d/f", 1),
+    ] {
+        let line = format!("cargo tumult crash --strict --setup 'mkdir d; touch d/f' --check '{check}' -- {program}");
+        User::new("relevant checks").run(&line).has(code, &["no counterexample"]);
+    }
+}
+
+#[test]
 fn time_budget_ends_a_run_that_hangs() {
     let line = "cargo tumult exec --time 1s --timeout 999h -- perl -e 'mkdir q(d) and rmdir q(d) while 1'";
     User::new("budget").run(line).has(1, &["20 s of real time", "the time budget also limits each run"]);
@@ -34,7 +56,7 @@ fn time_budget_ends_a_run_that_hangs() {
 fn search_of_crash_points_warns_about_work_that_it_has_not_seen() {
     let user = User::new("crash warnings");
     let search = |options: &str, check: &str, script: &str| {
-        user.run(&format!("cargo tumult crash {options} --check '{check}' -- sh -c 'echo 1 >f; {script}'"))
+        user.run(&format!("cargo tumult crash {options} --check 'test ! -d f; {check}' -- sh -c 'echo 1 >f; {script}'"))
     };
     // The flags are O_TMPFILE and O_WRONLY.
     let unnamed_file = r#"perl -e "sysopen F, q(.), 020200001""#;

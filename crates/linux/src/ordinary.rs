@@ -9,6 +9,7 @@ use std::time::Duration;
 use tumult_base::{Error, Key, Kind, ProcessId, Seed, Time, Variation, scale_draw};
 use tumult_interpose::outside;
 use tumult_kernel::disk::{Imported, Source};
+use tumult_runtime::runtime::executables::PathUse;
 use tumult_runtime::runtime::steps::Act;
 use tumult_runtime::runtime::{self, Run};
 use tumult_runtime::time::sleep;
@@ -216,12 +217,20 @@ pub(crate) fn import_bytes(me: &Thread, path: &str) -> Result<(), Errno> {
 
 /// Orders the entries of a directory by a hash of their names, as ext4 does, if the run varies that.
 pub(crate) fn vary_order(path: &str, entries: &mut [Entry]) {
+    note_use(path, PathUse::Listing);
     steps::note(|| (entries.len() > 1).then(|| Act::Lists(path.to_owned())));
     for variation in &runtime::current().executables.borrow().variations {
         if let Variation::DirectoryOrder(salt) = variation {
             let key = Key::root(Seed(*salt));
             entries.sort_by_cached_key(|entry| key.child(&entry.name).counter().draw(0, 0));
         }
+    }
+}
+
+/// Notes the use of a path, if the test collects them.
+pub(crate) fn note_use(path: &str, how: PathUse) {
+    if let Some(paths) = &mut runtime::current().executables.borrow_mut().used_paths {
+        paths.insert((canonical(path), how));
     }
 }
 

@@ -7,7 +7,7 @@ use crate::fault::quiet_since;
 use tumult_base::OrPanic as _;
 use tumult_base::judge::Obligation;
 use tumult_kernel::process::Release;
-use tumult_runtime::runtime::{Writes, current, try_current};
+use tumult_runtime::runtime::{Successes, current, try_current};
 
 /// The time after a start in which failing writes say nothing about a server.
 pub(crate) const RESTART: Duration = Duration::from_secs(1);
@@ -63,8 +63,8 @@ pub fn record_write(name: &str, result: Result<(), &dyn Display>) {
     }
     let now = tumult_runtime::time::now();
     current().writes.update(|earlier| match result {
-        Ok(()) => Some(Writes { first: earlier.map_or(now, |it| it.first), last: now, last_attempt: now }),
-        Err(_) => earlier.map(|it| Writes { last_attempt: now, ..it }),
+        Ok(()) => Some(Successes { first: earlier.map_or(now, |it| it.first), last: now, last_attempt: now }),
+        Err(_) => earlier.map(|it| Successes { last_attempt: now, ..it }),
     });
 }
 

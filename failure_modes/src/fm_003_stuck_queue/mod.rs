@@ -32,6 +32,8 @@ pub(crate) fn guarded_queue(guarded: bool) -> JobQueue {
 /// The job of a crashed worker is never reassigned, and a poison job is attempted forever: neither ends.
 #[failure_mode(id = "FM_003", violates = [INV_006], seeds = 64, spec = "spec.md")]
 fn stuck_queue(x: &mut Experiment<'_>) {
+    // The poison job alone violates the invariant too. `one_of_two` tests each cause separately.
+    tumult_sim::verdict::allow("needless-triggers");
     let queue = guarded_queue(x.guarded());
     scenario(x, queue);
 }

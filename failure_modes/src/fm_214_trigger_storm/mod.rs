@@ -26,5 +26,7 @@ fn trigger_storm(x: &mut Experiment<'_>) {
         }
         Ok::<_, std::io::Error>(())
     });
+    // The events cause the storm. The guard must also stop it on a busy machine.
+    tumult_sim::verdict::allow("needless-triggers");
     x.trigger(Fault::steal_cpu(system.control(), 0.5));
 }

@@ -47,12 +47,13 @@ impl Case {
     fn experiment_file(self) -> String {
         let Self { sabotage, delay_ms, allowed, .. } = self;
         let upgrade = self.choose("no upgrade", "", "'at 3s upgrade db for 100ms', 'at 6s rollback db for 100ms'");
+        let target = self.choose("wrong server", "spare", "db");
         let key = self.choose("unchecked", "1", "{n}");
         format!(
             "title = 'store'
             seeds = 2
             allow = ['{allowed}']
-            faults = ['at {delay_ms}ms shutdown db grace 500ms for 1s', {upgrade}]
+            faults = ['at {delay_ms}ms shutdown {target} grace 500ms for 1s', {upgrade}]
             phases = {{ warmup = '0s', baseline = '3s', during = '7s' }}
             [[machines]]
             name = 'db'
@@ -79,7 +80,9 @@ impl Case {
             self.choose("misspelled command", "grpe -q 1 new", "grep -q 1 new"),
             self.choose("crashing child", "sh -c 'kill -SEGV $$'", "sh -c 'exit 1'"),
             self.choose("lost data", "", "sync new"),
-            "mv new out",
+            self.choose("missing script", "perl missing.pl", ""),
+            self.choose("uncaught exception", "echo 'Exception in thread Thread-1:' >&2", ""),
+            self.choose("other state", "mv new other", "mv new out"),
         ];
         steps.join("\n")
     }

@@ -1,10 +1,12 @@
-//! The verdicts of all kinds of tests. `sabotage` has the main property, whose subjects are in `system` and `commands`.
+//! The verdicts of all kinds of tests. `sabotage` has the main property, whose subjects are in `system`, `counter`
+//! and `commands`.
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 #[path = "../common/child.rs"]
 mod child;
 mod commands;
+mod counter;
 mod sabotage;
 mod system;
 
@@ -18,7 +20,7 @@ const EXPERIMENT: &str = "system::experiment";
 const REPRO: &str = "system::fm_001::repro";
 const PREVENT: &str = "system::fm_001::prevent";
 
-/// Runs a test of `system`.
+/// Runs a test of this executable.
 fn run(test: &str, sabotage: &str, variables: &[(&str, &str)]) -> (bool, String) {
     let usual = [("SABOTAGE", sabotage), ("TUMULT_EXPLAIN", "off"), ("TUMULT_STRICT", "0")];
     child::run(test, &[&usual, variables].concat())

@@ -8,7 +8,8 @@ use crate::commands::{self, CRASH, EXEC, FILE, MERGE, PLAIN};
 use crate::{EXPERIMENT, PREVENT, REPRO, TEST};
 use Expected::{Fails, Passes, Warns};
 
-const LOAD: &str = "system::load";
+const HISTORY: &str = "counter::history";
+const LOAD: &str = "counter::load";
 const HEALTHY: &[&str] = &[TEST, EXPERIMENT, PREVENT];
 const RUST: &[&str] = &[TEST, EXPERIMENT, REPRO, PREVENT];
 
@@ -22,7 +23,7 @@ enum Expected {
 
 /// Each sabotage, the tests to which it applies, their result, and a part of their output.
 const SABOTAGES: &[(&str, &[&str], Expected, &str)] = &[
-    ("", &[TEST, EXPERIMENT, LOAD, REPRO, PREVENT, FILE, MERGE, PLAIN, EXEC, CRASH], Passes, "passed"),
+    ("", &[TEST, EXPERIMENT, HISTORY, LOAD, REPRO, PREVENT, FILE, MERGE, PLAIN, EXEC, CRASH], Passes, "passed"),
     // Broken systems.
     ("lost receipt", RUST, Fails, "still pending (for 100s"),
     ("violation without the trigger", HEALTHY, Fails, "2 runs"),
@@ -39,21 +40,24 @@ const SABOTAGES: &[(&str, &[&str], Expected, &str)] = &[
     ("crashing child", &[EXEC, CRASH], Warns("crashes"), "ended by SIGSEGV"),
     ("panicking task", RUST, Warns("panics"), "server panicked at tests/tests/verdicts/system.rs:"),
     ("panicking task", &[PLAIN], Warns("panics"), "test panicked at lib.rs:"),
+    ("uncaught exception", &[EXEC], Warns("panics"), "printed `Exception in thread"),
+    ("stuck restart", &[HISTORY], Warns("missing-progress"), "no operation succeeded after the faults"),
+    ("stuck restart", &[LOAD], Warns("slow-recoveries"), "`answers` recovered in no seed"),
     ("livelock", &[PREVENT], Warns("unfinished-clients"), "worker finishes without the guard"),
     // Disconnected declarations.
     ("endless deadline", RUST, Fails, "inconclusive: "),
     ("no bug", &[PREVENT], Fails, "the guard has no effect"),
     ("unchecked", &[REPRO], Fails, "the scenario never checks it"),
     ("unchecked", &[TEST], Warns("idle-checks"), "declared after the end of the run"),
-    ("unchecked", &[FILE, MERGE], Warns("idle-checks"), "cannot notice a loss"),
+    ("unchecked", &[FILE, MERGE], Warns("idle-checks"), "may not notice a loss"),
     ("unchecked", &[PLAIN], Warns("early-exits"), "before the test had ended"),
     ("unchecked guard", &[PREVENT], Warns("idle-checks"), "never checks INV_001"),
     ("misspelled point", &[REPRO, PREVENT], Fails, "the reached points are `ran`"),
     ("misspelled point", &[TEST, EXPERIMENT], Warns("unused-faults"), "the reached points are `ran`"),
     ("misspelled command", &[EXEC, CRASH], Warns("script-errors"), "not found"),
-    ("misspelled filter", &[PLAIN], Warns("unused-overrides"), "matches no test"),
+    ("misspelled filter", &[PLAIN], Warns("unused-filters"), "matches no test"),
     ("other state", HEALTHY, Warns("idle-checks"), "`INV_002` checked nothing"),
-    ("no checker", &[TEST], Warns("idle-checks"), "nothing checks the history `likes`"),
+    ("no checker", &[HISTORY], Warns("idle-checks"), "nothing checks the history `likes`"),
     ("unused recovery", &[PREVENT], Warns("idle-checks"), "add `recover` to the attribute"),
     ("empty probe", &[EXPERIMENT, PREVENT], Warns("idle-checks"), "`up` never had a value"),
     ("silent replicas", &[TEST], Warns("idle-checks"), "compared nothing"),
@@ -61,6 +65,15 @@ const SABOTAGES: &[(&str, &[&str], Expected, &str)] = &[
     ("rare faults", RUST, Warns("rare-faults"), "had no random fault"),
     ("no upgrade", &[TEST, EXPERIMENT, REPRO, PREVENT, FILE, MERGE], Warns("unused-upgrades"), "ran in no seed"),
     ("wrong address", RUST, Warns("failed-operations"), "`job` never succeeded"),
+    ("wrong address", &[HISTORY], Warns("failed-operations"), "`likes read` never succeeded"),
+    ("wrong link", &[HISTORY], Warns("unused-faults"), "never carried a packet"),
+    ("wrong server", &[FILE], Warns("unused-faults"), "faults hit spare, but no other machine"),
+    ("unused rule", &[HISTORY], Warns("unused-faults"), "`blackout` was never switched on"),
+    ("unused recovery", &[LOAD], Warns("idle-checks"), "only a failure mode runs"),
+    ("unmeasured loss", &[LOAD], Warns("idle-checks"), "expects no loss of data"),
+    ("other state", &[LOAD], Warns("idle-checks"), "no seed updated `errors`"),
+    ("other state", &[CRASH], Warns("idle-checks"), "in no state did the check look"),
+    ("missing script", &[EXEC], Warns("script-errors"), "Can't open perl script"),
     ("short load", &[LOAD], Warns("missing-progress"), "the faults hit an idle system"),
     ("early violation", &[REPRO], Warns("needless-triggers"), "INV_001 without the trigger"),
     ("needless trigger", &[REPRO], Warns("needless-triggers"), "INV_001 without the trigger"),
@@ -77,7 +90,7 @@ pub(crate) struct Case {
 
 impl Case {
     fn run(self, test: &str) -> (bool, String) {
-        if !test.starts_with("system::") {
+        if test.contains("tumult ") {
             return commands::run(test, self);
         }
         let (delay, strict) = (self.delay_ms.to_string(), if self.is_strict { "1" } else { "0" });

@@ -4,7 +4,6 @@
 use std::future::pending;
 use std::time::Duration;
 
-use tumult_sim::check::models::{Counter, CounterInput, CounterOutput};
 use tumult_sim::experiments::{Phase, Phases, Unit};
 use tumult_sim::fault::{Condition, FaultKind, Profile, point};
 use tumult_sim::time::{now, sleep};
@@ -26,15 +25,15 @@ fn idle(is_pending: &bool) -> Verdict {
     if *is_pending { violated!("still pending") } else { Verdict::Holds }
 }
 
-fn variable(name: &str) -> Option<String> {
+pub(crate) fn variable(name: &str) -> Option<String> {
     std::env::var(name).ok()
 }
 
-fn has(sabotage: &str) -> bool {
+pub(crate) fn has(sabotage: &str) -> bool {
     variable("SABOTAGE").as_deref() == Some(sabotage)
 }
 
-fn delay() -> Duration {
+pub(crate) fn delay() -> Duration {
     Duration::from_millis(variable("DELAY_MS").map_or(100, |ms| ms.parse().unwrap()))
 }
 
@@ -140,11 +139,6 @@ fn declare_experiment(x: &mut Experiment<'_>, is_guarded: bool) {
 #[tumult_sim::test(seeds = 16)]
 fn test(sim: &mut Sim) {
     sim.buggify(true);
-    let history = sim.history::<Counter>("likes");
-    if !has("no checker") {
-        sim.linearizable(&history, Counter::default());
-    }
-    sim.client("fan", async move { history.invoke(CounterInput::Add(1)).ok(CounterOutput::Added) });
     let fault = declare(sim, true, None);
     sim.fault(fault);
     if has("silent replicas") {
@@ -167,18 +161,6 @@ fn test(sim: &mut Sim) {
 #[experiment(seeds = 16)]
 fn experiment(x: &mut Experiment<'_>) {
     declare_experiment(x, true);
-}
-
-#[experiment(seeds = 4)]
-fn load(x: &mut Experiment<'_>) {
-    variable("ALLOW").inspect(|problem| verdict::allow(problem));
-    let (server, runs) = (x.process("server", pending::<()>), x.observe("runs", 0));
-    x.always(INV_001, &runs);
-    x.client("load", async move {
-        runs.update(|runs| *runs += 1);
-        sleep(if has("short load") { delay() } else { 20 * SECOND }).await;
-    });
-    x.trigger(Fault::kill(server).lasting(delay()));
 }
 
 /// A restart repeats the job.

@@ -100,8 +100,8 @@ obligations! {
     Progress => SomeRun(Warning), Some("missing-progress");
     /// The probes recover within the declared target.
     RecoveryTime => SomeRun(Warning), Some("slow-recoveries");
-    /// A stored override applies to a test.
-    Override => EveryRun(Warning), Some("unused-overrides");
+    /// A filter, or a stored override, applies to a test.
+    Override => EveryRun(Warning), Some("unused-filters");
     /// A server crashes only if a fault explains it.
     Server => EveryRun(Warning), Some("crashes");
     /// No task or thread panics unnoticed.

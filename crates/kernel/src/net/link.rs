@@ -79,6 +79,17 @@ pub struct Links {
     zones: Zones,
 }
 
+/// The result of [`Links::usage`] for one link.
+#[derive(Clone, Copy, Debug)]
+pub struct LinkUsage {
+    /// The sender and the receiver.
+    pub ends: [ProcessId; 2],
+    /// Whether it has carried a packet.
+    pub was_used: bool,
+    /// If it has settings of its own: a number that it shares with the links that have equal ones.
+    pub explicit_settings: Option<u32>,
+}
+
 /// Settings of links, as configured and as used for each packet.
 #[derive(Debug)]
 pub(super) struct Settings {
@@ -239,6 +250,22 @@ impl Links {
 
     pub fn config(&mut self, from: ProcessId, to: ProcessId) -> LinkConfig {
         self.between(from, to).1.config
+    }
+
+    /// Returns whether a link was ever given settings of its own.
+    pub fn has_explicit_settings(&self) -> bool {
+        self.configs.iter().any(|settings| settings.is_explicit)
+    }
+
+    /// Returns the links between different processes that were used or configured.
+    pub fn usage(&self) -> Vec<LinkUsage> {
+        let all = (0..).zip(&self.rows).flat_map(|(from, row)| row.table.iter().map(move |link| (from, link)));
+        let usage = |(from, link): (u32, &Link)| LinkUsage {
+            ends: [from, link.to].map(ProcessId),
+            was_used: link.sent > 0,
+            explicit_settings: self.configs[link.config as usize].is_explicit.then_some(link.config),
+        };
+        all.filter(|(from, link)| ![NO_RECEIVER, *from].contains(&link.to)).map(usage).collect()
     }
 
     /// Sets explicit settings for one link.

@@ -10,6 +10,7 @@ use crate::errno::Errno;
 use crate::ordinary;
 use crate::thread::Thread;
 use tumult_kernel::disk::{LINKS_MAX, Last};
+use tumult_runtime::runtime::executables::PathUse;
 
 /// Linux's maximum length of a name in bytes.
 const NAME_MAX: usize = 255;
@@ -87,6 +88,9 @@ pub(crate) fn resolve_path(me: &Thread, dir: c_int, path: &str, last: Last) -> R
         let resolved = with_disk(me, |d| d.resolve(&path, last)).map_err(|error| Errno(error.errno()))?;
         if resolved.split('/').any(|name| name.len() > NAME_MAX && names::to_bytes(name).len() > NAME_MAX) {
             return Err(Errno(libc::ENAMETOOLONG));
+        }
+        for name in [&*path, &*resolved] {
+            ordinary::note_use(name, if last == Last::Entry { PathUse::Edit } else { PathUse::Lookup });
         }
         let start = if resolved.starts_with(&base) { base.len() } else { 0 };
         if !with_disk(me, |d| d.may_search(&resolved, start, &|it| permissions::allows(me, it, libc::X_OK))) {

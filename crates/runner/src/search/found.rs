@@ -40,6 +40,7 @@ pub struct Found {
 
 /// The part of a passing run's outcome that is kept, to judge many runs together.
 #[derive(Clone, Debug, Default, PartialEq)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(crate) struct PassedRun {
     pub(crate) seed: Seed,
     /// Whether every fault of the trigger took effect; true if there is no trigger.

@@ -104,6 +104,17 @@ pub enum Loading {
     Done(TaskId),
 }
 
+/// The way in which a program has used a path.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum PathUse {
+    /// It has opened or examined the file.
+    Lookup,
+    /// It has tried to create, rename or remove the name.
+    Edit,
+    /// It has read the directory.
+    Listing,
+}
+
 /// The last of equal crashes.
 #[derive(Debug)]
 struct Entry {
@@ -163,6 +174,8 @@ pub struct Executables {
     pub orphans: Vec<String>,
     /// The refused ways to write files, each with its program.
     pub fallbacks: BTreeSet<String>,
+    /// The paths that programs have used, if the test collects them.
+    pub used_paths: Option<BTreeSet<(String, PathUse)>>,
     /// The crashes and panics for the verdict.
     pub incidents: Incidents,
     files: Vec<String>,
@@ -244,7 +257,7 @@ impl Executables {
         let window = self.panic_window(MESSAGE_TIME);
         let Some(output) = self.output.get_mut(&process).filter(|_| !line.trim_ascii().is_empty()) else { return };
         let line = (at, String::from_utf8_lossy(line).into_owned());
-        self.incidents.add_line(&line.1);
+        self.incidents.add_line(process, &line.1);
         if let Some((index, left @ 1..)) = &mut self.panic
             && let entry = &mut self.crashes[*index]
             && entry.crash.process == process

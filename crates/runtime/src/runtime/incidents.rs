@@ -53,20 +53,39 @@ pub struct Incidents {
     pub supervised: Option<ProcessId>,
     /// The description of each panic that has not ended its process, with the stack of its first occurrence.
     pub panics: BTreeMap<String, Option<Box<dyn ForeignStack>>>,
-    /// The lines in which a shell has said that it could not run a command.
+    /// The lines in which a shell or an interpreter has said that it could not run a command.
     pub script_errors: BTreeSet<String>,
+    /// For each machine, the first line with which Python, Java or Ruby has reported an uncaught exception of a thread or a task.
+    pub exceptions: BTreeMap<ProcessId, String>,
     /// Whether a test harness has printed its result. An `exit` within the test prevents that.
     pub has_test_result: bool,
 }
 
 impl Incidents {
     /// Examines a line of output.
-    pub(super) fn add_line(&mut self, line: &str) {
+    pub(super) fn add_line(&mut self, process: ProcessId, line: &str) {
+        if is_uncaught_exception(line) {
+            self.exceptions.entry(process).or_insert_with(|| line.trim_end_matches(':').to_owned());
+        }
         self.has_test_result |= line.starts_with("test result: ");
-        if is_script_error(line) {
+        if is_script_error(line) || is_missing_script(line) {
             self.script_errors.insert(line.to_owned());
         }
     }
+}
+
+/// Returns whether a line begins the report of an exception that ends only a thread or a task.
+fn is_uncaught_exception(line: &str) -> bool {
+    line.starts_with("Exception in thread ") && !line.contains("\"main\"")
+        || ["Task exception was never retrieved", "(report_on_exception is true):"]
+            .iter()
+            .any(|end| line.ends_with(end))
+}
+
+/// Returns whether Python or Perl says that its script does not exist.
+fn is_missing_script(line: &str) -> bool {
+    line.ends_with("No such file or directory")
+        && (line.contains(": can't open file '") || line.starts_with("Can't open perl script "))
 }
 
 /// Returns whether bash or dash says that it could not run a command, as in `check: line 1: fsckk: command not found`.
@@ -120,6 +139,13 @@ mod tests {
                 "{stack:?}"
             );
         }
+    }
+
+    #[test]
+    fn only_exceptions_that_a_program_survives_are_uncaught_ones() {
+        let survived = ["Exception in thread Thread-1 (flush):", "ERROR:asyncio:Task exception was never retrieved"];
+        let others = ["Exception in thread \"main\" java.io.IOException", "Traceback (most recent call last):"];
+        assert_eq!((survived.map(is_uncaught_exception), others.map(is_uncaught_exception)), ([true; 2], [false; 2]));
     }
 
     #[test]

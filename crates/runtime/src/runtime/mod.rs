@@ -45,7 +45,7 @@ pub use locate::{CodeLine, Locator, is_own_client, within_packages};
 pub use panics::{Caught, message as panic_message, repeat as repeat_panic, take as take_panic};
 pub(crate) use rules::apply_rules;
 pub use run::{
-    BoxFuture, ExecutorHooks, Factory, NumberedRule, Rule, Run, UnmodifiedPrograms, Unpreempted, UrgentStep, Writes,
+    BoxFuture, ExecutorHooks, Factory, NumberedRule, Rule, Run, Successes, UnmodifiedPrograms, Unpreempted, UrgentStep,
 };
 pub use stack_frames::stack_frames;
 pub use stop::Moment;

@@ -97,9 +97,9 @@ pub trait UnmodifiedPrograms: Any {
 /// A step of the executor that precedes all others.
 pub type UrgentStep = Box<dyn FnOnce(&Run)>;
 
-/// The times of the writes of a run in which some have succeeded.
+/// The times of the attempts of a workload, some of which have succeeded.
 #[derive(Clone, Copy, Debug)]
-pub struct Writes {
+pub struct Successes {
     /// The first success.
     pub first: Time,
     /// The last success.
@@ -135,7 +135,7 @@ pub struct Run {
     /// The obligations that the run has met or missed so far.
     ledger: RefCell<Ledger>,
     /// The writes of the workloads.
-    pub writes: Cell<Option<Writes>>,
+    pub writes: Cell<Option<Successes>>,
     /// The edges of instrumented code.
     pub edges: super::Edges,
     /// Whether a search makes the run and reports its result, so that panics print nothing.

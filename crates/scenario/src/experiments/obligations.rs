@@ -20,6 +20,9 @@ pub(super) fn record(x: &mut Experiment<'_>, journal: &Journal, was_aborted: boo
     x.record_clients();
     x.inner().with_ledger(|ledger| {
         record_probes(ledger, x, journal);
+        if x.role == Role::Plain && !was_aborted {
+            record_claims(ledger, x, journal);
+        }
         ledger.record(Obligation::Baseline, "", !was_aborted, &|| {
             "each experiment was aborted before its faults; the journal shows what is wrong with the baseline".into()
         });
@@ -66,6 +69,31 @@ fn record_probes(ledger: &mut Ledger, x: &Experiment<'_>, journal: &Journal) {
         ledger.record(Obligation::RecoveryTime, "", took.is_some_and(|took| took <= target), &|| {
             let result = took.map_or_else(|| "did not recover within POST".to_owned(), |took| format!("took {took} s"));
             format!("no seed recovered within the target of {target} s; one {result}")
+        });
+    }
+}
+
+/// Records whether anything supports the claims of an experiment. The estimate of a failure mode may describe its failure instead.
+fn record_claims(ledger: &mut Ledger, x: &Experiment<'_>, journal: &Journal) {
+    for (name, is_idle) in x.states_without_invariant().into_iter().filter(|_| !journal.hypotheses.is_empty()) {
+        ledger.record(Obligation::Check, name, !is_idle, &|| {
+            format!("no seed updated `{name}`, so a hypothesis about it shows nothing; update it after a success too")
+        });
+    }
+    if x.declared.recovery.is_some() {
+        ledger.miss(Obligation::Check, "x.recover", &|| "only a failure mode runs `x.recover`; use `x.action`".into());
+    }
+    let Some((estimate, post)) = journal.estimate.as_ref().zip(journal.post.as_ref()) else { return };
+    if estimate.expected_recovery_s.is_some() && x.declared.recovery_target_s.is_none() {
+        for probe in &post.probes {
+            let why =
+                || format!("the estimate expects a recovery, but the probe `{}` recovered in no seed", probe.probe);
+            ledger.record(Obligation::RecoveryTime, &probe.probe, probe.recovered, &why);
+        }
+    }
+    if estimate.expected_data_loss == Some(false) && post.data_loss_detected.is_none() {
+        ledger.miss(Obligation::Check, "data loss", &|| {
+            "the estimate expects no loss of data, but nothing checks that; add `verify`, or an invariant with the tag `data`".into()
         });
     }
 }

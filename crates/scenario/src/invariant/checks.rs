@@ -136,6 +136,11 @@ impl Checks {
         infos
     }
 
+    /// Returns whether an observed state has a check.
+    pub(crate) fn watches(&self, observed: u32) -> bool {
+        self.all.borrow().iter().any(|check| check.observed == observed)
+    }
+
     /// Returns how many times invariants were evaluated.
     pub(crate) fn evaluations(&self) -> u64 {
         self.all.borrow().iter().map(|check| check.evaluations.get()).sum()

@@ -18,6 +18,7 @@ struct ObservedCell<T> {
     id: u32,
     borrowed: Cell<bool>,
     was_updated: Cell<bool>,
+    was_read: Cell<bool>,
     value: UnsafeCell<T>,
 }
 
@@ -55,8 +56,9 @@ impl Drop for Borrow<'_> {
 
 impl<T: Send + 'static> Observed<T> {
     pub(crate) fn new(id: u32, value: T) -> Self {
-        let (borrowed, was_updated) = Default::default();
-        let cell = ObservedCell { run: current().id, id, borrowed, was_updated, value: UnsafeCell::new(value) };
+        let (borrowed, was_updated, was_read) = Default::default();
+        let cell =
+            ObservedCell { run: current().id, id, borrowed, was_updated, was_read, value: UnsafeCell::new(value) };
         Self { cell: Arc::new(cell) }
     }
 
@@ -67,6 +69,11 @@ impl<T: Send + 'static> Observed<T> {
     pub(crate) fn was_updated(&self) -> bool {
         self.cell.own(try_current());
         self.cell.was_updated.get()
+    }
+
+    /// Returns whether the state was read, although it only ever had its initial value.
+    pub(crate) fn was_read_in_vain(&self) -> bool {
+        !self.was_updated() && self.cell.was_read.get()
     }
 
     /// Returns whether a thread waits within an access, or was killed there.
@@ -141,6 +148,7 @@ impl<T: Send + 'static> Observed<T> {
     #[track_caller]
     pub fn read<R>(&self, read: impl FnOnce(&T) -> R) -> R {
         let _borrow = self.access(try_current());
+        self.cell.was_read.set(true);
         // SAFETY: as in `update`.
         read(unsafe { &*self.cell.value.get() })
     }

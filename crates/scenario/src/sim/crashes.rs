@@ -54,12 +54,16 @@ impl Sim {
             return;
         }
         let of_clients = incidents.deaths.iter().filter(|it| it.is_of_child && !self.is_server(it)).cloned();
-        for ref death @ Death { ref what, .. } in of_clients.chain(self.crashes_of_servers()).chain(self.quiet_exits())
-        {
+        let quiet_exits = self.quiet_exits().into_iter().filter(|it| self.excuse(it, faults).is_none());
+        for ref death @ Death { ref what, .. } in of_clients.chain(self.crashes_of_servers()).chain(quiet_exits) {
             match self.excuse(death, faults) {
                 Some(kind) => ledger.meet(Obligation::ExcusedCrashes, &format!("{what} after `{kind}`"), 1),
                 None => ledger.miss(Obligation::Server, what, &|| unexplained(what)),
             }
+        }
+        for (process, line) in &incidents.exceptions {
+            let name = self.name(*process);
+            ledger.miss(Obligation::Task, &name, &|| format!("{name} printed `{line}`, and continued"));
         }
         // In a pipe, in a condition or after `!`, such an error does not fail a script.
         for line in &incidents.script_errors {
@@ -80,7 +84,7 @@ impl Sim {
         });
         // A test with `#[should_panic]` passes on the panics of its threads.
         for (text, _) in detached.into_iter().filter(|_| tests.is_empty() || caught.is_empty()) {
-            ledger.miss(Obligation::Task, text, &|| format!("{text}, and continued"));
+            ledger.miss(Obligation::Task, text, &|| format!("a thread or a task of {text}, and the program continued"));
         }
     }
 

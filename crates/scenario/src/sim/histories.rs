@@ -2,13 +2,17 @@
 
 use serde::{Deserialize, Serialize};
 
+use tumult_base::Time;
 use tumult_base::judge::Ledger;
+use tumult_runtime::runtime::Successes;
 
 /// A history of any type, after the run.
 pub(super) trait AnyHistory {
     fn export(&self) -> HistoryFile;
     /// Records a history whose operations nothing has read.
-    fn record(&self, ledger: &mut Ledger);
+    fn record_checker(&self, ledger: &mut Ledger);
+    /// Records whether each kind of operation has succeeded, and returns the times.
+    fn record_operations(&self, ledger: &mut Ledger, has_fault: &dyn Fn(Time) -> bool) -> Option<Successes>;
 }
 
 /// The operations of a history, for the files of a failing run and for its page.
@@ -30,8 +34,9 @@ mod checks {
     use tumult_check::transactions::{Isolation, Level};
     use tumult_check::workloads::Workload;
 
+    use tumult_base::Time;
     use tumult_base::judge::{Ledger, Obligation};
-    use tumult_runtime::runtime::intern_str;
+    use tumult_runtime::runtime::{Successes, intern_str};
 
     use super::{AnyHistory, HistoryFile};
     use crate::history::{History, OfWorkload, Operations, Recorded, Transactional};
@@ -47,7 +52,27 @@ mod checks {
             })
         }
 
-        fn record(&self, ledger: &mut Ledger) {
+        fn record_operations(&self, ledger: &mut Ledger, has_fault: &dyn Fn(Time) -> bool) -> Option<Successes> {
+            self.read(|operations| {
+                let (all, mut times) = (&operations.history().operations, vec![]);
+                for operation in all {
+                    let name = format!("{} {}", operations.name(), W::call(&operation.input).f);
+                    let success = operation.outcome.answer().and(operation.completed).map(Time::from_nanos);
+                    let why = || format!("`{name}` never succeeded, so check its request and its address");
+                    ledger.record(Obligation::Operation, &name, success.is_some(), &why);
+                    times.extend(success);
+                }
+                ledger.meet(
+                    Obligation::OperationsUnderFaults,
+                    "",
+                    times.iter().filter(|at| has_fault(**at)).count() as u64,
+                );
+                let last_attempt = Time::from_nanos(all.last()?.invoked);
+                Some(Successes { first: *times.iter().min()?, last: *times.iter().max()?, last_attempt })
+            })
+        }
+
+        fn record_checker(&self, ledger: &mut Ledger) {
             if let (name, false) = self.read(|operations| (operations.name(), operations.was_read())) {
                 let why =
                     || format!("nothing checks the history `{name}`; declare a check, such as `sim.linearizable`");

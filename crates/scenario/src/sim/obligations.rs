@@ -6,7 +6,7 @@ use crate::fault::{Category, Outcome, What, When};
 use crate::verdict::RESTART;
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_base::{Seed, Time};
-use tumult_runtime::runtime::{Cause, Failure, Writes};
+use tumult_runtime::runtime::{Cause, Failure, Successes};
 
 impl Sim {
     /// Records a failure after which the run has continued. Unless the test allows it, the first one fails the run at its end.
@@ -70,11 +70,20 @@ impl Sim {
         } = self;
         hooks.checks.record(&mut ledger);
         liveness.record(&mut ledger);
-        histories.iter().for_each(|history| history.record(&mut ledger));
+        // A workload that reports its own operations knows more about them than its history does.
+        let has_reports = ledger.counts(Obligation::Operation).next().is_some();
+        for history in histories {
+            history.record_checker(&mut ledger);
+            if !has_reports {
+                let successes = history.record_operations(&mut ledger, &|at| faults.iter().any(|it| covers(it, at)));
+                record_progress(&mut ledger, faults, successes, "operation");
+            }
+        }
         self.record_faults(&mut ledger, faults);
         self.record_restarts(&mut ledger, faults);
+        self.record_network(&mut ledger, faults);
         self.record_upgrades(&mut ledger, faults);
-        self.record_progress(&mut ledger, faults);
+        record_progress(&mut ledger, faults, self.run.writes.get(), "write");
         self.record_incidents(&mut ledger, faults);
         self.record_refusals(&mut ledger, faults);
         if self.run.world.borrow().sites.skipped_buggify > 0 {
@@ -160,19 +169,33 @@ impl Sim {
         }
     }
 
-    fn record_progress(&self, ledger: &mut Ledger, faults: &[Outcome]) {
-        let end = faults.iter().filter(|it| it.is_met()).map(|it| it.healed_at.unwrap_or(Time::MAX)).max();
-        let Some((Writes { first, last, last_attempt }, end)) = self.run.writes.get().zip(end) else { return };
-        ledger.record(Obligation::Progress, "before", first <= end, &|| {
-            let fix = "plan later faults, or check that the clients reach the leader";
-            format!(
-                "the faults put no data at risk: they ended at {end}, and the first write succeeded at {first}; {fix}"
-            )
-        });
-        if last > end || last_attempt.saturating_since(end) > RESTART {
-            ledger.record(Obligation::Progress, "after", last > end, &|| {
-                format!("no write succeeded after the faults, from {end} to {last_attempt}; the system is stuck, or needs longer")
+    /// Records whether the rules, the settings of single links, and the servers that faults have hit, had anything to do.
+    fn record_network(&self, ledger: &mut Ledger, faults: &[Outcome]) {
+        let net = &self.run.world.borrow().net;
+        for name in net.rules.names() {
+            let is_used = faults.iter().any(|it| matches!(&it.fault.what, What::Rule(rule) if rule == name));
+            ledger.record(Obligation::FaultGroup, name, is_used, &|| {
+                format!("the rule `{name}` was never switched on; add `Fault::rule({name:?})`")
             });
+        }
+        if !net.links.has_explicit_settings() && self.startup.listeners.is_empty() {
+            return;
+        }
+        let mut links = net.links.usage();
+        for (link, settings) in links.iter().filter_map(|link| Some((link, link.explicit_settings?))) {
+            ledger.record(Obligation::FaultGroup, &format!("link {settings}"), link.was_used, &|| {
+                let [from, to] = link.ends.map(|end| self.name(end));
+                format!("the link from {from} to {to} has settings of its own, but never carried a packet")
+            });
+        }
+        links.retain(|link| link.was_used);
+        for server in self.startup.listeners.iter().filter(|_| !links.is_empty()) {
+            let name = self.name(*server);
+            if faults.iter().any(|it| it.is_met() && it.fault.what.processes() == [&name]) {
+                ledger.record(Obligation::FaultGroup, &name, links.iter().any(|link| link.ends.contains(server)), &|| {
+                    format!("faults hit {name}, but no other machine ever talked to it; check the address of the workload")
+                });
+            }
         }
     }
 
@@ -188,5 +211,25 @@ impl Sim {
                 format!("the simulation refused {what}, so it tested a fallback that the program does not use on Linux")
             });
         }
+    }
+}
+
+/// Returns whether a fault was active at a time.
+fn covers(fault: &Outcome, at: Time) -> bool {
+    fault.injected_at.is_some_and(|start| start <= at) && fault.healed_at.is_none_or(|end| at < end)
+}
+
+/// Records whether the `successes` of a workload lie on both sides of the end of the faults. `noun` names one attempt.
+fn record_progress(ledger: &mut Ledger, faults: &[Outcome], successes: Option<Successes>, noun: &str) {
+    let end = faults.iter().filter(|it| it.is_met()).map(|it| it.healed_at.unwrap_or(Time::MAX)).max();
+    let Some((Successes { first, last, last_attempt }, end)) = successes.zip(end) else { return };
+    ledger.record(Obligation::Progress, "before", first <= end, &|| {
+        let fix = "plan later faults, or check that the clients reach the leader";
+        format!("the faults put no data at risk: they ended at {end}, and the first {noun} succeeded at {first}; {fix}")
+    });
+    if last > end || last_attempt.saturating_since(end) > RESTART {
+        ledger.record(Obligation::Progress, "after", last > end, &|| {
+            format!("no {noun} succeeded after the faults, from {end} to {last_attempt}; the system is stuck, or needs longer")
+        });
     }
 }

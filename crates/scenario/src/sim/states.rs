@@ -25,6 +25,7 @@ struct State {
     name: &'static str,
     /// Returns the current value as text, or `None` if its type is not known to implement `Debug`.
     print: Printer,
+    was_read_in_vain: Box<dyn Fn() -> bool>,
 }
 
 /// The observed states that have a name.
@@ -32,6 +33,12 @@ struct State {
 pub(super) struct States(Vec<State>);
 
 impl Sim {
+    /// Returns the names of the states that have no invariant, and whether each was read but never updated.
+    pub(crate) fn states_without_invariant(&self) -> Vec<(&'static str, bool)> {
+        let states = self.liveness.states.0.iter().filter(|state| !self.hooks.checks.watches(state.id));
+        states.map(|state| (state.name, (state.was_read_in_vain)())).collect()
+    }
+
     /// Lets the report of a failed [`recovers`](Self::recovers) or a similar requirement print the value of `state`,
     /// and lets a guided search continue from its new values.
     ///
@@ -65,7 +72,13 @@ impl States {
     /// Adds a state, unless it has no name.
     pub(super) fn declare<T: Send + 'static>(&mut self, name: &'static str, state: &Observed<T>) {
         if !name.is_empty() {
-            self.0.push(State { id: state.id(), name, print: printer(state, |value| print_common(value)) });
+            let (print, observed) = (printer(state, |value| print_common(value)), state.clone());
+            self.0.push(State {
+                id: state.id(),
+                name,
+                print,
+                was_read_in_vain: Box::new(move || observed.was_read_in_vain()),
+            });
         }
     }
 

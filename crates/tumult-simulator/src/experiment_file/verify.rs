@@ -88,7 +88,7 @@ fn read_back(verify: &Request, results: &Observed<Results>, post: Duration) -> R
     let can_fail = send(verify, NEVER_SENT).is_err();
     let why = || {
         format!(
-            "`verify` of `{name}` cannot notice a loss: it also succeeds for {{n}} = {NEVER_SENT}, which was never sent"
+            "`verify` of `{name}` may not notice a loss: it also succeeds for {{n}} = {NEVER_SENT}, which was never sent"
         )
     };
     runtime::current()

@@ -3,7 +3,7 @@
 //!
 //! *Must never* call a mistake in the scripts a finding: they must all succeed without a fault.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::os::unix::process::ExitStatusExt as _;
 use std::path::{Path, PathBuf};
@@ -24,6 +24,7 @@ use tumult_sim::disk::{DiskConfig, DiskModel};
 use tumult_sim::process::{self, Command, OrdinaryMachine, ProcessFunction};
 use tumult_sim::{Cause, Sim};
 
+use super::changes::Changes;
 use super::request::Request;
 use super::tools::variables_of_shell;
 
@@ -81,6 +82,7 @@ struct Boots {
     count: Cell<u32>,
     /// The result of the current stage.
     status: Cell<Option<ExitStatus>>,
+    changes: RefCell<Changes>,
 }
 
 /// Runs the search, prints its result, and returns whether it has passed; `None` if it is incomplete.
@@ -158,7 +160,11 @@ impl ProcessFunction<()> for Machine {
                 (None | Some(Stage::Setup | Stage::Void), _) => (Stage::Program, &program),
                 (Some(Stage::Program | Stage::Check), _) => (Stage::Check, &check),
             };
+            if stage == Stage::Program {
+                boots.changes.borrow_mut().begin_program(runtime::current());
+            }
             if former == Some(Stage::Program) {
+                boots.changes.borrow_mut().end_program(runtime::current(), MACHINE);
                 let status = status.map(|it| exit_code(it).to_string()).unwrap_or_default() + "\n";
                 for (path, bytes) in [(PRINTED, &printed[..]), (STATUS, status.as_bytes())] {
                     runtime::with(|world| write_file(world, MACHINE, path, bytes))
@@ -229,6 +235,7 @@ impl Run<'_> {
             let title = "the check passes after each fault";
             self.sim.fail_at(self.sim.now(), Cause::Violation { id: "CHECK", title, what, site: String::new() });
         }
+        self.boots.changes.borrow().end_check(self.sim.inner());
         self.sim.run();
     }
 

@@ -2,11 +2,12 @@
 //!
 //! `request` is the input, which `cargo_config` and `tools` complete. `simulation` makes a run with its `variations`,
 //! `nested` recognizes the tests that are simulations themselves, and `native` runs a test without the simulation. `crash`
-//! searches the crash points of a program instead of its seeds.
+//! searches the crash points of a program instead of its seeds, and `changes` watches its check.
 //!
 //! *Must never* pass a test that fails or hangs in only some of its seeds, or in whose run the simulator has failed.
 
 mod cargo_config;
+mod changes;
 mod crash;
 mod native;
 mod nested;

@@ -50,7 +50,7 @@ pub(super) struct Request {
     /// The problems that the user expects.
     #[serde(default)]
     allowed: Vec<Allowance>,
-    /// The stored filters that match no test. The first test of a command reports them.
+    /// The filters that match no test. The first test of a command reports them.
     #[serde(default)]
     pub(super) unused_filters: Vec<String>,
     #[serde(default)]
@@ -99,9 +99,7 @@ impl Request {
         let mut ledger = Ledger::default();
         self.allowed.iter().cloned().for_each(|allowance| ledger.allow(allowance));
         for filter in &self.unused_filters {
-            let why = || {
-                format!("in metadata.tumult.test, the filter `{filter}` matches no test; `--list` prints their names")
-            };
+            let why = || format!("the filter `{filter}` matches no test; `--list` prints their names");
             ledger.miss(Obligation::Override, filter, &why);
         }
         ledger
