@@ -1,4 +1,4 @@
-//! A counter behind a network, as a test with a history and as an experiment with probes. It is sabotaged like `system`.
+//! A counter behind a network, in tests with a history, a goodput and probes. It is sabotaged like `system`.
 
 use std::future::pending;
 use std::time::Duration;
@@ -47,7 +47,13 @@ fn history(sim: &mut Sim) {
         let call = history.invoke(CounterInput::Add(1));
         add("server:80", 1).await.unwrap();
         call.ok(CounterOutput::Added);
-        for _ in 0..if has("wrong address") { 18 } else { 50 } {
+        for _ in 0..if has("wrong address") {
+            18
+        } else if has("no reads") {
+            0
+        } else {
+            50
+        } {
             let call = history.invoke(CounterInput::Read);
             if let Some(total) = add(if has("wrong address") { "server:81" } else { "server:80" }, 0).await {
                 call.ok(CounterOutput::Value(total));
@@ -55,11 +61,32 @@ fn history(sim: &mut Sim) {
         }
     });
     sim.link(client, if has("wrong link") { spare } else { server }).constant_latency(SECOND / 100);
+    sim.client("reader", async {
+        for _ in 0..40 {
+            add("server:80", 0).await;
+        }
+    });
+    sim.fault(Fault::power_loss(spare).at(if has("no time") { Duration::ZERO } else { delay() }).lasting(SECOND));
     sim.rule("blackout", |_| PacketAction::Drop);
     if !has("unused rule") {
         sim.fault(Fault::rule("blackout").at(SECOND).lasting(SECOND / 2));
     }
-    sim.fault(Fault::kill(server).at(3 * SECOND - delay()).lasting(delay()));
+    sim.fault(Fault::kill(server).at((3 * SECOND).saturating_sub(delay())).lasting(delay()));
+    sim.run();
+}
+
+#[tumult_sim::test(seeds = 4)]
+fn goodput(sim: &mut Sim) {
+    let (server, load) = (server(sim), sim.goodput_recovers(4 * SECOND));
+    sim.client("reader", async move {
+        for _ in 0..100 {
+            let request = load.request();
+            if add("server:80", 0).await.is_some() && !has("no answers") {
+                request.done();
+            }
+        }
+    });
+    sim.fault(Fault::kill(server).at(2 * SECOND).lasting(delay()));
     sim.run();
 }
 
@@ -78,7 +105,11 @@ fn load(x: &mut Experiment<'_>) {
     });
     let estimate = Estimate::degraded().recovery_s(2.0);
     x.estimate(if has("unmeasured loss") { estimate.data_loss(false) } else { estimate });
-    x.counter("answers", SECOND, move || seen_answers.get());
+    if has("no probe") {
+        x.recovery_target(SECOND);
+    } else {
+        x.counter("answers", SECOND, move || seen_answers.get());
+    }
     x.hypothesis("most requests succeed", move || f64::from(seen_errors.get()), 0.0..=499.0);
     let kill = Fault::kill(server).lasting(delay());
     if has("unused recovery") {

@@ -9,6 +9,7 @@ use crate::{EXPERIMENT, PREVENT, REPRO, TEST};
 use Expected::{Fails, Passes, Warns};
 
 const HISTORY: &str = "counter::history";
+const GOODPUT: &str = "counter::goodput";
 const LOAD: &str = "counter::load";
 const HEALTHY: &[&str] = &[TEST, EXPERIMENT, PREVENT];
 const RUST: &[&str] = &[TEST, EXPERIMENT, REPRO, PREVENT];
@@ -23,7 +24,12 @@ enum Expected {
 
 /// Each sabotage, the tests to which it applies, their result, and a part of their output.
 const SABOTAGES: &[(&str, &[&str], Expected, &str)] = &[
-    ("", &[TEST, EXPERIMENT, HISTORY, LOAD, REPRO, PREVENT, FILE, MERGE, PLAIN, EXEC, CRASH], Passes, "passed"),
+    (
+        "",
+        &[TEST, EXPERIMENT, HISTORY, GOODPUT, LOAD, REPRO, PREVENT, FILE, MERGE, PLAIN, EXEC, CRASH],
+        Passes,
+        "passed",
+    ),
     // Broken systems.
     ("lost receipt", RUST, Fails, "still pending (for 100s"),
     ("violation without the trigger", HEALTHY, Fails, "2 runs"),
@@ -33,7 +39,7 @@ const SABOTAGES: &[(&str, &[&str], Expected, &str)] = &[
     ("lost data", &[FILE, MERGE], Fails, "DATA"),
     ("lost data", &[CRASH], Fails, "the check exits with 1"),
     ("crash in shutdown", &[FILE], Fails, "db ended by SIGSEGV"),
-    ("slow recovery", &[EXPERIMENT, PREVENT], Warns("slow-recoveries"), "did not recover within POST"),
+    ("slow recovery", &[EXPERIMENT, PREVENT], Warns("slow-recoveries"), "`up` recovered within 1 s in no seed"),
     ("bad release", RUST, Warns("crashes"), "server ended by exit(1)"),
     ("bad release", &[FILE], Warns("missing-progress"), "while all servers ran their new release"),
     ("quiet exit", &[FILE], Warns("crashes"), "spare ended by exit(0)"),
@@ -42,7 +48,8 @@ const SABOTAGES: &[(&str, &[&str], Expected, &str)] = &[
     ("panicking task", &[PLAIN], Warns("panics"), "test panicked at lib.rs:"),
     ("uncaught exception", &[EXEC], Warns("panics"), "printed `Exception in thread"),
     ("stuck restart", &[HISTORY], Warns("missing-progress"), "no operation succeeded after the faults"),
-    ("stuck restart", &[LOAD], Warns("slow-recoveries"), "`answers` recovered in no seed"),
+    ("stuck restart", &[LOAD], Warns("slow-recoveries"), "`answers` recovered within 10 s in no seed"),
+    ("traceback", &[FILE], Warns("panics"), "db printed a traceback"),
     ("livelock", &[PREVENT], Warns("unfinished-clients"), "worker finishes without the guard"),
     // Disconnected declarations.
     ("endless deadline", RUST, Fails, "inconclusive: "),
@@ -74,6 +81,11 @@ const SABOTAGES: &[(&str, &[&str], Expected, &str)] = &[
     ("other state", &[LOAD], Warns("idle-checks"), "no seed updated `errors`"),
     ("other state", &[CRASH], Warns("idle-checks"), "in no state did the check look"),
     ("missing script", &[EXEC], Warns("script-errors"), "Can't open perl script"),
+    ("no probe", &[LOAD], Warns("idle-checks"), "`recovery_target` measures nothing"),
+    ("no reads", &[HISTORY], Warns("idle-checks"), "record both writes and reads"),
+    ("no answers", &[GOODPUT], Warns("idle-checks"), "`goodput_recovers` compared nothing"),
+    ("no time", &[HISTORY], Warns("unused-faults"), "it had nothing to lose"),
+    ("gentler trigger", &[PREVENT], Warns("different-triggers"), "another one without the guard"),
     ("short load", &[LOAD], Warns("missing-progress"), "the faults hit an idle system"),
     ("early violation", &[REPRO], Warns("needless-triggers"), "INV_001 without the trigger"),
     ("needless trigger", &[REPRO], Warns("needless-triggers"), "INV_001 without the trigger"),

@@ -10,6 +10,7 @@ my $is_broken = $role eq 'new' && $sabotage eq 'bad release';
 local $/ = "\r\n\r\n";
 while (my $client = $listener->accept) {
     my ($verb, $n) = <$client> =~ m{/(add|get)/(\d+)};
+    warn "Traceback (most recent call last):\n" if $sabotage eq 'traceback' || $role eq 'new';
     open my $file, '>', "/item-$n" if $verb eq 'add' && !$is_broken;
     my $status = -e "/item-$n" ? '200 OK' : '404 Not Found';
     print $client "HTTP/1.1 $status\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";

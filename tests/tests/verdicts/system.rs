@@ -125,7 +125,7 @@ fn declare_experiment(x: &mut Experiment<'_>, is_guarded: bool) {
     if has("unused recovery") {
         x.recover(trigger.clone(), async || {});
     }
-    x.trigger(trigger);
+    x.trigger(if is_guarded && has("gentler trigger") { trigger.lasting(delay() / 2) } else { trigger });
     let is_degraded = || has("slow recovery") && now().since_start() > 20 * SECOND;
     x.probe("up", Unit::Ratio, SECOND / 2, move || (!has("empty probe")).then(|| f64::from(!is_degraded())))
         .availability();

@@ -12,13 +12,19 @@ pub(super) fn describe(ledger: &Ledger, allowed: &[Problem]) -> String {
     let faults = ledger.counts(Obligation::Effects).map(|(kind, count)| format!("{count} {kind}")).collect();
     let (checks, operations) = (total(Obligation::Check), total(Obligation::Operation));
     let under_faults = total(Obligation::OperationsUnderFaults);
+    let of_operations = ledger.entries.iter().filter(|entry| entry.obligation == Obligation::Operation);
+    let failed = of_operations.fold(0, |sum: u64, entry| sum.saturating_add(entry.missed));
     let first_line = |problem: &Problem| problem.text.lines().next().unwrap_or_default().to_owned();
     let parts = [
         Some(counted(total(Obligation::Run), "run")),
         list("faults that took effect", faults).or_else(|| Some("no fault took effect".into())),
         (checks > 0).then(|| counted(checks, "check")),
-        (operations > 0)
-            .then(|| format!("{} succeeded, {under_faults} during faults", counted(operations, "operation"))),
+        (operations > 0).then(|| {
+            format!(
+                "{} succeeded, {under_faults} during faults, and {failed} did not",
+                counted(operations, "operation")
+            )
+        }),
         list("unfinished clients", subjects(Obligation::UnfinishedClients)),
         list("excused", subjects(Obligation::ExcusedCrashes)),
         list("not simulated", subjects(Obligation::Refusals)),

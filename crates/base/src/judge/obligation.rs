@@ -92,6 +92,8 @@ obligations! {
     Upgrade => SomeRun(Warning), Some("unused-upgrades");
     /// The violation of a failure mode needs its trigger.
     Causation => SomeRun(Warning), Some("needless-triggers");
+    /// A failure mode has the same trigger with and without its guard.
+    SameTrigger => SomeRun(Warning), Some("different-triggers");
     /// A client that finishes without the guard also finishes with it.
     Completion => SomeRun(Warning), Some("unfinished-clients");
     /// An operation of a workload succeeds.

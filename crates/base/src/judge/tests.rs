@@ -130,9 +130,10 @@ fn pass_says_what_it_has_covered() {
     ] {
         subjects.split(' ').for_each(|subject| ledger.meet(obligation, subject, times));
     }
-    let expected = "1 run; faults that took effect: 4 kill, 2 pause; 6 checks; 9 operations succeeded, 5 during faults; \
-                    unfinished clients: a, b, c, d, e, f, and 2 more; excused: db; not simulated: bpf; not explored: races; \
-                    allowed: ";
+    (0..3).for_each(|_| ledger.miss(Obligation::Operation, "a", &String::new));
+    let expected = "1 run; faults that took effect: 4 kill, 2 pause; 6 checks; 9 operations succeeded, 5 during faults, \
+                    and 3 did not; unfinished clients: a, b, c, d, e, f, and 2 more; excused: db; not simulated: bpf; \
+                    not explored: races; allowed: ";
     assert_eq!(judge(&ledger, Whole, false).covered, format!("{expected}a is wrong in 1 (seed {})", Seed(1)));
 }
 

@@ -82,7 +82,8 @@ fn try_without_trigger(mode: &'static FailureMode, session: &Session, found: &mu
         experiments::run(&mut x);
         x.expect_violations(&|_| true);
     };
-    for run in found.passed.iter().filter(|run| run.has_trigger && !run.violated.is_empty()).take(UNTRIGGERED_MAX) {
+    for run in found.passed.iter().filter(|run| run.trigger.is_some() && !run.violated.is_empty()).take(UNTRIGGERED_MAX)
+    {
         let without = session.search().seed(run.seed).unchecked().explain(Duration::ZERO).run(untriggered);
         // A scenario that cannot run without its trigger needs it too.
         if rules::record_causation(&mut found.ledger, run, without.passed.first().unwrap_or(&PassedRun::default())) {
@@ -151,6 +152,7 @@ fn compare(
         return found.ledger.miss(Obligation::Guard, "", &why);
     }
     rules::record_effect(&mut found.ledger, without.passed.iter().any(fails), without.runs(), what);
+    rules::record_same_trigger(&mut found.ledger, &found.passed, &without.passed, what);
     rules::record_completion(&mut found.ledger, &without.ledger, what);
 }
 

@@ -68,6 +68,15 @@ pub(super) fn record_effect(ledger: &mut Ledger, fails: bool, seeds: u64, what: 
     });
 }
 
+/// Records whether the same seeds have the same trigger `without` the guard or the action.
+pub(super) fn record_same_trigger(ledger: &mut Ledger, runs: &[PassedRun], without: &[PassedRun], what: &str) {
+    for (run, other) in runs.iter().zip(without).filter(|(run, other)| run.seed == other.seed) {
+        ledger.record(Obligation::SameTrigger, "", run.trigger == other.trigger, &|| {
+            format!("the trigger is another one without {what}, so the comparison does not show that {what} helps")
+        });
+    }
+}
+
 /// Records whether each client that finishes `without` the guard or the action also finishes with it.
 pub(super) fn record_completion(ledger: &mut Ledger, without: &Ledger, what: &str) {
     for (client, _) in without.counts(Obligation::Finishes) {

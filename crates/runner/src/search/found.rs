@@ -8,8 +8,8 @@ use super::exhaust::CrashStates;
 use super::token::Token;
 use super::worker::SearchPosition;
 use crate::sections::Report;
-use tumult_base::Seed;
 use tumult_base::judge::{Extent, Judgement, Ledger, judge};
+use tumult_base::{Seed, stable_hash};
 use tumult_runtime::runtime::Failure;
 use tumult_scenario::fault::Plan;
 use tumult_scenario::invariant::{Coverage, ViolationInternals as _};
@@ -40,15 +40,14 @@ pub struct Found {
 
 /// The part of a passing run's outcome that is kept, to judge many runs together.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(crate) struct PassedRun {
     pub(crate) seed: Seed,
     /// Whether every fault of the trigger took effect; true if there is no trigger.
     pub(crate) met: bool,
     /// IDs of the violated invariants, in runs that collect violations.
     pub(crate) violated: Vec<&'static str>,
-    /// Whether the run had a trigger.
-    pub(crate) has_trigger: bool,
+    /// A hash of the faults of the trigger, if there is one.
+    pub(crate) trigger: Option<u64>,
     /// Whether an invariant tagged `recovery` was violated after a recovery action had begun.
     pub(crate) newly_violated: bool,
     /// The resilience score of the run's journal.
@@ -62,10 +61,11 @@ pub(crate) struct PassedRun {
 
 impl PassedRun {
     pub(super) fn of(outcome: &RunOutcome) -> Self {
+        let trigger: String = outcome.plan.iter().filter(|it| it.is_trigger()).map(ToString::to_string).collect();
         Self {
             seed: outcome.seed,
             met: outcome.all_triggers_met(),
-            has_trigger: outcome.faults.iter().any(|it| it.fault.is_trigger()),
+            trigger: (!trigger.is_empty()).then(|| stable_hash(trigger.as_bytes())),
             violated: outcome.violations.iter().map(|v| v.invariant.id).collect(),
             newly_violated: outcome.violations.iter().any(|v| v.is_new(outcome.recovery_from)),
             score: outcome.journal.as_ref().and_then(|j| j.analysis.as_ref()?.resilience_score),

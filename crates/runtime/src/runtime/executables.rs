@@ -257,7 +257,7 @@ impl Executables {
         let window = self.panic_window(MESSAGE_TIME);
         let Some(output) = self.output.get_mut(&process).filter(|_| !line.trim_ascii().is_empty()) else { return };
         let line = (at, String::from_utf8_lossy(line).into_owned());
-        self.incidents.add_line(process, &line.1);
+        self.incidents.add_line(process, at, &line.1);
         if let Some((index, left @ 1..)) = &mut self.panic
             && let entry = &mut self.crashes[*index]
             && entry.crash.process == process

@@ -57,13 +57,18 @@ pub struct Incidents {
     pub script_errors: BTreeSet<String>,
     /// For each machine, the first line with which Python, Java or Ruby has reported an uncaught exception of a thread or a task.
     pub exceptions: BTreeMap<ProcessId, String>,
+    /// The times at which machines have printed a traceback of Python.
+    pub tracebacks: Vec<(ProcessId, Time)>,
     /// Whether a test harness has printed its result. An `exit` within the test prevents that.
     pub has_test_result: bool,
 }
 
 impl Incidents {
     /// Examines a line of output.
-    pub(super) fn add_line(&mut self, process: ProcessId, line: &str) {
+    pub(super) fn add_line(&mut self, process: ProcessId, at: Time, line: &str) {
+        if line == "Traceback (most recent call last):" {
+            self.tracebacks.push((process, at));
+        }
         if is_uncaught_exception(line) {
             self.exceptions.entry(process).or_insert_with(|| line.trim_end_matches(':').to_owned());
         }
@@ -74,12 +79,13 @@ impl Incidents {
     }
 }
 
-/// Returns whether a line begins the report of an exception that ends only a thread or a task.
+/// Returns whether a line reports that a thread, a task or a worker has failed, or has never run.
 fn is_uncaught_exception(line: &str) -> bool {
-    line.starts_with("Exception in thread ") && !line.contains("\"main\"")
-        || ["Task exception was never retrieved", "(report_on_exception is true):"]
-            .iter()
-            .any(|end| line.ends_with(end))
+    const STARTS: [&str; 2] = ["Exception in thread ", "Process Process-"];
+    const ENDS: [&str; 3] =
+        ["Task exception was never retrieved", "' was never awaited", "(report_on_exception is true):"];
+    STARTS.iter().any(|start| line.starts_with(start)) && !line.contains("\"main\"")
+        || ENDS.iter().any(|end| line.ends_with(end))
 }
 
 /// Returns whether Python or Perl says that its script does not exist.

@@ -1,6 +1,7 @@
 //! Records what became of the probes, the hypotheses, the actions and the phases of an experiment.
 
-use super::{Experiment, Role};
+use super::experiment::Sampled;
+use super::{Experiment, Role, statistics};
 use crate::sim::SimInternals as _;
 use tumult_base::Time;
 use tumult_base::judge::{Ledger, Obligation};
@@ -19,7 +20,7 @@ pub(super) fn record(x: &mut Experiment<'_>, journal: &Journal, was_aborted: boo
     let (requires_health, now) = (x.role.requires_health(), x.now());
     x.record_clients();
     x.inner().with_ledger(|ledger| {
-        record_probes(ledger, x, journal);
+        record_probes(ledger, x);
         if x.role == Role::Plain && !was_aborted {
             record_claims(ledger, x, journal);
         }
@@ -57,40 +58,57 @@ pub(super) fn record_load(x: &Experiment<'_>, before: Option<u64>) {
     }
 }
 
-fn record_probes(ledger: &mut Ledger, x: &Experiment<'_>, journal: &Journal) {
+fn record_probes(ledger: &mut Ledger, x: &Experiment<'_>) {
     for sampled in &x.declared.probes {
         let (name, has_value) = (sampled.probe.name(), sampled.series.iter().any(|(_, value)| value.is_some()));
         ledger.record(Obligation::Check, name, has_value, &|| format!("the probe `{name}` never had a value"));
     }
-    if let Some((target, post)) = x.declared.recovery_target_s.zip(journal.post.as_ref())
-        && x.role.requires_health()
-    {
-        let took = post.recovery_duration_s;
-        ledger.record(Obligation::RecoveryTime, "", took.is_some_and(|took| took <= target), &|| {
-            let result = took.map_or_else(|| "did not recover within POST".to_owned(), |took| format!("took {took} s"));
-            format!("no seed recovered within the target of {target} s; one {result}")
+    if x.declared.recovery_target_s.is_some() && x.declared.probes.is_empty() {
+        ledger.miss(Obligation::Check, "recovery_target", &|| {
+            "`recovery_target` measures nothing; declare a probe".into()
         });
+    }
+}
+
+/// Records whether each probe has recovered in time after the faults `ended`. An estimate only requires that it does so at all.
+pub(super) fn record_recovery(x: &Experiment<'_>, journal: &Journal, ended: Time) {
+    let Some((baseline, post)) = journal.baseline.as_ref().zip(journal.post.as_ref()) else { return };
+    let is_estimated =
+        x.role == Role::Plain && journal.estimate.as_ref().is_some_and(|it| it.expected_recovery_s.is_some());
+    let target = x.declared.recovery_target_s.filter(|_| x.role.requires_health());
+    let Some(target) = target.or(is_estimated.then_some(x.declared.baseline.as_secs_f64())) else { return };
+    for ((Sampled { probe, series, .. }, usual), result) in
+        x.declared.probes.iter().zip(&baseline.probes).zip(&post.probes)
+    {
+        // The journal asks for an unbroken series of good samples, which a healthy but noisy probe can miss.
+        let is_late = |at: Time| at.saturating_since(ended).as_secs_f64() > target || Some(at) == series.last_at();
+        let late: Option<Vec<f64>> = series.iter().filter(|(at, _)| is_late(*at)).map(|(_, value)| value).collect();
+        let late = late.and_then(|values| statistics::mean(&values));
+        let is_met = result.recovery_duration_s.is_some_and(|took| took <= target) || probe.within(&usual.bounds, late);
+        let why = || {
+            let [usual, late] =
+                [usual.mean, late].map(|it| it.map_or_else(|| "unknown".into(), |it| format!("{it:.3}")));
+            let name = probe.name();
+            format!(
+                "the probe `{name}` recovered within {target} s in no seed: it was {usual} in BASELINE, and then {late}"
+            )
+        };
+        x.inner().with_ledger(|ledger| ledger.record(Obligation::RecoveryTime, probe.name(), is_met, &why));
     }
 }
 
 /// Records whether anything supports the claims of an experiment. The estimate of a failure mode may describe its failure instead.
 fn record_claims(ledger: &mut Ledger, x: &Experiment<'_>, journal: &Journal) {
-    for (name, is_idle) in x.states_without_invariant().into_iter().filter(|_| !journal.hypotheses.is_empty()) {
-        ledger.record(Obligation::Check, name, !is_idle, &|| {
-            format!("no seed updated `{name}`, so a hypothesis about it shows nothing; update it after a success too")
+    let has_claims = !journal.hypotheses.is_empty() || x.declared.recovery_target_s.is_some();
+    for (name, is_idle) in x.states_without_invariant().into_iter().filter(|_| has_claims) {
+        ledger.record(Obligation::Check, &format!("state {name}"), !is_idle, &|| {
+            format!("no seed updated `{name}`, so its readings show nothing; update it after a success too")
         });
     }
     if x.declared.recovery.is_some() {
         ledger.miss(Obligation::Check, "x.recover", &|| "only a failure mode runs `x.recover`; use `x.action`".into());
     }
     let Some((estimate, post)) = journal.estimate.as_ref().zip(journal.post.as_ref()) else { return };
-    if estimate.expected_recovery_s.is_some() && x.declared.recovery_target_s.is_none() {
-        for probe in &post.probes {
-            let why =
-                || format!("the estimate expects a recovery, but the probe `{}` recovered in no seed", probe.probe);
-            ledger.record(Obligation::RecoveryTime, &probe.probe, probe.recovered, &why);
-        }
-    }
     if estimate.expected_data_loss == Some(false) && post.data_loss_detected.is_none() {
         ledger.miss(Obligation::Check, "data loss", &|| {
             "the estimate expects no loss of data, but nothing checks that; add `verify`, or an invariant with the tag `data`".into()

@@ -71,6 +71,7 @@ pub fn run_with_epilogue(experiment: &mut Experiment<'_>, epilogue: impl FnOnce(
     pipeline.run_phases(epilogue);
     let Pipeline { journal, facts, times, failed, .. } = pipeline;
     let journal = conclude(experiment, journal, facts, times, epoch);
+    obligations::record_recovery(experiment, &journal, times.rollback);
     obligations::record(experiment, &journal, facts.failed_before_fault, failed);
     experiment.set_journal(journal);
     experiment.outside_any_process(|| drop(span));

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::Sim;
 use crate::fault::{Category, FaultKind, Outcome};
-use tumult_base::Time;
 use tumult_base::judge::{Ledger, Obligation};
+use tumult_base::{ProcessId, Time};
 use tumult_kernel::process::Exit;
 use tumult_runtime::runtime::incidents::{Death, Manner, may_be_detached};
 
@@ -53,7 +53,7 @@ impl Sim {
         if !executables.tests.is_empty() {
             return;
         }
-        let of_clients = incidents.deaths.iter().filter(|it| it.is_of_child && !self.is_server(it)).cloned();
+        let of_clients = incidents.deaths.iter().filter(|it| it.is_of_child && !self.is_server(it.process)).cloned();
         let quiet_exits = self.quiet_exits().into_iter().filter(|it| self.excuse(it, faults).is_none());
         for ref death @ Death { ref what, .. } in of_clients.chain(self.crashes_of_servers()).chain(quiet_exits) {
             match self.excuse(death, faults) {
@@ -64,6 +64,12 @@ impl Sim {
         for (process, line) in &incidents.exceptions {
             let name = self.name(*process);
             ledger.miss(Obligation::Task, &name, &|| format!("{name} printed `{line}`, and continued"));
+        }
+        // Healthy servers print tracebacks while their peers start, and when a fault breaks a connection.
+        let calm = self.ready_at()..faults.iter().filter_map(|it| it.injected_at).min().unwrap_or(Time::MAX);
+        for (server, at) in incidents.tracebacks.iter().filter(|(of, at)| calm.contains(at) && self.is_server(*of)) {
+            let name = self.name(*server);
+            ledger.miss(Obligation::Task, &name, &|| format!("{name} printed a traceback at {at}, before any fault"));
         }
         // In a pipe, in a condition or after `!`, such an error does not fail a script.
         for line in &incidents.script_errors {
@@ -88,8 +94,8 @@ impl Sim {
         }
     }
 
-    fn is_server(&self, death: &Death) -> bool {
-        !self.run.world.borrow().processes.get(death.process).is_client
+    fn is_server(&self, process: ProcessId) -> bool {
+        !self.run.world.borrow().processes.get(process).is_client
     }
 
     /// Returns the ends of servers, and of their children, by a signal, a panic or an exit with an error.
@@ -107,7 +113,7 @@ impl Sim {
             }
         }
         let supervised = self.run.executables.borrow().incidents.supervised;
-        all.retain(|death| self.is_server(death) && (death.is_of_child || supervised != Some(death.process)));
+        all.retain(|death| self.is_server(death.process) && (death.is_of_child || supervised != Some(death.process)));
         all
     }
 
@@ -119,7 +125,7 @@ impl Sim {
         }
         let mut all = self.ends(&|exit| (exit == Exit::Finished).then(|| ("exit(0)".to_owned(), Manner::Exit)));
         all.retain(|it| {
-            launched.contains(&it.process) && self.startup.listeners.contains(&it.process) && self.is_server(it)
+            launched.contains(&it.process) && self.startup.listeners.contains(&it.process) && self.is_server(it.process)
         });
         all
     }
@@ -163,7 +169,7 @@ mod tests {
             (Pause, 1, 15, [false; 3]),
         ] {
             let is_excused = |manner: Manner| {
-                let (process, what) = (tumult_base::ProcessId(0), String::new());
+                let (process, what) = (ProcessId(0), String::new());
                 let death = Death { process, is_of_child: false, what, at: second(at), since: second(since), manner };
                 can_follow(&death, kind, second(10), Some(second(12)))
             };

@@ -81,6 +81,19 @@ mod checks {
         }
     }
 
+    /// Returns why no checker can object to these operations, if that is so.
+    fn why_idle<W: Recorded>(operations: &Operations<W>) -> Option<&'static str> {
+        let all = &operations.history().operations;
+        let mut answers = all.iter().filter_map(|it| it.outcome.answer()).peekable();
+        if answers.peek().is_none() {
+            return Some("no operation of this history succeeded in any seed");
+        }
+        // Two kinds can contradict each other without values, like those of a lock.
+        let is_blind = answers.all(|it| W::answer(it).is_null())
+            && all.iter().map(|it| W::call(&it.input).f).is_sorted_by(|a, b| a == b);
+        is_blind.then_some("it has only one kind of operation, which returns no value; record both writes and reads")
+    }
+
     impl Sim {
         /// Declares a history, in which clients record their operations. `W` is a
         /// [model](tumult_check::models) or a kind of transactions, such as
@@ -181,11 +194,7 @@ mod checks {
             let observed = history.clone();
             let run = move || observed.read(&check);
             let recorded = history.clone();
-            let why_idle = Box::new(move || {
-                let is_idle =
-                    recorded.read(|all| all.history().operations.iter().all(|it| it.outcome.answer().is_none()));
-                is_idle.then_some("no operation of this history succeeded in any seed")
-            });
+            let why_idle = Box::new(move || recorded.read(why_idle));
             self.hooks.checks.add(history.id(), When::AtEnd, intern::invariant(info), Box::new(run), why_idle);
         }
     }

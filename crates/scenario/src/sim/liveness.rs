@@ -19,6 +19,8 @@ pub(super) struct Liveness {
     pub(super) replicas: Vec<String>,
     /// The operations of each group of them.
     logs: Vec<Observed<Logs>>,
+    /// The loads whose goodput must recover.
+    loads: Vec<Load>,
     /// Whether the run has begun to decide requirements.
     pub(super) was_required: bool,
     /// The reason that the system did not have to recover.
@@ -33,6 +35,11 @@ impl Liveness {
         for logs in &self.logs {
             let why = || "`replicas_converge` compared nothing: no replica called `applied` on its result".to_owned();
             ledger.record(Obligation::Check, "replicas_converge", logs.was_updated(), &why);
+        }
+        for load in self.loads.iter().filter(|_| self.excused.is_none()) {
+            let why = || "`goodput_recovers` compared nothing: no request was `done` before a fault".to_owned();
+            let has_measure = load.goodput().is_some_and(|it| it.before.goodput > 0.0);
+            ledger.record(Obligation::Check, "goodput_recovers", has_measure, &why);
         }
         match &self.excused {
             Some(why) => {
@@ -150,6 +157,7 @@ impl Sim {
     #[track_caller]
     pub fn goodput_recovers(&mut self, within: Duration) -> Load {
         let load = Load::new(self.observe_unnamed(History::default()));
+        self.liveness.loads.push(load.clone());
         let (measured, explained) = (load.clone(), load.clone());
         self.require(Requirement {
             within,

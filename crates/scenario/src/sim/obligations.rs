@@ -126,6 +126,11 @@ impl Sim {
             || format!("the fault `{}` ({}) took effect in no seed: {}", fault.what, fault.id, self.why_unmet(outcome));
         ledger.record(Obligation::Fault, &fault.id, outcome.is_met(), &why);
         ledger.record(Obligation::FaultGroup, group, outcome.is_met(), &why);
+        if let (What::PowerLoss(process), Some(at)) = (&fault.what, outcome.injected_at) {
+            ledger.record(Obligation::FaultGroup, "power loss", at > Time::ZERO, &|| {
+                format!("{process} lost power at the start of the run, when it had nothing to lose; add `.at(…)`")
+            });
+        }
     }
 
     /// Records whether the run has lasted until the restarts that the test has planned. A healed core leaves them out on purpose.

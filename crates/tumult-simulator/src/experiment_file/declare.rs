@@ -7,6 +7,7 @@ use std::time::Duration;
 use tumult_base::Key;
 use tumult_base::judge::Obligation;
 use tumult_scenario::experiments::{ExperimentInternals as _, Role, run_with_epilogue};
+use tumult_scenario::fault::What;
 use tumult_servers::Servers;
 use tumult_sim::disk::DiskConfig;
 use tumult_sim::experiments::{Estimate, Unit};
@@ -49,6 +50,7 @@ pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static
         Judge { hypothesis, number, file, results, durations }.declare(&mut x, first.clone());
     }
     record_missing_check(&x, definition);
+    record_faults_of_clients(&x, definition);
     let unplanned = x.observe("surprises", vec![]);
     x.at_end(AS_PLANNED, &unplanned);
 
@@ -90,6 +92,19 @@ fn record_missing_check(sim: &Sim, definition: &Definition) {
                 .to_owned()
         };
         sim.inner().with_ledger(|ledger| ledger.miss(Obligation::Check, "", &why));
+    }
+}
+
+/// Records a file whose faults only end its own clients, which leaves the system alone.
+fn record_faults_of_clients(sim: &Sim, definition: &Definition) {
+    let ends_client = |line: &String| {
+        matches!(parse_fault(line).expect("the faults were checked").what, What::Kill(name) | What::PowerLoss(name)
+            if definition.clients().any(|(_, client)| client.name == name))
+    };
+    if definition.random_faults.is_none() && !definition.faults.is_empty() && definition.faults.iter().all(ends_client)
+    {
+        let why = || "the faults only end clients of the file; name a machine or a server".to_owned();
+        sim.inner().with_ledger(|ledger| ledger.miss(Obligation::FaultGroup, "", &why));
     }
 }
 

@@ -86,6 +86,15 @@ fn file_that_checks_only_before_its_faults_warns() {
 }
 
 #[test]
+fn file_whose_faults_only_end_its_clients_warns() {
+    for (victim, warns) in [("c", true), ("other", false)] {
+        let keys = PHASES.replace("min = 1", "min = 1, when = ['after']");
+        let ran = run("victim.toml", file(&format!("seeds = 1\nfaults = ['at 1s kill {victim}']\n{keys}"), IDLE), &[]);
+        assert!(ran.code == 0 && ran.report.contains("only end clients") == warns, "{}", ran.report);
+    }
+}
+
+#[test]
 fn verified_requests_that_end_with_a_fault_warn() {
     for (request, warns) in [("test {n} -lt 12", true), ("test {n} -lt 999", false)] {
         let keys = format!(

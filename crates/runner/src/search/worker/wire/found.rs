@@ -35,7 +35,7 @@ struct PassedRunWire {
     seed: Seed,
     met: bool,
     violated: Vec<String>,
-    has_trigger: bool,
+    trigger: Option<u64>,
     newly_violated: bool,
     score: Option<f64>,
 }
@@ -58,7 +58,7 @@ impl FoundWire {
             seed: run.seed,
             met: run.met,
             violated: run.violated.iter().map(|id| (*id).to_owned()).collect(),
-            has_trigger: run.has_trigger,
+            trigger: run.trigger,
             newly_violated: run.newly_violated,
             score: run.score,
         };
@@ -92,7 +92,7 @@ impl FoundWire {
             seed: wire.seed,
             met: wire.met,
             violated: wire.violated.iter().map(|id| intern_str(id)).collect(),
-            has_trigger: wire.has_trigger,
+            trigger: wire.trigger,
             newly_violated: wire.newly_violated,
             score: wire.score,
             config: None,
