@@ -65,13 +65,15 @@ fn search_of_crash_points_warns_about_work_that_it_has_not_seen() {
         ("! fsckk f | grep -q corrupt", "", "script-errors", "fsckk: command not found"),
         ("! ./fsckk", "", "script-errors", "./fsckk: No such file"),
         ("! [ $UNSET = 1 ]", "", "script-errors", "operator expected"),
+        ("test x$EXIT_STATUS != x1", "", "script-errors", "$EXIT_STATUS, which nothing sets"),
+        ("true", "[ null -ne 3 ] || true", "script-errors", "null"),
         ("true", unnamed_file, "fallbacks", "refused O_TMPFILE"),
     ] {
         search("", check, script).has(0, &["warning: ", text, "passed: "]);
         search("--strict", check, script).has(1, &[text, "failed by a warning"]);
         search(&format!("--strict --allow {name}"), check, script).has(0, &["passed: "]);
     }
-    search("--strict", "sleep 9 & true", "(sleep 1; echo 2 >f) & wait").has(0, &["passed: "]);
+    search("--strict", "sleep 9 & STATE=$STATUS; echo ${STATE}", "(sleep 1; echo 2 >f) & wait").has(0, &["passed: "]);
     user.run(&format!("cargo tumult exec --strict --seeds 1 -- {unnamed_file}")).has(0, &["preemption of threads"]);
     search("", "sleep infinity", "").has(2, &["without any power loss"]);
 }

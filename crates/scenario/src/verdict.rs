@@ -62,10 +62,7 @@ pub fn record_write(name: &str, result: Result<(), &dyn Display>) {
         current().with_ledger(|ledger| ledger.record(Obligation::Progress, "upgraded", result.is_ok(), &why));
     }
     let now = tumult_runtime::time::now();
-    current().writes.update(|earlier| match result {
-        Ok(()) => Some(Successes { first: earlier.map_or(now, |it| it.first), last: now, last_attempt: now }),
-        Err(_) => earlier.map(|it| Successes { last_attempt: now, ..it }),
-    });
+    current().writes.update(|earlier| Successes::after(earlier, now, result.is_ok()));
 }
 
 /// Returns whether each process with a new release has been running it for a while.

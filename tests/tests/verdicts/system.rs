@@ -107,8 +107,8 @@ fn declare_servers(sim: &mut Sim) {
     }
     let others: Vec<String> = sim.processes().into_iter().map(|process| sim.name(process)).collect();
     sim.process("cache", pending::<()>);
-    let kills =
-        Profile::default().only([FaultKind::Kill]).every(if has("rare faults") { 9_000_000 * SECOND } else { delay() });
+    let kinds = [FaultKind::Kill].into_iter().chain(has("useless kind").then_some(FaultKind::DiskBitRot));
+    let kills = Profile::default().only(kinds).every(if has("rare faults") { 9_000_000 * SECOND } else { delay() });
     sim.draw_faults(others.into_iter().fold(kills, Profile::spare), 5 * SECOND);
 }
 
@@ -126,7 +126,8 @@ fn declare_experiment(x: &mut Experiment<'_>, is_guarded: bool) {
         x.recover(trigger.clone(), async || {});
     }
     x.trigger(if is_guarded && has("gentler trigger") { trigger.lasting(delay() / 2) } else { trigger });
-    let is_degraded = || has("slow recovery") && now().since_start() > 20 * SECOND;
+    let is_slow = has("slow recovery") && x.seed().0.is_multiple_of(2);
+    let is_degraded = move || is_slow && now().since_start() > 20 * SECOND;
     x.probe("up", Unit::Ratio, SECOND / 2, move || (!has("empty probe")).then(|| f64::from(!is_degraded())))
         .availability();
     if !has("empty probe") {

@@ -21,6 +21,8 @@ pub(super) enum Rule {
     SomeRun(Severity),
     /// Some run, if all runs have the obligation.
     SomeRunOfAll(Severity),
+    /// Some run, once there have been this many chances.
+    SomeRunAfter(u64, Severity),
     HalfOfRuns(Severity),
     /// This number of runs, or half of them.
     SeveralRuns(u64, Severity),
@@ -88,6 +90,8 @@ obligations! {
     FaultGroup => SomeRun(Warning), Some("unused-faults");
     /// Random faults take effect.
     RandomFaults => SeveralRuns(3, Warning), Some("rare-faults");
+    /// Each kind of random fault that the test names takes effect.
+    RandomKind => SomeRunAfter(8, Warning), Some("rare-faults");
     /// A fault installs a new release.
     Upgrade => SomeRun(Warning), Some("unused-upgrades");
     /// The violation of a failure mode needs its trigger.
@@ -101,7 +105,9 @@ obligations! {
     /// The workload makes progress before the faults are over, afterwards, and with a new release.
     Progress => SomeRun(Warning), Some("missing-progress");
     /// The probes recover within the declared target.
-    RecoveryTime => SomeRun(Warning), Some("slow-recoveries");
+    RecoveryTime => EveryRun(Warning), Some("slow-recoveries");
+    /// They recover at all, if the estimate expects that.
+    EstimatedRecovery => SomeRun(Warning), Some("slow-recoveries");
     /// A filter, or a stored override, applies to a test.
     Override => EveryRun(Warning), Some("unused-filters");
     /// A server crashes only if a fault explains it.

@@ -44,6 +44,9 @@ fn result_follows_from_the_rule_the_runs_and_the_extent() {
         (Obligation::RandomFaults, "+-", [None; 3]),
         (Obligation::RandomFaults, "+++-----", [None; 3]),
         (Obligation::RandomFaults, "++---", [None, Some(Warning), Some(Warning)]),
+        (Obligation::RandomKind, "-------", [None; 3]),
+        (Obligation::RandomKind, "--------+", [None; 3]),
+        (Obligation::RandomKind, "--------", [None, Some(Warning), Some(Warning)]),
         (Obligation::Effects, "-", [None; 3]),
     ] {
         for (extent, expected) in [Part, Sample, Whole].into_iter().zip(expected) {
@@ -101,7 +104,7 @@ fn allowance_applies_only_to_its_obligation_and_its_text() {
     let passes = |obligation: Obligation, written: &str| {
         let mut other_run = Ledger::default();
         other_run.allow(written.parse().unwrap());
-        judge(&sum([runs(obligation, "-"), other_run]), Whole, true).passes
+        judge(&sum([runs(obligation, "--------"), other_run]), Whole, true).passes
     };
     for obligation in Obligation::ALL.iter().filter(|it| it.terms().0 != Rule::Counted) {
         for name in Allowance::names() {

@@ -81,7 +81,7 @@ impl Incidents {
 
 /// Returns whether a line reports that a thread, a task or a worker has failed, or has never run.
 fn is_uncaught_exception(line: &str) -> bool {
-    const STARTS: [&str; 2] = ["Exception in thread ", "Process Process-"];
+    const STARTS: [&str; 3] = ["Exception in thread ", "Exception in callback ", "Process Process-"];
     const ENDS: [&str; 3] =
         ["Task exception was never retrieved", "' was never awaited", "(report_on_exception is true):"];
     STARTS.iter().any(|start| line.starts_with(start)) && !line.contains("\"main\"")
@@ -105,14 +105,14 @@ fn is_script_error(line: &str) -> bool {
     ];
     // Any other missing file may be one that a power loss has taken.
     let is_missing = line.ends_with("No such file or directory") && line.contains(": ./");
-    (is_missing || ENDS.iter().any(|end| line.ends_with(end)))
+    (is_missing || line.contains(": Illegal number: ") || ENDS.iter().any(|end| line.ends_with(end)))
         && matches!(
             line.split(": ").collect::<Vec<_>>()[..],
             [_, place, _, _, ..] if place.trim_start_matches("line ").parse::<u32>().is_ok()
         )
 }
 
-/// Returns whether a panic ends a task of tokio or a spawned thread, whose result nobody has to read. Otherwise the program
+/// Returns whether a panic ends a task of tokio or a spawned thread, whose result may never be read. Otherwise the program
 /// catches the panic itself. `symbols` are those of its stack, innermost first; if they are unknown, the answer is yes.
 pub fn may_be_detached(symbols: &[String]) -> bool {
     let is_main = symbols.iter().any(|symbol| symbol.contains("lang_start"));

@@ -108,6 +108,16 @@ pub struct Successes {
     pub last_attempt: Time,
 }
 
+impl Successes {
+    /// Adds an attempt to the `earlier` ones.
+    pub fn after(earlier: Option<Self>, at: Time, is_success: bool) -> Option<Self> {
+        let Self { first, last, .. } =
+            earlier.or(is_success.then_some(Self { first: at, last: at, last_attempt: at }))?;
+        let (first, last) = if is_success { (first.min(at), last.max(at)) } else { (first, last) };
+        Some(Self { first, last, last_attempt: at })
+    }
+}
+
 /// One run. Only one thread at a time uses it; the world in it is `Send`.
 pub struct Run {
     /// The number by which wakers and observed states recognize their run.

@@ -76,6 +76,7 @@ pub(super) fn record_recovery(x: &Experiment<'_>, journal: &Journal, ended: Time
     let is_estimated =
         x.role == Role::Plain && journal.estimate.as_ref().is_some_and(|it| it.expected_recovery_s.is_some());
     let target = x.declared.recovery_target_s.filter(|_| x.role.requires_health());
+    let obligation = if target.is_some() { Obligation::RecoveryTime } else { Obligation::EstimatedRecovery };
     let Some(target) = target.or(is_estimated.then_some(x.declared.baseline.as_secs_f64())) else { return };
     for ((Sampled { probe, series, .. }, usual), result) in
         x.declared.probes.iter().zip(&baseline.probes).zip(&post.probes)
@@ -89,11 +90,9 @@ pub(super) fn record_recovery(x: &Experiment<'_>, journal: &Journal, ended: Time
             let [usual, late] =
                 [usual.mean, late].map(|it| it.map_or_else(|| "unknown".into(), |it| format!("{it:.3}")));
             let name = probe.name();
-            format!(
-                "the probe `{name}` recovered within {target} s in no seed: it was {usual} in BASELINE, and then {late}"
-            )
+            format!("the probe `{name}` did not recover within {target} s: it was {usual} in BASELINE, and then {late}")
         };
-        x.inner().with_ledger(|ledger| ledger.record(Obligation::RecoveryTime, probe.name(), is_met, &why));
+        x.inner().with_ledger(|ledger| ledger.record(obligation, probe.name(), is_met, &why));
     }
 }
 

@@ -1,5 +1,6 @@
 //! [`Profile`]: the settings for generated plans.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::rolling::DrawnUpgrade;
@@ -32,6 +33,8 @@ pub struct Profile {
     /// The processes that have a new release.
     pub(crate) upgradable: Vec<String>,
     pub(super) rolling_upgrade: DrawnUpgrade,
+    /// The kinds that the test has asked for by name.
+    pub(crate) named_kinds: BTreeSet<FaultKind>,
     swarm: bool,
     /// Whether the disks of replicas are corrupted even without an explicit weight.
     corrupts: bool,
@@ -70,6 +73,7 @@ impl Profile {
             domains: vec![],
             upgradable: vec![],
             rolling_upgrade: DrawnUpgrade::default(),
+            named_kinds: BTreeSet::new(),
             swarm: false,
             corrupts: false,
         }
@@ -87,6 +91,7 @@ impl Profile {
     /// Sets how likely a kind is relative to the others; 0 disables it.
     pub fn weight(mut self, kind: FaultKind, weight: u32) -> Self {
         self.weights.insert(kind, weight);
+        _ = if weight > 0 { self.named_kinds.insert(kind) } else { self.named_kinds.remove(&kind) };
         self
     }
 
@@ -99,8 +104,8 @@ impl Profile {
     /// # assert!(plan.unwrap().iter().all(|f| matches!(f.what.kind(), FaultKind::Kill | FaultKind::PowerLoss)));
     /// ```
     pub fn only(mut self, kinds: impl IntoIterator<Item = FaultKind>) -> Self {
-        let kinds: Vec<FaultKind> = kinds.into_iter().collect();
-        self.weights.retain(|kind| kinds.contains(kind));
+        self.named_kinds = kinds.into_iter().collect();
+        self.weights.retain(|kind| self.named_kinds.contains(kind));
         self
     }
 

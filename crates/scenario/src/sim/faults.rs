@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::Sim;
 use super::startup::crashes::as_start_up_cycle;
-use crate::fault::{Budget, Fault, Moment, Outcome, Plan, PlannedFault, Profile, Style, When, moments};
+use crate::fault::{Budget, Fault, FaultKind, Moment, Outcome, Plan, PlannedFault, Profile, Style, When, moments};
 use tumult_base::{Error, OrPanic, Time};
 use tumult_runtime::runtime::Cause;
 
@@ -37,6 +37,8 @@ pub(super) struct Faults {
     offered: Vec<String>,
     /// The number of the first trigger that was drawn, if the test draws triggers itself.
     pub(super) first_drawn_trigger: Option<usize>,
+    /// The kinds of random faults that the test has asked for by name.
+    pub(super) named_kinds: Vec<FaultKind>,
 }
 
 /// The origin of a fault, which decides whether it must take effect.
@@ -142,6 +144,7 @@ impl Sim {
     #[track_caller]
     pub fn draw_faults(&mut self, profile: Profile, horizon: Duration) {
         assert!(!self.started, "failed to draw faults: the simulation has started; call `draw_faults` before the run");
+        self.faults.named_kinds.extend(&profile.named_kinds);
         self.faults.profiles.push((profile, horizon));
     }
 

@@ -1,5 +1,7 @@
 //! Histories of a run: the operations that its clients recorded, the checks of them, and their files.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use tumult_base::Time;
@@ -11,8 +13,8 @@ pub(super) trait AnyHistory {
     fn export(&self) -> HistoryFile;
     /// Records a history whose operations nothing has read.
     fn record_checker(&self, ledger: &mut Ledger);
-    /// Records whether each kind of operation has succeeded, and returns the times.
-    fn record_operations(&self, ledger: &mut Ledger, has_fault: &dyn Fn(Time) -> bool) -> Option<Successes>;
+    /// Records whether each kind of operation has succeeded, and returns the times of those that have.
+    fn record_operations(&self, ledger: &mut Ledger, has_fault: &dyn Fn(Time) -> bool) -> BTreeMap<String, Successes>;
 }
 
 /// The operations of a history, for the files of a failing run and for its page.
@@ -28,6 +30,7 @@ pub struct HistoryFile {
 
 #[cfg(feature = "check")]
 mod checks {
+    use std::collections::BTreeMap;
     use std::panic::Location;
 
     use tumult_check::models::Recordable;
@@ -52,23 +55,24 @@ mod checks {
             })
         }
 
-        fn record_operations(&self, ledger: &mut Ledger, has_fault: &dyn Fn(Time) -> bool) -> Option<Successes> {
+        fn record_operations(
+            &self,
+            ledger: &mut Ledger,
+            has_fault: &dyn Fn(Time) -> bool,
+        ) -> BTreeMap<String, Successes> {
             self.read(|operations| {
-                let (all, mut times) = (&operations.history().operations, vec![]);
-                for operation in all {
+                let mut kinds = BTreeMap::new();
+                for operation in &operations.history().operations {
                     let name = format!("{} {}", operations.name(), W::call(&operation.input).f);
                     let success = operation.outcome.answer().and(operation.completed).map(Time::from_nanos);
                     let why = || format!("`{name}` never succeeded, so check its request and its address");
                     ledger.record(Obligation::Operation, &name, success.is_some(), &why);
-                    times.extend(success);
+                    ledger.meet(Obligation::OperationsUnderFaults, "", success.is_some_and(has_fault).into());
+                    let at = success.unwrap_or(Time::from_nanos(operation.invoked));
+                    let times = Successes::after(kinds.get(&name).copied(), at, success.is_some());
+                    kinds.extend(times.map(|times| (name, times)));
                 }
-                ledger.meet(
-                    Obligation::OperationsUnderFaults,
-                    "",
-                    times.iter().filter(|at| has_fault(**at)).count() as u64,
-                );
-                let last_attempt = Time::from_nanos(all.last()?.invoked);
-                Some(Successes { first: *times.iter().min()?, last: *times.iter().max()?, last_attempt })
+                kinds
             })
         }
 

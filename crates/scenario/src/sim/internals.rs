@@ -4,6 +4,7 @@ use std::rc::Rc;
 
 use super::{Process, RunHooks, Sim, Surprise};
 use crate::fault::Outcome;
+use crate::fault::Profile;
 use crate::invariant::{Violation, ViolationInternals as _};
 use tumult_base::{Time, Variation, VariedChoices as _};
 use tumult_journal::Journal;
@@ -46,8 +47,8 @@ pub trait SimInternals {
     /// Lets the run pass with the collected violations that `is_expected` accepts. Any other one fails it.
     fn expect_violations(&mut self, is_expected: &dyn Fn(&Violation) -> bool);
 
-    /// Notes that the test has drawn all triggers after the first `count`.
-    fn draws_triggers_after(&mut self, count: usize);
+    /// Notes that the test has drawn all triggers after the first `count` from this `profile`.
+    fn draws_triggers_after(&mut self, count: usize, profile: &Profile);
 
     /// Returns whether each fault took effect that was not drawn.
     fn all_triggers_met(&self) -> bool;
@@ -114,7 +115,8 @@ impl SimInternals for Sim {
             self.violations().iter().filter(|it| is_expected(it)).map(|it| it.invariant.id).collect();
     }
 
-    fn draws_triggers_after(&mut self, count: usize) {
+    fn draws_triggers_after(&mut self, count: usize, profile: &Profile) {
+        self.faults.named_kinds.extend(&profile.named_kinds);
         self.faults.first_drawn_trigger = Some(count + 1);
     }
 

@@ -8,6 +8,9 @@ use tumult_base::judge::{Ledger, Obligation};
 use tumult_base::{Seed, Time};
 use tumult_runtime::runtime::{Cause, Failure, Successes};
 
+/// Maximum number of chances that one run gives a kind of random fault, since a seed can leave out whole kinds.
+const CHANCES_MAX: usize = 3;
+
 impl Sim {
     /// Records a failure after which the run has continued. Unless the test allows it, the first one fails the run at its end.
     pub(crate) fn breach(&mut self, obligation: Obligation, at: Time, cause: Cause) {
@@ -75,15 +78,21 @@ impl Sim {
         for history in histories {
             history.record_checker(&mut ledger);
             if !has_reports {
-                let successes = history.record_operations(&mut ledger, &|at| faults.iter().any(|it| covers(it, at)));
-                record_progress(&mut ledger, faults, successes, "operation");
+                let kinds = history.record_operations(&mut ledger, &|at| faults.iter().any(|it| covers(it, at)));
+                record_risk(&mut ledger, faults, kinds.values().map(|it| it.first).min(), "operation");
+                for (name, successes) in kinds {
+                    record_resumption(&mut ledger, faults, successes, &format!("`{name}`"));
+                }
             }
         }
         self.record_faults(&mut ledger, faults);
         self.record_restarts(&mut ledger, faults);
         self.record_network(&mut ledger, faults);
         self.record_upgrades(&mut ledger, faults);
-        record_progress(&mut ledger, faults, self.run.writes.get(), "write");
+        if let Some(writes) = self.run.writes.get() {
+            record_risk(&mut ledger, faults, Some(writes.first), "write");
+            record_resumption(&mut ledger, faults, writes, "write");
+        }
         self.record_incidents(&mut ledger, faults);
         self.record_refusals(&mut ledger, faults);
         if self.run.world.borrow().sites.skipped_buggify > 0 {
@@ -105,6 +114,7 @@ impl Sim {
                 Origin::Tumult => {}
             }
         }
+        self.record_random_kinds(ledger, faults, drawn);
         // A given plan replaces the random faults.
         if self.faults.has_random() && (has_hit || self.config.plan.is_none()) {
             ledger.record(Obligation::RandomFaults, "", has_hit, &|| {
@@ -114,6 +124,21 @@ impl Sim {
                 };
                 format!("most seeds had no random fault that took effect: {why}")
             });
+        }
+    }
+
+    /// Records whether each named kind took effect. A kind had as many chances as an even share of the `drawn` faults.
+    fn record_random_kinds(&self, ledger: &mut Ledger, faults: &[Outcome], drawn: usize) {
+        let kinds = &self.faults.named_kinds;
+        for kind in kinds {
+            let is_met = faults.iter().any(|it| it.is_met() && it.fault.what.kind() == *kind);
+            for _ in 0..if is_met { 1 } else { (drawn / kinds.len()).min(CHANCES_MAX) } {
+                ledger.record(Obligation::RandomKind, kind.verb(), is_met, &|| {
+                    format!(
+                        "no random `{kind}` took effect: it has no weight or no target, or affects nothing that is used"
+                    )
+                });
+            }
         }
     }
 
@@ -224,16 +249,30 @@ fn covers(fault: &Outcome, at: Time) -> bool {
     fault.injected_at.is_some_and(|start| start <= at) && fault.healed_at.is_none_or(|end| at < end)
 }
 
-/// Records whether the `successes` of a workload lie on both sides of the end of the faults. `noun` names one attempt.
-fn record_progress(ledger: &mut Ledger, faults: &[Outcome], successes: Option<Successes>, noun: &str) {
-    let end = faults.iter().filter(|it| it.is_met()).map(|it| it.healed_at.unwrap_or(Time::MAX)).max();
-    let Some((Successes { first, last, last_attempt }, end)) = successes.zip(end) else { return };
+/// Returns the end of the last fault that took effect.
+fn end_of(faults: &[Outcome]) -> Option<Time> {
+    faults.iter().filter(|it| it.is_met()).map(|it| it.healed_at.unwrap_or(Time::MAX)).max()
+}
+
+/// Records whether the `first` success of a workload came before the end of the faults. `noun` names one attempt.
+fn record_risk(ledger: &mut Ledger, faults: &[Outcome], first: Option<Time>, noun: &str) {
+    let Some((first, end)) = first.zip(end_of(faults)) else { return };
     ledger.record(Obligation::Progress, "before", first <= end, &|| {
         let fix = "plan later faults, or check that the clients reach the leader";
         format!("the faults put no data at risk: they ended at {end}, and the first {noun} succeeded at {first}; {fix}")
     });
+}
+
+/// Records whether an attempt has succeeded after the faults, if the workload kept trying.
+fn record_resumption(
+    ledger: &mut Ledger,
+    faults: &[Outcome],
+    Successes { last, last_attempt, .. }: Successes,
+    noun: &str,
+) {
+    let Some(end) = end_of(faults) else { return };
     if last > end || last_attempt.saturating_since(end) > RESTART {
-        ledger.record(Obligation::Progress, "after", last > end, &|| {
+        ledger.record(Obligation::Progress, noun, last > end, &|| {
             format!("no {noun} succeeded after the faults, from {end} to {last_attempt}; the system is stuck, or needs longer")
         });
     }

@@ -41,8 +41,8 @@ pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static
     for fault in planned_faults(&x, definition).into_iter().chain(drawn_faults(&x, definition)) {
         x.trigger(fault);
     }
-    if definition.random_faults.is_some() {
-        x.draws_triggers_after(definition.faults.len());
+    if let Some(random) = &definition.random_faults {
+        x.draws_triggers_after(definition.faults.len(), &random.profile(std::iter::empty()));
     }
     let first = FirstViolation::default();
     for (number, hypothesis) in (1..).zip(&definition.hypotheses) {

@@ -95,6 +95,11 @@ pub(super) fn search(search: &Search, request: &Request, machine: &OrdinaryMachi
         sim.disk(process, DiskConfig::default().model(DiskModel::Ext4));
         sim.time_limit(request.timeout.unwrap_or(TIME_LIMIT));
         sim.inner().with_ledger(|ledger| ledger.add(request.ledger()));
+        for name in misspelled_variables(&search.check).filter(|name| request.variables.iter().all(|it| it.0 != *name))
+        {
+            let why = || format!("the check reads ${name}, which nothing sets; it gets $STATUS and $PRINTED");
+            sim.inner().with_ledger(|ledger| ledger.miss(Obligation::Command, name, &why));
+        }
         // The exit status of the check decides, however the program has ended.
         sim.inner().executables.borrow_mut().incidents.supervised = Some(process);
         Run { sim, boots }.run(commands.setup.is_some());
@@ -103,6 +108,17 @@ pub(super) fn search(search: &Search, request: &Request, machine: &OrdinaryMachi
     // The library reports invalid pinned runs by a panic.
     let run = std::panic::AssertUnwindSafe(|| search_causes(request.declaration(), search.states, options, &test));
     std::panic::catch_unwind(run).map_err(|_| "the search could not start")?
+}
+
+/// Returns the variables that a check reads but never sets, and that resemble the two which it gets.
+fn misspelled_variables(check: &str) -> impl Iterator<Item = &str> {
+    let uses = check.split('$').skip(1).map(|rest| rest.trim_start_matches('{'));
+    let names = uses.filter_map(|rest| rest.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').next());
+    names.filter(|name| {
+        ["STAT", "EXIT", "PRINT"].iter().any(|part| name.contains(part))
+            && !["STATUS", "PRINTED", "PIPESTATUS"].contains(name)
+            && check.match_indices(name).all(|(at, _)| check[..at].ends_with(['$', '{']))
+    })
 }
 
 impl Commands {
