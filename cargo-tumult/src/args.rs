@@ -320,7 +320,8 @@ fn prepared(args: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
     if all.get(1).is_some_and(|command| command == "test")
         && let Some(separator) = all.iter().position(|word| word == "--")
     {
-        all[separator] = "--after-separator".into();
+        let has_filter = all[separator..].iter().any(|word| !word.as_encoded_bytes().starts_with(b"-"));
+        all.splice(separator..=separator, has_filter.then(|| "--after-separator".into()));
     }
     all
 }

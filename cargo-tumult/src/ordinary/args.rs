@@ -144,7 +144,7 @@ pub(super) struct Filter {
     /// The same two options, as nextest names them.
     #[arg(long, value_name = "WHICH", group = "of_ignored")]
     run_ignored: Option<Ignored>,
-    /// Stands for `--`.
+    /// Stands for a `--` that a filter follows.
     #[arg(long, hide = true)]
     after_separator: bool,
 }

@@ -19,7 +19,7 @@ pub(crate) fn queue(guarded: bool) -> JobQueue {
 /// A process crashes after it has applied an effect and before it records the key, so the effect is applied again.
 #[failure_mode(id = "FM_008", violates = [INV_001], seeds = 64, spec = "spec.md")]
 fn effect_outside(x: &mut Experiment<'_>) {
-    // The guard moves the effect into the commit, and the crash follows it there.
+    // With the guard, the store applies the effect, so the crash hits the store.
     tumult_sim::verdict::allow("different-triggers");
     let queue = queue(x.guarded());
     scenario(x, queue);

@@ -1,7 +1,5 @@
 //! Runs the tests of failure modes, and experiments.
 
-use std::time::Duration;
-
 use super::FailureMode;
 use super::rules;
 use crate::search::{Found, PassedRun, Session, Subject, TestDecl, TestKind};
@@ -84,7 +82,7 @@ fn try_without_trigger(mode: &'static FailureMode, session: &Session, found: &mu
     };
     for run in found.passed.iter().filter(|run| run.trigger.is_some() && !run.violated.is_empty()).take(UNTRIGGERED_MAX)
     {
-        let without = session.search().seed(run.seed).unchecked().explain(Duration::ZERO).run(untriggered);
+        let without = session.search().only_comparing(run.seed).run(untriggered);
         // A scenario that cannot run without its trigger needs it too.
         if rules::record_causation(&mut found.ledger, run, without.passed.first().unwrap_or(&PassedRun::default())) {
             break;

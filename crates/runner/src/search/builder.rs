@@ -326,6 +326,13 @@ impl Search {
         Self { pinned: vec![], ..self }.check(Check::Off)
     }
 
+    /// Makes only the run of this seed, for a comparison. It writes and prints nothing.
+    pub(crate) fn only_comparing(self, seed: Seed) -> Self {
+        let silent =
+            Self { folder: None, logs: Logs::default(), bounds: Bounds::default(), progress_interval: None, ..self };
+        silent.seed(seed).unchecked().explain(Duration::ZERO)
+    }
+
     /// Starts no further seed after this real `time`.
     pub fn time(mut self, time: Duration) -> Self {
         self.time_budget = Some(time.min(LONGEST));

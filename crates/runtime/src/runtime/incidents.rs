@@ -9,6 +9,9 @@ use tumult_base::{ProcessId, Time};
 /// The exit status of a Rust program whose main thread has panicked.
 pub const PANICKED: i32 = 101;
 
+/// Maximum number of different lines of each kind.
+const LINES_MAX: usize = 8;
+
 /// The way in which a process has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Manner {
@@ -55,8 +58,8 @@ pub struct Incidents {
     pub panics: BTreeMap<String, Option<Box<dyn ForeignStack>>>,
     /// The lines in which a shell or an interpreter has said that it could not run a command.
     pub script_errors: BTreeSet<String>,
-    /// For each machine, the first line with which Python, Java or Ruby has reported an uncaught exception of a thread or a task.
-    pub exceptions: BTreeMap<ProcessId, String>,
+    /// The lines with which Python, Java or Ruby has reported an uncaught exception of a thread or a task.
+    pub exceptions: BTreeSet<(ProcessId, String)>,
     /// The times at which machines have printed a traceback of Python.
     pub tracebacks: Vec<(ProcessId, Time)>,
     /// Whether a test harness has printed its result. An `exit` within the test prevents that.
@@ -69,11 +72,11 @@ impl Incidents {
         if line == "Traceback (most recent call last):" {
             self.tracebacks.push((process, at));
         }
-        if is_uncaught_exception(line) {
-            self.exceptions.entry(process).or_insert_with(|| line.trim_end_matches(':').to_owned());
+        if is_uncaught_exception(line) && self.exceptions.len() < LINES_MAX {
+            self.exceptions.insert((process, line.trim_end_matches(':').to_owned()));
         }
         self.has_test_result |= line.starts_with("test result: ");
-        if is_script_error(line) || is_missing_script(line) {
+        if (is_script_error(line) || is_missing_script(line)) && self.script_errors.len() < LINES_MAX {
             self.script_errors.insert(line.to_owned());
         }
     }

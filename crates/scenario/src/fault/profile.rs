@@ -34,7 +34,7 @@ pub struct Profile {
     pub(crate) upgradable: Vec<String>,
     pub(super) rolling_upgrade: DrawnUpgrade,
     /// The kinds that the test has asked for by name.
-    pub(crate) named_kinds: BTreeSet<FaultKind>,
+    named_kinds: BTreeSet<FaultKind>,
     swarm: bool,
     /// Whether the disks of replicas are corrupted even without an explicit weight.
     corrupts: bool,
@@ -58,6 +58,14 @@ impl Default for Profile {
 }
 
 impl Profile {
+    /// Returns each named kind, and the number of drawn faults among which one should be of that kind. For a kind without a
+    /// weight, any one shows that it is missing.
+    pub(crate) fn named_kinds(&self) -> impl Iterator<Item = (FaultKind, u64)> {
+        let total: u64 = self.weights.entries().iter().map(|(_, weight)| u64::from(*weight)).sum();
+        let one_in = move |kind: &FaultKind| total.checked_div((*self.weights.get(kind)?).into());
+        self.named_kinds.iter().map(move |kind| (*kind, one_in(kind).unwrap_or(1)))
+    }
+
     /// Creates a profile with the default settings but no kinds of fault. Add kinds with [`weight`](Self::weight).
     pub fn none() -> Self {
         Self {

@@ -71,7 +71,7 @@ impl<W: Recorded> Operations<W> {
 
     /// Returns the operations as JSON lines, which `cargo tumult check` reads.
     pub fn to_json_lines(&self) -> String {
-        history::write(&self.history().map(W::call, W::answer))
+        history::write(&self.history.map(W::call, W::answer))
     }
 
     /// Returns the contradiction that a check found, as SVG.

@@ -65,8 +65,7 @@ impl Sim {
             }
         }
         for (process, line) in &incidents.exceptions {
-            let name = self.name(*process);
-            ledger.miss(Obligation::Task, &name, &|| format!("{name} printed `{line}`, and continued"));
+            record_line(ledger, Obligation::Task, &format!("{} printed `{line}`, and continued", self.name(*process)));
         }
         // Healthy servers print tracebacks while their peers start, and when a fault breaks a connection.
         let calm = self.ready_at()..faults.iter().filter_map(|it| it.injected_at).min().unwrap_or(Time::MAX);
@@ -76,7 +75,7 @@ impl Sim {
         }
         // In a pipe, in a condition or after `!`, such an error does not fail a script.
         for line in &incidents.script_errors {
-            ledger.miss(Obligation::Command, line, &|| format!("a script has continued after `{line}`"));
+            record_line(ledger, Obligation::Command, &format!("a script has continued after `{line}`"));
         }
     }
 
@@ -144,6 +143,11 @@ impl Sim {
         });
         ends.collect()
     }
+}
+
+/// Records a problem that quotes a line of output. Lines that differ only in their numbers are one problem.
+fn record_line(ledger: &mut Ledger, obligation: Obligation, text: &str) {
+    ledger.miss(obligation, &text.replace(|c: char| c.is_ascii_digit(), ""), &|| text.to_owned());
 }
 
 /// Describes a crash without an excuse.

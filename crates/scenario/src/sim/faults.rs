@@ -37,8 +37,8 @@ pub(super) struct Faults {
     offered: Vec<String>,
     /// The number of the first trigger that was drawn, if the test draws triggers itself.
     pub(super) first_drawn_trigger: Option<usize>,
-    /// The kinds of random faults that the test has asked for by name.
-    pub(super) named_kinds: Vec<FaultKind>,
+    /// The results of [`Profile::named_kinds`].
+    pub(super) named_kinds: Vec<(FaultKind, u64)>,
 }
 
 /// The origin of a fault, which decides whether it must take effect.
@@ -144,7 +144,7 @@ impl Sim {
     #[track_caller]
     pub fn draw_faults(&mut self, profile: Profile, horizon: Duration) {
         assert!(!self.started, "failed to draw faults: the simulation has started; call `draw_faults` before the run");
-        self.faults.named_kinds.extend(&profile.named_kinds);
+        self.faults.named_kinds.extend(profile.named_kinds());
         self.faults.profiles.push((profile, horizon));
     }
 

@@ -61,9 +61,13 @@ mod checks {
             has_fault: &dyn Fn(Time) -> bool,
         ) -> BTreeMap<String, Successes> {
             self.read(|operations| {
-                let mut kinds = BTreeMap::new();
+                let (mut kinds, prefix) = (BTreeMap::new(), format!("{} ", operations.name()));
+                // A built-in workload has recorded its operations itself, with their errors.
+                if ledger.counts(Obligation::Operation).any(|(name, _)| name.starts_with(&prefix)) {
+                    return kinds;
+                }
                 for operation in &operations.history().operations {
-                    let name = format!("{} {}", operations.name(), W::call(&operation.input).f);
+                    let name = prefix.clone() + &W::call(&operation.input).f;
                     let success = operation.outcome.answer().and(operation.completed).map(Time::from_nanos);
                     let why = || format!("`{name}` never succeeded, so check its request and its address");
                     ledger.record(Obligation::Operation, &name, success.is_some(), &why);

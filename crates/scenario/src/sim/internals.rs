@@ -116,7 +116,7 @@ impl SimInternals for Sim {
     }
 
     fn draws_triggers_after(&mut self, count: usize, profile: &Profile) {
-        self.faults.named_kinds.extend(&profile.named_kinds);
+        self.faults.named_kinds.extend(profile.named_kinds());
         self.faults.first_drawn_trigger = Some(count + 1);
     }
 

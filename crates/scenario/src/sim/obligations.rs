@@ -9,7 +9,7 @@ use tumult_base::{Seed, Time};
 use tumult_runtime::runtime::{Cause, Failure, Successes};
 
 /// Maximum number of chances that one run gives a kind of random fault, since a seed can leave out whole kinds.
-const CHANCES_MAX: usize = 3;
+const CHANCES_MAX: u64 = 3;
 
 impl Sim {
     /// Records a failure after which the run has continued. Unless the test allows it, the first one fails the run at its end.
@@ -73,16 +73,12 @@ impl Sim {
         } = self;
         hooks.checks.record(&mut ledger);
         liveness.record(&mut ledger);
-        // A workload that reports its own operations knows more about them than its history does.
-        let has_reports = ledger.counts(Obligation::Operation).next().is_some();
         for history in histories {
             history.record_checker(&mut ledger);
-            if !has_reports {
-                let kinds = history.record_operations(&mut ledger, &|at| faults.iter().any(|it| covers(it, at)));
-                record_risk(&mut ledger, faults, kinds.values().map(|it| it.first).min(), "operation");
-                for (name, successes) in kinds {
-                    record_resumption(&mut ledger, faults, successes, &format!("`{name}`"));
-                }
+            let kinds = history.record_operations(&mut ledger, &|at| faults.iter().any(|it| covers(it, at)));
+            record_risk(&mut ledger, faults, kinds.values().map(|it| it.first).min(), "operation");
+            for (name, successes) in kinds {
+                record_resumption(&mut ledger, faults, successes, &format!("`{name}`"));
             }
         }
         self.record_faults(&mut ledger, faults);
@@ -127,12 +123,11 @@ impl Sim {
         }
     }
 
-    /// Records whether each named kind took effect. A kind had as many chances as an even share of the `drawn` faults.
-    fn record_random_kinds(&self, ledger: &mut Ledger, faults: &[Outcome], drawn: usize) {
-        let kinds = &self.faults.named_kinds;
-        for kind in kinds {
+    /// Records whether each named kind took effect. A kind had as many chances as its share of the `drawn` faults.
+    fn record_random_kinds(&self, ledger: &mut Ledger, faults: &[Outcome], drawn: u64) {
+        for (kind, one_in) in &self.faults.named_kinds {
             let is_met = faults.iter().any(|it| it.is_met() && it.fault.what.kind() == *kind);
-            for _ in 0..if is_met { 1 } else { (drawn / kinds.len()).min(CHANCES_MAX) } {
+            for _ in 0..if is_met { 1 } else { (drawn / one_in).min(CHANCES_MAX) } {
                 ledger.record(Obligation::RandomKind, kind.verb(), is_met, &|| {
                     format!(
                         "no random `{kind}` took effect: it has no weight or no target, or affects nothing that is used"
@@ -204,7 +199,7 @@ impl Sim {
         let net = &self.run.world.borrow().net;
         for name in net.rules.names() {
             let is_used = faults.iter().any(|it| matches!(&it.fault.what, What::Rule(rule) if rule == name));
-            ledger.record(Obligation::FaultGroup, name, is_used, &|| {
+            ledger.record(Obligation::FaultGroup, &format!("rule {name}"), is_used, &|| {
                 format!("the rule `{name}` was never switched on; add `Fault::rule({name:?})`")
             });
         }
@@ -222,7 +217,7 @@ impl Sim {
         for server in self.startup.listeners.iter().filter(|_| !links.is_empty()) {
             let name = self.name(*server);
             if faults.iter().any(|it| it.is_met() && it.fault.what.processes() == [&name]) {
-                ledger.record(Obligation::FaultGroup, &name, links.iter().any(|link| link.ends.contains(server)), &|| {
+                ledger.record(Obligation::FaultGroup, &format!("server {name}"), links.iter().any(|link| link.ends.contains(server)), &|| {
                     format!("faults hit {name}, but no other machine ever talked to it; check the address of the workload")
                 });
             }

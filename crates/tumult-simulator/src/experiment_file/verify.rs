@@ -85,15 +85,18 @@ fn read_back(verify: &Request, results: &Observed<Results>, post: Duration) -> R
         }
         results.update(|results| results.read_back.done += 1);
     }
-    let can_fail = send(verify, NEVER_SENT).is_err();
-    let why = || {
-        format!(
-            "`verify` of `{name}` may not notice a loss: it also succeeds for {{n}} = {NEVER_SENT}, which was never sent"
-        )
-    };
-    runtime::current()
-        .with_ledger(|ledger| ledger.record(Obligation::Check, &format!("verify {name}"), can_fail, &why));
+    verify_unsent_request(verify, name);
     Ok(())
+}
+
+/// Records whether `verify` can fail at all, unless the file allows that it cannot.
+fn verify_unsent_request(verify: &Request, name: &str) {
+    let why = format!("`verify` of `{name}` may not notice a loss: it succeeds for the unsent request {NEVER_SENT}");
+    let run = runtime::current();
+    if !run.allows(Obligation::Check, &why) {
+        let can_fail = send(verify, NEVER_SENT).is_err();
+        run.with_ledger(|ledger| ledger.record(Obligation::Check, &why, can_fail, &|| why.clone()));
+    }
 }
 
 /// Continues the simulation after POST, for as long as the verification of a client advances.

@@ -180,7 +180,9 @@ fn classified(census: &mut Census<'_>, request: &Request) -> Result<Judged, Stri
         match classify(seen) {
             Decision::NeedsNativeRun => {
                 let usual = if seen.has_gap { NATIVE_LIMIT } else { COMPARISON_LIMIT };
-                let limit = request.timeout.unwrap_or(usual.min(census.budget_of_run().unwrap_or(usual)));
+                // The time budget ends only a test that has hung in the simulation too.
+                let budget = census.budget_of_run().filter(|_| census.tally().overran > 0);
+                let limit = request.timeout.unwrap_or(usual.min(budget.unwrap_or(usual)));
                 let run = native::run(request, Some(limit))?;
                 seen.native = if run.has_passed { plain::Native::Passed } else { plain::Native::Failed };
                 comparison = Some(run.section());
@@ -236,10 +238,13 @@ fn run_as_usual(census: Census<'_>, request: &Request) -> Result<bool, String> {
     let written = || own.metadata().and_then(|file| file.modified()).ok();
     let before = written();
     let Native { has_passed, output, .. } = native::run(request, None)?;
-    if written() != before && request.unused_filters.is_empty() {
-        census.discard();
+    if written() != before {
         let _ = write!(std::io::stderr(), "{}", visible(&output));
-        return Ok(has_passed);
+        // Its own result cannot have the warnings of the command.
+        if !has_passed || request.unused_filters.is_empty() {
+            census.discard();
+            return Ok(has_passed);
+        }
     }
     let (finding, reason) =
         if has_passed { (Finding::Passed, "") } else { (Finding::Failing, "it is a simulation itself, and fails") };
