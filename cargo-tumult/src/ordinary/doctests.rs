@@ -77,6 +77,12 @@ pub(super) fn build(
 pub(super) fn names(options: &[String]) -> Result<Vec<String>, Error> {
     let output =
         cargo::test_command(options)?.args(["--doc", "--", "--list"]).output().map_err(|e| cargo::not_started(&e))?;
+    if !output.status.success() {
+        return Err(Error::new(format!(
+            "list the doctests; `--tests` leaves them out\n{}",
+            String::from_utf8_lossy(&output.stderr)
+        )));
+    }
     Ok(listing::names(&String::from_utf8_lossy(&output.stdout)).unwrap_or_default())
 }
 

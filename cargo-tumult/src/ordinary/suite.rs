@@ -35,17 +35,17 @@ impl Suite<'_> {
         Request::on(self.machine)?;
         let targets = args.targets.options();
         let mut tests = if args.targets.doc { vec![] } else { self.tests(&targets)? };
-        let (mut unused_filters, mut needs_merged) = (vec![], false);
+        let (mut unused_filters, mut merged) = (vec![], vec![]);
         if args.targets.doc || targets.is_empty() && args.filter.allows_doctests() && !self.build.is_instrumented() {
             tests.extend(self.doctests(&|name| args.filter.selects(name, false))?);
-            needs_merged = self.selects_merged_doctest(&tests, &args.filter)?;
+            merged = self.selected_merged_doctests(&tests, &args.filter)?;
             if !args.targets.doc {
                 unused_filters = self.unused_filters(&tests)?;
             }
         }
         let (mut single, mut groups) = (vec![], vec![]);
         let is_selected = |it: &Listed| {
-            args.filter.selects(it.name_in_harness(), it.is_ignored) || needs_merged && doctests::is_merged(it)
+            args.filter.selects(it.name_in_harness(), it.is_ignored) || !merged.is_empty() && doctests::is_merged(it)
         };
         for test in tests.iter().filter(|it| !it.members.is_empty() || is_selected(it)) {
             if self.settings(test)?.iter().rev().find_map(|it| it.skip) != Some(true) {
@@ -56,16 +56,16 @@ impl Suite<'_> {
             let why = if tests.is_empty() { "the targets have none" } else { "the filters select none" };
             return Err(Error::new(format!("find a test: {why}; `--list --include-ignored` prints all")));
         }
-        if !needs_merged {
-            unused_filters.extend(args.filter.unused(&tests.iter().map(Listed::name_in_harness).collect::<Vec<_>>()));
-        }
-        single[0].unused_filters = unused_filters;
+        let selected = tests.iter().filter(|it| is_selected(it)).map(Listed::name_in_harness);
+        unused_filters
+            .extend(args.filter.unused(&selected.chain(merged.iter().map(String::as_str)).collect::<Vec<_>>()));
         let is_in_part = |(n, it): &(usize, Request)| args.partition.is_none_or(|part| part.contains(*n, &it.name));
         let mut single: Vec<Request> =
             single.into_iter().enumerate().filter(is_in_part).map(|(_, request)| request).collect();
         if single.is_empty() {
             return Err(Error::new("find a test: this part has none; divide the tests into fewer parts"));
         }
+        single[0].unused_filters = unused_filters;
         groups.retain(|group| {
             args.search.seed.is_none() && group.varies.contains(&Kind::Tests) && members(group, &single).count() > 1
         });
@@ -131,12 +131,14 @@ impl Suite<'_> {
         Ok(all.into_iter().filter(|table| applies(table, test)).collect())
     }
 
-    /// Returns whether a filter names a doctest that is none of the `tests`, because it is merged with others.
-    fn selects_merged_doctest(&self, tests: &[Listed], filter: &Filter) -> Result<bool, Error> {
-        let is_merged = |name: &String| tests.iter().all(|test| test.name_in_harness() != name);
-        Ok(filter.has_names()
-            && tests.iter().any(doctests::is_merged)
-            && doctests::names(&self.options)?.iter().any(|name| filter.selects(name, false) && is_merged(name)))
+    /// Returns the doctests that a filter names, and that are none of the `tests` because they are merged with others.
+    fn selected_merged_doctests(&self, tests: &[Listed], filter: &Filter) -> Result<Vec<String>, Error> {
+        if !filter.has_names() || !tests.iter().any(doctests::is_merged) {
+            return Ok(vec![]);
+        }
+        let mut names = doctests::names(&self.options)?;
+        names.retain(|name| filter.selects(name, false) && tests.iter().all(|test| test.name_in_harness() != name));
+        Ok(names)
     }
 
     /// Returns the stored filters that match none of the `tests`, which are all those of their packages.

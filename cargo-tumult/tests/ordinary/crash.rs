@@ -109,6 +109,7 @@ fn unsafe_recovery_is_found_only_by_a_second_power_loss() {
     let check = |recovery: &str| format!("if test -e backup; then {recovery}; fi; {IS_WHOLE}");
     let unsafe_check = check("rm backup; echo old >file");
     search(&user, "", &unsafe_check, script).has(0, &["passed: "]);
+    search(&user, "--twice", "cat file || cat backup", script).has(0, &["`--twice` had nothing to interrupt"]);
     let found = search(&user, "--twice --time 1h", &unsafe_check, script);
     run(&user, found.has(1, &["again in the recovery:\nafter remove file backup"]).line("REPLAY "))
         .has(1, &["e2 ", "fails with seed"]);

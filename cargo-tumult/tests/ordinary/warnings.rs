@@ -26,9 +26,14 @@ fn test_that_skips_itself_without_a_variable_warns() {
 
 #[test]
 fn one_filter_of_several_that_matches_no_test_warns() {
-    for (filters, code) in [("one two", 0), ("one tow", 1)] {
+    for (filters, code) in [("one two", 0), ("one tow", 1), ("one two tow --partition count:2/2", 1)] {
         let line = format!("cargo tumult test --seeds 1 --strict --message-format json {filters}");
-        let ran = run_in(&User::new("unused filter"), "", "#[test] fn one() {} #[test] fn two() {}", &line);
+        let ran = run_in(
+            &User::new("unused filter"),
+            "",
+            "#[test] fn one() {} #[test] fn two() {} #[test] #[ignore] fn tow() {}",
+            &line,
+        );
         assert_eq!(ran.has(code, &[]).stdout.contains("the filter `tow` matches no test"), code == 1);
     }
 }

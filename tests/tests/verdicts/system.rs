@@ -2,6 +2,7 @@
 //! declaration, and `DELAY_MS` varies the timing.
 
 use std::future::pending;
+use std::process::ExitCode;
 use std::time::Duration;
 
 use tumult_sim::experiments::{Phase, Phases, Unit};
@@ -105,6 +106,8 @@ fn declare_servers(sim: &mut Sim) {
     if !has("no upgrade") {
         sim.fault(Fault::upgrade(server).at(if has("late fault") { 1000 * SECOND } else { delay() }));
     }
+    let code = ExitCode::from(u8::from(has("exit code")));
+    sim.process("tool", async move || code);
     let others: Vec<String> = sim.processes().into_iter().map(|process| sim.name(process)).collect();
     sim.process("cache", pending::<()>);
     let kinds = [FaultKind::Kill].into_iter().chain(has("useless kind").then_some(FaultKind::DiskBitRot));
@@ -128,8 +131,10 @@ fn declare_experiment(x: &mut Experiment<'_>, is_guarded: bool) {
     x.trigger(if is_guarded && has("gentler trigger") { trigger.lasting(delay() / 2) } else { trigger });
     let is_slow = has("slow recovery") && x.seed().0.is_multiple_of(2);
     let is_degraded = move || is_slow && now().since_start() > 20 * SECOND;
-    x.probe("up", Unit::Ratio, SECOND / 2, move || (!has("empty probe")).then(|| f64::from(!is_degraded())))
-        .availability();
+    x.probe("up", Unit::Ratio, SECOND / 2, move || {
+        (!has("empty probe")).then(|| f64::from(!is_degraded() && !has("dead probe")))
+    })
+    .availability();
     if !has("empty probe") {
         x.recovery_target(SECOND);
     }

@@ -111,12 +111,12 @@ fn problem_of(entry: &Entry, runs: u64, extent: Extent) -> Option<Problem> {
     let (severity, text) = match rule {
         Rule::EveryRun(severity) => (severity, seed.map_or_else(|| why.clone(), |seed| format!("{why} (seed {seed})"))),
         Rule::SomeRun(severity) if entry.met == 0 => across_runs(severity)?,
-        Rule::SomeRunOfAll(severity) if entry.met == 0 && entry.missed >= runs => across_runs(severity)?,
+        Rule::SomeRunIfAlwaysDeclared(severity) if entry.met == 0 && entry.missed >= runs => across_runs(severity)?,
         Rule::SomeRunAfter(chances, severity) if entry.met == 0 && entry.missed >= chances => across_runs(severity)?,
         Rule::HalfOfRuns(severity) if entry.met < entry.missed => across_runs(severity)?,
         Rule::SeveralRuns(enough, severity) if entry.met < entry.missed.min(enough) => across_runs(severity)?,
         Rule::SomeRun(_)
-        | Rule::SomeRunOfAll(_)
+        | Rule::SomeRunIfAlwaysDeclared(_)
         | Rule::SomeRunAfter(..)
         | Rule::HalfOfRuns(_)
         | Rule::SeveralRuns(..)

@@ -20,7 +20,7 @@ pub(super) enum Rule {
     EveryRun(Severity),
     SomeRun(Severity),
     /// Some run, if all runs have the obligation.
-    SomeRunOfAll(Severity),
+    SomeRunIfAlwaysDeclared(Severity),
     /// Some run, once there have been this many chances.
     SomeRunAfter(u64, Severity),
     HalfOfRuns(Severity),
@@ -85,7 +85,7 @@ obligations! {
     /// An invariant, a history, a probe or a hypothesis has something to check.
     Check => SomeRun(Warning), Some("idle-checks");
     /// A declared fault takes effect. One that only some seeds declare was drawn by the test, and may miss.
-    Fault => SomeRunOfAll(Warning), Some("unused-faults");
+    Fault => SomeRunIfAlwaysDeclared(Warning), Some("unused-faults");
     /// One of several similar faults takes effect.
     FaultGroup => SomeRun(Warning), Some("unused-faults");
     /// Random faults take effect.
@@ -109,7 +109,8 @@ obligations! {
     /// They recover at all, if the estimate expects that.
     EstimatedRecovery => SomeRun(Warning), Some("slow-recoveries");
     /// A filter, or a stored override, applies to a test.
-    Override => EveryRun(Warning), Some("unused-filters");
+    #[serde(alias = "override")]
+    Filter => EveryRun(Warning), Some("unused-filters");
     /// A server crashes only if a fault explains it.
     Server => EveryRun(Warning), Some("crashes");
     /// No task or thread panics unnoticed.

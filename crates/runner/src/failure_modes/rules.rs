@@ -72,7 +72,7 @@ pub(super) fn record_effect(ledger: &mut Ledger, fails: bool, seeds: u64, what: 
 pub(super) fn record_same_trigger(ledger: &mut Ledger, runs: &[PassedRun], without: &[PassedRun], what: &str) {
     for (run, other) in runs.iter().zip(without).filter(|(run, other)| run.seed == other.seed) {
         ledger.record(Obligation::SameTrigger, "", run.trigger == other.trigger, &|| {
-            format!("the trigger is another one without {what}, so the comparison does not show that {what} helps")
+            format!("the trigger differs without {what}, so the comparison does not show that {what} helps")
         });
     }
 }

@@ -47,13 +47,13 @@ pub(super) fn record(x: &mut Experiment<'_>, journal: &Journal, was_aborted: boo
     }
 }
 
-/// Records whether DURING had a workload, or changed a checked state. `before` is the result of `checks_without_load` at its
+/// Records whether DURING had a workload, or changed a checked state. `before` is the result of `checks_if_clients_finished` at its
 /// start. A failure mode shows this by its violation.
 pub(super) fn record_load(x: &Experiment<'_>, before: Option<u64>) {
     if x.role == Role::Plain && !x.triggers().is_empty() && x.declared.actions.is_empty() {
         let why =
             || "the faults hit an idle system: all clients had finished in BASELINE; let them run longer".to_owned();
-        let was_busy = before.is_none() || before != x.checks_without_load();
+        let was_busy = before.is_none() || before != x.checks_if_clients_finished();
         x.inner().with_ledger(|ledger| ledger.record(Obligation::Progress, "load", was_busy, &why));
     }
 }
@@ -63,9 +63,10 @@ fn record_probes(ledger: &mut Ledger, x: &Experiment<'_>) {
         let (name, has_value) = (sampled.probe.name(), sampled.series.iter().any(|(_, value)| value.is_some()));
         ledger.record(Obligation::Check, name, has_value, &|| format!("the probe `{name}` never had a value"));
     }
-    if x.declared.recovery_target_s.is_some() && x.declared.probes.is_empty() {
-        ledger.miss(Obligation::Check, "recovery_target", &|| {
-            "`recovery_target` measures nothing; declare a probe".into()
+    if x.declared.recovery_target_s.is_some() {
+        let mut values = x.declared.probes.iter().flat_map(|it| it.series.iter()).filter_map(|(_, value)| value);
+        ledger.record(Obligation::Check, "recovery_target", values.any(|value| value != 0.0), &|| {
+            "`recovery_target` measures nothing; declare a probe that is not always 0".into()
         });
     }
 }

@@ -155,7 +155,7 @@ impl Pipeline<'_, '_> {
     }
 
     fn during(&mut self) {
-        let (triggers, checks) = (self.x.triggers().to_vec(), self.x.checks_without_load());
+        let (triggers, checks) = (self.x.triggers().to_vec(), self.x.checks_if_clients_finished());
         self.x.arm_triggers(&triggers);
         // The other phases are the measure for this one, so a search of crash points leaves them without faults.
         self.x.inner().world.borrow_mut().disks.begin_crash_points();

@@ -33,11 +33,20 @@ pub struct Profile {
     /// The processes that have a new release.
     pub(crate) upgradable: Vec<String>,
     pub(super) rolling_upgrade: DrawnUpgrade,
-    /// The kinds that the test has asked for by name.
-    named_kinds: BTreeSet<FaultKind>,
+    named_kinds: NamedKinds,
     swarm: bool,
     /// Whether the disks of replicas are corrupted even without an explicit weight.
     corrupts: bool,
+}
+
+/// The kinds that the test has asked for by name. They do not change the plans, so they never make two profiles differ.
+#[derive(Clone, Debug, Default)]
+struct NamedKinds(BTreeSet<FaultKind>);
+
+impl PartialEq for NamedKinds {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
 }
 
 impl Default for Profile {
@@ -58,12 +67,11 @@ impl Default for Profile {
 }
 
 impl Profile {
-    /// Returns each named kind, and the number of drawn faults among which one should be of that kind. For a kind without a
-    /// weight, any one shows that it is missing.
+    /// Returns each named kind with its frequency: one in this many drawn faults. A kind without a weight gets 1.
     pub(crate) fn named_kinds(&self) -> impl Iterator<Item = (FaultKind, u64)> {
         let total: u64 = self.weights.entries().iter().map(|(_, weight)| u64::from(*weight)).sum();
         let one_in = move |kind: &FaultKind| total.checked_div((*self.weights.get(kind)?).into());
-        self.named_kinds.iter().map(move |kind| (*kind, one_in(kind).unwrap_or(1)))
+        self.named_kinds.0.iter().map(move |kind| (*kind, one_in(kind).unwrap_or(1)))
     }
 
     /// Creates a profile with the default settings but no kinds of fault. Add kinds with [`weight`](Self::weight).
@@ -81,7 +89,7 @@ impl Profile {
             domains: vec![],
             upgradable: vec![],
             rolling_upgrade: DrawnUpgrade::default(),
-            named_kinds: BTreeSet::new(),
+            named_kinds: NamedKinds::default(),
             swarm: false,
             corrupts: false,
         }
@@ -99,7 +107,7 @@ impl Profile {
     /// Sets how likely a kind is relative to the others; 0 disables it.
     pub fn weight(mut self, kind: FaultKind, weight: u32) -> Self {
         self.weights.insert(kind, weight);
-        _ = if weight > 0 { self.named_kinds.insert(kind) } else { self.named_kinds.remove(&kind) };
+        _ = if weight > 0 { self.named_kinds.0.insert(kind) } else { self.named_kinds.0.remove(&kind) };
         self
     }
 
@@ -112,8 +120,8 @@ impl Profile {
     /// # assert!(plan.unwrap().iter().all(|f| matches!(f.what.kind(), FaultKind::Kill | FaultKind::PowerLoss)));
     /// ```
     pub fn only(mut self, kinds: impl IntoIterator<Item = FaultKind>) -> Self {
-        self.named_kinds = kinds.into_iter().collect();
-        self.weights.retain(|kind| self.named_kinds.contains(kind));
+        self.named_kinds.0 = kinds.into_iter().collect();
+        self.weights.retain(|kind| self.named_kinds.0.contains(kind));
         self
     }
 
@@ -222,5 +230,16 @@ impl Profile {
         kinds.retain(|kind| kind.1 > 0);
         // A run without any fault would be wasted, so at least one kind is used.
         if kinds.is_empty() { vec![one] } else { kinds }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn profiles_are_equal_if_they_draw_the_same_plans() {
+        assert_eq!(Profile::default().only(FaultKind::ALL), Profile::default());
+        assert_ne!(Profile::default().only([FaultKind::Kill]), Profile::default());
     }
 }

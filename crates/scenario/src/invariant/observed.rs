@@ -72,7 +72,7 @@ impl<T: Send + 'static> Observed<T> {
     }
 
     /// Returns whether the state was read, although it only ever had its initial value.
-    pub(crate) fn was_read_in_vain(&self) -> bool {
+    pub(crate) fn is_read_but_never_updated(&self) -> bool {
         !self.was_updated() && self.cell.was_read.get()
     }
 

@@ -30,6 +30,7 @@ pub mod nested;
 mod network;
 mod obligations;
 mod open_ends;
+mod outputs;
 mod preempt;
 #[cfg(feature = "executables")]
 mod prepared;
@@ -62,10 +63,11 @@ use std::time::Duration;
 
 use crate::invariant::{Invariant, InvariantInfo, Observed, When};
 use crate::process::{InitialFile, ProcessFunction, error_of, error_of_any};
+use outputs::Outputs;
 use tumult_base::{Bytes, OrPanic, ProcessId, Seed, Site, Time};
 use tumult_kernel::trace::Recording;
 use tumult_kernel::world::WorldConfig;
-use tumult_runtime::runtime::{Cause, Factory, Guard, Locator, Run};
+use tumult_runtime::runtime::{Factory, Guard, Locator, Run};
 
 pub use common_past::common_past;
 pub use config::{SearchOptions, SimConfig, SourceLines};
@@ -88,9 +90,6 @@ pub use startup::crashes::START_UP_CYCLE;
 pub use surprises::Surprise;
 pub use target_folder::output_folder;
 pub use workload::DrawnWorkload;
-
-/// The outputs of the process functions, by process, each with the name of its type.
-type Outputs = Vec<(&'static str, Option<Box<dyn Any>>)>;
 
 /// Identifies a process of the simulation.
 pub type Process = ProcessId;
@@ -287,7 +286,7 @@ impl Sim {
         let finished = move |output| {
             let error = own_error_of.map_or_else(|| error_of(&output), |error_of| error_of(&output));
             let output: Box<dyn Any> = Box::new(output);
-            finish(&outputs, id, output, error);
+            outputs::finish(&outputs, id, output, error);
         };
         function.into_factory(finished)
     }
@@ -473,16 +472,6 @@ impl Sim {
     /// Returns the invariants that this simulation checks, sorted by ID.
     pub fn invariants(&self) -> Vec<&'static InvariantInfo> {
         self.hooks.checks.checked()
-    }
-}
-
-/// Keeps the output of a process function, or fails the run with its error.
-fn finish(outputs: &RefCell<Outputs>, process: Process, output: Box<dyn Any>, error: Option<String>) {
-    if let Some(message) = error {
-        drop(output);
-        tumult_runtime::runtime::current().fail(Cause::Error { message }, Some(process));
-    } else {
-        outputs.borrow_mut()[process.index()].1 = Some(output);
     }
 }
 

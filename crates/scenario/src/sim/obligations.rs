@@ -158,9 +158,10 @@ impl Sim {
         for outcome @ Outcome { fault, .. } in faults.iter().filter(|_| self.liveness.heals_core_at.is_none()) {
             let restarts = fault.lasts.is_some() && matches!(fault.what.kind().category(), Category::Termination);
             if restarts && outcome.is_met() && matches!(self.faults.origin(fault), Origin::Test) {
-                ledger.record(Obligation::FaultGroup, &fault.what.to_string(), !outcome.is_active(), &|| {
-                    format!("each run ended during `{}` ({}), so the restart was not tested", fault.what, fault.id)
-                });
+                let why =
+                    || format!("each run ended during `{}` ({}), so the restart was not tested", fault.what, fault.id);
+                ledger.record(Obligation::Fault, &format!("end of {}", fault.id), !outcome.is_active(), &why);
+                ledger.record(Obligation::FaultGroup, &fault.what.to_string(), !outcome.is_active(), &why);
             }
         }
     }
@@ -168,7 +169,9 @@ impl Sim {
     fn why_unmet(&self, outcome: &Outcome) -> String {
         let world = self.run.world.borrow();
         match (&outcome.fault.when, &outcome.skipped) {
-            _ if outcome.injected_at.is_some() => "nothing that it affects was used while it lasted".into(),
+            _ if outcome.injected_at.is_some() => {
+                "nothing that it affects was used while it lasted, or its limit was not reached".into()
+            }
             (When::On(point), _) if world.reached_points().iter().all(|name| name != point.name()) => {
                 let reached = match world.reached_points() {
                     [] => "no point was reached".to_owned(),

@@ -66,7 +66,7 @@ impl Sim {
     }
 
     /// Returns the number of checks so far, if the run has clients and all of them have finished.
-    pub(crate) fn checks_without_load(&self) -> Option<u64> {
+    pub(crate) fn checks_if_clients_finished(&self) -> Option<u64> {
         let clients = self.clients();
         let is_over = !clients.is_empty() && clients.iter().all(|it| self.state(*it) == State::Ended(Exit::Finished));
         is_over.then(|| self.hooks.checks.evaluations())

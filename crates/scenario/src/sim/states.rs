@@ -25,7 +25,7 @@ struct State {
     name: &'static str,
     /// Returns the current value as text, or `None` if its type is not known to implement `Debug`.
     print: Printer,
-    was_read_in_vain: Box<dyn Fn() -> bool>,
+    is_read_but_never_updated: Box<dyn Fn() -> bool>,
 }
 
 /// The observed states that have a name.
@@ -36,7 +36,7 @@ impl Sim {
     /// Returns the names of the states that have no invariant, and whether each was read but never updated.
     pub(crate) fn states_without_invariant(&self) -> Vec<(&'static str, bool)> {
         let states = self.liveness.states.0.iter().filter(|state| !self.hooks.checks.watches(state.id));
-        states.map(|state| (state.name, (state.was_read_in_vain)())).collect()
+        states.map(|state| (state.name, (state.is_read_but_never_updated)())).collect()
     }
 
     /// Lets the report of a failed [`recovers`](Self::recovers) or a similar requirement print the value of `state`,
@@ -77,7 +77,7 @@ impl States {
                 id: state.id(),
                 name,
                 print,
-                was_read_in_vain: Box::new(move || observed.was_read_in_vain()),
+                is_read_but_never_updated: Box::new(move || observed.is_read_but_never_updated()),
             });
         }
     }

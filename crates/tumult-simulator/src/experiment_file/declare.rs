@@ -133,6 +133,10 @@ pub(super) fn system(sim: &mut Sim, definition: &Definition, file: &str) -> Vec<
             machine.upgrade.iter().for_each(|words| sim.new_release(process, command(machine, name, words)));
             sim.disk(process, definition.disks.config(machine.disk.or(definition.disk)));
             sim.start_after(process, earlier.clone());
+            if machine.upgrade.as_ref() == Some(&machine.command) {
+                let why = format!("the `upgrade` of {name} is the same as its `command`; name the new release");
+                sim.inner().with_ledger(|ledger| ledger.miss(Obligation::Upgrade, &why, &|| why.clone()));
+            }
         }
     }
     all

@@ -99,8 +99,9 @@ impl Request {
         let mut ledger = Ledger::default();
         self.allowed.iter().cloned().for_each(|allowance| ledger.allow(allowance));
         for filter in &self.unused_filters {
-            let why = || format!("the filter `{filter}` matches no test; `--list` prints their names");
-            ledger.miss(Obligation::Override, filter, &why);
+            let why =
+                || format!("the filter `{filter}` matches no test that runs; `--list --include-ignored` prints all");
+            ledger.miss(Obligation::Filter, filter, &why);
         }
         ledger
     }

@@ -29,6 +29,7 @@ fn declarations_without_effect_and_unexplained_crashes_are_reported() {
     for (keys, other, message) in [
         ("", &*upgrade("sleep 998"), "the new release of other ran in no seed"),
         ("faults = ['at 500ms upgrade other for 100ms']", &upgrade("false"), "other ended by exit(1)"),
+        ("faults = ['at 500ms upgrade other for 100ms']", &upgrade("sleep 999"), "is the same as its `command`"),
         ("faults = ['at 100ms pause other for 1ms']", crashes, "other ended by SIGSEGV"),
         ("random_faults = { every = '100h' }", IDLE, "had no random fault"),
         ("random_faults = { kinds = 'kill', max_down = 0 }", IDLE, "none was drawn"),

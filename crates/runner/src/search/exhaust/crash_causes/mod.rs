@@ -24,6 +24,7 @@ use crate::search::shrink::ddmin;
 pub use list::{search_causes, why_not_started};
 use survey::{Loss, State, Subject, Survey};
 use tried::Tried;
+use tumult_base::judge::Obligation;
 use tumult_base::{Probability, Time};
 use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
 use tumult_scenario::fault::{Plan, What};
@@ -124,6 +125,12 @@ impl CauseSearch<'_> {
             for lost in extremes {
                 self.may_continue()?;
                 let recovery = self.survey(survey.config_of(point, lost), at)?;
+                self.search.state.ledger().record(
+                    Obligation::FaultGroup,
+                    "twice",
+                    !recovery.points.is_empty(),
+                    &|| "`--twice` had nothing to interrupt: the check never changed a file".into(),
+                );
                 self.cycle_power(&recovery, &mut of_recovery)?;
             }
         }

@@ -1,0 +1,27 @@
+//! The values that process functions return.
+
+use std::any::Any;
+use std::cell::RefCell;
+use std::process::ExitCode;
+
+use super::Process;
+use tumult_base::judge::Obligation;
+use tumult_runtime::runtime::{Cause, current};
+
+/// The outputs of the process functions, by process, each with the name of its type.
+pub(super) type Outputs = Vec<(&'static str, Option<Box<dyn Any>>)>;
+
+/// Keeps the output of a process function, or fails the run with its error.
+pub(super) fn finish(outputs: &RefCell<Outputs>, process: Process, output: Box<dyn Any>, error: Option<String>) {
+    let run = current();
+    if let Some(message) = error {
+        drop(output);
+        return run.fail(Cause::Error { message }, Some(process));
+    }
+    // The test may expect this code, so it does not fail the run.
+    if output.downcast_ref::<ExitCode>().is_some_and(|code| *code != ExitCode::SUCCESS) {
+        let why = format!("{} returned the `ExitCode` of a failure", run.world.borrow().processes.get(process).name);
+        run.with_ledger(|ledger| ledger.miss(Obligation::Server, &why, &|| why.clone()));
+    }
+    outputs.borrow_mut()[process.index()].1 = Some(output);
+}
