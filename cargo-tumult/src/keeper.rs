@@ -29,9 +29,9 @@ const REQUESTS_TO_END: [i32; 4] = [1, 2, 3, 15];
 /// Returns whether a subcommand needs a keeper, and can have one.
 pub(crate) fn is_needed(command: &Command) -> bool {
     let starts_processes = match command {
+        Command::New(args) => args.from.is_some(),
         // These at most ask cargo for the workspace.
         Command::DescribeTest(_)
-        | Command::New(_)
         | Command::Report
         | Command::Merge(_)
         | Command::Check(_)

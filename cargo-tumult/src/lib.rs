@@ -3,8 +3,9 @@
 //!
 //! `workspace` selects the packages, `lines` parses cargo's output and `progress` displays it. `summaries` reads the
 //! results of the tests, which `table` prints, `report` turns into an HTML page, and `merge` joins for several machines.
-//! `evidence` and `estimates` evaluate the journals of experiments, `bundle` creates failure modes, and `check` judges
-//! recorded histories. `files` runs experiment files through a `companion`, and `ordinary` the tests and programs that
+//! `evidence` and `estimates` evaluate the journals of experiments, `bundle` creates failure modes, `confirm` brings their
+//! bugs back, and `check` judges recorded histories.
+//! `files` runs experiment files through a `companion`, and `ordinary` the tests and programs that
 //! know nothing of tumult. `replay` repeats a run, and `debug` stops it for gdb.
 //! `instrument` builds tests with the hooks of the compiler, and `budget` divides a time among them. `keeper` ends all
 //! processes of a command that is killed.
@@ -20,6 +21,7 @@ mod campaign;
 mod cargo;
 mod check;
 mod companion;
+mod confirm;
 mod copied;
 mod debug;
 mod deleted_tests;
@@ -94,6 +96,7 @@ fn run_subcommand(command: Command) -> Result<ExitCode, error::Error> {
         Command::Crash(args) => Ok(ordinary::crash(&args)),
         Command::DescribeTest(args) => ordinary::describe(&args),
         Command::New(args) => bundle::new(&args),
+        Command::Confirm(args) => confirm::confirm(&args),
         Command::Replay(args) => replay::replay(&args),
         Command::Debug(args) => debug::debug(&args),
         Command::Report => report::report(),

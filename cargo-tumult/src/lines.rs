@@ -58,6 +58,8 @@ pub(crate) struct Lines {
     ran_before: u64,
     /// Number of finished tests.
     pub(crate) ran: u64,
+    /// The number of these that are only the second name of a failure mode's test.
+    pub(crate) aliases: u64,
     /// Names of the failed tests.
     pub(crate) failed: BTreeSet<String>,
 }
@@ -114,6 +116,7 @@ impl Lines {
             }
             if outcome == "ok" || outcome == "FAILED" {
                 self.ran += 1;
+                self.aliases += u64::from(is_alias(name));
             }
             return Event::Done(name.to_owned());
         }
@@ -160,6 +163,12 @@ fn status(line: &str) -> Option<(&str, &str)> {
         && verb.bytes().all(|b| b.is_ascii_alphabetic() || b == b'-')
         && (line.starts_with(' ') || verb.len() == 12);
     is_verb.then_some((verb, rest))
+}
+
+/// Returns whether a test has a name like `fm_001::lost_job::repro`.
+fn is_alias(name: &str) -> bool {
+    let is_id = |module: &str| module.strip_prefix("fm_").is_some_and(|number| number.parse::<u64>().is_ok());
+    matches!(name.rsplit("::").collect::<Vec<_>>()[..], ["repro" | "prevent" | "recover", _, module, ..] if is_id(module))
 }
 
 #[cfg(test)]

@@ -12,6 +12,7 @@ use tumult_runner::sections::{Label, Report, Section};
 use crate::args::Pin;
 use crate::error::Error;
 use crate::output;
+use crate::record::Record;
 use crate::replay::{Place, Token};
 use crate::run::relative_path;
 use crate::text::visible;
@@ -26,21 +27,21 @@ const LINES: usize = 20;
 pub(crate) fn pin(args: &Pin) -> Result<ExitCode, Error> {
     let token = &args.token;
     let place = Place::of(token, &args.origin)?;
-    let mut pinned = regressions(token, &place)?;
+    let mut pinned = regressions(token, &token.contents.test, &place)?;
     let file = relative_path(pinned.path());
     if let Some(line) = pinned.line_of(&token.text) {
         output::line(format_args!("{}:{line} already contains this run", file.display()))?;
         return Ok(ExitCode::SUCCESS);
     }
-    let report = report(token, &place)?;
+    let (_, report) = report(token, &place)?;
     let line = pinned.pin(&token.text, &comment_lines(token, &report))?;
     let (file, test) = (file.display(), &token.contents.path);
     output::line(format_args!("pinned in {file}:{line}: {test} replays it before any seed; commit the file"))?;
     Ok(ExitCode::SUCCESS)
 }
 
-/// Reads the saved runs of the token's test.
-fn regressions(token: &Token, place: &Place<'_>) -> Result<Regressions, Error> {
+/// Reads the saved runs of a `test` in the token's package.
+pub(crate) fn regressions(token: &Token, test: &str, place: &Place<'_>) -> Result<Regressions, Error> {
     let package = &token.contents.package;
     let root = match place {
         Place::File(file) => file.parent().unwrap_or(file),
@@ -53,11 +54,11 @@ fn regressions(token: &Token, place: &Place<'_>) -> Result<Regressions, Error> {
         })?,
     };
     let set = std::env::var_os("TUMULT_REGRESSIONS");
-    Ok(Regressions::read(&Regressions::folder(root, package, set.as_deref()), &token.contents.test)?)
+    Ok(Regressions::read(&Regressions::folder(root, package, set.as_deref()), test)?)
 }
 
-/// Repeats the run and returns its report. Fails if the run passes.
-fn report(token: &Token, place: &Place<'_>) -> Result<Report, Error> {
+/// Repeats the run and returns its result and its report. Fails if the run passes.
+pub(crate) fn report(token: &Token, place: &Place<'_>) -> Result<(Record, Report), Error> {
     let explain = std::env::var_os("TUMULT_EXPLAIN").is_none().then(|| ("TUMULT_EXPLAIN", EXPLAIN.into()));
     let path = &token.contents.path;
     let replayed = token.run(place, explain.as_slice())?;
@@ -82,11 +83,11 @@ fn report(token: &Token, place: &Place<'_>) -> Result<Report, Error> {
     if report.is_unrepeatable {
         return Err(Error::new("pin: the run is not deterministic, see WHAT above; fix this first"));
     }
-    Ok(report)
+    Ok((record, report))
 }
 
 /// Returns the comment lines that are written above the token.
-fn comment_lines(token: &Token, report: &Report) -> Vec<String> {
+pub(crate) fn comment_lines(token: &Token, report: &Report) -> Vec<String> {
     let mut comment = Report::default();
     comment.add(Label::Seed, &token.contents.seed.to_string(), "");
     comment

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use tumult_base::judge::{Judgement, Ledger, Problem, Severity};
 use tumult_runner::search::census::{CRATE, Finding, Verdict};
-use tumult_runner::search::{Progress, Status, Summary, command_name, problem_line};
+use tumult_runner::search::{Declaration, Progress, State, Status, Summary, command_name, problem_line};
 use tumult_runner::sections::Report;
 
 use crate::text::{printed_words, shell_words};
@@ -37,6 +37,8 @@ pub(crate) struct Record {
     pub(crate) judgement: Option<Judgement>,
     /// The report as data. Earlier versions wrote only its text.
     pub(crate) failure: Option<Report>,
+    /// Only a test of a harness has it.
+    pub(crate) declaration: Option<Declaration>,
     /// The mark of the command that has started the test.
     pub(crate) invocation: Option<String>,
     /// Whether the test started and left no result. Its status is then `Failed`.
@@ -96,6 +98,7 @@ impl Record {
             failure: Option<Report>,
             obligations: Option<Ledger>,
             judgement: Option<Judgement>,
+            declaration: Option<Declaration>,
             invocation: Option<String>,
             share: Option<String>,
             features: Option<String>,
@@ -120,6 +123,7 @@ impl Record {
         let damaged = |why: &dyn fmt::Display| format!("it is damaged: {why}; run its test again");
         let summary: Summary = serde_json::from_str(json).map_err(|e| damaged(&e))?;
         let Extras {
+            declaration,
             failure,
             obligations,
             judgement,
@@ -146,6 +150,7 @@ impl Record {
             failure,
             obligations,
             judgement,
+            declaration,
             invocation,
             is_unfinished: is_start(file),
             is_repeated: false,
@@ -156,6 +161,11 @@ impl Record {
     /// Returns the name of the test as `package test`.
     pub(crate) fn full_name(&self) -> String {
         format!("{} {}", self.package, self.test)
+    }
+
+    /// Returns the state of a failure mode. Earlier versions wrote none.
+    pub(crate) fn state(&self) -> Option<&State> {
+        self.declaration.as_ref()?.state.as_ref()
     }
 
     /// Returns whether the test failed or did not finish.
@@ -261,6 +271,7 @@ impl From<Summary> for Record {
             obligations: None,
             judgement: None,
             invocation: None,
+            declaration: None,
             is_unfinished: false,
             is_repeated: false,
             folder: PathBuf::new(),

@@ -143,9 +143,9 @@ fn arguments(args: &Run, packages: &[String], filters: &[String]) -> Vec<String>
 
 /// Returns the filters for the harness, which is case-sensitive and runs the tests that match any of them.
 ///
-/// The user may write the ID of a failure mode, its name as the table shows it, or both: `FM_001 lost wake-up`. The
-/// harness knows only the module `fm_001`. `modes` contains the ID and the function's name of each failure mode.
-fn filters(filter: &str, modes: &[(String, String)]) -> Vec<String> {
+/// The user may write the ID of a failure mode, its name as the table shows it, or both: `FM_001 lost wake-up`.
+/// `modes` contains the ID and the function's name of each failure mode.
+pub(crate) fn filters(filter: &str, modes: &[(String, String)]) -> Vec<String> {
     let word = |c: char| if c.is_alphanumeric() || c == ':' { c.to_ascii_lowercase() } else { '_' };
     let name: String = filter.trim().chars().map(word).collect();
     let named = modes.iter().filter(|(id, function)| {
@@ -200,7 +200,7 @@ fn closing(summaries: &Summaries, tested: &Tested, wall: Duration) -> String {
         (modes.len() as u64, "failure mode"),
         (count(TestKind::Experiment), "experiment"),
         (count(TestKind::Test), "simulation test"),
-        (tested.lines.ran.saturating_sub(finished as u64), "other test"),
+        (tested.lines.ran.saturating_sub(finished as u64 + tested.lines.aliases), "other test"),
     ];
     let parts: Vec<String> = parts.into_iter().filter(|(n, _)| *n > 0).map(|(n, what)| human::count(n, what)).collect();
     let what = if parts.is_empty() { "no tests".to_owned() } else { parts.join(", ") };

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use tumult_runner::search::TestKind;
+use tumult_runner::search::{State, TestKind};
 
 use crate::human::{count, duration};
 use crate::record::Record;
@@ -56,11 +56,16 @@ pub(crate) fn legend(summaries: &[Record]) -> String {
     format!("times: real time = virtual time that it covers{score}")
 }
 
-/// Returns the row of a failure mode: its ID and name, the results of its tests, its score and its times.
+/// Returns the row of a failure mode: its ID, name and state, the results of its tests, its score and its times.
 fn mode(id: &str, tests: &[&Record]) -> Row {
     let of = |kind: TestKind| tests.iter().find(|s| s.kind == kind);
     let name = tests.first().map_or_else(String::new, |s| s.name.replace('_', " "));
-    let mut row = vec![format!("{id} {name}")];
+    let state = tests.iter().find_map(|s| s.state()).map(|state| match state {
+        State::Open => "open".to_owned(),
+        State::Guarded => "guarded".to_owned(),
+        State::Fixed { label, .. } => format!("fixed ({label})"),
+    });
+    let mut row = vec![format!("{id} {name}"), state.unwrap_or_default()];
     for kind in [TestKind::Repro, TestKind::Prevent, TestKind::Recover] {
         row.push(of(kind).map_or_else(String::new, |s| role(s)));
     }

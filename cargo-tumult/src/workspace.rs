@@ -1,5 +1,6 @@
 //! Reads the workspace, and selects the packages whose tests run.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use cargo_metadata::{Dependency, DependencyKind, Metadata, MetadataCommand, Target};
@@ -161,6 +162,15 @@ impl Workspace {
             )));
         }
         Ok(selected)
+    }
+
+    pub(crate) fn root(&self) -> PathBuf {
+        self.metadata.workspace_root.clone().into()
+    }
+
+    /// Returns the manifests of the workspace and of its members.
+    pub(crate) fn manifests(&self) -> BTreeSet<PathBuf> {
+        self.packages.iter().map(|it| it.0.manifest_path.clone().into()).chain([self.root_manifest()]).collect()
     }
 
     pub(crate) fn root_manifest(&self) -> PathBuf {

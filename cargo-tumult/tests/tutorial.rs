@@ -1,5 +1,7 @@
-//! Follows `docs/getting-started.md` literally: writes its files, runs its commands in a shell, and compares their output with
-//! the page. The crate is created outside the workspace, and uses the library from its published package.
+//! Follows the two tutorials of the manual literally: writes their files, runs their commands in a shell, and compares the
+//! output with the page.
+//!
+//! The crate is created outside the workspace, and uses the library from its published package.
 //!
 //! Two steps are prepared instead of executed: the command is already installed (the executable that cargo just built),
 //! and the versions of dependencies are those of this workspace's lock file, which are available on this machine.
@@ -73,7 +75,7 @@ impl Reader {
                 self.reads(lines);
                 let fails = lines.iter().any(|line| line.contains("FAILED"));
                 assert_eq!(self.succeeded, !fails, "{}", self.printed);
-                if fails {
+                if lines.iter().any(|line| line.starts_with("WHAT")) {
                     // The page shows only a part of the report.
                     let parts = ["FOUND", "WHAT", "WHY", "HOW", "SCOPE", "SOUND", "REPLAY", "PIN", "OPEN"];
                     self.reads(&parts.map(str::to_owned));
@@ -215,10 +217,10 @@ fn tutorial_commands_and_output_match() {
     let example = "examples/tests/double_charge";
     update(&checkout.join(example), &folder.join("tumult").join(example));
 
-    let page = fs::read_to_string(checkout.join("docs/getting-started.md")).unwrap();
     let mut reader = Reader { folder: folder.clone(), printed: String::new(), succeeded: true };
-    for step in steps(&page) {
-        reader.does(&step);
+    for page in ["docs/getting-started.md", "cargo-tumult/tests/tutorial-variants.txt", "docs/guarded-failure-modes.md"]
+    {
+        steps(&fs::read_to_string(checkout.join(page)).unwrap()).iter().for_each(|step| reader.does(step));
     }
     assert!(reader.succeeded, "{}", reader.printed);
     let _ = fs::remove_dir_all(folder.join("payments"));

@@ -44,6 +44,7 @@ fn index(system: &System) -> String {
     let mut modes: Vec<&FailureMode> = FAILURE_MODES.iter().copied().filter(|mode| system.has(mode.id)).collect();
     modes.sort_by_key(|mode| mode.id);
     for mode in modes {
+        assert!(mode.spec.starts_with("# FM_"), "{}: a failure mode of the catalogue needs a spec.md", mode.id);
         writeln!(text, "{}", row(mode)).expect("a string has room");
     }
     text

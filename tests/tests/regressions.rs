@@ -93,8 +93,7 @@ fn pinned_run_fails_until_the_defect_is_fixed() {
     let held = text.lines().find(|line| line.contains(": passed: ")).expect("a line that reports the passing run");
     assert!(held.contains(&place) && held.contains("no longer fails"), "{held}");
     // The fixed code no longer panics, so its trace differs.
-    assert!(held.contains("stays pinned; the token was made from a run with trace "), "{held}");
-    assert!(held.ends_with("the test or the code under test has changed since"), "{held}");
+    assert!(held.ends_with("48 nearby runs found nothing, but whether they repeated its timing is unknown"), "{held}");
 
     let (passed, text) = run("planted_rare_defect_fails_if_enabled", &[vars[0], vars[1], (CHANGED, "1")]);
     assert!(!passed && text.contains(" NOTE    the token was made from a run with trace "), "{text}");
@@ -137,4 +136,23 @@ fn malformed_regression_file_fails_the_test() {
     assert!(!passed, "{text}");
     let place = "regressions__planted_rare_defect_fails_if_enabled.txt:2: `f1 at 1s kill a` is not a token";
     assert!(text.contains("failed to read the pinned runs, ") && text.contains(place), "{text}");
+}
+
+#[test]
+fn pins_without_a_test_are_reported_until_their_file_is_renamed() {
+    let (folder, token) = (Folder::new("renamed"), token());
+    let path = folder.pinned().path().to_owned();
+    let vars = [("TUMULT_REGRESSIONS", folder.path()), (DEFECT, "1")];
+    let files = ["regressions::former_name", "removed::test", "runs::test"].map(|test| {
+        let mut pins = Regressions::read(path.parent().unwrap(), &format!("tumult-tests::{test}")).unwrap();
+        pins.pin(&token, &[]).unwrap();
+        pins.path().to_owned()
+    });
+    let (passed, text) = run("planted_rare_defect_fails_if_enabled", &vars);
+    let is_reported = |file: &PathBuf| text.contains(&format!("no test of this build replays {}", file.display()));
+    assert_eq!((passed, files.each_ref().map(is_reported)), (true, [true, true, false]));
+
+    fs::rename(&files[0], &path).unwrap();
+    let (passed, text) = run("planted_rare_defect_fails_if_enabled", &vars);
+    assert!(!passed && text.contains(", pinned in ") && text.matches("no test of this build").count() == 1);
 }

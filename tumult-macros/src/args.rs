@@ -10,6 +10,7 @@ use syn::{Expr, ExprArray, ExprLit, Ident, Lit, LitInt, LitStr, Path, parse_quot
 use crate::errors::Errors;
 
 /// A key that an attribute accepts.
+#[derive(Clone, Copy)]
 pub(crate) struct Key {
     /// The key itself.
     pub(crate) name: &'static str,
@@ -107,6 +108,15 @@ impl Args {
     pub(crate) fn strings(&self, key: &Key, errors: &mut Errors) -> Option<Vec<LitStr>> {
         let array = self.array(key, "a list of strings", errors)?;
         all(array, as_string, "strings", key, errors)
+    }
+
+    /// Returns the value of `key`, which must be a string or a list of strings.
+    pub(crate) fn one_or_more(&self, key: &Key, errors: &mut Errors) -> Vec<LitStr> {
+        match self.value(key, errors) {
+            Some(Expr::Array(array)) if !array.elems.is_empty() => self.strings(key, errors).unwrap_or_default(),
+            Some(_) => Vec::from_iter(self.string(key, errors)),
+            None => vec![],
+        }
     }
 
     /// Returns the value of `key`, a list of paths to constants, and the span of its brackets; `None` if any item is

@@ -111,7 +111,8 @@ pub(crate) fn visibility_at(vis: &Visibility, span: Span) -> TokenStream {
     vis.to_token_stream().into_iter().map(move_there).collect()
 }
 
-fn option<T: ToTokens>(value: Option<&T>) -> TokenStream {
+/// Returns the expression of an optional value.
+pub(crate) fn option<T: ToTokens>(value: Option<&T>) -> TokenStream {
     value.map_or_else(|| quote!(::core::option::Option::None), |value| quote!(::core::option::Option::Some(#value)))
 }
 

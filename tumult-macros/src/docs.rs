@@ -7,13 +7,17 @@ use crate::errors::Errors;
 
 /// Returns the first paragraph of the doc comment as one line without its full stop, or `None` if there is no text.
 pub(crate) fn title(attrs: &[Attribute]) -> Option<String> {
-    let text: Vec<String> = attrs.iter().filter_map(text_of).collect();
-    let text = text.join("\n");
+    let text = text(attrs);
     let paragraph: Vec<&str> =
         text.lines().map(str::trim).skip_while(|line| line.is_empty()).take_while(|line| !line.is_empty()).collect();
     let title = paragraph.join(" ");
     let title = title.strip_suffix('.').unwrap_or(&title);
     (!title.is_empty()).then(|| title.to_owned())
+}
+
+/// Returns the whole doc comment.
+pub(crate) fn text(attrs: &[Attribute]) -> String {
+    attrs.iter().filter_map(text_of).collect::<Vec<_>>().join("\n")
 }
 
 /// Reports `function` if its doc comment yields no title.

@@ -1,7 +1,7 @@
 //! Validates the signature of the function below an attribute, with the rules that all four attributes share.
 
 use proc_macro2::TokenStream;
-use quote::quote;
+use quote::{quote, quote_spanned};
 use syn::{AttrStyle, FnArg, ItemFn, ReturnType, Signature, Type, TypeReference, spanned::Spanned};
 
 use crate::errors::Errors;
@@ -16,7 +16,7 @@ pub(crate) struct Shape {
     pub(crate) param: &'static str,
     /// Whether the parameter is `&mut T` (otherwise `&T`).
     pub(crate) mutable: bool,
-    /// An example of the return type; `None` if the function returns nothing.
+    /// An example of the return type; `None` if the function returns nothing or a `Result`.
     pub(crate) returns: Option<&'static str>,
 }
 
@@ -152,9 +152,31 @@ fn reference_shape(ty: &Type, shape: &Shape, errors: &mut Errors) {
     if let Some(lifetime) = lifetime {
         errors.at(lifetime, format!("a function with {attribute} takes a reference of any lifetime: write `{param}`"));
     }
+    if *mutable && ["Sim", "Experiment"].iter().any(|name| is_named(elem, name) && !param.ends_with(name)) {
+        errors.at(elem, format!("a function with {attribute} takes `{param}`: change the type; an `Experiment` has all methods of a `Sim`, and needs #[experiment] or #[failure_mode]"));
+    }
     if let Type::ImplTrait(generic) = &**elem {
         errors.at(generic, format!("a function with {attribute} is not generic: name the type, as in `{param}`"));
     }
+}
+
+pub(crate) fn returns_bool(function: &ItemFn) -> bool {
+    returned(&function.sig).is_some_and(|ty| is_named(ty, "bool"))
+}
+
+fn is_named(ty: &Type, name: &str) -> bool {
+    matches!(ty, Type::Path(path) if path.path.segments.last().is_some_and(|last| last.ident == name))
+}
+
+/// Returns an expression that calls the function, and coerces to a pointer to a function without a result.
+pub(crate) fn as_pointer(function: &ItemFn, library: &syn::Path) -> TokenStream {
+    // These spans make the compiler point at a wrong type.
+    let mut name = function.sig.ident.clone();
+    name.set_span(subject_span(function));
+    let Some(ty) = returned(&function.sig) else { return quote!(#name) };
+    let (name, sim) = (&function.sig.ident, syn::Ident::new("sim", proc_macro2::Span::mixed_site()));
+    let result = syn::Ident::new("result", ty.span());
+    quote_spanned!(ty.span()=> |#sim| { let #result = #name(#sim); #library::__private::check_result(#result, #sim) })
 }
 
 /// Returns the return type, unless it is `()`.
@@ -168,9 +190,9 @@ pub(crate) fn returned(signature: &Signature) -> Option<&Type> {
 fn result(signature: &Signature, shape: &Shape, errors: &mut Errors) {
     let Shape { attribute, example, returns, .. } = shape;
     match (returned(signature), returns) {
-        (Some(ty), None) => {
-            let message = "returns nothing: remove the return type; a failed check panics";
-            errors.at(ty, format!("a function with {attribute} {message}"));
+        (Some(ty), Some(returns)) if is_named(ty, "bool") => {
+            let fix = "and `if condition { Verdict::Holds } else { violated!(\"the reason\") }`";
+            errors.at(ty, format!("a function with {attribute} says why it fails: write `-> {returns}`, {fix}"));
         }
         (None, Some(returns)) => match &signature.output {
             ReturnType::Type(_, unit) => {
@@ -187,7 +209,7 @@ fn result(signature: &Signature, shape: &Shape, errors: &mut Errors) {
 }
 
 /// Returns the span for messages about the type of the function's parameter.
-pub(crate) fn subject_span(function: &ItemFn) -> proc_macro2::Span {
+fn subject_span(function: &ItemFn) -> proc_macro2::Span {
     match subject(function) {
         Some(Type::Path(path)) => path.path.segments.last().map_or_else(|| path.span(), |last| last.ident.span()),
         Some(other) => other.span(),
@@ -241,13 +263,14 @@ mod tests {
             ("fn f(x: &X) {}", "takes `&mut`"),
             ("fn f(x: &'static mut X) {}", "of any lifetime"),
             ("fn f(x: &mut impl X) {}", "name the type"),
-            ("fn f(x: &mut X) -> u8 {}", "returns nothing"),
+            ("fn f(x: &mut a::Sim) {}", "takes `x: &mut X`: change the type"),
             ("#[test] fn f(x: &mut X) {}", "already declares a test"),
             ("#[tokio::test] fn f(x: &mut X) {}", "already declares a test"),
         ];
         let of_invariants = [
             ("fn f(x: &mut X) -> V {}", "takes a shared reference"),
             ("fn f(x: &X) {}", "add `-> V`"),
+            ("fn f(x: &X) -> bool {}", "violated!("),
             ("fn f(x: &X) -> () {}", "returns `V`"),
         ];
         let of_tests = of_tests.map(|case| (case, &MUTABLE));

@@ -1,4 +1,4 @@
-//! Validates IDs: a prefix such as `INV_` and three digits.
+//! Validates IDs: a prefix such as `INV_` and a number.
 
 use syn::{LitStr, Path};
 
@@ -8,18 +8,22 @@ use crate::errors::Errors;
 pub(crate) struct IdKind {
     prefix: &'static str,
     name: &'static str,
+    /// Whether the number can have more than three digits, like that of an issue tracker.
+    can_be_long: bool,
 }
 
 /// IDs of invariants, such as `INV_001`.
-pub(crate) const INVARIANT: IdKind = IdKind { prefix: "INV_", name: "invariant" };
+pub(crate) const INVARIANT: IdKind = IdKind { prefix: "INV_", name: "invariant", can_be_long: false };
 /// IDs of failure modes, such as `FM_001`.
-pub(crate) const FAILURE_MODE: IdKind = IdKind { prefix: "FM_", name: "failure mode" };
+pub(crate) const FAILURE_MODE: IdKind = IdKind { prefix: "FM_", name: "failure mode", can_be_long: true };
 
 impl IdKind {
     /// Returns whether `text` is a valid ID of this kind.
     pub(crate) fn matches(&self, text: &str) -> bool {
-        text.strip_prefix(self.prefix)
-            .is_some_and(|digits| digits.len() == 3 && digits.bytes().all(|byte| byte.is_ascii_digit()))
+        text.strip_prefix(self.prefix).is_some_and(|digits| {
+            let is_long = self.can_be_long && digits.len() > 3 && !digits.starts_with('0');
+            (digits.len() == 3 || is_long) && digits.bytes().all(|byte| byte.is_ascii_digit())
+        })
     }
 
     /// Returns whether `text` begins with the prefix of this kind.
@@ -29,8 +33,9 @@ impl IdKind {
 
     /// Returns the error message for the invalid ID `text`.
     pub(crate) fn complaint(&self, text: &str) -> String {
-        let Self { prefix, name } = self;
-        format!("invalid {name} ID `{text}`: expected `{prefix}` and three digits, for example `{prefix}001`")
+        let Self { prefix, name, can_be_long } = self;
+        let or_long = if *can_be_long { ", or a number above 999" } else { "" };
+        format!("invalid {name} ID `{text}`: expected `{prefix}` and three digits, for example `{prefix}001`{or_long}")
     }
 
     /// Reports `id` if it is not a valid ID of this kind.

@@ -17,6 +17,7 @@ mod function;
 mod ids;
 mod invariant;
 mod ordinary;
+mod search;
 #[cfg(test)]
 mod testing;
 
@@ -34,11 +35,11 @@ use proc_macro::{Span, TokenStream};
 /// | `max_crashes = 1` | number of crashes in each of these plans | `max_faults` |
 /// | `losses_until = "300ms"` | virtual time from which these plans lose no message | the end of the run |
 /// | `crash_states = 16` | cuts the power at every change of a disk in one run, and tries up to this many states of the disk there, instead of many seeds | off |
-/// | `isolated` | each run has its own operating system process, which may crash and shares no statics | on for tests that run unmodified programs |
+/// | `isolated` | each run has its own operating system process, which may crash and shares no statics | on for tests that run unmodified programs, or whose function asserts a snapshot of insta |
 /// | `checked` | each seed is run again in this process and in a new one, to check determinism; `TUMULT_CHECK` overrides it | a sample of the seeds, in CI |
 /// | `crate = ::path` | path of the library | `::tumult_sim` |
 ///
-/// The function takes `&mut Sim` and returns nothing. Other attributes (`#[should_panic]`, `#[ignore]`, `#[cfg]`) are
+/// The function takes `&mut Sim`, and may return a `Result<(), E>`. Other attributes (`#[should_panic]`, `#[ignore]`, `#[cfg]`) are
 /// kept. A failure that `#[should_panic]` expects counts as a pass in the reports of `cargo tumult`.
 ///
 /// # Ordinary tests
@@ -64,7 +65,7 @@ pub fn test(attr: TokenStream, item: TokenStream) -> TokenStream {
 
 /// Turns a function that declares an experiment with phases into a test.
 ///
-/// The keys are those of [`macro@test`], except for `faults` and those of an exhaustive search (`max_faults`, its limits and `crash_states`). The function takes `&mut Experiment` and returns nothing.
+/// The keys are those of [`macro@test`], except for `faults` and those of an exhaustive search (`max_faults`, its limits and `crash_states`). The function takes `&mut Experiment`.
 #[proc_macro_attribute]
 pub fn experiment(attr: TokenStream, item: TokenStream) -> TokenStream {
     entry::expand(entry::Kind::Experiment, attr.into(), item.into()).into()
@@ -89,15 +90,18 @@ pub fn invariant(attr: TokenStream, item: TokenStream) -> TokenStream {
 ///
 /// | key | meaning | default |
 /// |---|---|---|
-/// | `id = "FM_001"` | name of the generated static: `FM_` and three digits | required |
-/// | `violates = [INV_001]` | invariants that the failure mode violates while its guard is off | required |
-/// | `spec = "spec.md"` | path of the description file, relative to the source file; checked at compile time | required |
-/// | `seeds = 64` | number of seeds to try, at least 1 | 64 |
+/// | `id = "FM_001"` | name of the generated static: `FM_` and at least three digits | required |
+/// | `violates = [INV_001]` | invariants that the bug violates | this or `symptom` is required |
+/// | `symptom = "deadlock"` | a part of the line WHAT of its report, or a list of alternatives; `#` can stand for all its numbers | |
+/// | `open` | the bug has no fix, so there is no test `prevent` | `x.guarded()` switches the fix |
+/// | `fixed = "0.7.12"` | the bug is gone, so there is no test `repro`; any label | |
+/// | `bug_version = "NAME@VERSION"`, `bug_revision = "v1.2"`, `bug_patch = "FILE"` | the code in which `cargo tumult confirm` finds a fixed bug | none |
+/// | `spec = "spec.md"` | path of the description file, relative to the source file; checked at compile time | the doc comment |
 /// | `recover` | the failure mode has a recovery, which gets a test | off |
-/// | `checked` | each seed is run again in this process and in a new one, to check determinism; `TUMULT_CHECK` overrides it | a sample of the seeds, in CI |
-/// | `crate = ::path` | path of the library | `::tumult_sim` |
+/// | the keys of [`macro@test`] | | 64 seeds, and `search = "seeds"` |
 ///
-/// The function takes `&mut Experiment` and returns nothing. The first paragraph of its doc comment is the title. The
+/// The function takes `&mut Experiment`, and may return a `Result<(), E>`. If it calls `run`, it runs like a test, and
+/// otherwise in phases. The first paragraph of its doc comment is the title. The
 /// description file begins with `# FM_001: name` and has the sections `## Trigger`, `## Symptoms`, `## Violates` (the
 /// same IDs as the attribute), `## Detection`, `## Prevention`, `## Recovery` (with `recover`), `## Acceptance` and `##
 /// Stands for`.

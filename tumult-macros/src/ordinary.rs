@@ -7,9 +7,10 @@ use syn::{AttrStyle, ItemFn, LitInt, LitStr, Path, ReturnType, spanned::Spanned 
 use crate::{
     args::{Args, CHECKED, CRATE, Key, SEEDS},
     decl,
-    entry::{FAULTS, ISOLATED, SCHEDULE, SEARCH, expected_panic},
+    entry::expected_panic,
     errors::Errors,
     function::{self, Shape},
+    search::{FAULTS, ISOLATED, SCHEDULE, SEARCH},
 };
 
 const SHAPE: Shape =

@@ -8,7 +8,7 @@
 //! | [`sometimes!`], [`reachable!`] | the search reports a condition that never held, or code that never ran |
 //! | [`unreachable!`] | fails the run |
 //! | [`buggify!`] | sometimes returns true, so that the code misbehaves in a permitted way |
-//! | [`point`] | a fault can occur exactly here |
+//! | [`point`], [`blocking_point`] | a fault can occur exactly here |
 //!
 //! The marks also work in an executable that a simulation runs as a process, if `cargo test` has built it. For another
 //! build, enable the feature `executables` of this crate. Outside a simulation, each mark then reads one byte.
@@ -55,4 +55,12 @@ pub async fn point(name: &str) {
         Poll::Ready(())
     })
     .await;
+}
+
+/// Marks a [`point`] in synchronous code.
+///
+/// In an unmodified program or an executable, the fault occurs before the next line runs. A task on the executor of the
+/// simulation cannot stop here, so its fault occurs when the task next yields.
+pub fn blocking_point(name: &str) {
+    traced::reach_point(name);
 }

@@ -11,5 +11,5 @@
 
 pub use tumult_scenario::fault::{
     Between, Budget, Condition, Fault, FaultKind, Outcome, Plan, PlannedFault, Profile, RollingUpgrade, Signal, What,
-    When, ahead, behind, point, quiet_since,
+    When, ahead, behind, blocking_point, point, quiet_since,
 };

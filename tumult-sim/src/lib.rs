@@ -183,8 +183,9 @@ pub mod lab {
     pub use crate::failure_modes::*;
     // These stay for the same reason as those in `phase`.
     #[doc(hidden)]
-    pub use tumult_runner::failure_modes::{
-        FAILURE_MODES, INVARIANTS, prevent, recover, repro, run_experiment, run_standalone, run_test,
+    pub use {
+        crate::__private::{prevent, recover, repro},
+        tumult_runner::failure_modes::{FAILURE_MODES, INVARIANTS, run_experiment, run_standalone, run_test},
     };
 }
 

@@ -5,9 +5,12 @@ use tumult_runner::failure_modes;
 
 pub use crate::failure_modes::FailureMode;
 pub use crate::invariant::{Invariant, InvariantInfo};
-pub use crate::search::TestDecl;
+pub use crate::search::{TestDecl, TestKind};
 pub use linkme;
-pub use tumult_runner::failure_modes::{FAILURE_MODES, INVARIANTS};
+pub use tumult_interpose::fork::FORKS;
+pub use tumult_runner::failure_modes::{
+    FAILURE_MODES, INVARIANTS, ModeOptions, check_result, run_mode, run_mode_alias,
+};
 pub use tumult_runner::ordinary::{must_panic, must_succeed, run_ordinary_test};
 
 /// Runs a function declared with `#[tumult_sim::test]`.
@@ -37,17 +40,17 @@ pub fn run_failing_experiment(decl: &'static TestDecl, body: fn(&mut Experiment<
 /// Runs the test of a `#[failure_mode]` that reproduces the failure.
 #[track_caller]
 pub fn repro(mode: &'static FailureMode) {
-    failure_modes::repro(mode);
+    run_mode(mode, ModeOptions::default(), TestKind::Repro);
 }
 
 /// Runs the test of a `#[failure_mode]` that shows its prevention.
 #[track_caller]
 pub fn prevent(mode: &'static FailureMode) {
-    failure_modes::prevent(mode);
+    run_mode(mode, ModeOptions::default(), TestKind::Prevent);
 }
 
 /// Runs the test of a `#[failure_mode]` that shows its recovery.
 #[track_caller]
 pub fn recover(mode: &'static FailureMode) {
-    failure_modes::recover(mode);
+    run_mode(mode, ModeOptions::default(), TestKind::Recover);
 }

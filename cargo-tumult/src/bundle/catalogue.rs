@@ -71,22 +71,17 @@ impl Catalogue {
         self.declared.is_empty()
     }
 
-    /// Checks that a new failure mode can have this ID: it must be the next free one of its group.
-    pub(super) fn check_is_next(&self, number: Number) -> Result<(), Error> {
-        let last = self.declared.keys().rev().find(|n| n.is_in_group_of(number));
-        let next = last.map_or(number.first(), |last| last.next());
-        if let Some(there) = self.declared.get(&number) {
-            let there = relative_path(there);
-            let message =
-                format!("create {number}: it already exists in {}; the next free ID is {next}", there.display());
-            return Err(Error::new(message));
+    /// Checks that no failure mode has this ID.
+    pub(super) fn check_is_free(&self, number: Number) -> Result<(), Error> {
+        let Some(there) = self.declared.get(&number) else { return Ok(()) };
+        let mut next = number;
+        while self.declared.contains_key(&next) {
+            next = next.next();
         }
-        match number.before() {
-            Some(before) if !self.declared.contains_key(&before) => {
-                Err(Error::new(format!("create {number}: the next free ID is {next}")))
-            }
-            _ => Ok(()),
-        }
+        Err(Error::new(format!(
+            "create {number}: it already exists in {}; the next free ID is {next}",
+            relative_path(there).display()
+        )))
     }
 
     /// Returns the module for a new failure mode: that of the previous one, else that of any other one, else the root
@@ -127,7 +122,7 @@ fn modules(text: &str) -> impl Iterator<Item = Number> {
 
 /// Returns the ID in the name of a module.
 pub(super) fn number_of(module: &str) -> Option<Number> {
-    Number::of_digits(module.strip_prefix("fm_")?.get(..3)?)
+    Number::of_digits(module.strip_prefix("fm_")?.split('_').next()?)
 }
 
 #[cfg(test)]
@@ -140,7 +135,7 @@ mod tests {
     }
 
     fn refused(catalogue: &Catalogue, number: &str) -> Option<String> {
-        catalogue.check_is_next(number.parse().unwrap()).err().map(|e| e.to_string())
+        catalogue.check_is_free(number.parse().unwrap()).err().map(|e| e.to_string())
     }
 
     #[test]
@@ -154,21 +149,18 @@ mod tests {
     }
 
     #[test]
-    fn next_free_id_and_first_id_of_a_group_are_accepted() {
+    fn free_ids_are_accepted() {
         let catalogue = with(&["FM_001", "FM_002", "FM_101"]);
-        for free in ["FM_003", "FM_102", "FM_201"] {
+        for free in ["FM_003", "FM_102", "FM_504", "FM_4393"] {
             assert_eq!(refused(&catalogue, free), None);
         }
         assert_eq!(refused(&with(&[]), "FM_001"), None);
     }
 
     #[test]
-    fn taken_ids_and_gaps_are_rejected_with_the_next_free_id() {
+    fn taken_ids_are_rejected_with_the_next_free_id() {
         let catalogue = with(&["FM_001", "FM_002"]);
         let taken = refused(&catalogue, "FM_001").unwrap();
         assert_eq!(taken, "failed to create FM_001: it already exists in /w/FM_001.rs; the next free ID is FM_003");
-        let gap = refused(&catalogue, "FM_005").unwrap();
-        assert_eq!(gap, "failed to create FM_005: the next free ID is FM_003");
-        assert!(refused(&catalogue, "FM_102").unwrap().ends_with("the next free ID is FM_101"));
     }
 }

@@ -1,12 +1,15 @@
 //! `cargo tumult new`: creates a failure mode from a template, which compiles but fails until it is written.
+//! `finding` starts from a failing run instead.
 //!
 //! The command checks everything that it can before it writes a file, and it never leaves a partial result. It creates
 //! the folder first and deletes it if a later step fails; the last step replaces the parent module's file atomically.
 
 mod catalogue;
+mod finding;
 mod name;
 mod number;
 mod registration;
+mod source;
 
 use std::fs;
 use std::io::{self, Write as _};
@@ -56,9 +59,12 @@ pub(crate) fn modes<'a>(packages: impl Iterator<Item = &'a Package>) -> Vec<(Str
 
 /// Creates the failure mode.
 pub(crate) fn new(args: &New) -> Result<ExitCode, Error> {
+    if let Some(token) = &args.from {
+        return finding::new(args, token);
+    }
     let (workspace, manifest) = Workspace::of_current_folder()?;
     let (package, catalogue) = choose_package(&workspace, &manifest, args.package.as_deref())?;
-    catalogue.check_is_next(args.id)?;
+    catalogue.check_is_free(args.id)?;
     let library = package.library().ok_or_else(|| {
         Error::new(format!(
             "create {}: the package `{}` does not depend on tumult-sim; add it with `cargo add --dev tumult-sim \

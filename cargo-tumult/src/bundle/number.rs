@@ -3,10 +3,9 @@
 use std::fmt;
 use std::str::FromStr;
 
-/// An ID such as `FM_012`. Each system has a group of a hundred IDs, which begins at 001, 101 and so on and has no
-/// gaps.
+/// An ID such as `FM_012` or `FM_4393`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Number(u32);
+pub(crate) struct Number(u64);
 
 impl Number {
     /// Returns the next ID.
@@ -14,24 +13,10 @@ impl Number {
         Self(self.0 + 1)
     }
 
-    /// Returns the ID that must exist before this one, or `None` for the first of a group.
-    pub(super) fn before(self) -> Option<Self> {
-        (self.0 % 100 != 1).then(|| Self(self.0 - 1))
-    }
-
-    /// Returns whether both IDs belong to the same group.
-    pub(super) fn is_in_group_of(self, other: Self) -> bool {
-        self.0 / 100 == other.0 / 100
-    }
-
-    /// Returns the first ID of this group.
-    pub(super) fn first(self) -> Self {
-        Self(self.0 / 100 * 100 + 1)
-    }
-
-    /// Parses three digits.
+    /// Parses three digits, or a larger number.
     pub(super) fn of_digits(digits: &str) -> Option<Self> {
-        let is_number = digits.len() == 3 && digits.bytes().all(|b| b.is_ascii_digit());
+        let is_long = (4..=18).contains(&digits.len()) && !digits.starts_with('0');
+        let is_number = (digits.len() == 3 || is_long) && digits.bytes().all(|b| b.is_ascii_digit());
         is_number.then(|| digits.parse().ok().map(Self)).flatten()
     }
 }
@@ -41,11 +26,7 @@ impl FromStr for Number {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let number = text.strip_prefix("FM_").and_then(Self::of_digits);
-        let number = number.ok_or("expected `FM_` and three digits, for example `FM_012`")?;
-        if number.0 % 100 == 0 {
-            return Err(format!("the first ID of this group is `{}`", number.next()));
-        }
-        Ok(number)
+        Ok(number.ok_or("expected `FM_` and three digits, for example `FM_012`, or a number above 999")?)
     }
 }
 

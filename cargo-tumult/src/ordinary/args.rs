@@ -335,7 +335,7 @@ impl Targets {
 }
 
 /// The options of cargo that decide how a test binary is built. A replay needs them too.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 #[command(next_help_heading = "Build")]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag of cargo")]
 pub(crate) struct Build {
@@ -380,6 +380,10 @@ pub(crate) struct Build {
 }
 
 impl Build {
+    pub(crate) fn with(features: Features) -> Self {
+        Self { features, ..Self::default() }
+    }
+
     /// Returns the options for cargo.
     pub(crate) fn options(&self) -> Vec<String> {
         let mut all = Words::default();

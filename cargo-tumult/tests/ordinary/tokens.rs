@@ -24,7 +24,8 @@ fn run_has_the_same_trace_in_another_checkout_and_its_pin_notes_a_change() {
     }
 
     there(found.pin()).has(0, &["pinned in "]);
-    there(&format!("touch repaired && {test}")).has(0, &["no longer fails and stays pinned", "but this run has trace"]);
+    there(&format!("touch repaired && {test}"))
+        .has(0, &["no longer fails and stays pinned", "nearby runs found nothing"]);
     std::fs::remove_dir_all(folder).unwrap();
 }
 

@@ -17,3 +17,6 @@ pub mod verdict;
 #[cfg(all(answers_libc, feature = "programs"))]
 pub use tumult_linux as linux;
 pub use tumult_marks::{buggify, reachable, sometimes, unreachable};
+
+/// Whether the simulator was compiled without optimisation.
+pub const IS_UNOPTIMISED: bool = cfg!(unoptimised);

@@ -65,7 +65,7 @@ static RUNS: AtomicU32 = AtomicU32::new(0);
 #[test]
 fn failure_mode_generates_three_tests() {
     let before = RUNS.load(Ordering::Relaxed);
-    stub::__private::repro(&FM_001);
+    (FM_001.scenario)(&mut stub::Experiment(std::marker::PhantomData));
     assert!(RUNS.load(Ordering::Relaxed) > before);
     let listed = std::process::Command::new(std::env::current_exe().expect("this test has a path"))
         .arg("--list")

@@ -5,7 +5,7 @@ use quote::{ToTokens as _, format_ident, quote};
 use syn::{AttrStyle, Attribute, Meta, MetaNameValue, Token, punctuated::Punctuated};
 
 use super::{Kind, parse::Entry};
-use crate::{decl, function};
+use crate::function;
 
 /// Generates the test function of `entry`.
 ///
@@ -14,7 +14,7 @@ use crate::{decl, function};
 /// user's module. `x: &mut Experiment` elides a lifetime, so the lint against elided lifetimes in paths is allowed
 /// here.
 pub(super) fn expand(kind: Kind, entry: &Entry) -> TokenStream {
-    let Entry { seeds, faults, schedule, search, bounds, isolated, checked, library, function } = entry;
+    let Entry { keys, library, function } = entry;
     let expected = expected_panic(&function.attrs);
     let runner = match (kind, &expected) {
         (Kind::Test, None) => format_ident!("run_test"),
@@ -27,13 +27,9 @@ pub(super) fn expand(kind: Kind, entry: &Entry) -> TokenStream {
     let vis = &function.vis;
     let name = &function.sig.ident;
     let inner = function::inner(function);
-    let search = bounds.as_search().or_else(|| search.clone());
-    let order = (schedule.as_ref(), search.as_ref());
-    let decl = decl::expand(library, name, seeds.as_ref(), order, (*isolated, *checked));
-    // The span of the parameter's type makes the compiler point there if the type is wrong.
-    let mut body = name.clone();
-    body.set_span(function::subject_span(function));
-    let body = if faults.is_empty() { quote!(#body) } else { quote!(|sim| sim.with_slow_threads(#body)) };
+    let decl = keys.decl(library, function, keys.seeds.as_ref());
+    let body = function::as_pointer(function, library);
+    let body = if keys.faults.is_empty() { quote!(#body) } else { quote!(|sim| sim.with_slow_threads(#body)) };
     quote! {
         #[::core::prelude::v1::test]
         #(#attrs)*

@@ -7,10 +7,7 @@ mod validate;
 
 use proc_macro2::TokenStream;
 
-pub(crate) use self::{
-    expand::expected_panic,
-    parse::{FAULTS, ISOLATED, SCHEDULE, SEARCH},
-};
+pub(crate) use self::expand::expected_panic;
 use crate::{
     errors::Errors,
     function::{self, Shape},

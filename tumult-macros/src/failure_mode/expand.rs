@@ -1,32 +1,27 @@
 //! Expands a valid [`FailureMode`] to its function, its static, its registration and its tests.
 
 use proc_macro2::TokenStream;
-use quote::{format_ident, quote, quote_spanned};
+use quote::{ToTokens as _, format_ident, quote, quote_spanned};
 use syn::{Ident, LitInt, Path, ext::IdentExt, parse_quote, spanned::Spanned};
 
 use super::parse::FailureMode;
-use crate::{decl, docs, function, ids};
+use crate::{decl, docs, function, ids, search::SearchKeys};
 
 /// Generates all items of `mode`.
 pub(super) fn expand(mode: &FailureMode) -> TokenStream {
-    let FailureMode { id, spec, recover, library, function, .. } = mode;
+    let FailureMode { id, spec, keys, library, function, .. } = mode;
     let Some(id) = id else { return function::kept(function) };
     let constant = Ident::new(&id.value(), id.span());
     // `include_str!` also makes the compiler rebuild when the file changes.
-    let text = spec.as_ref().map(|spec| quote!(::core::include_str!(#spec)));
-    let seeds = mode.seeds.clone().unwrap_or_else(default_seeds);
-    let items = items(mode, &seeds, &text.unwrap_or_else(|| quote!("")));
+    let text = spec
+        .as_ref()
+        .map_or_else(|| docs::text(&function.attrs).to_token_stream(), |spec| quote!(::core::include_str!(#spec)));
+    let items = items(mode, keys, &text);
     let cfgs: Vec<_> = docs::cfgs(&function.attrs).collect();
     let module = format_ident!("{}", id.value().to_lowercase(), span = id.span());
-    let tests = ["repro", "prevent", "recover"].into_iter().filter(|test| *test != "recover" || *recover).map(|test| {
-        let test = format_ident!("{test}");
-        quote! {
-            #[::core::prelude::v1::test]
-            fn #test() {
-                #library::__private::#test(&super::#constant);
-            }
-        }
-    });
+    let (name, options) = (&function.sig.ident, options(mode));
+    let own = tests(mode, &quote!(run_mode), &quote!(&super::#constant, OPTIONS));
+    let aliases = tests(mode, &quote!(run_mode_alias), &quote!(&super::super::#constant, super::OPTIONS));
     quote! {
         #items
 
@@ -40,7 +35,44 @@ pub(super) fn expand(mode: &FailureMode) -> TokenStream {
         #(#cfgs)*
         #[cfg(test)]
         mod #module {
-            #(#tests)*
+            const OPTIONS: #library::__private::ModeOptions = #options;
+            #own
+            #[allow(non_snake_case, clippy::module_inception)]
+            mod #name {
+                #aliases
+            }
+        }
+    }
+}
+
+/// Generates the tests, which call `runner` with the `arguments` and their kind.
+fn tests(mode: &FailureMode, runner: &TokenStream, arguments: &TokenStream) -> TokenStream {
+    let (library, ignore) = (&mode.library, mode.function.attrs.iter().find(|attr| attr.path().is_ident("ignore")));
+    let test = |kind: &str| {
+        let (name, kind) = (format_ident!("{}", kind.to_lowercase()), format_ident!("{kind}"));
+        quote! {
+            #[::core::prelude::v1::test]
+            #ignore
+            fn #name() {
+                #library::__private::#runner(#arguments, #library::__private::TestKind::#kind);
+            }
+        }
+    };
+    mode.life.tests(mode.recover).map(test).collect()
+}
+
+fn options(FailureMode { symptoms, life, keys, library, .. }: &FailureMode) -> TokenStream {
+    let [fixed, revision, patch] = [&life.fixed, &life.revision, &life.patch].map(|it| decl::option(it.as_ref()));
+    let (is_open, versions, has_slow_threads) = (life.is_open, &life.versions, !keys.faults.is_empty());
+    quote! {
+        #library::__private::ModeOptions {
+            has_slow_threads: #has_slow_threads,
+            is_open: #is_open,
+            fixed: #fixed,
+            symptoms: &[#(#symptoms),*],
+            bug_revision: #revision,
+            bug_patch: #patch,
+            bug_versions: &[#(#versions),*],
         }
     }
 }
@@ -48,15 +80,15 @@ pub(super) fn expand(mode: &FailureMode) -> TokenStream {
 /// Generates only the function and the static, for a failure mode with a mistake elsewhere. Arguments that may contain
 /// the mistake are replaced by defaults, so that the compiler does not report them again.
 pub(super) fn expand_unregistered(mode: &FailureMode) -> TokenStream {
-    let items = items(mode, &default_seeds(), &quote!(""));
+    let items = items(mode, &SearchKeys::default(), &quote!(""));
     quote! {
         #[allow(dead_code)]
         #items
     }
 }
 
-fn items(mode: &FailureMode, seeds: &LitInt, spec: &TokenStream) -> TokenStream {
-    let FailureMode { id, violates, recover, checked, library, function, .. } = mode;
+fn items(mode: &FailureMode, keys: &SearchKeys, spec: &TokenStream) -> TokenStream {
+    let FailureMode { id, violates, recover, library, function, .. } = mode;
     let Some(id) = id else { return function::kept(function) };
     let constant = Ident::new(&id.value(), id.span());
     let title = docs::title(&function.attrs).unwrap_or_default();
@@ -64,10 +96,8 @@ fn items(mode: &FailureMode, seeds: &LitInt, spec: &TokenStream) -> TokenStream 
     let name = &function.sig.ident;
     let text = name.unraw().to_string();
     let violates = violates.iter().flatten().filter(|path| ids::INVARIANT.matches(&ids::last(path))).map(info);
-    let decl = decl::expand(library, name, Some(seeds), (None, None), (false, *checked));
-    // The span of the parameter's type makes the compiler point there if the type is wrong.
-    let mut scenario = name.clone();
-    scenario.set_span(function::subject_span(function));
+    let seeds = keys.seeds.clone().unwrap_or_else(default_seeds);
+    let (decl, scenario) = (keys.decl(library, function, Some(&seeds)), function::as_pointer(function, library));
     let item = quote_spanned! {decl::defined_at(id)=>
         pub static #constant: #library::__private::FailureMode = #library::__private::FailureMode {
             id: #id,

@@ -2,6 +2,7 @@
 //! the failure mode's description file against the attribute.
 
 mod expand;
+mod life_cycle;
 mod parse;
 mod spec;
 mod validate;

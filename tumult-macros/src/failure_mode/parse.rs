@@ -3,30 +3,36 @@
 use std::{fs, io};
 
 use proc_macro2::{Span, TokenStream};
-use syn::{ItemFn, LitInt, LitStr, Path};
+use syn::{ItemFn, LitStr, Path};
 
-use super::SHAPE;
+use super::{
+    SHAPE,
+    life_cycle::{self, LifeCycle},
+};
 use crate::{
-    args::{Args, CHECKED, CRATE, Key, SEEDS},
+    args::{Args, Key},
     errors::Errors,
     function,
+    search::{self, SearchKeys},
 };
 
 const ID: Key = Key { name: "id", example: "id = \"FM_001\"" };
 const VIOLATES: Key = Key { name: "violates", example: "violates = [INV_001]" };
+const SYMPTOM: Key = Key { name: "symptom", example: "symptom = \"deadlock\"" };
 const RECOVER: Key = Key { name: "recover", example: "recover" };
 const SPEC: Key = Key { name: "spec", example: "spec = \"spec.md\"" };
 
 /// A failure mode as the user wrote it, before validation.
 pub(super) struct FailureMode {
     pub(super) id: Option<LitStr>,
-    /// `None` if the argument is missing or malformed, which has already been reported.
+    /// `None` if the argument is missing or malformed.
     pub(super) violates: Option<Vec<Path>>,
     /// The span of the brackets of `violates`.
     pub(super) brackets: Span,
-    pub(super) seeds: Option<LitInt>,
+    pub(super) symptoms: Vec<LitStr>,
+    pub(super) life: LifeCycle,
+    pub(super) keys: SearchKeys,
     pub(super) recover: bool,
-    pub(super) checked: bool,
     pub(super) spec: Option<LitStr>,
     /// The content of the file `spec`. `None` if the file cannot be read, which has already been reported, or if the
     /// folder is unknown.
@@ -42,24 +48,29 @@ pub(super) fn parse(
     folder: Option<&std::path::Path>,
     errors: &mut Errors,
 ) -> Option<FailureMode> {
-    let args = Args::parse(SHAPE.attribute, &[ID, VIOLATES, SEEDS, RECOVER, SPEC, CHECKED, CRATE], attr, errors);
-    for required in [&ID, &VIOLATES, &SPEC] {
-        args.require(required, errors);
+    let known = [&[ID, VIOLATES, SYMPTOM, RECOVER, SPEC][..], &life_cycle::KEYS, &search::KEYS].concat();
+    let args = Args::parse(SHAPE.attribute, &known, attr, errors);
+    args.require(&ID, errors);
+    if !args.has(&VIOLATES) && !args.has(&SYMPTOM) {
+        errors.at_span(
+            Span::call_site(),
+            format!("#[failure_mode] needs the failure: add `{}` or `{}`", VIOLATES.example, SYMPTOM.example),
+        );
     }
     let id = args.string(&ID, errors);
     let (violates, brackets) = args.paths(&VIOLATES, errors).unzip();
     let brackets = brackets.unwrap_or_else(Span::call_site);
-    let seeds = args.integer(&SEEDS, errors);
+    let symptoms = args.one_or_more(&SYMPTOM, errors);
+    let (life, keys) = (LifeCycle::parse(&args, errors), SearchKeys::parse(&args, errors));
     let recover = args.flag(&RECOVER, errors);
     let spec = args.string(&SPEC, errors);
-    let checked = args.flag(&CHECKED, errors);
     let library = args.library(errors);
     let text = match (&spec, folder) {
         (Some(spec), Some(folder)) => read(spec, folder, errors),
         _ => None,
     };
     let function = function::parse(item, &SHAPE, errors)?;
-    Some(FailureMode { id, violates, brackets, seeds, recover, checked, spec, text, library, function })
+    Some(FailureMode { id, violates, brackets, symptoms, life, keys, recover, spec, text, library, function })
 }
 
 fn read(spec: &LitStr, folder: &std::path::Path, errors: &mut Errors) -> Option<String> {

@@ -86,14 +86,34 @@ fn a_wrong_id_keeps_the_function_alone() {
 fn each_mistake_in_the_attribute_gives_one_message() {
     for (attr, expected) in [
         (quote!(violates = [INV_001, INV_002], spec = "spec.md"), "#[failure_mode] needs `id`: add `id = \"FM_001\"`"),
-        (quote!(id = "FM_001", spec = "spec.md"), "#[failure_mode] needs `violates`: add `violates = [INV_001]`"),
         (
-            quote!(id = "FM_001", violates = [INV_001, INV_002]),
-            "#[failure_mode] needs `spec`: add `spec = \"spec.md\"`",
+            quote!(id = "FM_001", spec = "spec.md"),
+            "#[failure_mode] needs the failure: add `violates = [INV_001]` or `symptom = \"deadlock\"`",
+        ),
+        (
+            quote!(id = "FM_4393", symptom = "x", open, fixed = "1"),
+            "a failure mode is either `open` or `fixed`: remove one",
+        ),
+        (
+            quote!(id = "FM_001", symptom = "x", recover, fixed = "1"),
+            "`recover` needs the bug, which is `fixed`: remove `recover`",
+        ),
+        (
+            quote!(id = "FM_001", symptom = "x", bug_patch = "p"),
+            "only a fixed bug can be brought back: add `fixed = \"0.7.12\"`",
+        ),
+        (
+            quote!(id = "FM_001", symptom = "x", fixed = "1", bug_version = "0.1.0"),
+            "`bug_version` takes a package and its version, as in `bug_version = \"tokio-postgres@0.7.10\"`",
+        ),
+        (quote!(id = "FM_001", symptom = []), "`symptom` takes a string, as in `symptom = \"deadlock\"`"),
+        (
+            quote!(id = "FM_001", symptom = ["x", " "]),
+            "an empty `symptom` would match each failure: copy a part of the line WHAT of the report",
         ),
         (
             quote!(id = "FM_0001", violates = [INV_001, INV_002], spec = "spec.md"),
-            "invalid failure mode ID `FM_0001`: expected `FM_` and three digits, for example `FM_001`",
+            "invalid failure mode ID `FM_0001`: expected `FM_` and three digits, for example `FM_001`, or a number above 999",
         ),
         (
             quote!(id = "FM_001", violates = [INV_001, INV_002, at_most_once], spec = "spec.md"),

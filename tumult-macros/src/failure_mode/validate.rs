@@ -9,7 +9,7 @@ use super::{
     parse::FailureMode,
     spec::{REQUIRED, Section, Spec},
 };
-use crate::{decl, docs, errors::Errors, function, ids};
+use crate::{docs, errors::Errors, function, ids};
 
 /// Reports every mistake in `mode`. Returns whether the static can be generated nevertheless: its name and type are
 /// valid.
@@ -23,7 +23,11 @@ pub(super) fn validate(mode: &FailureMode, errors: &mut Errors) -> bool {
 
     function::validate_only_test(&mode.function, &SHAPE, errors);
     docs::require_title(&mode.function, errors);
-    decl::validate_seeds(mode.seeds.as_ref(), errors);
+    mode.keys.validate(errors);
+    mode.life.validate(mode.recover, errors);
+    for symptom in mode.symptoms.iter().filter(|it| it.value().trim().is_empty()) {
+        errors.at(symptom, "an empty `symptom` would match each failure: copy a part of the line WHAT of the report");
+    }
     let before = errors.count();
     validate_violates(mode, errors);
     let comparable = errors.count() == before;

@@ -40,6 +40,12 @@ pub(super) fn expand_unregistered(invariant: &Invariant) -> TokenStream {
     // there.
     let mut check = name.clone();
     check.set_span(returned(&function.sig.output).unwrap_or(name.span()));
+    // That mistake has its own message.
+    let check = if function::returns_bool(function) {
+        quote!(|state| ::core::unreachable!("{}", #check(state)))
+    } else {
+        quote!(#check)
+    };
     let defined_at = decl::defined_at(id);
     let vis = decl::visibility_at(&function.vis, defined_at);
     let constant = quote_spanned! {defined_at=>

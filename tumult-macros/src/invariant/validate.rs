@@ -15,7 +15,8 @@ pub(super) fn validate(invariant: &Invariant, errors: &mut Errors) -> bool {
         ids::INVARIANT.validate(id, errors);
     }
     function::validate(&invariant.function, &SHAPE, errors);
-    let sound = invariant.id.is_some() && errors.count() == before;
+    let sound =
+        invariant.id.is_some() && errors.count() == before + usize::from(function::returns_bool(&invariant.function));
 
     docs::require_title(&invariant.function, errors);
     for (index, tag) in invariant.tags.iter().enumerate() {

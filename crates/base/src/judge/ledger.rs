@@ -75,6 +75,18 @@ impl Ledger {
         self
     }
 
+    /// Forgets the misses that another run could make up for, because some runs have ended before they could.
+    pub fn forgive_open_misses(&mut self) {
+        for entry in self.entries.iter_mut().filter(|entry| !matches!(entry.obligation.terms().0, Rule::EveryRun(_))) {
+            entry.example = None;
+        }
+    }
+
+    /// Returns a ledger with the same allowances, and no records.
+    pub fn only_allowances(&self) -> Self {
+        Self { entries: vec![], allowed: self.allowed.clone() }
+    }
+
     /// Adds the records of other runs.
     pub fn add(&mut self, other: Self) {
         for added in other.entries {

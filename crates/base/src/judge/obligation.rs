@@ -64,7 +64,7 @@ obligations! {
     Action => EveryRun(Failure), Some("failed-actions");
     /// A client has finished at the end of an experiment, or still works.
     Client => EveryRun(Failure), Some("stuck-clients");
-    /// A failure mode violates an invariant that it names.
+    /// A failure mode violates an invariant that it names, or shows its symptom.
     Reproduction => SomeRun(Failure), None;
     /// The trigger of a failure mode takes effect.
     Trigger => HalfOfRuns(Failure), None;
@@ -111,6 +111,8 @@ obligations! {
     /// A filter, or a stored override, applies to a test.
     #[serde(alias = "override")]
     Filter => EveryRun(Warning), Some("unused-filters");
+    /// A pinned run, or one near it, still reaches the situation in which it has failed.
+    Pin => EveryRun(Warning), Some("stale-pins");
     /// A server crashes only if a fault explains it.
     Server => EveryRun(Warning), Some("crashes");
     /// No task or thread panics unnoticed.
@@ -135,6 +137,8 @@ obligations! {
     /// The runs that ended before such a client did.
     #[serde(alias = "load")]
     UnfinishedClients => Counted, None;
+    /// The runs that the symptom of a failure mode has ended.
+    Symptoms => Counted, None;
     /// The crashes that a fault explains.
     ExcusedCrashes => Counted, None;
     /// The calls that the simulation refused.

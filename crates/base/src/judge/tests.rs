@@ -205,3 +205,17 @@ fn findings_are_revised_and_become_obligations() {
     let is_stress_test = |calls| Tally { calls, ..Tally::default() }.is_stress_test();
     assert_eq!([STRESS_CALLS - 1, STRESS_CALLS].map(is_stress_test), [false, true]);
 }
+
+#[test]
+fn runs_that_end_early_keep_their_allowances_and_their_final_misses() {
+    let mut ledger = Ledger::default();
+    ledger.allow("crashes".parse().unwrap());
+    ledger.miss(Obligation::Check, "", &|| "idle".into());
+    ledger.miss(Obligation::Task, "", &|| "panicked".into());
+    let bare = ledger.only_allowances();
+    assert!(bare.entries.is_empty() && bare.allows(Obligation::Server, ""));
+    ledger.meet(Obligation::Run, "", 1);
+    ledger.forgive_open_misses();
+    let texts: Vec<String> = judge(&ledger, Extent::Whole, false).problems.into_iter().map(|it| it.text).collect();
+    assert_eq!(texts, ["panicked"]);
+}

@@ -1,22 +1,26 @@
 //! Records the obligations of a failure mode that concern all its seeds together.
 
-use crate::search::PassedRun;
+use crate::search::{PassedRun, SYMPTOM, Symptoms};
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_scenario::invariant::InvariantInfo;
 
-/// Records whether each `named` invariant was violated.
-pub(super) fn record_reproduction(ledger: &mut Ledger, runs: &[PassedRun], named: &[&InvariantInfo]) {
-    for InvariantInfo { id, .. } in named {
-        let advice = if is_declared(ledger, id) {
-            advice(runs, "widen the trigger, raise `seeds`, or correct `violates` and say why in spec.md").to_owned()
+/// Records whether each named invariant was violated, and whether a run has shown one of the texts.
+pub(super) fn record_reproduction(ledger: &mut Ledger, runs: &[PassedRun], symptoms: Symptoms, is_open: bool) {
+    let invariants = symptoms.invariants.iter().map(|it| (it.id, format!("violated {}", it.id)));
+    let texts =
+        (!symptoms.texts.is_empty()).then(|| (SYMPTOM.id, format!("failed with `{}`", symptoms.texts.join("` or `"))));
+    let change = if is_open { ", replace `open` in the attribute by" } else { " and has no switch, add" };
+    for (id, event) in invariants.chain(texts) {
+        let advice = if id == SYMPTOM.id || is_declared(ledger, id) {
+            let otherwise = advice(runs, "widen the trigger, raise `seeds`, or pin a run that fails");
+            format!("if the bug is fixed{change} `fixed = \"VERSION\"`; otherwise, {otherwise}")
         } else {
             format!("the scenario never checks it; call `x.always({id}, &state)`")
         };
         let (count, met) = (runs.len(), triggered(runs));
-        let why =
-            || format!("not reproduced: no seed of {count} violated {id} (the trigger took effect in {met}): {advice}");
+        let why = || format!("not reproduced: no seed of {count} {event} (the trigger took effect in {met}): {advice}");
         for run in runs {
-            ledger.record(Obligation::Reproduction, id, run.violated.contains(id), &why);
+            ledger.record(Obligation::Reproduction, id, run.violated.contains(&id), &why);
         }
     }
 }
@@ -33,11 +37,13 @@ pub(super) fn record_causation(ledger: &mut Ledger, run: &PassedRun, without: &P
     is_needed
 }
 
-/// Records the `named` invariants that the guarded scenario does not check.
-pub(super) fn record_checks(ledger: &mut Ledger, named: &[&InvariantInfo]) {
+/// Records the `named` invariants that the guarded scenario does not check. If the bug `is_fixed`, no other test would notice
+/// that, so it fails this one.
+pub(super) fn record_checks(ledger: &mut Ledger, named: &[&InvariantInfo], is_fixed: bool) {
+    let (obligation, with) = if is_fixed { (Obligation::Reproduction, "fix") } else { (Obligation::Check, "guard") };
     for InvariantInfo { id, .. } in named {
         if !is_declared(ledger, id) {
-            ledger.miss(Obligation::Check, id, &|| format!("with its guard, the scenario never checks {id}"));
+            ledger.miss(obligation, id, &|| format!("with its {with}, the scenario never checks {id}"));
         }
     }
 }
@@ -46,8 +52,11 @@ fn is_declared(ledger: &Ledger, id: &str) -> bool {
     ledger.counts(Obligation::Check).any(|(checked, _)| checked == id)
 }
 
-/// Records the seeds in which the trigger took effect.
-pub(super) fn record_trigger(ledger: &mut Ledger, runs: &[PassedRun]) {
+/// Records the seeds in which the trigger took effect. A `pinned` run that reaches its situation makes up for all of them.
+pub(super) fn record_trigger(ledger: &mut Ledger, runs: &[PassedRun], pinned: &[PassedRun]) {
+    if triggered(pinned) > 0 {
+        return;
+    }
     let why = || {
         format!(
             "not shown: the trigger took effect in {} of {} seeds, but must do so in at least half of them; {}",
@@ -96,7 +105,7 @@ fn advice(runs: &[PassedRun], usual: &'static str) -> &'static str {
     if triggered(runs) > 0 {
         return usual;
     }
-    "a trigger works only in the phase DURING; check its condition, and let the workload wait for this phase with \
+    "check the condition of the trigger; in phases, it works only in DURING, so let the workload wait with \
      `phases.reached(Phase::During).await`"
 }
 
@@ -108,6 +117,10 @@ mod tests {
     static ONE: InvariantInfo =
         InvariantInfo { id: "INV_001", title: "", tags: &[], name: "", module: "", file: "", line: 0 };
     static TWO: InvariantInfo = InvariantInfo { id: "INV_002", ..ONE };
+
+    fn symptoms(named: &[&'static InvariantInfo]) -> Symptoms {
+        Symptoms { invariants: named.to_vec().leak(), texts: &[] }
+    }
 
     fn runs(met: u64, violating: u64) -> Vec<PassedRun> {
         let run = |n: u64| {
@@ -129,7 +142,9 @@ mod tests {
 
     #[test]
     fn repro_fails_unless_each_named_invariant_is_violated() {
-        let of = |violating, named: &[_]| problems(|ledger| record_reproduction(ledger, &runs(64, violating), named));
+        let of = |violating, named: &[_]| {
+            problems(|ledger| record_reproduction(ledger, &runs(64, violating), symptoms(named), false))
+        };
         assert_eq!(of(1, &[&ONE]), "");
         assert!(of(0, &[&ONE]).contains("no seed of 64 violated INV_001"));
         assert!(of(9, &[&ONE, &TWO]).contains("INV_002 (the trigger took effect in 64): the scenario never checks it"));
@@ -137,15 +152,18 @@ mod tests {
 
     #[test]
     fn trigger_must_take_effect_in_half_of_the_seeds() {
-        assert_eq!(problems(|ledger| record_trigger(ledger, &runs(32, 0))), "");
-        assert!(problems(|ledger| record_trigger(ledger, &runs(31, 0))).contains("took effect in 31 of 64"));
+        assert_eq!(problems(|ledger| record_trigger(ledger, &runs(32, 0), &[])), "");
+        assert!(problems(|ledger| record_trigger(ledger, &runs(31, 0), &[])).contains("took effect in 31 of 64"));
     }
 
     #[test]
     fn only_a_trigger_that_never_takes_effect_gets_the_advice_on_phases() {
         for (runs, expected) in [(runs(0, 0), true), (runs(1, 0), false)] {
-            assert_eq!(problems(|ledger| record_trigger(ledger, &runs)).contains("Phase::During"), expected);
-            assert_eq!(problems(|it| record_reproduction(it, &runs, &[&ONE])).contains("Phase::During"), expected);
+            assert_eq!(problems(|ledger| record_trigger(ledger, &runs, &[])).contains("Phase::During"), expected);
+            assert_eq!(
+                problems(|it| record_reproduction(it, &runs, symptoms(&[&ONE]), false)).contains("Phase::During"),
+                expected
+            );
         }
     }
 

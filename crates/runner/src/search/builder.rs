@@ -12,8 +12,9 @@ use super::exhaust::Bounds;
 use super::found::Found;
 use super::isolation::{Isolation, PATIENCE};
 use super::logs::Logs;
+use super::mode::Symptoms;
+use super::pins::{self, Regressions};
 use super::portfolio::Strategy;
-use super::regressions::Regressions;
 use super::seeds::{Cases, Shard};
 use super::subject::{Subject, TestDecl};
 use super::ticker::{self, SearchState};
@@ -84,6 +85,8 @@ pub struct Search {
     pub(super) causes: Option<super::CauseOptions>,
     /// Pinned runs, replayed before any seed; each with its file and line.
     pub(super) pinned: Vec<(String, Token)>,
+    /// The failures with which a run passes.
+    pub(super) symptoms: Option<Symptoms>,
     /// File and line of the token that is replayed, if it is a pinned one.
     pub(super) pinned_at: Option<String>,
     /// Folder for the report page of a failing case.
@@ -104,7 +107,7 @@ impl Search {
 
     fn of(subject: Subject) -> Self {
         Self {
-            cases: Cases::Numbered { test: subject.id.clone(), total: SEEDS, shard: Shard::WHOLE },
+            cases: Cases::Numbered { test: subject.seed_name().to_owned(), total: SEEDS, shard: Shard::WHOLE },
             subject,
             jobs: std::thread::available_parallelism().map_or(1, NonZeroUsize::get),
             check: Check::Light,
@@ -126,6 +129,7 @@ impl Search {
             #[cfg(feature = "executables")]
             causes: None,
             pinned: vec![],
+            symptoms: None,
             pinned_at: None,
             explains_replays: None,
             folder: None,
@@ -176,7 +180,7 @@ impl Search {
             search.config.schedule = schedule.parse()?;
         }
         let total = env.seeds.or(decl.seeds).unwrap_or(SEEDS);
-        search.cases = Cases::Numbered { test: search.subject.id.clone(), total, shard: env.shard };
+        search.cases = Cases::Numbered { test: search.subject.seed_name().to_owned(), total, shard: env.shard };
         if let Some(seed) = env.seed {
             search = search.seed(seed);
         }
@@ -184,10 +188,11 @@ impl Search {
             Some(token) => search.replayed(token.clone()),
             None if env.seed.is_some() || worker::is_worker() => Ok(search),
             None => {
-                let subject = &search.subject;
-                let folder = Regressions::folder(&subject.manifest_dir, &subject.package, env.regressions.as_deref());
-                let pinned = Regressions::read(&folder, &subject.id)?;
-                Ok(search.with_pinned(pinned))
+                let folder = pins::folder(&search.subject, env);
+                for test in search.subject.repeats.iter().chain([&search.subject.id]) {
+                    search.pinned.extend(Regressions::read(&folder, test)?.with_locations());
+                }
+                Ok(search)
             }
         }
     }
@@ -199,7 +204,7 @@ impl Search {
     #[track_caller]
     pub fn seeds(mut self, seeds: u64) -> Self {
         assert!(seeds > 0, "the number of seeds must not be 0");
-        self.cases = Cases::Numbered { test: self.subject.id.clone(), total: seeds, shard: Shard::WHOLE };
+        self.cases = Cases::Numbered { test: self.subject.seed_name().to_owned(), total: seeds, shard: Shard::WHOLE };
         self
     }
 
@@ -321,16 +326,16 @@ impl Search {
         self
     }
 
-    /// Disables the determinism check and the pinned runs, for seeds that another search has already checked.
-    pub(crate) fn unchecked(self) -> Self {
-        Self { pinned: vec![], ..self }.check(Check::Off)
+    /// Lets runs pass that end with these symptoms.
+    pub(crate) fn expecting(self, symptoms: Option<Symptoms>) -> Self {
+        Self { symptoms, ..self }
     }
 
     /// Makes only the run of this seed, for a comparison. It writes and prints nothing.
     pub(crate) fn only_comparing(self, seed: Seed) -> Self {
         let silent =
             Self { folder: None, logs: Logs::default(), bounds: Bounds::default(), progress_interval: None, ..self };
-        silent.seed(seed).unchecked().explain(Duration::ZERO)
+        Self { pinned: vec![], ..silent }.seed(seed).check(Check::Off).explain(Duration::ZERO)
     }
 
     /// Starts no further seed after this real `time`.

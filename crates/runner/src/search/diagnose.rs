@@ -11,6 +11,7 @@ use super::explain::{Explained, Near, Other, Scope, explain, scope, suspects};
 use super::found::Failed;
 use super::logs::Logs;
 use super::padding::Padding;
+use super::pins::Situation;
 use super::runner::CaseOf;
 use super::seeds::Cases;
 use super::shrink::{Shrunk, shrink, without_shrinking};
@@ -303,7 +304,9 @@ impl Diagnosis<'_> {
         let details = &Details { hints, start_up_hints, ..details.clone() };
         let trace = failure.is_reproducible().then_some(case.trace);
         let files = runs.first().map(|(_, run)| FileHashes::of(&run.executables.files)).unwrap_or_default();
-        let token = Token { trace, files, ..Token::of(&subject.id, &case.config) };
+        let pinnable = runs.first().filter(|_| trace.is_some() && !subject.package.is_empty());
+        let situation = pinnable.map(|(_, run)| Situation::of(&case.config, run, &failure));
+        let token = Token { trace, files, situation, ..Token::of(&subject.id, &case.config) };
         let (numbered, shard) = match self.cases {
             Cases::Numbered { total, shard, .. } => {
                 (Some((case.number, *total)), (shard.count > 1).then_some((shard.index, shard.count)))

@@ -46,6 +46,8 @@ pub(crate) struct Environment {
     pub(crate) is_shared: bool,
     /// Whether warnings fail a test.
     pub(crate) is_strict: bool,
+    /// Whether `repro` fails with the report of its first reproducing run.
+    pub(crate) shows_reproduction: bool,
     pub(crate) check: Option<Check>,
     /// The check that applies if neither the variable nor the test sets one.
     pub(crate) usual_check: Check,
@@ -113,6 +115,7 @@ impl Environment {
             shard: shard(lookup)?.unwrap_or(Shard::WHOLE),
             is_shared: trimmed_value(lookup, "TUMULT_SHARD")?.is_some(),
             is_strict: parse(lookup, "TUMULT_STRICT", is_strict)?.unwrap_or(false),
+            shows_reproduction: parse(lookup, "TUMULT_SHOW", switch)?.unwrap_or(false),
             check: parse(lookup, "TUMULT_CHECK", check)?,
             usual_check: if in_ci(lookup) { Check::Sample } else { Check::Light },
             time_budget: parse(lookup, "TUMULT_TIME", duration)?.or(parse(lookup, FORMER_TIME, duration)?),
@@ -132,7 +135,9 @@ impl Environment {
             disk: parse(lookup, "TUMULT_DISK", |v| v.parse().map_err(|_| "expected `ext4` or `posix`".into()))?,
             explain: parse(lookup, "TUMULT_EXPLAIN", duration_or_off)?,
             progress: parse(lookup, "TUMULT_PROGRESS", duration_or_off)?,
-            log: parse(lookup, "TUMULT_LOG", LogFilter::read)?,
+            log: parse(lookup, "TUMULT_LOG", LogFilter::read)?
+                // Other loggers accept more in this variable, so an error is none of the user's.
+                .or_else(|| parse(lookup, "RUST_LOG", LogFilter::read).ok().flatten()),
             trace: parse(lookup, "TUMULT_TRACE", trace)?.flatten(),
             capture: lookup("TUMULT_PCAP").filter(|v| !v.is_empty()).map(PathBuf::from),
             debug: lookup(debug::FOLDER).filter(|v| !v.is_empty()).map(PathBuf::from),
@@ -211,6 +216,13 @@ fn is_strict(value: &str) -> Result<bool, String> {
             "expected `1` or `0` to say whether warnings fail a test, or `on` or `off` for the traps of system calls"
                 .into(),
         ),
+    }
+}
+
+fn switch(value: &str) -> Result<bool, String> {
+    match value {
+        "1" | "0" => Ok(value == "1"),
+        _ => Err("expected `1` or `0`".into()),
     }
 }
 

@@ -20,6 +20,8 @@ use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SimConfig};
 pub struct Found {
     /// Results of the passing runs, in the order of the cases.
     pub(crate) passed: Vec<PassedRun>,
+    /// The result of each pinned run that still reaches its situation. Unknown for a search of another process.
+    pub(crate) pinned: Vec<PassedRun>,
     /// The obligations that these runs have met and missed.
     pub(crate) ledger: Ledger,
     pub(super) coverage: Coverage,
@@ -33,7 +35,7 @@ pub struct Found {
     /// The extent of a search of crash points that has found no failure.
     pub(super) crash_states: Option<CrashStates>,
     /// Remarks, such as the pinned runs that pass.
-    pub(super) notes: Vec<String>,
+    pub(crate) notes: Vec<String>,
     /// If the runs are isolated: the position of the search in its program, for further runs of it.
     pub(super) isolated: Option<SearchPosition>,
 }
@@ -64,7 +66,7 @@ impl PassedRun {
         let trigger: String = outcome.plan.iter().filter(|it| it.is_trigger()).map(ToString::to_string).collect();
         Self {
             seed: outcome.seed,
-            met: outcome.all_triggers_met(),
+            met: outcome.is_triggered,
             trigger: (!trigger.is_empty()).then(|| stable_hash(trigger.as_bytes())),
             violated: outcome.violations.iter().map(|v| v.invariant.id).collect(),
             newly_violated: outcome.violations.iter().any(|v| v.is_new(outcome.recovery_from)),
@@ -97,6 +99,7 @@ impl Found {
     pub(super) fn nothing() -> Self {
         Self {
             passed: vec![],
+            pinned: vec![],
             ledger: Ledger::default(),
             coverage: Coverage::default(),
             runs: 0,
@@ -114,6 +117,11 @@ impl Found {
     /// Returns the results of the passing runs, in the order of the cases.
     pub(crate) fn passed(&self) -> &[PassedRun] {
         &self.passed
+    }
+
+    /// Returns the results of the passing seeds, and then those of the pinned runs.
+    pub(crate) fn passed_and_pinned(&self) -> Vec<PassedRun> {
+        [&self.passed[..], &self.pinned].concat()
     }
 
     /// Returns which sites of the linked program ([`sometimes!`](tumult_scenario::sometimes) and similar macros) the runs

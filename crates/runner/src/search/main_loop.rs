@@ -16,6 +16,7 @@ use super::found::{Failed, Found, PassedRun};
 use super::isolation::Isolator;
 use super::logs::TraceOutput;
 use super::padding::Padding;
+use super::pins::PassedPins;
 use super::portfolio::{Portfolio, generation_len};
 use super::runner::{CaseOf, Runner, Test};
 use super::seeds::Cases;
@@ -112,10 +113,13 @@ impl Search {
         runner.stops_at_failure = true;
         let _ticker = self.start_ticker();
         let begun = Instant::now();
-        let mut notes = vec![];
-        let mut found =
-            self.replay_pinned(&runner, &mut notes).unwrap_or_else(|| self.run_all_with_snapshots(&mut runner, begun));
-        found.notes.append(&mut notes);
+        let mut found = match self.replay_pinned(&runner) {
+            Err(failed) => *failed,
+            Ok(PassedPins { runs, notes }) => {
+                let found = self.run_all_with_snapshots(&mut runner, begun);
+                Found { pinned: runs, notes: [found.notes, notes].concat(), ..found }
+            }
+        };
         if runner.isolator.is_on() {
             position.record(&found);
             found.isolated = Some(position);
@@ -188,7 +192,7 @@ impl Search {
 
     pub(super) fn runner<'a>(&self, test: Test<'a>, position: SearchPosition) -> Runner<'a> {
         let mut runner = Runner::new(test, self.config.clone(), self.jobs);
-        runner.strategy = self.strategy;
+        (runner.strategy, runner.symptoms) = (self.strategy, self.symptoms);
         runner.deadline = self.time_budget.map(|budget| Instant::now() + budget);
         runner.isolator = Arc::new(Isolator::new(self.isolation, position, self.patience));
         runner
@@ -262,17 +266,13 @@ impl Search {
             self.print_hashes(runner, digests);
         }
         // A test of the harness prints them as warnings.
-        let mut notes = if self.in_harness { vec![] } else { surprises(digests) };
-        match &self.pinned_at {
-            _ if failed.is_some() || !self.replays => {}
-            Some(place) => {
-                let held = format!("passed: {place} no longer fails and stays pinned");
-                notes.push([&[held], &warnings[..]].concat().join("; "));
-            }
-            None => warnings.iter().for_each(|warning| eprintln!("note: {warning}")),
+        let notes = if self.in_harness { vec![] } else { surprises(digests) };
+        for warning in warnings.iter().filter(|_| failed.is_none() && self.replays) {
+            eprintln!("note: {warning}");
         }
         Found {
             passed,
+            pinned: vec![],
             ledger: std::mem::take(&mut self.state.ledger()),
             coverage,
             runs: digests.len() as u64,
@@ -367,8 +367,6 @@ impl Search {
     ) -> Option<(Case, Failure)> {
         let many = match self.check {
             Check::Off => 0,
-            // The search to which the pinned run belongs checks other runs.
-            Check::Light | Check::Sample if self.pinned_at.is_some() => 0,
             Check::Light => usize::from(digests.len() >= LIGHT_FROM || self.replays),
             Check::Sample => SAMPLE,
             Check::All => usize::MAX,

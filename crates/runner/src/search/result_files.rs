@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use super::artifacts;
 use super::census::Verdict;
+use super::mode::State;
 use super::seeds::Shard;
 use super::subject::Subject;
 use super::summary::{Status, Summary};
@@ -45,6 +46,23 @@ pub struct Progress {
     pub can_be_guided: bool,
 }
 
+/// The facts by which `cargo tumult` turns a failing test into a failure mode, and confirms a fixed one.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Declaration {
+    /// The crate within the package.
+    pub target: String,
+    /// The source file of the function, relative to the workspace.
+    pub file: String,
+    /// The line of its name.
+    pub line: u32,
+    /// The state, if it is a failure mode.
+    pub state: Option<State>,
+    /// The `symptom` that describes the failure of a run, if there is one.
+    pub symptom: Option<String>,
+    /// Whether that failure is one that the failure mode names.
+    pub shows_bug: bool,
+}
+
 /// The content of a file.
 #[derive(Debug, Serialize)]
 struct Written<'a> {
@@ -69,6 +87,8 @@ pub(super) struct Extras<'a> {
     /// The remarks that the user should see although the test has passed.
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     pub(super) notes: &'a [String],
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) declaration: Option<Declaration>,
     /// The number of seeds that did not run because the time budget ended the search.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) seeds_left: Option<u64>,

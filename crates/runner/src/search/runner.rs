@@ -14,6 +14,7 @@ use std::time::Instant;
 
 use super::debug;
 use super::isolation::{Isolation, Isolator, PATIENCE};
+use super::mode::Symptoms;
 use super::padding::Padding;
 use super::portfolio::Strategy;
 use super::starts::seed_of_run;
@@ -44,6 +45,8 @@ pub(crate) struct Runner<'a> {
     pub(crate) deadline: Option<Instant>,
     /// Whether cases after a failed one are skipped.
     pub(crate) stops_at_failure: bool,
+    /// The failures with which a run passes.
+    pub(super) symptoms: Option<Symptoms>,
     /// Makes the runs that need their own process.
     pub(super) isolator: Arc<Isolator>,
 }
@@ -59,7 +62,16 @@ impl<'a> Runner<'a> {
     /// Creates a runner that runs every seed to its end.
     pub(crate) fn new(test: Test<'a>, config: SimConfig, jobs: usize) -> Self {
         let isolator = Arc::new(Isolator::new(Isolation::None, SearchPosition::unknown(), PATIENCE));
-        Self { test, config, strategy: Strategy::Seeds, jobs, deadline: None, stops_at_failure: false, isolator }
+        Self {
+            test,
+            config,
+            strategy: Strategy::Seeds,
+            jobs,
+            deadline: None,
+            stops_at_failure: false,
+            symptoms: None,
+            isolator,
+        }
     }
 
     /// Returns a copy that does not stop at a failure, but at `deadline`.
@@ -76,6 +88,7 @@ impl<'a> Runner<'a> {
             jobs: self.jobs,
             deadline: None,
             stops_at_failure: self.stops_at_failure,
+            symptoms: self.symptoms,
             isolator: Arc::clone(&self.isolator),
         }
     }
@@ -96,6 +109,7 @@ impl<'a> Runner<'a> {
             });
         }
         let mut outcome = outcome.unwrap_or_else(|| self.run_in_worker(config, record, padding));
+        self.symptoms.inspect(|it| it.accept(&mut outcome));
         outcome.recording.iter_mut().for_each(protocols::describe_segments);
         outcome
     }
@@ -160,7 +174,8 @@ impl<'a> Runner<'a> {
             |run: &Option<Claimed>| Some(seed_of_run(&run.as_ref()?.config)).filter(|_| !self.isolator.is_on());
         let worker = || {
             let mut kept = vec![];
-            let mut finish = |run: Claimed, outcome: RunOutcome| {
+            let mut finish = |run: Claimed, mut outcome: RunOutcome| {
+                self.symptoms.inspect(|it| it.accept(&mut outcome));
                 if self.stops_at_failure && outcome.failure.is_some() {
                     failed.fetch_min(run.number, Ordering::Relaxed);
                 }

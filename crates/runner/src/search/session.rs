@@ -14,9 +14,11 @@ use super::environment::Environment;
 use super::exhaust::Bounds;
 use super::found::{Found, PassedRun};
 use super::isolation::{Isolation, Isolator};
+use super::mode::Mode;
 use super::padding::Padding;
+use super::pins;
 use super::portfolio::Strategy;
-use super::result_files::{Extras, INVOCATION, Progress, ResultFiles};
+use super::result_files::{Declaration, Extras, INVOCATION, Progress, ResultFiles};
 use super::runner::{Runner, Test};
 use super::seeds::Shard;
 use super::subject::{Subject, TestDecl};
@@ -28,7 +30,7 @@ use tumult_base::judge::{Extent, Judgement, Ledger, Obligation, judge};
 use tumult_base::{Error, OrPanic as _};
 use tumult_journal::recoveries::recoveries;
 use tumult_journal::{Journal, RunRecord, RunRecordInternals as _};
-use tumult_runtime::runtime::{Cause, Failure};
+use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
 use tumult_scenario::experiments::trend;
 
 /// One test: its declaration and the settings from the environment.
@@ -41,8 +43,7 @@ pub(crate) struct Session {
     subject: Subject,
     decl: &'static TestDecl,
     kind: TestKind,
-    /// ID and title of a failure mode.
-    mode: Option<(&'static str, &'static str)>,
+    mode: Option<Mode>,
     /// For a test with `#[should_panic]`: the text that its panic must contain, which may be empty.
     expected_panic: Option<&'static str>,
     begun: Instant,
@@ -70,7 +71,7 @@ impl Session {
         mut subject: Subject,
         decl: &'static TestDecl,
         kind: TestKind,
-        mode: Option<(&'static str, &'static str)>,
+        mode: Option<Mode>,
         expected_panic: Option<&'static str>,
     ) -> Self {
         let mut env = Environment::of_process().or_panic();
@@ -171,6 +172,11 @@ impl Session {
         self.env.seed.is_some() || self.env.replay.is_some()
     }
 
+    /// Returns whether the user asked for the report of a run that reproduces a failure mode.
+    pub(crate) fn shows_reproduction(&self) -> bool {
+        self.is_single() || self.env.shows_reproduction
+    }
+
     /// Creates the search that the environment asks for.
     ///
     /// # Panics
@@ -190,8 +196,12 @@ impl Session {
         if worker::is_worker() {
             return found.raise_failure();
         }
+        if !self.subject.is_standalone && !self.is_single() {
+            found.notes.extend(pins::orphans_once(&self.subject, &pins::folder(&self.subject, &self.env)));
+        }
+        found.notes.extend(self.advice_on_speed(&found));
         let (judgement, found) = (self.judge_search(&mut found), &found);
-        let shown = found.passed().iter().find(|run| shows(run));
+        let shown = found.passed().iter().chain(&found.pinned).find(|run| shows(run));
         let evidence = self.evidence(found, shown, test);
         let summary = self.as_the_harness_judges(self.summary(found, evidence.as_ref(), judgement.passes));
         let seeds_left = self.seeds_left(found);
@@ -206,7 +216,9 @@ impl Session {
         }
         let judged = Extras::judged(&found.ledger, &judgement, found.failed.is_some());
         let failure = found.sections().filter(|_| summary.report.is_some());
-        let extras = Extras { failure, seeds_left, progress: self.progress(found), notes: &found.notes, ..judged };
+        let declaration = (!self.subject.is_standalone).then(|| self.declaration(found.failure()));
+        let extras =
+            Extras { declaration, failure, seeds_left, progress: self.progress(found), notes: &found.notes, ..judged };
         let written = self.write_results(&summary, &extras, evidence);
         // Failures of the runs come first: a file that could not be written must not hide them.
         found.raise_failure();
@@ -226,6 +238,26 @@ impl Session {
             Err(error) if self.env.out.is_some() => panic!("{error}; set TUMULT_OUT to a writable folder"),
             Err(error) => eprintln!("note: {error}"),
             Ok(()) => {}
+        }
+    }
+
+    /// Returns advice for the first slow search of this process, if the simulator is not optimised.
+    fn advice_on_speed(&self, found: &Found) -> Option<String> {
+        const SLOW: Duration = Duration::from_secs(30);
+        static WAS_GIVEN: AtomicBool = AtomicBool::new(false);
+        let applies = tumult_scenario::IS_UNOPTIMISED && !self.subject.is_standalone && found.wall_time() > SLOW;
+        (applies && !WAS_GIVEN.swap(true, Ordering::Relaxed))
+            .then(|| "the simulator is not optimised; use `--release`, or the profile in docs/ci.md".to_owned())
+    }
+
+    fn declaration(&self, failure: Option<&Failure>) -> Declaration {
+        Declaration {
+            target: self.subject.own_crate().to_owned(),
+            file: self.decl.file.to_owned(),
+            line: self.decl.line,
+            state: self.mode.as_ref().map(|mode| mode.state.clone()),
+            symptom: failure.map(Failure::symptom),
+            shows_bug: self.mode.as_ref().zip(failure).is_some_and(|(mode, failure)| mode.symptoms.explain(failure)),
         }
     }
 
@@ -279,7 +311,10 @@ impl Session {
 
     pub(super) fn summary(&self, found: &Found, evidence: Option<&Evidence>, held: bool) -> Summary {
         let mut violated = std::collections::BTreeMap::new();
-        for id in found.passed().iter().flat_map(|run| &run.violated) {
+        // A failure mode may hold its bug by a pinned run alone.
+        let pinned = if self.mode.is_some() { &found.pinned[..] } else { &[] };
+        let runs = || found.passed().iter().chain(pinned);
+        for id in runs().flat_map(|run| &run.violated) {
             *violated.entry((*id).to_owned()).or_default() += 1;
         }
         if let Some(id) = found.failure().and_then(Failure::invariant) {
@@ -293,15 +328,14 @@ impl Session {
             package: self.subject.package.clone(),
             test: self.subject.path.clone(),
             name: self.decl.name.to_owned(),
-            id: self.mode.map(|m| m.0.to_owned()),
-            title: self.mode.map(|m| m.1.to_owned()),
+            id: self.mode.as_ref().map(|mode| mode.id.to_owned()),
+            title: self.mode.as_ref().map(|mode| mode.title.to_owned()),
             status: if held { Status::Passed } else { Status::Failed },
-            seeds: found.runs(),
+            seeds: found.runs() + pinned.len() as u64,
             failures: u64::from(found.failure().is_some())
-                + found.passed().iter().filter(|run| self.kind == TestKind::Repro && !run.violated.is_empty()).count()
-                    as u64,
+                + runs().filter(|run| self.kind == TestKind::Repro && !run.violated.is_empty()).count() as u64,
             violated,
-            met: has_trigger.then(|| found.passed().iter().filter(|run| run.met).count() as u64),
+            met: has_trigger.then(|| runs().filter(|run| run.met).count() as u64),
             virtual_ns: u64::try_from(found.virtual_time().as_nanos()).unwrap_or(u64::MAX),
             wall_ms: self.begun.elapsed().as_millis() as u64,
             score: (!scores.is_empty()).then(|| scores.iter().sum::<f64>() / scores.len() as f64),

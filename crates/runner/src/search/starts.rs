@@ -79,7 +79,7 @@ impl<'a> Starts<'a> {
             return (case, runner.config_of(seed));
         };
         let shares = n > 0 && case % sharing.block_len >= STARTS && *self.is_allowed.wait();
-        let seed = if shares { seed_of(&search.subject.id, sharing.offset + case) } else { seed };
+        let seed = if shares { seed_of(search.subject.seed_name(), sharing.offset + case) } else { seed };
         let mut config = search.settings_of(runner, seed);
         let is_needed = n + STARTS < search.cases.len() && self.is_allowed.get() != Some(&false);
         config.search.snapshot = is_needed.then_some((Wanted::SharedStart, 0));
@@ -97,10 +97,11 @@ impl<'a> Starts<'a> {
 impl Search {
     /// Returns the settings of a seed, which may be that of a case with a shared start-up.
     pub(super) fn settings_of(&self, runner: &Runner<'_>, seed: Seed) -> SimConfig {
-        let (mut config, number) = (runner.config_of(seed), case_of(&self.subject.id, seed));
+        let (mut config, number) = (runner.config_of(seed), case_of(self.subject.seed_name(), seed));
         let case = number % CASES_MAX;
         if let Some(sharing) = SHARINGS.iter().find(|it| it.offset + case == number && !self.replays) {
-            config.seed = seed_of(&self.subject.id, case - case % sharing.block_len + case / sharing.streak % STARTS);
+            config.seed =
+                seed_of(self.subject.seed_name(), case - case % sharing.block_len + case / sharing.streak % STARTS);
             config = after_start_up(config, seed);
         }
         config

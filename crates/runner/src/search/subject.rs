@@ -51,8 +51,10 @@ pub(crate) struct Subject {
     pub(crate) package: String,
     /// The test's name in the harness: `module::test`.
     pub(crate) path: String,
-    /// `package::crate::module::test`: unique among all binaries of the package. The seeds are derived from it.
+    /// `package::crate::module::test`: unique among all binaries of the package.
     pub(crate) id: String,
+    /// The test whose seeds and pinned runs this one repeats: `repro` for `prevent`.
+    pub(crate) repeats: Option<String>,
     pub(crate) manifest_dir: PathBuf,
     /// `NAME` of `--test NAME`, if the test is in an integration test of its own.
     target: Option<String>,
@@ -77,6 +79,7 @@ impl Subject {
             package: package.to_owned(),
             path,
             id: format!("{package}::{}::{name}", decl.module),
+            repeats: None,
             manifest_dir: decl.manifest_dir.into(),
             target: is_test_file(Path::new(decl.file), krate).then(|| krate.to_owned()),
             features,
@@ -90,11 +93,17 @@ impl Subject {
             package: String::new(),
             path: name.to_owned(),
             id: name.to_owned(),
+            repeats: None,
             manifest_dir: PathBuf::new(),
             target: None,
             features: "",
             is_standalone: false,
         }
+    }
+
+    /// Returns the name from which the seeds are derived.
+    pub(super) fn seed_name(&self) -> &str {
+        self.repeats.as_ref().unwrap_or(&self.id)
     }
 
     /// Returns the crate that contains the test; empty outside the harness.

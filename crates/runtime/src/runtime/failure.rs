@@ -214,6 +214,13 @@ pub trait FailureInternals {
     /// same invariant.
     fn wording(&self) -> String;
 
+    /// Returns a part of its text that other runs of the same bug share, also after its source lines have moved.
+    fn symptom(&self) -> String;
+
+    /// Returns whether the system has failed, with a text that contains `symptom`. Either all its numbers are written as `#`,
+    /// or none.
+    fn has_symptom(&self, symptom: &str) -> bool;
+
     /// Returns whether a thread of an executable has reached the limit of CPU time for a computation.
     fn is_at_watchdog(&self) -> bool;
 
@@ -231,6 +238,38 @@ impl FailureInternals for Failure {
             Cause::Violation { what, .. } => format!("{} {}", self.signature(), normalised(what)),
             _ => self.signature(),
         }
+    }
+
+    fn symptom(&self) -> String {
+        let text = match &self.cause {
+            Cause::Violation { id, title, .. } => return format!("{id} {title}"),
+            Cause::Unreachable { name, .. } => return format!("unreachable!({name:?})"),
+            // The same bug can be either, by the moment at which its last task stops.
+            Cause::NotRecovered { how: Stuck::Deadlock | Stuck::Livelock, what, .. } => {
+                what.split(char::is_numeric).next().unwrap_or_default().trim().to_owned()
+            }
+            Cause::NotRecovered { how, .. } => how.name().to_owned(),
+            Cause::Panic { message, .. } => format!("panicked: {message}"),
+            Cause::Crashed { how, .. } => how.clone(),
+            _ => self.to_string(),
+        };
+        normalised(text.lines().next().unwrap_or_default())
+    }
+
+    fn has_symptom(&self, symptom: &str) -> bool {
+        let mut bare = self.clone();
+        // The name of a file says nothing about the failure.
+        if let Cause::Panic { site, .. }
+        | Cause::Violation { site, .. }
+        | Cause::NotRecovered { site, .. }
+        | Cause::Unreachable { site, .. } = &mut bare.cause
+        {
+            site.clear();
+        }
+        let text = bare.to_string();
+        let is_of_system =
+            self.is_reproducible() && !matches!(self.cause, Cause::Simulator { .. } | Cause::Undecided { .. });
+        is_of_system && (text.contains(symptom) || normalised(&text).contains(symptom))
     }
 
     fn is_at_watchdog(&self) -> bool {
@@ -346,6 +385,8 @@ impl fmt::Display for Failure {
         }
     }
 }
+
+impl std::error::Error for Failure {}
 
 /// Writes the last lines that a process printed, at most `most`.
 fn last_output(f: &mut fmt::Formatter<'_>, said: &str, most: usize) -> fmt::Result {

@@ -70,6 +70,15 @@ impl Listening {
     }
 }
 
+/// Tells `tracing` in another image which events the listener of this thread wants. Otherwise the filter of a subscriber that
+/// the program installs would disable them.
+pub(super) fn register_in_image() {
+    let wanted = dispatcher::get_default(|it| it.downcast_ref::<Listener>().map(|it| (it.run, it.filter.clone())));
+    if let Some((run, filter)) = wanted {
+        mem::forget(Dispatch::new(Listener { run, filter, outer: Dispatch::none(), spans: Mutex::default() }));
+    }
+}
+
 /// Stops recording. Clears the interest caches of the `tracing` macros, which otherwise would continue to query the
 /// subscriber.
 pub(super) fn end(listening: Option<Listening>) {

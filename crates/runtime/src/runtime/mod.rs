@@ -58,6 +58,7 @@ pub fn begin_image() {
     hook::install();
     if let Some(run) = try_current() {
         run.listen_here();
+        log::register_in_image();
         tracing::callsite::rebuild_interest_cache();
     }
 }

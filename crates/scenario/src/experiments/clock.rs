@@ -2,8 +2,11 @@
 
 use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
+use std::pin::pin;
 use std::rc::Rc;
-use std::task::{Poll, Waker};
+use std::sync::Arc;
+use std::task::{Context, Poll, Wake, Waker};
+use std::thread::{self, Thread};
 
 use tumult_base::Time;
 use tumult_journal::Phase;
@@ -44,12 +47,38 @@ impl Phases {
         .await;
     }
 
+    /// Blocks the thread of an unmodified program until `phase` has begun, like [`reached`](Self::reached).
+    ///
+    /// # Panics
+    /// Panics outside an unmodified program.
+    #[track_caller]
+    pub fn blocking_reached(&self, phase: Phase) {
+        assert!(
+            tumult_interpose::is_hosting(),
+            "failed to block until a phase: only the threads of `process::program` can; use `reached(…).await`"
+        );
+        let waker = Waker::from(Arc::new(Unpark(thread::current())));
+        while pin!(self.reached(phase)).poll(&mut Context::from_waker(&waker)).is_pending() {
+            #[expect(clippy::disallowed_methods, reason = "the thread is simulated")]
+            thread::park();
+        }
+    }
+
     /// Starts `phase` and wakes the waiting tasks.
     pub(super) fn begin(&self, phase: Phase, at: Time) {
         self.shared.starts.borrow_mut().push((phase, at));
         self.shared.now.set(Some(phase));
         let waiting = self.shared.waiting.take();
         waiting.into_iter().for_each(Waker::wake);
+    }
+}
+
+/// Wakes a parked thread.
+struct Unpark(Thread);
+
+impl Wake for Unpark {
+    fn wake(self: Arc<Self>) {
+        self.0.unpark();
     }
 }
 

@@ -10,9 +10,13 @@ use super::{
     ActionOutput, BaselineRules, Estimate, Hypothesis, OnAnomaly, Phases, PostRules, Probe, Reading, RollbackPolicy,
     Series, Tolerance,
 };
-use crate::fault::Fault;
-use crate::sim::Sim;
+use crate::fault::{Fault, Plan};
+use crate::sim::{Sim, TriggerStart};
+use tumult_base::OrPanic as _;
 use tumult_journal::{BlastRadius, EstimateRecord, RegulatoryRecord, Severity, Unit};
+
+const SECOND_TRIGGER: &str =
+    "failed to add a trigger: `trigger_plan` would replace the other one; put all faults into one plan";
 
 /// The test of a failure mode as which an experiment runs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -39,6 +43,9 @@ pub enum Role {
 pub struct Experiment<'a> {
     sim: &'a mut Sim,
     pub(super) role: Role,
+    /// Whether the system must work. Without its guard, it may get stuck or break a hypothesis.
+    pub(super) requires_health: bool,
+    is_disarmed: bool,
     pub(super) declared: Declared,
     pub(super) phases: Phases,
 }
@@ -59,7 +66,6 @@ pub(super) struct Declared {
     pub(super) warmup: u32,
     pub(super) rules: BaselineRules,
     pub(super) post: PostRules,
-    pub(super) triggers: Vec<Fault>,
     pub(super) severity: Option<Severity>,
     pub(super) blast_radius: Option<BlastRadius>,
     /// The actions of the method, in the order of their declaration.
@@ -230,8 +236,38 @@ impl Experiment<'_> {
     }
 
     /// Adds faults to DURING. Each occurs at a time, counted from the start of DURING, or on a condition.
+    ///
+    /// A failure mode that then calls [`run`](Sim::run) has no phases, and the times count from that call.
+    ///
+    /// # Panics
+    /// Panics after [`trigger_plan`](Self::trigger_plan).
+    #[track_caller]
     pub fn trigger(&mut self, faults: impl IntoFaults) -> &mut Self {
-        self.declared.triggers.extend(faults.into_faults());
+        assert!(self.declared_triggers().plan.is_none(), "{SECOND_TRIGGER}");
+        if !self.is_disarmed {
+            self.declared_triggers_mut().faults.extend(faults.into_faults());
+        }
+        self
+    }
+
+    /// Makes a [`Plan`] the trigger, in place of all faults that the scenario declares or draws. `cargo tumult new --from`
+    /// writes this call, with the shrunk faults of a finding.
+    ///
+    /// # Panics
+    /// Panics if the plan is invalid or empty, if there is another trigger, or if the simulation has started.
+    #[track_caller]
+    pub fn trigger_plan(&mut self, plan: &str) -> &mut Self {
+        assert!(
+            !self.has_started(),
+            "failed to set the trigger: the simulation has started; call `trigger_plan` first"
+        );
+        assert!(
+            self.declared_triggers().plan.is_none() && self.declared_triggers().faults.is_empty(),
+            "{SECOND_TRIGGER}"
+        );
+        let plan: Plan = plan.parse().or_panic();
+        assert!(!plan.is_empty(), "failed to set the trigger: the plan has no faults; remove `trigger_plan`");
+        self.declared_triggers_mut().plan = Some(if self.is_disarmed { Plan::new() } else { plan });
         self
     }
 
@@ -303,8 +339,20 @@ impl Experiment<'_> {
     pub(super) fn triggers(&self) -> &[Fault] {
         match (self.role, &self.declared.recovery) {
             (Role::Recover { .. }, Some(recovery)) => &recovery.triggers,
-            _ => &self.declared.triggers,
+            _ => &self.declared_triggers().faults,
         }
+    }
+
+    /// Returns whether the phases run. They do unless the scenario of a failure mode has done all its work by `run`.
+    pub(super) fn has_phases(&self) -> bool {
+        let Declared { probes, hypotheses, actions, rollback_actions, recovery, recovery_target_s, .. } =
+            &self.declared;
+        let counts = [probes.len(), hypotheses.len(), actions.len(), rollback_actions.len(), self.triggers().len()];
+        self.role == Role::Plain
+            || !self.has_run()
+            || counts != [0; 5]
+            || recovery.is_some()
+            || recovery_target_s.is_some()
     }
 }
 
@@ -321,8 +369,14 @@ pub trait ExperimentInternals<'a> {
     /// Whether a recovery was declared.
     fn has_recovery(&self) -> bool;
 
-    /// Removes the declared triggers.
+    /// Ignores the triggers that are declared from now on.
     fn disarm(&mut self);
+
+    /// Checks clients, hypotheses and recoveries also without the guard, because their failure may be the symptom.
+    fn require_health(&mut self);
+
+    /// Calls a scenario that has the option `slow-threads`.
+    fn declare_with_slow_threads(&mut self, scenario: fn(&mut Self));
 }
 
 impl<'a> ExperimentInternals<'a> for Experiment<'a> {
@@ -341,7 +395,6 @@ impl<'a> ExperimentInternals<'a> for Experiment<'a> {
             warmup: 0,
             rules: BaselineRules::default(),
             post: PostRules::default(),
-            triggers: vec![],
             severity: None,
             blast_radius: None,
             actions: vec![],
@@ -350,7 +403,11 @@ impl<'a> ExperimentInternals<'a> for Experiment<'a> {
             rollback_actions: vec![],
             keep_samples: false,
         };
-        Self { sim, role, declared, phases: Phases::default() }
+        if role != Role::Plain {
+            sim.declared_triggers_mut().start = TriggerStart::DuringOrRun;
+        }
+        let requires_health = matches!(role, Role::Plain | Role::Prevent);
+        Self { sim, role, requires_health, is_disarmed: false, declared, phases: Phases::default() }
     }
 
     fn late_hypothesis(&mut self, title: String, source: Source, tolerance: Tolerance) -> &mut Hypothesis {
@@ -359,7 +416,17 @@ impl<'a> ExperimentInternals<'a> for Experiment<'a> {
     }
 
     fn disarm(&mut self) {
-        self.declared.triggers.clear();
+        self.is_disarmed = true;
+    }
+
+    fn require_health(&mut self) {
+        self.requires_health = true;
+    }
+
+    fn declare_with_slow_threads(&mut self, scenario: fn(&mut Self)) {
+        self.begin_slow_threads();
+        scenario(self);
+        self.end_slow_threads();
     }
 
     fn has_recovery(&self) -> bool {

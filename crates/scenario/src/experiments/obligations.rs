@@ -8,16 +8,9 @@ use tumult_base::judge::{Ledger, Obligation};
 use tumult_journal::{HypothesisCheck, HypothesisRecord, Journal, ProbeMode};
 use tumult_runtime::runtime::{Cause, intern_str};
 
-impl Role {
-    /// Returns whether the system must work. Without its guard, it may also get stuck or break a hypothesis.
-    pub(super) const fn requires_health(self) -> bool {
-        matches!(self, Self::Plain | Self::Prevent)
-    }
-}
-
 /// Records the results of an experiment that has ended, or `was_aborted` after its baseline.
 pub(super) fn record(x: &mut Experiment<'_>, journal: &Journal, was_aborted: bool, failed_actions: Vec<String>) {
-    let (requires_health, now) = (x.role.requires_health(), x.now());
+    let (requires_health, now) = (x.requires_health, x.now());
     x.record_clients();
     x.inner().with_ledger(|ledger| {
         record_probes(ledger, x);
@@ -76,7 +69,7 @@ pub(super) fn record_recovery(x: &Experiment<'_>, journal: &Journal, ended: Time
     let Some((baseline, post)) = journal.baseline.as_ref().zip(journal.post.as_ref()) else { return };
     let is_estimated =
         x.role == Role::Plain && journal.estimate.as_ref().is_some_and(|it| it.expected_recovery_s.is_some());
-    let target = x.declared.recovery_target_s.filter(|_| x.role.requires_health());
+    let target = x.declared.recovery_target_s.filter(|_| x.requires_health);
     let obligation = if target.is_some() { Obligation::RecoveryTime } else { Obligation::EstimatedRecovery };
     let Some(target) = target.or(is_estimated.then_some(x.declared.baseline.as_secs_f64())) else { return };
     for ((Sampled { probe, series, .. }, usual), result) in

@@ -11,7 +11,7 @@ use super::experiment::Declared;
 use super::experiment::{Experiment, Role};
 use super::{Facts, logging, obligations};
 use crate::fault::Outcome;
-use crate::sim::{Sim, SimInternals as _};
+use crate::sim::{Sim, SimInternals as _, TriggerStart};
 use tumult_base::Time;
 use tumult_journal::{ActionRecord, Epoch, Journal, JournalInternals as _, Phase, ProbeMode, Status};
 use tumult_kernel::trace::Kind;
@@ -55,7 +55,10 @@ pub fn run(experiment: &mut Experiment<'_>) {
 /// are taken, before the invariants are checked for the last time.
 #[track_caller]
 pub fn run_with_epilogue(experiment: &mut Experiment<'_>, epilogue: impl FnOnce(&mut Sim)) {
-    if let Some(message) = length_flaw(&experiment.declared) {
+    if !experiment.has_phases() {
+        return;
+    }
+    if let Some(message) = flaw(experiment) {
         experiment.fail_at(Time::ZERO, Cause::Setup { message });
     }
     experiment.collect_violations();
@@ -76,6 +79,15 @@ pub fn run_with_epilogue(experiment: &mut Experiment<'_>, epilogue: impl FnOnce(
     experiment.set_journal(journal);
     experiment.outside_any_process(|| drop(span));
     experiment.end();
+}
+
+/// Returns why the phases cannot run.
+fn flaw(x: &Experiment<'_>) -> Option<String> {
+    if x.declared_triggers().start == TriggerStart::Past {
+        let why = "a scenario that calls `run` has no phases, and so no probes, hypotheses, actions or later triggers";
+        return Some(format!("{why}; remove these, or the call"));
+    }
+    length_flaw(&x.declared).or_else(|| x.liveness_flaw_in_phases())
 }
 
 /// Returns why the experiment cannot run, if it is too long for virtual time or for the memory of its samples.
@@ -204,8 +216,9 @@ impl Pipeline<'_, '_> {
         self.sample_until(self.times.end);
         self.check_hypotheses(ProbeMode::After);
         self.wait_for_readings(self.times.end);
+        self.judge_recovery(Time::MAX);
         epilogue(self.x);
-        if self.x.role.requires_health() {
+        if self.x.requires_health {
             self.x.await_clients();
         }
         self.x.decide_deadlines();
@@ -232,6 +245,7 @@ impl Pipeline<'_, '_> {
                 last + s.probe.interval()
             };
             let next = self.x.declared.probes.iter().map(due).min().filter(|at| *at <= until);
+            self.judge_recovery(next.unwrap_or(until));
             if !self.x.advance_to(next.unwrap_or(until)) {
                 return false;
             }
@@ -246,6 +260,13 @@ impl Pipeline<'_, '_> {
             if now < until {
                 self.check_hypotheses(ProbeMode::Continuous);
             }
+        }
+    }
+
+    /// Runs at most `until` this time, as long as requirements such as `recovers` are open.
+    fn judge_recovery(&mut self, until: Time) {
+        if self.x.requires_health && self.x.phases.current() >= Some(Phase::During) {
+            self.x.judge_recovery_until(until);
         }
     }
 

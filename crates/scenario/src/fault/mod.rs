@@ -43,7 +43,7 @@ pub(crate) use quorum::Quorum;
 pub use rolling::RollingUpgrade;
 pub use style::Style;
 #[doc(inline)]
-pub use tumult_marks::point;
+pub use tumult_marks::{blocking_point, point};
 pub use what::Between;
 
 pub use tumult_base::Signal;

@@ -21,7 +21,7 @@ use tumult_base::{Stream, VecMap};
 pub struct Profile {
     pub(super) weights: VecMap<FaultKind, u32>,
     pub(super) every: Duration,
-    pub(super) lasts: (Duration, Duration),
+    pub(crate) lasts: (Duration, Duration),
     pub(super) max_active: usize,
     pub(super) budget: Budget,
     /// Whether the budget was set, and is not the default.

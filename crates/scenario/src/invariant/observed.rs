@@ -107,7 +107,8 @@ impl<T: Send + 'static> Observed<T> {
 
     /// Updates the state. The invariants over it are checked before another task runs.
     ///
-    /// The method returns nothing, because it does nothing in the destructors of a process that has ended.
+    /// The method does nothing in the destructors of a process that has ended. [`try_update`](Self::try_update) also returns
+    /// a value.
     ///
     /// # Panics
     /// If called outside the state's run, or within another access to the state.
@@ -115,6 +116,25 @@ impl<T: Send + 'static> Observed<T> {
     #[track_caller]
     pub fn update(&self, change: impl FnOnce(&mut T)) {
         self.change(change, None);
+    }
+
+    /// Updates the state like [`update`](Self::update), and returns the value of `change`. The result is `None` only in the
+    /// destructors of a process that has ended.
+    ///
+    /// ```
+    /// let mut sim = tumult_sim::Sim::new(1);
+    /// let paid = sim.observe("paid", std::collections::BTreeSet::new());
+    /// sim.client("bank", async move {
+    ///     assert_eq!(paid.try_update(|paid| paid.insert(7)), Some(true));
+    ///     assert_eq!(paid.try_update(|paid| paid.insert(7)), Some(false));
+    /// });
+    /// sim.run();
+    /// ```
+    #[track_caller]
+    pub fn try_update<R>(&self, change: impl FnOnce(&mut T) -> R) -> Option<R> {
+        let mut result = None;
+        self.update(|state| result = Some(change(state)));
+        result
     }
 
     /// Updates the state like [`update`](Self::update), and describes the change by a note in the trace.

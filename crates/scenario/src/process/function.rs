@@ -35,8 +35,9 @@ pub enum RunsOnce {}
 /// An output that is an `Err` fails the run, which reports the process and the error.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not a process function",
-    label = "expected a closure such as `|| async {{ … }}`",
-    note = "a process function is called again at each restart, so pass a closure and not a future",
+    label = "expected a closure that can be called at each restart, such as `|| async {{ … }}`",
+    note = "if this closure gives away a captured value, clone it in each call: `move || serve(name.clone())`",
+    note = "if this is a future, pass a closure that returns it",
     note = "for code that uses tokio, write `tumult_sim::process::tokio(|| async {{ … }})` (feature `tokio`)",
     note = "for a plain function that uses threads or blocking calls, write `tumult_sim::process::program(main)`"
 )]

@@ -73,6 +73,8 @@ pub struct SearchOptions {
     pub crash_states: Option<u32>,
     /// Whether the search only needs the fingerprint of the disk after the last fault, so that the test can end there.
     pub wants_fingerprint: bool,
+    /// The number of a workload and its pinned operations, for which the run looks among the workloads of other seeds.
+    pub wanted_workload: Option<(usize, super::OperationPattern)>,
     /// The moment at which the run stops for a debugger.
     pub stop: Option<Moment>,
     /// The model that overrides those of all disks.

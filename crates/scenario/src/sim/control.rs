@@ -32,6 +32,7 @@ impl Sim {
     pub fn try_run(&mut self) -> Result<Report, Failure> {
         self.refuse_second_run();
         self.start();
+        self.arm_triggers_of_run();
         if self.judge_recovery() {
             self.until_clients_finish();
         }
@@ -197,11 +198,6 @@ impl Sim {
     pub(crate) fn finish(&mut self) -> Result<Report, Failure> {
         self.finished = true;
         self.settle_plan();
-        if !self.liveness.requirements.is_empty() {
-            let message = "cannot judge the recovery in an experiment: declare `recovers` and similar requirements in a \
-                           test that calls `sim.run()`";
-            self.run.fail(Cause::Setup { message: message.into() }, None);
-        }
         if !self.run.failed.get() {
             let run = Rc::clone(&self.run);
             run.outside_any_process(|| self.hooks.boundary(true));

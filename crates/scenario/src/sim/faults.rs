@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use super::Sim;
 use super::startup::crashes::as_start_up_cycle;
+use super::triggers::Triggers;
 use crate::fault::{Budget, Fault, FaultKind, Moment, Outcome, Plan, PlannedFault, Profile, Style, When, moments};
 use tumult_base::{Error, OrPanic, Time};
 use tumult_runtime::runtime::Cause;
@@ -25,10 +26,11 @@ const TRIGGER: char = 't';
 /// The faults of a simulation.
 #[derive(Debug, Default)]
 pub(super) struct Faults {
-    declared: Plan,
+    pub(super) declared: Plan,
     /// Number of faults declared while the run was paused.
-    injected: u32,
-    profiles: Vec<(Profile, Duration)>,
+    pub(super) injected: u32,
+    pub(super) triggers: Triggers,
+    pub(super) profiles: Vec<(Profile, Duration)>,
     /// The faults that the system claims to tolerate.
     pub(super) budget: Option<Budget>,
     /// Every fault that was armed, as planned.
@@ -55,7 +57,11 @@ pub(super) enum Origin {
 impl Faults {
     pub(super) fn origin(&self, PlannedFault { id, .. }: &PlannedFault) -> Origin {
         let trigger: Option<usize> = id.strip_prefix(TRIGGER).and_then(|number| number.parse().ok());
-        if id.starts_with(DRAWN) || trigger.zip(self.first_drawn_trigger).is_some_and(|(number, first)| number >= first)
+        if self.triggers.plan.is_some() {
+            // A shrunk plan may hit only in its pinned run. The failure mode judges it as a whole.
+            Origin::Tumult
+        } else if id.starts_with(DRAWN)
+            || trigger.zip(self.first_drawn_trigger).is_some_and(|(number, first)| number >= first)
         {
             Origin::Seed
         } else if id.starts_with([DECLARED, INJECTED, TRIGGER]) && !self.offered.contains(id) {
@@ -68,11 +74,6 @@ impl Faults {
     pub(super) fn has_random(&self) -> bool {
         !self.profiles.is_empty() || self.first_drawn_trigger.is_some()
     }
-}
-
-/// Returns whether each fault took effect, except for the drawn ones.
-pub(super) fn are_met(faults: &[Outcome]) -> bool {
-    faults.iter().all(|outcome| outcome.is_met() || outcome.fault.id.starts_with(DRAWN))
 }
 
 impl Sim {
@@ -127,7 +128,7 @@ impl Sim {
             When::On(_) => {}
         }
         // A replay uses the given plan, from which the fault may have been removed.
-        let chosen = match &self.config.plan {
+        let chosen = match self.given_plan() {
             Some(plan) => plan.iter().find(|f| f.id == id).cloned(),
             None => Some(planned),
         };
@@ -162,7 +163,7 @@ impl Sim {
         if let Some(Err(error)) = self.faults.budget.as_ref().map(|budget| budget.check_names(&self.process_names())) {
             return self.run.fail(Cause::Setup { message: error.to_string() }, None);
         }
-        let chosen = match &self.config.plan {
+        let chosen = match self.given_plan() {
             Some(plan) => plan.iter().filter(|f| is_armed_first(f)).cloned().collect(),
             None => self.drawn_and_declared(),
         };
@@ -206,7 +207,7 @@ impl Sim {
         let is_drawn = |fault: &PlannedFault| {
             fault.id.starts_with(DRAWN) && !matches!(fault.when, When::At(at) if Some(at) <= kept_until)
         };
-        match horizon.filter(|_| self.config.plan.is_none() && !style.is_exact()) {
+        match horizon.filter(|_| self.given_plan().is_none() && !style.is_exact()) {
             Some(horizon) if style.waits() => moments(faults, is_drawn, self.ready_at() + horizon, &key),
             Some(_) => faults.iter().map(|fault| is_drawn(fault).then_some(Moment::Now)).collect(),
             None => vec![],
@@ -283,7 +284,7 @@ impl Sim {
 
     /// Arms the triggers of an experiment, or those of the given plan instead. Their times count from now.
     pub(crate) fn arm_triggers(&mut self, triggers: &[Fault]) {
-        let chosen = match &self.config.plan {
+        let chosen = match self.given_plan() {
             Some(plan) => plan.iter().filter(|f| f.id.starts_with(TRIGGER)).cloned().collect(),
             None => (1..).zip(triggers).map(|(n, f)| f.planned(format!("{TRIGGER}{n}"), |p| self.name(p))).collect(),
         };

@@ -121,7 +121,7 @@ impl SimInternals for Sim {
     }
 
     fn all_triggers_met(&self) -> bool {
-        super::faults::are_met(&self.fault_outcomes())
+        self.is_triggered(&self.fault_outcomes())
     }
 
     fn is_new(&self, violation: &Violation) -> bool {

@@ -13,7 +13,8 @@ use tumult_runtime::task::{Stop, Until, run_until};
 type Core = Vec<(ProcessId, String)>;
 
 /// A requirement that does not hold yet.
-struct OpenRequirement {
+#[derive(Debug)]
+pub(super) struct OpenRequirement {
     requirement: Requirement,
     window: Window,
     /// The activity until the middle of the window.
@@ -21,6 +22,7 @@ struct OpenRequirement {
 }
 
 /// The activity of the run so far.
+#[derive(Debug)]
 struct Activity {
     /// Number of times that the tasks of each process were polled.
     polls: Vec<u64>,
@@ -49,12 +51,43 @@ impl Sim {
         // Faults that wait for a point in the code can begin at any time. The time to recover then starts again.
         loop {
             let Some(since) = self.end_of_faults(core.is_some()) else { return false };
-            match self.judge(requirements, since, core.as_ref()) {
+            let open = self.open_requirements(requirements, since, core.as_ref());
+            match self.judge(open, Time::MAX, core.as_ref()) {
                 Some(left) if left.is_empty() => return core.is_none() && self.has_clients(),
-                Some(left) => requirements = left,
+                Some(left) => requirements = left.into_iter().map(|open| open.requirement).collect(),
                 None => return false,
             }
         }
+    }
+
+    /// Does a part of the same for an experiment, up to `limit`. The time to recover begins when its last fault is over, which
+    /// POST guarantees.
+    pub(crate) fn judge_recovery_until(&mut self, limit: Time) {
+        if !self.liveness.requirements.is_empty() {
+            let hooks = std::rc::Rc::clone(&self.hooks);
+            let mut are_over =
+                || hooks.injector.borrow().outcomes().iter().all(|it| it.healed_at.is_some() || it.skipped.is_some());
+            if are_over() || self.execute(limit, Until::Condition(&mut are_over)) == Stop::Done {
+                let all = std::mem::take(&mut self.liveness.requirements);
+                (self.liveness.open, self.liveness.was_required) =
+                    (self.open_requirements(all, self.now(), None), true);
+            }
+        }
+        let open = std::mem::take(&mut self.liveness.open);
+        if !open.is_empty() {
+            self.liveness.open = self.judge(open, limit, None).unwrap_or_default();
+        }
+    }
+
+    /// Returns why the phases of an experiment cannot judge the requirements.
+    pub(crate) fn liveness_flaw_in_phases(&self) -> Option<String> {
+        let requirements = Some(&self.liveness.requirements).filter(|all| !all.is_empty())?;
+        if self.liveness.heals_core_at.is_some() {
+            return Some(
+                "cannot heal only a core, because POST heals all faults: call `run` in a test or a failure mode".into(),
+            );
+        }
+        self.liveness_flaw(requirements)
     }
 
     /// Returns why the requirements cannot be judged.
@@ -87,10 +120,8 @@ impl Sim {
         Some(self.now())
     }
 
-    /// Runs until all requirements hold. Returns those that are still open if another fault has begun, and `None` if the
-    /// run is over.
-    fn judge(&mut self, all: Vec<Requirement>, since: Time, core: Option<&Core>) -> Option<Vec<Requirement>> {
-        let settled = self.hooks.injector.borrow().settled_since();
+    /// Starts the time to recover.
+    fn open_requirements(&self, all: Vec<Requirement>, since: Time, core: Option<&Core>) -> Vec<OpenRequirement> {
         let trigger = self.fault_outcomes().iter().filter_map(|o| o.injected_at).min();
         let names: Option<Vec<String>> = core.map(|core| core.iter().map(|(_, name)| name.clone()).collect());
         let window = |within| Window { trigger, since, until: since + within, core: names.clone() };
@@ -99,10 +130,21 @@ impl Sim {
             requirement,
             activity: None,
         };
-        let mut open: Vec<OpenRequirement> = all.into_iter().map(open).collect();
+        all.into_iter().map(open).collect()
+    }
+
+    /// Runs until all requirements hold. Returns those that are still open at `limit` or when another fault has begun, and
+    /// `None` if the run is over.
+    fn judge(
+        &mut self,
+        mut open: Vec<OpenRequirement>,
+        limit: Time,
+        core: Option<&Core>,
+    ) -> Option<Vec<OpenRequirement>> {
+        let settled = self.hooks.injector.borrow().settled_since();
         let (run, hooks) = (std::rc::Rc::clone(&self.run), std::rc::Rc::clone(&self.hooks));
         while !open.is_empty() {
-            let next = open.iter().map(OpenRequirement::due).min().expect("not empty");
+            let next = open.iter().map(OpenRequirement::due).fold(limit, Time::min);
             let changed = || core.is_none() && hooks.injector.borrow().settled_since() != settled;
             let mut decided = || {
                 let now = run.world.borrow().now();
@@ -121,8 +163,11 @@ impl Sim {
                 self.not_recovered(late, core);
                 return None;
             }
+            if next == limit {
+                break;
+            }
         }
-        Some(open.into_iter().map(|open| open.requirement).collect())
+        Some(open)
     }
 
     /// Fails the run, unless faults that never end break a declared quorum.

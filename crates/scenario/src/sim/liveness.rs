@@ -13,6 +13,8 @@ use tumult_base::{Time, nanos};
 #[derive(Debug, Default)]
 pub(super) struct Liveness {
     pub(super) requirements: Vec<Requirement>,
+    /// Those that an experiment has begun to judge.
+    pub(super) open: Vec<super::judge::OpenRequirement>,
     /// The time at which a core is healed, instead of waiting for the end of the faults.
     pub(super) heals_core_at: Option<Time>,
     /// The names of all replicas that are compared.
@@ -56,7 +58,8 @@ impl Sim {
     /// at least until that is decided. The condition can read observed state.
     ///
     /// The faults have ended when no more fault is due to begin or to end. A fault without a duration stays active, and
-    /// the system must recover despite it, unless it breaks a quorum of the declared [`budget`](Self::budget).
+    /// the system must recover despite it, unless it breaks a quorum of the declared [`budget`](Self::budget). In an
+    /// experiment, the time begins when the last fault is healed, at the latest in POST.
     ///
     /// The report of a failure distinguishes a deadlock, in which nothing happens, from a livelock, in which events
     /// continue. It prints the observed states; see [`show`](Self::show).

@@ -30,6 +30,7 @@ pub mod nested;
 mod network;
 mod obligations;
 mod open_ends;
+mod operations;
 mod outputs;
 mod preempt;
 #[cfg(feature = "executables")]
@@ -50,6 +51,7 @@ mod stepwise;
 mod stub;
 mod surprises;
 mod target_folder;
+mod triggers;
 mod upgrades;
 mod variations;
 mod workload;
@@ -80,6 +82,7 @@ pub use internals::SimInternals;
 pub use links::LinkSetter;
 pub use machines::MachineSetter;
 pub use names::AliasSetter;
+pub use operations::OperationPattern;
 pub use report::Report;
 pub use roles::Roles;
 pub(crate) use run_once::RunFailed;
@@ -89,6 +92,8 @@ pub use snapshots::{HAS_SNAPSHOTS, Resume};
 pub use startup::crashes::START_UP_CYCLE;
 pub use surprises::Surprise;
 pub use target_folder::output_folder;
+pub use triggers::FaultLimits;
+pub(crate) use triggers::TriggerStart;
 pub use workload::DrawnWorkload;
 
 /// Identifies a process of the simulation.

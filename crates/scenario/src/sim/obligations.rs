@@ -112,7 +112,7 @@ impl Sim {
         }
         self.record_random_kinds(ledger, faults, drawn);
         // A given plan replaces the random faults.
-        if self.faults.has_random() && (has_hit || self.config.plan.is_none()) {
+        if self.faults.has_random() && (has_hit || self.given_plan().is_none()) {
             ledger.record(Obligation::RandomFaults, "", has_hit, &|| {
                 let why = match drawn {
                     0 => "none was drawn; choose a shorter `every`, or let more processes fail",

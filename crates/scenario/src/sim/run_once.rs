@@ -6,7 +6,7 @@ use std::panic::AssertUnwindSafe;
 use super::roles::Roles;
 use super::snapshots::Resume;
 use super::workload::DrawnWorkload;
-use super::{HistoryFile, Sim, SimConfig, Surprise};
+use super::{FaultLimits, HistoryFile, Sim, SimConfig, Surprise};
 use crate::fault::{Outcome, Plan};
 use crate::invariant::{SiteCounts, Violation};
 use tumult_base::judge::Ledger;
@@ -38,7 +38,11 @@ pub struct RunOutcome {
     pub plan: Plan,
     /// The outcome of each fault.
     pub faults: Vec<Outcome>,
-    /// The obligations that a passing run has met and missed.
+    /// Whether each fault took effect that was not drawn.
+    pub is_triggered: bool,
+    /// The faults that the test asks for.
+    pub limits: FaultLimits,
+    /// The obligations that a passing run has met and missed. A failing one has only its allowances.
     pub ledger: Ledger,
     /// The events that the test has probably not meant.
     pub surprises: Vec<Surprise>,
@@ -78,11 +82,6 @@ impl RunOutcome {
         self.plan.iter().any(|fault| fault.id.starts_with(super::faults::DRAWN))
     }
 
-    /// Returns whether each fault took effect that was not drawn.
-    pub fn all_triggers_met(&self) -> bool {
-        super::faults::are_met(&self.faults)
-    }
-
     /// Returns the outcome of a run of which only the failure is known.
     pub fn failed(seed: Seed, cause: Cause, at: Time) -> Self {
         Self {
@@ -95,6 +94,8 @@ impl RunOutcome {
             violations: vec![],
             plan: Plan::new(),
             faults: vec![],
+            is_triggered: false,
+            limits: FaultLimits::default(),
             ledger: Ledger::default(),
             surprises: vec![],
             fired: vec![],
@@ -180,7 +181,12 @@ impl Sim {
         self.settle_plan();
         let faults = self.fault_outcomes();
         let seed = Redraw::seed_of_run(self.config.seed, &self.config.search.redraws);
-        let ledger = if failure.is_none() { self.take_ledger(seed, &faults) } else { Ledger::default() };
+        let ledger = if failure.is_none() {
+            self.take_ledger(seed, &faults)
+        } else {
+            self.run.with_ledger(|it| it.only_allowances())
+        };
+        let (is_triggered, limits) = (self.is_triggered(&faults), self.fault_limits());
         let surprises = self.surprises();
         let roles = self.roles();
         let budget = self.budget_verdict();
@@ -204,6 +210,8 @@ impl Sim {
             violations: self.hooks.checks.found(),
             plan: self.faults.plan.clone(),
             faults,
+            is_triggered,
+            limits,
             ledger,
             surprises,
             fired: world.sites.fired.clone(),

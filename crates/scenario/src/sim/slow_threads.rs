@@ -22,8 +22,16 @@ impl Sim {
     /// Calls `test`, and plans the fault `slow-threads` for each unmodified program that it declares.
     #[doc(hidden)]
     pub fn with_slow_threads(&mut self, test: fn(&mut Self)) {
-        self.slow_threads = SlowThreads::Unused;
+        self.begin_slow_threads();
         test(self);
+        self.end_slow_threads();
+    }
+
+    pub(crate) const fn begin_slow_threads(&mut self) {
+        self.slow_threads = SlowThreads::Unused;
+    }
+
+    pub(crate) fn end_slow_threads(&self) {
         if self.slow_threads == SlowThreads::Unused {
             let message = "the option `slow-threads` has no effect, because only unmodified programs have threads, and the \
                            test declares none; remove the option, or use `Fault::pause`";

@@ -2,8 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
+use tumult_base::{Seed, Step};
+
 /// The result of drawing one workload.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DrawnWorkload {
     /// Number of operations after shrinking.
     pub operations: usize,
@@ -11,24 +13,91 @@ pub struct DrawnWorkload {
     pub(crate) drawn: usize,
     /// Whether the last shrinking step was possible.
     pub stepped: bool,
+    /// The text of the first operations.
+    pub shown: Vec<String>,
+    /// The seeds and the steps that come closest to [`wanted_workload`](super::SearchOptions::wanted_workload), the best first.
+    pub similar: Vec<(Seed, Vec<Step>)>,
 }
 
 #[cfg(feature = "proptest")]
 mod drawn {
+    use std::cmp::Reverse;
     use std::fmt::Debug;
 
     use proptest::collection::{SizeRange, vec};
-    use proptest::strategy::{Strategy, ValueTree as _};
-    use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
+    use proptest::strategy::{Strategy, ValueTree};
+    use proptest::test_runner::{Config, Reason, RngAlgorithm, TestRng, TestRunner};
 
     use super::DrawnWorkload;
-    use crate::sim::Sim;
-    use tumult_base::{Key, Step, Stream};
+    use crate::sim::{OperationPattern, Sim};
+    use tumult_base::{Key, Seed, Step};
+
+    /// Maximum number of operations that a report lists.
+    const SHOWN_MAX: usize = 20;
+    /// Number of operations that are drawn in search of pinned ones. None of them runs.
+    const DRAWN_MAX: usize = 50_000;
+    /// Number of workloads that this search returns.
+    const SIMILAR_MAX: usize = 12;
+    /// Maximum number of steps that shorten each of them.
+    const STEPS_MAX: usize = 400;
+
+    /// Draws the workload with this `number` of a seed.
+    fn draw<S: Strategy>(strategy: &S, seed: Seed, number: usize) -> Result<S::Tree, Reason> {
+        let mut bytes = [0; 32];
+        Key::root(seed).child("workload").numbered(number as u64).stream().fill(&mut bytes);
+        let config = Config { failure_persistence: None, ..Config::default() };
+        strategy.new_tree(&mut TestRunner::new_with_rng(config, TestRng::from_seed(RngAlgorithm::ChaCha, &bytes)))
+    }
+
+    /// Returns whether the step was possible.
+    fn take(step: Step, tree: &mut impl ValueTree) -> bool {
+        match step {
+            Step::Simplify => tree.simplify(),
+            Step::Complicate => tree.complicate(),
+        }
+    }
+
+    /// Finds workloads that contain the `wanted` operations, and shrinks the others away. Only the strategy makes them, so
+    /// they keep its preconditions.
+    fn similar<T: Debug>(
+        strategy: &impl Strategy<Value = Vec<T>>,
+        number: usize,
+        wanted: &OperationPattern,
+    ) -> Vec<(Seed, Vec<Step>)> {
+        let score = |operations: Vec<T>| {
+            let drawn = OperationPattern::of(operations.iter().map(|it| format!("{it:?}")));
+            (wanted.best_match(&drawn), Reverse(operations.len()))
+        };
+        let (mut all, mut drawn) = (vec![], 0);
+        while drawn < DRAWN_MAX {
+            let seed = Seed(all.len() as u64);
+            let Ok(tree) = draw(strategy, seed, number) else { break };
+            let operations = tree.current();
+            drawn += operations.len() + 1;
+            all.push((score(operations), seed));
+        }
+        all.sort_by_key(|(score, ..)| Reverse(*score));
+        let shrunk = all.into_iter().take(SIMILAR_MAX).filter_map(|(mut best, seed)| {
+            let mut tree = draw(strategy, seed, number).ok()?;
+            let (mut steps, mut kept, mut next) = (vec![], 0, Step::Simplify);
+            while steps.len() < STEPS_MAX && take(next, &mut tree) {
+                steps.push(next);
+                let now = score(tree.current());
+                next = if now >= best { Step::Simplify } else { Step::Complicate };
+                if now > best {
+                    (best, kept) = (now, steps.len());
+                }
+            }
+            steps.truncate(kept);
+            Some((seed, steps))
+        });
+        shrunk.collect()
+    }
 
     impl Sim {
         /// Draws the operations of this run from the seed, by a `proptest` strategy such as
         /// `proptest::collection::vec(operation(), 1..50)`. If the run fails, the operations are shrunk as the strategy
-        /// defines, and the report says how many remain.
+        /// defines, and the report lists those that remain.
         ///
         /// The result depends only on the seed and on the number of workloads drawn before.
         ///
@@ -37,26 +106,21 @@ mod drawn {
         #[track_caller]
         pub fn workload<T: Debug>(&mut self, strategy: impl Strategy<Value = Vec<T>>) -> Vec<T> {
             let number = self.workloads.len();
-            let key = Key::root(self.config.seed).child("workload").numbered(number as u64);
-            let mut bytes = [0; 32];
-            let mut stream: Stream = key.stream();
-            stream.fill(&mut bytes);
-            let config = Config { failure_persistence: None, ..Config::default() };
-            let mut runner = TestRunner::new_with_rng(config, TestRng::from_seed(RngAlgorithm::ChaCha, &bytes));
-            let mut tree = match strategy.new_tree(&mut runner) {
+            let mut tree = match draw(&strategy, self.config.seed, number) {
                 Ok(tree) => tree,
                 Err(why) => panic!("failed to draw a workload: {why}; loosen the strategy's filters"),
             };
             let drawn = tree.current().len();
             let mut stepped = true;
             for step in self.config.choices.workloads.get(number).into_iter().flatten() {
-                stepped = match step {
-                    Step::Simplify => tree.simplify(),
-                    Step::Complicate => tree.complicate(),
-                };
+                stepped = take(*step, &mut tree);
             }
             let operations = tree.current();
-            self.workloads.push(DrawnWorkload { operations: operations.len(), drawn, stepped });
+            // Each run formats them, because a recorded run must allocate the same memory as any other.
+            let shown = operations.iter().take(SHOWN_MAX).map(|it| format!("{it:?}")).collect();
+            let wanted = self.config.search.wanted_workload.as_ref().filter(|(of, _)| *of == number);
+            let similar = wanted.map(|(_, wanted)| similar(&strategy, number, wanted)).unwrap_or_default();
+            self.workloads.push(DrawnWorkload { operations: operations.len(), drawn, stepped, shown, similar });
             operations
         }
 

@@ -1,5 +1,5 @@
 //! A stub of the library with only the items that expansions use, so that the cases do not depend on the library.
-#![allow(dead_code, unreachable_pub)]
+#![allow(dead_code, unreachable_pub, unused_imports)]
 
 use std::marker::PhantomData;
 
@@ -80,16 +80,31 @@ pub mod __private {
         body(&mut Experiment(std::marker::PhantomData));
     }
 
-    pub fn repro(mode: &'static FailureMode) {
+    pub fn check_result(result: Result<(), impl std::fmt::Debug>, _: &Sim) {
+        result.unwrap();
+    }
+
+    pub struct ModeOptions {
+        pub has_slow_threads: bool,
+        pub is_open: bool,
+        pub fixed: Option<&'static str>,
+        pub symptoms: &'static [&'static str],
+        pub bug_revision: Option<&'static str>,
+        pub bug_patch: Option<&'static str>,
+        pub bug_versions: &'static [&'static str],
+    }
+
+    #[derive(Clone, Copy)]
+    pub enum TestKind {
+        Repro,
+        Prevent,
+        Recover,
+    }
+
+    pub fn run_mode(mode: &'static FailureMode, _: ModeOptions, kind: TestKind) {
+        assert!(mode.recover || !matches!(kind, TestKind::Recover));
         (mode.scenario)(&mut Experiment(std::marker::PhantomData));
     }
 
-    pub fn prevent(mode: &'static FailureMode) {
-        repro(mode);
-    }
-
-    pub fn recover(mode: &'static FailureMode) {
-        assert!(mode.recover);
-        repro(mode);
-    }
+    pub use run_mode as run_mode_alias;
 }

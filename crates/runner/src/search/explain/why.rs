@@ -8,7 +8,7 @@ use tumult_base::{
 };
 use tumult_kernel::trace::{Kind, RecordInternals as _, Recording};
 use tumult_scenario::fault::{PlannedFault, When};
-use tumult_scenario::sim::{PlannedFaultInternals as _, SimConfig};
+use tumult_scenario::sim::{DrawnWorkload, PlannedFaultInternals as _, SimConfig};
 
 /// Number of runs that measure how often the test fails without a fault.
 const RUNS: usize = 100;
@@ -50,8 +50,19 @@ pub(super) fn why(reruns: &Rerunner<'_>, shrunk: &Shrunk) -> Vec<String> {
         lines.extend(with_faults(faults.len(), rate));
     }
     lines.extend(drawn(&config.choices).into_iter().map(|line| format!("  {line}")));
+    lines.extend(shrunk.outcome.workloads.iter().flat_map(operations));
     lines.extend(not_shrunk(shrunk));
     lines
+}
+
+/// Lists the operations that remain of a workload.
+fn operations(workload: &DrawnWorkload) -> Vec<String> {
+    const CHARS_MAX: usize = 200;
+    let line = |(number, text): (u32, &String)| {
+        format!("  operation {number}: {text:.CHARS_MAX$}{}", if text.chars().count() > CHARS_MAX { "…" } else { "" })
+    };
+    let more = workload.operations - workload.shown.len();
+    (1..).zip(&workload.shown).map(line).chain((more > 0).then(|| format!("  and {more} more"))).collect()
 }
 
 /// Says how often runs with all `faults` of the shrunk run fail, if there are enough runs.

@@ -17,26 +17,35 @@ impl Shrinker<'_> {
     /// Shrinks the generated workloads by the rules of their strategies.
     pub(super) fn shrink_workloads(&mut self) {
         for number in 0..self.first.workloads.len() {
-            let mut steps = vec![];
-            let mut next = Step::Simplify;
-            while steps.len() < STEPS {
-                steps.push(next);
-                let mut config = self.best.clone();
-                let all = &mut config.choices.workloads;
-                all.resize(all.len().max(number + 1), vec![]);
-                all[number].clone_from(&steps);
-                // Only the run itself shows whether the strategy could take the step.
-                let Some(outcome) = self.run(&config) else { break };
-                if outcome.workloads.get(number).is_none_or(|drawing| !drawing.stepped) {
-                    break;
-                }
-                let fails = self.is_same(&outcome);
-                if fails {
-                    self.best = config;
-                }
-                next = if fails { Step::Simplify } else { Step::Complicate };
+            // proptest-state-machine first drops the transitions that its own runner has not counted, which here are all.
+            // It skips that after a step back.
+            if !self.shrink_workload(number, vec![]) {
+                self.shrink_workload(number, vec![Step::Complicate]);
             }
         }
+    }
+
+    /// Shrinks one workload after these first `steps`. Returns whether a further step has kept the failure.
+    fn shrink_workload(&mut self, number: usize, mut steps: Vec<Step>) -> bool {
+        let (mut next, mut has_failed) = (Step::Simplify, false);
+        while steps.len() < STEPS {
+            steps.push(next);
+            let mut config = self.best.clone();
+            let all = &mut config.choices.workloads;
+            all.resize(all.len().max(number + 1), vec![]);
+            all[number].clone_from(&steps);
+            // Only the run itself shows whether the strategy could take the step.
+            let Some(outcome) = self.run(&config) else { break };
+            if outcome.workloads.get(number).is_none_or(|drawing| !drawing.stepped) {
+                break;
+            }
+            let fails = self.is_same(&outcome);
+            if fails {
+                (self.best, has_failed) = (config, true);
+            }
+            next = if fails { Step::Simplify } else { Step::Complicate };
+        }
+        has_failed
     }
 
     /// Makes the run plain, and drops the faults that only the random run has needed.

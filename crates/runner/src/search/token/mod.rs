@@ -24,6 +24,7 @@ use std::str::FromStr;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 
+use super::pins::Situation;
 use tumult_base::{Choices, ChoicesInternals as _, Error, Kind, Redraw, Seed};
 use tumult_kernel::disk::DiskModel;
 use tumult_kernel::task::Schedule;
@@ -50,6 +51,7 @@ const REDRAWS: u64 = 20;
 const DISK: u64 = 21;
 /// An empty section, which marks a run whose choices apply only after its start-up.
 const KEEPS_START_UP: u64 = 22;
+const SITUATION: u64 = 23;
 
 /// Maximum number of words into which a copied token may be broken.
 const WORDS: usize = 64;
@@ -78,6 +80,8 @@ pub(crate) struct Token {
     pub(crate) trace: Option<TraceHash>,
     /// The executables and libraries of that run.
     pub(crate) files: FileHashes,
+    /// The logical places of its faults, by which a pin finds them in changed code.
+    pub(crate) situation: Option<Situation>,
     /// Whether a report has only mentioned the run, so that its replay must shrink and explain it.
     pub(crate) is_unexplained: bool,
     /// The version of tumult that made the token.
@@ -100,6 +104,7 @@ impl Token {
             disk: None,
             trace: None,
             files: FileHashes::default(),
+            situation: None,
             is_unexplained: false,
             made_by: VERSION.to_owned(),
             unknown: vec![],
@@ -203,6 +208,7 @@ impl fmt::Display for Token {
             (REDRAWS, redraws),
             (DISK, self.disk.map(|model| model.to_string().into_bytes())),
             (KEEPS_START_UP, self.keeps_start_up.then(Vec::new)),
+            (SITUATION, self.situation.as_ref().map(|it| postcard::to_allocvec(it).expect("it is serializable"))),
         ] {
             if let Some(bytes) = section {
                 put_varint(&mut body, tag);
@@ -295,6 +301,7 @@ fn parse_body(body: &[u8]) -> Option<Result<Token, Error>> {
             FILES => token.files = FileHashes::from_bytes(bytes)?,
             UNEXPLAINED => token.is_unexplained = true,
             REDRAWS => token.redraws = postcard::from_bytes(bytes).ok()?,
+            SITUATION => token.situation = Some(postcard::from_bytes(bytes).ok()?),
             KEEPS_START_UP => token.keeps_start_up = true,
             DISK => match std::str::from_utf8(bytes).ok()?.parse() {
                 Ok(model) => token.disk = Some(model),

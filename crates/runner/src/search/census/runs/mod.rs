@@ -130,7 +130,7 @@ impl<'a> Census<'a> {
                 .unwrap_or_else(|| runner.run_one(&config, false, Padding::NONE));
             Some(search.conclude(&runner, &[(case, search.digest_of_case(&config, outcome))], None, begun.elapsed()))
         } else {
-            search.replay_pinned(&runner, &mut notes)
+            search.replay_pinned(&runner).map(|passed| notes = passed.notes).err().map(|failed| *failed)
         };
         if repeated.is_none() {
             runner.isolator.trust_snapshots(search.snapshots);

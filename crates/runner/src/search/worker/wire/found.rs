@@ -103,6 +103,7 @@ impl FoundWire {
         };
         Found {
             passed: self.passed.into_iter().map(passed).collect(),
+            pinned: vec![],
             ledger: self.ledger,
             coverage: self.coverage,
             runs: self.runs,

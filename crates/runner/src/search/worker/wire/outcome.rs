@@ -15,7 +15,7 @@ use tumult_runtime::runtime::executables::ExecutablesOutcome;
 use tumult_runtime::runtime::{Edge, Failure};
 use tumult_scenario::fault::{Outcome, Plan};
 use tumult_scenario::invariant::SiteCounts;
-use tumult_scenario::sim::{DrawnWorkload, HistoryFile, Roles, RunOutcome, Surprise};
+use tumult_scenario::sim::{DrawnWorkload, FaultLimits, HistoryFile, Roles, RunOutcome, Surprise};
 
 /// A [`RunOutcome`] without its recording.
 #[derive(Debug, Serialize, Deserialize)]
@@ -28,6 +28,8 @@ struct OutcomeWire {
     violations: Vec<ViolationWire>,
     plan: Plan,
     faults: Vec<Outcome>,
+    is_triggered: bool,
+    limits: FaultLimits,
     fired: Vec<Fired>,
     features: Vec<Feature>,
     edges: Vec<Edge>,
@@ -60,7 +62,7 @@ pub(in crate::search::worker) fn write(to: &mut impl io::Write, outcome: RunOutc
     let wire = OutcomeWire {
         seed, failure, trace, ended_at, process_names, violations, plan, faults, fired, features, edges, workloads,
         histories, journal, recovery_from, sites, roles, crash_points, start_up_points, budget, executables, ledger,
-        surprises,
+        surprises, is_triggered: outcome.is_triggered, limits: outcome.limits,
     };
     link::send(to, &wire)?;
     let recording = recording.map(|recording| postcard::to_allocvec(&recording).expect("the value is serializable"));
@@ -84,6 +86,8 @@ pub(in crate::search::worker) fn read(mut from: &[u8]) -> io::Result<Option<RunO
         violations: wire.violations.into_iter().map(Into::into).collect(),
         plan: wire.plan,
         faults: wire.faults,
+        is_triggered: wire.is_triggered,
+        limits: wire.limits,
         ledger: wire.ledger,
         surprises: wire.surprises,
         fired: wire.fired,

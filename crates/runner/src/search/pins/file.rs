@@ -10,8 +10,8 @@ use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use super::artifacts::shown;
-use super::token::Token;
+use crate::search::artifacts::shown;
+use crate::search::token::Token;
 use tumult_base::{Error, Kind};
 use tumult_journal::atomic_file;
 
@@ -44,10 +44,10 @@ pub struct Regressions {
 
 /// One pinned run.
 #[derive(Clone, Debug)]
-pub(super) struct Pinned {
+struct Pinned {
     /// Line number, counted from 1.
     line: usize,
-    pub(super) token: Token,
+    token: Token,
 }
 
 impl Regressions {
@@ -63,11 +63,10 @@ impl Regressions {
     /// Reads the pinned runs of the test `package::crate::module::test`; there are none if the file does not exist.
     ///
     /// # Errors
-    /// Returns an error with path and line if the file cannot be read, or if a line is neither a comment nor a token of
-    /// this test.
+    /// Returns an error with path and line if the file cannot be read, or if a line is neither a comment nor a token. The
+    /// name of the file decides to which test its tokens apply, so the file can be renamed with the test.
     pub fn read(folder: &Path, test: &str) -> Result<Self, Error> {
-        let name = test.split_once("::").map_or(test, |(_package, rest)| rest).replace("::", "__");
-        let path = folder.join(format!("{name}.txt"));
+        let path = folder.join(file_name(test));
         let text = match fs::read(&path).and_then(|bytes| decoded(&bytes)) {
             Ok(text) => text,
             Err(e) if matches!(e.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) => String::new(),
@@ -91,16 +90,7 @@ impl Regressions {
             let begins: String = entry.chars().take(20).collect();
             return Err(format!("`{begins}` is not a token: tokens begin with `tm1:`, comments with `#`"));
         }
-        let token: Token = entry.parse().map_err(plain)?;
-        if token.test != self.test {
-            let named = &token.test;
-            return Err(format!(
-                "the token belongs to the test {named}, but this file is for {}; pin it with `{} pin`, which \
-                 finds the right file",
-                self.test,
-                super::command_name()
-            ));
-        }
+        let token = Token { test: self.test.clone(), ..entry.parse().map_err(plain)? };
         token.plan().map_err(|e| format!("the token's fault plan is invalid: {e}"))?;
         match self.pinned.iter().find(|p| p.token.is_same_run(&token)) {
             Some(twin) => Err(format!("the same run is pinned in line {}; remove one of them", twin.line)),
@@ -119,15 +109,15 @@ impl Regressions {
 
     /// Returns the line in which the run of this token is pinned.
     pub fn line_of(&self, token: &str) -> Option<usize> {
-        let token: Token = token.parse().ok()?;
+        let token = Token { test: self.test.clone(), ..token.parse().ok()? };
         self.pinned.iter().find(|p| p.token.is_same_run(&token)).map(|p| p.line)
     }
 
     /// Appends a run to the file, below the comment lines `about`, and returns its line. A run that is already pinned
-    /// stays unchanged.
+    /// stays unchanged. The token of another test becomes one of this test.
     ///
     /// # Errors
-    /// Returns an error if `token` is not a token of this test, or if the file cannot be written.
+    /// Returns an error if `token` is not a token, or if the file cannot be written.
     pub fn pin(&mut self, token: &str, about: &[String]) -> Result<usize, Error> {
         if let Some(line) = self.line_of(token) {
             return Ok(line);
@@ -155,20 +145,25 @@ impl Regressions {
     fn heading(&self) -> String {
         let test = &self.test;
         format!(
-            "# Runs of {test} that failed once.\n# They are replayed before any seed is tried; a run that fails again \
-             fails the test.\n# `cargo tumult pin TOKEN` adds a run.\n"
+            "# Runs of {test} that failed once.\n# They are replayed before any seed is tried. Rename this file with its \
+             test.\n# `cargo tumult pin TOKEN` adds a run.\n"
         )
     }
 
     /// Returns the pinned runs, each with its path and line.
-    pub(super) fn with_locations(self) -> impl Iterator<Item = (String, Token)> {
+    pub(in crate::search) fn with_locations(self) -> impl Iterator<Item = (String, Token)> {
         let path = shown(&self.path);
         self.pinned.into_iter().map(move |p| (format!("{path}:{}", p.line), p.token))
     }
 }
 
+/// Returns the name of the file of the test `package::crate::module::test`.
+pub(super) fn file_name(test: &str) -> String {
+    test.split_once("::").map_or(test, |(_package, rest)| rest).replace("::", "__") + ".txt"
+}
+
 /// Decodes a file that people edit: UTF-8 or, with a byte order mark, UTF-16.
-fn decoded(bytes: &[u8]) -> io::Result<String> {
+pub(super) fn decoded(bytes: &[u8]) -> io::Result<String> {
     let utf16 = |word: fn([u8; 2]) -> u16| {
         let words: Vec<u16> = bytes[2..].chunks_exact(2).map(|pair| word([pair[0], pair[1]])).collect();
         String::from_utf16(&words).ok()
@@ -285,7 +280,6 @@ mod tests {
             (format!("{}\n{damaged}", token(1)), 2, "the token is damaged"),
             ("tm2:AAEC".to_owned(), 1, "has format 2"),
             (format!("# a\n{}\n# b\n{}\n", token(1), token(1)), 4, "is pinned in line 2; remove one of them"),
-            (Token::new("kv::crash::holds", Seed(1), Schedule::Fifo).to_string(), 1, "to the test kv::crash::holds"),
             (plan.to_string(), 1, "the token's fault plan is invalid: failed to parse the plan, line 1"),
         ] {
             let message = folder.error(&text);

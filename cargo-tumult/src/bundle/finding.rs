@@ -1,0 +1,124 @@
+//! `cargo tumult new --from`: turns a failing run into an open failure mode, in the file of its test.
+
+use std::fs;
+use std::path::Path;
+use std::process::ExitCode;
+
+use askama::Template as _;
+use tumult_runner::search::{Declaration, census};
+use tumult_runner::sections::{Label, Report};
+
+use super::catalogue::Catalogue;
+use super::source::{Scenario, TestSource};
+use super::{failed, replace};
+use crate::args::New;
+use crate::error::Error;
+use crate::ordinary::Build;
+use crate::output::line;
+use crate::pin;
+use crate::replay::{Place, Token};
+use crate::run::relative_path;
+
+/// Template of the description.
+#[derive(askama::Template)]
+#[template(path = "finding.md")]
+struct Description<'a> {
+    id: &'a str,
+    name: &'a str,
+    report: &'a Report,
+    violates: &'a str,
+    test: &'a str,
+    seed: tumult_base::Seed,
+}
+
+/// Repeats the run of `token`, and creates the failure mode.
+pub(super) fn new(args: &New, token: &Token) -> Result<ExitCode, Error> {
+    let (id, test) = (args.id.to_string(), &token.contents.path);
+    let refused = |why: &str| Error::new(format!("create {id} from `{test}`: {why}"));
+    let unsuitable =
+        || refused("it is no test function of this workspace that takes a `Sim`; keep the run with `pin` instead");
+    let build = Build::with(args.features.clone());
+    let workspace = build.workspace()?;
+    let package = workspace.package(&token.contents.package).filter(|_| token.contents.target != census::CRATE);
+    let (package, library) = package.and_then(|it| Some((it, it.library()?))).ok_or_else(unsuitable)?;
+    Catalogue::read(package)?.check_is_free(args.id)?;
+    let root = workspace.root();
+    let place = Place::Workspace(Box::new(workspace), &build);
+
+    let (record, report) = pin::report(token, &place)?;
+    let (Some(Declaration { file, line: number, symptom: Some(symptom), .. }), Some(shrunk)) =
+        (&record.declaration, &record.token)
+    else {
+        return Err(refused("its version of tumult-sim is too old; update it"));
+    };
+    let (shrunk, file): (Token, _) = (shrunk.parse()?, root.join(file));
+    let before = fs::read_to_string(&file).map_err(|e| failed("read", &file, &e))?;
+    let source = TestSource::find(&before, *number as usize).ok_or_else(unsuitable)?;
+    let (name, module) = (args.name.identifier(), id.to_lowercase());
+    let converts = name == record.name;
+    if !converts && before.contains(&format!("fn {name}(")) {
+        return Err(refused(&format!("its file already has a function `{name}`; choose another name")));
+    }
+
+    // The constant of an invariant may be out of scope, unless the test itself names it.
+    let invariant =
+        record.violated.keys().find(|id| id.starts_with("INV_") && source.body.contains(&format!("({id},")));
+    let failure = invariant.map_or_else(|| format!("symptom = {symptom:?}"), |id| format!("violates = [{id}]"));
+    let keys = vec![format!("id = {id:?}"), "open".to_owned(), failure, format!("spec = \"{module}.md\"")];
+    // An exhaustive search finds its faults again, wherever they have moved.
+    let is_exhaustive = ["max_faults", "crash_states"].iter().any(|key| source.keys.contains(key));
+    // Declared faults stay as they are, because the checks of the test may rely on their times.
+    let is_drawn = |plan: &str| {
+        plan.lines().all(|fault| fault.starts_with(tumult_scenario::sim::DRAWN))
+            && ![".fault(", ".trigger("].iter().any(|call| source.body.contains(call))
+    };
+    let plan =
+        shrunk.contents.plan.as_deref().filter(|plan| !plan.trim().is_empty() && is_drawn(plan) && !is_exhaustive);
+    let scenario = Scenario { library: &library.krate, name, title: &sentence(args.name.text()), keys, plan };
+    let after = with_scenario(&before, &source, &scenario, converts);
+    let (violates, seed) = (invariant.unwrap_or(symptom), shrunk.contents.seed);
+    let description = Description { id: &id, name: args.name.text(), report: &report, violates, test, seed };
+    let spec = file.with_file_name(format!("{module}.md"));
+    let repro = format!("{}::{module}::repro", token.contents.test.rsplit_once("::").unwrap_or_default().0);
+    let [old_pins, new_pins] = [&token.contents.test, &repro].map(|test| pin::regressions(token, test, &place));
+    let (old_pins, new_pins) = (old_pins?.path().to_owned(), new_pins?.path().to_owned());
+
+    write(&spec, &description.render().map_err(|e| refused(&e.to_string()))?, &file, &after)?;
+    if converts && old_pins.exists() && !new_pins.exists() {
+        fs::rename(&old_pins, &new_pins).map_err(|e| failed("move", &old_pins, &e))?;
+    }
+    pin::regressions(token, &repro, &place)?.pin(&shrunk.text, &pin::comment_lines(&shrunk, &report))?;
+    let [file, spec, pins] = [file, spec, new_pins].map(|path| relative_path(&path).display().to_string());
+    line(format_args!("wrote the open failure mode `{name}` to {file}\ndrafted {spec}\npinned the run in {pins}"))?;
+    if !converts {
+        line(format_args!("`{test}` still fails; ignore or remove it until the bug is fixed"))?;
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn sentence(name: &str) -> String {
+    let mut rest = name.chars();
+    rest.next().map(|first| first.to_ascii_uppercase()).into_iter().chain(rest).collect::<String>().replace('_', " ")
+        + "."
+}
+
+/// Returns the `text` of a file with the scenario after the test, or in its place if it `converts` the test.
+fn with_scenario(text: &str, test: &TestSource<'_>, scenario: &Scenario<'_>, converts: bool) -> String {
+    let (kept, space) =
+        if converts { (test.range.start, String::new()) } else { (test.range.end, format!("\n\n{}", test.indent)) };
+    let line_end = if text.contains("\r\n") { "\r\n" } else { "\n" };
+    let added = (space + &test.as_scenario(scenario)).lines().collect::<Vec<_>>().join(line_end);
+    [&text[..kept], &added, &text[test.range.end..]].concat()
+}
+
+/// Writes both the description and the source file, or neither.
+fn write(spec: &Path, description: &str, file: &Path, source: &str) -> Result<(), Error> {
+    if spec.symlink_metadata().is_ok() {
+        return Err(Error::new(format!(
+            "write {}: it already exists; move it, or choose another ID",
+            relative_path(spec).display()
+        )));
+    }
+    let written = fs::write(spec, format!("{description}\n")).map_err(|e| failed("write", spec, &e));
+    written.and_then(|()| replace(file, source)).inspect_err(|_| _ = fs::remove_file(spec))
+}

@@ -1,0 +1,162 @@
+//! [`TestSource`]: finds the function of a test in its file, and rewrites it as the scenario of a failure mode.
+
+use std::fmt::Write as _;
+use std::ops::Range;
+
+use proc_macro2::{Delimiter, Group, TokenStream, TokenTree};
+
+/// The parts of a test function.
+#[derive(Debug)]
+pub(super) struct TestSource<'a> {
+    /// The bytes of the function with its attributes.
+    pub(super) range: Range<usize>,
+    /// The indentation of its first line.
+    pub(super) indent: &'a str,
+    /// The arguments of the attribute that makes it a test.
+    pub(super) keys: &'a str,
+    /// The doc comments and the attributes that a scenario can have.
+    attributes: Vec<&'a str>,
+    /// The name and the type of the parameter.
+    parameter: (&'a str, &'a str),
+    /// The text between the parameters and the body.
+    result: &'a str,
+    /// The text between the braces.
+    pub(super) body: &'a str,
+}
+
+/// The new parts of a scenario.
+pub(super) struct Scenario<'a> {
+    pub(super) library: &'a str,
+    pub(super) name: &'a str,
+    pub(super) title: &'a str,
+    pub(super) keys: Vec<String>,
+    pub(super) plan: Option<&'a str>,
+}
+
+impl<'a> TestSource<'a> {
+    /// Finds the test with one parameter whose name is on this `line`.
+    pub(super) fn find(text: &'a str, line: usize) -> Option<Self> {
+        Self::within(text, text.parse().ok()?, line)
+    }
+
+    fn within(text: &'a str, code: TokenStream, line: usize) -> Option<Self> {
+        let tokens: Vec<TokenTree> = code.into_iter().collect();
+        (0..tokens.len()).find_map(|n| match &tokens[n..] {
+            [TokenTree::Ident(word), TokenTree::Ident(name), ..]
+                if word == "fn" && name.span().start().line == line =>
+            {
+                Self::of(text, &tokens[..n], &tokens[n + 2..])
+            }
+            [TokenTree::Ident(word), _, TokenTree::Group(items), ..] if word == "mod" => {
+                Self::within(text, items.stream(), line)
+            }
+            _ => None,
+        })
+    }
+
+    /// Reads the tokens `before` `fn`, and those `after` the name.
+    fn of(text: &'a str, before: &[TokenTree], after: &[TokenTree]) -> Option<Self> {
+        let inside = |group: &Group| &text[group.span_open().byte_range().end..group.span_close().byte_range().start];
+        let (parameters, body) = (first_group(after, Delimiter::Parenthesis)?, first_group(after, Delimiter::Brace)?);
+        let ends_item = |token: &TokenTree| token.to_string().ends_with([';', '}']);
+        let (mut start, mut keys, mut attributes) = (None, None, vec![]);
+        for pair in before.rsplit(ends_item).next()?.windows(2).filter(|pair| pair[0].to_string() == "#") {
+            let TokenTree::Group(attribute) = &pair[1] else { continue };
+            let range = pair[0].span().byte_range().start..attribute.span().byte_range().end;
+            start.get_or_insert(range.start);
+            let parts: Vec<TokenTree> = attribute.stream().into_iter().collect();
+            match &*parts.iter().rfind(|it| matches!(it, TokenTree::Ident(_)))?.to_string() {
+                "test" | "experiment" => keys = Some(first_group(&parts, Delimiter::Parenthesis).map_or("", inside)),
+                "ignore" | "should_panic" => {}
+                _ => attributes.push(text[range].trim_end()),
+            }
+        }
+        let above = &text[..start?];
+        Some(Self {
+            range: start?..body.span().byte_range().end,
+            indent: &above[above.trim_end_matches([' ', '\t']).len()..],
+            keys: keys?.trim().trim_end_matches(','),
+            attributes,
+            parameter: inside(parameters).trim().trim_end_matches(',').split_once(':')?,
+            result: &text[parameters.span().byte_range().end..body.span().byte_range().start],
+            body: inside(body),
+        })
+    }
+
+    /// Returns the text of the scenario, whose first line is not indented.
+    pub(super) fn as_scenario(&self, Scenario { library, name, title, keys, plan }: &Scenario<'_>) -> String {
+        let Self { indent, parameter: (parameter, of_type), result, body, .. } = self;
+        let receiver = parameter.trim_start_matches("mut ");
+        let mut lines = vec![format!("/// {title}")];
+        lines.extend(self.attributes.iter().any(|it| it.starts_with("///")).then(|| "///".to_owned()));
+        lines.extend(self.attributes.iter().copied().map(str::to_owned));
+        lines.push(format!("#[{library}::failure_mode("));
+        let keys = keys.iter().map(String::as_str).chain([self.keys]).filter(|it| !it.is_empty());
+        lines.extend(keys.map(|key| format!("    {key},")));
+        lines.extend([")]".to_owned(), format!("fn {name}({parameter}: &mut {library}::Experiment<'_>){result}{{")]);
+        let mut text = lines.join(&format!("\n{indent}"));
+        if let Some(plan) = plan {
+            let plan = plan.trim().replace('\\', "\\\\").replace('"', "\\\"");
+            let plan = plan.replace('\n', &format!("\n{indent}        "));
+            _ = write!(
+                text,
+                "\n{indent}    // These faults replace all others.\n{indent}    {receiver}.trigger_plan(\"{plan}\");"
+            );
+        }
+        // Not all borrows of a `Sim` compile through `Deref`.
+        if !of_type.contains("Experiment") {
+            _ = write!(text, "\n{indent}    let {parameter}:{of_type} = {receiver};");
+        }
+        text + body + "}"
+    }
+}
+
+fn first_group(tokens: &[TokenTree], delimiter: Delimiter) -> Option<&Group> {
+    tokens.iter().find_map(|token| match token {
+        TokenTree::Group(group) if group.delimiter() == delimiter => Some(group),
+        _ => None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const FILE: &str = "//! Größen.\nmod deep {\n    fn other() {}\n    /// Survives.\n    #[ignore]\n    #[sim::test(seeds = 9,)]\n    \
+                        pub fn survives(sim: &mut Sim) -> Outcome {\n        run(sim, \"}\") // }\n    }\n    #[sim::test]\n    fn plain() {}\n}\n";
+
+    #[test]
+    fn test_becomes_a_scenario_with_its_comments_keys_and_body() {
+        let plan = Some("g1 at 1s kill \"a b\"\ng2 at 2s kill c\n");
+        let scenario = Scenario { library: "sim", name: "lost", title: "Lost.", keys: vec!["open".into()], plan };
+        insta::assert_snapshot!("    ".to_owned() + &TestSource::find(FILE, 7).unwrap().as_scenario(&scenario), @r#"
+        /// Lost.
+        ///
+        /// Survives.
+        #[sim::failure_mode(
+            open,
+            seeds = 9,
+        )]
+        fn lost(sim: &mut sim::Experiment<'_>) -> Outcome {
+            // These faults replace all others.
+            sim.trigger_plan("g1 at 1s kill \"a b\"
+                g2 at 2s kill c");
+            let sim: &mut Sim = sim;
+            run(sim, "}") // }
+        }
+        "#);
+    }
+
+    #[test]
+    fn function_is_found_in_files_of_other_editors() {
+        for text in [FILE.replace('\n', "\r\n"), format!("\u{feff}{FILE}")] {
+            let function = &text[TestSource::find(&text, 7).unwrap().range];
+            assert!(function.starts_with("/// Survives.") && function.ends_with("    }"), "{function}");
+        }
+    }
+
+    #[test]
+    fn functions_without_a_simulation_are_not_found() {
+        assert!([1, 3, 11].iter().all(|line| TestSource::find(FILE, *line).is_none()));
+    }
+}

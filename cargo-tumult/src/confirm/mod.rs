@@ -1,0 +1,105 @@
+//! `cargo tumult confirm`: checks that the scenarios of fixed failure modes still catch their bugs.
+//!
+//! The command must never change the user's sources, nor take another failure for the bug.
+
+mod checkout;
+mod manifests;
+
+use std::path::Path;
+use std::process::ExitCode;
+
+use tumult_runner::search::{BugSource, Declaration, State};
+
+use crate::args::Confirm;
+use crate::error::Error;
+use crate::output::{self, say};
+use crate::record::Record;
+use crate::summaries::{self, Since, Summaries};
+use crate::workspace::Workspace;
+use crate::{bundle, cargo, run, table};
+use checkout::Checkout;
+
+/// Runs the selected failure modes as they are, and the fixed ones again with their bugs.
+pub(crate) fn confirm(args: &Confirm) -> Result<ExitCode, Error> {
+    let (workspace, manifest) = Workspace::of_current_folder()?;
+    let today = run_today(args, &workspace, &manifest)?;
+    let (mut rows, mut tried, mut caught) = (vec![], 0, 0);
+    for record in &today {
+        let Some(declaration @ Declaration { state: Some(State::Fixed { bug, .. }), .. }) = &record.declaration else {
+            continue;
+        };
+        let name = format!("{} {}", record.id.as_deref().unwrap_or_default(), record.name.replace('_', " "));
+        let sources: Vec<&str> =
+            bug.revision.iter().chain(&bug.patch).chain(&bug.versions).map(String::as_str).collect();
+        let sources = sources.join(", ");
+        let result = if sources.is_empty() {
+            "skipped: it has no `bug_version`, `bug_revision` or `bug_patch`".to_owned()
+        } else {
+            say(format_args!("  Confirming {name} with {sources}"));
+            tried += 1;
+            let result = run_with_bug(args, &workspace, record, declaration, bug).inspect(|_| caught += 1);
+            result.map_or_else(|error| format!("FAILED: {error}"), |symptom| format!("caught: {symptom}"))
+        };
+        rows.push(vec![name, sources, result]);
+    }
+    output::print(table::columns(rows))?;
+    if tried == 0 {
+        return Err(Error::new(
+            "confirm: no selected failure mode is `fixed` and has `bug_version`, `bug_revision` or `bug_patch`",
+        ));
+    }
+    output::line(format_args!("caught again: {caught} of {tried}"))?;
+    Ok(if caught == tried { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
+
+/// Runs the tests `prevent` of the selected failure modes in the workspace itself.
+fn run_today(args: &Confirm, workspace: &Workspace, manifest: &Path) -> Result<Vec<Record>, Error> {
+    let packages = workspace.select(manifest, &args.packages)?;
+    let modes = bundle::modes(packages.iter().filter_map(|name| workspace.package(name)));
+    let filters = run::filters(args.filter.as_deref().unwrap_or_default(), &modes);
+    let mut tests: Vec<String> = modes.iter().map(|(id, _)| format!("{}::prevent", id.to_lowercase())).collect();
+    tests.retain(|test| filters.iter().any(|filter| test.contains(filter)));
+    if tests.is_empty() {
+        return Ok(vec![]);
+    }
+    let mut arguments = args.features.options();
+    arguments.extend(packages.iter().map(|name| format!("--package={name}")));
+    arguments
+        .extend(["--no-fail-fast", "--tests", "--", "--include-ignored"].map(str::to_owned).into_iter().chain(tests));
+    let out = workspace.out()?;
+    let since = Since::now(&out)?;
+    if !cargo::test(&arguments, &[("TUMULT_OUT", out.clone())])?.success {
+        return Err(Error::new("confirm: the failure modes do not pass with today's code; see the output above"));
+    }
+    Ok(Summaries::worst(&out, &packages, since).read)
+}
+
+/// Runs a test in a copy that has the bug, and returns its symptom.
+fn run_with_bug(
+    args: &Confirm,
+    workspace: &Workspace,
+    today: &Record,
+    declaration: &Declaration,
+    bug: &BugSource,
+) -> Result<String, Error> {
+    let checkout = Checkout::with_bug(workspace, Path::new(&declaration.file), bug)?;
+    let mut arguments = [args.features.options(), checkout.options()].concat();
+    arguments.extend(
+        workspace.package(&today.package).and_then(|it| it.target_arguments(&declaration.target)).into_iter().flatten(),
+    );
+    arguments.extend(["-p", &today.package, "--", "--include-ignored", "--exact", &today.test].map(str::to_owned));
+    let out = checkout.out();
+    let since = Since::now(&out)?;
+    let mut variables = vec![("TUMULT_OUT", out.clone()), ("CARGO_BUILD_BUILD_DIR", checkout.target())];
+    variables.extend(std::env::var_os("TUMULT_EXPLAIN").is_none().then(|| ("TUMULT_EXPLAIN", "off".into())));
+    if !cargo::test(&arguments, &variables)?.lines.is_built() {
+        return Err(Error::new("build today's scenario with that code: see cargo's message above"));
+    }
+    let why = match summaries::of_test(&out, &today.package, &today.test, since).and_then(|it| it.declaration) {
+        Some(Declaration { symptom: Some(symptom), shows_bug: true, .. }) => return Ok(symptom),
+        Some(Declaration { symptom: Some(other), .. }) => format!("the scenario fails in another way ({other})"),
+        Some(_) => "no run fails; repair the scenario, or name code that has the bug".to_owned(),
+        None => "the test did not run there; keep the scenario in tests/, or use `bug_patch`".to_owned(),
+    };
+    Err(Error::new(format!("catch the bug: {why}")))
+}

@@ -1,0 +1,103 @@
+//! [`Mode`]: the facts about a failure mode that its searches and its result files need.
+
+use serde::{Deserialize, Serialize};
+
+use tumult_base::judge::Obligation;
+use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
+use tumult_scenario::invariant::{InvariantInfo, Violation};
+use tumult_scenario::sim::RunOutcome;
+
+/// A failure mode, as a session knows it.
+#[derive(Clone, Debug)]
+pub(crate) struct Mode {
+    pub(crate) id: &'static str,
+    pub(crate) title: &'static str,
+    pub(crate) state: State,
+    pub(crate) symptoms: Symptoms,
+}
+
+/// The state of the bug of a failure mode.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum State {
+    /// The bug has no fix.
+    Open,
+    /// The scenario switches the fix on and off.
+    #[default]
+    Guarded,
+    /// The bug is gone.
+    Fixed {
+        /// Names the fix, for example by a version.
+        label: String,
+        /// The changes that bring the bug back.
+        bug: BugSource,
+    },
+}
+
+/// The changes that bring a fixed bug back.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BugSource {
+    /// A git revision.
+    pub revision: Option<String>,
+    /// The path of a patch, relative to the file of the scenario.
+    pub patch: Option<String>,
+    /// Versions of dependencies, each as `NAME@VERSION`.
+    pub versions: Vec<String>,
+}
+
+/// The failures by which a bug shows.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Symptoms {
+    pub(crate) invariants: &'static [&'static InvariantInfo],
+    /// Parts of the text of a failure.
+    pub(crate) texts: &'static [&'static str],
+}
+
+/// Stands for the texts of symptoms among the violations of a run.
+pub(crate) static SYMPTOM: InvariantInfo =
+    InvariantInfo { id: "symptom", title: "", tags: &[], name: "", module: "", file: "", line: 0 };
+
+impl Symptoms {
+    /// Returns whether a failure is one of them.
+    pub(crate) fn explain(self, failure: &Failure) -> bool {
+        self.invariants.iter().any(|it| failure.invariant() == Some(it.id)) || self.has_text_of(failure)
+    }
+
+    fn has_text_of(self, failure: &Failure) -> bool {
+        self.texts.iter().any(|text| failure.has_symptom(text))
+    }
+
+    pub(crate) fn include(self, violation: &Violation) -> bool {
+        self.explain(&as_failure(violation))
+    }
+
+    /// Returns whether a passing run has shown the bug.
+    pub(super) fn appear_in(self, outcome: &RunOutcome) -> bool {
+        outcome.violations.iter().any(|it| it.invariant.id == SYMPTOM.id || self.include(it))
+    }
+
+    /// Lets a run pass that a symptom has ended, and adds the symptom to its violations. Another violation still fails it.
+    pub(super) fn accept(self, outcome: &mut RunOutcome) {
+        if outcome.failure.as_ref().is_some_and(|failure| !self.explain(failure)) {
+            return;
+        }
+        let ending = outcome.failure.take();
+        if ending.is_some() {
+            let mut others = outcome.violations.iter().filter(|it| !self.include(it)).map(as_failure);
+            outcome.failure = others.find(|it| !outcome.ledger.allows(Obligation::Invariant, &it.to_string()));
+            outcome.ledger.meet(Obligation::Symptoms, "", 1);
+            for fault in outcome.faults.iter().filter(|it| it.is_met()) {
+                outcome.ledger.meet(Obligation::Effects, &fault.fault.what.kind().to_string(), 1);
+            }
+            outcome.ledger.close_run(outcome.seed);
+        }
+        let mut failures = outcome.violations.iter().map(as_failure).chain(ending);
+        if let Some(failure) = failures.find(|it| self.has_text_of(it)) {
+            outcome.violations.push(Violation { invariant: &SYMPTOM, what: failure.symptom(), at: failure.at });
+        }
+    }
+}
+
+fn as_failure(violation: &Violation) -> Failure {
+    Failure { cause: Cause::from(violation), at: violation.at, process: None }
+}

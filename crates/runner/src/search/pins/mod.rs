@@ -1,0 +1,86 @@
+//! Replays the pinned runs of a test before any seed is tried.
+//!
+//! A pinned run that fails ends the search, and is reported like any other failure. If it passes with another trace, the bug may
+//! be fixed, or the run may only miss it now. `nearby` then repeats its `situation` in the changed code.
+
+mod file;
+mod fingerprint;
+mod nearby;
+mod orphans;
+mod situation;
+
+use std::path::PathBuf;
+use std::time::Instant;
+
+use super::builder::Search;
+use super::environment::Environment;
+use super::found::{Found, PassedRun};
+use super::runner::Runner;
+use super::subject::Subject;
+use super::token::Token;
+use nearby::{Caught, Nearby};
+use tumult_base::OrPanic as _;
+use tumult_base::judge::Obligation;
+use tumult_scenario::sim::SimConfig;
+
+pub use file::Regressions;
+pub(super) use orphans::orphans_once;
+pub(super) use situation::Situation;
+
+/// Returns the folder with the pinned runs of a test.
+pub(super) fn folder(subject: &Subject, env: &Environment) -> PathBuf {
+    Regressions::folder(&subject.manifest_dir, &subject.package, env.regressions.as_deref())
+}
+
+/// The results of pins that do not fail their test.
+#[derive(Debug, Default)]
+pub(super) struct PassedPins {
+    /// One run for each pin that still reaches its situation.
+    pub(super) runs: Vec<PassedRun>,
+    pub(super) notes: Vec<String>,
+}
+
+impl Search {
+    /// Replays the pinned runs, with the same isolation as the other runs of the search.
+    ///
+    /// # Errors
+    /// Returns the result of the first one that fails.
+    #[track_caller]
+    pub(super) fn replay_pinned(&self, runner: &Runner<'_>) -> Result<PassedPins, Box<Found>> {
+        let mut passed = PassedPins::default();
+        for (place, token) in &self.pinned {
+            let token = Token { test: self.subject.id.clone(), ..token.clone() };
+            let alone = Self { pinned: vec![], pinned_at: Some(place.clone()), ..self.clone() };
+            let replay = alone.replayed(token.clone()).or_panic();
+            let mut nearby = Nearby::new(runner, &token, &replay.config);
+            // An exhaustive search tries all nearby runs itself, and no others are within its bounds.
+            let caught =
+                self.state.while_doing("replaying pinned runs", || nearby.search(!self.bounds.is_exhaustive()));
+            self.state.ledger().add(std::mem::take(&mut nearby.ledger));
+            match caught {
+                Err(Caught::Failure(config)) => return Err(Box::new(replay.report_pinned(runner, *config))),
+                Err(Caught::Symptom(run)) => passed.runs.push(run),
+                Ok(()) => match nearby.conclusion() {
+                    Ok((run, how)) => {
+                        passed.runs.push(run);
+                        passed.notes.push(format!("passed: {place} no longer fails and stays pinned; {how}"));
+                    }
+                    Err(why) => self.state.ledger().miss(Obligation::Pin, place, &|| format!("{place} {why}")),
+                },
+            }
+        }
+        Ok(passed)
+    }
+
+    /// Reports the failure of this replay, or of the nearby run with the settings `failing`.
+    fn report_pinned(mut self, runner: &Runner<'_>, failing: SimConfig) -> Found {
+        // The report of the pinned run must be about that run, but a nearby one is shrunk.
+        self.was_explained = failing == self.config;
+        if !self.was_explained {
+            self.warnings.push("the code has changed, and the pinned run passes, but this nearby run fails".to_owned());
+            self.expected = None;
+        }
+        let runner = Runner { config: failing, strategy: self.strategy, jobs: 1, ..runner.without_deadline() };
+        self.seed(runner.config.seed).run_all(&runner, Instant::now())
+    }
+}

@@ -1,0 +1,71 @@
+//! Finds the files of pinned runs whose test was renamed or removed.
+
+use std::cell::LazyCell;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use super::file::{decoded, file_name};
+use crate::search::artifacts::shown;
+use crate::search::census::CRATE;
+use crate::search::subject::Subject;
+use crate::search::token::Token;
+
+/// Returns a note for each such file in `folder`, to the first test of this process that asks. They are no warnings, because a
+/// test may only be missing with these features.
+pub(in crate::search) fn orphans_once(subject: &Subject, folder: &Path) -> Vec<String> {
+    static WAS_ASKED: AtomicBool = AtomicBool::new(false);
+    if WAS_ASKED.swap(true, Ordering::Relaxed) {
+        return vec![];
+    }
+    let used = LazyCell::new(|| files_of_executable(subject));
+    let is_orphan = |file: &PathBuf| {
+        let name = file.file_name().unwrap_or_default().to_string_lossy();
+        let is_unused = match name.split("__").next().unwrap_or_default() {
+            krate if krate == subject.own_crate() => {
+                used.as_ref().is_some_and(|used| used.iter().all(|it| *it != name))
+            }
+            krate => krate != CRATE && !has_target(&subject.manifest_dir, krate),
+        };
+        is_unused && is_of_package(file, &subject.package)
+    };
+    let note = |file: PathBuf| {
+        let fix = "give the file the new name of its test, as CRATE__MODULE__TEST.txt, or remove it";
+        format!("no test of this build replays {}; {fix}", shown(&file))
+    };
+    let mut notes: Vec<String> = entries(folder).filter(is_orphan).map(note).collect();
+    notes.sort();
+    notes
+}
+
+fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path())
+}
+
+/// Returns the names of the files that the tests of this executable read.
+fn files_of_executable(subject: &Subject) -> Option<Vec<String>> {
+    let list =
+        Command::new(std::env::current_exe().ok()?).arg("--list").output().ok().filter(|it| it.status.success())?;
+    let list = String::from_utf8_lossy(&list.stdout);
+    let tests = list.lines().filter_map(|line| line.strip_suffix(": test"));
+    let files = tests.map(|test| file_name(&format!("{}::{}::{test}", subject.package, subject.own_crate())));
+    Some(files.flat_map(|file| [file.replace("__prevent.txt", "__repro.txt"), file]).collect())
+}
+
+/// Returns whether a package may have this crate: the manifest names it, or cargo would discover it.
+fn has_target(root: &Path, krate: &str) -> bool {
+    let Ok(manifest) = fs::read_to_string(root.join("Cargo.toml")) else { return true };
+    let is_it = |name: &str| name.replace('-', "_") == krate;
+    let mut sources = ["tests", "examples", "benches", "src/bin"].iter().flat_map(|folder| entries(&root.join(folder)));
+    manifest.split(['"', '\'']).any(is_it)
+        || sources.any(|it| it.file_stem().is_some_and(|stem| is_it(&stem.to_string_lossy())))
+}
+
+/// Returns whether a file has a token of the package. The pins of experiment files and programs can be in the same folder.
+fn is_of_package(file: &Path, package: &str) -> bool {
+    let text = fs::read(file).and_then(|bytes| decoded(&bytes)).unwrap_or_default();
+    text.lines()
+        .filter_map(|line| line.parse::<Token>().ok())
+        .any(|token| token.test.split("::").next() == Some(package))
+}

@@ -1,0 +1,6 @@
+struct Sim;
+
+#[tumult_macros::experiment]
+fn survives(_sim: &mut Sim) {}
+
+fn main() {}

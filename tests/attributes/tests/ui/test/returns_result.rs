@@ -1,8 +1,0 @@
-struct Sim;
-
-#[tumult_macros::test]
-fn survives(_sim: &mut Sim) -> Result<(), String> {
-    Ok(())
-}
-
-fn main() {}

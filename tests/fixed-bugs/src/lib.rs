@@ -1,0 +1,1 @@
+//! Published bugs of real crates, kept as fixed failure modes in `tests`.

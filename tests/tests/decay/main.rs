@@ -1,0 +1,43 @@
+//! Rare planted bugs, each with five edits that keep it and one that fixes it, to measure how pinned runs decay.
+
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
+
+#[path = "../common/child.rs"]
+mod child;
+mod coordination;
+mod crashes;
+mod network;
+mod workloads;
+
+use tumult_sim::search::Regressions;
+
+/// Returns whether the variable `TUMULT_TEST_EDIT` selects `edit`. Call it in a test function, not in a process.
+fn has(edit: &str) -> bool {
+    std::env::var("TUMULT_TEST_EDIT").is_ok_and(|selected| selected == edit)
+}
+
+#[test]
+fn pins_catch_nine_of_ten_edits_that_keep_the_bug_and_pass_after_the_fix() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut missed = vec![];
+    for (test, edits) in [coordination::BUGS, crashes::BUGS, network::BUGS, workloads::BUGS].concat() {
+        // Shrinking must end by itself, so that each machine pins the same run.
+        let (_, report) = child::run(test, &[("TUMULT_SEEDS", "5000"), ("TUMULT_EXPLAIN", "10m")]);
+        let token = report.lines().find(|line| line.starts_with(" PIN ")).unwrap();
+        let pins = Regressions::read(&folder.path().join("tumult-tests"), &format!("tumult-tests::decay::{test}"));
+        pins.unwrap().pin(token, &[]).unwrap();
+        let run = |edit: &str| {
+            let pins = ("TUMULT_REGRESSIONS", folder.path().to_str().unwrap());
+            child::run(test, &[("TUMULT_TEST_EDIT", edit), ("TUMULT_EXPLAIN", "off"), ("TUMULT_STRICT", "0"), pins])
+        };
+        for edit in edits {
+            let text = run(edit).1;
+            let signs = [("this nearby run fails", "nearby"), (", pinned in ", "pinned run"), ("stale-pins", "stale")];
+            let result = signs.iter().find(|(sign, _)| text.contains(sign)).map_or("missed", |(_, result)| result);
+            println!("result: {test}, {edit}: {result}");
+            missed.extend((!text.contains(", pinned in ")).then_some((test, edit)));
+        }
+        assert!(run("fix").0, "{test} fails after its fix");
+    }
+    assert!(missed.len() <= 5, "{missed:#?}");
+}
