@@ -47,7 +47,9 @@ fn a_failure_mode_is_run_shown_and_replayed() {
     let (table, log) = (text(&ran.stdout), text(&ran.stderr));
     assert!(ran.status.success(), "{table}{log}");
     let line = table.lines().next().unwrap();
-    for part in ["FM_001 retry duplication   repro  INV_001 in ", " of 64 seeds   prevent  ", "recover  ", " = "] {
+    for part in
+        ["FM_001 retry duplication   guarded   repro  INV_001 in ", " of 64 seeds   prevent  ", "recover  ", " = "]
+    {
         assert!(line.contains(part), "`{part}` is not in `{line}`");
     }
     assert!(
