@@ -220,7 +220,9 @@ fn tutorial_commands_and_output_match() {
     let mut reader = Reader { folder: folder.clone(), printed: String::new(), succeeded: true };
     for page in ["docs/getting-started.md", "cargo-tumult/tests/tutorial-variants.txt", "docs/guarded-failure-modes.md"]
     {
-        steps(&fs::read_to_string(checkout.join(page)).unwrap()).iter().for_each(|step| reader.does(step));
+        for step in steps(&fs::read_to_string(checkout.join(page)).unwrap()) {
+            reader.does(&step);
+        }
     }
     assert!(reader.succeeded, "{}", reader.printed);
     let _ = fs::remove_dir_all(folder.join("payments"));
