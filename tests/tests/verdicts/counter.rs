@@ -115,5 +115,9 @@ fn load(x: &mut Experiment<'_>) {
     if has("unused recovery") {
         x.recover(kill.clone(), async || {});
     }
-    x.trigger(kill);
+    if has("early fault") {
+        x.recovery_target(SECOND).fault(kill.at(SECOND));
+    } else {
+        x.trigger(kill);
+    }
 }

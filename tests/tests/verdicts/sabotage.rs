@@ -84,6 +84,7 @@ const SABOTAGES: &[(&str, &[&str], Expected, &str)] = &[
     ("missing script", &[EXEC], Warns("script-errors"), "Can't open perl script"),
     ("dead probe", &[EXPERIMENT], Warns("idle-checks"), "a probe that is not always 0"),
     ("no probe", &[LOAD], Warns("idle-checks"), "`recovery_target` measures nothing"),
+    ("early fault", &[LOAD], Warns("idle-checks"), "all faults precede DURING"),
     ("no reads", &[HISTORY], Warns("idle-checks"), "record both writes and reads"),
     ("no answers", &[GOODPUT], Warns("idle-checks"), "`goodput_recovers` compared nothing"),
     ("no time", &[HISTORY], Warns("unused-faults"), "it had nothing to lose"),

@@ -1,11 +1,11 @@
 //! Records what became of the probes, the hypotheses, the actions and the phases of an experiment.
 
 use super::experiment::Sampled;
-use super::{Experiment, Role, statistics};
+use super::{Experiment, PhasesInternals as _, Role, statistics};
 use crate::sim::SimInternals as _;
 use tumult_base::Time;
 use tumult_base::judge::{Ledger, Obligation};
-use tumult_journal::{HypothesisCheck, HypothesisRecord, Journal, ProbeMode};
+use tumult_journal::{HypothesisCheck, HypothesisRecord, Journal, Phase, ProbeMode};
 use tumult_runtime::runtime::{Cause, intern_str};
 
 /// Records the results of an experiment that has ended, or `was_aborted` after its baseline.
@@ -96,6 +96,13 @@ fn record_claims(ledger: &mut Ledger, x: &Experiment<'_>, journal: &Journal) {
     for (name, is_idle) in x.states_without_invariant().into_iter().filter(|_| has_claims) {
         ledger.record(Obligation::Check, &format!("state {name}"), !is_idle, &|| {
             format!("no seed updated `{name}`, so its readings show nothing; update it after a success too")
+        });
+    }
+    let last_fault = x.fault_outcomes().iter().filter_map(|it| it.injected_at).max();
+    let has_method = !x.triggers().is_empty() || !x.declared.actions.is_empty();
+    if last_fault.is_some() && x.declared.recovery_target_s.is_some() && !has_method {
+        ledger.record(Obligation::Check, "baseline", last_fault >= x.phases.start_of(Phase::During), &|| {
+            "all faults precede DURING, so `recovery_target` compares with the damaged system; use `trigger`".into()
         });
     }
     if x.declared.recovery.is_some() {
