@@ -68,8 +68,9 @@ pub(crate) enum Command {
     Run(Run),
     /// Create a failure mode, from a failing run or from a template.
     ///
-    /// With `--from`, the test of the token becomes an open failure mode: its shrunk faults are the trigger, its run is pinned,
-    /// and a description is drafted from its report. The test is copied within its file, or converted if NAME is its own name.
+    /// With `--from`, the test of the token becomes an open failure mode: its run is pinned, and a description is drafted
+    /// from its report. If it only draws faults, the shrunk ones are the trigger.
+    /// The test is copied within its file, or converted if NAME is its own name.
     ///
     /// The template is a folder with spec.md and mod.rs, next to the package's other failure modes or in the root of its
     /// library. It compiles, and its tests fail with a list of the missing parts until it is written.

@@ -53,6 +53,15 @@ fn output(command: &mut Command, what: &str) -> Result<String, Error> {
 
 /// Runs `cargo test` with these arguments and environment variables, and shows its progress.
 pub(crate) fn test(args: &[String], variables: &[(&str, PathBuf)]) -> Result<Tested, Error> {
+    test_showing(args, variables, |_| true)
+}
+
+/// Does the same for a test that should fail, without cargo's error about that.
+pub(crate) fn failing_test(args: &[String], variables: &[(&str, PathBuf)]) -> Result<Tested, Error> {
+    test_showing(args, variables, |line| !line.starts_with("error: test failed"))
+}
+
+fn test_showing(args: &[String], variables: &[(&str, PathBuf)], shows: fn(&str) -> bool) -> Result<Tested, Error> {
     let mut progress = Progress::start();
     let failed = |e: std::io::Error| Error::new(format!("read the output of `cargo test`: {e}"));
     // Standard output and standard error share one pipe, so that cargo's `Running …` precedes the lines of the tests
@@ -71,8 +80,11 @@ pub(crate) fn test(args: &[String], variables: &[(&str, PathBuf)]) -> Result<Tes
         let line = line.map_err(failed)?;
         let line = String::from_utf8_lossy(&line);
         let line = line.strip_suffix('\r').unwrap_or(&line);
-        let event = lines.next(&console::strip_ansi_codes(line));
-        progress.show(event, line);
+        let plain = console::strip_ansi_codes(line);
+        let event = lines.next(&plain);
+        if shows(&plain) {
+            progress.show(event, line);
+        }
     }
     let success = child.wait().map_err(failed)?.success();
     Ok(Tested { success, lines })

@@ -145,7 +145,7 @@ impl Token {
             }
         };
         let arguments = [build.options(), self.arguments(workspace)?, vec!["--include-ignored".to_owned()]].concat();
-        let tested = cargo::test(&arguments, &all)?;
+        let tested = cargo::failing_test(&arguments, &all)?;
         if !tested.lines.is_built() {
             return Err(Error::new("build the test: see cargo's message above"));
         }

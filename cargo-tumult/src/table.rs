@@ -21,16 +21,17 @@ pub(crate) fn render(
     failed: &BTreeSet<String>,
     command: impl Fn(&Record) -> Option<String>,
 ) -> String {
-    let mut modes: BTreeMap<(&str, &str), Vec<&Record>> = BTreeMap::new();
+    let mut modes: BTreeMap<(usize, &str, &str), Vec<&Record>> = BTreeMap::new();
     let mut others = vec![];
     for summary in summaries {
         match &summary.id {
-            Some(id) => modes.entry((id, &summary.package)).or_default().push(summary),
+            // A longer ID has a higher number.
+            Some(id) => modes.entry((id.len(), id, &summary.package)).or_default().push(summary),
             None => others.push(summary),
         }
     }
     others.sort_by_key(|s| (s.kind == TestKind::Test, &s.package, &s.test));
-    let modes: Vec<Row> = modes.into_iter().map(|((id, _), tests)| mode(id, &tests)).collect();
+    let modes: Vec<Row> = modes.into_iter().map(|((_, id, _), tests)| mode(id, &tests)).collect();
     // The package's name is shown only if there are several packages.
     let several = others.iter().any(|s| s.package != others[0].package);
     let others: Vec<Row> = others.into_iter().map(|s| other(s, several)).collect();

@@ -143,7 +143,7 @@ fn pins_without_a_test_are_reported_until_their_file_is_renamed() {
     let (folder, token) = (Folder::new("renamed"), token());
     let path = folder.pinned().path().to_owned();
     let vars = [("TUMULT_REGRESSIONS", folder.path()), (DEFECT, "1")];
-    let files = ["regressions::former_name", "removed::test", "runs::test"].map(|test| {
+    let files = [concat!("regressions::former", "_name"), "removed::test", "runs::test"].map(|test| {
         let mut pins = Regressions::read(path.parent().unwrap(), &format!("tumult-tests::{test}")).unwrap();
         pins.pin(&token, &[]).unwrap();
         pins.path().to_owned()
@@ -151,6 +151,7 @@ fn pins_without_a_test_are_reported_until_their_file_is_renamed() {
     let (passed, text) = run("planted_rare_defect_fails_if_enabled", &vars);
     let is_reported = |file: &PathBuf| text.contains(&format!("no test of this build replays {}", file.display()));
     assert_eq!((passed, files.each_ref().map(is_reported)), (true, [true, true, false]));
+    assert_eq!(text.matches("stale-pins").count(), 1, "only one of the names is in no source file");
 
     fs::rename(&files[0], &path).unwrap();
     let (passed, text) = run("planted_rare_defect_fails_if_enabled", &vars);

@@ -46,7 +46,7 @@ pub(super) fn new(args: &New, token: &Token) -> Result<ExitCode, Error> {
     let place = Place::Workspace(Box::new(workspace), &build);
 
     let (record, report) = pin::report(token, &place)?;
-    let (Some(Declaration { file, line: number, symptom: Some(symptom), .. }), Some(shrunk)) =
+    let (Some(Declaration { file, line: number, symptom: Some(symptom), only_draws_faults, .. }), Some(shrunk)) =
         (&record.declaration, &record.token)
     else {
         return Err(refused("its version of tumult-sim is too old; update it"));
@@ -65,15 +65,8 @@ pub(super) fn new(args: &New, token: &Token) -> Result<ExitCode, Error> {
         record.violated.keys().find(|id| id.starts_with("INV_") && source.body.contains(&format!("({id},")));
     let failure = invariant.map_or_else(|| format!("symptom = {symptom:?}"), |id| format!("violates = [{id}]"));
     let keys = vec![format!("id = {id:?}"), "open".to_owned(), failure, format!("spec = \"{module}.md\"")];
-    // An exhaustive search finds its faults again, wherever they have moved.
-    let is_exhaustive = ["max_faults", "crash_states"].iter().any(|key| source.keys.contains(key));
-    // Declared faults stay as they are, because the checks of the test may rely on their times.
-    let is_drawn = |plan: &str| {
-        plan.lines().all(|fault| fault.starts_with(tumult_scenario::sim::DRAWN))
-            && ![".fault(", ".trigger("].iter().any(|call| source.body.contains(call))
-    };
-    let plan =
-        shrunk.contents.plan.as_deref().filter(|plan| !plan.trim().is_empty() && is_drawn(plan) && !is_exhaustive);
+    // The checks of a test may rely on the times of its declared faults, and an exhaustive search finds its own again.
+    let plan = shrunk.contents.plan.as_deref().filter(|plan| *only_draws_faults && !plan.trim().is_empty());
     let scenario = Scenario { library: &library.krate, name, title: &sentence(args.name.text()), keys, plan };
     let after = with_scenario(&before, &source, &scenario, converts);
     let (violates, seed) = (invariant.unwrap_or(symptom), shrunk.contents.seed);
@@ -90,6 +83,9 @@ pub(super) fn new(args: &New, token: &Token) -> Result<ExitCode, Error> {
     pin::regressions(token, &repro, &place)?.pin(&shrunk.text, &pin::comment_lines(&shrunk, &report))?;
     let [file, spec, pins] = [file, spec, new_pins].map(|path| relative_path(&path).display().to_string());
     line(format_args!("wrote the open failure mode `{name}` to {file}\ndrafted {spec}\npinned the run in {pins}"))?;
+    if symptom.ends_with("right` failed") {
+        line("warning: the symptom matches each such assertion; give this one a message, and make that the `symptom`")?;
+    }
     if !converts {
         line(format_args!("`{test}` still fails; ignore or remove it until the bug is fixed"))?;
     }

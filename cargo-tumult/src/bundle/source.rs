@@ -13,7 +13,7 @@ pub(super) struct TestSource<'a> {
     /// The indentation of its first line.
     pub(super) indent: &'a str,
     /// The arguments of the attribute that makes it a test.
-    pub(super) keys: &'a str,
+    keys: &'a str,
     /// The doc comments and the attributes that a scenario can have.
     attributes: Vec<&'a str>,
     /// The name and the type of the parameter.
@@ -100,7 +100,7 @@ impl<'a> TestSource<'a> {
             let plan = plan.replace('\n', &format!("\n{indent}        "));
             _ = write!(
                 text,
-                "\n{indent}    // These faults replace all others.\n{indent}    {receiver}.trigger_plan(\"{plan}\");"
+                "\n{indent}    // These faults replace the drawn ones.\n{indent}    {receiver}.trigger_plan(\"{plan}\");"
             );
         }
         // Not all borrows of a `Sim` compile through `Deref`.
@@ -138,7 +138,7 @@ mod tests {
             seeds = 9,
         )]
         fn lost(sim: &mut sim::Experiment<'_>) -> Outcome {
-            // These faults replace all others.
+            // These faults replace the drawn ones.
             sim.trigger_plan("g1 at 1s kill \"a b\"
                 g2 at 2s kill c");
             let sim: &mut Sim = sim;

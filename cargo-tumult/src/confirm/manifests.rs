@@ -17,6 +17,10 @@ pub(super) fn adapt(workspace: &Workspace, copy: &Path, versions: &[String]) -> 
     for original in workspace.manifests() {
         let Ok(relative) = original.strip_prefix(workspace.root()) else { continue };
         let file = copy.join(relative);
+        // A linked folder can lead to the user's own file.
+        if !file.canonicalize().is_ok_and(|file| copy.canonicalize().is_ok_and(|copy| file.starts_with(copy))) {
+            continue;
+        }
         let mut manifest = read(&file)?;
         if original == workspace.root_manifest() {
             // The target folder may lie within another workspace.

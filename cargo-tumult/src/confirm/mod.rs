@@ -5,7 +5,7 @@
 mod checkout;
 mod manifests;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use tumult_runner::search::{BugSource, Declaration, State};
@@ -60,7 +60,8 @@ fn run_today(args: &Confirm, workspace: &Workspace, manifest: &Path) -> Result<V
     let mut tests: Vec<String> = modes.iter().map(|(id, _)| format!("{}::prevent", id.to_lowercase())).collect();
     tests.retain(|test| filters.iter().any(|filter| test.contains(filter)));
     if tests.is_empty() {
-        return Ok(vec![]);
+        let filter = args.filter.as_deref().map(|it| format!(" that matches `{it}`")).unwrap_or_default();
+        return Err(Error::new(format!("confirm: there is no failure mode{filter}; `cargo tumult run` lists all")));
     }
     let mut arguments = args.features.options();
     arguments.extend(packages.iter().map(|name| format!("--package={name}")));
@@ -68,10 +69,15 @@ fn run_today(args: &Confirm, workspace: &Workspace, manifest: &Path) -> Result<V
         .extend(["--no-fail-fast", "--tests", "--", "--include-ignored"].map(str::to_owned).into_iter().chain(tests));
     let out = workspace.out()?;
     let since = Since::now(&out)?;
-    if !cargo::test(&arguments, &[("TUMULT_OUT", out.clone())])?.success {
+    if !cargo::test(&arguments, &variables(&out))?.success {
         return Err(Error::new("confirm: the failure modes do not pass with today's code; see the output above"));
     }
     Ok(Summaries::worst(&out, &packages, since).read)
+}
+
+/// Returns the variables of both runs. A shard would leave out failure modes.
+fn variables(out: &Path) -> Vec<(&'static str, PathBuf)> {
+    vec![("TUMULT_OUT", out.to_owned()), ("TUMULT_SHARD", "1/1".into())]
 }
 
 /// Runs a test in a copy that has the bug, and returns its symptom.
@@ -90,9 +96,10 @@ fn run_with_bug(
     arguments.extend(["-p", &today.package, "--", "--include-ignored", "--exact", &today.test].map(str::to_owned));
     let out = checkout.out();
     let since = Since::now(&out)?;
-    let mut variables = vec![("TUMULT_OUT", out.clone()), ("CARGO_BUILD_BUILD_DIR", checkout.target())];
+    let mut variables = variables(&out);
+    variables.push(("CARGO_BUILD_BUILD_DIR", checkout.target()));
     variables.extend(std::env::var_os("TUMULT_EXPLAIN").is_none().then(|| ("TUMULT_EXPLAIN", "off".into())));
-    if !cargo::test(&arguments, &variables)?.lines.is_built() {
+    if !cargo::failing_test(&arguments, &variables)?.lines.is_built() {
         return Err(Error::new("build today's scenario with that code: see cargo's message above"));
     }
     let why = match summaries::of_test(&out, &today.package, &today.test, since).and_then(|it| it.declaration) {

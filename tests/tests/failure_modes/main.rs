@@ -41,6 +41,7 @@ fn open_failure_mode_passes_until_its_bug_is_gone() {
     expect("fm_4393::repro", &[BUG], true, "4 kill");
     expect("fm_4393::repro", &[BUG, ("TUMULT_SHOW", "1")], false, "WHAT    worker panicked: the job ran 2 times");
     expect("fm_4393::repro", &[], false, "if the bug is fixed, replace `open` in the attribute by `fixed =");
+    expect("fm_4393::repro", &[BUG, with("early symptom")], false, "before any fault has taken effect");
     expect("fm_4393::repro", &[BUG, with("other panic")], false, "add `symptom = \"panicked: out of paper\"`");
 }
 
@@ -51,6 +52,8 @@ fn fixed_failure_mode_needs_its_trigger_and_fails_with_its_bug() {
     expect("fm_002::prevent", &[BUG, with("misspelled point")], false, "the trigger took effect in 0 of 4");
     expect("fm_002::prevent", &[BUG, with("late plan")], false, "the trigger took effect in 0 of 4");
     expect("fm_002::prevent", &[with("second trigger")], false, "put all faults into one plan");
+    expect("fm_002::prevent", &[with("fault beside plan")], false, "put all faults into one plan");
+    expect("fm_002::prevent", &[with("late requirement")], false, "declare it before the end of the run");
     expect("fm_002::prevent", &[with("early return")], false, "declares no process");
     expect("fm_002::prevent", &[with("probe")], false, "a scenario that calls `run` has no phases");
     expect("fm_002::prevent", &[with("error")], false, "the test returned an error: \"no result\"");

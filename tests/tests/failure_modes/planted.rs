@@ -27,7 +27,8 @@ fn kept(is_lost: &bool) -> Verdict {
 
 /// Declares a worker that repeats its job after a restart, if it has the bug.
 fn worker(x: &mut Experiment<'_>) {
-    let (runs, has_bug, has_paper) = (x.observe("runs", 0), has_bug(), change() != "other panic");
+    let (runs, has_bug, has_paper) =
+        (x.observe("runs", u8::from(change() == "early symptom")), has_bug(), change() != "other panic");
     let point = if change() == "renamed point" { "done" } else { "ran" };
     let work = move || {
         assert!(has_paper, "out of paper");
@@ -37,11 +38,12 @@ fn worker(x: &mut Experiment<'_>) {
     };
     let worker = x.client("worker", process::program(work));
     let point = if change() == "misspelled point" { "run" } else { point };
-    if change() != "late plan" {
+    if !change().ends_with("plan") {
         x.trigger(Fault::kill(worker).on(Condition::point(point)).lasting(SECOND));
     }
     match &*change() {
         "late plan" | "second trigger" => _ = x.trigger_plan("g1 at 9s kill worker for 1s"),
+        "fault beside plan" => x.trigger_plan("g1 at 9s kill worker").fault(Fault::pause(worker).at(SECOND)),
         "probe" => _ = x.probe("up", Unit::Ratio, SECOND, || 1.0),
         _ => {}
     }
@@ -64,6 +66,9 @@ fn former_bug(x: &mut Experiment<'_>) -> Result<(), Box<dyn Error>> {
     }
     worker(x);
     x.try_run()?;
+    if change() == "late requirement" {
+        x.recovers(SECOND, || false);
+    }
     if change() == "error" { Err("no result".into()) } else { Ok(()) }
 }
 
@@ -122,5 +127,35 @@ fn missing_sync(x: &mut Experiment<'_>) {
         fs::File::open("/")?.sync_all()
     };
     x.client("app", process::program(save));
+    x.run();
+}
+
+/// A restart loses the data that `run` has prepared.
+#[failure_mode(id = "FM_006", violates = [INV_001], seeds = 2)]
+fn phases_follow_a_preparing_run(x: &mut Experiment<'_>) {
+    let (is_lost, is_safe, phases) = (x.observe("lost", false), x.guarded(), x.phases());
+    x.always(INV_001, &is_lost);
+    let store = x.process("store", move || {
+        is_lost.update(|is_lost| *is_lost = phases.current() == Some(Phase::During) && !is_safe);
+        std::future::pending::<()>()
+    });
+    x.client("loader", async {});
+    x.trigger(Fault::kill(store).at(SECOND).lasting(SECOND));
+    x.run();
+}
+
+/// A sleep takes the place of a join.
+#[failure_mode(id = "FM_007", symptom = "is not done", faults = ["slow-threads"])]
+fn slow_thread_can_be_the_cause(x: &mut Experiment<'_>) {
+    let joins = x.guarded();
+    let main = move || {
+        let helper = thread::spawn(|| fs::write("/done", ""));
+        thread::sleep(SECOND / 100);
+        if joins {
+            helper.join().unwrap().unwrap();
+        }
+        assert!(fs::exists("/done").unwrap(), "the helper is not done");
+    };
+    x.client("app", process::program(main));
     x.run();
 }

@@ -63,17 +63,20 @@ impl ModeTest {
     #[track_caller]
     fn repro(&self) {
         let expected = (!self.session.shows_reproduction()).then_some(self.symptoms);
-        let is_expected = |violation: &Violation| expected.is_some_and(|it| it.include(violation));
+        let is_expected = |violation: &Violation| expected.is_some_and(|it| it.match_violation(violation));
         let test = |sim: &mut Sim| self.run(self.experiment(sim, Role::Repro)).expect_violations(&is_expected);
         let mut found = self.session.search().expecting(expected).run(test);
         if found.ledger.counts(Obligation::Symptoms).next().is_some() {
             found.ledger.forgive_open_misses();
+            if found.has_declared_faults {
+                rules::record_any_effect(&mut found.ledger);
+            }
         }
         let runs = found.passed_and_pinned();
         rules::record_reproduction(&mut found.ledger, &runs, self.symptoms, self.options.is_open);
         match found.failure() {
             Some(failure)
-                if !self.symptoms.explain(failure) && failure.invariant().is_none() && failure.has_symptom("") =>
+                if !self.symptoms.match_failure(failure) && failure.invariant().is_none() && failure.is_of_system() =>
             {
                 let note =
                     format!("if this failure is the bug, add `symptom = {:?}` to the attribute", failure.symptom());
@@ -118,7 +121,7 @@ impl ModeTest {
                     |sim: &mut Sim| self.run(self.experiment(sim, Role::Repro)).expect_violations(&|_| true);
                 self.compare(&mut found, unguarded, |run| !run.violated.is_empty(), "the guard");
             }
-            Some(label) if found.failure().is_some_and(|it| self.symptoms.explain(it)) => {
+            Some(label) if found.failure().is_some_and(|it| self.symptoms.match_failure(it)) => {
                 found.notes.push(format!("{} is marked as fixed ({label}), but the bug is present", self.mode.id));
             }
             Some(_) => {}
@@ -138,7 +141,7 @@ impl ModeTest {
             );
             let new: Vec<Violation> = x.violations().into_iter().filter(|v| x.is_new(v)).collect();
             // The guard is off, so the failure itself occurs.
-            let is_symptom = |it: &Violation| self.symptoms.include(it) || it.invariant.has_tag("recovery");
+            let is_symptom = |it: &Violation| self.symptoms.match_violation(it) || it.invariant.has_tag("recovery");
             x.expect_violations(&|it| !act || is_symptom(it) && !new.contains(it));
         };
         let test = |sim: &mut Sim| run(sim, true);
@@ -174,6 +177,10 @@ impl ModeTest {
     fn experiment<'a>(&self, sim: &'a mut Sim, role: Role) -> Experiment<'a> {
         let mut x = Experiment::new(sim, format!("{} {}", self.mode.id, self.mode.title), role);
         x.tag("failure_mode", self.mode.id);
+        // Released failure modes have none of these keys, and may call `run` to prepare their phases.
+        if self.options.is_open || self.options.fixed.is_some() || !self.symptoms.texts.is_empty() {
+            x.let_run_replace_phases();
+        }
         if role == Role::Repro {
             // The failure may stop the system before it has updated all states. `prevent` reports those that are never updated.
             tumult_scenario::verdict::allow("idle-checks");

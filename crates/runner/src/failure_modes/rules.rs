@@ -37,6 +37,14 @@ pub(super) fn record_causation(ledger: &mut Ledger, run: &PassedRun, without: &P
     is_needed
 }
 
+/// Records whether a fault took effect in runs that their symptom has ended.
+pub(super) fn record_any_effect(ledger: &mut Ledger) {
+    let has_effect = ledger.counts(Obligation::Effects).next().is_some();
+    ledger.record(Obligation::Causation, "faults", has_effect, &|| {
+        "the symptom appears before any fault has taken effect, so it may be another failure; see TUMULT_SHOW=1".into()
+    });
+}
+
 /// Records the `named` invariants that the guarded scenario does not check. If the bug `is_fixed`, no other test would notice
 /// that, so it fails this one.
 pub(super) fn record_checks(ledger: &mut Ledger, named: &[&InvariantInfo], is_fixed: bool) {

@@ -22,6 +22,8 @@ pub struct Found {
     pub(crate) passed: Vec<PassedRun>,
     /// The result of each pinned run that still reaches its situation. Unknown for a search of another process.
     pub(crate) pinned: Vec<PassedRun>,
+    /// Whether the test has named single faults in some run.
+    pub(crate) has_declared_faults: bool,
     /// The obligations that these runs have met and missed.
     pub(crate) ledger: Ledger,
     pub(super) coverage: Coverage,
@@ -100,6 +102,7 @@ impl Found {
         Self {
             passed: vec![],
             pinned: vec![],
+            has_declared_faults: false,
             ledger: Ledger::default(),
             coverage: Coverage::default(),
             runs: 0,

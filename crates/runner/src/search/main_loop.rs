@@ -51,6 +51,7 @@ pub(super) struct RunDigest {
     pub(super) failure: Option<Box<Failure>>,
     killed_by: Option<i32>,
     output_lines: u64,
+    has_declared_faults: bool,
     passed: PassedRun,
     sites: SiteCounts,
     surprises: Box<[Surprise]>,
@@ -70,6 +71,7 @@ impl RunDigest {
             cost: outcome.executables.cost,
             killed_by: outcome.killed_by,
             output_lines: outcome.executables.output_lines,
+            has_declared_faults: outcome.limits.has_declared,
             passed: PassedRun::of(&outcome),
             sites: outcome.sites,
             surprises: outcome.surprises.into(),
@@ -273,6 +275,7 @@ impl Search {
         Found {
             passed,
             pinned: vec![],
+            has_declared_faults: digests.iter().any(|(_, it)| it.has_declared_faults),
             ledger: std::mem::take(&mut self.state.ledger()),
             coverage,
             runs: digests.len() as u64,

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use tumult_base::judge::Obligation;
-use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
+use tumult_runtime::runtime::{Failure, FailureInternals as _};
 use tumult_scenario::invariant::{InvariantInfo, Violation};
 use tumult_scenario::sim::RunOutcome;
 
@@ -59,7 +59,7 @@ pub(crate) static SYMPTOM: InvariantInfo =
 
 impl Symptoms {
     /// Returns whether a failure is one of them.
-    pub(crate) fn explain(self, failure: &Failure) -> bool {
+    pub(crate) fn match_failure(self, failure: &Failure) -> bool {
         self.invariants.iter().any(|it| failure.invariant() == Some(it.id)) || self.has_text_of(failure)
     }
 
@@ -67,23 +67,23 @@ impl Symptoms {
         self.texts.iter().any(|text| failure.has_symptom(text))
     }
 
-    pub(crate) fn include(self, violation: &Violation) -> bool {
-        self.explain(&as_failure(violation))
+    pub(crate) fn match_violation(self, violation: &Violation) -> bool {
+        self.match_failure(&violation.into())
     }
 
     /// Returns whether a passing run has shown the bug.
     pub(super) fn appear_in(self, outcome: &RunOutcome) -> bool {
-        outcome.violations.iter().any(|it| it.invariant.id == SYMPTOM.id || self.include(it))
+        outcome.violations.iter().any(|it| it.invariant.id == SYMPTOM.id || self.match_violation(it))
     }
 
     /// Lets a run pass that a symptom has ended, and adds the symptom to its violations. Another violation still fails it.
     pub(super) fn accept(self, outcome: &mut RunOutcome) {
-        if outcome.failure.as_ref().is_some_and(|failure| !self.explain(failure)) {
+        if outcome.failure.as_ref().is_some_and(|failure| !self.match_failure(failure)) {
             return;
         }
         let ending = outcome.failure.take();
         if ending.is_some() {
-            let mut others = outcome.violations.iter().filter(|it| !self.include(it)).map(as_failure);
+            let mut others = outcome.violations.iter().filter(|it| !self.match_violation(it)).map(Failure::from);
             outcome.failure = others.find(|it| !outcome.ledger.allows(Obligation::Invariant, &it.to_string()));
             outcome.ledger.meet(Obligation::Symptoms, "", 1);
             for fault in outcome.faults.iter().filter(|it| it.is_met()) {
@@ -91,13 +91,9 @@ impl Symptoms {
             }
             outcome.ledger.close_run(outcome.seed);
         }
-        let mut failures = outcome.violations.iter().map(as_failure).chain(ending);
+        let mut failures = outcome.violations.iter().map(Failure::from).chain(ending);
         if let Some(failure) = failures.find(|it| self.has_text_of(it)) {
             outcome.violations.push(Violation { invariant: &SYMPTOM, what: failure.symptom(), at: failure.at });
         }
     }
-}
-
-fn as_failure(violation: &Violation) -> Failure {
-    Failure { cause: Cause::from(violation), at: violation.at, process: None }
 }

@@ -57,6 +57,9 @@ pub struct Declaration {
     pub line: u32,
     /// The state, if it is a failure mode.
     pub state: Option<State>,
+    /// Whether it neither declares single faults nor searches them exhaustively.
+    #[serde(default)]
+    pub only_draws_faults: bool,
     /// The `symptom` that describes the failure of a run, if there is one.
     pub symptom: Option<String>,
     /// Whether that failure is one that the failure mode names.

@@ -197,7 +197,7 @@ impl Session {
             return found.raise_failure();
         }
         if !self.subject.is_standalone && !self.is_single() {
-            found.notes.extend(pins::orphans_once(&self.subject, &pins::folder(&self.subject, &self.env)));
+            pins::report_orphans_once(&self.subject, &pins::folder(&self.subject, &self.env), &mut found);
         }
         found.notes.extend(self.advice_on_speed(&found));
         let (judgement, found) = (self.judge_search(&mut found), &found);
@@ -216,7 +216,7 @@ impl Session {
         }
         let judged = Extras::judged(&found.ledger, &judgement, found.failed.is_some());
         let failure = found.sections().filter(|_| summary.report.is_some());
-        let declaration = (!self.subject.is_standalone).then(|| self.declaration(found.failure()));
+        let declaration = (!self.subject.is_standalone).then(|| self.declaration(found));
         let extras =
             Extras { declaration, failure, seeds_left, progress: self.progress(found), notes: &found.notes, ..judged };
         let written = self.write_results(&summary, &extras, evidence);
@@ -250,14 +250,21 @@ impl Session {
             .then(|| "the simulator is not optimised; use `--release`, or the profile in docs/ci.md".to_owned())
     }
 
-    fn declaration(&self, failure: Option<&Failure>) -> Declaration {
+    fn declaration(&self, found: &Found) -> Declaration {
+        let failure = found.failure();
         Declaration {
             target: self.subject.own_crate().to_owned(),
             file: self.decl.file.to_owned(),
             line: self.decl.line,
             state: self.mode.as_ref().map(|mode| mode.state.clone()),
+            only_draws_faults: !found.has_declared_faults
+                && !Bounds::requested(self.decl, &self.env).is_ok_and(Bounds::is_exhaustive),
             symptom: failure.map(Failure::symptom),
-            shows_bug: self.mode.as_ref().zip(failure).is_some_and(|(mode, failure)| mode.symptoms.explain(failure)),
+            shows_bug: self
+                .mode
+                .as_ref()
+                .zip(failure)
+                .is_some_and(|(mode, failure)| mode.symptoms.match_failure(failure)),
         }
     }
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::numbers::{self, normalised};
 use super::waits::write_table;
 use super::{TaskRow, intern, within_packages};
 use tumult_base::Time;
@@ -217,9 +218,11 @@ pub trait FailureInternals {
     /// Returns a part of its text that other runs of the same bug share, also after its source lines have moved.
     fn symptom(&self) -> String;
 
-    /// Returns whether the system has failed, with a text that contains `symptom`. Either all its numbers are written as `#`,
-    /// or none.
+    /// Returns whether the system has failed, with a text that contains `symptom`. There, `#` is any number.
     fn has_symptom(&self, symptom: &str) -> bool;
+
+    /// Returns whether the system under test has failed, and not the test or the simulator.
+    fn is_of_system(&self) -> bool;
 
     /// Returns whether a thread of an executable has reached the limit of CPU time for a computation.
     fn is_at_watchdog(&self) -> bool;
@@ -266,10 +269,11 @@ impl FailureInternals for Failure {
         {
             site.clear();
         }
-        let text = bare.to_string();
-        let is_of_system =
-            self.is_reproducible() && !matches!(self.cause, Cause::Simulator { .. } | Cause::Undecided { .. });
-        is_of_system && (text.contains(symptom) || normalised(&text).contains(symptom))
+        self.is_of_system() && numbers::contains(&bare.to_string(), symptom)
+    }
+
+    fn is_of_system(&self) -> bool {
+        self.is_reproducible() && !matches!(self.cause, Cause::Simulator { .. } | Cause::Undecided { .. })
     }
 
     fn is_at_watchdog(&self) -> bool {
@@ -286,32 +290,6 @@ impl FailureInternals for Failure {
     fn is_hang(&self) -> bool {
         matches!(self.cause, Cause::Deadlock { .. } | Cause::Stall { .. } | Cause::TimeLimit { .. })
     }
-}
-
-/// Replaces every number by `#`: sequences of digits, and words of hexadecimal digits such as addresses and hashes.
-pub(super) fn normalised(text: &str) -> String {
-    /// Minimum length of a hexadecimal word. Shorter ones may be names, such as `b12`.
-    const HEX_WORD_LEN_MIN: usize = 6;
-    let mut out = String::with_capacity(text.len());
-    for word in text.split_inclusive(|c: char| !c.is_ascii_alphanumeric()) {
-        let digits = word.trim_end_matches(|c: char| !c.is_ascii_alphanumeric());
-        let hex = digits.strip_prefix("0x").unwrap_or(digits);
-        let is_hex = hex.bytes().all(|b| b.is_ascii_hexdigit()) && hex.bytes().any(|b| b.is_ascii_digit());
-        let rest = if is_hex && (hex.len() >= HEX_WORD_LEN_MIN || hex.len() < digits.len()) {
-            out.push('#');
-            &word[digits.len()..]
-        } else {
-            word
-        };
-        for c in rest.chars() {
-            if !c.is_ascii_digit() {
-                out.push(c);
-            } else if !out.ends_with('#') {
-                out.push('#');
-            }
-        }
-    }
-    out
 }
 
 impl fmt::Display for Failure {

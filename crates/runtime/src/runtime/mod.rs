@@ -20,6 +20,7 @@ mod intern;
 pub mod isolation;
 mod locate;
 mod log;
+mod numbers;
 mod output;
 mod own_thread;
 mod panics;

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::failure::normalised;
+use super::numbers::normalised;
 use super::{intern, is_own_client};
 
 /// Maximum number of different waits in the list.

@@ -15,9 +15,6 @@ use crate::sim::{Sim, TriggerStart};
 use tumult_base::OrPanic as _;
 use tumult_journal::{BlastRadius, EstimateRecord, RegulatoryRecord, Severity, Unit};
 
-const SECOND_TRIGGER: &str =
-    "failed to add a trigger: `trigger_plan` would replace the other one; put all faults into one plan";
-
 /// The test of a failure mode as which an experiment runs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Role {
@@ -237,37 +234,33 @@ impl Experiment<'_> {
 
     /// Adds faults to DURING. Each occurs at a time, counted from the start of DURING, or on a condition.
     ///
-    /// A failure mode that then calls [`run`](Sim::run) has no phases, and the times count from that call.
+    /// If a failure mode with `open`, `fixed` or `symptom` then calls [`run`](Sim::run), the times count from that call.
     ///
     /// # Panics
     /// Panics after [`trigger_plan`](Self::trigger_plan).
     #[track_caller]
     pub fn trigger(&mut self, faults: impl IntoFaults) -> &mut Self {
-        assert!(self.declared_triggers().plan.is_none(), "{SECOND_TRIGGER}");
+        self.refuse_fault_beside_plan();
         if !self.is_disarmed {
             self.declared_triggers_mut().faults.extend(faults.into_faults());
         }
         self
     }
 
-    /// Makes a [`Plan`] the trigger, in place of all faults that the scenario declares or draws. `cargo tumult new --from`
+    /// Makes a [`Plan`] the trigger, in place of the faults that the scenario draws. `cargo tumult new --from`
     /// writes this call, with the shrunk faults of a finding.
     ///
     /// # Panics
-    /// Panics if the plan is invalid or empty, if there is another trigger, or if the simulation has started.
+    /// Panics if the plan is invalid or empty, if there is another trigger or a declared fault, or if the simulation has started.
     #[track_caller]
     pub fn trigger_plan(&mut self, plan: &str) -> &mut Self {
         assert!(
             !self.has_started(),
             "failed to set the trigger: the simulation has started; call `trigger_plan` first"
         );
-        assert!(
-            self.declared_triggers().plan.is_none() && self.declared_triggers().faults.is_empty(),
-            "{SECOND_TRIGGER}"
-        );
         let plan: Plan = plan.parse().or_panic();
         assert!(!plan.is_empty(), "failed to set the trigger: the plan has no faults; remove `trigger_plan`");
-        self.declared_triggers_mut().plan = Some(if self.is_disarmed { Plan::new() } else { plan });
+        self.sim.set_trigger_plan(if self.is_disarmed { Plan::new() } else { plan });
         self
     }
 
@@ -348,7 +341,7 @@ impl Experiment<'_> {
         let Declared { probes, hypotheses, actions, rollback_actions, recovery, recovery_target_s, .. } =
             &self.declared;
         let counts = [probes.len(), hypotheses.len(), actions.len(), rollback_actions.len(), self.triggers().len()];
-        self.role == Role::Plain
+        self.declared_triggers().start == TriggerStart::During
             || !self.has_run()
             || counts != [0; 5]
             || recovery.is_some()
@@ -368,6 +361,9 @@ pub trait ExperimentInternals<'a> {
 
     /// Whether a recovery was declared.
     fn has_recovery(&self) -> bool;
+
+    /// Lets a call of `run` arm the trigger, and take the place of the phases.
+    fn let_run_replace_phases(&mut self);
 
     /// Ignores the triggers that are declared from now on.
     fn disarm(&mut self);
@@ -403,9 +399,6 @@ impl<'a> ExperimentInternals<'a> for Experiment<'a> {
             rollback_actions: vec![],
             keep_samples: false,
         };
-        if role != Role::Plain {
-            sim.declared_triggers_mut().start = TriggerStart::DuringOrRun;
-        }
         let requires_health = matches!(role, Role::Plain | Role::Prevent);
         Self { sim, role, requires_health, is_disarmed: false, declared, phases: Phases::default() }
     }
@@ -413,6 +406,10 @@ impl<'a> ExperimentInternals<'a> for Experiment<'a> {
     fn late_hypothesis(&mut self, title: String, source: Source, tolerance: Tolerance) -> &mut Hypothesis {
         self.declared.hypotheses.push(Hypothesis::new(title, source, tolerance));
         self.declared.hypotheses.last_mut().expect("just pushed")
+    }
+
+    fn let_run_replace_phases(&mut self) {
+        self.declared_triggers_mut().start = TriggerStart::DuringOrRun;
     }
 
     fn disarm(&mut self) {

@@ -43,6 +43,12 @@ impl ViolationInternals for Violation {
 }
 
 /// The cause of a failed run contains all details of the violation.
+impl From<&Violation> for tumult_runtime::runtime::Failure {
+    fn from(violation: &Violation) -> Self {
+        Self { cause: violation.into(), at: violation.at, process: None }
+    }
+}
+
 impl From<&Violation> for Cause {
     fn from(v: &Violation) -> Self {
         let InvariantInfo { id, title, file, line, .. } = *v.invariant;

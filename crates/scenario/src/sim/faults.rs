@@ -96,6 +96,7 @@ impl Sim {
     #[track_caller]
     #[expect(clippy::needless_pass_by_value, reason = "a declaration reads better without `&`")]
     pub fn fault(&mut self, fault: Fault) {
+        self.refuse_fault_beside_plan();
         if self.started { self.inject(&fault) } else { self.declare_fault(&fault) }
     }
 

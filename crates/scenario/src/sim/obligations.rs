@@ -20,7 +20,7 @@ impl Sim {
     fn unexpected_violations(&self) -> Vec<Failure> {
         let unexpected =
             self.hooks.checks.found().into_iter().filter(|it| !self.results.expected.contains(&it.invariant.id));
-        unexpected.map(|it| Failure { cause: Cause::from(&it), at: it.at, process: None }).collect()
+        unexpected.map(|it| Failure::from(&it)).collect()
     }
 
     /// Returns whether a collected violation will fail the run.

@@ -8,11 +8,14 @@ use super::{DRAWN, Sim};
 use crate::fault::{Fault, Outcome, Plan};
 use tumult_base::Time;
 
+const BESIDE_PLAN: &str =
+    "failed to add a fault: `trigger_plan` replaces all others; put all faults into one plan, or remove that call";
+
 /// The declared trigger. The simulation keeps it, because the scenario of a failure mode can call [`Sim::run`] itself.
 #[derive(Debug, Default)]
 pub(crate) struct Triggers {
     pub(crate) faults: Vec<Fault>,
-    /// The plan that replaces all other faults of the test.
+    /// The plan that replaces the drawn faults.
     pub(crate) plan: Option<Plan>,
     pub(crate) start: TriggerStart,
 }
@@ -45,6 +48,18 @@ impl Sim {
 
     pub(crate) const fn declared_triggers_mut(&mut self) -> &mut Triggers {
         &mut self.faults.triggers
+    }
+
+    #[track_caller]
+    pub(crate) fn set_trigger_plan(&mut self, plan: Plan) {
+        self.refuse_fault_beside_plan();
+        assert!(!self.fault_limits().has_declared, "{BESIDE_PLAN}");
+        self.faults.triggers.plan = Some(plan);
+    }
+
+    #[track_caller]
+    pub(crate) fn refuse_fault_beside_plan(&self) {
+        assert!(self.faults.triggers.plan.is_none(), "{BESIDE_PLAN}");
     }
 
     /// Returns the plan that replaces the declared and the drawn faults.

@@ -9,6 +9,7 @@ mod nearby;
 mod orphans;
 mod situation;
 
+use std::ops::ControlFlow::{Break, Continue};
 use std::path::PathBuf;
 use std::time::Instant;
 
@@ -24,7 +25,7 @@ use tumult_base::judge::Obligation;
 use tumult_scenario::sim::SimConfig;
 
 pub use file::Regressions;
-pub(super) use orphans::orphans_once;
+pub(super) use orphans::report_orphans_once;
 pub(super) use situation::Situation;
 
 /// Returns the folder with the pinned runs of a test.
@@ -58,9 +59,12 @@ impl Search {
                 self.state.while_doing("replaying pinned runs", || nearby.search(!self.bounds.is_exhaustive()));
             self.state.ledger().add(std::mem::take(&mut nearby.ledger));
             match caught {
-                Err(Caught::Failure(config)) => return Err(Box::new(replay.report_pinned(runner, *config))),
-                Err(Caught::Symptom(run)) => passed.runs.push(run),
-                Ok(()) => match nearby.conclusion() {
+                Break(Caught::Failure(config)) => return Err(Box::new(replay.report_pinned(runner, *config, place))),
+                Break(Caught::Symptom(run)) => passed.runs.push(run),
+                Continue(()) if nearby.is_out_of_time() => {
+                    passed.notes.push(format!("the time budget ended the search near {place}"));
+                }
+                Continue(()) => match nearby.conclusion() {
                     Ok((run, how)) => {
                         passed.runs.push(run);
                         passed.notes.push(format!("passed: {place} no longer fails and stays pinned; {how}"));
@@ -73,7 +77,7 @@ impl Search {
     }
 
     /// Reports the failure of this replay, or of the nearby run with the settings `failing`.
-    fn report_pinned(mut self, runner: &Runner<'_>, failing: SimConfig) -> Found {
+    fn report_pinned(mut self, runner: &Runner<'_>, failing: SimConfig, place: &str) -> Found {
         // The report of the pinned run must be about that run, but a nearby one is shrunk.
         self.was_explained = failing == self.config;
         if !self.was_explained {
@@ -81,6 +85,12 @@ impl Search {
             self.expected = None;
         }
         let runner = Runner { config: failing, strategy: self.strategy, jobs: 1, ..runner.without_deadline() };
-        self.seed(runner.config.seed).run_all(&runner, Instant::now())
+        let mut found = self.seed(runner.config.seed).run_all(&runner, Instant::now());
+        if found.failed.is_none() {
+            let why =
+                || format!("a run for {place} failed, but passed when it was repeated: the test is not deterministic");
+            found.ledger.miss(Obligation::Run, "", &why);
+        }
+        found
     }
 }

@@ -4,6 +4,7 @@
 //! *Must never* fail a test for a run that the test could not make itself, unless that run has the pinned symptom.
 
 use std::cmp::Reverse;
+use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::{Duration, Instant};
 
 use super::situation::Place;
@@ -56,7 +57,7 @@ pub(super) struct Nearby<'a> {
     reached: Option<PassedRun>,
     has_same_trace: bool,
     /// A failure that the shrunk faults may have caused by themselves.
-    obstacle: Option<Failure>,
+    other_failure: Option<Failure>,
     /// The problems of the pinned run itself. Its plan says nothing about the faults that the test declares today.
     pub(super) ledger: Ledger,
 }
@@ -70,13 +71,13 @@ impl<'a> Nearby<'a> {
             runs: 0,
             reached: None,
             has_same_trace: false,
-            obstacle: None,
+            other_failure: None,
             ledger: Ledger::default(),
         }
     }
 
     /// Makes the pinned run and, if it has changed and the search `may_vary` it, the nearby ones.
-    pub(super) fn search(&mut self, may_vary: bool) -> Result<(), Caught> {
+    pub(super) fn search(&mut self, may_vary: bool) -> ControlFlow<Caught> {
         let mut first = self.run(self.pinned, false);
         self.ledger = std::mem::take(&mut first.ledger).only_final_misses();
         // Operations need not appear in the trace.
@@ -85,7 +86,7 @@ impl<'a> Nearby<'a> {
         self.judge(self.pinned, &first, false)?;
         if self.has_same_trace || !may_vary {
             self.reached = Some(passed(self.pinned, &first)).filter(|_| first.failure.is_none());
-            return Ok(());
+            return Continue(());
         }
         // The changed code may need processes that the failure did not.
         let mut base = self.pinned.clone();
@@ -100,17 +101,21 @@ impl<'a> Nearby<'a> {
     /// Returns a run that has reached the pinned situation and a remark on it, or the reason why the pin is stale.
     pub(super) fn conclusion(self) -> Result<(PassedRun, String), String> {
         let (runs, fix) = (self.runs - 1, "find the bug again in code that has it and pin that run, or remove the pin");
-        let is_logical = self.pinned.plan.iter().any(|plan| !plan.is_empty())
+        let has_situation = self.pinned.plan.iter().any(|plan| !plan.is_empty())
             || self.token.situation.iter().any(|it| !it.landmarks.is_empty() || !it.workloads.is_empty());
-        match (self.reached, self.obstacle) {
+        match (self.reached, self.other_failure) {
             _ if self.runner.symptoms.is_some() => {
                 Err(format!("no longer reproduces the failure, nor do {runs} nearby runs"))
             }
             (None, Some(failure)) => Err(format!("no longer fits the test ({}): {fix}", failure.symptom())),
             (None, None) => Err(format!("passes, but none of {runs} nearby runs reached the pinned situation: {fix}")),
+            (Some(run), Some(other)) => {
+                let how = "the pinned situation was reached again; without the faults or processes that shrinking has removed";
+                Ok((run, format!("{how}, a run fails in another way ({})", other.symptom())))
+            }
             (Some(run), _) if self.has_same_trace => Ok((run, "its trace is the same".to_owned())),
             (Some(run), _) if runs == 0 => Ok((run, "its trace has changed".to_owned())),
-            (Some(run), _) if is_logical => {
+            (Some(run), _) if has_situation => {
                 Ok((run, format!("the pinned situation was reached again, and {runs} nearby runs found nothing")))
             }
             (Some(run), _) => {
@@ -120,7 +125,7 @@ impl<'a> Nearby<'a> {
     }
 
     /// Tries workloads like the `wanted` one, and returns the settings with the most similar.
-    fn find_workload(&mut self, wanted: (usize, OperationPattern), base: SimConfig) -> Result<SimConfig, Caught> {
+    fn find_workload(&mut self, wanted: (usize, OperationPattern), base: SimConfig) -> ControlFlow<Caught, SimConfig> {
         let mut asking = base.clone();
         let (number, pattern) = asking.search.wanted_workload.insert(wanted).clone();
         let mut tried = vec![];
@@ -134,11 +139,11 @@ impl<'a> Nearby<'a> {
                 config,
             ));
         }
-        Ok(tried.into_iter().max_by_key(|(quality, _)| *quality).map_or(base, |(_, config)| config))
+        Continue(tried.into_iter().max_by_key(|(quality, _)| *quality).map_or(base, |(_, config)| config))
     }
 
     /// Places one fault after the other, each in a recording with those before it. Returns the best complete attempt.
-    fn place_faults(&mut self, start: Attempt) -> Result<Attempt, Caught> {
+    fn place_faults(&mut self, start: Attempt) -> ControlFlow<Caught, Attempt> {
         let landmarks = self.token.situation.as_ref().map_or(&[][..], |it| &it.landmarks);
         let mut config = start.config.clone();
         for landmark in landmarks {
@@ -172,11 +177,11 @@ impl<'a> Nearby<'a> {
                 }
             }
         }
-        Ok(best.unwrap_or(Attempt { is_same: false, ..start }))
+        Continue(best.unwrap_or(Attempt { is_same: false, ..start }))
     }
 
     /// Spends the remaining runs on other random decisions of the kinds that the failure has needed.
-    fn redraw(&mut self, best: &Attempt) -> Result<(), Caught> {
+    fn redraw(&mut self, best: &Attempt) -> ControlFlow<Caught> {
         let mut base = best.config.clone();
         let variations = base.choices.variations();
         let Choices { messages, latency, schedule, buggify, .. } = &mut base.choices;
@@ -199,11 +204,15 @@ impl<'a> Nearby<'a> {
             let run = self.run(&config, false);
             self.judge(&config, &run, best.is_same && best.placed == 0)?;
         }
-        Ok(())
+        Continue(())
     }
 
     fn may_run(&self, limit: usize) -> bool {
-        self.runs <= limit && self.runner.deadline.is_none_or(|at| Instant::now() < at)
+        self.runs <= limit && !self.is_out_of_time()
+    }
+
+    pub(super) fn is_out_of_time(&self) -> bool {
+        self.runner.deadline.is_some_and(|at| at <= Instant::now())
     }
 
     fn run(&mut self, config: &SimConfig, record: bool) -> RunOutcome {
@@ -212,16 +221,16 @@ impl<'a> Nearby<'a> {
     }
 
     /// Ends the search if a run shows the bug. `is_in_place` says whether its faults have their pinned places.
-    fn judge(&mut self, config: &SimConfig, run: &RunOutcome, is_in_place: bool) -> Result<(), Caught> {
+    fn judge(&mut self, config: &SimConfig, run: &RunOutcome, is_in_place: bool) -> ControlFlow<Caught> {
         match &run.failure {
             Some(failure) if self.counts(config, run.limits, failure) => {
                 let mut config = config.clone();
                 config.search.budgeted = false;
-                return Err(Caught::Failure(Box::new(config)));
+                return Break(Caught::Failure(Box::new(config)));
             }
-            Some(failure) => _ = self.obstacle.get_or_insert_with(|| failure.clone()),
+            Some(failure) => _ = self.other_failure.get_or_insert_with(|| failure.clone()),
             None if self.runner.symptoms.is_some_and(|it| it.appear_in(run)) => {
-                return Err(Caught::Symptom(passed(config, run)));
+                return Break(Caught::Symptom(passed(config, run)));
             }
             None => {
                 let has_effect = config
@@ -233,7 +242,7 @@ impl<'a> Nearby<'a> {
                 }
             }
         }
-        Ok(())
+        Continue(())
     }
 
     /// Returns whether a failure fails the test. Shrinking removes processes and declared faults, such as a restart, that fixed

@@ -1,6 +1,7 @@
 //! Finds the files of pinned runs whose test was renamed or removed.
 
 use std::cell::LazyCell;
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -9,15 +10,17 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use super::file::{decoded, file_name};
 use crate::search::artifacts::shown;
 use crate::search::census::CRATE;
+use crate::search::found::Found;
 use crate::search::subject::Subject;
 use crate::search::token::Token;
+use tumult_base::judge::Obligation;
 
-/// Returns a note for each such file in `folder`, to the first test of this process that asks. They are no warnings, because a
-/// test may only be missing with these features.
-pub(in crate::search) fn orphans_once(subject: &Subject, folder: &Path) -> Vec<String> {
+/// Reports each such file in `folder`, to the first test of this process that asks. A test that is still in the sources may
+/// only need other features, so it gets a note in place of a warning.
+pub(in crate::search) fn report_orphans_once(subject: &Subject, folder: &Path, found: &mut Found) {
     static WAS_ASKED: AtomicBool = AtomicBool::new(false);
     if WAS_ASKED.swap(true, Ordering::Relaxed) {
-        return vec![];
+        return;
     }
     let used = LazyCell::new(|| files_of_executable(subject));
     let is_orphan = |file: &PathBuf| {
@@ -30,13 +33,26 @@ pub(in crate::search) fn orphans_once(subject: &Subject, folder: &Path) -> Vec<S
         };
         is_unused && is_of_package(file, &subject.package)
     };
-    let note = |file: PathBuf| {
+    for file in entries(folder).filter(is_orphan).collect::<BTreeSet<_>>() {
         let fix = "give the file the new name of its test, as CRATE__MODULE__TEST.txt, or remove it";
-        format!("no test of this build replays {}; {fix}", shown(&file))
-    };
-    let mut notes: Vec<String> = entries(folder).filter(is_orphan).map(note).collect();
-    notes.sort();
-    notes
+        let text = format!("no test of this build replays {}; {fix}", shown(&file));
+        let stem = file.file_stem().unwrap_or_default().to_string_lossy();
+        let test = stem.rsplit("__").find(|it| !["repro", "prevent", "recover"].contains(it)).unwrap_or_default();
+        if sources_contain(&subject.manifest_dir, test) {
+            found.notes.push(text);
+        } else {
+            found.ledger.miss(Obligation::Pin, &stem, &|| text.clone());
+        }
+    }
+}
+
+/// Returns whether a Rust file at or below `path` has this name of a function or ID of a failure mode.
+fn sources_contain(path: &Path, name: &str) -> bool {
+    if path.extension().is_some_and(|it| it == "rs") {
+        let code = fs::read_to_string(path).unwrap_or_default();
+        return code.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word.eq_ignore_ascii_case(name));
+    }
+    !path.join("CACHEDIR.TAG").exists() && entries(path).any(|it| !it.is_symlink() && sources_contain(&it, name))
 }
 
 fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {

@@ -102,6 +102,7 @@ impl FoundWire {
             Box::new(Failed { case, seed, config: None, failure, token, report, text, page })
         };
         Found {
+            has_declared_faults: false,
             passed: self.passed.into_iter().map(passed).collect(),
             pinned: vec![],
             ledger: self.ledger,
