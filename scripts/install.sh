@@ -44,6 +44,8 @@ if said=$(check_for_glibc 2.37) || [[ $said != *'needs GLIBC_2.37'* ]]; then
   echo "error: scripts/release does not refuse a program that needs glibc 2.37: $said" >&2 && exit 1
 fi
 
+# Cargo sees no changes in its own checkouts, so it would reuse the crates that it has installed from an earlier commit.
+rm -rf "$CARGO_BUILD_BUILD_DIR"/debug/.fingerprint/{cargo-,}tumult-*
 cargo install --quiet --locked --debug --no-default-features --root "$folder" --git "file://$repository" cargo-tumult
 cargo new --quiet --lib user
 cd user
