@@ -19,7 +19,7 @@ async fn share() {
 }
 
 /// `acquire_arc` dropped each listener instead of polling it, so it spun and blocked the thread of the runtime.
-/// <https://github.com/smol-rs/async-lock/issues/42>
+/// <https://github.com/smol-rs/async-lock/pull/42>
 #[failure_mode(
     id = "FM_042",
     fixed = "2.8.0",

@@ -17,7 +17,7 @@ fn fetch() -> Result<(), ureq::Error> {
 }
 
 /// If the first read ended early in the status line, ureq rejected the response instead of reading on.
-/// <https://github.com/algesten/ureq/issues/1026>
+/// <https://github.com/algesten/ureq/pull/1026>
 #[failure_mode(
     id = "FM_1026",
     fixed = "3.0.8", bug_version = ["ureq@3.0.7", "ureq-proto@0.3.2"],

@@ -24,7 +24,7 @@ fn poll() {
 }
 
 /// The timeout of one phase of a request also applied to the next, here to the wait for the response.
-/// <https://github.com/algesten/ureq/issues/1194>
+/// <https://github.com/algesten/ureq/pull/1194>
 #[failure_mode(id = "FM_1194", fixed = "3.4.1", bug_version = "ureq@3.4.0", symptom = "a sent request timed out")]
 fn send_timeout_spares_the_response(sim: &mut Experiment<'_>) {
     sim.trigger_plan("g2 at 3.775s pause server for 1.045s");
