@@ -100,7 +100,16 @@ impl Workspace {
             return vec!["--workspace".to_owned()];
         }
         let selected = self.packages.iter().filter(|p| members.contains(&p.0.id));
-        selected.flat_map(|p| ["-p", p.name()]).map(str::to_owned).collect()
+        selected.flat_map(|p| ["-p".to_owned(), self.spec(p)]).collect()
+    }
+
+    /// Returns the argument of `-p` for a package. It has the version only if a dependency has the same name.
+    pub(crate) fn spec(&self, package: &Package) -> String {
+        let (name, lock) =
+            (package.name(), std::fs::read_to_string(self.root().join("Cargo.lock")).unwrap_or_default());
+        let is_ambiguous = package.0.dependencies.iter().any(|it| it.name == name)
+            || lock.matches(&format!("\nname = {name:?}")).count() > 1;
+        if is_ambiguous { format!("{name}@{}", package.0.version) } else { name.to_owned() }
     }
 
     fn read(json: &str) -> Result<Self, Error> {

@@ -173,7 +173,7 @@ fn find_test(
              and the commit at which the token was created"
         ))
     };
-    let options = build.options_or(vec!["-p".to_owned(), package.clone()]);
+    let options = build.options_or(vec!["-p".to_owned(), workspace.spec(workspace.package(package).ok_or_else(gone)?)]);
     let suite = Suite { workspace, build, machine, options, shown: Shown::default() };
     suite.request(suite.tests_beside(package, path)?.iter().find(|test| test.name() == *path).ok_or_else(gone)?)
 }
