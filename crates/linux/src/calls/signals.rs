@@ -95,7 +95,7 @@ pub(super) fn kill(me: &Thread, pid: pid_t, signal: c_int) -> Result<(), Errno> 
     let is_own = |process: &Process| process.pid() == me.process.pid();
     let mut targets = me.machine().select(&|process| is_named(me, pid, process) && !(pid == -1 && is_own(process)));
     if targets.is_empty() {
-        return Err(Errno(libc::ESRCH));
+        return Err(Errno(if pid == crate::family::INIT { libc::EPERM } else { libc::ESRCH }));
     }
     let is_continued = |to: &Process| signal == libc::SIGCONT && to.family.session == me.process.family.session;
     targets.retain(|to| may_signal(me, to).is_ok() || is_continued(to));

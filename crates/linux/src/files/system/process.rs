@@ -76,12 +76,14 @@ pub(super) fn status(task: &Thread) -> String {
     let set = |bits: u64| format!("{bits:016x}");
     let (own, memory) = (process.credentials.borrow(), format!("{MEMORY_KIB:>8} kB"));
     let ids = |it: Ids| format!("{}\t{}\t{}\t{}", it.real, it.effective, it.saved, it.for_files);
+    let none = || format!("{:>8} kB", 0);
     let (letter, word) = state(task);
     let fields = [
         ("Name", task.display_name()),
         ("Umask", format!("{:04o}", process.files.umask.get())),
         ("State", format!("{letter} ({word})")),
         ("Tgid", process.pid().to_string()),
+        ("Ngid", "0".into()),
         ("Pid", task.tid.get().to_string()),
         ("PPid", process.family.parent.get().to_string()),
         ("TracerPid", "0".into()),
@@ -89,10 +91,27 @@ pub(super) fn status(task: &Thread) -> String {
         ("Gid", ids(own.group)),
         ("FDSize", process.descriptors.borrow().numbers().len().next_power_of_two().max(64).to_string()),
         ("Groups", own.groups.iter().map(|id| id.to_string() + " ").collect()),
+        ("NStgid", process.pid().to_string()),
+        ("NSpid", task.tid.get().to_string()),
+        ("NSpgid", process.family.group.get().to_string()),
+        ("NSsid", process.family.session.get().to_string()),
         ("VmPeak", memory.clone()),
         ("VmSize", memory.clone()),
+        ("VmLck", none()),
+        ("VmPin", none()),
         ("VmHWM", memory.clone()),
-        ("VmRSS", memory),
+        ("VmRSS", memory.clone()),
+        ("RssAnon", memory.clone()),
+        ("RssFile", none()),
+        ("RssShmem", none()),
+        ("VmData", memory),
+        ("VmStk", none()),
+        ("VmExe", none()),
+        ("VmLib", none()),
+        ("VmPTE", none()),
+        ("VmSwap", none()),
+        ("HugetlbPages", none()),
+        ("CoreDumping", "0".into()),
         ("Threads", threads(task).to_string()),
         (
             "SigQ",
@@ -108,6 +127,8 @@ pub(super) fn status(task: &Thread) -> String {
         ("CapEff", set(own.effective)),
         ("CapBnd", set(own.bounding)),
         ("CapAmb", set(own.ambient)),
+        ("Seccomp", "0".into()),
+        ("Mems_allowed_list", "0".into()),
         ("voluntary_ctxt_switches", task.turns.get().to_string()),
         ("nonvoluntary_ctxt_switches", "0".into()),
     ];
