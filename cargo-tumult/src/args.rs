@@ -15,6 +15,7 @@ use crate::frameworks::Framework;
 use crate::instrument;
 use crate::messages;
 use crate::ordinary::{Build, Crash, Exec, Machine, Test};
+use crate::realism::Realism;
 use crate::replay::Token;
 use crate::strict::Strict;
 
@@ -181,6 +182,8 @@ pub(crate) struct Run {
     /// Model of all disks at a power loss [default: as declared, or ext4 for experiment files and posix for tests].
     #[arg(long, value_name = "MODEL", value_parser = ["ext4", "posix"])]
     pub(crate) disk: Option<String>,
+    #[command(flatten)]
+    pub(crate) realism: Realism,
     #[command(flatten)]
     pub(crate) strict: Strict,
     /// Form of the results on standard output.

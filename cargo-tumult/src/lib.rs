@@ -42,6 +42,7 @@ mod output;
 mod pictures;
 mod pin;
 mod progress;
+mod realism;
 mod record;
 mod replay;
 mod report;

@@ -85,10 +85,6 @@ impl MariaDb {
     /// Panics if `MariaDB` is not installed, if the name is taken or no host name, or if a statement fails.
     #[track_caller]
     pub fn declare(&self, sim: &mut Sim) -> Servers {
-        // It uses such files only for temporary data, which no power loss concerns.
-        for program in ["mariadbd", "mysqld"] {
-            tumult_sim::verdict::allow(&format!("fallbacks: O_TMPFILE in `{program}`"));
-        }
         let found = PACKAGE.find(self.executable.as_deref());
         let executable = found.canonicalize().unwrap_or(found);
         let options = self.options.written(|name, value| format!("--{name}={value}"));

@@ -153,6 +153,7 @@ static DECODER: tumult_runner::protocols::Decoder = tumult_protocols::describe;
 /// The checkers and the models of recorded histories: the crate `tumult-check`.
 #[cfg(feature = "check")]
 pub use tumult_check as check;
+pub use tumult_kernel::Realism;
 pub use tumult_macros::{experiment, failure_mode, invariant, test};
 
 // Types that are now in the module they belong to. They stay available here.

@@ -53,6 +53,7 @@ fn arguments_are_parsed() {
             total_time: None,
             jobs: Some(2),
             disk: None,
+            realism: Realism::default(),
             packages,
             features,
             arguments: vec![]

@@ -12,6 +12,7 @@ use super::kinds::Kind;
 use crate::args::{Features, at_least_one, time};
 use crate::error::Error;
 use crate::messages::Format;
+use crate::realism::Realism;
 use crate::strict::Strict;
 use crate::workspace::Workspace;
 
@@ -214,6 +215,8 @@ pub(super) struct Search {
     #[arg(long, value_name = "NAME[: TEXT]")]
     pub(super) allow: Vec<Allowance>,
     #[command(flatten)]
+    pub(super) realism: Realism,
+    #[command(flatten)]
     pub(super) strict: Strict,
     /// Vary these things too, separated by commas [default: all for `test`, none for `exec`].
     #[arg(long, value_name = "KINDS", value_delimiter = ',')]
@@ -243,6 +246,7 @@ impl Search {
         let mut all = vec![("TUMULT_OUT", out), ("TUMULT_JOBS", jobs.to_string().into())];
         all.extend(self.seeds.map(|seeds| ("TUMULT_SEEDS", seeds.to_string().into())));
         all.extend(self.strict.variable());
+        all.extend(self.realism.variable());
         all.extend(self.seed.map(|seed| ("TUMULT_SEED", seed.to_string().into())));
         all.extend(self.time.iter().flat_map(|time| crate::run::time_variables(time)));
         all

@@ -13,6 +13,7 @@ use crate::args::{at_least_one, time};
 use crate::companion::Simulator;
 use crate::error::Error;
 use crate::output::say;
+use crate::realism::Realism;
 use crate::strict::Strict;
 use crate::text::shell_words;
 use crate::workspace;
@@ -51,7 +52,7 @@ pub(crate) struct Crash {
     /// Also cut the power a second time, at each change that the check makes while it recovers.
     #[arg(long)]
     twice: bool,
-    /// Also let each write and each sync of the program fail, one at a time.
+    /// Also let each write and each sync of the program fail, one at a time, and the disk become full at each write.
     #[arg(long)]
     errors: bool,
     /// Maximum time of the search, for example 30s or 10m [default: none, and 60s after the first failure].
@@ -63,6 +64,8 @@ pub(crate) struct Crash {
     /// Accept the warning or inconclusive result with this name; can be repeated.
     #[arg(long, value_name = "NAME[: TEXT]")]
     allow: Vec<Allowance>,
+    #[command(flatten)]
+    realism: Realism,
     #[command(flatten)]
     strict: Strict,
     #[command(flatten)]
@@ -114,6 +117,7 @@ fn search(args: &Crash) -> Result<ExitCode, Error> {
     request.allowed.clone_from(&args.allow);
     let mut variables = vec![("TUMULT_OUT", workspace::artifacts_of_files())];
     variables.extend(args.strict.variable());
+    variables.extend(args.realism.variable());
     let jobs = args.jobs.map(|jobs| jobs.to_string());
     for (name, value) in [("TUMULT_DISK", &args.disk), ("TUMULT_TIME", &args.time), ("TUMULT_JOBS", &jobs)] {
         variables.extend(value.as_ref().map(|value| (name, PathBuf::from(value))));

@@ -150,8 +150,8 @@ fn token_of_another_setup_shows_nothing() {
 
 #[test]
 fn line_break_in_a_name_is_escaped() {
-    let script = r#"echo 1 >"$(printf "a\nb")"; : >done"#;
-    search(&User::new("crash line break"), "", "test ! -e done || test -s a*", script).has(1, &[r"a sync of a\nb"]);
+    search(&User::new("crash name"), "", "test ! -e done || test -s a*", r#"echo 1 >"$(printf "a\nb")"; : >done"#)
+        .has(1, &[r"lost write a\nb", r"state a\nb has", r"missing a sync of a\nb"]);
 }
 
 #[test]
@@ -159,4 +159,35 @@ fn time_budget_ends_a_check_that_waits_forever() {
     let check = "until test -s file; do sleep 1; done";
     let ran = search(&User::new("crash waits"), "--time 15s --timeout 100d", check, "echo new >file");
     ran.has(3, &["the check has not ended"]);
+}
+
+#[test]
+fn large_writes_can_be_lost_and_torn() {
+    let (user, write) = (User::new("crash sizes"), "yes | dd count=1 iflag=fullblock status=none");
+    let is_whole = |len: u32| format!("test ! -s out || test $(wc -c <out) = {len}");
+    search(&user, "", "test ! -e out || test -s out", &format!("{write} of=t bs=9000000; mv t out"))
+        .has(1, &["missing a sync of t"]);
+    search(&user, "", &is_whole(8192), &format!("{write} of=out bs=8192 conv=fsync"))
+        .has(1, &["out has 4096 of 8192 bytes"]);
+    search(&user, "", &is_whole(20_000), &format!("{write} of=t bs=20000 conv=fsync; mv t out"))
+        .has(0, &["all states at each"]);
+}
+
+#[test]
+fn full_disk_finds_an_ignored_short_write() {
+    let user = User::new("crash full");
+    let script =
+        |test: &str| format!(r#"perl -e "syswrite(STDOUT, qq(new\n)) {test} or exit 1" >t && sync t && mv t file"#);
+    search(&user, "--errors", IS_WHOLE, &script("> 0"))
+        .has(1, &["short write t", "missing the handling of a short write"]);
+    search(&user, "--errors", IS_WHOLE, &script("== 4")).has(0, &["passed: "]);
+}
+
+#[test]
+fn only_an_adversary_keeps_a_lock_in_memory() {
+    let (user, check) = (User::new("crash memory"), "test ! -e /dev/shm/lock");
+    let script = ": >/dev/shm/lock; sync; rm /dev/shm/lock; sync";
+    search(&user, "", check, script).has(0, &["passed: "]);
+    let found = search(&user, "--realism adversarial", check, script);
+    run(&user, found.line("REPLAY ")).has(1, &["passes with the realism `typical`"]);
 }

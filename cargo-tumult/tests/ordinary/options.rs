@@ -142,3 +142,21 @@ fn suite_shows_the_progress_of_a_test_before_it_ends() {
     run_in(&User::new("progress"), "", "#[test] fn passes() {}", line)
         .has(0, &["progress: own::passes: ", " of 100000 seeds done after "]);
 }
+
+#[test]
+fn dependency_can_have_the_name_of_the_package() {
+    let (user, manifest) = (User::new("same name"), "[dependencies]\nold = { package = 'own', path = '../older' }");
+    run_in(&User(user.0.join("older")), "version = '0.0.1'", "", "true");
+    run_in(&User(user.0.join("newer")), manifest, "#[test] fn fine() {}", "cargo tumult test --lib --seeds 1")
+        .has(0, &["1 passed"]);
+}
+
+#[test]
+fn test_that_differs_without_a_clock_is_replayed_and_not_instrumented() {
+    let source = r#"#[test] fn differs() {
+        std::fs::write(format!("new-{}", std::fs::read_dir(".").unwrap().count()), "").unwrap();
+        assert!(std::fs::read_to_string("/proc/self/status").unwrap().contains("THP_enabled"));
+    }"#;
+    let ran = run_in(&User::new("native files"), "", source, "cargo tumult test --lib --seeds 1");
+    assert!(!ran.has(1, &["1 failing only in the simulation", "replayed once"]).text.contains("building with"));
+}

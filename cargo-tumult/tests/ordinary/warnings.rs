@@ -63,8 +63,7 @@ fn search_of_crash_points_warns_about_work_that_it_has_not_seen() {
     let search = |options: &str, check: &str, script: &str| {
         user.run(&format!("cargo tumult crash {options} --check 'test ! -d f; {check}' -- sh -c 'echo 1 >f; {script}'"))
     };
-    // The flags are O_TMPFILE and O_WRONLY.
-    let unnamed_file = r#"perl -e "sysopen F, q(.), 020200001""#;
+    let insertion = "fallocate -i -l 4096 f || true";
     for (check, script, name, text) in [
         ("true", "(sleep 1; echo 2 >f) &", "running-children", "was still running"),
         ("! fsckk f | grep -q corrupt", "", "script-errors", "fsckk: command not found"),
@@ -72,14 +71,15 @@ fn search_of_crash_points_warns_about_work_that_it_has_not_seen() {
         ("! [ $UNSET = 1 ]", "", "script-errors", "operator expected"),
         ("test x$EXIT_STATUS != x1", "", "script-errors", "$EXIT_STATUS, which nothing sets"),
         ("true", "[ null -ne 3 ] || true", "script-errors", "null"),
-        ("true", unnamed_file, "fallbacks", "refused O_TMPFILE"),
+        ("true", insertion, "fallbacks", "refused fallocate"),
     ] {
         search("", check, script).has(0, &["warning: ", text, "passed: "]);
         search("--strict", check, script).has(1, &[text, "failed by a warning"]);
         search(&format!("--strict --allow {name}"), check, script).has(0, &["passed: "]);
     }
     search("--strict", "sleep 9 & STATE=$STATUS; echo ${STATE}", "(sleep 1; echo 2 >f) & wait").has(0, &["passed: "]);
-    user.run(&format!("cargo tumult exec --strict --seeds 1 -- {unnamed_file}")).has(0, &["preemption of threads"]);
+    user.run(&format!("cargo tumult exec --strict --seeds 1 -- sh -c ': >f; {insertion}'"))
+        .has(0, &["preemption of threads"]);
     search("", "sleep infinity", "").has(2, &["without any power loss"]);
 }
 

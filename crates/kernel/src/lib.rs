@@ -10,9 +10,12 @@ pub mod core;
 pub mod disk;
 pub mod net;
 pub mod process;
+mod realism;
 pub mod resources;
 pub mod sites;
 pub mod task;
 pub mod time;
 pub mod trace;
 pub mod world;
+
+pub use realism::Realism;

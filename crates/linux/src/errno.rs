@@ -29,9 +29,9 @@ impl Errno {
 
     /// Behaves like [`refused`](Self::refused) for a way to write files. A program that still passes has taken another one.
     #[cold]
-    pub(super) fn forces_fallback(number: c_int, what: &'static str) -> Self {
+    pub(super) fn forces_fallback(number: c_int, what: String) -> Self {
         let program = me().and_then(|me| me.process.program_name());
-        let used = program.map_or_else(|| what.to_owned(), |program| format!("{what} in `{program}`"));
+        let used = program.map_or_else(|| what.clone(), |program| format!("{what} in `{program}`"));
         runtime::current().executables.borrow_mut().fallbacks.insert(used);
         Self::refused(number, what)
     }

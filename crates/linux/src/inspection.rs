@@ -7,7 +7,7 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use tumult_base::{ProcessId, Time, Variation};
+use tumult_base::{ProcessId, Time};
 use tumult_runtime::runtime::executables::{Crash, ForeignStack, LONG_WAITS, Limit};
 use tumult_runtime::runtime::incidents::{Death, Manner, PANICKED};
 use tumult_runtime::runtime::{self, Moment, ThreadRow};
@@ -133,9 +133,8 @@ pub(crate) struct LongWait;
 
 impl LongWait {
     pub(crate) fn begin(me: &Thread, limit: Duration) -> Option<Self> {
-        // The harness runs a test on the first thread after the main one, unless it runs several.
-        let has_several = || runtime::current().executables.borrow().varies(Variation::Test);
-        (LONG_WAITS.contains(&limit) && (me.number <= 1 || has_several()) && me.process.is_first()).then(|| {
+        let may_run_test = || runtime::current().executables.borrow().harness.may_run_test(me.number);
+        (LONG_WAITS.contains(&limit) && may_run_test() && me.process.is_first()).then(|| {
             runtime::current().executables.borrow_mut().long_waits_begun += 1;
             Self
         })

@@ -62,7 +62,7 @@ pub fn make_ordinary(
     }
     let directory = directory.map(spellings).transpose()?.map(|[_, without_links]| without_links);
     let mut world = run.world.borrow_mut();
-    world.processes.get_mut(process).clock.tick_us = 1;
+    world.processes.get_mut(process).clock.set_default_tick(1);
     // This also creates the standard directories if there is no folder.
     copy_to_disk(&mut world, process, "/", None)?;
     for path in &paths {
@@ -302,7 +302,9 @@ pub(crate) fn await_arrival(me: &Thread, why: &'static str) {
 pub(crate) fn count_sent(me: &Thread, len: usize) {
     const BATCH: usize = 64 << 10;
     let Some(sent) = me.machine().ordinary.as_ref().map(|it| &it.sent) else { return };
-    let (now, (instant, before)) = (runtime::with(|w| w.now()), sent.get());
+    let ((now, realism), (instant, before)) = (runtime::with(|w| (w.now(), w.realism())), sent.get());
+    // Without latency, an exchange of small messages would take no time at all.
+    let len = if realism == tumult_kernel::Realism::Typical { len.max(BATCH / 8) } else { len };
     sent.set((now, len + if instant == now { before } else { 0 }));
     if sent.get().1 > BATCH {
         await_arrival(me, "bytes to be sent");

@@ -67,8 +67,8 @@ fn correct_replacement_passes_all_states() {
     let found = search(64).run(replacing(Missing::Nothing));
     found.assert_held();
     // Each version has five changes. Before them, these are pending: nothing, one name, three sectors with three lengths
-    // and the name, one name, and two names. After the end, nothing is.
-    let states = 2 * (1 + 2 + 8 * 4 * 2 + 2 + 4) + 1;
+    // and the name, one name, and two names. After the end, nothing is. Only sectors within the length show.
+    let states = 2 * (1 + 2 + (1 + 1 + 2 + 4 + 8) + 2 + 3) + 1;
     let verdict = format!("no counterexample in {states} states at 11 crash points: all states at each");
     assert_eq!((found.crash_states().unwrap().to_string(), found.runs()), (verdict, states + 1));
 }
@@ -77,7 +77,7 @@ fn correct_replacement_passes_all_states() {
 fn sample_is_stated_and_independent_of_jobs() {
     for jobs in [1, 3] {
         let verdict = search(10).jobs(jobs).run(replacing(Missing::Nothing)).crash_states().unwrap().to_string();
-        assert_eq!(verdict, "no counterexample in 39 states at 11 crash points: all states at 9, and a sample at 2");
+        assert_eq!(verdict, "no counterexample in 37 states at 11 crash points: all states at 9, and a sample at 2");
     }
 }
 

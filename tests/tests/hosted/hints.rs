@@ -78,22 +78,19 @@ fn refused_file_calls_are_named() {
         let results = unsafe {
             [
                 libc::mknod(c"/device".as_ptr(), libc::S_IFCHR, 0),
-                libc::open(c"/tmp".as_ptr(), libc::O_TMPFILE | libc::O_RDWR, 0o600),
+                libc::renameat2(0, c"/a".as_ptr(), 0, c"/b".as_ptr(), libc::RENAME_WHITEOUT),
             ]
         };
-        assert_eq!(results, [0, 3]);
+        assert_eq!(results, [0, 0]);
     };
-    assert_has(&hints("files", |sim| _ = sim.client("app", program(main))), &["mknod of a device", "O_TMPFILE"]);
+    assert_has(&hints("files", |sim| _ = sim.client("app", program(main))), &["mknod of a device", "RENAME_WHITEOUT"]);
 }
 
 #[test]
 fn missing_function_is_named() {
-    let attribute = || {
-        // SAFETY: both names are C strings, and the size is 0.
-        let len = unsafe { libc::getxattr(c"/tmp".as_ptr(), c"user.x".as_ptr(), std::ptr::null_mut(), 0) };
-        assert!(len >= 0);
-    };
-    assert_has(&hints("attribute", |sim| _ = sim.client("app", program(attribute))), &["app used getxattr"]);
+    // SAFETY: the call has no pointers.
+    let watch = || assert!(unsafe { libc::fanotify_init(0, 0) } >= 0);
+    assert_has(&hints("watch", |sim| _ = sim.client("app", program(watch))), &["app used fanotify_init"]);
 }
 
 #[test]

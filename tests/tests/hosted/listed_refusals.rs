@@ -83,14 +83,9 @@ fn cases() -> Vec<Case> {
             let socket = libc::socket(libc::AF_INET, libc::SOCK_DGRAM, 0);
             libc::setsockopt(socket, libc::SOL_UDP, libc::UDP_GRO, [1].as_ptr().cast(), 4)
         }
-        "`O_TMPFILE`" => Errno(EOPNOTSUPP) { libc::open(c"/tmp".as_ptr(), libc::O_TMPFILE | libc::O_RDWR, 0o600) }
         "`fallocate` modes that move data" => Errno(EOPNOTSUPP) { libc::fallocate(file(), libc::FALLOC_FL_COLLAPSE_RANGE, 0, 4096) }
         "`fallocate` modes that move data" => Errno(EOPNOTSUPP) { libc::fallocate(file(), libc::FALLOC_FL_INSERT_RANGE, 0, 4096) }
         "`mknod` of devices" => Errno(EPERM) { libc::mknod(c"/tmp/device".as_ptr(), libc::S_IFCHR, 0) }
-        "`RENAME_EXCHANGE`" => Errno(EINVAL) {
-            file();
-            libc::renameat2(HERE, c"/tmp/file".as_ptr(), HERE, c"/tmp/other".as_ptr(), libc::RENAME_EXCHANGE)
-        }
         "`RENAME_WHITEOUT`" => Errno(EINVAL) {
             file();
             libc::renameat2(HERE, c"/tmp/file".as_ptr(), HERE, c"/tmp/other".as_ptr(), libc::RENAME_WHITEOUT)

@@ -88,7 +88,7 @@ fn missing_features_return_the_errors_of_linux() {
                 error(libc::syscall(libc::SYS_io_uring_setup, 8, path.as_mut_ptr())),
                 error(libc::clock_settime(libc::CLOCK_REALTIME, &libc::timespec { tv_sec: 0, tv_nsec: -1 }).into()),
                 error(libc::setresuid(1, 1, 1).into()),
-                error(libc::getxattr(c"/tmp".as_ptr(), c"user.x".as_ptr(), path.as_mut_ptr().cast(), 8) as i64),
+                error(libc::getxattr(c"/tmp".as_ptr(), c"security.x".as_ptr(), path.as_mut_ptr().cast(), 8) as i64),
                 error(libc::waitpid(-1, std::ptr::null_mut(), libc::WNOHANG).into()),
                 error(libc::mount(c"a".as_ptr(), c"/tmp".as_ptr(), c"ext4".as_ptr(), 0, std::ptr::null()).into()),
                 error(libc::tcgetpgrp(1).into()),

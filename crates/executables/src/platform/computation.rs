@@ -60,7 +60,7 @@ impl Computation {
 impl Thread {
     /// Returns whether the process has more threads than those of a harness and its test.
     pub(crate) fn may_wait_for_others(&self) -> bool {
-        self.proxy.threads() > 2
+        runtime::harness::Harness::has_further_threads(self.proxy.threads() as u32)
     }
 
     /// Returns whether a computation goes on after this call. The loop of a test that waits for another thread may allocate
@@ -70,7 +70,7 @@ impl Thread {
         [SYS_brk, SYS_getrandom, SYS_madvise, SYS_mmap, SYS_mprotect, SYS_mremap, SYS_munmap].contains(&call)
             && self.may_wait_for_others()
             && self.proxy.is_ordinary_program()
-            && !runtime::current().executables.borrow().tests.is_empty()
+            && !runtime::current().executables.borrow().harness.tests.is_empty()
     }
 
     fn short_limit(&self) -> Option<Duration> {

@@ -57,9 +57,7 @@ impl Thread {
             [libc::AT_BASE, libc::AT_ENTRY, libc::AT_RANDOM].map(|key| image.launch.borrow().auxiliary_value(key));
         let (len, mut byte) = (program.linker.as_ref().map_or(0, Elf::len_in_memory), [0]);
         image.tracee.read(entry, &mut byte)?;
-        // A doctest is a program without arguments.
-        let has_harness = !run.tests.is_empty() && program.launch.arguments.split(|byte| *byte == 0).count() > 2;
-        let entry = (!has_harness).then_some((entry, byte[0]));
+        let entry = (!run.harness.is_present).then_some((entry, byte[0]));
         self.start_up.replace(Some(StartUp { linker: base..base + len, entry, random }));
         entry.map_or(Ok(()), |(entry, _)| image.tracee.write_code(entry, INT3))
     }

@@ -3,6 +3,8 @@
 //! Attributes are durable immediately, as if each change were synced. The disk only stores them; the simulated Linux
 //! enforces permissions.
 
+use std::collections::BTreeMap;
+
 use tumult_base::Bytes;
 
 use super::Disk;
@@ -15,9 +17,14 @@ use super::op::{At, Class, Fd, Metadata};
 /// The IDs of a user and of a group.
 pub type Owner = (u32, u32);
 
+/// The values of extended attributes, by their names.
+pub type ExtendedAttributes = BTreeMap<Vec<u8>, Vec<u8>>;
+
 /// An attribute that a program can set.
 #[derive(Clone, Copy, Debug)]
-pub enum Attribute {
+pub enum Attribute<'a> {
+    /// The name of an extended attribute and its value; `None` removes it.
+    Extended(&'a [u8], Option<&'a [u8]>),
     /// The permission bits.
     Mode(u16),
     /// The access and modification times, in nanoseconds since the Unix epoch.
@@ -37,7 +44,7 @@ pub enum Of<'a> {
 
 impl Disk {
     /// Sets an attribute.
-    pub fn set_attribute(&mut self, of: Of<'_>, attribute: Attribute) -> Result<(), DiskError> {
+    pub fn set_attribute(&mut self, of: Of<'_>, attribute: Attribute<'_>) -> Result<(), DiskError> {
         let device = self.device();
         device.set_attribute(of, attribute).map_err(|cause| {
             let path = match of {
@@ -54,15 +61,17 @@ impl Disk {
     }
 
     /// Sets an attribute of a new file or directory, as part of its creation.
-    pub fn set_initial(&mut self, of: Of<'_>, attribute: Attribute) {
+    pub fn set_initial(&mut self, of: Of<'_>, attribute: Attribute<'_>) {
         let below = self.device().below_mut();
-        let id = match of {
-            Of::File(fd) => below.node_of(fd).ok(),
-            Of::Path(path) => below.find(path).ok().flatten(),
-        };
-        if let Some(id) = id {
+        if let Some(id) = below.node(of) {
             below.set_attribute(id, attribute);
         }
+    }
+
+    /// Returns the extended attributes of a file, if it exists.
+    pub fn extended_attributes(&mut self, of: Of<'_>) -> Option<&ExtendedAttributes> {
+        let below = self.device().below();
+        Some(&below.at(below.node(of)?).extended)
     }
 
     /// Returns whether `allows` holds for each existing directory in which a name of `path` is looked up. The path has no
@@ -104,7 +113,7 @@ impl Disk {
 }
 
 impl Faulty {
-    fn set_attribute(&mut self, of: Of<'_>, attribute: Attribute) -> Result<(), Cause> {
+    fn set_attribute(&mut self, of: Of<'_>, attribute: Attribute<'_>) -> Result<(), Cause> {
         let (id, at) = match of {
             Of::File(fd) => (self.below().node_of(fd)?, At::File(fd)),
             Of::Path(path) => (self.below().find(path)?.ok_or(Cause::NotFound)?, At::Entry(path)),
@@ -125,6 +134,13 @@ impl Faulty {
 }
 
 impl Memory {
+    fn node(&self, of: Of<'_>) -> Option<NodeId> {
+        match of {
+            Of::File(fd) => self.node_of(fd).ok(),
+            Of::Path(path) => self.find(path).ok().flatten(),
+        }
+    }
+
     fn sync_disk(&mut self) {
         for node in self.nodes.iter_mut().flatten() {
             if let Kind::File(content) = &mut node.kind {
@@ -134,12 +150,14 @@ impl Memory {
         self.sync_all_entries();
     }
 
-    fn set_attribute(&mut self, id: NodeId, attribute: Attribute) {
+    fn set_attribute(&mut self, id: NodeId, attribute: Attribute<'_>) {
         let modified = self.metadata_at(id).modified;
         let node = self.at_mut(id);
         match attribute {
             // The type of a special file, in the upper bits, cannot be changed.
             Attribute::Mode(mode) => node.mode = node.mode & !0o7777 | mode,
+            Attribute::Extended(name, Some(value)) => drop(node.extended.insert(name.into(), value.into())),
+            Attribute::Extended(name, None) => drop(node.extended.remove(name)),
             Attribute::Owner(owner) => node.owner = owner,
             Attribute::Times(read, written) => node.set_times = Some((read, written, modified)),
         }

@@ -31,7 +31,7 @@ pub struct DiskConfig {
     pub(crate) survival: Probability,
     pub(crate) model: DiskModel,
     pub(crate) has_ordered_names: bool,
-    pub(crate) write_back: Bytes,
+    pub(crate) write_back: Option<Bytes>,
     pub(crate) iops: Option<u64>,
     pub(crate) bandwidth: Option<Bytes>,
 }
@@ -51,7 +51,7 @@ impl Default for DiskConfig {
             survival: Probability::new(0.5).expect("½ is a probability"),
             model: DiskModel::Posix,
             has_ordered_names: false,
-            write_back: Bytes::mib(8),
+            write_back: None,
             iops: None,
             bandwidth: None,
         }
@@ -116,10 +116,10 @@ impl DiskConfig {
         self
     }
 
-    /// Sets the amount of unsynced data of a file beyond which the system writes it back automatically, as every page
-    /// cache does. The default is 8 MiB.
+    /// Sets the amount of unsynced data of a file beyond which all of it becomes durable. Linux promises no such thing, so
+    /// by default this only bounds the memory: it happens when the unsynced writes exceed the file by 256 MiB.
     pub const fn write_back(mut self, bytes: Bytes) -> Self {
-        self.write_back = bytes;
+        self.write_back = Some(bytes);
         self
     }
 

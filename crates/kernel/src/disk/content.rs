@@ -11,16 +11,16 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use tumult_base::{Bytes, Time};
+use tumult_base::Time;
 
 use super::ext4::Inode;
 use super::pages::{PAGE, Pages, pieces};
-use super::survivors::{Fates, Survivors};
+use super::survivors::{Fates, Survivors, is_pending};
 
 /// The number of bytes that a drive writes atomically: the traditional sector, and the smallest in use.
 pub(super) const SECTOR: u64 = 512;
 
-/// The cost of a pending change in addition to its bytes. It ensures that many small changes are written back too.
+/// The cost of a pending change in addition to its bytes. It ensures that many small changes count too.
 const CHANGE_OVERHEAD: u64 = 64;
 
 /// The content of a file.
@@ -45,8 +45,10 @@ pub(super) struct Dirty {
     pub(super) changes: Vec<Change>,
     bytes: u64,
     /// The pages that were synced by themselves, and the length. Only changes from this index on are pending for them.
-    synced: BTreeMap<u64, usize>,
+    pub(super) synced: BTreeMap<u64, usize>,
     pub(super) len_synced: usize,
+    /// Whether the last change is later than all such syncs.
+    has_new_change: bool,
 }
 
 /// Differences between the durable state and the page cache that the system no longer knows of: a sync failed, and the
@@ -72,6 +74,26 @@ pub(super) struct Change {
     pub(super) flushed_by: Option<u64>,
     /// The trace event of the operation.
     pub(super) event: u32,
+    /// The virtual time of the operation.
+    pub(super) at: Time,
+    /// The written pages that had no data.
+    pub(super) new_pages: Vec<u64>,
+}
+
+impl Change {
+    pub(super) fn bytes(&self) -> Range<u64> {
+        self.written.as_ref().map_or(0..0, |(offset, data)| *offset..offset + data.len() as u64)
+    }
+
+    pub(super) fn sectors(&self) -> Range<u64> {
+        self.bytes().start / SECTOR..self.bytes().end.div_ceil(SECTOR)
+    }
+
+    /// Returns the steps of the length. A write extends it sector by sector.
+    pub(super) fn lengths(&self) -> impl Iterator<Item = u64> {
+        let from = self.written.as_ref().map_or(self.len_after, |(offset, _)| self.len_before.max(*offset));
+        (from / SECTOR + 1..self.len_after.div_ceil(SECTOR)).map(|sector| sector * SECTOR).chain([self.len_after])
+    }
 }
 
 impl Content {
@@ -130,23 +152,25 @@ impl Content {
     }
 
     /// Writes `data`, which is pending until a sync. A gap after the old end reads as zeros.
-    pub(super) fn write_at(&mut self, number: u64, offset: u64, data: &[u8], now: Time, limit: Bytes) {
+    pub(super) fn write_at(&mut self, number: u64, offset: u64, data: &[u8], now: Time) {
         let len_before = self.len;
         let len_after = len_before.max(offset + data.len() as u64);
         let Self { pages, dropped, .. } = self;
         let dirty = self.dirty.get_or_insert_with(|| Box::new(Dirty::new(len_before, self.modified, dropped)));
+        let mut new_pages = vec![];
         for (page, ..) in pieces(offset, data.len(), PAGE) {
+            new_pages.extend((!pages.has(page)).then_some(page));
             dirty.pages.entry(page).or_insert_with(|| image(page, pages, dropped));
         }
-        let (written, Inode { position, event, .. }) = (Some((offset, data.into())), self.inode);
-        dirty.push(Change { number, len_before, len_after, written, position, flushed_by: None, event });
+        let (written, Inode { position, event, at, .. }) = (Some((offset, data.into())), self.inode);
+        dirty.push(Change { number, len_before, len_after, written, position, flushed_by: None, event, at, new_pages });
         pages.write(offset, data);
         self.len = len_after;
-        self.changed(now, limit);
+        self.modified = now;
     }
 
     /// Truncates the file or extends it with zeros. The change is pending until a sync.
-    pub(super) fn set_len(&mut self, number: u64, len: u64, now: Time, limit: Bytes) {
+    pub(super) fn set_len(&mut self, number: u64, len: u64, now: Time) {
         let len_before = self.len;
         let Self { pages, dropped, .. } = self;
         let dirty = self.dirty.get_or_insert_with(|| Box::new(Dirty::new(len_before, self.modified, dropped)));
@@ -162,18 +186,34 @@ impl Content {
                 dirty.pages.append(&mut dropped.pages.split_off(&(len / PAGE)));
             }
         }
-        let Inode { position, event, .. } = self.inode;
-        dirty.push(Change { number, len_before, len_after: len, written: None, position, flushed_by: None, event });
+        let (Inode { position, event, at, .. }, new_pages) = (self.inode, vec![]);
+        dirty.push(Change {
+            number,
+            len_before,
+            len_after: len,
+            written: None,
+            position,
+            flushed_by: None,
+            event,
+            at,
+            new_pages,
+        });
+        self.inode.preallocated = self.inode.preallocated.min(len);
         self.reserved = self.reserved.min(len);
         self.len = len;
-        self.changed(now, limit);
+        self.modified = now;
     }
 
-    fn changed(&mut self, now: Time, limit: Bytes) {
-        self.modified = now;
-        if self.dirty.as_ref().is_some_and(|dirty| dirty.bytes > limit.0) {
-            self.sync();
-        }
+    /// Frees the pages within a range that has only zeros.
+    pub(super) fn punch(&mut self, bytes: Range<u64>) {
+        let first = bytes.start.div_ceil(PAGE);
+        let end = if bytes.end < self.len { bytes.end / PAGE } else { u64::MAX };
+        self.data_pages(first..first.max(end)).into_iter().for_each(|page| self.pages.put(page, vec![]));
+    }
+
+    /// Returns the memory that the pending changes need.
+    pub(super) fn history_len(&self) -> u64 {
+        self.dirty.as_ref().map_or(0, |dirty| dirty.bytes)
     }
 
     /// Makes data and length durable.
@@ -181,15 +221,19 @@ impl Content {
         self.dirty = None;
     }
 
-    /// Makes the pages from `from` to `to` durable, and the length.
-    pub(super) fn sync_range(&mut self, from: u64, to: u64) {
+    /// Makes the pages with these bytes durable, and the length as far as they need it.
+    pub(super) fn sync_range(&mut self, bytes: Range<u64>) {
         let Self { pages, dirty: Some(dirty), len, .. } = self else { return };
-        let changes = dirty.changes.len();
-        for (page, image) in dirty.pages.range_mut(from / PAGE..to.div_ceil(PAGE)) {
-            *image = pages.copy(*page);
-            dirty.synced.insert(*page, changes);
+        let range = bytes.start / PAGE..bytes.end.div_ceil(PAGE);
+        if dirty.pages.keys().all(|page| range.contains(page)) {
+            return self.sync();
         }
-        (dirty.len, dirty.len_synced) = (*len, changes);
+        dirty.sync_len(range.end.saturating_mul(PAGE).min(*len));
+        dirty.forget_write(&bytes);
+        for (page, image) in dirty.pages.range_mut(range) {
+            *image = pages.copy(*page);
+            dirty.synced.insert(*page, dirty.changes.len());
+        }
     }
 
     /// Returns the number of bytes that differ in `after`, the same file after a power loss.
@@ -209,11 +253,11 @@ impl Content {
     /// Returns whether a sync of these bytes completes an append or fills a hole.
     pub(super) fn allocates(&self, bytes: Range<u64>) -> bool {
         let Some(dirty) = &self.dirty else { return false };
-        let mut images = dirty.pages.range(bytes.start / PAGE..bytes.end.div_ceil(PAGE));
-        dirty.changes[dirty.len_synced..]
-            .iter()
-            .any(|change| change.written.is_some() && change.len_after > change.len_before)
-            || images.any(|(_, image)| image.is_empty())
+        dirty.changes.iter().enumerate().any(|(i, change)| {
+            let appends = change.len_after > change.len_before && i >= dirty.len_synced;
+            let fills = change.new_pages.iter().any(|page| dirty.is_pending(page * (PAGE / SECTOR), i));
+            (appends || fills) && change.bytes().start < bytes.end && bytes.start < change.bytes().end
+        })
     }
 
     /// Returns whether there are unsynced changes.
@@ -269,29 +313,21 @@ impl Content {
         }
     }
 
-    /// Asks `fates` the same questions as a power loss does, but changes nothing.
-    pub(super) fn consult(&self, fates: &mut impl Fates) {
-        if let Some(dirty) = &self.dirty {
-            dirty.survivors(fates);
-        }
-    }
-
     /// Handles a power loss. `fates` decides what survives.
     pub(super) fn power_loss(&mut self, fates: &mut impl Fates) {
         if let Some(dropped) = self.dropped.take() {
             self.put_back(dropped.pages, dropped.len.unwrap_or(self.len));
         }
         let Some(dirty) = self.dirty.take() else { return };
-        let Dirty { len, modified, pages: images, changes, synced, len_synced, .. } = *dirty;
-        let survivors = Survivors::of(fates, &changes, &images, (len, len_synced), synced);
+        let survivors = dirty.survivors(fates);
         if !survivors.any() {
-            self.modified = modified;
+            self.modified = dirty.modified;
         }
-        for (page, image) in images {
+        for (page, image) in dirty.pages {
             self.pages.put(page, image);
         }
         self.len = survivors.len;
-        for (i, change) in changes.iter().enumerate() {
+        for (i, change) in dirty.changes.iter().enumerate() {
             survivors.replay(i, change, &mut self.pages);
         }
         // Bytes beyond the surviving end must not reappear when the file grows again.
@@ -304,16 +340,49 @@ impl Dirty {
     fn new(len: u64, modified: Time, dropped: &mut Option<Box<Dropped>>) -> Self {
         let len = dropped.as_mut().and_then(|dropped| dropped.len.take()).unwrap_or(len);
         let (pages, synced) = (BTreeMap::new(), BTreeMap::new());
-        Self { len, modified, pages, changes: Vec::new(), bytes: 0, synced, len_synced: 0 }
+        Self { len, modified, pages, changes: Vec::new(), bytes: 0, synced, len_synced: 0, has_new_change: false }
     }
 
     pub(super) fn survivors(&self, fates: &mut impl Fates) -> Survivors {
         Survivors::of(fates, &self.changes, &self.pages, (self.len, self.len_synced), self.synced.clone())
     }
 
+    /// Returns the dirty pages after a power loss. They can have bytes beyond the end.
+    pub(super) fn pages_after(&self, survivors: &Survivors) -> Pages {
+        let mut pages = Pages::default();
+        self.pages.iter().for_each(|(page, image)| pages.put(*page, image.clone()));
+        self.changes.iter().enumerate().for_each(|(i, change)| survivors.replay(i, change, &mut pages));
+        pages
+    }
+
+    pub(super) fn is_pending(&self, sector: u64, i: usize) -> bool {
+        is_pending(&self.synced, sector, i)
+    }
+
+    /// Makes each `set_len` durable, and the appends up to `end`.
+    fn sync_len(&mut self, end: u64) {
+        let is_needed = |it: &Change| it.written.is_none() || it.len_before < end;
+        let Some(last) = (self.len_synced..self.changes.len()).rfind(|i| is_needed(&self.changes[*i])) else { return };
+        let change = &mut self.changes[last];
+        if change.written.is_some() && end < change.len_after {
+            (change.len_before, self.len, self.len_synced) = (end, end, last);
+        } else {
+            (self.len, self.len_synced) = (change.len_after, last + 1);
+        }
+    }
+
+    /// Removes a new write of exactly these synced bytes, so that the history does not grow with `O_DSYNC`.
+    fn forget_write(&mut self, bytes: &Range<u64>) {
+        if std::mem::take(&mut self.has_new_change) && self.changes.pop_if(|it| it.bytes() == *bytes).is_some() {
+            self.bytes -= CHANGE_OVERHEAD + bytes.end - bytes.start;
+            self.len_synced = self.len_synced.min(self.changes.len());
+        }
+    }
+
     fn push(&mut self, change: Change) {
         self.bytes += CHANGE_OVERHEAD + change.written.as_ref().map_or(0, |(_, data)| data.len() as u64);
         self.changes.push(change);
+        self.has_new_change = true;
     }
 }
 

@@ -7,8 +7,10 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::ext4::Journal;
+use super::parts::Operation;
 use super::{Action, Class, Disk, DiskModel, PendingParts};
-use tumult_base::{ProcessId, Time, VecMap};
+use tumult_base::{Bytes, ProcessId, Time, VecMap};
 
 /// The crash points of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,6 +30,8 @@ pub struct CrashPoint {
     pub moment: CrashMoment,
     /// The parts that the disk may lose then.
     pub pending: PendingParts,
+    /// If the next operation needs space: the capacity into which only half of it fits.
+    pub filling: Option<Bytes>,
 }
 
 /// The moment of a crash point.
@@ -63,14 +67,16 @@ pub(super) struct Survey {
     /// For each process with changes since it last finished, the time of the last one and the parts after it.
     last: VecMap<u32, (Time, PendingParts)>,
     finishes: VecMap<u32, u64>,
+    /// The parts that were last computed for each process, and its journal then.
+    known: VecMap<u32, (Journal, PendingParts)>,
     /// Whether the run continues after the end of a process. Its last point then has a time, and so can have a snapshot.
     outlasts_ends: bool,
 }
 
 impl Survey {
     pub(super) fn new(states_max: u32, processes: usize) -> Self {
-        let (last, finishes) = (VecMap::new(), VecMap::new());
-        Self { states_max, processes, found: CrashPoints::default(), last, finishes, outlasts_ends: false }
+        let (last, finishes, known) = (VecMap::new(), VecMap::new(), VecMap::new());
+        Self { states_max, processes, found: CrashPoints::default(), last, finishes, known, outlasts_ends: false }
     }
 
     pub(super) fn begin(&mut self) {
@@ -93,10 +99,24 @@ impl Survey {
         }
     }
 
-    /// Returns the pending parts before an operation, if it may change the disk. Opening creates and truncates files.
-    pub(super) fn before(&self, id: ProcessId, disk: &mut Disk, action: Action) -> Option<PendingParts> {
+    /// Returns the pending parts and the used space before an operation, if it may change the disk. Opening creates and truncates files.
+    pub(super) fn before(&mut self, id: ProcessId, disk: &mut Disk, action: Action) -> Option<(PendingParts, Bytes)> {
         let may_change = matches!(action.class(), Class::Write | Class::Sync) || action == Action::Open;
-        (may_change && id.index() < self.processes).then(|| disk.pending_parts(self.states_max))
+        (may_change && id.index() < self.processes).then(|| (self.pending_parts(id, disk), disk.room().1))
+    }
+
+    /// Returns the pending parts of a disk. Their states are computed only after a change.
+    fn pending_parts(&mut self, id: ProcessId, disk: &mut Disk) -> PendingParts {
+        let memory = disk.device().below();
+        if let Some((journal, parts)) = self.known.get(&id.0)
+            && *journal == memory.journal
+            && memory.operations().iter().map(Operation::summary).eq(parts.operations.iter().copied())
+        {
+            return parts.clone();
+        }
+        let (journal, parts) = (memory.journal, disk.pending_parts(self.states_max));
+        self.known.insert(id.0, (journal, parts.clone()));
+        parts
     }
 
     /// Handles the end of an operation. `before` is the result of [`Self::before`].
@@ -105,13 +125,16 @@ impl Survey {
         (id, now): (ProcessId, Time),
         disk: &mut Disk,
         action: Action,
-        before: PendingParts,
+        (before, used): (PendingParts, Bytes),
     ) {
-        let after = disk.pending_parts(self.states_max);
+        let after = self.pending_parts(id, disk);
         // A commit of the journal protects parts of other files, which still count as pending.
         let may_commit = disk.config.model == DiskModel::Ext4 && action.class() == Class::Sync;
-        // A long write becomes durable at once, and so do attributes.
-        if after == before && !matches!(action, Action::Write | Action::SetAttributes) && !may_commit {
+        // Attributes are durable at once, and so is a write beyond `DiskConfig::write_back`.
+        if after.operations == before.operations
+            && !matches!(action, Action::Write | Action::SetAttributes)
+            && !may_commit
+        {
             return;
         }
         // A fault precedes all operations of its instant. The later ones are pending at the next point.
@@ -121,20 +144,29 @@ impl Survey {
             } else {
                 CrashMoment::BeforeWrite(now)
             };
-            self.found.points.push(CrashPoint { process: id.0, moment, pending: before });
+            let filling = Some(disk.room().1).filter(|now| *now > used).map(|now| Bytes(used.0.midpoint(now.0)));
+            self.found.points.push(CrashPoint { process: id.0, moment, pending: before, filling });
         }
         self.last.insert(id.0, (now, after));
     }
 
-    /// Handles the end of an incarnation, before its disk loses anything.
-    pub(super) fn on_end(&mut self, (id, now): (ProcessId, Time), has_finished: bool) {
+    /// Handles the end of an incarnation.
+    pub(super) fn on_end(&mut self, (id, now): (ProcessId, Time), disk: &mut Disk, has_finished: bool) {
         let finishes = self.finishes.get_or_insert(id.0, 0);
         *finishes += u64::from(has_finished);
+        let finishes = *finishes;
         let Some((at, pending)) = self.last.remove(&id.0) else { return };
+        // Closing a file can flush it.
+        let pending = if has_finished { self.pending_parts(id, disk) } else { pending };
         if has_finished && self.outlasts_ends {
             self.add_last(id.0, now, pending);
         } else if has_finished {
-            self.found.points.push(CrashPoint { process: id.0, moment: CrashMoment::Finished(*finishes), pending });
+            self.found.points.push(CrashPoint {
+                process: id.0,
+                moment: CrashMoment::Finished(finishes),
+                pending,
+                filling: None,
+            });
         } else if just_after(at) < now {
             self.add_last(id.0, at, pending);
         }
@@ -147,7 +179,12 @@ impl Survey {
     }
 
     fn add_last(&mut self, process: u32, at: Time, pending: PendingParts) {
-        self.found.points.push(CrashPoint { process, moment: CrashMoment::AfterLastChange(just_after(at)), pending });
+        self.found.points.push(CrashPoint {
+            process,
+            moment: CrashMoment::AfterLastChange(just_after(at)),
+            pending,
+            filling: None,
+        });
     }
 }
 

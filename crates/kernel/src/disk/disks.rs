@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::crash_points::Survey;
 use super::error::Cause;
 use super::{Action, At, CrashPoints, Disk, DiskConfig, DiskError, DiskModel, Fd};
+use crate::Realism;
 use crate::core::Core;
 use crate::process::Exit;
 use crate::task::Waiter;
@@ -13,6 +14,9 @@ use tumult_base::{DiskChange, Key, Latent, ProcessId, Time};
 
 /// Marks a failed operation in the second word of its trace event. The rest of the word is then the errno.
 const FAILED: u64 = 1 << 63;
+
+/// Linux looks for changes that are 30 s old, every 5 s.
+const WRITE_BACK: Duration = Duration::from_secs(35);
 
 /// The explanation of an event that opens a file and creates it. It continues the word "open".
 pub const CREATES: &str = "and create";
@@ -82,7 +86,7 @@ impl Disks {
         cost
     }
 
-    /// Starts to collect crash points. Those with at most `states_max` states list them.
+    /// Starts to collect crash points. Each lists up to `states_max` states.
     pub fn collect_crash_points(&mut self, states_max: u32) {
         self.survey = Some(Box::new(Survey::new(states_max, self.slots.len())));
     }
@@ -122,10 +126,10 @@ impl Disks {
         f: impl FnOnce(&mut Disk, Time) -> Result<R, DiskError>,
     ) -> Result<R, DiskError> {
         let disk = &mut self.slots[id.index()].disk;
-        let before = self.survey.as_ref().and_then(|survey| survey.before(id, disk, action));
+        let before = self.survey.as_mut().and_then(|survey| survey.before(id, disk, action));
         let memory = disk.device().below_mut();
         let (entries, names) = (memory.journal.next, memory.names.len());
-        memory.event = core.trace.next_event();
+        (memory.event, memory.now) = (core.trace.next_event(), core.now);
         let result = f(disk, core.now);
         let memory = disk.device().below();
         let has_changed = action == Action::Open && memory.journal.next > entries;
@@ -177,7 +181,7 @@ impl Disks {
         if let At::File(fd) = at
             && core.trace.locates()
         {
-            let path = self.get_mut(id).name_of(fd);
+            let path = self.get_mut(id).label_of(fd);
             core.trace.explain(core.trace.next_event() - 1, path.unwrap_or_default());
         }
     }
@@ -204,15 +208,18 @@ impl Disks {
     }
 
     /// Handles the end of a process. Returns the waiters of the disk.
-    pub(crate) fn end(&mut self, id: ProcessId, now: Time, exit: Exit) -> Vec<Waiter> {
-        if let Some(survey) = &mut self.survey {
-            survey.on_end((id, now), exit == Exit::Finished);
-        }
+    pub(crate) fn end(&mut self, id: ProcessId, now: Time, exit: Exit, realism: Realism) -> Vec<Waiter> {
         let Slot { disk, waiters, .. } = &mut self.slots[id.index()];
         if exit == Exit::PowerLost {
+            if let Some(device) = disk.device.as_mut().filter(|it| realism == Realism::Typical && !it.stalled()) {
+                device.below_mut().written_back_before = Time::ZERO + now.since_start().saturating_sub(WRITE_BACK);
+            }
             disk.power_loss();
         } else {
             disk.kill();
+        }
+        if let Some(survey) = &mut self.survey {
+            survey.on_end((id, now), disk, exit == Exit::Finished);
         }
         std::mem::take(waiters)
     }

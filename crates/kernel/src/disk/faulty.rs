@@ -16,6 +16,7 @@
 //! no effect. A program is correct in all three sync cases if it treats a failed sync as the loss of everything since
 //! the last successful one, and restarts from the data on the disk.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use tumult_base::{Bytes, DiskChange, DiskChangeInternals as _, Probability, Time};
@@ -25,7 +26,7 @@ use super::error::Cause;
 use super::latent::{Damage, Hit, LatentLayer};
 use super::losses::Files;
 use super::memory::Memory;
-use super::op::{At, Class, Fd, Metadata, OpenOptions};
+use super::op::{At, Class, Fd, Metadata, OpenOptions, Synced};
 use super::snapshot::Snapshot;
 use super::throughput::Throughput;
 use super::tree::DirEntry;
@@ -270,20 +271,15 @@ impl Faulty {
     }
 
     pub(crate) fn sync(&mut self, fd: Fd) -> Result<(), Cause> {
-        self.sync_by(fd, |below| below.sync(fd))
+        self.sync_range(fd, 0..u64::MAX, Synced::All)
     }
 
-    /// Makes a part of a file durable, and its length.
-    pub(crate) fn sync_range(&mut self, fd: Fd, from: u64, to: u64) -> Result<(), Cause> {
-        self.sync_by(fd, |below| below.sync_range(fd, from, to))
-    }
-
-    fn sync_by(&mut self, fd: Fd, sync: impl FnOnce(&mut LatentLayer) -> Result<(), Cause>) -> Result<(), Cause> {
+    pub(crate) fn sync_range(&mut self, fd: Fd, bytes: Range<u64>, what: Synced) -> Result<(), Cause> {
         if self.read_only && self.below.is_pending(fd)? {
             self.refuse_read_only()?;
         }
         let synced = self.refuse(At::File(fd), Class::Sync).and_then(|()| self.lose_pending(fd));
-        let synced = synced.and_then(|()| sync(&mut self.below));
+        let synced = synced.and_then(|()| self.below.sync_range(fd, bytes, what));
         match synced {
             Ok(()) | Err(Cause::Io) if self.below.reports_failure(fd, synced.is_err()) => Err(Cause::Io),
             other => other,

@@ -14,7 +14,7 @@ impl Disk {
         for (path, id) in memory.entries() {
             let node = memory.at(id);
             // A real file that is not imported yet differs from one that is removed or has only zeros.
-            (path, node.links, node.mode, node.owner, &node.target, &node.origin).hash(&mut hasher);
+            (path, node.links, node.mode, node.owner, &node.target, &node.origin, &node.extended).hash(&mut hasher);
             let Kind::File(content) = &node.kind else { continue };
             content.len().hash(&mut hasher);
             for page in content.data_pages(0..content.len().div_ceil(PAGE)) {

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use tumult_base::{Bytes, Time, stable_hash};
+use tumult_base::{Time, stable_hash};
 
 use super::Disk;
 use super::content::Content;
@@ -116,7 +116,7 @@ impl Disk {
         let memory = self.device().below_mut();
         let Some(id) = memory.node_at(path) else { return };
         let mut content = Content::new(Time::ZERO);
-        content.write_at(0, 0, bytes, Time::ZERO, Bytes(u64::MAX));
+        content.write_at(0, 0, bytes, Time::ZERO);
         content.sync();
         memory.change(id, |node| (node.kind, node.origin) = (Kind::File(content), None));
     }
@@ -176,7 +176,7 @@ impl Memory {
     fn add_imported(&mut self, dir: NodeId, name: &str, imported: &Imported) -> NodeId {
         let file = |len| {
             let mut content = Content::new(Time::ZERO);
-            content.set_len(0, len, Time::ZERO, Bytes(u64::MAX));
+            content.set_len(0, len, Time::ZERO);
             content.sync();
             Kind::File(content)
         };

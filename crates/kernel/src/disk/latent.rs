@@ -227,10 +227,11 @@ impl LatentLayer {
         self.below.write_at(fd, offset, &written, now)
     }
 
-    pub(crate) fn sync(&mut self, fd: Fd) -> Result<(), Cause> {
-        self.below.sync(fd)?;
+    pub(crate) fn sync_range(&mut self, fd: Fd, bytes: Range<u64>, what: super::Synced) -> Result<(), Cause> {
+        let sectors = bytes.start / SECTOR..bytes.end.div_ceil(SECTOR);
+        self.below.sync_range(fd, bytes, what)?;
         let ino = self.at(self.node_of(fd)?).ino;
-        self.repaired_unsynced.retain(|sector| sector.0 != ino);
+        self.repaired_unsynced.retain(|sector| sector.0 != ino || !sectors.contains(&sector.1));
         Ok(())
     }
 

@@ -5,7 +5,7 @@
 //! POSIX guarantees no more than this, and the simulation exists to find programs that rely on more. Names are
 //! implemented in `tree.rs`, and the further guarantees of ext4 in `ext4/`.
 
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 
 use tumult_base::{Bytes, Counter, Time};
 
@@ -16,12 +16,15 @@ use super::ext4::Journal;
 use super::model::DiskModel;
 use super::name_log::NameLog;
 use super::nodes::{Dir, Kind, Node, NodeId};
-use super::op::{At, Class, Fd, Metadata, OpenOptions};
+use super::op::{At, Class, Fd, Metadata, OpenOptions, Synced};
 use super::survivors::DrawnFates;
 use crate::trace::NO_EVENT;
 
 /// The largest offset that fits into an `off_t`.
 const OFFSET_MAX: u64 = i64::MAX as u64;
+
+/// The pending changes of a file may exceed its own size by this much.
+const HISTORY_MAX: Bytes = Bytes::mib(256);
 
 #[derive(Debug)]
 struct Handle {
@@ -52,6 +55,14 @@ pub(crate) struct Memory {
     pub(super) chosen_losses: Option<Vec<RangeInclusive<u32>>>,
     /// The trace event of the current operation.
     pub(super) event: u32,
+    /// Its virtual time, which differs from the clock of the machine.
+    pub(super) now: Time,
+    /// At a random power loss, ext4 has written back the changes before this time.
+    pub(super) written_back_before: Time,
+    /// Whether changes have become durable only to bound the memory.
+    pub(super) has_dropped_history: bool,
+    /// The directories in memory, and the last inode that they keep.
+    pub(super) volatile: Option<(&'static [&'static str], u64)>,
 }
 
 impl Memory {
@@ -71,6 +82,10 @@ impl Memory {
             has_links: false,
             chosen_losses: None,
             event: NO_EVENT,
+            now: Time::ZERO,
+            written_back_before: Time::ZERO,
+            has_dropped_history: false,
+            volatile: None,
         };
         let root = disk.add(Kind::Dir(Dir::default()), key, Time::ZERO);
         disk.nodes[root.0 as usize].as_mut().expect("just added").links = 1;
@@ -118,7 +133,7 @@ impl Memory {
         Ok(self.hold(node, options, path))
     }
 
-    fn hold(&mut self, node: NodeId, options: OpenOptions, path: Box<str>) -> Fd {
+    pub(super) fn hold(&mut self, node: NodeId, options: OpenOptions, path: Box<str>) -> Fd {
         self.change(node, |node| node.opens += 1);
         let slot = self.handles.iter().position(Option::is_none).unwrap_or(self.handles.len());
         if slot == self.handles.len() {
@@ -135,9 +150,8 @@ impl Memory {
         let Ok(len) = self.content(id).map(Content::len) else { return };
         let bytes = &bytes[..len.saturating_sub(offset).min(bytes.len() as u64) as usize];
         if !bytes.is_empty() {
-            let (number, limit) = (self.number(id, Class::Write), self.config.write_back);
-            let stored =
-                self.edit(id, self.journal.next, |content| content.write_at(number, offset, bytes, now, limit));
+            let number = self.number(id, Class::Write);
+            let stored = self.edit(id, self.journal.next, |content| content.write_at(number, offset, bytes, now));
             stored.expect("it is a file");
         }
     }
@@ -173,8 +187,8 @@ impl Memory {
         if data.is_empty() {
             return Ok(0);
         }
-        let (number, limit) = (self.number(id, Class::Write), self.config.write_back);
-        self.edit(id, self.journal.next, |content| content.write_at(number, offset, data, now, limit))?;
+        let number = self.number(id, Class::Write);
+        self.edit(id, self.journal.next, |content| content.write_at(number, offset, data, now))?;
         Ok(data.len())
     }
 
@@ -200,25 +214,16 @@ impl Memory {
         Ok(self.metadata_at(self.handle(fd)?.node))
     }
 
-    /// Makes a file's data and length durable. For a directory that is open for reading, makes its entries durable.
-    pub(crate) fn sync(&mut self, fd: Fd) -> Result<(), Cause> {
+    /// Makes bytes of a file durable. For a directory that is open for reading, makes its entries durable.
+    pub(crate) fn sync_range(&mut self, fd: Fd, bytes: Range<u64>, what: Synced) -> Result<(), Cause> {
         let id = self.handle(fd)?.node;
         self.number(id, Class::Sync);
         if self.is_dir(id) {
             self.sync_entries(id);
-            Ok(())
-        } else {
-            self.commit_for(id, 0..u64::MAX);
-            self.change_content(id, Content::sync)
+            return Ok(());
         }
-    }
-
-    /// Makes a part of a file durable, and its length.
-    pub(crate) fn sync_range(&mut self, fd: Fd, from: u64, to: u64) -> Result<(), Cause> {
-        let id = self.handle(fd)?.node;
-        self.number(id, Class::Sync);
-        self.commit_for(id, from..to);
-        self.change_content(id, |content| content.sync_range(from, to))
+        self.commit_for(id, bytes.clone(), what);
+        self.change_content(id, |content| content.sync_range(bytes))
     }
 
     /// Records whether a sync of a file has failed. Returns whether the descriptor must report a failure: each one that
@@ -293,7 +298,7 @@ impl Memory {
             None => self.lose_names(|change| survival.hit(change.fate)),
         }
         self.commit(self.journal.next);
-        self.used = 0;
+        (self.used, self.has_dropped_history) = (0, false);
         for node in self.nodes.iter_mut().flatten() {
             node.opens = 0;
             if let Kind::File(content) = &mut node.kind {
@@ -337,23 +342,26 @@ impl Memory {
     }
 
     fn cut(&mut self, id: NodeId, len: u64, now: Time) -> Result<(), Cause> {
-        let (number, limit) = (self.number(id, Class::Write), self.config.write_back);
+        let number = self.number(id, Class::Write);
         let position = self.add_entry(id);
         self.edit(id, position, |content| {
+            content.inode.data_entries_end = position + 1;
             content.inode.is_rewritten |= len == 0;
-            content.set_len(number, len, now, limit);
+            content.set_len(number, len, now);
         })
     }
 
     /// Makes a pending change to a file, at this position of the journal.
     fn edit(&mut self, id: NodeId, position: u64, change: impl FnOnce(&mut Content)) -> Result<(), Cause> {
-        let (mut is_written_back, event) = (false, self.event);
+        let (mut is_too_long, event, now, limit) = (false, self.event, self.now, self.config.write_back);
         self.change_content(id, |content| {
-            (content.inode.position, content.inode.event) = (position, event);
+            (content.inode.position, content.inode.event, content.inode.at) = (position, event, now);
             change(content);
-            is_written_back = !content.is_dirty();
+            is_too_long = content.history_len() > limit.map_or(content.stored() + HISTORY_MAX.0, |limit| limit.0);
         })?;
-        if is_written_back {
+        if is_too_long {
+            self.has_dropped_history |= limit.is_none();
+            self.change_content(id, Content::sync)?;
             self.commit(self.journal.next);
         }
         Ok(())

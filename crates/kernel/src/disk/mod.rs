@@ -11,9 +11,10 @@
 //! | `memory.rs`, `tree.rs`, `nodes.rs` | files and directories without faults other than crashes |
 //! | `content.rs`, `survivors.rs`, `pages.rs`, `name_log.rs` | pending changes, and their state after a power loss |
 //! | `model.rs`, `ext4/` | the names of the models; the states that ext4 allows |
-//! | `parts.rs`, `crash_points.rs`, `fingerprint.rs` | chosen instead of random losses, the moments at which a search tries them, and their results |
+//! | `parts.rs`, `states/`, `crash_points.rs`, `fingerprint.rs` | chosen instead of random losses, the moments at which a search tries them, and their results |
 //! | `special.rs` | symbolic links and their resolution; named pipes |
 //! | `attributes.rs` | permissions, times, and the current path of an open file |
+//! | `unnamed.rs`, `volatile.rs` | files without a name; directories in memory |
 //! | `mapped.rs` | files that are mapped into memory |
 //! | `imports.rs` | folders whose content comes from outside the simulation |
 //! | `snapshot.rs` | the content of a whole disk as a value |
@@ -51,17 +52,21 @@ mod parts;
 mod path;
 mod snapshot;
 mod special;
+mod states;
 mod survivors;
 #[cfg(test)]
 mod tests;
 mod throughput;
 mod tree;
+mod unnamed;
+mod volatile;
 
+use std::ops::Range;
 use std::time::Duration;
 
 use tumult_base::{Counter, DiskChange, Key, Time};
 
-pub use attributes::{Attribute, Of, Owner};
+pub use attributes::{Attribute, ExtendedAttributes, Of, Owner};
 pub use config::DiskConfig;
 pub use crash_points::{CrashMoment, CrashPoint, CrashPoints};
 pub use disks::{CREATES, Disks};
@@ -69,10 +74,11 @@ pub use error::DiskError;
 pub use imports::{Imported, Source};
 pub use latent::Damage;
 pub use model::DiskModel;
-pub use op::{Action, At, Class, Fd, Metadata, OpenOptions};
+pub use op::{Action, At, Class, Fd, Metadata, OpenOptions, Synced};
 pub use parts::{PendingOperation, PendingParts};
 pub use snapshot::{Entry as SnapshotEntry, Snapshot, SnapshotInternals};
 pub use special::{LINKS_MAX, Last};
+pub use states::{Lost, merged};
 pub use tree::DirEntry;
 
 use error::Cause;
@@ -161,9 +167,28 @@ impl Disk {
         self.on(fd, "sync", |d| d.sync(fd))
     }
 
-    /// Makes the pages of a file from `from` to `to` durable, and its length.
-    pub fn sync_range(&mut self, fd: Fd, from: u64, to: u64) -> Result<(), DiskError> {
-        self.on(fd, "sync a part of", |d| d.sync_range(fd, from, to))
+    /// Makes the pages of a file with these bytes durable, and its length as far as they need it.
+    pub fn sync_range(&mut self, fd: Fd, bytes: Range<u64>, what: Synced) -> Result<(), DiskError> {
+        self.on(fd, "sync", |d| d.sync_range(fd, bytes, what))
+    }
+
+    /// Notes that a file has blocks up to `end`, so that ext4 sees no reason to flush the writes there.
+    pub fn preallocate(&mut self, fd: Fd, end: u64) -> Result<(), DiskError> {
+        self.change_content(fd, |content| content.inode.preallocated = content.inode.preallocated.max(end))
+    }
+
+    /// Fills a range with zeros, and turns its whole pages into a hole.
+    pub fn punch(&mut self, fd: Fd, bytes: Range<u64>, now: Time) -> Result<(), DiskError> {
+        for range in self.data_ranges(fd, bytes.clone())? {
+            self.write_at(fd, range.start, &vec![0; (range.end - range.start) as usize], now)?;
+        }
+        self.change_content(fd, |content| content.punch(bytes))
+    }
+
+    fn change_content(&mut self, fd: Fd, f: impl FnOnce(&mut content::Content)) -> Result<(), DiskError> {
+        self.on(fd, "allocate the space of", |d| {
+            d.below().node_of(fd).and_then(|id| d.below_mut().change_content(id, f))
+        })
     }
 
     /// Allocates the space of a file up to `end`.
@@ -171,10 +196,9 @@ impl Disk {
         self.on(fd, "allocate the space of", |d| d.reserve(fd, end))
     }
 
-    /// Does the same as [`Disk::sync_all`]. Only the times could be omitted, because the length is needed to read the
-    /// data.
+    /// Does the same as [`Disk::sync_all`], but on `ext4` a rename or a link of the file can stay pending.
     pub fn sync_data(&mut self, fd: Fd) -> Result<(), DiskError> {
-        self.on(fd, "sync the data of", |d| d.sync(fd))
+        self.on(fd, "sync the data of", |d| d.sync_range(fd, 0..u64::MAX, Synced::Data))
     }
 
     /// Returns the metadata of the file or directory at `path`.
@@ -225,6 +249,15 @@ impl Disk {
             return Err(DiskError::new(Cause::Exists, "rename", from));
         }
         self.rename(from, to, now)
+    }
+
+    /// Exchanges two existing files or directories as one atomic change.
+    pub fn exchange(&mut self, one: &str, other: &str, now: Time) -> Result<(), DiskError> {
+        let other = self.resolve(other, Last::Entry)?;
+        self.at(one, Last::Entry, "exchange", |d, one| {
+            d.refuse(At::Entry(&other), Class::Write)?;
+            d.below_mut().exchange(one, &other, now)
+        })
     }
 
     /// Creates a hard link `name` to a file. The name must not exist.

@@ -17,9 +17,11 @@
 
 use std::collections::BTreeSet;
 
+use tumult_base::Time;
+
 use super::nodes::NodeId;
 
-/// Maximum number of pending changes. Beyond it, the journal is full and all are committed, which bounds the memory for
+/// Maximum number of pending changes. Beyond it, the older half is committed, which bounds the memory for
 /// programs that never sync.
 pub(super) const CHANGES_MAX: usize = 4096;
 
@@ -34,6 +36,8 @@ pub(super) struct NameChange {
     pub(super) to: Option<Place>,
     /// The node that the entry at `to` referred to before.
     pub(super) replaced: Option<NodeId>,
+    /// Whether that node moves to `from`, instead of losing its name.
+    pub(super) is_exchange: bool,
     /// Whether a directory, or a file with other names, is moved, removed or replaced. Such a change depends on every
     /// earlier one, so that a file cannot lose its last name while the change that created another name is lost. On a
     /// disk with ordered names, all changes are barriers.
@@ -44,9 +48,23 @@ pub(super) struct NameChange {
     pub(super) position: u64,
     /// The trace event of the operation.
     pub(super) event: u32,
+    /// The virtual time of the operation.
+    pub(super) at: Time,
 }
 
 impl NameChange {
+    /// Returns a change that replaces nothing. The disk adds its draw and its place in the history.
+    pub(super) const fn new(node: NodeId, from: Option<Place>, to: Option<Place>) -> Self {
+        let (fate, position, event, at) = (0, 0, 0, Time::ZERO);
+        Self { node, from, to, replaced: None, is_exchange: false, barrier: false, fate, position, event, at }
+    }
+
+    /// Returns the changed entries, each with its node before and after.
+    pub(super) fn entries(&self) -> impl Iterator<Item = (&Place, Option<NodeId>, Option<NodeId>)> {
+        let from = self.from.iter().map(|from| (from, Some(self.node), self.replaced.filter(|_| self.is_exchange)));
+        from.chain(self.to.iter().map(|to| (to, self.replaced, Some(self.node))))
+    }
+
     fn places(&self) -> impl Iterator<Item = &Place> {
         self.from.iter().chain(&self.to)
     }
@@ -149,7 +167,7 @@ mod tests {
     fn change(node: u32, from: Option<(u32, &str)>, to: Option<(u32, &str)>, fate: u64) -> NameChange {
         let place = |(dir, name): (u32, &str)| (NodeId(dir), name.into());
         let (from, to) = (from.map(place), to.map(place));
-        NameChange { node: NodeId(node), from, to, replaced: None, barrier: false, fate, position: 0, event: 0 }
+        NameChange { fate, ..NameChange::new(NodeId(node), from, to) }
     }
 
     fn kept(changes: &[NameChange]) -> Vec<bool> {

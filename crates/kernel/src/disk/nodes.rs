@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use tumult_base::{Bytes, Counter, Time};
 
-use super::attributes::Owner;
+use super::attributes::{ExtendedAttributes, Owner};
 use super::content::Content;
 use super::error::Cause;
 use super::imports::Origin;
@@ -12,7 +12,7 @@ use super::memory::Memory;
 use super::op::{Class, Metadata};
 
 /// The id of a file or directory: an index into the nodes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct NodeId(pub(super) u32);
 
 #[derive(Debug)]
@@ -30,6 +30,7 @@ pub(super) struct Node {
     pub(super) numbers: [u64; 4],
     pub(super) mode: u16,
     pub(super) owner: Option<Owner>,
+    pub(super) extended: ExtendedAttributes,
     /// The target, if it is a symbolic link.
     pub(super) target: Option<Box<str>>,
     /// The access and modification times that a program has set, and the value of `modified` at that time.
@@ -137,6 +138,7 @@ impl Memory {
             numbers,
             mode,
             owner: None,
+            extended: ExtendedAttributes::new(),
             target,
             set_times,
             origin,

@@ -91,6 +91,15 @@ impl Metadata {
     }
 }
 
+/// The metadata that a sync of a file covers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Synced {
+    /// All, as with `fsync`. On ext4, that includes its renames and links.
+    All,
+    /// Only that which is needed to read the data, as with `fdatasync`.
+    Data,
+}
+
 /// The classes of operations. Operations are numbered per class and file, so an additional read does not change the
 /// outcome of writes, and operations on one file do not change those on others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -73,6 +73,10 @@ impl Pages {
         removed.into_iter().map(|(page, bytes)| (page, bytes.into_owned())).collect()
     }
 
+    pub(super) fn has(&self, page: u64) -> bool {
+        self.pages.contains_key(&page)
+    }
+
     /// Returns a copy of one page, which is empty for a hole.
     pub(super) fn copy(&self, page: u64) -> Vec<u8> {
         self.pages.get(&page).map_or_else(Vec::new, |bytes| bytes.to_vec())

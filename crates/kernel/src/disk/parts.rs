@@ -3,30 +3,37 @@
 //! A part is what survives or is lost as a whole: one sector of a write, one step of a file's length, or one change of a
 //! name. The numbers begin at 1. They follow the files, and in each file its operations; the names come last.
 
-use std::collections::BTreeMap;
 use std::ops::{Range, RangeInclusive};
 
 use serde::{Deserialize, Serialize};
 
-use super::content::{Change, SECTOR};
+use super::content::{Change, Dirty};
 use super::memory::Memory;
 use super::nodes::{Kind, NodeId};
 use super::survivors::Fates;
-use super::{Disk, DiskModel};
+use super::{Disk, DiskModel, Lost};
 
 /// The pending parts of a disk.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PendingParts {
     /// The operations, in the order of the numbers of their parts.
     pub operations: Vec<PendingOperation>,
-    /// For each sector, length and name, the parts that change it, oldest first. A state of the disk keeps some first
-    /// parts of each list. `None` if there are more states than were asked for.
-    pub versions: Option<Vec<Vec<u32>>>,
+    /// The states that a search tries.
+    pub states: Vec<Lost>,
+    /// Whether the model of the disk allows no others.
+    pub has_all_states: bool,
     /// Whether the loss of a name also loses all later ones.
     pub has_ordered_names: bool,
 }
 
 impl PendingParts {
+    /// Splits the lost parts of a state into a list for each operation that has any.
+    pub fn by_operation(&self, lost: &Lost) -> Vec<Vec<u32>> {
+        let mut parts = lost.iter().cloned().flatten().peekable();
+        let of = |(_, all): (_, Range<u32>)| std::iter::from_fn(|| parts.next_if(|part| *part < all.end)).collect();
+        self.numbered().map(of).filter(|parts: &Vec<u32>| !parts.is_empty()).collect()
+    }
+
     /// Returns each operation with the numbers of its parts.
     pub fn numbered(&self) -> impl Iterator<Item = (PendingOperation, Range<u32>)> {
         self.operations.iter().scan(1, |next, operation| {
@@ -49,104 +56,96 @@ pub struct PendingOperation {
     pub event: u32,
 }
 
-/// The piece of a disk that a part changes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Target {
-    Sector(u64),
-    Length,
-    /// A truncation, by the number of its operation. It also zeroes sectors, so a later length does not replace it.
-    Truncation(u64),
-    Name,
+/// A pending operation with the numbers of its parts.
+pub(super) struct Operation<'a> {
+    pub(super) sectors: Range<u32>,
+    pub(super) lengths: Range<u32>,
+    pub(super) names: Range<u32>,
+    pub(super) event: u32,
+    /// The number of earlier entries in the journal of ext4.
+    pub(super) position: u64,
+    /// `None` for the change of a name.
+    pub(super) edit: Option<Edit<'a>>,
 }
 
-/// Fates that `keeps` decides part by part. It gets the number of the operation.
-struct ByPart<F> {
-    keeps: F,
-    operation: u64,
+/// One of the pending changes of a file.
+#[derive(Clone, Copy)]
+pub(super) struct Edit<'a> {
+    pub(super) file: NodeId,
+    pub(super) dirty: &'a Dirty,
+    pub(super) index: usize,
 }
 
-impl<F: FnMut(u64, Target) -> bool> Fates for ByPart<F> {
-    fn begin(&mut self, number: u64) {
-        self.operation = number;
+impl Operation<'_> {
+    pub(super) const fn all(&self) -> Range<u32> {
+        self.sectors.start..self.names.end
     }
 
-    fn keeps_sector(&mut self, sector: u64) -> bool {
-        (self.keeps)(self.operation, Target::Sector(sector))
+    pub(super) fn file(&self) -> Option<NodeId> {
+        self.edit.map(|edit| edit.file)
+    }
+
+    /// Returns whether it is an entry of the journal, and no write.
+    pub(super) fn is_entry(&self) -> bool {
+        self.edit.is_none_or(|edit| edit.change().written.is_none())
+    }
+
+    pub(super) fn summary(&self) -> PendingOperation {
+        let [sectors, lengths, names] = [&self.sectors, &self.lengths, &self.names].map(|parts| parts.len() as u32);
+        PendingOperation { sectors, lengths, names, event: self.event }
+    }
+}
+
+impl<'a> Edit<'a> {
+    pub(super) fn change(self) -> &'a Change {
+        &self.dirty.changes[self.index]
+    }
+
+    /// Returns the written sectors that are still pending.
+    pub(super) fn sectors(self) -> impl Iterator<Item = u64> {
+        self.change().sectors().filter(move |sector| self.dirty.is_pending(*sector, self.index))
+    }
+
+    /// Returns the number of these, and that of the pending steps of the length.
+    fn counts(self) -> [usize; 2] {
+        let change = self.change();
+        let sectors = if self.dirty.synced.is_empty() { change.sectors().count() } else { self.sectors().count() };
+        let resizes = change.len_before != change.len_after && self.index >= self.dirty.len_synced;
+        [sectors, if resizes { change.lengths().size_hint().0 } else { 0 }]
+    }
+}
+
+/// Fates that a function decides part by part.
+struct ByPart<F>(F);
+
+impl<F: FnMut() -> bool> Fates for ByPart<F> {
+    fn begin(&mut self, _: u64) {}
+
+    fn keeps_sector(&mut self, _: u64) -> bool {
+        self.0()
     }
 
     fn length(&mut self, change: &Change) -> Option<u64> {
-        let Change { number, len_before, len_after, ref written, .. } = *change;
-        let target = if len_after < len_before { Target::Truncation(number) } else { Target::Length };
-        // A write extends the length sector by sector.
-        let from = written.as_ref().map_or(len_after, |(offset, _)| len_before.max(*offset));
-        let steps = (from / SECTOR + 1..len_after.div_ceil(SECTOR)).map(|sector| sector * SECTOR).chain([len_after]);
-        steps.fold(None, |reached, len| if (self.keeps)(number, target) { Some(len) } else { reached })
-    }
-}
-
-/// Collects [`PendingParts`].
-struct Census {
-    operations: Vec<PendingOperation>,
-    /// The file and the number of the last operation.
-    last: Option<(Option<NodeId>, u64)>,
-    parts: u32,
-    versions: BTreeMap<(Option<NodeId>, u64, Target), Vec<u32>>,
-    /// Number of states so far. `versions` is complete only while it is at most `states_max`.
-    states: u64,
-    states_max: u64,
-}
-
-impl Census {
-    fn add(&mut self, file: Option<NodeId>, number: u64, target: Target, event: impl FnOnce() -> u32) {
-        if self.last.replace((file, number)) != Some((file, number)) {
-            self.operations.push(PendingOperation { event: event(), ..PendingOperation::default() });
-        }
-        let operation = self.operations.last_mut().expect("the first part begins an operation");
-        match target {
-            Target::Sector(_) => operation.sectors += 1,
-            Target::Length | Target::Truncation(_) => operation.lengths += 1,
-            Target::Name => operation.names += 1,
-        }
-        self.parts += 1;
-        if self.states <= self.states_max {
-            let name = if target == Target::Name { number } else { 0 };
-            let versions = self.versions.entry((file, name, target)).or_default();
-            versions.push(self.parts);
-            self.states = self.states / versions.len() as u64 * (versions.len() as u64 + 1);
-        }
+        change.lengths().fold(None, |reached, len| if self.0() { Some(len) } else { reached })
     }
 }
 
 impl Disk {
-    /// Returns the pending parts, with their versions if they allow at most `states_max` states.
+    /// Returns the pending parts, with up to `states_max` of their states.
     pub(super) fn pending_parts(&mut self, states_max: u32) -> PendingParts {
-        let (memory, states_max) = (self.device().below(), states_max.into());
-        let mut census =
-            Census { operations: vec![], last: None, parts: 0, versions: BTreeMap::new(), states: 1, states_max };
-        for id in memory.files_that_can_survive() {
-            let content = memory.content(id).expect("it is a file");
-            let mut changes = content.dirty.iter().flat_map(|dirty| &dirty.changes);
-            let keeps = |number, target| {
-                let event =
-                    || changes.find(|it| it.number == number).expect("the changes are consulted in order").event;
-                census.add(Some(id), number, target, event);
-                false
-            };
-            content.consult(&mut ByPart { keeps, operation: 0 });
-        }
-        for (number, change) in (0..).zip(memory.names.changes()) {
-            census.add(None, number, Target::Name, || change.event);
-        }
-        let versions = (census.states <= states_max).then(|| census.versions.into_values().collect());
-        let has_ordered_names = memory.config.model == DiskModel::Ext4 || memory.config.has_ordered_names;
-        PendingParts { operations: census.operations, versions, has_ordered_names }
+        let memory = self.device().below();
+        let operations = memory.operations();
+        let (states, has_all_states) = memory.states(&operations, states_max as usize);
+        let operations = operations.iter().map(Operation::summary).collect();
+        PendingParts { operations, states, has_all_states, has_ordered_names: memory.has_ordered_names() }
     }
 
     /// Returns the trace events of the operations of which the next power loss removes [chosen](Self::choose_losses) parts.
     pub(crate) fn events_of_losses(&mut self) -> Vec<u32> {
-        let Some(lost) = self.device().below().chosen_losses.clone() else { return vec![] };
-        let is_hit = |parts: &Range<u32>| lost.iter().any(|it| *it.start() < parts.end && parts.start <= *it.end());
-        self.pending_parts(0).numbered().filter(|(_, parts)| is_hit(parts)).map(|(it, _)| it.event).collect()
+        let memory = self.device().below();
+        let Some(lost) = &memory.chosen_losses else { return vec![] };
+        let is_hit = |parts: Range<u32>| lost.iter().any(|it| *it.start() < parts.end && parts.start <= *it.end());
+        memory.operations().iter().filter(|it| is_hit(it.all())).map(|it| it.event).collect()
     }
 
     /// Lets the next power loss remove exactly these parts, and the changes of names that depend on them.
@@ -163,6 +162,36 @@ impl Memory {
         files.map(|(id, _)| id).collect()
     }
 
+    /// Returns those of them that have pending changes.
+    pub(super) fn dirty_files(&self) -> impl Iterator<Item = (NodeId, &Dirty)> {
+        self.files_that_can_survive().into_iter().filter_map(|id| Some((id, self.content(id).ok()?.dirty.as_deref()?)))
+    }
+
+    pub(super) fn has_ordered_names(&self) -> bool {
+        self.config.model == DiskModel::Ext4 || self.config.has_ordered_names
+    }
+
+    /// Returns the operations that have pending parts, in the order in which a power loss asks for their fates.
+    pub(super) fn operations(&self) -> Vec<Operation<'_>> {
+        let (mut all, mut next) = (vec![], 1);
+        let mut add = |counts: [usize; 3], event: u32, position: u64, edit| {
+            let [sectors, lengths, names] = counts.map(|count| {
+                next += count as u32;
+                next - count as u32..next
+            });
+            all.extend((counts != [0; 3]).then_some(Operation { sectors, lengths, names, event, position, edit }));
+        };
+        for (file, dirty) in self.dirty_files() {
+            for (index, change) in dirty.changes.iter().enumerate() {
+                let edit = Edit { file, dirty, index };
+                let [sectors, lengths] = edit.counts();
+                add([sectors, lengths, 0], change.event, change.position, Some(edit));
+            }
+        }
+        self.names.changes().iter().for_each(|change| add([0, 0, 1], change.event, change.position, None));
+        all
+    }
+
     /// Removes the `lost` parts, and makes all others durable.
     pub(super) fn lose_parts(&mut self, lost: &[RangeInclusive<u32>]) {
         let mut keeps_next = chosen(lost);
@@ -176,16 +205,18 @@ impl Memory {
 
 /// Returns a function that says for one part after the other whether it is kept.
 pub(super) fn chosen(lost: &[RangeInclusive<u32>]) -> impl FnMut() -> bool {
-    let mut part = 0;
+    let (mut part, mut ahead) = (0, lost.to_vec());
+    ahead.sort_by_key(|range| std::cmp::Reverse(*range.start()));
     move || {
         part += 1;
-        !lost.iter().any(|range| range.contains(&part))
+        while ahead.pop_if(|range| *range.end() < part).is_some() {}
+        ahead.last().is_none_or(|range| part < *range.start())
     }
 }
 
 /// Returns the fates of a file whose parts `keeps_next` decides.
-pub(super) fn chosen_fates(mut keeps_next: impl FnMut() -> bool) -> impl Fates {
-    ByPart { keeps: move |_, _| keeps_next(), operation: 0 }
+pub(super) fn chosen_fates(keeps_next: impl FnMut() -> bool) -> impl Fates {
+    ByPart(keeps_next)
 }
 
 #[cfg(test)]

@@ -12,13 +12,13 @@ use super::nodes::{Dir, Kind, NodeId};
 
 /// The files and directories of a disk at one time, as programs saw them, including unsynced changes.
 ///
-/// After a restore, everything is durable. Permissions, owners, links and named pipes are preserved.
+/// After a restore, everything is durable. Permissions, owners, extended attributes, links and named pipes are preserved.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Snapshot {
     /// The entries by path. A directory comes before its content.
     entries: Vec<(Box<str>, Saved)>,
-    /// The entries that do not belong to the user of the machine.
-    owners: Vec<(Box<str>, super::Owner)>,
+    /// The entries that have another owner than the user of the machine, or extended attributes.
+    attributes: Vec<(Box<str>, Option<super::Owner>, super::ExtendedAttributes)>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -109,14 +109,15 @@ impl SnapshotInternals for Snapshot {
 
     fn encode(&self) -> impl Iterator<Item = Cow<'_, [u8]>> {
         let lens: Vec<usize> = self.contents().map(<[u8]>::len).collect();
-        let index =
-            postcard::to_allocvec(&(&self.entries, &self.owners, lens)).expect("lists and strings can be serialized");
+        let index = postcard::to_allocvec(&(&self.entries, &self.attributes, lens))
+            .expect("lists and strings can be serialized");
         std::iter::once(index.into()).chain(self.contents().map(Cow::Borrowed))
     }
 
     fn decode(stored: &'static [u8]) -> Option<Self> {
-        let ((entries, owners, lens), mut rest): ((_, _, Vec<usize>), _) = postcard::take_from_bytes(stored).ok()?;
-        let (mut snapshot, mut lens) = (Self { entries, owners }, lens.into_iter());
+        let ((entries, attributes, lens), mut rest): ((_, _, Vec<usize>), _) =
+            postcard::take_from_bytes(stored).ok()?;
+        let (mut snapshot, mut lens) = (Self { entries, attributes }, lens.into_iter());
         for (_, saved) in &mut snapshot.entries {
             if let Saved::File(_, bytes) = saved {
                 *bytes = Cow::Borrowed(rest.split_off(..lens.next()?)?);
@@ -137,7 +138,9 @@ impl Memory {
         points.retain(|(point, _)| all.iter().any(|(path, _)| is_below(path, point)));
         all.append(&mut points);
         all.sort_unstable();
-        let owners = all.iter().filter_map(|(path, id)| Some((path.as_str().into(), self.at(*id).owner?))).collect();
+        let attributes =
+            all.iter().map(|(path, id)| (path.as_str().into(), self.at(*id).owner, self.at(*id).extended.clone()));
+        let attributes = attributes.filter(|(_, owner, extended)| owner.is_some() || !extended.is_empty()).collect();
         let mut entries: Vec<(Box<str>, Saved)> = vec![];
         let mut first: Vec<(NodeId, Box<str>)> = vec![];
         for (path, id) in all {
@@ -160,7 +163,7 @@ impl Memory {
             };
             entries.push((path, saved));
         }
-        Snapshot { entries, owners }
+        Snapshot { entries, attributes }
     }
 
     /// Returns a disk with the content of the snapshot, all of it durable. Its random key is derived from that of this
@@ -171,9 +174,10 @@ impl Memory {
         for (path, saved) in &snapshot.entries {
             new.put(path, saved, now).expect("a snapshot is a tree, each directory before what is in it");
         }
-        for (path, owner) in &snapshot.owners {
+        for (path, owner, extended) in &snapshot.attributes {
             if let Ok(Some(id)) = new.find(path) {
-                new.at_mut(id).owner = Some(*owner);
+                let node = new.at_mut(id);
+                (node.owner, node.extended) = (*owner, extended.clone());
             }
         }
         new.sync_all_entries();
@@ -190,7 +194,7 @@ impl Memory {
                 self.change_content(id, |content| match bytes {
                     Cow::Borrowed(bytes) => *content = Content::borrowing(bytes, now),
                     Cow::Owned(bytes) => {
-                        content.write_at(0, 0, bytes, now, Bytes(u64::MAX));
+                        content.write_at(0, 0, bytes, now);
                         content.sync();
                     }
                 })?;

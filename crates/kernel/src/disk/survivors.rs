@@ -53,9 +53,8 @@ impl Survivors {
         it
     }
 
-    /// Returns whether change `i` was not made durable in this sector by a sync of a part of the file.
     fn is_pending(&self, sector: u64, i: usize) -> bool {
-        self.synced.is_empty() || self.synced.get(&(sector * SECTOR / PAGE)).is_none_or(|first| i >= *first)
+        is_pending(&self.synced, sector, i)
     }
 
     /// Returns whether change `i` is missing in this sector.
@@ -84,6 +83,11 @@ impl Survivors {
             }
         }
     }
+}
+
+/// Returns whether change `i` was not made durable in this sector by a sync of a part of the file.
+pub(super) fn is_pending(synced: &BTreeMap<u64, usize>, sector: u64, i: usize) -> bool {
+    synced.get(&(sector * SECTOR / PAGE)).is_none_or(|first| i >= *first)
 }
 
 /// Decides about the pending changes of a file, in their order.

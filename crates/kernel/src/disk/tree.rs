@@ -66,14 +66,34 @@ impl Memory {
         }
         let barrier = is_dir || replaced.is_some_and(|id| self.at(id).links > 1);
         let (from, to) = (Some((from_dir, last(from))), Some((to_dir, last(to))));
-        let change = |fate, position, event| NameChange { node, from, to, replaced, barrier, fate, position, event };
-        self.enter(to_dir, change, now);
+        self.enter(to_dir, NameChange { replaced, barrier, ..NameChange::new(node, from, to) }, now);
+        Ok(())
+    }
+
+    pub(super) fn exchange(&mut self, one: &str, other: &str, now: Time) -> Result<(), Cause> {
+        let (node, replaced) = self.find(one)?.zip(self.find(other)?).ok_or(Cause::NotFound)?;
+        if [node, replaced].contains(&Self::ROOT) || ends_with_dots(one) || ends_with_dots(other) {
+            return Err(Cause::Busy);
+        }
+        if node == replaced {
+            return Ok(());
+        }
+        if names(one)?.iter().zip(&names(other)?).all(|(a, b)| a == b) {
+            return Err(Cause::Invalid);
+        }
+        let (from_dir, to_dir) = (self.parent(one)?, self.parent(other)?);
+        let barrier = self.is_dir(node) || self.is_dir(replaced) || from_dir != to_dir;
+        let change = NameChange::new(node, Some((from_dir, last(one))), Some((to_dir, last(other))));
+        self.enter(to_dir, NameChange { replaced: Some(replaced), is_exchange: true, barrier, ..change }, now);
         Ok(())
     }
 
     /// Creates a hard link `name` to a file. The name must not exist.
     pub(crate) fn hard_link(&mut self, file: &str, name: &str, now: Time) -> Result<(), Cause> {
-        let node = self.find(file)?.ok_or(Cause::NotFound)?;
+        self.link(self.find(file)?.ok_or(Cause::NotFound)?, name, now)
+    }
+
+    pub(super) fn link(&mut self, node: NodeId, name: &str, now: Time) -> Result<(), Cause> {
         if self.is_taken(name)? {
             return Err(Cause::Exists);
         }
@@ -116,8 +136,13 @@ impl Memory {
     }
 
     pub(super) fn sync_all_entries(&mut self) {
-        self.commit(self.journal.next);
-        let durable = self.names.take();
+        self.has_dropped_history = false;
+        self.sync_entries_before(self.journal.next);
+    }
+
+    fn sync_entries_before(&mut self, position: u64) {
+        self.commit(position);
+        let durable = self.names.take_before(position);
         self.unpin(&durable);
     }
 
@@ -179,42 +204,34 @@ impl Memory {
         let (key, number) = (self.at(parent).key, self.at(parent).next_change());
         let node = self.add(kind, key.below(number), now);
         self.add_name(node, parent, path, now);
+        if let Some(content) = self.file_mut(node) {
+            content.inode.data_entries_end = content.inode.entries_end;
+        }
         Ok(node)
     }
 
     /// Gives a node the name `path`, whose directory is `dir`.
     fn add_name(&mut self, node: NodeId, dir: NodeId, path: &str, now: Time) {
-        let to = Some((dir, last(path)));
-        let change = |fate, position, event| NameChange {
-            node,
-            from: None,
-            to,
-            replaced: None,
-            barrier: false,
-            fate,
-            position,
-            event,
-        };
-        self.enter(dir, change, now);
+        self.enter(dir, NameChange::new(node, None, Some((dir, last(path)))), now);
     }
 
     fn remove(&mut self, path: &str, node: NodeId, now: Time) -> Result<(), Cause> {
         let parent = self.parent(path)?;
         let (from, barrier) = (Some((parent, last(path))), self.is_dir(node) || self.at(node).links > 1);
-        let change =
-            |fate, position, event| NameChange { node, from, to: None, replaced: None, barrier, fate, position, event };
-        self.enter(parent, change, now);
+        self.enter(parent, NameChange { barrier, ..NameChange::new(node, from, None) }, now);
         Ok(())
     }
 
     /// Applies a change, which is pending. The directory `by` provides its number and its random draw.
-    fn enter(&mut self, by: NodeId, change: impl FnOnce(u64, u64, u32) -> NameChange, now: Time) {
+    fn enter(&mut self, by: NodeId, change: NameChange, now: Time) {
         const FATE: u64 = 4;
         let number = self.number(by, Class::Write);
-        let mut change = change(self.at(by).key.draw(number, FATE), self.journal.next, self.event);
-        self.add_entry(change.node);
-        if change.replaced.is_some() {
-            self.flush(change.node, change.position);
+        let (fate, position) = (self.at(by).key.draw(number, FATE), self.add_entry(change.node));
+        let mut change = NameChange { fate, position, event: self.event, at: self.now, ..change };
+        match change.replaced {
+            Some(other) if change.is_exchange => self.share_entry(other, position),
+            Some(_) => self.flush(change.node, position),
+            None => {}
         }
         change.barrier |= self.config.has_ordered_names;
         for id in change.nodes() {
@@ -229,12 +246,18 @@ impl Memory {
         if change.from.is_none() {
             self.change(change.node, |node| node.links += 1);
         }
-        for gone in change.replaced.into_iter().chain(change.to.is_none().then_some(change.node)) {
+        for gone in change
+            .replaced
+            .filter(|_| !change.is_exchange)
+            .into_iter()
+            .chain(change.to.is_none().then_some(change.node))
+        {
             self.change(gone, |node| node.links -= 1);
         }
         self.names.push(change);
         if self.names.len() > CHANGES_MAX {
-            self.sync_all_entries();
+            self.has_dropped_history = true;
+            self.sync_entries_before(self.names.changes()[CHANGES_MAX / 2].position);
         }
     }
 
@@ -244,7 +267,7 @@ impl Memory {
         }
     }
 
-    fn set(&mut self, (dir, name): &Place, node: Option<NodeId>) {
+    pub(super) fn set(&mut self, (dir, name): &Place, node: Option<NodeId>) {
         let Kind::Dir(dir) = &mut self.at_mut(*dir).kind else { return };
         match node {
             Some(node) => drop(dir.entries.insert(name.clone(), node)),
@@ -253,13 +276,11 @@ impl Memory {
     }
 
     fn redo(&mut self, change: &NameChange) {
-        change.from.iter().for_each(|from| self.set(from, None));
-        change.to.iter().for_each(|to| self.set(to, Some(change.node)));
+        change.entries().for_each(|(place, _, after)| self.set(place, after));
     }
 
     fn undo(&mut self, change: &NameChange) {
-        change.to.iter().for_each(|to| self.set(to, change.replaced));
-        change.from.iter().for_each(|from| self.set(from, Some(change.node)));
+        change.entries().for_each(|(place, before, _)| self.set(place, before));
     }
 
     /// Handles a power loss: restores the durable tree, and applies the pending changes that survive.
@@ -273,6 +294,7 @@ impl Memory {
                 self.redo(change);
             }
         }
+        self.empty_volatile_directories();
         let mut names = BTreeMap::from([(Self::ROOT, 1)]);
         for (_, id) in self.entries() {
             *names.entry(id).or_default() += 1;

@@ -69,7 +69,8 @@ impl Net {
     ) {
         let (slot, packet) = self.packets.put((process, from.1), (process, to.1), bytes);
         packet.at = [from.0, to.0];
-        self.send_packet(core, slot);
+        self.send_or_loop(core, slot);
+        self.deliver_looped(core);
     }
 
     /// Handles a packet that no socket received: sends a "port unreachable" reply if the sender expects one. The reply
@@ -100,7 +101,7 @@ impl Net {
         }
         // The cause of the reply is that no socket received the packet.
         self.packets.get_mut(slot).cause = core.trace.current_cause();
-        core.queue.push(at, Pending::Deliver(slot));
+        if self.looped.is_empty() { core.queue.push(at, Pending::Deliver(slot)) } else { self.looped.push_back(slot) }
     }
 
     /// Delivers a "port unreachable" reply.

@@ -77,6 +77,8 @@ pub struct Net {
     /// The declared DNS names.
     pub directory: Directory,
     impairments: Impairments,
+    /// The packets on the loopback that arrive within the current call. The first one is being delivered.
+    looped: std::collections::VecDeque<u32>,
     key: Key,
     /// The number of sent packets.
     pub sent: u64,
@@ -99,6 +101,7 @@ impl Net {
             pipes: Pipes::default(),
             directory: Directory::new(key),
             impairments: Impairments::default(),
+            looped: std::collections::VecDeque::new(),
             key: key.child("net"),
             sent: 0,
             udp: UdpConfig::default(),

@@ -6,6 +6,7 @@ use super::packet::Content;
 use super::passage::{rare_draw, rare_slot, slot};
 use super::tcp::{ACK, FIN, PROBE, RST, SYN, Side, StreamId, Tcp};
 use super::{DropReason, Net, Packet, PacketView};
+use crate::Realism;
 use crate::core::Core;
 use crate::time::Pending;
 use crate::trace::Kind;
@@ -13,6 +14,8 @@ use tumult_base::{Counter, ProcessId, Time, scale_draw};
 
 /// The delay between the two pieces of a split segment.
 const SPLIT_BY: Duration = Duration::from_micros(50);
+/// The payload of an Ethernet frame.
+const FRAME: u16 = 1448;
 
 impl Net {
     /// Calls TCP, and then sends the segments that it has queued.
@@ -40,14 +43,18 @@ impl Net {
 
     #[inline(never)]
     fn send_segments(&mut self, core: &mut Core) {
-        // This iterates by index because `send_packet` borrows all of `self`. It queues nothing new.
+        let is_answer = !self.looped.is_empty();
+        // This iterates by index because `send_or_loop` borrows all of `self`. It queues nothing new.
         for n in 0..self.tcp.common.outgoing.len() {
             let o = self.tcp.common.outgoing[n];
             let (slot, packet) = self.packets.put(o.from, o.to, &[]);
             packet.content = Content::Segment(o.segment);
-            self.send_packet(core, slot);
+            self.send_or_loop(core, slot);
         }
         self.tcp.common.outgoing.clear();
+        if !is_answer {
+            self.deliver_looped(core);
+        }
     }
 
     /// Handles a timer of a stream.
@@ -104,8 +111,12 @@ impl Tcp {
         let ports = u64::from(p.from_port) << 16 | u64::from(p.to_port);
         core.trace.note(core.now, Kind::Segment, ports, core.pair(s.flags.into(), s.len.into()), &[]);
         let is_drawn = || may_split && split.possible() && split.hit(link.draw(p.number, slot::LOSS) << 32);
-        if s.len > 1 && (std::mem::take(&mut self.common.splits_next) || is_drawn()) {
+        let is_chosen = s.len > 1 && std::mem::take(&mut self.common.splits_next);
+        if is_chosen || s.len > 1 && is_drawn() {
             s.split = 1 + scale_draw(rare_draw(link, p.number, rare_slot::SPLIT_AT), u64::from(s.len) - 1) as u16;
+            if !is_chosen && self.common.realism == Realism::Typical {
+                s.split = if p.from == p.to { 0 } else { s.split.max(FRAME).min(s.len - 1) / FRAME * FRAME };
+            }
         }
     }
 

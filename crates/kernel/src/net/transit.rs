@@ -31,6 +31,37 @@ impl Net {
     /// Numbers a packet on its link, records it in the trace, and schedules its arrival or drops it.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn put_on_link(&mut self, core: &mut Core, slot: u32, rules: RuleOutcome) {
+        self.put_on_link_with(core, slot, rules, |core, at| core.queue.push(at, Pending::Deliver(slot)));
+    }
+
+    /// Sends a packet. On a typical loopback, it only waits for [`deliver_looped`](Self::deliver_looped).
+    #[inline]
+    pub(super) fn send_or_loop(&mut self, core: &mut Core, slot: u32) {
+        let packet = self.packets.get(slot);
+        if self.tcp.common.realism == crate::Realism::Typical && packet.from == packet.to && !self.has_rules {
+            self.put_on_link_with(core, slot, RuleOutcome::default(), |_, _| ());
+            self.looped.push_back(slot);
+        } else {
+            self.send_packet(core, slot);
+        }
+    }
+
+    /// Delivers these packets, and the answers to them, in order.
+    pub(super) fn deliver_looped(&mut self, core: &mut Core) {
+        while let Some(&slot) = self.looped.front() {
+            core.with_cause(core.trace.next_event(), |core| self.deliver(core, slot, |_| true));
+            self.looped.pop_front();
+        }
+    }
+
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    fn put_on_link_with(
+        &mut self,
+        core: &mut Core,
+        slot: u32,
+        rules: RuleOutcome,
+        schedule: impl FnOnce(&mut Core, Time),
+    ) {
         let packet = self.packets.get_mut(slot);
         let pair = core.pair(packet.from.0, packet.to.0);
         let (link, settings) = self.links.between(packet.from, packet.to);
@@ -51,7 +82,7 @@ impl Net {
         match passage::decide(core, link, settings, &mut self.impairments, packet, rules) {
             Ok(passage) => {
                 debug_assert!(passage.at >= core.now, "a packet arrives after it was sent");
-                core.queue.push(passage.at, Pending::Deliver(slot));
+                schedule(core, passage.at);
                 if passage.copies > 0 {
                     self.duplicate(core, slot, passage.copies, passage.copies_at);
                 }

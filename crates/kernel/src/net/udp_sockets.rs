@@ -31,6 +31,8 @@ pub(super) struct Socket {
     queue: PacketList,
     /// The memory of all packets that it holds.
     queued_bytes: usize,
+    /// The size of its buffer, if the program has set it.
+    buffer: Option<usize>,
     /// Whether it keeps refused datagrams that were sent over IPv4, and over IPv6.
     keeps_refused: [bool; 2],
     refused: PacketList,
@@ -76,7 +78,7 @@ impl Socket {
     /// buffer.
     #[inline]
     fn charge(&mut self, p: &mut Packet) -> Result<(), DropReason> {
-        if self.queued_bytes > memory::BUFFER {
+        if self.queued_bytes > self.buffer.unwrap_or(memory::BUFFER) {
             return Err(DropReason::BufferFull);
         }
         p.memory = memory::of_datagram(p.bytes.len()) as u32;
@@ -317,6 +319,13 @@ impl UdpSockets {
         let Some(s) = self.socket(id) else { return };
         s.keeps_refused = keeps;
         while keeps == [false; 2] && s.take(true, packets, |_| ()).is_some() {}
+    }
+
+    /// Sets the size of the receive buffer.
+    pub fn set_buffer(&mut self, id: SocketId, bytes: Option<u64>) {
+        if let Some(socket) = self.socket(id) {
+            socket.buffer = bytes.map(|bytes| bytes as usize);
+        }
     }
 
     /// Returns the socket that is notified of a "port unreachable" reply. As on Linux, only connected sockets are, and

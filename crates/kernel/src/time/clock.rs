@@ -57,6 +57,8 @@ pub struct Clock {
     bent_timers: Cell<u64>,
     /// The time by which each read advances the clock. With zero, only those of a busy wait do.
     pub tick_us: u32,
+    /// Whether the test has set that time.
+    has_own_tick: bool,
     /// The trace event of the last clock fault.
     pub changed: u32,
 }
@@ -77,6 +79,7 @@ impl Clock {
             wall_reads: 0,
             bent_timers: Cell::new(0),
             tick_us: 0,
+            has_own_tick: false,
             changed: NO_EVENT,
         }
     }
@@ -223,9 +226,20 @@ impl Clock {
 
     /// Applies a configuration, before the run begins.
     pub fn configure(&mut self, now: Time, epoch_ns: i64, config: ClockConfig) {
-        *self = Self { tick_us: self.tick_us, ..Self::new(now, epoch_ns) };
+        *self = Self {
+            tick_us: config.read_us.unwrap_or(self.tick_us),
+            has_own_tick: config.read_us.is_some(),
+            ..Self::new(now, epoch_ns)
+        };
         self.step(config.offset_ns);
         self.set_drift(now, config.drift_ppm * 1_000);
+    }
+
+    /// Sets the time of a read, unless the test has.
+    pub const fn set_default_tick(&mut self, tick_us: u32) {
+        if !self.has_own_tick {
+            self.tick_us = tick_us;
+        }
     }
 
     /// Starts a leap smear at `now`: the wall clock loses one second evenly over the window.

@@ -9,9 +9,16 @@ use std::time::Duration;
 pub struct ClockConfig {
     pub(super) offset_ns: i64,
     pub(super) drift_ppm: i64,
+    pub(super) read_us: Option<u32>,
 }
 
 impl ClockConfig {
+    /// Sets the time that each read takes, rounded up to microseconds. Computations take no time, so a program that measures
+    /// its own speed needs this. The default is none, but 1 µs on an ordinary machine and 2 µs with the runtime of .NET.
+    pub fn read(self, takes: Duration) -> Self {
+        Self { read_us: Some(u32::try_from(takes.as_nanos().div_ceil(1000)).unwrap_or(u32::MAX)), ..self }
+    }
+
     /// Sets the wall clock ahead of the true time by `by` at the start.
     pub fn ahead(self, by: Duration) -> Self {
         Self { offset_ns: i64::try_from(by.as_nanos()).unwrap_or(i64::MAX), ..self }

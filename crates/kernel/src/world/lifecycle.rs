@@ -124,7 +124,7 @@ impl World {
         for lost in if files.is_some() { self.disks.get_mut(id).events_of_losses() } else { vec![] } {
             self.core.trace.add_cause_of(self.processes.get(id).changed, lost);
         }
-        let stalled = self.disks.end(id, self.core.now, exit);
+        let stalled = self.disks.end(id, self.core.now, exit, self.realism());
         if let Some((before, unsynced)) = files
             && let Some(after) = self.disks.get_mut(id).files()
         {

@@ -97,6 +97,11 @@ struct Watch {
 }
 
 impl World {
+    /// Returns the behaviour of the network and the disks without any fault.
+    pub const fn realism(&self) -> crate::Realism {
+        self.net.tcp.common.realism
+    }
+
     /// Creates a world without processes, at time zero.
     pub fn new(config: WorldConfig) -> Self {
         let key = Key::root(config.seed);

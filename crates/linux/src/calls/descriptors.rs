@@ -74,6 +74,13 @@ fn target_of_write(me: &Thread, fd: c_int) -> Result<Rc<Open>, Errno> {
 }
 
 pub(super) fn close(me: &Thread, fd: c_int) -> Result<(), Errno> {
+    // The table and this function hold the only references.
+    if let Ok(open) = me.process.open_at(fd)
+        && Rc::strong_count(&open) == 2
+        && let Some(socket) = open.object.as_socket()
+    {
+        socket.linger(me);
+    }
     me.process.close(fd)
 }
 

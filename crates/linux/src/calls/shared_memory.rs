@@ -99,7 +99,7 @@ pub(super) fn shmat(me: &Thread, id: c_int, address: usize, flags: c_int) -> Res
         let (len, file) = (segment.len.next_multiple_of(PAGE as usize), (segment.real.as_raw_fd(), 0));
         let mapped = Pages { address, len }.map(me, protection, libc::MAP_SHARED | placement, Some(file));
         let address = mapped.map_err(|error| if error.0 == libc::EEXIST { Errno(libc::EINVAL) } else { error })?;
-        let region = Region { owner: me.process.pid(), address, len, ino: segment.memory, offset: 0 };
+        let region = Region { owner: me.process.pid(), address, len, ino: segment.memory, offset: 0, can_sync: false };
         me.machine().files.maps.borrow_mut().add(region);
         Ok(address)
     })

@@ -13,7 +13,7 @@ use syscalls::Sysno;
 use super::credentials::{self, GROUP, USER};
 use super::entry::table;
 use super::files::{
-    attributes, copy, current, directories, io, locks, maps, names, open, space, special, stats, watches,
+    attributes, copy, current, directories, extended, io, locks, maps, names, open, space, special, stats, watches,
 };
 use super::handler::{ErrorNumber, InProgram};
 use super::rows::Level::{self, Absent, Fatal, Hint, OfExecutables, Refused};
@@ -56,7 +56,7 @@ table! {
     [SYS_truncate] truncate truncate64 => io::truncate;
     [SYS_ftruncate] ftruncate ftruncate64 => io::ftruncate;
     [SYS_fsync] fsync => io::fsync;
-    [SYS_fdatasync] fdatasync => io::fsync;
+    [SYS_fdatasync] fdatasync => io::fdatasync;
     [SYS_sync_file_range] sync_file_range => io::sync_file_range;
     [SYS_syncfs] syncfs => io::syncfs;
     [SYS_sync] sync => io::sync;
@@ -112,6 +112,18 @@ table! {
     [SYS_faccessat] => stats::faccessat;
     [SYS_faccessat2] faccessat => stats::faccessat2;
     [SYS_chmod on "x86_64"] chmod => attributes::chmod;
+    [SYS_setxattr] setxattr => extended::setxattr;
+    [SYS_lsetxattr] lsetxattr => extended::lsetxattr;
+    [SYS_fsetxattr] fsetxattr => extended::fsetxattr;
+    [SYS_getxattr] getxattr => extended::getxattr;
+    [SYS_lgetxattr] lgetxattr => extended::lgetxattr;
+    [SYS_fgetxattr] fgetxattr => extended::fgetxattr;
+    [SYS_listxattr] listxattr => extended::listxattr;
+    [SYS_llistxattr] llistxattr => extended::llistxattr;
+    [SYS_flistxattr] flistxattr => extended::flistxattr;
+    [SYS_removexattr] removexattr => extended::removexattr;
+    [SYS_lremovexattr] lremovexattr => extended::lremovexattr;
+    [SYS_fremovexattr] fremovexattr => extended::fremovexattr;
     [SYS_fchmod] fchmod => attributes::fchmod;
     [SYS_fchmodat] => attributes::fchmodat;
     [SYS_chown on "x86_64"] chown => attributes::chown;
@@ -285,8 +297,7 @@ pub(super) const OTHERS: &[(Level<()>, &str)] = &[
     (Refused(EPERM), "iopl ioperm init_module finit_module delete_module kexec_load kexec_file_load"),
     (Refused(EPERM), "settimeofday clock_settime sethostname setdomainname ptrace pidfd_getfd open_by_handle_at"),
     // File systems can lack these.
-    (Refused(EOPNOTSUPP), "setxattr lsetxattr fsetxattr getxattr lgetxattr fgetxattr listxattr llistxattr"),
-    (Refused(EOPNOTSUPP), "flistxattr removexattr lremovexattr fremovexattr name_to_handle_at"),
+    (Refused(EOPNOTSUPP), "name_to_handle_at"),
     // Kernels can be built without these.
     (Refused(ENOSYS), "msgget msgsnd msgrcv msgctl"),
     (Refused(ENOSYS), "mq_open mq_unlink mq_timedsend mq_timedreceive mq_notify mq_getsetattr"),

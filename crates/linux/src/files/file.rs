@@ -1,13 +1,14 @@
 //! An open file or directory of the process's simulated disk.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::ffi::c_int;
 use std::io::Write as _;
 use std::rc::Rc;
 
 use super::lock::{Locks, Owner, Range};
 use super::maps::Maps;
-use super::position::Position;
+use super::position::{Position, seek_target};
 use super::watches::Watches;
 use super::{Flags, mounts, permissions, with_disk_of};
 use crate::descriptors::Open;
@@ -18,7 +19,7 @@ use crate::ordinary;
 use crate::thread::Thread;
 use crate::wait::{self, block_on};
 use tumult_base::{ProcessId, Time};
-use tumult_kernel::disk::{Action, At, Disk, DiskError, Fd, Metadata, OpenOptions};
+use tumult_kernel::disk::{Action, At, Disk, DiskError, Fd, Metadata, Of, OpenOptions, Synced};
 use tumult_runtime::disk::gate::{perform_dated as perform, read_at};
 use tumult_runtime::runtime;
 
@@ -40,6 +41,7 @@ pub(crate) struct OpenFile {
     locks: Rc<RefCell<Locks>>,
     maps: Rc<RefCell<Maps>>,
     watches: Rc<Watches>,
+    writers: Rc<RefCell<BTreeMap<u64, u64>>>,
     process: ProcessId,
     fd: Fd,
     /// Unique among all files that this incarnation has opened. It identifies the owner of locks.
@@ -47,7 +49,9 @@ pub(crate) struct OpenFile {
     pub(crate) ino: u64,
     is_dir: bool,
     pub(crate) is_fifo: bool,
-    pub(super) is_in_memory: bool,
+    pub(crate) is_in_memory: bool,
+    /// Whether `linkat` may give it its first name.
+    pub(crate) awaits_name: Cell<bool>,
     /// The entries of a directory, as they were when it was last read from its start.
     pub(crate) listing: RefCell<Vec<Entry>>,
     flags: Flags,
@@ -101,6 +105,11 @@ impl OpenFile {
         };
         ordinary::import_bytes(me, path)?;
         let (fd, metadata) = perform_at_path(me, path, Action::Open, |d, now| {
+            if flags.has(libc::O_TMPFILE) {
+                let fd = d.open_unnamed(path, now)?;
+                permissions::initialise_in(me, d, path, Of::File(fd), mode & 0o7777);
+                return Ok((fd, d.metadata_of(fd)?));
+            }
             let found = d.metadata_as(path, flags.last()).ok();
             let is_new = creates && found.is_none();
             // A file without data is not changed, and neither is one for which the call fails below.
@@ -114,27 +123,46 @@ impl OpenFile {
             }
             Ok((fd, d.metadata_of(fd)?))
         })?;
+        Self::of(me, fd, &metadata, flags, super::is_in_memory(path))
+    }
+
+    /// Opens a file again that has no name.
+    pub(crate) fn open_again(&self, me: &Thread, flags: Flags) -> Result<Self, Errno> {
+        let (fd, metadata) = self.perform(Action::Open, &[], |d, fd, now| {
+            let again = d.keep(fd)?;
+            if flags.has(libc::O_TRUNC) {
+                d.set_len(again, 0, now).inspect_err(|_| _ = d.close(again))?;
+            }
+            Ok((again, d.metadata_of(again)?))
+        })?;
+        Self::of(me, fd, &metadata, flags, self.is_in_memory)
+    }
+
+    fn of(me: &Thread, fd: Fd, metadata: &Metadata, flags: Flags, is_in_memory: bool) -> Result<Self, Errno> {
         let file = Self {
             locks: Rc::clone(&me.machine().files.locks),
             maps: Rc::clone(&me.machine().files.maps),
             watches: Rc::clone(&me.machine().files.watches),
+            writers: Rc::clone(&me.machine().files.writers),
+            awaits_name: Cell::new(flags.has(libc::O_TMPFILE) && !flags.has(libc::O_EXCL)),
             process: me.process.id,
             fd,
             number: me.machine().files.next_file_number(),
             ino: metadata.ino,
             is_dir: metadata.is_dir,
             is_fifo: metadata.is_fifo(),
-            is_in_memory: super::is_in_memory(path),
+            is_in_memory,
             listing: RefCell::default(),
             flags,
             status: Cell::new(flags.0),
             position: Position::default(),
         };
+        file.writers.borrow_mut().extend(flags.writes().then_some((file.number, file.ino)));
         if flags.has(libc::O_TRUNC) {
             file.refresh();
         }
         let refusal = match () {
-            () if flags.has(libc::O_DIRECTORY) && !file.is_dir => libc::ENOTDIR,
+            () if flags.has(libc::O_DIRECTORY) && !flags.has(libc::O_TMPFILE) && !file.is_dir => libc::ENOTDIR,
             () if flags.has(libc::O_PATH) || metadata.special() == 0 || file.is_fifo => return Ok(file),
             () if metadata.is_symlink() => libc::ELOOP,
             () => libc::ENXIO,
@@ -159,6 +187,7 @@ impl OpenFile {
 
     /// Closes the file without an event, because the program has not opened it.
     pub(crate) fn release(&self) {
+        self.writers.borrow_mut().remove(&self.number);
         let woken = self.locks.borrow_mut().release_all_of(self.number);
         wait::wake_all(woken);
         // Ignore the error: if the process has ended, the file was closed with it.
@@ -260,11 +289,16 @@ impl OpenFile {
     /// # Errors
     /// The errors of `pwrite`.
     pub(crate) fn write_at(&self, from: &[u8], offset: u64) -> Result<(usize, u64), Errno> {
+        self.write_with(from, offset, Flags(0))
+    }
+
+    /// Does the same as if the file also had these flags.
+    pub(crate) fn write_with(&self, from: &[u8], offset: u64, further: Flags) -> Result<(usize, u64), Errno> {
         self.writable(libc::EBADF)?;
         within_limit(offset, from.len())?;
         self.aligned(from.len() as u64 | offset)?;
         self.maps.borrow().write_back(self.ino);
-        let appends = self.status.get() & libc::O_APPEND != 0;
+        let appends = !from.is_empty() && (self.status.get() | further.0) & libc::O_APPEND != 0;
         let room = room_below_limit(if appends { self.len() } else { offset }, !from.is_empty())?;
         let from = &from[..from.len().min(room)];
         let written = self.perform(Action::Write, from, |d, fd, now| {
@@ -274,19 +308,22 @@ impl OpenFile {
         })?;
         self.maps.borrow().refresh(self.ino, written.1 - written.0 as u64, written.1);
         self.report(libc::IN_MODIFY);
-        if self.flags.has(libc::O_DSYNC) {
-            self.sync()?;
+        if let Some(what) = Flags(self.flags.0 | further.0).synced().filter(|_| written.0 > 0) {
+            self.sync(written.1 - written.0 as u64..written.1, what)?;
         }
         Ok(written)
     }
 
-    /// Makes the contents of the file durable.
+    /// Makes bytes of the file durable.
     ///
     /// # Errors
     /// The error of the disk.
-    pub(crate) fn sync(&self) -> Result<(), Errno> {
+    pub(crate) fn sync(&self, bytes: std::ops::Range<u64>, what: Synced) -> Result<(), Errno> {
+        if self.flags.has(libc::O_PATH) {
+            return Err(Errno(libc::EBADF));
+        }
         self.maps.borrow().write_back(self.ino);
-        self.perform(Action::Sync, &[], |d, fd, _| d.sync_all(fd))
+        self.perform(Action::Sync, &[], |d, fd, _| d.sync_range(fd, bytes, what))
     }
 
     /// Truncates or extends the file.
@@ -331,7 +368,16 @@ impl OpenFile {
     /// The errors of `lseek`.
     pub(crate) fn seek(&self, me: &Thread, by: i64, whence: c_int) -> Result<i64, Errno> {
         self.position.advance(me, |at| {
-            let to = seek_target(at, self.len(), by, whence)?;
+            let mut to = seek_target(at, self.len(), by, whence)?;
+            if matches!(whence, libc::SEEK_DATA | libc::SEEK_HOLE) {
+                self.maps.borrow().write_back(self.ino);
+                let data = with_disk(me, |d| d.data_ranges(self.fd, by.cast_unsigned()..u64::MAX)).unwrap_or_default();
+                let next = data.first().map(|it| it.start.cast_signed()..it.end.cast_signed());
+                to = match whence {
+                    libc::SEEK_DATA => next.ok_or(Errno(libc::ENXIO))?.start,
+                    _ => next.filter(|it| it.start == by).map_or(by, |it| it.end),
+                };
+            }
             Ok((to, to.cast_unsigned()))
         })
     }
@@ -358,29 +404,6 @@ fn room_below_limit(offset: u64, is_needed: bool) -> Result<usize, Errno> {
 /// Fails with EINVAL if a range ends beyond the largest offset.
 fn within_limit(offset: u64, len: usize) -> Result<(), Errno> {
     offset.checked_add(len as u64).and_then(|end| i64::try_from(end).ok()).map(drop).ok_or(Errno(libc::EINVAL))
-}
-
-/// Returns the target of a seek. Files have no holes: all of a file is data.
-///
-/// # Errors
-/// EINVAL for a target before the start of the file; ENXIO for `SEEK_DATA` and `SEEK_HOLE` past the end.
-pub(crate) fn seek_target(at: u64, len: u64, by: i64, whence: c_int) -> Result<i64, Errno> {
-    let base = match whence {
-        libc::SEEK_SET => 0,
-        libc::SEEK_CUR => at,
-        libc::SEEK_END => len,
-        libc::SEEK_DATA | libc::SEEK_HOLE => {
-            let within = u64::try_from(by).is_ok_and(|by| by < len);
-            return match whence {
-                _ if !within => Err(Errno(libc::ENXIO)),
-                libc::SEEK_DATA => Ok(by),
-                _ => Ok(len.cast_signed()),
-            };
-        }
-        _ => return Err(Errno(libc::EINVAL)),
-    };
-    let to = base.checked_add_signed(by).and_then(|to| i64::try_from(to).ok());
-    to.ok_or(Errno(libc::EINVAL))
 }
 
 impl Object for OpenFile {

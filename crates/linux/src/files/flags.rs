@@ -2,7 +2,7 @@
 
 use std::ffi::c_int;
 
-use tumult_kernel::disk::Last;
+use tumult_kernel::disk::{Last, Synced};
 
 /// The flags of `open`.
 #[derive(Clone, Copy, Debug)]
@@ -11,6 +11,11 @@ pub(crate) struct Flags(pub(crate) c_int);
 impl Flags {
     pub(crate) const fn has(self, flags: c_int) -> bool {
         self.0 & flags == flags
+    }
+
+    /// Returns what each write makes durable.
+    pub(crate) fn synced(self) -> Option<Synced> {
+        self.has(libc::O_DSYNC).then_some(if self.has(libc::O_SYNC) { Synced::All } else { Synced::Data })
     }
 
     pub(super) const fn reads(self) -> bool {

@@ -43,6 +43,8 @@ pub(crate) struct Region {
     /// The number of the file, or one from [`Maps::next_anonymous`].
     pub(crate) ino: u64,
     pub(crate) offset: u64,
+    /// Whether its file of the disk was open for writing. Otherwise `msync` does nothing, as on Linux.
+    pub(crate) can_sync: bool,
 }
 
 impl Region {

@@ -47,6 +47,7 @@ mod system;
 mod watches;
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -58,7 +59,7 @@ pub use copy::copy_to_disk;
 pub(super) use current::{Directory, Files};
 pub(super) use device::Device;
 pub(super) use fifo::{Fifos, OpenFifo};
-pub(crate) use file::{Entry, OpenFile, perform_at_path, seek_target, with_disk};
+pub(crate) use file::{Entry, OpenFile, perform_at_path, with_disk};
 pub(super) use flags::Flags;
 pub(super) use location::{Location, canonical, provided_entries, resolve_path};
 pub(super) use lock::{Locks, Owner, Range, RangeLock};
@@ -66,6 +67,7 @@ pub(super) use maps::{Maps, PAGE, Region, data_ranges};
 pub(super) use memory::{MemoryFile, anonymous_file, memory_file};
 pub use mounts::SYSTEM;
 pub(super) use mounts::{Mounts, omit_from_hash};
+pub(super) use position::seek_target;
 pub(super) use real::executable;
 pub(super) use real::{RealDirectory, RealFile};
 pub(super) use stat::FileStatus;
@@ -121,6 +123,8 @@ fn create_standard_directories(disk: &mut Disk, now: Time) -> Result<(), DiskErr
 pub(super) struct MachineFiles {
     /// Number of files opened so far, which numbers the next one.
     opened: Cell<u64>,
+    /// The inode of each file that is open for writing, by the number of its opening.
+    writers: Rc<RefCell<BTreeMap<u64, u64>>>,
     pub(super) locks: Rc<RefCell<Locks>>,
     pub(super) maps: Rc<RefCell<Maps>>,
     pub(super) watches: Rc<Watches>,
@@ -133,15 +137,19 @@ impl MachineFiles {
     /// system.
     pub(super) fn new(process: ProcessId) -> Self {
         runtime::with(|w| {
-            let now = w.wall_clock_of(process);
+            let (now, realism) = (w.wall_clock_of(process), w.realism());
             let disk = w.disks.get_mut(process);
             if disk.read_dir("/").is_ok_and(|entries| entries.is_empty()) {
                 // This fails if a fault has made the disk read-only from the start. It then stays empty.
                 let _ = create_standard_directories(disk, now);
             }
+            if realism == tumult_kernel::Realism::Typical {
+                disk.keep_in_memory(&["/run", SHARED_MEMORY]);
+            }
         });
         Self {
             opened: Cell::new(0),
+            writers: Rc::default(),
             locks: Rc::default(),
             maps: Rc::new(RefCell::new(Maps::new(process))),
             watches: Rc::new(Watches::new(process)),
@@ -153,6 +161,10 @@ impl MachineFiles {
     /// Copies the data of mapped files to the disk when the incarnation has ended, as an operating system does.
     pub(super) fn write_back_mappings(&self) {
         self.maps.borrow().write_back_all();
+    }
+
+    pub(super) fn is_open_for_writing(&self, ino: u64) -> bool {
+        self.writers.borrow().values().any(|it| *it == ino)
     }
 
     pub(super) fn next_file_number(&self) -> u64 {

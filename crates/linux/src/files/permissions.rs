@@ -17,7 +17,7 @@ pub(crate) fn owner_of(me: &Thread, file: &Metadata) -> Owner {
 }
 
 /// Returns the attribute that gives a file to an owner.
-pub(crate) fn given_to(me: &Thread, owner: Owner) -> Attribute {
+pub(crate) fn given_to(me: &Thread, owner: Owner) -> Attribute<'static> {
     let user = me.machine().user.get();
     Attribute::Owner(Some(owner).filter(|owner| *owner != (user, user)))
 }
@@ -61,17 +61,24 @@ pub(crate) fn check_removal(me: &Thread, path: &str) -> Result<(), Errno> {
 }
 
 /// Gives a new file its mode and its owner, as a part of its creation.
-pub(crate) fn initialise(me: &Thread, disk: &mut Disk, path: &str, mut mode: u32) {
+pub(crate) fn initialise(me: &Thread, disk: &mut Disk, path: &str, mode: u32) {
+    initialise_in(me, disk, &parent_and_name(path).0, Of::Path(path), mode);
+}
+
+/// Does the same for a file that may have no name in its directory.
+pub(super) fn initialise_in(me: &Thread, disk: &mut Disk, directory: &str, file: Of<'_>, mut mode: u32) {
     let credentials = me.process.credentials.borrow();
     let mut owner = (credentials.user.for_files, credentials.group.for_files);
-    if let Ok(parent) = disk.metadata(&parent_and_name(path).0)
+    if let Ok(parent) = disk.metadata(directory)
         && u32::from(parent.mode) & libc::S_ISGID != 0
     {
         owner.1 = owner_of(me, &parent).1;
-        if disk.metadata_as(path, Last::Entry).is_ok_and(|file| file.is_dir) {
+        if let Of::Path(path) = file
+            && disk.metadata_as(path, Last::Entry).is_ok_and(|file| file.is_dir)
+        {
             mode |= libc::S_ISGID;
         }
     }
-    disk.set_new_mode(Of::Path(path), mode as u16);
-    disk.set_initial(Of::Path(path), given_to(me, owner));
+    disk.set_new_mode(file, mode as u16);
+    disk.set_initial(file, given_to(me, owner));
 }

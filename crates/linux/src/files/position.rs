@@ -1,6 +1,7 @@
 //! The position of an open file, which threads share. As on Linux, one read or write uses it at a time.
 
 use std::cell::{Cell, RefCell};
+use std::ffi::c_int;
 
 use crate::errno::Errno;
 use crate::thread::Thread;
@@ -35,4 +36,27 @@ impl Position {
         self.at.set(at);
         Ok(value)
     }
+}
+
+/// Returns the target of a seek in a file without holes.
+///
+/// # Errors
+/// EINVAL for a target before the start of the file; ENXIO for `SEEK_DATA` and `SEEK_HOLE` past the end.
+pub(crate) fn seek_target(at: u64, len: u64, by: i64, whence: c_int) -> Result<i64, Errno> {
+    let base = match whence {
+        libc::SEEK_SET => 0,
+        libc::SEEK_CUR => at,
+        libc::SEEK_END => len,
+        libc::SEEK_DATA | libc::SEEK_HOLE => {
+            let within = u64::try_from(by).is_ok_and(|by| by < len);
+            return match whence {
+                _ if !within => Err(Errno(libc::ENXIO)),
+                libc::SEEK_DATA => Ok(by),
+                _ => Ok(len.cast_signed()),
+            };
+        }
+        _ => return Err(Errno(libc::EINVAL)),
+    };
+    let to = base.checked_add_signed(by).and_then(|to| i64::try_from(to).ok());
+    to.ok_or(Errno(libc::EINVAL))
 }

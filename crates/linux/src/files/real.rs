@@ -9,9 +9,9 @@ use std::os::unix::fs::FileExt;
 use std::sync::LazyLock;
 
 use super::MemoryFile;
-use super::file::seek_target;
 use super::names;
 use super::position::Position;
+use super::seek_target;
 use super::system::{self, Node};
 use crate::errno::Errno;
 use crate::memory::zeroed;

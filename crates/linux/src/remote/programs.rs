@@ -26,9 +26,9 @@ pub fn mount(paths: &[PathBuf]) {
     tumult_interpose::outside(|| Proxy(me).mount(paths));
 }
 
-/// From now on, each read advances the clock of the calling thread's machine by `tick_us`.
+/// From now on, each read advances the clock of the calling thread's machine by `tick_us`, unless the test has set a time.
 pub fn let_clock_tick(tick_us: u32) {
-    tumult_runtime::runtime::with(|w| w.clock().tick_us = tick_us);
+    tumult_runtime::runtime::with(|w| w.clock().set_default_tick(tick_us));
 }
 
 /// An executable or a script that is about to run.
@@ -136,6 +136,9 @@ fn open_program(me: &Thread, location: Location) -> Result<ProgramFile, Errno> {
         || !status.allows(&me.process.credentials.borrow(), libc::X_OK)
     {
         return Err(Errno(libc::EACCES));
+    }
+    if matches!(&status, FileStatus::Disk(file, _) if me.machine().files.is_open_for_writing(file.ino)) {
+        return Err(Errno(libc::ETXTBSY));
     }
     // A copy through the disk would be slow, and would have no lines in reports.
     let untouched = if let Location::Disk(path) = &location { ordinary::untouched_file(me, path) } else { None };

@@ -152,6 +152,14 @@ pub(super) trait Socket: Object {
     /// Returns the pending error (`SO_ERROR`) and clears it. Returns 0 if there is none.
     fn take_error(&self) -> c_int;
 
+    /// Returns the value of `TCP_INFO`.
+    fn info(&self) -> Result<Vec<u8>, Errno> {
+        Err(Errno(libc::EOPNOTSUPP))
+    }
+
+    /// Waits for unacknowledged data before the last `close`, as `SO_LINGER` asks.
+    fn linger(&self, _me: &Thread) {}
+
     /// Joins or leaves a multicast group.
     fn join(&self, _group: IpAddr, _join: bool) -> Result<(), Errno> {
         Err(Errno(libc::ENOPROTOOPT))
@@ -177,6 +185,10 @@ fn wait_for<T>(
     // As on Linux, a call with a timeout is never restarted after a signal handler.
     let interrupts = if limit.is_some() { Interrupts::ByAny } else { Interrupts::WithoutRestart };
     wait::interruptible(me, why, limit, interrupts, ready)?.unwrap_or(Err(Errno(libc::EAGAIN)))
+}
+
+fn is_typical() -> bool {
+    runtime::with(|w| w.realism()) == tumult_kernel::Realism::Typical
 }
 
 /// Calls `f` with the TCP connections of the run.

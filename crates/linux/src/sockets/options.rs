@@ -13,10 +13,14 @@ use crate::calls::rows::Level;
 use crate::errno::{Errno, note_ignored};
 use table::Value;
 use tumult_base::VecMap;
+use tumult_kernel::net::tcp::Sizes;
 
 /// The names of the algorithms of Linux.
 const CONGESTION_CONTROLS: &str =
     "bbr bic cdg cubic dctcp highspeed htcp hybla illinois lp nv reno scalable vegas veno westwood yeah";
+
+/// The largest buffer that a program can ask for (`net.core.rmem_max` and `wmem_max` of a current Linux).
+const BUFFER_MAX: c_int = 4 << 20;
 
 /// The options that were set on a socket.
 #[derive(Clone, Debug, Default)]
@@ -105,6 +109,12 @@ impl SocketOptions {
         (!time.is_zero()).then_some(time)
     }
 
+    /// Returns the sizes of the buffers, as far as the program has set them.
+    pub(crate) fn sizes(&self) -> Sizes {
+        let size = |name| int(self.values.borrow().get(&(SOL_SOCKET, name))?).map(|bytes| bytes as u64);
+        Sizes { send: size(libc::SO_SNDBUF), receive: size(libc::SO_RCVBUF) }
+    }
+
     /// Returns the time in seconds that `SO_LINGER` sets, or `None` if it is off.
     pub(crate) fn linger(&self) -> Option<c_int> {
         let all = self.values.borrow();
@@ -133,7 +143,7 @@ fn checked(of: (c_int, c_int), n: c_int) -> Result<c_int, Errno> {
     let positive = |n: c_int| if n > 0 { Ok(n) } else { Err(Errno(libc::EINVAL)) };
     match of {
         // Linux doubles the requested size, to account for the overhead of each packet.
-        (SOL_SOCKET, libc::SO_SNDBUF | libc::SO_RCVBUF) => Ok(n.max(1152).saturating_mul(2)),
+        (SOL_SOCKET, libc::SO_SNDBUF | libc::SO_RCVBUF) => Ok(n.clamp(1152, BUFFER_MAX) * 2),
         (IPPROTO_TCP, libc::TCP_KEEPIDLE | libc::TCP_KEEPINTVL) if n > 32_767 => Err(Errno(libc::EINVAL)),
         (IPPROTO_TCP, libc::TCP_KEEPCNT) if n > 127 => Err(Errno(libc::EINVAL)),
         (IPPROTO_IP, libc::IP_TTL) | (IPPROTO_IPV6, libc::IPV6_UNICAST_HOPS) if n == -1 => Ok(64),

@@ -107,7 +107,7 @@ impl TcpSocket {
         let at = LocalAddress::of(to.ip());
         let (from, to) = ((self.process, at.source(bound.ip()), bound.port()), (process, at, to.port()));
         let exists = with(|w| process.index() < w.processes.len());
-        let id = with_tcp(|tcp, core| tcp.connect(core, from, to, exists))?;
+        let id = with_tcp(|tcp, core| tcp.connect(core, from, to, exists, self.settings.sizes()))?;
         with_stream(id, |s| {
             s.set_options(self.options());
             self.apply_flags(s);
@@ -261,6 +261,13 @@ impl Socket for TcpSocket {
         if let (Some(id), (IPPROTO_TCP, libc::TCP_QUICKACK)) = (self.stream(), option) {
             with_stream(id, |s| s.set_quickack(self.settings.is_on(option.0, option.1)));
         }
+        // This option also sends the data that a cork holds back.
+        if let (Some(id), (IPPROTO_TCP, libc::TCP_NODELAY)) = (self.stream(), option) {
+            with_stream(id, |s| {
+                s.set_cork(false);
+                self.apply_flags(s);
+            });
+        }
     }
 
     fn bind(&self, _: &Thread, to: &Address) -> Result<(), Errno> {
@@ -293,7 +300,7 @@ impl Socket for TcpSocket {
             with_tcp(|tcp, core| tcp.listen(self.process, at, backlog, (reuse, self.port.get()), core.now))?;
         self.bound.set(Some(SocketAddr::new(bound.ip(), port)));
         self.set_state(State::Listening(id));
-        Ok(())
+        self.apply()
     }
 
     fn is_listening(&self) -> bool {
@@ -348,7 +355,8 @@ impl Socket for TcpSocket {
             State::Fresh => {
                 self.start_connecting(address)?;
                 let id = self.stream().expect("it has begun");
-                self.wait_until_connected(me, id, how)
+                // Linux says this also on the loopback, where the attempt has already ended.
+                if how.nonblocking { Err(Errno(libc::EINPROGRESS)) } else { self.wait_until_connected(me, id, how) }
             }
         }
     }
@@ -394,6 +402,14 @@ impl Socket for TcpSocket {
 
     fn receive(&self, me: &Thread, into: &mut [u8], what: ReceiveFlags, how: WaitMode) -> Result<Received, Errno> {
         self.receive_bytes(me, into, what, how)
+    }
+
+    fn info(&self) -> Result<Vec<u8>, Errno> {
+        Ok(self.tcp_info())
+    }
+
+    fn linger(&self, me: &Thread) {
+        self.await_acknowledgement(me);
     }
 
     fn take_error(&self) -> c_int {

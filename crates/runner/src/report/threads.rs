@@ -13,8 +13,8 @@ const ROWS_MAX: usize = 200;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Threads {
     pub(crate) steps: Vec<Step>,
-    /// The names of the tests that have run in the process.
-    pub(crate) tests: Vec<String>,
+    /// The tests that have run in the process.
+    pub(crate) harness: tumult_runtime::runtime::harness::Harness,
 }
 
 /// A run on a page, with a lane for each thread.
@@ -35,11 +35,11 @@ struct Row {
 }
 
 impl Threads {
-    pub(crate) fn new(ExecutablesOutcome { mut steps, tests, .. }: ExecutablesOutcome, has_failed: bool) -> Self {
+    pub(crate) fn new(ExecutablesOutcome { mut steps, harness, .. }: ExecutablesOutcome, has_failed: bool) -> Self {
         if let Some(panic) = steps.iter().rposition(|step| step.caller.panics).filter(|_| has_failed) {
             steps.truncate(panic + 1);
         }
-        Self { steps, tests }
+        Self { steps, harness }
     }
 
     /// Returns the name of a thread, or its number and the line that has started it.
@@ -54,14 +54,16 @@ impl Threads {
         }
     }
 
-    /// Returns the test of a thread, without its module if that is clear. Linux keeps only 15 bytes of the thread's `name`, but
-    /// the harness starts the tests in their order.
+    /// Returns the test of a thread, without its module if that is clear.
     fn test_of(&self, thread: ThreadId, name: &str) -> Option<&str> {
         let mut starts = self.steps.iter().filter(|step| step.thread == (0, 0) && matches!(step.act, Act::Starts(_)));
-        let test = self.tests.get(starts.position(|step| step.act == Act::Starts(thread))?)?;
-        let short =
-            test.rsplit("::").next().filter(|it| self.tests.iter().filter(|test| test.ends_with(it)).count() == 1);
-        test.starts_with(name.split('`').nth(1)?).then_some(short.unwrap_or(test))
+        let test =
+            self.harness.test_of(starts.position(|step| step.act == Act::Starts(thread))?, name.split('`').nth(1)?)?;
+        let short = test
+            .rsplit("::")
+            .next()
+            .filter(|it| self.harness.tests.iter().filter(|test| test.ends_with(it)).count() == 1);
+        Some(short.unwrap_or(test))
     }
 
     /// Returns the thread of a step with `words`, and its lines.

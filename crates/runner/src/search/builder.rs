@@ -148,7 +148,7 @@ impl Search {
         search.jobs = env.jobs.map_or(search.jobs, NonZeroUsize::get);
         search.check = env.check.unwrap_or(if decl.checked { Check::All } else { env.usual_check });
         search.time_budget = env.time_budget;
-        search.config.search.disk = env.disk;
+        (search.config.search.disk, search.config.search.realism) = (env.disk, env.realism);
         search.isolation = env.isolation.unwrap_or(if decl.isolated { Isolation::Process } else { Isolation::Auto });
         search.patience = env.run_time_limit();
         search.snapshots = env.snapshots.unwrap_or(snapshots::BUDGET);

@@ -21,6 +21,7 @@ use super::token::{FileHashes, Token};
 use crate::report::threads::Threads;
 use crate::report::{Details, FailureText, How, RunView, Suspects};
 use tumult_base::{Seed, VariedChoices as _};
+use tumult_kernel::Realism;
 use tumult_kernel::trace::{RecordingInternals as _, TraceHash};
 use tumult_runtime::runtime::executables::ExecutablesOutcome;
 use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
@@ -50,6 +51,13 @@ fn describe_faults(faults: &[Outcome]) -> Vec<String> {
     }
     let counted = format!("and {never} that were never due");
     faults.iter().filter(due).map(ToString::to_string).chain([counted]).collect()
+}
+
+/// Returns whether an adversarial `run` passes if the network and the disks are typical.
+fn passes_if_typical(runner: &super::runner::Runner<'_>, config: &SimConfig, run: &RunOutcome) -> bool {
+    let mut config = config.clone();
+    config.search.realism = Some(Realism::Typical);
+    run.executables.realism != Realism::Typical && runner.run_one(&config, false, Padding::NONE).failure.is_none()
 }
 
 /// One case as the search ran it.
@@ -167,7 +175,7 @@ impl Diagnosis<'_> {
             needs_fault: shrunk.config.plan.as_ref().is_some_and(|plan| !plan.is_empty()),
             suspects,
             suspects_advice: suspects::advice(self.determinism.subject, self.cases)
-                .filter(|_| shrunk.outcome.executables.tests.len() < 2)
+                .filter(|_| shrunk.outcome.executables.harness.tests.len() < 2)
                 .unwrap_or_default(),
             turn: explained.turn,
             near: explained.near.map(|near| self.near(near)).unwrap_or_default(),
@@ -301,7 +309,16 @@ impl Diagnosis<'_> {
         let usable = |hint: &String| if subject.is_standalone { without_rust_setting(hint) } else { hint }.to_owned();
         let [hints, start_up_hints] =
             [&details.hints, &details.start_up_hints].map(|it| it.iter().map(usable).collect());
-        let details = &Details { hints, start_up_hints, ..details.clone() };
+        let mut why = details.why.clone();
+        let compares = failure.is_reproducible() && (self.explains.is_some() || case.config.search.realism.is_some());
+        if compares
+            && runs.first().is_some_and(|(_, run)| passes_if_typical(self.determinism.runner, &case.config, run))
+        {
+            why.push(
+                "this run passes with the realism `typical`, so it may need what Linux practically never does".into(),
+            );
+        }
+        let details = &Details { hints, start_up_hints, why, ..details.clone() };
         let trace = failure.is_reproducible().then_some(case.trace);
         let files = runs.first().map(|(_, run)| FileHashes::of(&run.executables.files)).unwrap_or_default();
         let pinnable = runs.first().filter(|_| trace.is_some() && !subject.package.is_empty());
@@ -397,8 +414,8 @@ pub(super) fn settings_of_token(config: &SimConfig) -> Option<SimConfig> {
 }
 
 fn with_faults(config: &SimConfig, plan: Option<Plan>, style: Style) -> SimConfig {
-    let SearchOptions { redraws, keeps_start_up, disk, .. } = config.search.clone();
-    let search = SearchOptions { style, redraws, keeps_start_up, disk, ..SearchOptions::default() };
+    let SearchOptions { redraws, keeps_start_up, disk, realism, .. } = config.search.clone();
+    let search = SearchOptions { style, redraws, keeps_start_up, disk, realism, ..SearchOptions::default() };
     SimConfig { plan, search, ..config.clone() }
 }
 

@@ -70,6 +70,7 @@ pub(crate) struct Environment {
     pub(crate) crash_states: Option<u32>,
     /// The model that overrides those of all disks.
     pub(crate) disk: Option<DiskModel>,
+    pub(crate) realism: Option<tumult_kernel::Realism>,
     /// Time limit for explaining a failing case; zero disables it.
     pub(crate) explain: Option<Duration>,
     /// Time until a search prints its progress; zero disables that.
@@ -132,6 +133,9 @@ impl Environment {
                 Strategy::named(value).ok_or_else(|| "expected `rates`, `guided`, `portfolio` or `seeds`".into())
             })?,
             crash_states: parse(lookup, "TUMULT_CRASH_STATES", crash_states)?,
+            realism: parse(lookup, "TUMULT_REALISM", |v| {
+                v.parse().map_err(|_| "expected `typical` or `adversarial`".into())
+            })?,
             disk: parse(lookup, "TUMULT_DISK", |v| v.parse().map_err(|_| "expected `ext4` or `posix`".into()))?,
             explain: parse(lookup, "TUMULT_EXPLAIN", duration_or_off)?,
             progress: parse(lookup, "TUMULT_PROGRESS", duration_or_off)?,
@@ -372,6 +376,7 @@ mod tests {
             ("TUMULT_CHECK", "some", "expected `all`, `sample` or `off`"),
             ("TUMULT_ISOLATION", "some", "expected `process` or `none`"),
             ("TUMULT_CRASH_STATES", "0", "expected at least 1 state"),
+            ("TUMULT_REALISM", "high", "expected `typical` or `adversarial`"),
             ("TUMULT_DISK", "xfs", "expected `ext4` or `posix`"),
             ("TUMULT_PATIENCE", "9", "expected a duration with a unit"),
             ("TUMULT_SEARCH", "random", "expected `rates`, `guided`, `portfolio` or `seeds`"),

@@ -142,8 +142,8 @@ pub struct Executables {
     pub loading: Option<Loading>,
     /// Whether an ordinary test repeats a failing run.
     pub is_repeated: bool,
-    /// The names of the tests that run in the process.
-    pub tests: Vec<String>,
+    /// The tests that run in the process.
+    pub harness: super::harness::Harness,
     /// The time of the last panic of a test's own thread.
     pub test_panicked_at: Option<Time>,
     /// Whether an instrumented build can follow, so that a computation beside other threads has a short limit.
@@ -189,6 +189,8 @@ pub struct Executables {
 /// The facts, after the run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExecutablesOutcome {
+    /// The realism of the run.
+    pub realism: tumult_kernel::Realism,
     /// The real paths of the executables and libraries, in the order in which they were first loaded.
     pub files: Vec<String>,
     /// The last value of [`Executables::inputs`], and the files that were copied to disks.
@@ -223,8 +225,8 @@ pub struct ExecutablesOutcome {
     pub snapshot: Option<Result<Snapshot, String>>,
     /// The last value of [`Executables::output_lines`].
     pub output_lines: u64,
-    /// The names of the tests that have run in the process.
-    pub tests: Vec<String>,
+    /// The tests that have run in the process.
+    pub harness: super::harness::Harness,
 }
 
 impl Executables {
@@ -235,7 +237,7 @@ impl Executables {
 
     /// Returns whether the run is one of tests, and these have made [`STRESS_CALLS`] on average.
     pub const fn is_stress_test(&self) -> bool {
-        !self.tests.is_empty() && self.calls >= STRESS_CALLS * self.tests.len() as u64
+        !self.harness.tests.is_empty() && self.calls >= STRESS_CALLS * self.harness.tests.len() as u64
     }
 
     /// Returns the time within which one step of a panic follows another: the `usual` one, unless threads stall.

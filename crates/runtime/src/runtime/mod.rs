@@ -14,6 +14,7 @@ mod failure;
 mod frame;
 mod function_names;
 mod futures;
+pub mod harness;
 pub mod hook;
 pub mod incidents;
 mod intern;

@@ -11,7 +11,7 @@ use super::executables::ForeignStack;
 use tumult_base::Time;
 
 /// Maximum number of calls and accesses of a run, and of all its steps.
-const ROUTINE_MAX: usize = 4_000;
+pub const ROUTINE_MAX: usize = 4_000;
 const STEPS_MAX: usize = 6_000;
 
 /// Names a thread in all seeds: the distance of its process's ID from the first, and its number in that process.

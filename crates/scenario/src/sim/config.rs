@@ -79,6 +79,8 @@ pub struct SearchOptions {
     pub stop: Option<Moment>,
     /// The model that overrides those of all disks.
     pub disk: Option<DiskModel>,
+    /// The realism that overrides the declared one.
+    pub realism: Option<tumult_kernel::Realism>,
     /// The changes with which the explanation of an ordinary test repeats a run.
     pub inquiry: Inquiry,
     /// The place at which the run takes a snapshot, and the bytes that this may keep.

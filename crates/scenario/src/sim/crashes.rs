@@ -53,7 +53,7 @@ impl Sim {
         let incidents = &executables.incidents;
         self.record_panics(ledger);
         // A plain test judges its own children, which often must fail.
-        if !executables.tests.is_empty() {
+        if !executables.harness.tests.is_empty() {
             return;
         }
         let of_clients = incidents.deaths.iter().filter(|it| it.is_of_child && !self.is_server(it.process)).cloned();
@@ -82,7 +82,7 @@ impl Sim {
     /// Records the panics of executables that may have gone unnoticed.
     fn record_panics(&self, ledger: &mut Ledger) {
         let executables = self.run.executables.borrow();
-        let (tests, panics) = (&executables.tests, &executables.incidents.panics);
+        let (tests, panics) = (&executables.harness.tests, &executables.incidents.panics);
         // The tests of a group have been judged alone.
         if tests.len() > 1 || tests.iter().any(|name| panics_on_purpose(name)) {
             return;

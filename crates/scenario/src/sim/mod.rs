@@ -181,6 +181,7 @@ impl Sim {
         });
         run.world.borrow_mut().sites.buggify = config.buggify;
         run.world.borrow_mut().disks.override_model(config.search.disk);
+        run.world.borrow_mut().net.tcp.common.realism = config.search.realism.unwrap_or_default();
         if config.search.features {
             run.world.borrow_mut().collect_features();
         }

@@ -22,6 +22,17 @@ impl Sim {
         LinkSetter::new(&self.run, LinkSelection::All)
     }
 
+    /// Sets whether the network and the disks also do what is legal but practically never happens. `TUMULT_REALISM` overrides
+    /// this setting.
+    ///
+    /// # Panics
+    /// Panics if the simulation has started.
+    #[track_caller]
+    pub fn realism(&mut self, realism: tumult_kernel::Realism) {
+        assert!(!self.has_started(), "failed to set the realism: the simulation has started; set it before");
+        self.run.world.borrow_mut().net.tcp.common.realism = self.config.search.realism.unwrap_or(realism);
+    }
+
     /// Sets the TCP parameters of all machines, from now on.
     ///
     /// ```

@@ -20,6 +20,7 @@ use super::definition::{self, Client, Definition, Machine, When};
 use super::hypothesis::{FirstViolation, Judge};
 use super::placeholders::Placeholders;
 use super::results::{Recent, Results};
+use super::settings::Realism;
 use super::surprises::{self, AS_PLANNED};
 use super::values::Words;
 use super::verify::{self, READ_BACK};
@@ -110,6 +111,10 @@ fn record_faults_of_clients(sim: &Sim, definition: &Definition) {
 
 /// Declares the servers and the machines, and returns the former.
 pub(super) fn system(sim: &mut Sim, definition: &Definition, file: &str) -> Vec<Servers> {
+    sim.realism(match definition.realism {
+        Some(Realism::Typical) | None => tumult_sim::Realism::Typical,
+        Some(Realism::Adversarial) => tumult_sim::Realism::Adversarial,
+    });
     sim.crash_first_start(definition.crash_first_start.unwrap_or(true));
     surprises::allow(sim, definition);
     sim.inner().executables.borrow_mut().inputs.push(file.into());
@@ -132,6 +137,10 @@ pub(super) fn system(sim: &mut Sim, definition: &Definition, file: &str) -> Vec<
             let process = sim.process(name, server(machine, name));
             machine.upgrade.iter().for_each(|words| sim.new_release(process, command(machine, name, words)));
             sim.disk(process, definition.disks.config(machine.disk.or(definition.disk)));
+            machine
+                .clock_read
+                .iter()
+                .for_each(|it| sim.clock(process, tumult_sim::time::ClockConfig::default().read(it.0)));
             sim.start_after(process, earlier.clone());
             if machine.upgrade.as_ref() == Some(&machine.command) {
                 let why = format!("the `upgrade` of {name} is the same as its `command`; name the new release");

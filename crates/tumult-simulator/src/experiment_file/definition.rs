@@ -10,7 +10,7 @@ use tumult_sim::journal::{Outcome, Unit};
 use super::consistency::Consistency;
 use super::random_faults::RandomFaults;
 use super::servers::Server;
-use super::settings::{Disks, Link};
+use super::settings::{Disks, Link, Realism};
 use super::surprises::Allowed;
 use super::values::{Named, Names, Span, Words};
 
@@ -37,6 +37,8 @@ pub(super) struct Definition {
     pub(super) estimate: Option<Estimate>,
     /// The model of all disks. Default: `ext4`.
     pub(super) disk: Option<Disk>,
+    /// The behaviour of the network and the disks without any fault. Default: `typical`.
+    pub(super) realism: Option<Realism>,
     /// The settings of all disks.
     #[serde(default)]
     pub(super) disks: Disks,
@@ -197,6 +199,8 @@ pub(super) struct Machine {
     pub(super) read_only: Vec<String>,
     /// The model of its disk. Default: `disk` of the experiment.
     pub(super) disk: Option<Disk>,
+    /// The time that each read of the clock takes, for a program that measures its own speed.
+    pub(super) clock_read: Option<Span>,
     /// Commands that prepare the disk, in this order, with the same `env`, `directory` and files. The disk is cached.
     #[serde(default)]
     pub(super) prepare: Vec<Words>,

@@ -1,4 +1,4 @@
-//! The tables `disks` and `links`.
+//! The tables `disks` and `links`, and the key `realism`.
 
 use std::num::NonZeroU32;
 
@@ -25,6 +25,17 @@ pub(super) struct Disks {
     sync: Option<Span>,
     /// The capacity in MiB. Default: 2048.
     capacity_mib: Option<NonZeroU32>,
+}
+
+/// The behaviour of the network and the disks without any fault.
+#[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
+#[serde(rename_all = "snake_case")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) enum Realism {
+    /// Only what Linux does in practice.
+    Typical,
+    /// Also what is legal but practically never happens, such as a small write that arrives in two pieces.
+    Adversarial,
 }
 
 /// The settings of the link between two machines, or of all links.

@@ -20,7 +20,7 @@ use tumult_kernel::world::World;
 use tumult_runner::search::{CauseOptions, search_causes};
 use tumult_runtime::runtime::{self, Factory};
 use tumult_scenario::sim::{SimInternals as _, write_file};
-use tumult_sim::disk::{DiskConfig, DiskModel};
+use tumult_sim::disk::{DiskChange, DiskConfig, DiskModel};
 use tumult_sim::process::{self, Command, OrdinaryMachine, ProcessFunction};
 use tumult_sim::{Cause, Sim};
 
@@ -91,6 +91,7 @@ pub(super) fn search(search: &Search, request: &Request, machine: &OrdinaryMachi
     let test = |sim: &mut Sim| {
         let boots = Rc::new(Boots::default());
         let process = sim.process("machine", Machine(commands.clone(), Rc::clone(&boots)));
+        sim.realism(tumult_sim::Realism::Typical);
         sim.ordinary_machine(process, machine);
         sim.disk(process, DiskConfig::default().model(DiskModel::Ext4));
         sim.time_limit(request.timeout.unwrap_or(TIME_LIMIT));
@@ -216,6 +217,10 @@ struct Run<'a> {
 
 impl Run<'_> {
     fn run(mut self, has_setup: bool) {
+        // In /run, only the files that precede the first boot survive a second power loss.
+        for path in [PRINTED, STATUS] {
+            self.change(|world| write_file(world, MACHINE, path, &[]).expect("the disk has no fault yet"));
+        }
         self.sim.run_for(Duration::ZERO);
         if has_setup {
             self.await_end();
@@ -239,6 +244,8 @@ impl Run<'_> {
             self.change(|world| {
                 let now = world.now();
                 world.disks.end_crash_points(now);
+                // A user would make room on a full disk before the recovery.
+                world.disks.get_mut(MACHINE).apply(DiskChange::Capacity(None));
                 // A power cycle passes over a process that has failed.
                 world.processes.get_mut(MACHINE).state = State::Ended(Exit::Finished);
                 world.apply(&Effect::PowerCycle(MACHINE, vec![]));

@@ -95,7 +95,11 @@ pub(crate) fn run(request: &str) -> Result<Ended, String> {
     if may_differ && request.is_test && census.tally().overran == 0 {
         let missing = if hangs { vec![] } else { missing_parts(&census, &machine) };
         // The test may expect that its computation takes time.
-        if missing.is_empty() && request.may_instrument && judged.finding == Finding::Differs {
+        if missing.is_empty()
+            && request.may_instrument
+            && judged.finding == Finding::Differs
+            && (hangs || census.may_notice_time())
+        {
             census.discard();
             return Ok(Ended::NeedsInstrumentation);
         }
@@ -176,9 +180,12 @@ fn classified(census: &mut Census<'_>, request: &Request) -> Result<Judged, Stri
     let seeds = (!census.is_repetition()).then(|| census.tally());
     let native = if request.runs_natively { plain::Native::Available } else { plain::Native::Off };
     let (mut seen, mut comparison) = (Observations { seeds, is_group, has_gap: gap.is_some(), native }, None);
+    let mut examined = None;
     loop {
         match classify(seen) {
             Decision::NeedsNativeRun => {
+                // The native run can change real files that a replay reads.
+                examined = (!seen.has_gap).then(|| census.examine());
                 let usual = if seen.has_gap { NATIVE_LIMIT } else { COMPARISON_LIMIT };
                 // The time budget ends only a test that has hung in the simulation too.
                 let budget = census.budget_of_run().filter(|_| census.tally().overran > 0);
@@ -196,7 +203,8 @@ fn classified(census: &mut Census<'_>, request: &Request) -> Result<Judged, Stri
                 return Ok(Judged { finding, reason, report, found: None });
             }
             Decision::BySeeds(finding) => {
-                let mut judged = examine(census, finding);
+                let examined = examined.unwrap_or_else(|| census.examine());
+                let mut judged = with_report(census, finding, examined);
                 if let Some(section) = comparison {
                     judged.report.get_or_insert_default().sections.push(section);
                 } else if finding == Finding::Failing && request.is_test {
@@ -209,8 +217,7 @@ fn classified(census: &mut Census<'_>, request: &Request) -> Result<Judged, Stri
 }
 
 /// Reports the failure of a census with this `finding`. Without a failure, the test has passed.
-fn examine(census: &mut Census<'_>, finding: Finding) -> Judged {
-    let (found, report) = census.examine();
+fn with_report(census: &Census<'_>, finding: Finding, (found, report): (Found, Option<Report>)) -> Judged {
     let finding = finding.examined(found.failure().is_some(), census.needs_one_test());
     let reason = found.failure().map(headline).unwrap_or_default();
     let overrun = census.endings().iter().find_map(|ending| match ending {

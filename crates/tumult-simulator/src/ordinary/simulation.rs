@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use tumult_base::Variation;
 use tumult_base::judge::Obligation;
 use tumult_runner::search::census::{SCANS, SIMULATED};
+use tumult_runtime::runtime::harness::Harness;
 use tumult_sim::process::{self, OrdinaryFault, OrdinaryMachine};
 use tumult_sim::{Cause, Failure, Process, Sim};
 
@@ -69,12 +70,14 @@ fn declare(sim: &mut Sim, request: &Request, machine: &Machine) -> Process {
     }
     command = command.args(&names);
     names.extend((request.is_test && !request.is_group()).then(|| request.name_in_harness.clone()));
-    sim.inner().executables.borrow_mut().tests = names;
+    let is_present = !names.is_empty() && (request.is_group() || !request.arguments.is_empty());
+    sim.inner().executables.borrow_mut().harness = Harness { tests: names, is_present };
     command =
         command.envs(machine.withheld.iter().filter(|it| chosen.contains(&variations::of_variable(&it.0))).cloned());
     command = machine.readable.iter().fold(command, process::Command::read_only);
     let name = if request.is_test { "test" } else { "program" };
     let process = sim.client(name, request.user.iter().fold(command, process::Command::user));
+    sim.realism(tumult_sim::Realism::Typical);
     sim.ordinary_machine(process, &machine.ordinary);
     sim.apply_variations(process);
     sim.inner().executables.borrow_mut().may_instrument = request.may_instrument && !request.is_group();

@@ -112,6 +112,12 @@ fn reads_of_the_clock_take_time_for_the_runtime_of_dotnet() {
     };
     assert_eq!(durations_with("libcoreclr.so"), ["a read: 2000 ns", "a sleep: 10 ms"]);
     assert_eq!(durations_with("libother.so")[0], "a read: 0 ns");
+    let mut sim = recorded(1);
+    let client =
+        sim.client("client", command(&program).env("LD_PRELOAD", folder.join("libcoreclr.so").display().to_string()));
+    sim.clock(client, tumult_sim::time::ClockConfig::default().read(std::time::Duration::from_nanos(4500)));
+    sim.run();
+    assert_eq!(output_of(&mut sim)[0], "a read: 5000 ns");
 }
 
 #[test]

@@ -16,6 +16,8 @@ mod guided;
 mod machine;
 mod ordinary;
 mod programs;
+mod realism;
+mod sequences;
 #[path = "../../../tests/common/shrinking.rs"]
 mod shrinking;
 mod snapshots;

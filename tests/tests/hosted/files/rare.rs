@@ -23,6 +23,7 @@ cases![
     files_of_sockets,
     unaccepted_and_foreign_senders,
     direct_writes,
+    extended_attributes,
 ];
 
 unsafe extern "C" {
@@ -268,4 +269,27 @@ fn pipes_change_their_capacity_and_share_their_bytes() {
         results,
         [Ok(65_536), again, Ok(131_072), Ok(100_000), busy, Ok(4096), Ok(4096), bad, Ok(4096), Ok(100_000)]
     );
+}
+
+fn extended_attributes(dir: &Path, log: &mut Log) {
+    let (file, link) = (File::create(dir.join("file")).unwrap(), c(&dir.join("link")));
+    std::os::unix::fs::symlink("file", dir.join("link")).unwrap();
+    let (fd, link, name, mut bytes) = (file.as_raw_fd(), link.as_ptr(), c"user.sum".as_ptr(), [0_u8; 32]);
+    let (value, room) = (c"value".as_ptr().cast(), bytes.as_mut_ptr());
+    // SAFETY: the names are C strings, and no length exceeds its buffer.
+    unsafe {
+        log.seen(os(libc::setxattr(link, name, value, 5, 0) as isize));
+        log.seen(os(libc::lsetxattr(link, name, value, 5, 0) as isize));
+        log.seen(os(libc::fsetxattr(fd, name, value, 2, libc::XATTR_CREATE) as isize));
+        log.seen(os(libc::listxattr(link, room.cast(), 32)));
+        log.seen(os(libc::llistxattr(link, room.cast(), 32)));
+        log.seen(os(libc::flistxattr(fd, null_mut(), 0)));
+        log.seen(os(libc::getxattr(link, name, room.cast(), 32)));
+        log.seen(os(libc::lgetxattr(link, name, room.cast(), 32)));
+        log.seen(os(libc::fgetxattr(fd, name, room.cast(), 4)));
+        log.seen(os(libc::lremovexattr(link, name) as isize));
+        log.seen(os(libc::removexattr(link, name) as isize));
+        log.seen(os(libc::fremovexattr(fd, name) as isize));
+    }
+    log.note(bytes);
 }

@@ -100,18 +100,18 @@ const FILES: &[Case] = cases! {
     SYS_mremap "map 4096 8192 1 0";
     SYS_msync "map 4096 4";
     SYS_munmap "map 4096";
-    SYS_setxattr "setxattr: /d/file? ./name? out? 1 0" ENOTSUP;
-    SYS_lsetxattr "lsetxattr: /d/file? ./name? out? 1 0" ENOTSUP;
-    SYS_fsetxattr "fsetxattr: file ./name? out? 1 0" ENOTSUP;
-    SYS_getxattr "getxattr: /d/file? ./name? out? 1" ENOTSUP;
-    SYS_lgetxattr "lgetxattr: /d/file? ./name? out? 1" ENOTSUP;
-    SYS_fgetxattr "fgetxattr: file ./name? out? 1" ENOTSUP;
-    SYS_listxattr "listxattr: /d/file? out? 1" ENOTSUP;
-    SYS_llistxattr "llistxattr: /d/file? out? 1" ENOTSUP;
-    SYS_flistxattr "flistxattr: file out? 1" ENOTSUP;
-    SYS_removexattr "removexattr: /d/file? ./name?" ENOTSUP;
-    SYS_lremovexattr "lremovexattr: /d/file? ./name?" ENOTSUP;
-    SYS_fremovexattr "fremovexattr: file ./name?" ENOTSUP;
+    SYS_setxattr "/d/file ./name out 1 0" ENOTSUP;
+    SYS_lsetxattr "/d/file ./name out 1 0" ENOTSUP;
+    SYS_fsetxattr "file ./name out 1 0" ENOTSUP;
+    SYS_getxattr "/d/file ./name out? 1" ENOTSUP;
+    SYS_lgetxattr "/d/file ./name out? 1" ENOTSUP;
+    SYS_fgetxattr "file ./name out? 1" ENOTSUP;
+    SYS_listxattr "/d/file out? 1";
+    SYS_llistxattr "/d/file out? 1";
+    SYS_flistxattr "file out? 1";
+    SYS_removexattr "/d/file ./name" ENOTSUP;
+    SYS_lremovexattr "/d/file ./name" ENOTSUP;
+    SYS_fremovexattr "file ./name" ENOTSUP;
 };
 
 const SOCKETS: &[Case] = cases! {

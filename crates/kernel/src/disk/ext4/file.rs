@@ -7,8 +7,10 @@
 //! * The appended data survives with the length (`data=ordered`), unless the file grows only within its last block.
 //! * All other sectors are independent.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+
+use tumult_base::Time;
 
 use super::super::content::{Change, Content, Dirty, SECTOR};
 use super::super::pages::{PAGE, Pages, pieces};
@@ -16,31 +18,40 @@ use super::super::survivors::Fates;
 use super::Wish;
 
 /// The decisions about the pending changes of a file, in their order. They serve as [`Fates`] once.
-pub(super) struct Decisions {
+#[derive(Default)]
+pub(in crate::disk) struct Decisions {
     all: Vec<Decision>,
     begun: usize,
+    /// The pages that stay zeros, each with the first change that does not reach it.
+    unwritten: BTreeMap<u64, usize>,
 }
 
 #[derive(Default)]
 struct Decision {
     sectors: BTreeSet<u64>,
     length: Option<u64>,
-    /// The first sector that the change cannot reach, because of a lost truncation or of unwritten blocks.
+    /// The first sector that the change cannot reach, because of a lost truncation.
     barred_from: Option<u64>,
 }
 
-impl Decision {
-    fn reaches(&self, sector: u64) -> bool {
-        self.barred_from.is_none_or(|first| sector < first)
-    }
-}
-
 impl Decisions {
+    fn reaches(&self, i: usize, sector: u64) -> bool {
+        self.all[i].barred_from.is_none_or(|first| sector < first)
+            && self.unwritten.get(&(sector * SECTOR / PAGE)).is_none_or(|first| i < *first)
+    }
+
     /// Records the decisions of `fates`.
     pub(super) fn of(dirty: &Dirty, fates: impl Fates) -> Self {
         let mut recorder = Recorder { fates, all: vec![] };
         dirty.survivors(&mut recorder);
-        Self { all: recorder.all, begun: 0 }
+        Self { all: recorder.all, ..Self::default() }
+    }
+
+    /// Keeps the changes before this time.
+    pub(super) fn keep_before(&mut self, dirty: &Dirty, time: Time) {
+        for (change, decision) in dirty.changes.iter().zip(&mut self.all).take_while(|(change, _)| change.at < time) {
+            (decision.sectors, decision.length) = (change.sectors().collect(), Some(change.len_after));
+        }
     }
 
     /// Returns the cuts that the decisions about lengths ask for.
@@ -64,11 +75,11 @@ impl Decisions {
     /// Changes the decisions that break a rule. From the change `unwritten` on, new blocks stay zeros.
     pub(super) fn correct(&mut self, dirty: &Dirty, cut: u64, unwritten: Option<usize>) {
         let mut allocated = dirty.len.next_multiple_of(PAGE);
-        let (mut barred_from, mut last_allocation) = (None, None);
+        let (mut barred_from, mut last_allocation) = (None::<u64>, None);
         for (i, (change, decision)) in dirty.changes.iter().zip(&mut self.all).enumerate() {
             let Change { len_before, len_after, position, .. } = *change;
-            if unwritten == Some(i) {
-                barred_from = Some(len_before.next_multiple_of(PAGE) / SECTOR);
+            for page in change.new_pages.iter().filter(|_| unwritten.is_some_and(|first| i >= first)) {
+                self.unwritten.entry(*page).or_insert(i);
             }
             decision.barred_from = barred_from;
             if change.written.is_none() {
@@ -79,7 +90,7 @@ impl Decisions {
                     allocated = allocated.min(len_after.next_multiple_of(PAGE));
                 }
             } else if change.flushed_by.is_some_and(|entry| entry < cut) {
-                (decision.sectors, decision.length) = (sectors(change).collect(), Some(len_after));
+                (decision.sectors, decision.length) = (change.sectors().collect(), Some(len_after));
             } else {
                 let length = decision.length.filter(|_| position <= cut);
                 decision.length = length.map(|len| len.next_multiple_of(PAGE).min(len_after));
@@ -90,7 +101,7 @@ impl Decisions {
         }
         let ordered = dirty.changes.iter().zip(&mut self.all).take(last_allocation.map_or(0, |last| last + 1));
         for (change, decision) in ordered.filter(|(change, _)| change.len_after > change.len_before) {
-            decision.sectors.extend(sectors(change).filter(|sector| *sector >= change.len_before / SECTOR));
+            decision.sectors.extend(change.sectors().filter(|sector| *sector >= change.len_before / SECTOR));
         }
     }
 
@@ -102,7 +113,7 @@ impl Decisions {
             let reaches_len = i >= first && change.len_before < len && len <= change.len_after;
             Decision { length: reaches_len.then_some(len), ..Decision::default() }
         };
-        let mut decisions = Self { all: dirty.changes.iter().enumerate().map(decide).collect(), begun: 0 };
+        let mut decisions = Self { all: dirty.changes.iter().enumerate().map(decide).collect(), ..Self::default() };
         decisions.correct(dirty, cut, unwritten);
         decisions
     }
@@ -121,9 +132,7 @@ pub(super) fn can_leave(dirty: &Dirty, cut: u64, unwritten: Option<usize>, after
     if least.len != after.len() {
         return false;
     }
-    let mut pages = Pages::default();
-    dirty.pages.iter().for_each(|(page, image)| pages.put(*page, image.clone()));
-    dirty.changes.iter().enumerate().for_each(|(i, change)| least.replay(i, change, &mut pages));
+    let mut pages = dirty.pages_after(&least);
     let differs = |pages: &Pages, sector: u64| {
         let [mut ours, mut theirs] = [[0; SECTOR as usize]; 2];
         let len = after.read_at(sector * SECTOR, &mut theirs);
@@ -133,10 +142,10 @@ pub(super) fn can_leave(dirty: &Dirty, cut: u64, unwritten: Option<usize>, after
     let all = dirty.pages.keys().flat_map(|page| page * (PAGE / SECTOR)..(page + 1) * (PAGE / SECTOR));
     let mut different: BTreeSet<u64> = all.filter(|sector| differs(&pages, *sector)).collect();
     // Each sector may also have any of its later states.
-    for (i, (change, decision)) in dirty.changes.iter().zip(&decisions.all).enumerate() {
+    for (i, change) in dirty.changes.iter().enumerate() {
         let Some((offset, data)) = &change.written else { continue };
         for (sector, start, range) in pieces(*offset, data.len(), SECTOR) {
-            if different.contains(&sector) && decision.reaches(sector) && least.loses(sector, i) {
+            if different.contains(&sector) && decisions.reaches(i, sector) && least.loses(sector, i) {
                 pages.write(sector * SECTOR + start as u64, &data[range]);
                 if !differs(&pages, sector) {
                     different.remove(&sector);
@@ -147,18 +156,13 @@ pub(super) fn can_leave(dirty: &Dirty, cut: u64, unwritten: Option<usize>, after
     different.is_empty()
 }
 
-fn sectors(change: &Change) -> impl Iterator<Item = u64> {
-    change.written.iter().flat_map(|(offset, data)| pieces(*offset, data.len(), SECTOR)).map(|(sector, ..)| sector)
-}
-
 impl Fates for Decisions {
     fn begin(&mut self, _: u64) {
         self.begun += 1;
     }
 
     fn keeps_sector(&mut self, sector: u64) -> bool {
-        let decision = &self.all[self.begun - 1];
-        decision.reaches(sector) && decision.sectors.contains(&sector)
+        self.reaches(self.begun - 1, sector) && self.all[self.begun - 1].sectors.contains(&sector)
     }
 
     fn length(&mut self, _: &Change) -> Option<u64> {

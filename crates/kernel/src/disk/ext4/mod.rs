@@ -11,25 +11,26 @@ mod verdict;
 
 use std::ops::{Range, RangeInclusive};
 
-use tumult_base::{Probability, scale_draw};
+use tumult_base::{Probability, Time, scale_draw};
 
-use super::DiskModel;
 use super::content::Content;
 use super::memory::Memory;
 use super::nodes::{Kind, NodeId};
+use super::pages::PAGE;
 use super::parts::{chosen, chosen_fates};
 use super::survivors::DrawnFates;
+use super::{DiskModel, Synced};
 use file::Decisions;
 #[cfg(test)]
 pub(super) use verdict::Models;
 
 /// The positions of the journal.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Journal {
     /// The entries before this position are durable.
-    committed: u64,
+    pub(super) committed: u64,
     /// The value of `committed` before the last commit. The flushes before this position are complete.
-    settled: u64,
+    pub(super) settled: u64,
     /// The position of the next entry.
     pub(super) next: u64,
 }
@@ -41,14 +42,20 @@ pub(super) struct Inode {
     pub(super) position: u64,
     /// The trace event of that change.
     pub(super) event: u32,
+    /// Its virtual time.
+    pub(super) at: Time,
     /// The position after the last entry about the file.
-    entries_end: u64,
+    pub(super) entries_end: u64,
+    /// The same without renames and links.
+    pub(super) data_entries_end: u64,
+    /// The end of the blocks that `fallocate` has given it.
+    pub(super) preallocated: u64,
     /// Whether the file was truncated to nothing since it was last closed.
     pub(super) is_rewritten: bool,
 }
 
 impl Memory {
-    fn file_mut(&mut self, id: NodeId) -> Option<&mut Content> {
+    pub(super) fn file_mut(&mut self, id: NodeId) -> Option<&mut Content> {
         match &mut self.at_mut(id).kind {
             Kind::File(content) => Some(content),
             Kind::Dir(_) => None,
@@ -59,17 +66,28 @@ impl Memory {
     pub(super) fn add_entry(&mut self, id: NodeId) -> u64 {
         let position = self.journal.next;
         self.journal.next += 1;
+        self.share_entry(id, position);
+        position
+    }
+
+    /// Notes that the entry at `position` is about this node.
+    pub(super) fn share_entry(&mut self, id: NodeId, position: u64) {
         if let Some(content) = self.file_mut(id) {
             content.inode.entries_end = position + 1;
         }
-        position
     }
 
     /// Ties the pending writes of a file to the entry at `position`, if they need new blocks (`auto_da_alloc`).
     pub(super) fn flush(&mut self, id: NodeId, position: u64) {
-        let dirty = self.file_mut(id).filter(|it| it.allocates(0..u64::MAX)).and_then(|it| it.dirty.as_mut());
-        let changes = dirty.into_iter().flat_map(|dirty| dirty.changes.iter_mut().rev());
-        changes.take_while(|change| change.flushed_by.is_none()).for_each(|change| change.flushed_by = Some(position));
+        let Some(Content { dirty: Some(dirty), inode, .. }) = self.file_mut(id) else { return };
+        let first = dirty.changes.partition_point(|change| change.flushed_by.is_some());
+        let changes = &mut dirty.changes[first..];
+        let mut new_pages = changes.iter().flat_map(|change| &change.new_pages);
+        if new_pages.any(|page| page * PAGE >= inode.preallocated && !dirty.synced.contains_key(page)) {
+            for change in changes {
+                change.flushed_by = Some(position);
+            }
+        }
     }
 
     /// Flushes a file that is being closed, if it was truncated to nothing before.
@@ -81,9 +99,10 @@ impl Memory {
     }
 
     /// Commits the entries that a sync of these bytes of a file needs. A new block or length is the latest entry.
-    pub(super) fn commit_for(&mut self, id: NodeId, bytes: Range<u64>) {
+    pub(super) fn commit_for(&mut self, id: NodeId, bytes: Range<u64>, what: Synced) {
         let Ok(content) = self.content(id) else { return };
-        self.commit(if content.allocates(bytes) { self.journal.next } else { content.inode.entries_end });
+        let own = if what == Synced::All { content.inode.entries_end } else { content.inode.data_entries_end };
+        self.commit(if content.allocates(bytes) { self.journal.next } else { own });
     }
 
     /// Commits the entries before `end`.
@@ -97,42 +116,58 @@ impl Memory {
         }
     }
 
-    /// Handles a power loss: makes the decisions of `posix`, and corrects those that ext4 does not allow.
+    /// Handles a power loss.
     pub(super) fn lose_as_ext4(&mut self, lost: Option<&[RangeInclusive<u32>]>) {
+        let (cut, files) = self.decide_as_ext4(lost);
+        for (id, mut decisions) in files {
+            self.change_content(id, |content| content.power_loss(&mut decisions)).expect("it is a file");
+        }
+        self.lose_names(|change| change.position < cut);
+    }
+
+    /// Makes the decisions of `posix`, and corrects those that ext4 does not allow. Returns them with the cut.
+    pub(super) fn decide_as_ext4(&self, lost: Option<&[RangeInclusive<u32>]>) -> (u64, Vec<(NodeId, Decisions)>) {
         let survival = self.config.survival;
+        // A crash point also stands for the moments since the last change, at which nothing was written back yet.
+        let written_back_before = if lost.is_some() { Time::ZERO } else { self.written_back_before };
+        let journal = self.journal_with_changes_before(written_back_before);
         let mut keeps_next = lost.map(chosen);
         let (mut files, mut wishes) = (vec![], vec![]);
-        for id in self.files_that_can_survive() {
-            let Some(dirty) = self.content(id).ok().and_then(|content| content.dirty.as_deref()) else { continue };
-            let decisions = match &mut keeps_next {
+        for (id, dirty) in self.dirty_files() {
+            let mut decisions = match &mut keeps_next {
                 Some(keeps_next) => Decisions::of(dirty, chosen_fates(keeps_next)),
                 None => Decisions::of(dirty, DrawnFates::new(self.at(id).key, survival)),
             };
+            decisions.keep_before(dirty, written_back_before);
             wishes.extend(decisions.wishes(dirty));
-            files.push((id, decisions));
+            files.push((id, dirty, decisions));
         }
         for change in self.names.changes() {
             let is_kept = keeps_next.as_mut().map_or_else(|| survival.hit(change.fate), |keeps_next| keeps_next());
             wishes.push(Wish::of_entry(change.position, is_kept));
         }
-        let cut = self.drawn_cut().filter(|_| lost.is_none()).unwrap_or_else(|| self.journal.cut_for(&wishes));
-        let settled = self.journal.settled;
-        for (id, mut decisions) in files {
-            let lose = |content: &mut Content| {
-                let dirty = content.dirty.as_deref().expect("it has pending changes");
-                let unwritten = file::open_flush(dirty, settled..cut).filter(|first| decisions.loses_data(*first));
-                decisions.correct(dirty, cut, unwritten);
-                content.power_loss(&mut decisions);
-            };
-            self.change_content(id, lose).expect("it is a file");
-        }
-        self.lose_names(|change| change.position < cut);
+        let cut = self.drawn_cut(journal).filter(|_| lost.is_none()).unwrap_or_else(|| journal.cut_for(&wishes));
+        let corrected = files.into_iter().map(|(id, dirty, mut decisions)| {
+            let unwritten = file::open_flush(dirty, journal.settled..cut).filter(|first| decisions.loses_data(*first));
+            decisions.correct(dirty, cut, unwritten);
+            (id, decisions)
+        });
+        (cut, corrected.collect())
+    }
+
+    /// Returns the journal after a commit of the changes before this time.
+    fn journal_with_changes_before(&self, time: Time) -> Journal {
+        let names = self.names.changes().iter().map(|it| (it.at, it.position + 1));
+        let edits = self.dirty_files().flat_map(|(_, dirty)| &dirty.changes);
+        let all = names.chain(edits.map(|it| (it.at, it.position + u64::from(it.written.is_none()))));
+        let committed = all.filter(|(at, _)| *at < time).map(|(_, end)| end).fold(self.journal.committed, u64::max);
+        Journal { committed, ..self.journal }
     }
 
     /// Returns a uniform cut for half of the power losses. The first lost entry would hardly ever be a late one.
-    fn drawn_cut(&self) -> Option<u64> {
+    fn drawn_cut(&self, Journal { committed, next, .. }: Journal) -> Option<u64> {
         const CUTS: u64 = u64::MAX - 2;
-        let (Journal { committed, next, .. }, draws) = (self.journal, self.at(Self::ROOT).key.below(CUTS));
+        let draws = self.at(Self::ROOT).key.below(CUTS);
         let is_random = self.config.survival.possible() && self.config.survival < Probability::ALWAYS;
         let is_uniform = is_random && draws.draw(next, 0) & 1 == 1;
         is_uniform.then(|| committed + scale_draw(draws.draw(next, 1), next - committed + 1))

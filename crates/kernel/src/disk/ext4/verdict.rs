@@ -47,8 +47,7 @@ impl Disk {
     /// Returns the input of [`Disk::models`].
     pub(crate) fn unsynced(&mut self) -> Unsynced {
         let memory = self.device().below();
-        let dirty = |id| Some((id, memory.content(id).ok()?.dirty.as_deref()?.clone()));
-        let files = memory.files_that_can_survive().into_iter().filter_map(dirty).collect();
+        let files = memory.dirty_files().map(|(id, dirty)| (id, dirty.clone())).collect();
         Unsynced { journal: memory.journal, names: memory.names.changes().to_vec(), files }
     }
 
@@ -65,14 +64,12 @@ impl Unsynced {
     fn judge(&self, after: &Memory) -> Models {
         let mut wrong = WrongNames { after, places: BTreeSet::new() };
         for change in self.names.iter().rev() {
-            wrong.set(change.to.as_ref(), change.replaced);
-            wrong.set(change.from.as_ref(), Some(change.node));
+            change.entries().for_each(|(place, before, _)| wrong.set(place, before));
         }
         let (mut names, mut effort) = (self.names.iter().peekable(), 0);
         for cut in self.journal.committed..=self.journal.next {
             while let Some(change) = names.next_if(|change| change.position < cut) {
-                wrong.set(change.from.as_ref(), None);
-                wrong.set(change.to.as_ref(), Some(change.node));
+                change.entries().for_each(|(place, _, after)| wrong.set(place, after));
             }
             let fits = |(id, dirty): &(NodeId, Dirty)| {
                 effort += dirty.changes.len() + dirty.pages.len();
@@ -98,8 +95,7 @@ struct WrongNames<'a> {
 }
 
 impl<'a> WrongNames<'a> {
-    fn set(&mut self, place: Option<&'a Place>, node: Option<NodeId>) {
-        let Some(place) = place else { return };
+    fn set(&mut self, place: &'a Place, node: Option<NodeId>) {
         let Some(Kind::Dir(dir)) = survivor(self.after, place.0) else { return };
         if dir.entries.get(&place.1).copied() == node {
             self.places.remove(place);

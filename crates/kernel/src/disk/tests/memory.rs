@@ -20,14 +20,14 @@ fn write(disk: &mut Memory, path: &str, data: &[u8]) -> Fd {
 fn synced_file_is_lost_if_its_directory_is_not_synced() {
     let mut disk = disk(Probability::NEVER);
     let fd = write(&mut disk, "f", b"data");
-    disk.sync(fd).unwrap();
+    disk.sync_range(fd, 0..u64::MAX, Synced::All).unwrap();
     disk.power_loss();
     assert_eq!(disk.metadata("f").unwrap_err(), Cause::NotFound);
 
     let fd = write(&mut disk, "f", b"data");
-    disk.sync(fd).unwrap();
+    disk.sync_range(fd, 0..u64::MAX, Synced::All).unwrap();
     let root = disk.open("/", READ, NOW).unwrap();
-    disk.sync(root).unwrap();
+    disk.sync_range(root, 0..u64::MAX, Synced::All).unwrap();
     disk.power_loss();
     assert_eq!(disk.metadata("f").unwrap().len, 4);
 }
@@ -60,7 +60,7 @@ fn kill_closes_descriptors_and_loses_no_data() {
 fn removed_file_is_kept_while_open_or_while_its_removal_is_pending() {
     let mut disk = disk(Probability::NEVER);
     let fd = write(&mut disk, "f", b"data");
-    disk.sync(fd).unwrap();
+    disk.sync_range(fd, 0..u64::MAX, Synced::All).unwrap();
     disk.sync_dir("/").unwrap();
     disk.remove_file("f", NOW).unwrap();
     assert_eq!(disk.used(), Bytes(4));
@@ -184,7 +184,7 @@ fn never_vanishes(steps: impl Fn(&mut Memory)) -> bool {
             disk.create_dir(dir, NOW).unwrap();
         }
         let fd = write(&mut disk, "d/s/a", b"dear");
-        disk.sync(fd).unwrap();
+        disk.sync_range(fd, 0..u64::MAX, Synced::All).unwrap();
         for dir in ["/", "d", "d/s"] {
             disk.sync_dir(dir).unwrap();
         }

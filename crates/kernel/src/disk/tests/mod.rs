@@ -8,7 +8,9 @@ mod links;
 mod mapped;
 mod models;
 mod oracle;
+mod reference;
 mod script;
+mod states;
 mod wal;
 
 use super::{Disk, DiskError, Fd, OpenOptions};

@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use tumult_base::{Key, Seed, Time};
 
 use super::super::ext4::Models;
-use super::super::{Disk, DiskConfig, DiskModel};
+use super::super::{Disk, DiskConfig, DiskModel, Lost, Synced};
 use super::{CREATE, READ};
 
 const NOW: Time = Time::ZERO;
 
 /// The content of each file.
-type State = BTreeMap<String, Vec<u8>>;
+pub(super) type State = BTreeMap<String, Vec<u8>>;
 
 fn rows() -> impl Iterator<Item = [&'static str; 6]> {
     let lines = include_str!("models.txt").lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
@@ -33,6 +33,16 @@ fn perform(disk: &mut Disk, steps: &str) {
                 disk.open(path, CREATE, NOW).and_then(|fd| disk.set_len(fd, len.parse().unwrap(), NOW))
             }
             ["sync", path] => disk.open(path, READ, NOW).and_then(|fd| disk.sync_all(fd)),
+            ["datasync", path] => disk.open(path, READ, NOW).and_then(|fd| disk.sync_data(fd)),
+            ["write-through", path, offset, data] => disk.open(path, CREATE, NOW).and_then(|fd| {
+                let offset = offset.parse().unwrap();
+                let len = disk.write_at(fd, offset, &bytes(data), NOW)?;
+                disk.sync_range(fd, offset..offset + len as u64, Synced::Data)
+            }),
+            ["allocate", path, len] => disk.open(path, CREATE, NOW).and_then(|fd| {
+                disk.set_len(fd, len.parse().unwrap(), NOW).and(disk.preallocate(fd, len.parse().unwrap()))
+            }),
+            ["exchange", one, other] => disk.exchange(one, other, NOW),
             ["close", path] => disk.open(path, READ, NOW).and_then(|fd| disk.close(fd)),
             ["mkdir", path] => disk.create_dir(path, NOW),
             ["remove", path] => disk.remove_file(path, NOW),
@@ -44,7 +54,7 @@ fn perform(disk: &mut Disk, steps: &str) {
     }
 }
 
-fn prepared(model: DiskModel, seed: u64, durable: &str, steps: &str) -> Disk {
+pub(super) fn prepared(model: DiskModel, seed: u64, durable: &str, steps: &str) -> Disk {
     let mut disk = Disk::new(&Key::root(Seed(seed)), DiskConfig::default().model(model));
     perform(&mut disk, durable);
     disk.sync_disk().unwrap();
@@ -56,6 +66,10 @@ fn crash(mut disk: Disk) -> (State, Models) {
     let before = disk.unsynced();
     disk.power_loss();
     let models = disk.models(&before);
+    (files(&mut disk), models)
+}
+
+pub(super) fn files(disk: &mut Disk) -> State {
     let memory = disk.device().below();
     let files = memory.entries().into_iter().filter_map(|(path, id)| {
         let content = memory.content(id).ok()?;
@@ -63,22 +77,19 @@ fn crash(mut disk: Disk) -> (State, Models) {
         content.read_at(0, &mut bytes);
         Some((path[1..].to_owned(), bytes))
     });
-    (files.collect(), models)
+    files.collect()
 }
 
 /// Returns all states that a search of crash points can choose.
 fn all_states(model: DiskModel, durable: &str, steps: &str) -> Vec<(State, Models)> {
-    let mut losses = vec![vec![]];
-    for parts in prepared(model, 0, durable, steps).pending_parts(u32::MAX).versions.unwrap() {
-        let tails = || (0..=parts.len()).map(|kept| &parts[kept..]);
-        losses = losses.iter().flat_map(|lost| tails().map(move |tail| [lost, tail].concat())).collect();
-    }
-    let state = |lost: Vec<u32>| {
+    let pending = prepared(model, 0, durable, steps).pending_parts(1 << 16);
+    assert!(pending.has_all_states);
+    let state = |lost: &Lost| {
         let mut disk = prepared(model, 0, durable, steps);
-        disk.choose_losses(&lost.iter().map(|part| *part..=*part).collect::<Vec<_>>());
+        disk.choose_losses(lost);
         crash(disk)
     };
-    losses.into_iter().map(state).collect()
+    pending.states.iter().map(state).collect()
 }
 
 fn has(state: &State, pattern: &str) -> bool {

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use crate::disk::tests::CREATE;
-use crate::disk::{Disk, DiskConfig};
-use tumult_base::{Key, Seed, Time};
+use crate::disk::{Disk, DiskConfig, Lost};
+use tumult_base::{Bytes, Key, Seed, Time};
 
 const NOW: Time = Time::ZERO;
 
@@ -30,14 +30,10 @@ fn files_after_power_loss(mut disk: Disk) -> Vec<(String, Vec<u8>)> {
 
 /// Checks that chosen and random losses give the same states, and returns their number.
 fn states_of(work: fn(&mut Disk)) -> usize {
-    let mut states = vec![vec![]];
-    for versions in disk_after(0, work).pending_parts(1000).versions.unwrap() {
-        let with = |lost: &Vec<u32>| (0..=versions.len()).map(|n| [lost, &versions[n..]].concat()).collect::<Vec<_>>();
-        states = states.iter().flat_map(with).collect();
-    }
-    let chosen = |lost: Vec<u32>| {
+    let states = disk_after(0, work).pending_parts(1000).states;
+    let chosen = |lost: Lost| {
         let mut disk = disk_after(0, work);
-        disk.choose_losses(&lost.into_iter().map(|part| part..=part).collect::<Vec<_>>());
+        disk.choose_losses(&lost);
         files_after_power_loss(disk)
     };
     let chosen: BTreeSet<_> = states.into_iter().map(chosen).collect();
@@ -77,9 +73,30 @@ fn chosen_states_of_a_replacement_are_the_drawn_ones() {
 }
 
 #[test]
-fn versions_are_listed_only_up_to_the_limit() {
+fn states_are_listed_only_up_to_the_limit() {
     let mut disk = disk_after(0, |disk| write(disk, "/a", 0, &[2; 600]));
-    assert_eq!(disk.pending_parts(4).versions, Some(vec![vec![1], vec![2]]));
-    let pending = disk.pending_parts(3);
-    assert_eq!((pending.versions, pending.operations.len(), pending.operations[0].sectors), (None, 1, 2));
+    let extents = [5, 4, 3].map(|limit| disk.pending_parts(limit)).map(|it| (it.states.len(), it.has_all_states));
+    assert_eq!(extents, [(4, true), (4, true), (3, false)]);
+}
+
+#[test]
+fn only_a_declared_limit_writes_data_back() {
+    let mut disk = disk_after(0, |disk| write(disk, "/a", 0, &vec![2; 9 << 20]));
+    assert_eq!(disk.pending_parts(1).operations.len(), 1);
+    disk.configure(DiskConfig::default().write_back(Bytes(600)));
+    (0..6).for_each(|n| write(&mut disk, "/a", n * 100, &[3; 100]));
+    assert_eq!(disk.pending_parts(1).operations.len(), 1, "the first and the fifth write exceed the limit");
+}
+
+#[test]
+fn states_are_incomplete_once_history_was_dropped() {
+    let mut disk = disk_after(0, |disk| (0..257).for_each(|_| write(disk, "/a", 0, &vec![2; 1 << 20])));
+    let pending = disk.pending_parts(16);
+    assert!(pending.operations.is_empty() && !pending.has_all_states);
+}
+
+#[test]
+fn lost_parts_are_split_by_operation() {
+    let pending = disk_after(0, |disk| write(disk, "/b", 0, &[2; 600])).pending_parts(1);
+    assert_eq!(pending.by_operation(&vec![1..=1, 4..=5]), [vec![1, 4], vec![5]]);
 }

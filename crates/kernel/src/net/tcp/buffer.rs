@@ -57,6 +57,11 @@ impl Buffer {
         block - (at & (block - 1))
     }
 
+    /// Moves the first boundary beyond the end of any stream.
+    pub(super) const fn remove_boundaries(&mut self) {
+        self.most = usize::MAX / 4;
+    }
+
     /// Replaces bytes, because a packet was changed in transit.
     pub(super) fn overwrite(&mut self, at: u64, data: &[u8]) {
         self.bytes[(at - self.base) as usize..][..data.len()].copy_from_slice(data);

@@ -52,11 +52,14 @@ impl Side<'_> {
     ) -> io::Result<Option<usize>> {
         let n = self.peek(buffer, waiter)?;
         if let Some(n @ 1..) = n {
-            let (end, config) = (&mut *self.end, &self.common.config);
-            end.read += n as u64;
+            self.end.read += n as u64;
+            if self.common.realism == crate::Realism::Typical {
+                self.tune_sizes(n as u64);
+            }
+            let end = &*self.end;
             self.peer.release(end);
             // The peer learns of the free space when it is half of the buffer.
-            if end.window_end(config) - end.advertised >= config.receive_buffer / 2 && end.is_live() && !end.finished {
+            if end.window_end() - end.advertised >= end.receive_buffer / 2 && end.is_live() && !end.finished {
                 self.send_control(ACK);
             }
         }
@@ -144,6 +147,16 @@ impl Side<'_> {
         }
         self.wake();
         Ok(())
+    }
+
+    /// Ends the stream before a [`close`](Self::close), and returns `Some` once that has no data to wait for.
+    pub fn linger(&mut self, waiter: impl FnOnce() -> Option<Waiter>) -> io::Result<Option<()>> {
+        if self.end.state != State::Open || self.end.queued() == 0 || self.end.readable() > 0 {
+            return Ok(Some(()));
+        }
+        self.end.ending = true;
+        self.output();
+        wait(self.core, &mut self.end.writers, waiter())
     }
 
     /// Closes the program's end. The machine sends the remaining data and ends the stream, or resets the connection if

@@ -15,6 +15,8 @@ pub struct TcpConfig {
     /// The send buffer of a connection within a machine.
     pub(crate) loopback_buffer: u64,
     pub(crate) receive_buffer: u64,
+    /// Whether the test has set a size, which then does not grow.
+    pub(crate) has_fixed_buffers: bool,
     pub(crate) split: Probability,
     pub(crate) retries: u32,
     pub(crate) syn_retries: u32,
@@ -62,6 +64,7 @@ impl Default for TcpConfig {
             send_buffer: 128 << 10,
             loopback_buffer: 4 << 20,
             receive_buffer: 128 << 10,
+            has_fixed_buffers: false,
             split: Probability::new(0.1).expect("a tenth is a probability"),
             retries: 15,
             syn_retries: 6,
@@ -97,7 +100,7 @@ impl TcpConfig {
     pub fn send_buffer(self, bytes: Bytes) -> Self {
         assert!(bytes.0 > 0, "invalid send buffer of 0 bytes: it must have at least 1 byte");
         let send_buffer = bytes.0.min(LARGEST_BUFFER);
-        Self { send_buffer, loopback_buffer: send_buffer, ..self }
+        Self { send_buffer, loopback_buffer: send_buffer, has_fixed_buffers: true, ..self }
     }
 
     /// Sets the receive buffer: the maximum amount of received data that the program has not read.
@@ -107,11 +110,12 @@ impl TcpConfig {
     #[track_caller]
     pub fn receive_buffer(self, bytes: Bytes) -> Self {
         assert!(bytes.0 > 0, "invalid receive buffer of 0 bytes: it must have at least 1 byte");
-        Self { receive_buffer: bytes.0.min(LARGEST_BUFFER), ..self }
+        Self { receive_buffer: bytes.0.min(LARGEST_BUFFER), has_fixed_buffers: true, ..self }
     }
 
     /// Sets the probability that a segment arrives in two pieces, a short time apart. This finds programs that assume
-    /// that one read returns one message. Default: 0.1.
+    /// that one read returns one message. Default: 0.1. With [`Realism::Typical`](crate::Realism::Typical), segments break
+    /// only between machines, and only at multiples of 1,448 bytes.
     ///
     /// # Panics
     /// Panics if `p` is not within 0..=1.

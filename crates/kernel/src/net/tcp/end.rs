@@ -83,6 +83,8 @@ pub(super) struct End {
     /// The end of the peer's receive window.
     pub(super) edge: u64,
     pub(super) window: u64,
+    /// The limit of the window. One beyond both buffers has no use, and the limit prevents overflows.
+    pub(super) widest: u64,
     pub(super) threshold: u64,
     pub(super) duplicates: u32,
     /// While a loss is being recovered, the position whose acknowledgement completes the recovery.
@@ -97,6 +99,7 @@ pub(super) struct End {
     pub(super) retries: u32,
 
     // ---- receiving. Positions: read <= received.
+    pub(super) receive_buffer: u64,
     pub(super) received: u64,
     pub(super) read: u64,
     /// Ranges that arrived out of order, sorted and disjoint.
@@ -124,6 +127,7 @@ pub(super) struct End {
     pub(super) armed: [Time; 3],
 
     pub(super) options: StreamOptions,
+    pub(super) sizes: super::Sizes,
     pub(super) nagle: Nagle,
     /// The number of keepalive probes without an answer.
     pub(super) probes: u32,
@@ -147,6 +151,8 @@ impl End {
             state,
             send_buffer,
             window: FIRST_WINDOW_SEGMENTS * config.segment,
+            widest: (config.send_buffer + config.receive_buffer).max(config.segment) * 4,
+            receive_buffer: config.receive_buffer,
             threshold: u64::MAX,
             rto: nanos(RTO_FIRST).clamp(config.rto_min_ns, config.rto_max_ns),
             rto_at: Time::MAX,
@@ -239,9 +245,10 @@ impl End {
         self.received + self.finished as u64
     }
 
-    /// Returns the end of its receive window.
-    pub(super) const fn window_end(&self, config: &TcpConfig) -> u64 {
-        self.read + config.receive_buffer
+    /// Returns the end of its receive window, which a smaller buffer does not move back.
+    #[inline]
+    pub(super) fn window_end(&self) -> u64 {
+        (self.read + self.receive_buffer).max(self.advertised)
     }
 
     /// Returns the length of the next segment that the windows allow, if there is one. A FIN alone has the length 0.
@@ -313,9 +320,7 @@ impl End {
     /// Widens the congestion window after `newly` bytes were acknowledged outside a recovery (RFC 5681, 3.1).
     #[inline]
     pub(super) fn grow_window(&mut self, newly: u64, config: &TcpConfig) {
-        let longest = config.segment;
-        // A window beyond both buffers has no use, and the limit prevents overflows.
-        let widest = (config.send_buffer + config.receive_buffer).max(longest) * 4;
+        let (longest, widest) = (config.segment, self.widest);
         self.window += match self.window {
             window if window >= widest => 0,
             window if window < self.threshold => newly.min(longest),

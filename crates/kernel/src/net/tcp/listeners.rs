@@ -3,8 +3,10 @@
 use std::collections::VecDeque;
 use std::io;
 
+use super::config::SYN_ACK_RETRIES;
 use super::end::{End, State};
-use super::{RST, Reservation, Side, StreamId, Tcp};
+use super::{RST, Reservation, Side, Sizes, StreamId, Tcp};
+use crate::Realism;
 use crate::core::Core;
 use crate::net::Scope;
 use crate::net::slab::Id;
@@ -21,6 +23,9 @@ pub(super) struct Listener {
     backlog: usize,
     /// Whether it has `SO_REUSEADDR`, which its connections inherit.
     reuse: bool,
+    sizes: Sizes,
+    /// The seconds for which a connection without data is not accepted (`TCP_DEFER_ACCEPT`).
+    defers_s: u32,
     /// The ends that wait to be accepted by the program.
     queue: VecDeque<StreamId>,
     readers: Waiters,
@@ -37,16 +42,17 @@ impl Tcp {
         now: Time,
     ) -> io::Result<(ListenerId, u16)> {
         let port = self.common.ports.select(process, at, (reuse, own), now)?;
-        let listener = Listener { process, backlog, reuse, queue: VecDeque::new(), readers: Waiters::default() };
+        let (sizes, defers_s, queue, readers) = Default::default();
+        let listener = Listener { process, backlog, reuse, sizes, defers_s, queue, readers };
         let id = self.common.listeners.insert_lowest(listener);
         self.common.ports.listen(process, (port, at.1), own, id.slot);
         Ok((ListenerId(id), port))
     }
 
-    /// Sets `SO_REUSEADDR` for the connections that a listener accepts from now on.
-    pub fn set_reuse(&mut self, id: ListenerId, reuse: bool) {
+    /// Sets `SO_REUSEADDR`, the sizes of buffers and `TCP_DEFER_ACCEPT` for the next connections of a listener.
+    pub fn set_listener_options(&mut self, id: ListenerId, reuse: bool, sizes: Sizes, defers_s: u32) {
         if let Some(listener) = self.common.listeners.get_mut(id.0) {
-            listener.reuse = reuse;
+            (listener.reuse, listener.sizes, listener.defers_s) = (reuse, sizes, defers_s);
         }
     }
 
@@ -126,11 +132,20 @@ impl Side<'_> {
             // queue is full: the SYN is dropped, and the peer will retransmit it.
             return;
         }
-        *self.end = End::new(at, State::Accepting, self.end.send_buffer, &self.common.config);
+        *self.end = End::new(at, State::Accepting, self.end.send_buffer, &self.common.config)
+            .with_realism(self.common.realism, listener.sizes);
         (self.end.listener, self.end.edge, self.end.reuse) = (Some(slot), edge, listener.reuse);
         self.common.ports.take(at.0, self.end.claim());
         self.send_syn(false);
         self.arm();
+    }
+
+    /// Returns whether the handshake waits for data. As on Linux, the wait ends with a retransmission of the SYN-ACK.
+    pub(super) fn defers_accept(&self) -> bool {
+        let defers_s = self.end.listener.map_or(0, |slot| self.common.listeners[slot].defers_s);
+        self.common.realism == Realism::Typical
+            && self.end.retries < SYN_ACK_RETRIES
+            && 1 << self.end.retries <= defers_s
     }
 
     /// Completes the handshake: the connection waits to be accepted by the program.

@@ -7,6 +7,7 @@
 //! | `listeners.rs` | listening and accepting |
 //! | `send.rs` | sending: windows, retransmission, congestion control, timers |
 //! | `receive.rs` | the handling of received segments |
+//! | `sizes.rs` | the growth of buffers, and the sizes that programs set |
 //! | `nagle.rs` | Nagle's algorithm, which is optional |
 //! | `end.rs`, `buffer.rs`, `segment.rs` | one end of a connection; the bytes of one direction; segments in flight |
 //! | `ports.rs`, `config.rs` | port allocation; buffer sizes and timeouts |
@@ -34,6 +35,7 @@ mod readiness;
 mod receive;
 mod segment;
 mod send;
+mod sizes;
 #[cfg(test)]
 mod tests;
 
@@ -43,8 +45,9 @@ pub use config::TcpConfig;
 pub use end::{Keepalive, StreamOptions};
 pub use listeners::ListenerId;
 pub use ports::Reservation;
-pub use readiness::Readiness;
+pub use readiness::{Progress, Readiness};
 pub(super) use segment::{ACK, FIN, Outgoing, PROBE, RST, SYN, Segment};
+pub use sizes::Sizes;
 
 use super::LocalAddress;
 use super::slab::{Id, Slab};
@@ -100,6 +103,8 @@ pub struct Tcp {
 pub struct Common {
     /// The configuration of all machines.
     pub config: TcpConfig,
+    /// The realism of the run.
+    pub realism: crate::Realism,
     /// Whether the next segment with several bytes arrives in two pieces, whatever the configuration says.
     pub splits_next: bool,
     /// The ports of all machines.
@@ -180,8 +185,15 @@ impl Tcp {
 
     /// Starts to connect. Port 0 selects an ephemeral local port. If no machine `exists` at the address, the connection
     /// fails when the search for it ends.
-    pub fn connect(&mut self, core: &mut Core, mut from: Address, to: Address, exists: bool) -> io::Result<StreamId> {
-        let Common { config, ports, .. } = &mut self.common;
+    pub fn connect(
+        &mut self,
+        core: &mut Core,
+        mut from: Address,
+        to: Address,
+        exists: bool,
+        sizes: Sizes,
+    ) -> io::Result<StreamId> {
+        let Common { config, ports, realism, .. } = &mut self.common;
         let joins = |ends: &[End; 2]| {
             ends.iter().any(End::is_live) && [[from, to], [to, from]].contains(&ends.each_ref().map(End::address))
         };
@@ -191,7 +203,8 @@ impl Tcp {
             return Err(io::ErrorKind::AddrNotAvailable.into());
         }
         let buffer = if from.0 == to.0 { config.loopback_buffer } else { config.send_buffer };
-        let ends = [End::new(from, State::Connecting, buffer, config), End::new(to, State::Absent, buffer, config)];
+        let own = End::new(from, State::Connecting, buffer, config).with_realism(*realism, sizes);
+        let ends = [own, End::new(to, State::Absent, buffer, config)];
         ports.take(from.0, ends[0].claim());
         let [id, _] = StreamId::both(self.connections.insert(ends));
         self.visit(core, id, |side| {

@@ -7,6 +7,7 @@
 use super::config::{TcpConfig, after};
 use super::end::{End, State};
 use super::{ACK, Side};
+use crate::Realism;
 use crate::trace::Hint;
 use tumult_base::Time;
 
@@ -15,6 +16,8 @@ use tumult_base::Time;
 pub(super) struct Nagle {
     /// Whether the program has turned it off (`TCP_NODELAY`).
     nodelay: bool,
+    /// Whether small segments wait for the retransmission timer (`TCP_CORK`).
+    pub(super) is_corked: bool,
     /// The position after the last small segment.
     small_end: u64,
     /// The arrival of the last data.
@@ -41,7 +44,8 @@ impl End {
     fn holds_back(&self, config: &TcpConfig) -> bool {
         let unsent = self.buffer.end().saturating_sub(self.next);
         let is_small = (1..config.segment).contains(&unsent) && self.next == self.sent;
-        is_small && self.nagle.small_end > self.acked && !self.nagle.nodelay && !self.ending
+        let waits = self.nagle.is_corked || self.nagle.small_end > self.acked && !self.nagle.nodelay;
+        is_small && waits && !self.ending
     }
 }
 
@@ -89,6 +93,14 @@ impl Side<'_> {
         let was_held = self.end.holds_back(&self.common.config);
         self.end.nagle.nodelay = nodelay;
         if was_held && self.end.state == State::Open {
+            self.output();
+        }
+    }
+
+    /// Sets `TCP_CORK`, which holds data back only with [`Realism::Typical`].
+    pub fn set_cork(&mut self, is_on: bool) {
+        let was_on = std::mem::replace(&mut self.end.nagle.is_corked, is_on && self.common.realism == Realism::Typical);
+        if was_on && !is_on && self.end.state == State::Open {
             self.output();
         }
     }

@@ -24,7 +24,29 @@ pub struct Readiness {
     pub failed: bool,
 }
 
+/// The state of the sending half of a connection.
+#[derive(Clone, Copy, Debug)]
+pub struct Progress {
+    /// Whether the end of the stream is acknowledged.
+    pub has_ended: bool,
+    /// The retransmission timeout in nanoseconds.
+    pub timeout_ns: u64,
+    /// The smoothed time of a round trip in nanoseconds.
+    pub round_trip_ns: u64,
+    /// The maximum payload of a segment.
+    pub segment: u64,
+    /// The congestion window in bytes.
+    pub window: u64,
+}
+
 impl Side<'_> {
+    /// Returns the state of the sending half.
+    pub fn progress(&self) -> Progress {
+        let (end, segment) = (&*self.end, self.common.config.segment);
+        let (has_ended, round_trip_ns) = (end.has_ended(), end.srtt.unwrap_or(0));
+        Progress { has_ended, timeout_ns: end.rto, round_trip_ns, segment, window: end.window }
+    }
+
     /// Returns the state of this end. If its send buffer is nearly full, free space wakes its watchers from now on.
     #[inline]
     pub fn readiness(&mut self) -> Readiness {

@@ -25,6 +25,9 @@ impl Side<'_> {
     #[inline]
     fn arrive(&mut self, s: &Segment, changed: &[u8]) {
         if self.end.state == State::Accepting && !s.has(SYN | RST) {
+            if s.is_bare() && self.defers_accept() {
+                return;
+            }
             self.queue_for_accept();
         }
         if self.end.state == State::Open && !s.has(SYN | RST) {
@@ -98,7 +101,7 @@ impl Side<'_> {
     #[inline]
     fn accept_data(&mut self, s: &Segment, changed: &[u8]) {
         let (end, config) = (&mut *self.end, &self.common.config);
-        let (start, upto) = (s.seq.max(end.received), s.end().min(end.window_end(config)));
+        let (start, upto) = (s.seq.max(end.received), s.end().min(end.window_end()));
         if start >= upto {
             // The bytes are old, or the window is full: the acknowledgement tells the peer the current position.
             return self.send_control(ACK);
@@ -114,7 +117,9 @@ impl Side<'_> {
         end.in_pieces = s.has(PIECE);
         end.unacknowledged += u32::from(!s.has(PIECE));
         let every = if config.nagle && end.nagle.record_data_arrival(self.core.now) { 1 } else { ACKNOWLEDGE_EVERY };
-        if end.ahead.is_empty() && end.unacknowledged < every {
+        // A small send buffer would wait for each delayed acknowledgement.
+        let is_urgent = self.common.realism == crate::Realism::Typical && !self.peer.is_writable();
+        if end.ahead.is_empty() && end.unacknowledged < every && !is_urgent {
             end.ack_at = end.ack_at.min(after(self.core.now, config.delayed_ack_ns));
         } else {
             end.close_gaps();

@@ -45,7 +45,7 @@ impl Side<'_> {
     #[inline]
     fn queue_segment(&mut self, flags: u8, seq: u64, len: u64) {
         let end = &mut *self.end;
-        let (ack, edge) = (end.ack_number(), end.window_end(&self.common.config));
+        let (ack, edge) = (end.ack_number(), end.window_end());
         let flags = if flags == SYN { flags } else { flags | ACK };
         (end.advertised, end.unacknowledged, end.ack_at) = (edge, 0, Time::MAX);
         let segment = Segment { to: self.id.peer(), flags, seq, len: len as u16, split: 0, ack, edge };
@@ -96,7 +96,7 @@ impl Side<'_> {
     #[inline]
     pub(super) fn output(&mut self) {
         let was_idle = !self.end.in_flight();
-        if self.common.config.nagle {
+        if self.common.config.nagle || self.end.nagle.is_corked {
             self.transmit_by_nagle();
         } else {
             // This loop ends: each round sends something, and the buffer and the windows are bounded.
@@ -179,6 +179,14 @@ impl Side<'_> {
         let (end, config, now) = (&mut *self.end, &self.common.config, self.core.now);
         if end.has_no_peer_machine {
             return self.finish(State::Closed, Some(io::ErrorKind::HostUnreachable));
+        }
+        if end.nagle.is_corked
+            && end.state == State::Open
+            && !end.in_flight()
+            && let Some(len) = end.sendable(config)
+        {
+            end.start_retransmission_timer(now);
+            return self.transmit(self.end.next, len);
         }
         let limit = match end.state {
             State::Connecting => config.syn_retries,

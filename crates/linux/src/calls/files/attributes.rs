@@ -128,7 +128,7 @@ pub(crate) fn utime(me: &Thread, path: Ptr<u8>, times: Ptr<utimbuf>) -> Result<(
 }
 
 /// The file whose attributes change.
-enum Target {
+pub(super) enum Target {
     /// A path whose symbolic links are resolved as the call asks.
     Path(String),
     Open(c_int),
@@ -136,12 +136,12 @@ enum Target {
 }
 
 impl Target {
-    fn open(me: &Thread, fd: c_int) -> Result<Self, Errno> {
+    pub(super) fn open(me: &Thread, fd: c_int) -> Result<Self, Errno> {
         let terminal = me.process.open_at(fd)?.downcast::<End>(0).ok().and_then(|end| end.device().terminal(me));
         Ok(terminal.map_or(Self::Open(fd), Self::Terminal))
     }
 
-    fn at(me: &Thread, dir: c_int, path: Ptr<u8>, flags: c_int) -> Result<Self, Errno> {
+    pub(super) fn at(me: &Thread, dir: c_int, path: Ptr<u8>, flags: c_int) -> Result<Self, Errno> {
         check_flags(flags, 0)?;
         let path = read_path(me, path)?;
         if path.is_empty() && flags & libc::AT_EMPTY_PATH != 0 {
@@ -159,7 +159,7 @@ impl Target {
         if path.is_null() && dir != AT_FDCWD { Self::open(me, dir) } else { Self::at(me, dir, path, flags) }
     }
 
-    fn set(&self, me: &Thread, attribute: Attribute) -> Result<(), Errno> {
+    pub(super) fn set(&self, me: &Thread, attribute: Attribute<'_>) -> Result<(), Errno> {
         match self {
             Self::Path(path) => {
                 perform_at_path(me, path, Action::SetAttributes, |d, _| d.set_attribute(Of::Path(path), attribute))?;
@@ -181,14 +181,14 @@ impl Target {
             Self::Terminal(terminal) => match attribute {
                 Attribute::Mode(mode) => terminal.mode.set(mode.into()),
                 Attribute::Owner(owner) => terminal.owner.set(owner.unwrap_or([me.machine().user.get(); 2].into())),
-                Attribute::Times(..) => {}
+                Attribute::Times(..) | Attribute::Extended(..) => {}
             },
         }
         Ok(())
     }
 
     /// Returns the metadata of an existing file of the disk, without taking time.
-    fn on_disk(&self, me: &Thread) -> Option<Metadata> {
+    pub(super) fn on_disk(&self, me: &Thread) -> Option<Metadata> {
         match self {
             Self::Path(path) => with_disk(me, |d| d.metadata_as(path, Last::Kept)).ok(),
             Self::Open(fd) => {

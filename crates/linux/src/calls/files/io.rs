@@ -3,7 +3,7 @@
 use std::ffi::c_int;
 
 use libc::{ESPIPE, off64_t};
-use tumult_kernel::disk::{Action, At, Last};
+use tumult_kernel::disk::{Action, At, Last, Synced};
 use tumult_runtime::disk::gate;
 
 use super::locate;
@@ -53,7 +53,7 @@ pub(crate) fn pwritev(me: &Thread, fd: c_int, list: Ptr<IoVec>, count: c_int, at
     write_at(me, &open, &buffers.gather()?, at)
 }
 
-/// Behaves like `preadv`. Only the flag `RWF_HIPRI` is accepted. Before the flags, the system call has the upper half
+/// Behaves like `preadv`. It ignores the flags of writes. Before the flags, the system call has the upper half
 /// of the offset, which 64-bit systems ignore.
 pub(crate) fn preadv2(
     me: &Thread,
@@ -64,7 +64,7 @@ pub(crate) fn preadv2(
     _: u64,
     flags: c_int,
 ) -> Result<usize, Errno> {
-    check_transfer_flags(flags)?;
+    transfer_flags(flags)?;
     if at == FILE_POSITION { readv(me, fd, list, count) } else { preadv(me, fd, list, count, at) }
 }
 
@@ -78,14 +78,20 @@ pub(crate) fn pwritev2(
     _: u64,
     flags: c_int,
 ) -> Result<usize, Errno> {
-    check_transfer_flags(flags)?;
+    let further = transfer_flags(flags)?;
     if at != FILE_POSITION {
-        return pwritev(me, fd, list, count, at);
+        wait::interleave(me);
     }
     let open = me.process.open_at(fd)?;
     let buffers = Buffers::read(me, list, count)?;
     open.check_alignment(buffers.bits())?;
-    open.object.write(me, &buffers.gather()?, open.wait_mode())
+    let bytes = buffers.gather()?;
+    match (open.downcast::<OpenFile>(0), at) {
+        (Ok(file), FILE_POSITION) => file.advance(me, |at| file.write_with(&bytes, at, further)),
+        (Ok(file), _) => Ok(file.write_with(&bytes, checked_offset(at)?, further)?.0),
+        (_, FILE_POSITION) => open.object.write(me, &bytes, open.wait_mode()),
+        _ => write_at(me, &open, &bytes, at),
+    }
 }
 
 /// Implements libc's `preadv2`, whose offset is one parameter.
@@ -155,12 +161,24 @@ pub(crate) fn truncate(me: &Thread, path: Ptr<u8>, len: off64_t) -> Result<(), E
     result
 }
 
-/// Makes the contents of a file durable, or the names in a directory. `fdatasync` does the same: the length, which is
-/// metadata, is needed to read the data.
+/// Makes the contents of a file durable, or the names in a directory.
 pub(crate) fn fsync(me: &Thread, fd: c_int) -> Result<(), Errno> {
+    sync_file(me, fd, Synced::All)
+}
+
+/// Behaves like `fsync`, but without the metadata that a read does not need.
+pub(crate) fn fdatasync(me: &Thread, fd: c_int) -> Result<(), Errno> {
+    sync_file(me, fd, Synced::Data)
+}
+
+fn sync_file(me: &Thread, fd: c_int, what: Synced) -> Result<(), Errno> {
     wait::interleave(me);
     let open = me.process.open_at(fd)?;
-    if MemoryFile::behind(&open).is_some() { Ok(()) } else { open.downcast::<OpenFile>(libc::EINVAL)?.sync() }
+    if MemoryFile::behind(&open).is_some() {
+        Ok(())
+    } else {
+        open.downcast::<OpenFile>(libc::EINVAL)?.sync(0..u64::MAX, what)
+    }
 }
 
 /// Checks its arguments, and takes as long as `fstat`. As on Linux, nothing is durable afterwards: the call flushes
@@ -175,10 +193,10 @@ pub(crate) fn sync_file_range(me: &Thread, fd: c_int, at: off64_t, len: off64_t,
     open.downcast::<OpenFile>(ESPIPE)?.metadata().map(drop)
 }
 
-/// Makes everything on the disk durable.
+/// Makes everything on the disk durable, if the descriptor belongs to it.
 pub(crate) fn syncfs(me: &Thread, fd: c_int) -> Result<(), Errno> {
-    me.process.open_at(fd)?;
-    sync_disk(me)
+    let is_on_disk = OpenFile::behind(&*me.process.open_at(fd)?).is_some_and(|file| !file.is_in_memory);
+    if is_on_disk { sync_disk(me) } else { Ok(()) }
 }
 
 /// Behaves like `syncfs`, but reports no errors.
@@ -218,10 +236,16 @@ fn checked_offset(offset: off64_t) -> Result<u64, Errno> {
     u64::try_from(offset).map_err(|_| Errno(libc::EINVAL))
 }
 
-fn check_transfer_flags(flags: c_int) -> Result<(), Errno> {
-    if flags & !libc::RWF_HIPRI == 0 {
-        Ok(())
-    } else {
-        Err(Errno::refused(libc::EOPNOTSUPP, format!("preadv2 or pwritev2 with flags {flags:#x}")))
+/// Returns the flags of `open` that stand for those of one transfer.
+fn transfer_flags(flags: c_int) -> Result<Flags, Errno> {
+    let known = [
+        (libc::RWF_HIPRI, 0),
+        (libc::RWF_DSYNC, libc::O_DSYNC),
+        (libc::RWF_SYNC, libc::O_SYNC),
+        (libc::RWF_APPEND, libc::O_APPEND),
+    ];
+    if known.iter().fold(flags, |rest, (flag, _)| rest & !flag) != 0 {
+        return Err(Errno::refused(libc::EOPNOTSUPP, format!("preadv2 or pwritev2 with flags {flags:#x}")));
     }
+    Ok(Flags(known.iter().filter(|(flag, _)| flags & flag != 0).fold(0, |all, (_, same)| all | same)))
 }

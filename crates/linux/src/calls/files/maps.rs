@@ -41,7 +41,7 @@ pub(crate) fn mmap(
         let address = pages.map(me, protection, flags, Some((file.as_raw_fd(), offset)))?;
         if flags & libc::MAP_TYPE != libc::MAP_PRIVATE {
             let (owner, len) = (me.process.pid(), len.next_multiple_of(PAGE as usize));
-            me.machine().files.maps.borrow_mut().add(Region { owner, address, len, ino, offset });
+            me.machine().files.maps.borrow_mut().add(Region { owner, address, len, ino, offset, can_sync: false });
             me.machine().files.maps.borrow_mut().keep_open(ino, file);
         }
         return Ok(address);
@@ -117,11 +117,13 @@ pub(crate) fn msync(me: &Thread, address: usize, len: usize, flags: c_int) -> Re
     for region in regions {
         me.machine().files.maps.borrow().write_back(region.ino);
         let fd = me.machine().files.maps.borrow().disk_fd(region.ino);
-        if let Some(fd) = fd.filter(|_| flags & libc::MS_SYNC != 0) {
+        if let Some(fd) = fd.filter(|_| flags & libc::MS_SYNC != 0 && region.can_sync) {
             let from = region.offset + address.saturating_sub(region.address) as u64;
             let end = address.saturating_add(len).min(region.address + region.len);
             let to = region.offset + (end - region.address) as u64;
-            let sync = gate::perform(me.process.id, At::File(fd), Action::Sync, &[], |d, _| d.sync_range(fd, from, to));
+            let sync = gate::perform(me.process.id, At::File(fd), Action::Sync, &[], |d, _| {
+                d.sync_range(fd, from..to, tumult_kernel::disk::Synced::Data)
+            });
             block_on("the disk", sync)?;
         }
     }
@@ -155,7 +157,7 @@ fn map_anonymous(me: &Thread, pages: Pages, protection: c_int, flags: c_int) -> 
     if flags & libc::MAP_TYPE != libc::MAP_PRIVATE {
         let mut maps = me.machine().files.maps.borrow_mut();
         let (owner, len, ino) = (me.process.pid(), pages.len.next_multiple_of(PAGE as usize), maps.next_anonymous());
-        maps.add(Region { owner, address, len, ino, offset: 0 });
+        maps.add(Region { owner, address, len, ino, offset: 0, can_sync: false });
         real.inspect(|real| maps.keep_open(ino, real));
     }
     Ok(address)
@@ -217,6 +219,6 @@ fn map_shared(
     let real = maps.prepare((file.ino, file.fd()), offset, pages.len as u64, writable.is_ok())?;
     let address = pages.map(me, protection, libc::MAP_SHARED | flags & PLACEMENT_FLAGS, Some((real, offset)))?;
     let (owner, len) = (me.process.pid(), pages.len.next_multiple_of(PAGE as usize));
-    maps.add(Region { owner, address, len, ino: file.ino, offset });
+    maps.add(Region { owner, address, len, ino: file.ino, offset, can_sync: file.writable(0).is_ok() });
     Ok(address)
 }

@@ -4,6 +4,7 @@ pub(super) mod attributes;
 pub(super) mod copy;
 pub(super) mod current;
 pub(super) mod directories;
+pub(super) mod extended;
 pub(super) mod io;
 pub(super) mod locks;
 pub(super) mod maps;

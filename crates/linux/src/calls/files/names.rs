@@ -1,6 +1,7 @@
 //! Creating, renaming and removing files and directories.
 
 use std::ffi::{c_int, c_uint};
+use std::rc::Rc;
 
 use libc::{AT_FDCWD, mode_t};
 use tumult_base::Time;
@@ -8,9 +9,10 @@ use tumult_kernel::disk::{Action, At, Disk, DiskError, Last};
 use tumult_runtime::disk::gate;
 
 use super::{locate, read_path};
+use crate::descriptors::Open;
 use crate::errno::Errno;
 use crate::files::names::to_real;
-use crate::files::{Location, OpenFile, perform_at_path, permissions, resolve_path};
+use crate::files::{Location, OpenFile, perform_at_path, permissions, resolve_path, with_disk};
 use crate::memory::Ptr;
 use crate::ordinary;
 use crate::thread::Thread;
@@ -65,7 +67,7 @@ pub(crate) fn renameat(me: &Thread, from_dir: c_int, from: Ptr<u8>, to_dir: c_in
     renameat2(me, from_dir, from, to_dir, to, 0)
 }
 
-/// Behaves like `renameat`. The only supported flag is `RENAME_NOREPLACE`.
+/// Behaves like `renameat`. It supports `RENAME_NOREPLACE` and `RENAME_EXCHANGE`.
 pub(crate) fn renameat2(
     me: &Thread,
     from_dir: c_int,
@@ -75,21 +77,31 @@ pub(crate) fn renameat2(
     flags: c_uint,
 ) -> Result<(), Errno> {
     let (from, to) = (&*path_to_change(me, from_dir, from)?, &*path_to_change(me, to_dir, to)?);
-    if flags & !libc::RENAME_NOREPLACE != 0 {
-        return Err(Errno::forces_fallback(libc::EINVAL, "`renameat2` with RENAME_EXCHANGE or RENAME_WHITEOUT"));
-    }
+    let rename = match flags {
+        0 => Disk::rename,
+        libc::RENAME_NOREPLACE => Disk::rename_to_new,
+        libc::RENAME_EXCHANGE => Disk::exchange,
+        libc::RENAME_WHITEOUT => return Err(Errno::forces_fallback(libc::EINVAL, "RENAME_WHITEOUT".into())),
+        _ => return Err(Errno(libc::EINVAL)),
+    };
     permissions::check_removal(me, from)?;
     permissions::check_removal(me, to)?;
     permissions::check_creation(me, to)?;
     ordinary::import_names(me, to);
+    // The stores to a mapping precede the rename, also for a power loss.
+    if let Ok(file) = with_disk(me, |disk| disk.metadata_as(from, Last::Entry)) {
+        me.machine().files.maps.borrow().write_back(file.ino);
+    }
     let traced = [from, to].join("\0");
     let moved = gate::perform_dated(me.process.id, At::Entry(to), Action::Rename, traced.as_bytes(), |d, now| {
-        if flags == 0 { d.rename(from, to, now) } else { d.rename_to_new(from, to, now) }
+        rename(d, from, to, now)
     });
     let watches = &me.machine().files.watches;
     let (file, replaced) = (watches.find(from), watches.find(to));
     block_on("the disk", moved)?;
-    watches.report_move(file.as_ref(), to, replaced.as_ref());
+    let is_exchange = flags == libc::RENAME_EXCHANGE;
+    watches.report_move(file.as_ref(), to, replaced.as_ref().filter(|_| !is_exchange));
+    watches.report_move(replaced.as_ref().filter(|_| is_exchange), from, None);
     Ok(())
 }
 
@@ -107,13 +119,19 @@ pub(crate) fn linkat(
     name: Ptr<u8>,
     flags: c_int,
 ) -> Result<(), Errno> {
-    let (file, name) = (&*path_to_link(me, file_dir, file, flags)?, &*path_to_create(me, name_dir, name)?);
+    let ((file, open), name) = (file_to_link(me, file_dir, file, flags)?, &*path_to_create(me, name_dir, name)?);
+    let exists = || with_disk(me, |disk| disk.metadata_as(name, Last::Entry).is_ok());
+    let file = file.ok_or_else(|| Errno(if exists() { libc::EEXIST } else { libc::ENOENT }))?;
+    let open = open.as_deref().and_then(OpenFile::behind);
     permissions::check_creation(me, name)?;
-    let traced = [file, name].join("\0");
-    let link = gate::perform_dated(me.process.id, At::Entry(name), Action::HardLink, traced.as_bytes(), |d, now| {
-        d.hard_link(file, name, now)
-    });
+    let traced = [&file, name].join("\0");
+    let link =
+        gate::perform_dated(me.process.id, At::Entry(name), Action::HardLink, traced.as_bytes(), |d, now| match open {
+            Some(open) => d.link_open(open.fd(), name, now),
+            None => d.hard_link(&file, name, now),
+        });
     block_on("the disk", link)?;
+    open.inspect(|open| open.awaits_name.set(false));
     me.machine().files.watches.report_link(name);
     Ok(())
 }
@@ -135,9 +153,14 @@ pub(super) fn path_to_create(me: &Thread, dir: c_int, path: Ptr<u8>) -> Result<S
     }
 }
 
-/// Returns the path of the file that `linkat` links. `path` names it directly or through `/proc/self/fd`, or is empty
-/// for the descriptor itself.
-fn path_to_link(me: &Thread, dir: c_int, path: Ptr<u8>, flags: c_int) -> Result<String, Errno> {
+/// Returns the path of the file that `linkat` links, unless it is removed, and its descriptor if it has one. `path` names it
+/// directly or through `/proc/self/fd`, or is empty for the descriptor itself.
+fn file_to_link(
+    me: &Thread,
+    dir: c_int,
+    path: Ptr<u8>,
+    flags: c_int,
+) -> Result<(Option<String>, Option<Rc<Open>>), Errno> {
     let path = read_path(me, path)?;
     if flags & !(libc::AT_EMPTY_PATH | libc::AT_SYMLINK_FOLLOW) != 0 {
         return Err(Errno(libc::EINVAL));
@@ -147,12 +170,15 @@ fn path_to_link(me: &Thread, dir: c_int, path: Ptr<u8>, flags: c_int) -> Result<
         "" if flags & libc::AT_EMPTY_PATH != 0 => dir,
         path => match resolve_path(me, dir, path, last)? {
             Location::Descriptor(fd) => fd,
-            Location::Disk(path) => return Ok(path),
+            Location::Disk(path) => return Ok((Some(path), None)),
             Location::Nothing => return Err(Errno(libc::ENOENT)),
             _ => return Err(Errno(libc::EXDEV)),
         },
     };
-    OpenFile::behind(&*me.process.open_at(fd)?).ok_or(Errno(libc::EXDEV))?.name().ok_or(Errno(libc::ENOENT))
+    let open = me.process.open_at(fd)?;
+    let file = OpenFile::behind(&open).ok_or(Errno(libc::EXDEV))?;
+    let path = if file.awaits_name.get() { with_disk(me, |disk| disk.label_of(file.fd())) } else { file.name() };
+    Ok((path, Some(open)))
 }
 
 /// Creates a directory at a path of the disk.

@@ -49,15 +49,17 @@ pub(crate) fn umask(me: &Thread, mask: mode_t) -> Result<mode_t, Errno> {
 /// # Errors
 /// The errors of `open`.
 pub(crate) fn open_location(me: &Thread, location: &Location, flags: Flags, mode: u32) -> Result<c_int, Errno> {
-    const O_TMPFILE: c_int = 0o20_000_000;
-    if flags.has(O_TMPFILE) {
-        return Err(Errno::forces_fallback(libc::EOPNOTSUPP, "O_TMPFILE"));
+    if flags.has(libc::O_TMPFILE) && (!flags.writes() || flags.has(libc::O_CREAT)) {
+        return Err(Errno(libc::EINVAL));
     }
     if let Location::Descriptor(fd) = location {
         let open = me.process.open_at(*fd).map_err(|_| Errno(libc::ENOENT))?;
         // Opening a standard stream or a pipe again gives another descriptor of it.
         if is_standard(&open) || open.downcast::<End>(0).is_ok_and(|end| end.file().is_none()) {
             return me.process.duplicate(*fd, 0, flags.has(libc::O_CLOEXEC));
+        }
+        if let Some(file) = OpenFile::behind(&open).filter(|file| !file.is_fifo && file.name().is_none()) {
+            return me.process.install(Rc::new(file.open_again(me, flags)?), flags.0);
         }
         let missing = if OpenFile::behind(&open).is_some() { libc::ENOENT } else { libc::ENXIO };
         let path = open.object.path().ok_or(Errno(missing))?;
@@ -74,6 +76,10 @@ pub(crate) fn open_location(me: &Thread, location: &Location, flags: Flags, mode
 fn open_object(me: &Thread, location: &Location, flags: Flags, mode: u32) -> Result<Rc<dyn Object>, Errno> {
     let fail_if = |when: bool, number: c_int| if when { Err(Errno(number)) } else { Ok(()) };
     match location {
+        Location::Disk(path) if flags.has(libc::O_TMPFILE) => {
+            permissions::check(me, &format!("{path}/"), libc::W_OK | libc::X_OK)?;
+            Ok(Rc::new(OpenFile::open(me, path, flags, mode)?))
+        }
         Location::Disk(path) => {
             if flags.has(libc::O_CREAT) {
                 permissions::check_creation(me, path)?;

@@ -12,7 +12,7 @@ use crate::objects::pipe::End;
 use crate::thread::Thread;
 
 /// Allocates a range of a file. New bytes up to the end of the range read as zeros. With `FALLOC_FL_KEEP_SIZE`, bytes
-/// past the end of the file are not allocated; a punched hole is only filled with zeros.
+/// past the end of the file use no space.
 pub(crate) fn fallocate(me: &Thread, fd: c_int, mode: c_int, at: off64_t, len: off64_t) -> Result<(), Errno> {
     let open = me.process.open_at(fd)?;
     let (Ok(at), Ok(len @ 1..)) = (u64::try_from(at), u64::try_from(len)) else { return Err(Errno(libc::EINVAL)) };
@@ -26,7 +26,7 @@ pub(crate) fn fallocate(me: &Thread, fd: c_int, mode: c_int, at: off64_t, len: o
         0 => false,
         libc::FALLOC_FL_PUNCH_HOLE if keeps_size => true,
         libc::FALLOC_FL_ZERO_RANGE => true,
-        _ => return Err(Errno::refused(libc::EOPNOTSUPP, format!("fallocate with mode {mode:#x}"))),
+        _ => return Err(Errno::forces_fallback(libc::EOPNOTSUPP, format!("fallocate with mode {mode:#x}"))),
     };
     if !keeps_size && len > UNLIMITED_CAPACITY && with_disk(me, Disk::room).0.is_none() {
         return Err(Errno(libc::ENOSPC));
@@ -43,12 +43,10 @@ pub(crate) fn fallocate(me: &Thread, fd: c_int, mode: c_int, at: off64_t, len: o
                 d.set_len(fd, end, now)?;
             }
         }
-        if zeros {
-            for range in d.data_ranges(fd, at..end)? {
-                d.write_at(fd, range.start, &vec![0; (range.end - range.start) as usize], now)?;
-            }
+        if mode & libc::FALLOC_FL_PUNCH_HOLE == 0 {
+            d.preallocate(fd, end)?;
         }
-        Ok(())
+        if zeros { d.punch(fd, at..end, now) } else { Ok(()) }
     })?;
     file.refresh();
     Ok(())

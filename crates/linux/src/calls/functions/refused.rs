@@ -68,8 +68,7 @@ stubs! {
     AsSystemCall => ptrace process_vm_readv process_vm_writev msgget msgctl msgrcv msgsnd mq_open mq_unlink
         clock_settime settimeofday unshare setns chroot sethostname setdomainname mlock mlock2 mlockall munlock
         munlockall fanotify_init fanotify_mark vmsplice pidfd_getfd process_madvise process_mrelease fsopen fsconfig
-        fsmount fspick open_tree move_mount mount_setattr pkey_alloc pkey_free pkey_mprotect getxattr lgetxattr
-        fgetxattr setxattr lsetxattr fsetxattr listxattr llistxattr flistxattr removexattr lremovexattr fremovexattr
+        fsmount fspick open_tree move_mount mount_setattr pkey_alloc pkey_free pkey_mprotect
         name_to_handle_at open_by_handle_at mount umount2 pivot_root swapon swapoff quotactl acct reboot vhangup
         iopl ioperm init_module delete_module;
     // These belong to such system calls, but have other names.

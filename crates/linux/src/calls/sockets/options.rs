@@ -69,6 +69,7 @@ fn get(socket: &dyn Socket, option: (c_int, c_int)) -> Result<Vec<u8>, Errno> {
         (SOL_SOCKET, libc::SO_PEERCRED) => {
             Ok(socket.settings().peer.get().unwrap_or([0, u32::MAX, u32::MAX]).map(u32::to_ne_bytes).concat())
         }
+        (libc::IPPROTO_TCP, libc::TCP_INFO) => socket.info(),
         (IPPROTO_IP, libc::IP_MTU) => number(65_535),
         _ => socket.settings().get((family, socket_type), option),
     }

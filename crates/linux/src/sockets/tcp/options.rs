@@ -7,8 +7,9 @@ use libc::{IPPROTO_IPV6, IPPROTO_TCP, SOL_SOCKET};
 
 use super::{State, TcpSocket};
 use crate::errno::Errno;
+use crate::object::Object as _;
 use crate::sockets::options::SocketOptions;
-use crate::sockets::try_stream;
+use crate::sockets::{try_stream, with_stream};
 use tumult_kernel::net::Scope;
 use tumult_kernel::net::tcp::{Keepalive, Side, StreamOptions};
 use tumult_runtime::runtime::with;
@@ -38,6 +39,27 @@ impl TcpSocket {
         // Linux joins the writes of a corked stream, so they do not wait for each other either.
         let is_on = |name| self.settings.is_on(IPPROTO_TCP, name);
         stream.set_nodelay(is_on(libc::TCP_NODELAY) || is_on(libc::TCP_CORK));
+        stream.set_cork(is_on(libc::TCP_CORK));
+        stream.set_sizes(self.settings.sizes());
+    }
+
+    /// Returns a `tcp_info` with the state, the timeout, the sizes of segments, the round trip and the congestion window.
+    pub(super) fn tcp_info(&self) -> Vec<u8> {
+        let stream = self.stream().and_then(|id| with_stream(id, |s| (s.readiness(), s.progress())));
+        let mut words = [0; 26];
+        words[0] = match stream.filter(|(it, _)| !it.closed) {
+            None if matches!(self.state.get(), State::Listening(_)) => 10, // LISTEN
+            None => 7,                                                     // CLOSE
+            Some((it, _)) if it.connecting => 2,                           // SYN_SENT
+            Some((it, _)) if it.read_ended => 8 + u64::from(it.ending),    // CLOSE_WAIT, LAST_ACK
+            Some((it, sent)) if it.ending => 4 + u64::from(sent.has_ended), // FIN_WAIT1, FIN_WAIT2
+            Some(_) => 1,                                                  // ESTABLISHED
+        };
+        if let Some((_, sent)) = stream {
+            (words[2], words[4], words[5]) = (sent.timeout_ns / 1000, sent.segment, sent.segment);
+            (words[17], words[20]) = (sent.round_trip_ns / 1000, sent.window / sent.segment);
+        }
+        words.map(|word| (word as u32).to_ne_bytes()).concat()
     }
 
     pub(super) fn apply_options(&self) -> Result<(), Errno> {
@@ -46,7 +68,10 @@ impl TcpSocket {
         }
         match self.state.get() {
             State::Fresh => {}
-            State::Listening(id) => with(|w| w.net.tcp.set_reuse(id, self.reuses())),
+            State::Listening(id) => {
+                let defers_s = self.settings.int(IPPROTO_TCP, libc::TCP_DEFER_ACCEPT).try_into().unwrap_or(0);
+                with(|w| w.net.tcp.set_listener_options(id, self.reuses(), self.settings.sizes(), defers_s));
+            }
             State::Stream { id, .. } => try_stream(id, |s| {
                 // Setting the options restarts the keepalive timer, so unchanged options are not set.
                 let options = self.options();

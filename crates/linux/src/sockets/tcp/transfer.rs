@@ -1,10 +1,12 @@
 //! Sending and receiving on a connected TCP socket.
 
+use std::time::Duration;
+
 use super::TcpSocket;
 use crate::errno::Errno;
 use crate::object::{Object, WaitMode};
 use crate::ordinary;
-use crate::sockets::{Outgoing, ReceiveFlags, Received, try_stream, wait_for, with_stream};
+use crate::sockets::{Outgoing, ReceiveFlags, Received, is_typical, try_stream, wait_for, with_stream};
 use crate::thread::Thread;
 use tumult_kernel::net::tcp::StreamId;
 
@@ -14,8 +16,8 @@ impl TcpSocket {
         let id = self.stream().ok_or(Errno(libc::EPIPE))?;
         ordinary::may_split_write(me);
         let mut done = self.send_some(me, id, what.bytes, how)?;
-        // A blocking call writes everything, unless an error occurs.
-        while done < what.bytes.len() && !how.nonblocking {
+        // A blocking call writes everything, unless an error occurs. On a typical loopback, each write may have made room.
+        while done < what.bytes.len() && (!how.nonblocking || is_typical()) {
             match self.send_some(me, id, &what.bytes[done..], how) {
                 Ok(n) => done += n,
                 Err(error) => {
@@ -98,6 +100,21 @@ impl TcpSocket {
         });
         // At the timeout, the bytes that have arrived are returned.
         if received == Err(Errno(libc::EAGAIN)) { Ok(()) } else { received }
+    }
+
+    /// Ends the stream, and waits up to the time of `SO_LINGER` until its data is acknowledged.
+    pub(super) fn await_acknowledgement(&self, me: &Thread) {
+        let seconds = self.settings.linger().filter(|seconds| *seconds > 0 && is_typical());
+        let Some((id, seconds)) = self.stream().zip(seconds) else { return };
+        let limit = || Some(Duration::from_secs(seconds as u64));
+        // `close` succeeds also at the timeout.
+        _ = wait_for(
+            me,
+            "the acknowledgement of a closing TCP stream",
+            WaitMode { nonblocking: false },
+            limit,
+            |waiter| try_stream(id, |s| s.linger(|| waiter.map(|make| make()))),
+        );
     }
 
     /// Writes once, as much as there is room for.

@@ -68,7 +68,7 @@ impl RunView<'_> {
         for (event, r) in self.recording.iter().enumerate() {
             let (rows, advice) = match r.kind {
                 Kind::Process if r.b as u32 == POWER_LOST && is_planned(event) => self.loss(event, &r),
-                Kind::Disk if r.b >> 63 == 1 && is_planned(event) => self.error(event, &r),
+                Kind::Disk if r.b >> 63 == 1 && missing.is_none() && is_planned(event) => self.error(event, &r),
                 _ => continue,
             };
             // Only the last fault is to blame: the run passes without it.
@@ -77,8 +77,19 @@ impl RunView<'_> {
             );
             lines.extend(rows);
         }
+        if let Some(write) = self.write_on_full_disk().filter(|_| missing.is_none()) {
+            lines.push(self.row("short", write));
+            missing = Some("the handling of a short write: the disk had room for only a part".to_owned());
+        }
         lines.extend(missing.map(|advice| labelled("missing", &advice)));
         lines
+    }
+
+    /// Returns the first write after a fault of the disk, which can only be a lack of space if no operation has failed.
+    fn write_on_full_disk(&self) -> Option<usize> {
+        let is = |r: &Record<'_>, action: Action| r.kind == Kind::Disk && r.a_low() == action as u32;
+        let mut later = self.recording.iter().enumerate().skip_while(|(_, r)| !is(r, Action::Change));
+        later.find(|(_, r)| is(r, Action::Write)).map(|(event, _)| event)
     }
 
     /// Describes a power cycle, and the repair.
@@ -181,5 +192,6 @@ fn is_change(r: &Record<'_>, changes: &[u32]) -> bool {
 }
 
 fn labelled(label: &str, text: &str) -> String {
-    format!("{label:<7} {text}")
+    // A line break in the name of a file would split the line.
+    format!("{label:<7} {}", text.replace('\n', "\\n"))
 }

@@ -9,7 +9,6 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
-use super::crash_states::{Lost, by_operation, merged, states};
 use super::progress::Progress;
 use super::{End, declared_faults, plain};
 use crate::search::builder::Search;
@@ -19,9 +18,9 @@ use crate::search::padding::Padding;
 use crate::search::runner::Runner;
 use crate::search::seeds::Cases;
 use crate::search::shrink::ddmin;
+use tumult_base::Time;
 use tumult_base::judge::Obligation;
-use tumult_base::{Key, Seed, Time};
-use tumult_kernel::disk::{CrashMoment, CrashPoint};
+use tumult_kernel::disk::{CrashMoment, CrashPoint, Lost, merged};
 use tumult_runtime::runtime::{Failure, FailureInternals as _};
 use tumult_scenario::fault::{Condition, ConditionInternals as _, Plan, PlannedFault, What, When};
 use tumult_scenario::sim::{RunOutcome, START_UP_CYCLE, SearchOptions, SimConfig, since_start_up};
@@ -41,19 +40,17 @@ pub struct CrashStates {
     pub points: u64,
     /// Number of those that allow more states than the search has tried.
     pub sampled_points: u64,
-    /// Number of states at all points. Some can be equal, such as the contents of a file that has lost its name.
+    /// Number of states at all points.
     pub states: u64,
 }
 
 impl CrashStates {
-    /// Counts the `n`th point of a search with this seed, and returns up to `limit` of its states.
-    pub(super) fn add_point(&mut self, (n, point): (usize, &CrashPoint), limit: u32, seed: Seed) -> Vec<Lost> {
-        let key = Key::root(seed).child("crash states").numbered(n as u64);
-        let states = states(&point.pending, limit, &mut key.stream());
+    /// Counts a point, and returns its states.
+    pub(super) fn add_point(&mut self, CrashPoint { pending, .. }: &CrashPoint) -> Vec<Lost> {
         self.points += 1;
-        self.sampled_points += u64::from(point.pending.versions.is_none());
-        self.states += states.len() as u64;
-        states
+        self.sampled_points += u64::from(!pending.has_all_states);
+        self.states += pending.states.len() as u64;
+        pending.states.clone()
     }
 }
 
@@ -78,8 +75,6 @@ struct Point {
 struct CrashSearch<'a> {
     search: &'a Search,
     runner: &'a Runner<'a>,
-    /// Maximum number of states at a point.
-    limit: u32,
     /// The settings of the run without a power cycle.
     config: SimConfig,
     /// The end of its start-up.
@@ -101,13 +96,12 @@ impl Search {
         let search = SearchOptions { crash_states: Some(limit), ..config.search.clone() };
         let mut first = runner.run_one(&SimConfig { search, ..config.clone() }, false, Padding::NONE);
         let points = if first.failure.is_none() { Some(ordered_points(&mut first)) } else { None };
-        let (schedule, disk) = (&config.schedule, config.search.disk);
-        let identity = format!("{} {seed} {schedule} {disk:?} crash_states = {limit}", self.subject.id);
+        let (schedule, models) = (&config.schedule, (config.search.disk, config.search.realism));
+        let identity = format!("{} {seed} {schedule} {models:?} crash_states = {limit}", self.subject.id);
         let progress = Progress::new(self.folder.as_deref(), &identity, &first, "crash points", begun);
         let mut walk = CrashSearch {
             search: self,
             runner,
-            limit,
             ready_at: first.executables.ready_at,
             process_names: first.process_names.clone(),
             digests: vec![(0, self.digest(0, &config, first))],
@@ -168,12 +162,12 @@ fn ordered_points(run: &mut RunOutcome) -> Vec<Point> {
 impl CrashSearch<'_> {
     /// Runs the states of all points, up to the first one that fails.
     fn run_points(&mut self, points: &[Point], mut progress: Progress) -> End {
-        let (seed, resumed) = (self.config.seed, progress.resume(1, points.len()));
+        let resumed = progress.resume(1, points.len());
         // For each point of the batch: the number of runs, and the extent of the search, at its end.
         let (mut batch, mut ends, mut next) = (vec![], vec![], self.passed);
         let (limited, unlimited) = (self.runner, self.runner.without_deadline());
         for (n, point) in points.iter().enumerate() {
-            let states = next.add_point((n, &point.at), self.limit, seed);
+            let states = next.add_point(&point.at);
             if n < resumed {
                 self.passed = next;
                 continue;
@@ -254,7 +248,7 @@ impl CrashSearch<'_> {
             }
             is_same
         };
-        let mut parts = ddmin(by_operation(&point.at.pending, lost), &mut |some| fails(&some.concat())).concat();
+        let mut parts = ddmin(point.at.pending.by_operation(lost), &mut |some| fails(&some.concat())).concat();
         let has_few = parts.len() <= SINGLE_PARTS_MAX;
         if has_few {
             parts = ddmin(parts, &mut fails);

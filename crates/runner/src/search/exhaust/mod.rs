@@ -18,7 +18,6 @@ mod bounds;
 #[cfg(feature = "executables")]
 pub(super) mod crash_causes;
 mod crash_points;
-mod crash_states;
 mod progress;
 mod step;
 mod symmetry;
@@ -89,8 +88,8 @@ impl Search {
         if let Some(difference) = difference(&first) {
             panic!("failed to search exhaustively: {difference}");
         }
-        let disk = config.search.disk;
-        let identity = format!("{} {seed} {} {disk:?} {bounds:?} {shard:?}", self.subject.id, config.schedule);
+        let models = (config.search.disk, config.search.realism);
+        let identity = format!("{} {seed} {} {models:?} {bounds:?} {shard:?}", self.subject.id, config.schedule);
         let progress = Progress::new(self.folder.as_deref(), &identity, &first, "plans", begun);
         let mut walk =
             ExhaustiveSearch { search: self, runner, bounds, config, declared, first, digests: vec![], progress };

@@ -95,7 +95,7 @@ mod tests {
             act: Act::Writes(*address),
             caller: Caller { lines: vec![address.to_string()], ..Caller::default() },
         };
-        Threads { steps: writes.iter().map(step).collect(), tests: vec![] }
+        Threads { steps: writes.iter().map(step).collect(), ..Threads::default() }
     }
 
     #[test]

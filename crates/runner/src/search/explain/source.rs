@@ -196,7 +196,7 @@ impl Trials<'_> {
     }
 
     fn other_tests(&self) {
-        if let tests @ [_, _, ..] = &self.failing.tests[..]
+        if let tests @ [_, _, ..] = &self.failing.harness.tests[..]
             && self
                 .variations()
                 .iter()

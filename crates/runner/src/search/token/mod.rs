@@ -52,6 +52,7 @@ const DISK: u64 = 21;
 /// An empty section, which marks a run whose choices apply only after its start-up.
 const KEEPS_START_UP: u64 = 22;
 const SITUATION: u64 = 23;
+const REALISM: u64 = 24;
 
 /// Maximum number of words into which a copied token may be broken.
 const WORDS: usize = 64;
@@ -76,6 +77,8 @@ pub(crate) struct Token {
     pub(crate) keeps_start_up: bool,
     /// The model that has overridden those of all disks.
     pub(crate) disk: Option<DiskModel>,
+    /// The realism that has overridden the declared one.
+    pub(crate) realism: Option<tumult_kernel::Realism>,
     /// The trace hash of the run from which the token was made.
     pub(crate) trace: Option<TraceHash>,
     /// The executables and libraries of that run.
@@ -102,6 +105,7 @@ impl Token {
             redraws: vec![],
             keeps_start_up: false,
             disk: None,
+            realism: None,
             trace: None,
             files: FileHashes::default(),
             situation: None,
@@ -128,14 +132,23 @@ impl Token {
             _ => None,
         };
         let (choices, redraws) = (config.choices.clone(), config.search.redraws.clone());
-        let SearchOptions { keeps_start_up, disk, .. } = config.search;
-        Self { plan, rate, choices, redraws, keeps_start_up, disk, ..Self::new(test, config.seed, config.schedule) }
+        let SearchOptions { keeps_start_up, disk, realism, .. } = config.search;
+        Self {
+            plan,
+            rate,
+            choices,
+            redraws,
+            keeps_start_up,
+            disk,
+            realism,
+            ..Self::new(test, config.seed, config.schedule)
+        }
     }
 
     /// Returns whether both tokens identify the same run, regardless of the version that made them and of the trace.
     pub(crate) fn is_same_run(&self, other: &Self) -> bool {
         let run = |t: &Self| (t.test.clone(), t.seed, t.plan.clone(), t.rate, t.schedule, t.choices.clone());
-        let options = |t: &Self| (t.redraws.clone(), t.keeps_start_up, t.disk);
+        let options = |t: &Self| (t.redraws.clone(), t.keeps_start_up, t.disk, t.realism);
         run(self) == run(other) && options(self) == options(other)
     }
 
@@ -151,7 +164,8 @@ impl Token {
             Some(times) => Style::Dense(times.into()),
         };
         let (redraws, keeps_start_up, disk) = (self.redraws.clone(), self.keeps_start_up, self.disk);
-        let search = SearchOptions { style, redraws, keeps_start_up, disk, ..config.search.clone() };
+        let search =
+            SearchOptions { style, redraws, keeps_start_up, disk, realism: self.realism, ..config.search.clone() };
         Ok(SimConfig { seed, schedule, plan: self.plan()?, choices, search, ..config.clone() })
     }
 
@@ -209,6 +223,7 @@ impl fmt::Display for Token {
             (DISK, self.disk.map(|model| model.to_string().into_bytes())),
             (KEEPS_START_UP, self.keeps_start_up.then(Vec::new)),
             (SITUATION, self.situation.as_ref().map(|it| postcard::to_allocvec(it).expect("it is serializable"))),
+            (REALISM, self.realism.map(|it| it.to_string().into_bytes())),
         ] {
             if let Some(bytes) = section {
                 put_varint(&mut body, tag);
@@ -302,6 +317,7 @@ fn parse_body(body: &[u8]) -> Option<Result<Token, Error>> {
             UNEXPLAINED => token.is_unexplained = true,
             REDRAWS => token.redraws = postcard::from_bytes(bytes).ok()?,
             SITUATION => token.situation = Some(postcard::from_bytes(bytes).ok()?),
+            REALISM => token.realism = Some(std::str::from_utf8(bytes).ok()?.parse().ok()?),
             KEEPS_START_UP => token.keeps_start_up = true,
             DISK => match std::str::from_utf8(bytes).ok()?.parse() {
                 Ok(model) => token.disk = Some(model),

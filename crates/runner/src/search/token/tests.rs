@@ -38,6 +38,7 @@ fn token_round_trips_through_text() {
         files: FileHashes::from_bytes(&[1, 2, 3, 4, 5, 6, 7, 8]).unwrap(),
         is_unexplained: true,
         disk: Some(DiskModel::Ext4),
+        realism: Some(tumult_kernel::Realism::Typical),
         keeps_start_up: true,
         ..token()
     };

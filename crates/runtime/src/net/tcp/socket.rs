@@ -175,7 +175,7 @@ impl TcpSocket {
         let place = Descriptor::for_socket(me)?;
         let at = LocalAddress::of(address.ip());
         let (from, to) = ((me, at.source(bound.ip()), bound.port()), (process, at, address.port()));
-        let id = call(|tcp, core| tcp.connect(core, from, to, exists))?;
+        let id = call(|tcp, core| tcp.connect(core, from, to, exists, tumult_kernel::net::tcp::Sizes::default()))?;
         with(|w| w.net.stream(&mut w.core, id, |s| s.set_reuse(self.reuse.get())));
         let stream = TcpStream::new(id, place);
         stream.connected().await?;

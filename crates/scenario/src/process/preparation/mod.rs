@@ -17,7 +17,7 @@ use tumult_executables::{Executable, real_files};
 use tumult_kernel::disk::Snapshot;
 
 /// The version of the stored files. Increment it if their format changes, or the way in which steps run.
-const FORMAT: u32 = 1;
+const FORMAT: u32 = 2;
 
 /// Runs the step with a number on the disk of the previous step. The error says why the step has failed.
 pub(crate) type RunStep<'a> = &'a (dyn Fn(usize, Option<&Snapshot>) -> Result<Snapshot, String> + Sync);

@@ -154,7 +154,7 @@ impl Wire {
 
     pub(super) fn connect(&mut self) -> StreamId {
         let (from, to) = ((CLIENT, LocalAddress::EXTERNAL, 0), (SERVER, LocalAddress::EXTERNAL, PORT));
-        self.act(|tcp, core| tcp.connect(core, from, to, true)).unwrap()
+        self.act(|tcp, core| tcp.connect(core, from, to, true, crate::net::tcp::Sizes::default())).unwrap()
     }
 
     pub(super) fn accept(&mut self, listener: ListenerId, task: u64) -> Option<StreamId> {

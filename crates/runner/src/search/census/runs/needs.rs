@@ -9,7 +9,8 @@ use crate::search::main_loop::RunDigest;
 use crate::search::shrink::ddmin;
 use tumult_base::{Seed, Variation};
 use tumult_runtime::runtime::Cause;
-use tumult_runtime::runtime::steps::Act;
+use tumult_runtime::runtime::harness::Harness;
+use tumult_runtime::runtime::steps::{Act, ROUTINE_MAX, Step};
 
 /// Number of seeds that are tried for a set of tests, because each set has other schedules.
 const SEEDS_PER_SET: u64 = 6;
@@ -98,12 +99,29 @@ impl Census<'_> {
         if !offered.is_empty() && fails(&offered) && !fails(&[]) { ddmin(offered, &mut fails) } else { vec![] }
     }
 
-    /// Returns the paths that the first failing seed looks for, and that only the real machine has. The last one comes first.
-    pub fn missing_paths(&self) -> Vec<String> {
+    /// Returns the steps of the first failing seed.
+    fn failing_steps(&self) -> Vec<Step> {
         let first = self.digests.iter().find_map(|(_, run)| run.config.as_ref().zip(run.failure.as_ref()));
         let run = first.and_then(|(config, failure)| observe(&self.runner, config, Some(&failure.signature())));
+        run.unwrap_or_default().steps
+    }
+
+    /// Returns whether that seed may notice how long its computations take: it reads a clock, or has other threads.
+    pub fn may_notice_time(&self) -> bool {
+        let notices = |step: &Step| match &step.act {
+            _ if step.thread == (0, 0) && step.caller.lines.is_empty() => false,
+            Act::Call(name) if name.contains("time") || name == "getrusage" => true,
+            act => matches!(act, Act::Clock | Act::Starts(_)) || Harness::has_further_threads(step.thread.1 + 1),
+        };
+        let steps = self.failing_steps();
+        // A long list lacks the later calls.
+        !(1..ROUTINE_MAX).contains(&steps.len()) || steps.iter().any(notices)
+    }
+
+    /// Returns the paths that it looks for, and that only the real machine has. The last one comes first.
+    pub fn missing_paths(&self) -> Vec<String> {
         let mut paths = vec![];
-        for step in run.unwrap_or_default().steps.into_iter().rev() {
+        for step in self.failing_steps().into_iter().rev() {
             if let Act::Misses(path) = step.act
                 && !paths.contains(&path)
             {

@@ -40,7 +40,7 @@ const FURTHER_TIME: Duration = Duration::from_secs(60);
 pub struct CauseOptions {
     /// A second power cycle at each point of the recovery.
     pub twice: bool,
-    /// The failure of each write and sync.
+    /// The failure of each write and sync, and a full disk.
     pub errors: bool,
 }
 
@@ -214,15 +214,16 @@ impl CauseSearch<'_> {
     fn states(&mut self, survey: &Survey) -> VecDeque<State> {
         let mut all = vec![];
         for (n, point) in survey.points.iter().enumerate() {
-            let states = self.extent.add_point((n, point), self.limit, survey.config.seed);
+            let states = self.extent.add_point(point);
             all.extend(states.into_iter().map(|lost| (n, lost)));
         }
         all.sort_by_key(|(point, _)| is_tried_late(&survey.points[*point]));
         all.into()
     }
 
-    /// Lets the operation after each of these points fail. A failed sync drops its data, as on Linux.
-    fn fail_operations(&mut self, survey: &Survey, points: impl Iterator<Item = usize>) -> Result<(), Stop> {
+    /// Lets the operation after each of these points fail. A failed sync drops its data, as on Linux. Then lets the disk
+    /// be full from each write on, until the program ends.
+    fn fail_operations(&mut self, survey: &Survey, points: impl Iterator<Item = usize> + Clone) -> Result<(), Stop> {
         let case = |point: usize| {
             let (operation @ (_, is_sync), at) = (survey.next_operation(point)?, &survey.points[point]);
             let process = &survey.process_names[at.process as usize];
@@ -230,7 +231,15 @@ impl CauseSearch<'_> {
             let (what, lasts) = (what(process.clone(), Probability::ALWAYS), Some(Duration::from_nanos(1)));
             Some((operation, with_fault(&survey.config, (process, at.moment), what, lasts)))
         };
-        let (mut operations, mut configs): (Vec<_>, Vec<_>) = points.filter_map(case).unzip();
+        let full = |point: usize| {
+            let (operation, at) =
+                (survey.next_operation(point).filter(|(_, is_sync)| !is_sync)?, &survey.points[point]);
+            let process = &survey.process_names[at.process as usize];
+            let what = What::DiskFull(process.clone(), at.filling?);
+            Some((operation, with_fault(&survey.config, (process, at.moment), what, None)))
+        };
+        let cases = points.clone().filter_map(case).chain(points.filter_map(full));
+        let (mut operations, mut configs): (Vec<_>, Vec<_>) = cases.unzip();
         self.extent.states += configs.len() as u64;
         loop {
             let before = self.passed.len();

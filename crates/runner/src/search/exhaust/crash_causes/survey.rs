@@ -3,10 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::crash_points::with_fault;
-use super::super::crash_states::{Lost, by_operation, merged};
 use crate::report::{FileChange, RunView};
 use tumult_base::Time;
-use tumult_kernel::disk::{Action, CrashPoint, PendingOperation};
+use tumult_kernel::disk::{Action, CrashPoint, Lost, PendingOperation, merged};
 use tumult_scenario::fault::What;
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 
@@ -114,7 +113,7 @@ impl Survey {
                 operations.find(|(_, all)| all.contains(&parts[0])).expect("both lists have the same order");
             Loss { event: of.event, parts: parts.iter().map(|part| part - all.start).collect() }
         };
-        by_operation(pending, lost).into_iter().map(loss).collect()
+        pending.by_operation(lost).into_iter().map(loss).collect()
     }
 
     /// Returns the state of a point with these losses; `None` unless all their operations are pending there.

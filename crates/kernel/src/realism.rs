@@ -1,0 +1,40 @@
+//! [`Realism`]: whether the simulated kernel also does what a real one practically never does.
+
+use std::fmt;
+use std::str::FromStr;
+
+use serde::{Deserialize, Serialize};
+use tumult_base::{Error, Kind};
+
+/// The behaviour of the network and the disks without any fault. `Sim::realism` sets it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum Realism {
+    /// Only what Linux does in practice. The default of experiment files, and of the commands `test`, `exec` and `crash`.
+    Typical,
+    /// Also what is legal but practically never happens: small writes arrive in pieces, the loopback takes time, sockets ignore
+    /// hints such as the sizes of their buffers, unsynced data is never written back, and `/run` survives a power loss. The
+    /// default of tests in Rust.
+    #[default]
+    Adversarial,
+}
+
+impl fmt::Display for Realism {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(match self {
+            Self::Typical => "typical",
+            Self::Adversarial => "adversarial",
+        })
+    }
+}
+
+impl FromStr for Realism {
+    type Err = Error;
+
+    fn from_str(text: &str) -> Result<Self, Error> {
+        [Self::Typical, Self::Adversarial].into_iter().find(|it| it.to_string() == text).ok_or_else(|| {
+            Error::new(Kind::Config, format!("read the realism `{text}`: expected `typical` or `adversarial`"))
+        })
+    }
+}
