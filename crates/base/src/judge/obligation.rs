@@ -106,8 +106,10 @@ obligations! {
     Progress => SomeRun(Warning), Some("missing-progress");
     /// The probes recover within the declared target.
     RecoveryTime => EveryRun(Warning), Some("slow-recoveries");
-    /// They recover at all, if the estimate expects that.
+    /// They recover at all, if the estimate expects that or they measure availability.
     EstimatedRecovery => SomeRun(Warning), Some("slow-recoveries");
+    /// A search of crash points can lose each unsynced change.
+    PendingChanges => EveryRun(Warning), Some("dropped-changes");
     /// A filter, or a stored override, applies to a test.
     #[serde(alias = "override")]
     Filter => EveryRun(Warning), Some("unused-filters");
@@ -130,6 +132,8 @@ obligations! {
 
     /// The faults of one kind that took effect.
     Effects => Counted, None;
+    /// The kinds of faults and of impaired links that a run declares.
+    Disturbances => Counted, None;
     /// The operations that succeeded while a fault was active.
     OperationsUnderFaults => Counted, None;
     /// The runs in which a client of an experiment finished.

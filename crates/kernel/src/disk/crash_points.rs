@@ -31,7 +31,7 @@ pub struct CrashPoint {
     /// The parts that the disk may lose then.
     pub pending: PendingParts,
     /// If the next operation needs space: the capacity into which only half of it fits.
-    pub filling: Option<Bytes>,
+    pub tight_capacity: Option<Bytes>,
 }
 
 /// The moment of a crash point.
@@ -144,8 +144,8 @@ impl Survey {
             } else {
                 CrashMoment::BeforeWrite(now)
             };
-            let filling = Some(disk.room().1).filter(|now| *now > used).map(|now| Bytes(used.0.midpoint(now.0)));
-            self.found.points.push(CrashPoint { process: id.0, moment, pending: before, filling });
+            let tight_capacity = Some(disk.room().1).filter(|now| *now > used).map(|now| Bytes(used.0.midpoint(now.0)));
+            self.found.points.push(CrashPoint { process: id.0, moment, pending: before, tight_capacity });
         }
         self.last.insert(id.0, (now, after));
     }
@@ -165,7 +165,7 @@ impl Survey {
                 process: id.0,
                 moment: CrashMoment::Finished(finishes),
                 pending,
-                filling: None,
+                tight_capacity: None,
             });
         } else if just_after(at) < now {
             self.add_last(id.0, at, pending);
@@ -183,7 +183,7 @@ impl Survey {
             process,
             moment: CrashMoment::AfterLastChange(just_after(at)),
             pending,
-            filling: None,
+            tight_capacity: None,
         });
     }
 }

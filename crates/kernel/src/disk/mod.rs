@@ -179,8 +179,11 @@ impl Disk {
 
     /// Fills a range with zeros, and turns its whole pages into a hole.
     pub fn punch(&mut self, fd: Fd, bytes: Range<u64>, now: Time) -> Result<(), DiskError> {
-        for range in self.data_ranges(fd, bytes.clone())? {
-            self.write_at(fd, range.start, &vec![0; (range.end - range.start) as usize], now)?;
+        for mut range in self.data_ranges(fd, bytes.clone())? {
+            while !range.is_empty() {
+                range.start +=
+                    self.write_at(fd, range.start, &vec![0; (range.end - range.start) as usize], now)? as u64;
+            }
         }
         self.change_content(fd, |content| content.punch(bytes))
     }

@@ -22,6 +22,8 @@ pub struct PendingParts {
     pub states: Vec<Lost>,
     /// Whether the model of the disk allows no others.
     pub has_all_states: bool,
+    /// Whether the disk has made changes durable only to bound its memory.
+    pub has_dropped_history: bool,
     /// Whether the loss of a name also loses all later ones.
     pub has_ordered_names: bool,
 }
@@ -137,7 +139,13 @@ impl Disk {
         let operations = memory.operations();
         let (states, has_all_states) = memory.states(&operations, states_max as usize);
         let operations = operations.iter().map(Operation::summary).collect();
-        PendingParts { operations, states, has_all_states, has_ordered_names: memory.has_ordered_names() }
+        PendingParts {
+            operations,
+            states,
+            has_all_states,
+            has_dropped_history: memory.has_dropped_history,
+            has_ordered_names: memory.has_ordered_names(),
+        }
     }
 
     /// Returns the trace events of the operations of which the next power loss removes [chosen](Self::choose_losses) parts.

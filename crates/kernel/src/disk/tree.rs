@@ -229,7 +229,7 @@ impl Memory {
         let (fate, position) = (self.at(by).key.draw(number, FATE), self.add_entry(change.node));
         let mut change = NameChange { fate, position, event: self.event, at: self.now, ..change };
         match change.replaced {
-            Some(other) if change.is_exchange => self.share_entry(other, position),
+            Some(other) if change.is_exchange => self.join_journal_entry(other, position),
             Some(_) => self.flush(change.node, position),
             None => {}
         }

@@ -101,7 +101,11 @@ impl Net {
         }
         // The cause of the reply is that no socket received the packet.
         self.packets.get_mut(slot).cause = core.trace.current_cause();
-        if self.looped.is_empty() { core.queue.push(at, Pending::Deliver(slot)) } else { self.looped.push_back(slot) }
+        if self.loopback_queue.is_empty() {
+            core.queue.push(at, Pending::Deliver(slot));
+        } else {
+            self.loopback_queue.push_back(slot);
+        }
     }
 
     /// Delivers a "port unreachable" reply.

@@ -78,7 +78,7 @@ pub struct Net {
     pub directory: Directory,
     impairments: Impairments,
     /// The packets on the loopback that arrive within the current call. The first one is being delivered.
-    looped: std::collections::VecDeque<u32>,
+    loopback_queue: std::collections::VecDeque<u32>,
     key: Key,
     /// The number of sent packets.
     pub sent: u64,
@@ -101,7 +101,7 @@ impl Net {
             pipes: Pipes::default(),
             directory: Directory::new(key),
             impairments: Impairments::default(),
-            looped: std::collections::VecDeque::new(),
+            loopback_queue: std::collections::VecDeque::new(),
             key: key.child("net"),
             sent: 0,
             udp: UdpConfig::default(),

@@ -43,7 +43,7 @@ impl Net {
 
     #[inline(never)]
     fn send_segments(&mut self, core: &mut Core) {
-        let is_answer = !self.looped.is_empty();
+        let is_answer = !self.loopback_queue.is_empty();
         // This iterates by index because `send_or_loop` borrows all of `self`. It queues nothing new.
         for n in 0..self.tcp.common.outgoing.len() {
             let o = self.tcp.common.outgoing[n];

@@ -40,7 +40,7 @@ impl Net {
         let packet = self.packets.get(slot);
         if self.tcp.common.realism == crate::Realism::Typical && packet.from == packet.to && !self.has_rules {
             self.put_on_link_with(core, slot, RuleOutcome::default(), |_, _| ());
-            self.looped.push_back(slot);
+            self.loopback_queue.push_back(slot);
         } else {
             self.send_packet(core, slot);
         }
@@ -48,9 +48,9 @@ impl Net {
 
     /// Delivers these packets, and the answers to them, in order.
     pub(super) fn deliver_looped(&mut self, core: &mut Core) {
-        while let Some(&slot) = self.looped.front() {
+        while let Some(&slot) = self.loopback_queue.front() {
             core.with_cause(core.trace.next_event(), |core| self.deliver(core, slot, |_| true));
-            self.looped.pop_front();
+            self.loopback_queue.pop_front();
         }
     }
 

@@ -31,7 +31,7 @@ pub(super) struct Socket {
     queue: PacketList,
     /// The memory of all packets that it holds.
     queued_bytes: usize,
-    /// The size of its buffer, if the program has set it.
+    /// The size of its buffer, with typical realism.
     buffer: Option<usize>,
     /// Whether it keeps refused datagrams that were sent over IPv4, and over IPv6.
     keeps_refused: [bool; 2],
@@ -74,14 +74,15 @@ impl Socket {
         self.keeps_refused[usize::from(reply.at[1].is_v6())]
     }
 
-    /// Charges it for the memory of a packet, unless its buffer is full. As on Linux, the last datagram may exceed the
-    /// buffer.
+    /// Charges it for the memory of a packet, unless its buffer is full. The first datagram may exceed the buffer.
+    /// Without typical realism any last one may, as in older versions of Linux.
     #[inline]
     fn charge(&mut self, p: &mut Packet) -> Result<(), DropReason> {
-        if self.queued_bytes > self.buffer.unwrap_or(memory::BUFFER) {
+        let (held, added) = (self.queued_bytes, memory::of_datagram(p.bytes.len()));
+        if held > 0 && held > self.buffer.map_or(memory::BUFFER, |size| size.saturating_sub(added)) {
             return Err(DropReason::BufferFull);
         }
-        p.memory = memory::of_datagram(p.bytes.len()) as u32;
+        p.memory = added as u32;
         self.queued_bytes += p.memory as usize;
         Ok(())
     }
@@ -120,6 +121,11 @@ pub struct UdpSockets {
 }
 
 impl UdpSockets {
+    /// Returns whether no process has ever bound a port.
+    pub fn is_unused(&self) -> bool {
+        self.ports.is_empty()
+    }
+
     /// Binds a port of a process. Port 0 selects an ephemeral port.
     pub fn bind_at(&mut self, process: ProcessId, port: u16, scope: Scope) -> io::Result<(SocketId, u16)> {
         self.bind_shared(process, (port, scope), Sharing::default())
@@ -321,10 +327,10 @@ impl UdpSockets {
         while keeps == [false; 2] && s.take(true, packets, |_| ()).is_some() {}
     }
 
-    /// Sets the size of the receive buffer.
+    /// Sets the exact size of the receive buffer; `None` is the default of Linux.
     pub fn set_buffer(&mut self, id: SocketId, bytes: Option<u64>) {
         if let Some(socket) = self.socket(id) {
-            socket.buffer = bytes.map(|bytes| bytes as usize);
+            socket.buffer = Some(bytes.map_or(memory::BUFFER, |bytes| bytes as usize));
         }
     }
 

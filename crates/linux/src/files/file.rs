@@ -128,6 +128,10 @@ impl OpenFile {
 
     /// Opens a file again that has no name.
     pub(crate) fn open_again(&self, me: &Thread, flags: Flags) -> Result<Self, Errno> {
+        let file = super::with_disk(me, |disk| disk.metadata_of(self.fd));
+        if file.is_ok_and(|file| !super::permissions::allows(me, &file, flags.access())) {
+            return Err(Errno(libc::EACCES));
+        }
         let (fd, metadata) = self.perform(Action::Open, &[], |d, fd, now| {
             let again = d.keep(fd)?;
             if flags.has(libc::O_TRUNC) {

@@ -201,8 +201,9 @@ impl Socket for UdpSocket {
             let keeps = [(IPPROTO_IP, libc::IP_RECVERR), (IPPROTO_IPV6, libc::IPV6_RECVERR)];
             let keeps = keeps.map(|(level, name)| self.settings.is_on(level, name));
             with(|w| w.net.udp_sockets.keep_refused(id, keeps, &mut w.net.packets));
-            let size = self.settings.sizes().receive.filter(|_| super::is_typical());
-            with(|w| w.net.udp_sockets.set_buffer(id, size));
+            if super::is_typical() {
+                with(|w| w.net.udp_sockets.set_buffer(id, self.settings.sizes().receive));
+            }
         }
         Ok(())
     }

@@ -66,12 +66,12 @@ impl Memory {
     pub(super) fn add_entry(&mut self, id: NodeId) -> u64 {
         let position = self.journal.next;
         self.journal.next += 1;
-        self.share_entry(id, position);
+        self.join_journal_entry(id, position);
         position
     }
 
     /// Notes that the entry at `position` is about this node.
-    pub(super) fn share_entry(&mut self, id: NodeId, position: u64) {
+    pub(super) fn join_journal_entry(&mut self, id: NodeId, position: u64) {
         if let Some(content) = self.file_mut(id) {
             content.inode.entries_end = position + 1;
         }

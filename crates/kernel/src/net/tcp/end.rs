@@ -84,7 +84,7 @@ pub(super) struct End {
     pub(super) edge: u64,
     pub(super) window: u64,
     /// The limit of the window. One beyond both buffers has no use, and the limit prevents overflows.
-    pub(super) widest: u64,
+    pub(super) window_max: u64,
     pub(super) threshold: u64,
     pub(super) duplicates: u32,
     /// While a loss is being recovered, the position whose acknowledgement completes the recovery.
@@ -151,7 +151,7 @@ impl End {
             state,
             send_buffer,
             window: FIRST_WINDOW_SEGMENTS * config.segment,
-            widest: (config.send_buffer + config.receive_buffer).max(config.segment) * 4,
+            window_max: (config.send_buffer + config.receive_buffer).max(config.segment) * 4,
             receive_buffer: config.receive_buffer,
             threshold: u64::MAX,
             rto: nanos(RTO_FIRST).clamp(config.rto_min_ns, config.rto_max_ns),
@@ -320,13 +320,13 @@ impl End {
     /// Widens the congestion window after `newly` bytes were acknowledged outside a recovery (RFC 5681, 3.1).
     #[inline]
     pub(super) fn grow_window(&mut self, newly: u64, config: &TcpConfig) {
-        let (longest, widest) = (config.segment, self.widest);
+        let (longest, window_max) = (config.segment, self.window_max);
         self.window += match self.window {
-            window if window >= widest => 0,
+            window if window >= window_max => 0,
             window if window < self.threshold => newly.min(longest),
             window => (longest * longest / window).max(1),
         };
-        self.window = self.window.min(widest);
+        self.window = self.window.min(window_max);
     }
 
     /// Starts the retransmission timer.

@@ -22,7 +22,7 @@ impl End {
     pub(super) fn with_realism(mut self, realism: Realism, sizes: Sizes) -> Self {
         if realism == Realism::Typical {
             self.buffer.remove_boundaries();
-            self.widest = self.widest.max(SEND_MAX);
+            self.window_max = self.window_max.max(SEND_MAX);
             self.set_sizes(sizes);
         }
         self

@@ -46,11 +46,8 @@ pub(crate) fn preadv(me: &Thread, fd: c_int, list: Ptr<IoVec>, count: c_int, at:
 
 /// Behaves like `pwrite`, with several buffers and a single write.
 pub(crate) fn pwritev(me: &Thread, fd: c_int, list: Ptr<IoVec>, count: c_int, at: off64_t) -> Result<usize, Errno> {
-    wait::interleave(me);
-    let open = me.process.open_at(fd)?;
-    let buffers = Buffers::read(me, list, count)?;
-    open.check_alignment(buffers.bits())?;
-    write_at(me, &open, &buffers.gather()?, at)
+    checked_offset(at)?;
+    pwritev2(me, fd, list, count, at, 0, 0)
 }
 
 /// Behaves like `preadv`. It ignores the flags of writes. Before the flags, the system call has the upper half

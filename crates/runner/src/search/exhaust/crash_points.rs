@@ -19,7 +19,7 @@ use crate::search::runner::Runner;
 use crate::search::seeds::Cases;
 use crate::search::shrink::ddmin;
 use tumult_base::Time;
-use tumult_base::judge::Obligation;
+use tumult_base::judge::{Ledger, Obligation};
 use tumult_kernel::disk::{CrashMoment, CrashPoint, Lost, merged};
 use tumult_runtime::runtime::{Failure, FailureInternals as _};
 use tumult_scenario::fault::{Condition, ConditionInternals as _, Plan, PlannedFault, What, When};
@@ -46,7 +46,12 @@ pub struct CrashStates {
 
 impl CrashStates {
     /// Counts a point, and returns its states.
-    pub(super) fn add_point(&mut self, CrashPoint { pending, .. }: &CrashPoint) -> Vec<Lost> {
+    pub(super) fn add_point(&mut self, CrashPoint { pending, .. }: &CrashPoint, ledger: &mut Ledger) -> Vec<Lost> {
+        if pending.has_dropped_history {
+            ledger.miss(Obligation::PendingChanges, "", &|| {
+                "so many changes were unsynced that no state loses the oldest; use a smaller input".into()
+            });
+        }
         self.points += 1;
         self.sampled_points += u64::from(!pending.has_all_states);
         self.states += pending.states.len() as u64;
@@ -167,7 +172,7 @@ impl CrashSearch<'_> {
         let (mut batch, mut ends, mut next) = (vec![], vec![], self.passed);
         let (limited, unlimited) = (self.runner, self.runner.without_deadline());
         for (n, point) in points.iter().enumerate() {
-            let states = next.add_point(&point.at);
+            let states = next.add_point(&point.at, &mut self.search.state.ledger());
             if n < resumed {
                 self.passed = next;
                 continue;

@@ -214,7 +214,7 @@ impl CauseSearch<'_> {
     fn states(&mut self, survey: &Survey) -> VecDeque<State> {
         let mut all = vec![];
         for (n, point) in survey.points.iter().enumerate() {
-            let states = self.extent.add_point(point);
+            let states = self.extent.add_point(point, &mut self.search.state.ledger());
             all.extend(states.into_iter().map(|lost| (n, lost)));
         }
         all.sort_by_key(|(point, _)| is_tried_late(&survey.points[*point]));
@@ -235,7 +235,7 @@ impl CauseSearch<'_> {
             let (operation, at) =
                 (survey.next_operation(point).filter(|(_, is_sync)| !is_sync)?, &survey.points[point]);
             let process = &survey.process_names[at.process as usize];
-            let what = What::DiskFull(process.clone(), at.filling?);
+            let what = What::DiskFull(process.clone(), at.tight_capacity?);
             Some((operation, with_fault(&survey.config, (process, at.moment), what, None)))
         };
         let cases = points.clone().filter_map(case).chain(points.filter_map(full));
