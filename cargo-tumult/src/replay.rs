@@ -100,7 +100,7 @@ impl Token {
                  target; check out the commit at which the token was created"
             )));
         };
-        let mut arguments = vec!["-p".to_owned(), package.clone()];
+        let mut arguments = vec!["-p".to_owned(), workspace.spec(found)];
         arguments.extend(if target.is_empty() { vec!["--tests".to_owned()] } else { target });
         arguments.extend(["--", "--exact", path].map(str::to_owned));
         Ok(arguments)

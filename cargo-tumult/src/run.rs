@@ -45,12 +45,13 @@ pub(crate) fn run(args: &Run) -> Result<ExitCode, Error> {
     let (since, mark) = (Since::now(&out)?, Unfinished::begin(&out));
     let modes = bundle::modes(packages.iter().filter_map(|name| workspace.package(name)));
     let filters = args.filter.as_ref().map_or_else(Vec::new, |filter| filters(filter, &modes));
-    let mut tested = cargo::test(&arguments(args, &packages, &filters), &variables(args, &out))?;
+    let selection = workspace.selection(&packages);
+    let mut tested = cargo::test(&arguments(args, &selection, &filters), &variables(args, &out))?;
     if !tested.success && !tested.lines.is_built() {
         return Err(Error::new("build the tests: see cargo's message above"));
     }
     if let Some(budget) = &args.total_time {
-        let suite = Suite { arguments: arguments(args, &packages, &[]), variables: variables(args, &out), out: &out };
+        let suite = Suite { arguments: arguments(args, &selection, &[]), variables: variables(args, &out), out: &out };
         let budget = tumult_base::parse_duration(budget).expect("the option was checked");
         suite.spend(budget, own_results(&out, &packages, since).read, &mut tested)?;
     }
@@ -130,10 +131,10 @@ fn conclude(
 
 /// Returns the arguments of `cargo test`: all tests of the packages except doctests, which produce no summaries and
 /// build slowly.
-fn arguments(args: &Run, packages: &[String], filters: &[String]) -> Vec<String> {
+fn arguments(args: &Run, selection: &[String], filters: &[String]) -> Vec<String> {
     let mut all = vec!["--no-fail-fast".to_owned(), "--tests".to_owned()];
     all.extend(args.features.options());
-    all.extend(packages.iter().flat_map(|name| ["-p".to_owned(), name.clone()]));
+    all.extend_from_slice(selection);
     if !filters.is_empty() {
         all.push("--".to_owned());
         all.extend_from_slice(filters);
@@ -244,7 +245,7 @@ mod tests {
         let modes = modes.map(|(id, name)| (id.to_owned(), name.to_owned()));
         let run = |filter: &str| {
             let filters = filters(filter, &modes);
-            arguments(&Run::default(), &["kv".into()], &filters).join(" ")
+            arguments(&Run::default(), &["-p".into(), "kv".into()], &filters).join(" ")
         };
         assert_eq!(run("FM_001"), "--no-fail-fast --tests -p kv -- FM_001 fm_001");
         assert_eq!(run("repro"), "--no-fail-fast --tests -p kv -- repro");

@@ -112,6 +112,12 @@ impl Workspace {
         if is_ambiguous { format!("{name}@{}", package.0.version) } else { name.to_owned() }
     }
 
+    /// Returns the options with which cargo selects the packages with these `names`.
+    pub(crate) fn selection(&self, names: &[String]) -> Vec<String> {
+        let spec = |name: &String| self.package(name).map_or_else(|| name.clone(), |package| self.spec(package));
+        names.iter().flat_map(|name| ["-p".to_owned(), spec(name)]).collect()
+    }
+
     fn read(json: &str) -> Result<Self, Error> {
         let unreadable = |why: &dyn std::fmt::Display| {
             Error::new(format!(

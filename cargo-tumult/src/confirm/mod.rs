@@ -64,7 +64,7 @@ fn run_today(args: &Confirm, workspace: &Workspace, manifest: &Path) -> Result<V
         return Err(Error::new(format!("confirm: there is no failure mode{filter}; `cargo tumult run` lists all")));
     }
     let mut arguments = args.features.options();
-    arguments.extend(packages.iter().map(|name| format!("--package={name}")));
+    arguments.extend(workspace.selection(&packages));
     arguments
         .extend(["--no-fail-fast", "--tests", "--", "--include-ignored"].map(str::to_owned).into_iter().chain(tests));
     let out = workspace.out()?;
@@ -93,7 +93,8 @@ fn run_with_bug(
     arguments.extend(
         workspace.package(&today.package).and_then(|it| it.target_arguments(&declaration.target)).into_iter().flatten(),
     );
-    arguments.extend(["-p", &today.package, "--", "--include-ignored", "--exact", &today.test].map(str::to_owned));
+    arguments.extend(workspace.selection(std::slice::from_ref(&today.package)));
+    arguments.extend(["--", "--include-ignored", "--exact", &today.test].map(str::to_owned));
     let out = checkout.out();
     let since = Since::now(&out)?;
     let mut variables = variables(&out);
