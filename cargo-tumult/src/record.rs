@@ -191,7 +191,9 @@ impl Record {
     /// Returns whether the record is that of an ordinary test, which may not have come to a verdict.
     pub(crate) fn is_ordinary(&self) -> bool {
         let has_file = |state: &&str| self.folder.join(format!("{state}-{CRATE}.json")).exists();
-        self.verdict.is_some() || ["started", "failed"].iter().any(has_file)
+        self.verdict.is_some()
+            || self.package == crate::ordinary::PROGRAMS && self.is_failed()
+            || ["started", "failed"].iter().any(has_file)
     }
 
     /// Returns the notes, each with the name of the test.

@@ -6,7 +6,7 @@ use std::process::{Command, ExitStatus, Output, Stdio};
 use std::time::Duration;
 
 use serde::Serialize;
-use tumult_base::judge::Allowance;
+use tumult_base::judge::{Allowance, Obligation};
 use tumult_runner::search::progress_prefix;
 use tumult_scenario::process::OrdinaryFault;
 
@@ -49,7 +49,7 @@ pub(super) struct Request {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) allowed: Vec<Allowance>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) unused_filters: Vec<String>,
+    pub(super) warnings: Vec<(Obligation, String)>,
     pub(super) varies: Vec<Kind>,
     pub(super) group: Vec<Member>,
     pub(super) earlier: Vec<String>,

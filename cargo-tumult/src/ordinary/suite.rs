@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use tumult_runner::search::census::{Finding, Tally};
+use tumult_base::judge::Obligation;
+use tumult_runner::search::census::{CRATE, Finding, Tally};
+use tumult_runner::search::orphaned_pins;
 
 use super::args::{Build, Filter, Machine, Shown, Test};
 use super::kinds::Kind;
@@ -35,12 +37,13 @@ impl Suite<'_> {
         Request::on(self.machine)?;
         let targets = args.targets.options();
         let mut tests = if args.targets.doc { vec![] } else { self.tests(&targets)? };
-        let (mut unused_filters, mut merged) = (vec![], vec![]);
+        let (mut unused_filters, mut orphans, mut merged) = (vec![], vec![], vec![]);
         if args.targets.doc || targets.is_empty() && args.filter.allows_doctests() && !self.build.is_instrumented() {
             tests.extend(self.doctests(&|name| args.filter.selects(name, false))?);
             merged = self.selected_merged_doctests(&tests, &args.filter)?;
             if !args.targets.doc {
                 unused_filters = self.unused_filters(&tests)?;
+                orphans = self.orphaned_pins(&tests);
             }
         }
         let (mut single, mut groups) = (vec![], vec![]);
@@ -65,7 +68,10 @@ impl Suite<'_> {
         if single.is_empty() {
             return Err(Error::new("find a test: this part has none; divide the tests into fewer parts"));
         }
-        single[0].unused_filters = unused_filters;
+        let unused =
+            |filter| format!("the filter `{filter}` matches no test that runs; `--list --include-ignored` prints all");
+        single[0].warnings.extend(unused_filters.into_iter().map(|filter| (Obligation::Filter, unused(filter))));
+        single[0].warnings.extend(orphans.into_iter().map(|text| (Obligation::Pin, text)));
         groups.retain(|group| {
             args.search.seed.is_none() && group.varies.contains(&Kind::Tests) && members(group, &single).count() > 1
         });
@@ -96,7 +102,7 @@ impl Suite<'_> {
                 let test = tests.iter().find(|test| test.name() == old.name);
                 let mut new = test.map_or_else(|| Ok(old.clone()), |test| suite.search_request(test, args))?;
                 new.may_instrument = false;
-                new.unused_filters.clone_from(&old.unused_filters);
+                new.warnings.clone_from(&old.warnings);
                 all.push(new);
             }
         }
@@ -156,6 +162,16 @@ impl Suite<'_> {
             }
         }
         Ok(unused.difference(&used).cloned().collect())
+    }
+
+    /// Describes the files of pins that belong to none of the `tests`, which are all those of their packages.
+    fn orphaned_pins(&self, tests: &[Listed]) -> Vec<String> {
+        let roots: BTreeSet<_> =
+            tests.iter().filter_map(|it| Some(self.workspace.package(&it.binary.package)?.root())).collect();
+        roots
+            .into_iter()
+            .flat_map(|root| orphaned_pins(root, CRATE, &|| tests.iter().map(Listed::name).collect()))
+            .collect()
     }
 
     /// Returns the request of a test with its machine, which suffices for a replay.

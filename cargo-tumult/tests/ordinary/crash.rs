@@ -191,3 +191,18 @@ fn only_an_adversary_keeps_a_lock_in_memory() {
     let found = search(&user, "--realism adversarial", check, script);
     run(&user, found.line("REPLAY ")).has(1, &["passes with the realism `typical`"]);
 }
+
+#[test]
+fn passing_check_does_not_hide_a_failing_one_of_the_same_program() {
+    let user = User::new("crash two checks");
+    search(&user, "", IS_WHOLE, "echo new >file").has(1, &["1 cause"]);
+    search(&user, "", "test -e file", "echo new >file").has(0, &["passed: "]);
+    run(&user, "cargo tumult merge \"$TUMULT_OUT\"").has(1, &["CHECK"]);
+}
+
+#[test]
+fn check_that_takes_the_name_of_the_output_for_its_text_warns() {
+    let user = User::new("crash printed");
+    search(&user, "--strict", "cat file; echo $PRINTED", "echo new >file").has(1, &["never opened $PRINTED"]);
+    search(&user, "--strict", "cat file $PRINTED", "echo new >file").has(0, &["passed: "]);
+}

@@ -18,7 +18,11 @@ pub(crate) const CRASH: &str = "tumult crash --allow $ALLOW --check 'test ! -e o
 pub(crate) fn run(line: &str, case: Case) -> (bool, String) {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("sabotage");
     _ = fs::remove_dir_all(&folder);
-    fs::create_dir_all(&folder).unwrap();
+    fs::create_dir_all(folder.join("tumult-regressions")).unwrap();
+    for (kind, test) in [("experiment", "store"), ("ordinary-test__plain", "works")] {
+        let test = case.choose("orphaned pin", "gone", test);
+        fs::write(folder.join(format!("tumult-regressions/{kind}__{test}.txt")), "").unwrap();
+    }
     for (name, text) in [
         ("store.toml", case.experiment_file()),
         ("store.pl", include_str!("store.pl").to_owned()),
@@ -80,6 +84,7 @@ impl Case {
             self.choose("misspelled command", "grpe -q 1 new", "grep -q 1 new"),
             self.choose("crashing child", "sh -c 'kill -SEGV $$'", "sh -c 'exit 1'"),
             self.choose("lost data", "", "sync new"),
+            self.choose("empty suite", "echo 'Ran 0 tests in 0.0s'", "echo 'Ran 10 tests in 0.1s'"),
             self.choose("missing script", "perl missing.pl", ""),
             self.choose("uncaught exception", "echo 'Exception in thread Thread-1:' >&2", ""),
             self.choose("other state", "mv new other", "mv new out"),

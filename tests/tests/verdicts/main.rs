@@ -31,6 +31,7 @@ fn pass_says_what_it_has_covered() {
     for test in [TEST, EXPERIMENT, REPRO, PREVENT] {
         let text = run(test, "", &[]).1;
         assert!(text.contains("covered: 16 runs; faults that took effect: "), "{test}");
+        assert!(text.contains("`sometimes!(\"many runs\")`"));
         assert_eq!(text.contains("not explored: `buggify!`"), test != TEST);
     }
 }

@@ -66,6 +66,7 @@ async fn work(runs: Observed<u32>, receipt: Observed<bool>, is_guarded: bool, ph
     if tumult_sim::buggify!("slow start") {
         sleep(SECOND).await;
     }
+    tumult_sim::sometimes!("many runs", runs.get() > 99);
     verdict::record_write("log in", Ok(()));
     if has("early violation") {
         runs.update(|runs| *runs += 2);
@@ -125,6 +126,10 @@ fn declare_experiment(x: &mut Experiment<'_>, is_guarded: bool) {
     x.time_limit(20 * SECOND);
     let phases = x.phases();
     let trigger = declare(x, is_guarded, Some(phases.clone()));
+    if !is_guarded && has("unguarded fault") {
+        let mailer = x.process_named("mailer");
+        x.fault(Fault::pause(mailer).at(SECOND).lasting(SECOND));
+    }
     if has("unused recovery") {
         x.recover(trigger.clone(), async || {});
     }

@@ -114,6 +114,7 @@ impl ModeTest {
         let test = |sim: &mut Sim| drop(self.run(self.experiment(sim, Role::Prevent)));
         let mut found = self.session.search().run(test);
         rules::record_checks(&mut found.ledger, self.mode.violates, self.options.fixed.is_some());
+        rules::record_checker(&mut found.ledger, self.symptoms.texts);
         rules::record_trigger(&mut found.ledger, &found.passed, &found.pinned);
         match self.options.fixed {
             None => {
@@ -170,6 +171,7 @@ impl ModeTest {
         }
         rules::record_effect(&mut found.ledger, without.passed_and_pinned().iter().any(fails), without.runs(), what);
         rules::record_same_trigger(&mut found.ledger, &found.passed, &without.passed, what);
+        rules::record_same_disturbances(&mut found.ledger, &without.ledger, what);
         rules::record_completion(&mut found.ledger, &without.ledger, what);
     }
 

@@ -94,6 +94,27 @@ pub(super) fn record_same_trigger(ledger: &mut Ledger, runs: &[PassedRun], witho
     }
 }
 
+/// Records the faults and the settings of links that exist only `without` the guard or the action.
+pub(super) fn record_same_disturbances(ledger: &mut Ledger, without: &Ledger, what: &str) {
+    for (kind, _) in without.counts(Obligation::Disturbances) {
+        let remains = ledger.counts(Obligation::Disturbances).any(|(other, _)| other == kind);
+        ledger.record(Obligation::SameTrigger, kind, remains, &|| {
+            format!(
+                "only the scenario without {what} declares `{kind}`, so the comparison does not show that {what} helps"
+            )
+        });
+    }
+}
+
+/// Records a symptom that only a checker can report, if the scenario has none.
+pub(super) fn record_checker(ledger: &mut Ledger, symptoms: &[&str]) {
+    let needs_checker = |text: &&str| ["INV_", "linearizable", "serializable"].iter().any(|word| text.contains(word));
+    if !symptoms.is_empty() && symptoms.iter().all(needs_checker) && ledger.counts(Obligation::Check).next().is_none() {
+        ledger
+            .miss(Obligation::Check, "", &|| format!("the scenario has no check that could report `{}`", symptoms[0]));
+    }
+}
+
 /// Records whether each client that finishes `without` the guard or the action also finishes with it.
 pub(super) fn record_completion(ledger: &mut Ledger, without: &Ledger, what: &str) {
     for (client, _) in without.counts(Obligation::Finishes) {
@@ -172,6 +193,16 @@ mod tests {
                 problems(|it| record_reproduction(it, &runs, symptoms(&[&ONE]), false)).contains("Phase::During"),
                 expected
             );
+        }
+    }
+
+    #[test]
+    fn symptom_of_a_checker_needs_one() {
+        for (symptom, warns) in [("must be linearizable", true), ("the job ran twice", false)] {
+            let mut ledger = Ledger::default();
+            record_checker(&mut ledger, &[symptom]);
+            assert_eq!(judge(&ledger, Extent::Whole, false).warnings().count(), usize::from(warns));
+            assert_eq!(problems(|checked| record_checker(checked, &[symptom])), "");
         }
     }
 

@@ -60,7 +60,7 @@ pub(crate) use found::PassedRun;
 pub use isolation::Isolation;
 pub use mode::{BugSource, State};
 pub(crate) use mode::{Mode, SYMPTOM, Symptoms};
-pub use pins::Regressions;
+pub use pins::{Regressions, orphaned_pins};
 pub use replay::Replay;
 pub use result_files::{Declaration, INVOCATION, Progress};
 pub(crate) use session::Session;

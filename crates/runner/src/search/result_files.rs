@@ -1,7 +1,8 @@
 //! The files in which a test records its start and its result, for `cargo tumult`.
 //!
 //! Each file has the layout of a [`Summary`]. Tests with the same name in several crates of a package share a folder, so
-//! the files that report a problem have the crate in their name: a passing test cannot hide them.
+//! the files that report a problem have the crate in their name: a passing test cannot hide them. For a program, a hash
+//! of its options follows, because those of `--check` or `--faults` make it another test.
 //!
 //! | file | exists |
 //! |---|---|
@@ -21,8 +22,8 @@ use super::seeds::Shard;
 use super::subject::Subject;
 use super::summary::{Status, Summary};
 use crate::sections::Report;
-use tumult_base::Error;
 use tumult_base::judge::{Judgement, Ledger};
+use tumult_base::{Error, stable_hash};
 use tumult_journal::atomic_file;
 
 /// The variable with which a command marks its results, because another one may write to the same directory meanwhile.
@@ -32,7 +33,8 @@ pub const INVOCATION: &str = "TUMULT_INVOCATION";
 #[derive(Debug)]
 pub(super) struct ResultFiles {
     folder: PathBuf,
-    own_crate: String,
+    /// Distinguishes the tests that share the folder.
+    owner: String,
     share: Option<Shard>,
     features: &'static str,
 }
@@ -123,7 +125,11 @@ impl ResultFiles {
     /// `share` is the share of this machine, if the user divides the tests among several.
     pub(super) fn new(subject: &Subject, out: Option<&Path>, share: Option<Shard>) -> Self {
         let folder = artifacts::folder(subject, out);
-        Self { folder, own_crate: subject.own_crate().to_owned(), share, features: subject.features }
+        let owner = match subject.own_crate() {
+            name if subject.is_program() => format!("{name}-{:016x}", stable_hash(subject.features.as_bytes())),
+            name => name.to_owned(),
+        };
+        Self { folder, owner, share, features: subject.features }
     }
 
     pub(super) fn folder(&self) -> &Path {
@@ -158,7 +164,7 @@ impl ResultFiles {
     }
 
     fn of_crate(&self, state: &str) -> PathBuf {
-        self.folder.join(format!("{state}-{}.json", self.own_crate))
+        self.folder.join(format!("{state}-{}.json", self.owner))
     }
 
     fn json(&self, summary: &Summary, extras: &Extras<'_>) -> Vec<u8> {

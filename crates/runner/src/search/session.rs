@@ -32,6 +32,7 @@ use tumult_journal::recoveries::recoveries;
 use tumult_journal::{Journal, RunRecord, RunRecordInternals as _};
 use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
 use tumult_scenario::experiments::trend;
+use tumult_scenario::invariant::SiteKind;
 
 /// One test: its declaration and the settings from the environment.
 #[derive(Debug)]
@@ -198,6 +199,11 @@ impl Session {
         }
         if !self.subject.is_standalone && !self.is_single() {
             pins::report_orphans_once(&self.subject, &pins::folder(&self.subject, &self.env), &mut found);
+        }
+        for row in found.coverage().rows() {
+            if row.site.kind() == SiteKind::Sometimes && row.count.reached > 0 && row.count.hits == 0 {
+                found.ledger.meet(Obligation::Omissions, &format!("`sometimes!({:?})`", row.site.name()), 1);
+            }
         }
         found.notes.extend(self.advice_on_speed(&found));
         let (judgement, found) = (self.judge_search(&mut found), &found);

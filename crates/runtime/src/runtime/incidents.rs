@@ -62,6 +62,8 @@ pub struct Incidents {
     pub exceptions: BTreeSet<(ProcessId, String)>,
     /// The times at which machines have printed a traceback of Python.
     pub tracebacks: Vec<(ProcessId, Time)>,
+    /// The line with which the test runner of another language has said that it found no test.
+    pub empty_suite: Option<String>,
     /// Whether a test harness has printed its result. An `exit` within the test prevents that.
     pub has_test_result: bool,
 }
@@ -74,6 +76,9 @@ impl Incidents {
         }
         if is_uncaught_exception(line) && self.exceptions.len() < LINES_MAX {
             self.exceptions.insert((process, line.trim_end_matches(':').to_owned()));
+        }
+        if is_empty_suite(line) {
+            self.empty_suite = Some(line.to_owned());
         }
         self.has_test_result |= line.starts_with("test result: ");
         if (is_script_error(line) || is_missing_script(line)) && self.script_errors.len() < LINES_MAX {
@@ -89,6 +94,20 @@ fn is_uncaught_exception(line: &str) -> bool {
         ["Task exception was never retrieved", "' was never awaited", "(report_on_exception is true):"];
     STARTS.iter().any(|start| line.starts_with(start)) && !line.contains("\"main\"")
         || ENDS.iter().any(|end| line.ends_with(end))
+}
+
+/// Returns whether a line is the summary of no tests, from the usual runners of Python, Go, Node or Ruby.
+fn is_empty_suite(line: &str) -> bool {
+    [
+        "Ran 0 tests in ",
+        "testing: warning: no tests to run",
+        "# tests 0",
+        "ℹ tests 0",
+        "0 examples, ",
+        "0 runs, 0 assertions",
+    ]
+    .iter()
+    .any(|start| line.starts_with(start))
 }
 
 /// Returns whether Python or Perl says that its script does not exist.

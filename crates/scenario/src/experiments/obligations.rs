@@ -1,6 +1,7 @@
 //! Records what became of the probes, the hypotheses, the actions and the phases of an experiment.
 
 use super::experiment::Sampled;
+use super::method::Method;
 use super::{Experiment, PhasesInternals as _, Role, statistics};
 use crate::sim::SimInternals as _;
 use tumult_base::Time;
@@ -67,6 +68,13 @@ fn record_probes(ledger: &mut Ledger, x: &Experiment<'_>) {
 /// Records whether each probe has recovered in time after the faults `ended`. An estimate only requires that it does so at all.
 pub(super) fn record_recovery(x: &Experiment<'_>, journal: &Journal, ended: Time) {
     let Some((baseline, post)) = journal.baseline.as_ref().zip(journal.post.as_ref()) else { return };
+    if x.role == Role::Plain {
+        x.declared
+            .probes
+            .iter()
+            .zip(&baseline.probes)
+            .for_each(|(it, usual)| record_availability(x, it, usual.mean, ended));
+    }
     let is_estimated =
         x.role == Role::Plain && journal.estimate.as_ref().is_some_and(|it| it.expected_recovery_s.is_some());
     let target = x.declared.recovery_target_s.filter(|_| x.requires_health);
@@ -88,6 +96,21 @@ pub(super) fn record_recovery(x: &Experiment<'_>, journal: &Journal, ended: Time
         };
         x.inner().with_ledger(|ledger| ledger.record(obligation, probe.name(), is_met, &why));
     }
+}
+
+/// Records whether a probe of availability is near its `usual` value in the second half of POST.
+fn record_availability(x: &Experiment<'_>, Sampled { probe, series, .. }: &Sampled, usual: Option<f64>, ended: Time) {
+    const SHARE_MIN: f64 = 0.75;
+    let Some(usual) = usual.filter(|_| matches!(probe.method, Method::Availability { .. })) else { return };
+    let late = series.iter().filter(|(at, _)| *at > ended + x.declared.baseline / 2);
+    let late: Vec<f64> = late.map(|(_, value)| value.unwrap_or_default()).collect();
+    // A system that has only just recovered is back for the last quarter.
+    let means = [&late[..], &late[late.len() / 2..]].into_iter().filter_map(statistics::mean);
+    let Some(best) = means.reduce(f64::max) else { return };
+    let name = format!("the availability of `{}`", probe.name());
+    let why = || format!("{name} did not return: it was {usual:.2} in BASELINE, and {best:.2} at the end of POST");
+    x.inner()
+        .with_ledger(|ledger| ledger.record(Obligation::EstimatedRecovery, &name, best >= SHARE_MIN * usual, &why));
 }
 
 /// Records whether anything supports the claims of an experiment. The estimate of a failure mode may describe its failure instead.

@@ -14,6 +14,8 @@ const REACTION: Duration = Duration::from_secs(1);
 
 /// Returns whether the name of a plain test says that it lets threads panic on purpose.
 fn panics_on_purpose(test: &str) -> bool {
+    // The poison of a queue is no panic.
+    let test = test.replace("poison_message", "").replace("poison_pill", "");
     let is_denied = |before: &str| ["no_", "not_", "never_", "without_"].iter().any(|word| before.ends_with(word));
     ["panic", "poison", "unwind"].iter().any(|word| test.match_indices(word).any(|(at, _)| !is_denied(&test[..at])))
 }
@@ -72,6 +74,9 @@ impl Sim {
         for (server, at) in incidents.tracebacks.iter().filter(|(of, at)| calm.contains(at) && self.is_server(*of)) {
             let name = self.name(*server);
             ledger.miss(Obligation::Task, &name, &|| format!("{name} printed a traceback at {at}, before any fault"));
+        }
+        if let Some(line) = &incidents.empty_suite {
+            record_line(ledger, Obligation::Filter, &format!("a test runner found no test: it printed `{line}`"));
         }
         // In a pipe, in a condition or after `!`, such an error does not fail a script.
         for line in &incidents.script_errors {
@@ -162,7 +167,7 @@ mod tests {
 
     #[test]
     fn name_of_a_test_can_announce_panics() {
-        assert_eq!(["survives_a_panic", "does_not_panic", "works"].map(panics_on_purpose), [true, false, false]);
+        assert_eq!(["survives_a_panic", "does_not_panic", "poison_pill"].map(panics_on_purpose), [true, false, false]);
     }
 
     #[test]

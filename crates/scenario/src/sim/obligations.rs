@@ -2,7 +2,7 @@
 
 use super::Sim;
 use super::faults::Origin;
-use crate::fault::{Category, Outcome, What, When};
+use crate::fault::{Category, FaultKind, Outcome, What, When};
 use crate::verdict::RESTART;
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_base::{Seed, Time};
@@ -113,6 +113,7 @@ impl Sim {
         self.record_random_kinds(ledger, faults, drawn);
         // A given plan replaces the random faults.
         if self.faults.has_random() && (has_hit || self.given_plan().is_none()) {
+            ledger.meet(Obligation::Disturbances, "random faults", 1);
             ledger.record(Obligation::RandomFaults, "", has_hit, &|| {
                 let why = match drawn {
                     0 => "none was drawn; choose a shorter `every`, or let more processes fail",
@@ -144,6 +145,16 @@ impl Sim {
         };
         let why =
             || format!("the fault `{}` ({}) took effect in no seed: {}", fault.what, fault.id, self.why_unmet(outcome));
+        ledger.meet(Obligation::Disturbances, fault.what.kind().verb(), 1);
+        if matches!(fault.what.kind(), FaultKind::Duplicate | FaultKind::Reorder) && outcome.is_met() {
+            let has_datagrams = !self.run.world.borrow().net.udp_sockets.is_unused();
+            ledger.record(Obligation::FaultGroup, "datagrams", has_datagrams, &|| {
+                format!(
+                    "TCP hides `{}` from its users, and nothing uses UDP; a partition makes clients retry",
+                    fault.what
+                )
+            });
+        }
         ledger.record(Obligation::Fault, &fault.id, outcome.is_met(), &why);
         ledger.record(Obligation::FaultGroup, group, outcome.is_met(), &why);
         if let (What::PowerLoss(process), Some(at)) = (&fault.what, outcome.injected_at) {
@@ -211,6 +222,7 @@ impl Sim {
         }
         let mut links = net.links.usage();
         for (link, settings) in links.iter().filter_map(|link| Some((link, link.explicit_settings?))) {
+            ledger.meet(Obligation::Disturbances, "link", 1);
             ledger.record(Obligation::FaultGroup, &format!("link {settings}"), link.was_used, &|| {
                 let [from, to] = link.ends.map(|end| self.name(end));
                 format!("the link from {from} to {to} has settings of its own, but never carried a packet")

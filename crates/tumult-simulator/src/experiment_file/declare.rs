@@ -7,7 +7,6 @@ use std::time::Duration;
 use tumult_base::Key;
 use tumult_base::judge::Obligation;
 use tumult_scenario::experiments::{ExperimentInternals as _, Role, run_with_epilogue};
-use tumult_scenario::fault::What;
 use tumult_servers::Servers;
 use tumult_sim::disk::DiskConfig;
 use tumult_sim::experiments::{Estimate, Unit};
@@ -16,7 +15,7 @@ use tumult_sim::{Cause, Experiment, Failure, Fault, InvariantInfo, Observed, Sim
 
 use super::check::parse_fault;
 use super::client;
-use super::definition::{self, Client, Definition, Machine, When};
+use super::definition::{self, Client, Definition, Machine};
 use super::hypothesis::{FirstViolation, Judge};
 use super::placeholders::Placeholders;
 use super::results::{Recent, Results};
@@ -50,8 +49,6 @@ pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static
         let (results, durations) = (clients[&*hypothesis.of].clone(), &definition.phases);
         Judge { hypothesis, number, file, results, durations }.declare(&mut x, first.clone());
     }
-    record_missing_check(&x, definition);
-    record_faults_of_clients(&x, definition);
     let unplanned = x.observe("surprises", vec![]);
     x.at_end(AS_PLANNED, &unplanned);
 
@@ -79,33 +76,6 @@ pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static
         .or_else(|| violation(AS_PLANNED.info));
     if let Some((at, cause)) = failure {
         x.fail_at(at, cause);
-    }
-}
-
-/// Records whether anything is checked once the faults have begun.
-fn record_missing_check(sim: &Sim, definition: &Definition) {
-    let has_faults = !definition.faults.is_empty() || definition.random_faults.is_some();
-    let is_checked = definition.clients().any(|(_, client)| client.verify.is_some())
-        || definition.hypotheses.iter().flat_map(|it| &it.when).any(|when| !matches!(when, When::Before));
-    if has_faults && !is_checked {
-        let why = || {
-            "nothing is checked after the faults begin; add `during` or `after` to the `when` of a hypothesis"
-                .to_owned()
-        };
-        sim.inner().with_ledger(|ledger| ledger.miss(Obligation::Check, "", &why));
-    }
-}
-
-/// Records a file whose faults only end its own clients, which leaves the system alone.
-fn record_faults_of_clients(sim: &Sim, definition: &Definition) {
-    let ends_client = |line: &String| {
-        matches!(parse_fault(line).expect("the faults were checked").what, What::Kill(name) | What::PowerLoss(name)
-            if definition.clients().any(|(_, client)| client.name == name))
-    };
-    if definition.random_faults.is_none() && !definition.faults.is_empty() && definition.faults.iter().all(ends_client)
-    {
-        let why = || "the faults only end clients of the file; name a machine or a server".to_owned();
-        sim.inner().with_ledger(|ledger| ledger.miss(Obligation::FaultGroup, "", &why));
     }
 }
 

@@ -9,7 +9,7 @@
 //! | `servers`, `settings`, `random_faults` | further tables, each with its rules and its declaration |
 //! | `consistency` | ready workloads, with which a file runs as a test instead |
 //! | `client`, `request`, `tcp`, `results` | the processes of workloads and probes, their requests, and the answers |
-//! | `hypothesis`, `verify`, `surprises` | judge the answers, the data and the faults |
+//! | `hypothesis`, `verify`, `surprises`, `obligations` | judge the answers, the data, the faults and the file itself |
 //!
 //! *Must never* ignore a key, or pass an experiment that has checked nothing.
 
@@ -20,6 +20,7 @@ mod declare;
 mod definition;
 mod encoding;
 mod hypothesis;
+mod obligations;
 mod placeholders;
 mod problem;
 mod random_faults;
@@ -49,6 +50,8 @@ use syntax::{Document, Syntax};
 
 /// The package of all experiment files, in tokens and in the folder of artifacts. cargo-tumult has the same constant.
 const PACKAGE: &str = "experiment-files";
+/// The first part of the names of their pins.
+const MODULE: &str = "experiment";
 /// The default number of seeds. Runs of executables are slow, so it is lower than that of tests.
 const SEEDS: u64 = 10;
 /// Maximum length of the name of an experiment, in characters. The name is also that of a folder.
@@ -69,7 +72,7 @@ pub(crate) fn run(path: &Path) -> Result<bool, String> {
     let file = tumult_runner::text::shell_words([shown]);
     let declaration: &TestDecl = Box::leak(Box::new(TestDecl {
         package: format!("{PACKAGE} --file {file}").leak(),
-        module: "experiment",
+        module: MODULE,
         name: name(&definition.title).leak(),
         file: shown.to_owned().leak(),
         line: 1,
@@ -82,8 +85,21 @@ pub(crate) fn run(path: &Path) -> Result<bool, String> {
     }));
     let (kind, run): (_, fn(&mut Sim, _, _)) =
         if has_phases { (TestKind::Experiment, declare::run) } else { (TestKind::Test, consistency::run) };
-    let test = |sim: &mut Sim| run(sim, definition, declaration.file);
+    let orphans = tumult_runner::search::orphaned_pins(&folder, MODULE, &|| names_in(&folder));
+    let test = |sim: &mut Sim| {
+        run(sim, definition, declaration.file);
+        obligations::record(sim, definition, &orphans);
+    };
     Ok(std::panic::catch_unwind(|| run_standalone(declaration, kind, &test)).is_ok())
+}
+
+/// Returns the names of the experiments in a folder.
+fn names_in(folder: &Path) -> Vec<String> {
+    let name_in = |path: PathBuf| {
+        let shown = path.to_str().filter(|shown| Syntax::of(shown).is_ok())?;
+        Some(name(&read(shown, &std::fs::read(&path).ok()?, |_| Ok(())).ok()?.title))
+    };
+    std::fs::read_dir(folder).into_iter().flatten().flatten().filter_map(|entry| name_in(entry.path())).collect()
 }
 
 /// Checks files that are about to run together.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use super::crash::PRINTED;
 use tumult_base::judge::Obligation;
 use tumult_base::{ProcessId, Time};
 use tumult_runtime::runtime::Run;
@@ -32,13 +33,20 @@ impl Changes {
         }
     }
 
-    pub(super) fn end_check(&self, run: &Run) {
+    /// Records what the check has looked at. It `uses_output` if it mentions `$PRINTED`.
+    pub(super) fn end_check(&self, run: &Run, uses_output: bool) {
         let shows_change = |(path, how): &(String, PathUse)| {
             let path = Path::new(path);
             path.ancestors().any(|it| self.paths.contains(&*it.to_string_lossy()))
                 || *how == PathUse::Listing && self.paths.iter().any(|it| Path::new(it).parent() == Some(path))
         };
-        let is_relevant = take_paths(run).iter().any(shows_change);
+        let used = take_paths(run);
+        if uses_output {
+            let why = || "the check never opened $PRINTED, which is the name of a file and not its text".to_owned();
+            let is_read = used.iter().any(|(path, _)| path == PRINTED);
+            run.with_ledger(|ledger| ledger.record(Obligation::Check, PRINTED, is_read, &why));
+        }
+        let is_relevant = used.iter().any(shows_change);
         let why = || "in no state did the check look at a file that the program had changed".to_owned();
         run.with_ledger(|ledger| ledger.record(Obligation::Check, "--check", is_relevant, &why));
     }

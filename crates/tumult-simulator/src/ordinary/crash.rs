@@ -31,7 +31,7 @@ use super::tools::variables_of_shell;
 /// The only process of a run.
 const MACHINE: ProcessId = ProcessId(0);
 /// The files with the output and the exit status of the program.
-const PRINTED: &str = "/run/printed";
+pub(super) const PRINTED: &str = "/run/printed";
 const STATUS: &str = "/run/status";
 const BASH: &str = "/bin/bash";
 const TRAP: &str = r#"trap 'echo "failed: $BASH_COMMAND" >&2' ERR; "#;
@@ -103,7 +103,7 @@ pub(super) fn search(search: &Search, request: &Request, machine: &OrdinaryMachi
         }
         // The exit status of the check decides, however the program has ended.
         sim.inner().executables.borrow_mut().incidents.supervised = Some(process);
-        Run { sim, boots }.run(commands.setup.is_some());
+        Run { sim, boots }.run(search);
     };
     let options = CauseOptions { twice: search.twice, errors: search.errors };
     // The library reports invalid pinned runs by a panic.
@@ -216,13 +216,13 @@ struct Run<'a> {
 }
 
 impl Run<'_> {
-    fn run(mut self, has_setup: bool) {
+    fn run(mut self, search: &Search) {
         // In /run, only the files that precede the first boot survive a second power loss.
         for path in [PRINTED, STATUS] {
             self.change(|world| write_file(world, MACHINE, path, &[]).expect("the disk has no fault yet"));
         }
         self.sim.run_for(Duration::ZERO);
-        if has_setup {
+        if search.setup.is_some() {
             self.await_end();
         }
         self.change(|world| world.disks.begin_crash_points());
@@ -258,7 +258,7 @@ impl Run<'_> {
             let title = "the check passes after each fault";
             self.sim.fail_at(self.sim.now(), Cause::Violation { id: "CHECK", title, what, site: String::new() });
         }
-        self.boots.changes.borrow().end_check(self.sim.inner());
+        self.boots.changes.borrow().end_check(self.sim.inner(), search.check.contains("PRINTED"));
         self.sim.run();
     }
 

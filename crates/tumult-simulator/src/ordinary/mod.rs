@@ -248,7 +248,7 @@ fn run_as_usual(census: Census<'_>, request: &Request) -> Result<bool, String> {
     if written() != before {
         let _ = write!(std::io::stderr(), "{}", visible(&output));
         // Its own result cannot have the warnings of the command.
-        if !has_passed || request.unused_filters.is_empty() {
+        if !has_passed || request.warnings.is_empty() {
             census.discard();
             return Ok(has_passed);
         }

@@ -50,9 +50,9 @@ pub(super) struct Request {
     /// The problems that the user expects.
     #[serde(default)]
     allowed: Vec<Allowance>,
-    /// The filters that match no test. The first test of a command reports them.
+    /// The problems of the whole command, such as unused filters. Its first test reports them.
     #[serde(default)]
-    pub(super) unused_filters: Vec<String>,
+    pub(super) warnings: Vec<(Obligation, String)>,
     #[serde(default)]
     pub(super) varies: Vec<Kind>,
     /// The tests that can run together, if the request is not for a single one.
@@ -94,14 +94,12 @@ impl Request {
         self.is_test && self.arguments.iter().any(|it| it == "--quiet")
     }
 
-    /// Returns a ledger with the allowances and the unused filters of the user.
+    /// Returns a ledger with the allowances and the warnings of the command.
     pub(super) fn ledger(&self) -> Ledger {
         let mut ledger = Ledger::default();
         self.allowed.iter().cloned().for_each(|allowance| ledger.allow(allowance));
-        for filter in &self.unused_filters {
-            let why =
-                || format!("the filter `{filter}` matches no test that runs; `--list --include-ignored` prints all");
-            ledger.miss(Obligation::Filter, filter, &why);
+        for (obligation, text) in &self.warnings {
+            ledger.miss(*obligation, text, &|| text.clone());
         }
         ledger
     }

@@ -106,3 +106,28 @@ fn verified_requests_that_end_with_a_fault_warn() {
         assert!(ran.code == 0 && ran.report.contains("no write succeeded after") == warns, "{}", ran.report);
     }
 }
+
+#[test]
+fn settings_that_lack_their_fault_warn() {
+    let estimate = "estimate.expected_outcome = 'degraded'";
+    for (form, setting, useless, useful, warning) in [
+        (PHASES, estimate, "", "'at 1s kill other'", "the file has no `faults`"),
+        (PHASES, "disk = 'posix'", "'at 1s kill other'", "'at 1s power-loss other'", "applies only to a `power-loss`"),
+        (WORKLOAD, "", "'at 1s duplicate * 50% for 1s'", "'at 1s pause store for 1s'", "TCP hides"),
+    ] {
+        for faults in [useless, useful] {
+            let ran =
+                run("lacking.toml", file(&format!("seeds = 1\nfaults = [{faults}]\n{setting}\n{form}"), IDLE), &[]);
+            assert!(ran.code == 0 && ran.report.contains(warning) == (faults == useless), "{}", ran.report);
+        }
+    }
+}
+
+#[test]
+fn probe_that_never_succeeds_again_warns() {
+    for (test, warns) in [("-lt 7", true), ("-ne 7", false)] {
+        let probe = format!("probes = [{{ name = 'p', request.command = 'test {{n}} {test}' }}]");
+        let ran = run("probe.toml", file(&format!("seeds = 1\n{probe}\n{PHASES}"), IDLE), &[]);
+        assert!(ran.code == 0 && ran.report.contains("availability of `p` did not return") == warns, "{}", ran.report);
+    }
+}

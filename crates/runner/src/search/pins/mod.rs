@@ -25,6 +25,7 @@ use tumult_base::judge::Obligation;
 use tumult_scenario::sim::SimConfig;
 
 pub use file::Regressions;
+pub use orphans::orphaned_pins;
 pub(super) use orphans::report_orphans_once;
 pub(super) use situation::Situation;
 
@@ -63,6 +64,7 @@ impl Search {
                 Break(Caught::Symptom(run)) => passed.runs.push(run),
                 Continue(()) if nearby.is_out_of_time() => {
                     passed.notes.push(format!("the time budget ended the search near {place}"));
+                    passed.runs.extend(nearby.conclusion().map(|(run, _)| run));
                 }
                 Continue(()) => match nearby.conclusion() {
                     Ok((run, how)) => {

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::file::{decoded, file_name};
+use super::file::{Regressions, decoded, file_name};
 use crate::search::artifacts::shown;
 use crate::search::census::CRATE;
 use crate::search::found::Found;
@@ -34,16 +34,39 @@ pub(in crate::search) fn report_orphans_once(subject: &Subject, folder: &Path, f
         is_unused && is_of_package(file, &subject.package)
     };
     for file in entries(folder).filter(is_orphan).collect::<BTreeSet<_>>() {
-        let fix = "give the file the new name of its test, as CRATE__MODULE__TEST.txt, or remove it";
-        let text = format!("no test of this build replays {}; {fix}", shown(&file));
-        let stem = file.file_stem().unwrap_or_default().to_string_lossy();
-        let test = stem.rsplit("__").find(|it| !["repro", "prevent", "recover"].contains(it)).unwrap_or_default();
-        if sources_contain(&subject.manifest_dir, test) {
+        let text = describe(&file);
+        if is_in_sources(&subject.manifest_dir, &file) {
             found.notes.push(text);
         } else {
-            found.ledger.miss(Obligation::Pin, &stem, &|| text.clone());
+            found.ledger.miss(Obligation::Pin, &text, &|| text.clone());
         }
     }
+}
+
+/// Describes each file of pins that none of the `tests` replays. These are the names of all tests of one `kind`, such as the plain
+/// tests, in the package or folder `root`.
+pub fn orphaned_pins(root: &Path, kind: &str, tests: &dyn Fn() -> Vec<String>) -> Vec<String> {
+    let used = LazyCell::new(|| tests().iter().map(|test| file_name(&format!("::{kind}::{test}"))).collect::<Vec<_>>());
+    let is_orphan = |file: &PathBuf| {
+        let name = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        name.starts_with(&format!("{kind}__")) && !used.contains(&name) && !is_in_sources(root, file)
+    };
+    let files: BTreeSet<_> = entries(&Regressions::folder(root, "", None)).filter(is_orphan).collect();
+    files.iter().map(|file| describe(file)).collect()
+}
+
+fn describe(orphan: &Path) -> String {
+    let fix = "give the file the new name of its test, as CRATE__MODULE__TEST.txt, or remove it";
+    format!("no test of this build replays {}; {fix}", shown(orphan))
+}
+
+/// Returns whether the sources below `root` mention the test of a file of pins.
+fn is_in_sources(root: &Path, file: &Path) -> bool {
+    let stem = file.file_stem().unwrap_or_default().to_string_lossy();
+    sources_contain(
+        root,
+        stem.rsplit("__").find(|it| !["repro", "prevent", "recover"].contains(it)).unwrap_or_default(),
+    )
 }
 
 /// Returns whether a Rust file at or below `path` has this name of a function or ID of a failure mode.

@@ -1,0 +1,65 @@
+//! Records the declarations of a file that cannot have their intended effect.
+
+use tumult_base::judge::{Ledger, Obligation};
+use tumult_scenario::fault::{Plan, What};
+use tumult_scenario::sim::SimInternals as _;
+use tumult_sim::Sim;
+use tumult_sim::journal::Outcome;
+
+use super::check::parse_fault;
+use super::definition::{Definition, When};
+
+/// Makes the records of a run that has ended. `orphans` describes the pins in the folder whose experiment is gone.
+pub(super) fn record(sim: &Sim, definition: &Definition, orphans: &[String]) {
+    sim.inner().with_ledger(|ledger| {
+        record_claims(ledger, definition);
+        record_faults_of_clients(ledger, definition);
+        record_disk_model(ledger, definition, sim.plan());
+        for text in orphans {
+            ledger.miss(Obligation::Pin, text, &|| text.clone());
+        }
+    });
+}
+
+/// Records faults without a later check, and an estimate of their impact without faults.
+fn record_claims(ledger: &mut Ledger, definition: &Definition) {
+    let has_faults =
+        !definition.faults.is_empty() || definition.random_faults.is_some() || definition.crash_states.is_some();
+    let is_checked = !definition.consistency.is_empty()
+        || definition.clients().any(|(_, client)| client.verify.is_some())
+        || definition.hypotheses.iter().flat_map(|it| &it.when).any(|when| !matches!(when, When::Before));
+    if has_faults && !is_checked {
+        ledger.miss(Obligation::Check, "", &|| {
+            "nothing is checked after the faults begin; add `during` or `after` to the `when` of a hypothesis".into()
+        });
+    }
+    if !has_faults && definition.estimate.as_ref().is_some_and(|it| it.expected_outcome != Outcome::NoImpact) {
+        ledger.miss(Obligation::FaultGroup, "estimate", &|| {
+            "the estimate expects an impact, but the file has no `faults`".into()
+        });
+    }
+}
+
+/// Records a file whose faults only end its own clients, which leaves the system alone.
+fn record_faults_of_clients(ledger: &mut Ledger, definition: &Definition) {
+    let ends_client = |line: &String| {
+        matches!(parse_fault(line).expect("the faults were checked").what, What::Kill(name) | What::PowerLoss(name)
+            if definition.clients().any(|(_, client)| client.name == name))
+    };
+    if definition.random_faults.is_none() && !definition.faults.is_empty() && definition.faults.iter().all(ends_client)
+    {
+        ledger.miss(Obligation::FaultGroup, "", &|| {
+            "the faults only end clients of the file; name a machine or a server".into()
+        });
+    }
+}
+
+/// Records whether the power is cut, if the file chooses what a disk loses then.
+fn record_disk_model(ledger: &mut Ledger, definition: &Definition, plan: &Plan) {
+    if definition.disk.is_some() || definition.machines.iter().any(|machine| machine.disk.is_some()) {
+        let cuts_power = plan.iter().any(|it| matches!(it.what, What::PowerLoss(..) | What::PowerCycle(..)));
+        ledger.record(Obligation::FaultGroup, "disk", cuts_power, &|| {
+            "`disk` applies only to a `power-loss`, which no seed had; a `kill` keeps all written data".into()
+        });
+    }
+}
