@@ -14,7 +14,7 @@
 //!
 //! [`Postgres`], [`MariaDb`], [`Redis`], [`Etcd`] and [`Nats`] describe a server. Their method `declare` adds its machines to a
 //! simulation, and returns them as [`Servers`]. Processes that are declared later start when the servers are ready, and so
-//! do the faults. Each server keeps its data in `/data` on its simulated disk, and asks for no password.
+//! do the faults. Each server keeps its data in `/data` on its simulated disk, and by default asks for no password.
 //!
 //! With the feature `workloads`, the module `workloads` adds clients that check the guarantees of a server, and `clients`
 //! has their connections.

@@ -14,6 +14,6 @@
 //! run reached.
 
 pub use tumult_scenario::invariant::{
-    Catalogue, Coverage, Covered, Gap, Goodput, Invariant, InvariantInfo, Load, LoadRate, Observed, Replicas, Request,
-    SiteCount, SiteCounts, SiteInfo, SiteKind, Stuck, Verdict, Violation,
+    Catalogue, Coverage, Covered, Gap, Goodput, Invariant, InvariantInfo, Load, LoadRate, Observed, Query, Replicas,
+    Request, SiteCount, SiteCounts, SiteInfo, SiteKind, Stuck, Verdict, Violation,
 };

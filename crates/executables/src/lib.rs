@@ -25,7 +25,17 @@ const INSTALLED: [&str; 6] = ["bin", "sbin", "lib", "lib64", "libexec", "share"]
 /// Returns the folders of the installation that `folder` belongs to, if it is a `bin` or `sbin`. They need not exist.
 pub fn installed_with(folder: &Path) -> Vec<PathBuf> {
     let prefix = folder.parent().filter(|_| folder.ends_with("bin") || folder.ends_with("sbin"));
-    prefix.into_iter().flat_map(|prefix| INSTALLED.map(|name| prefix.join(name))).collect()
+    let of = |prefix: &Path| INSTALLED.map(|name| prefix.join(name)).into_iter().chain(python_environment(prefix));
+    prefix.into_iter().flat_map(of).collect()
+}
+
+/// Returns the settings of a virtual environment of Python, and the installation that its interpreter links to.
+fn python_environment(prefix: &Path) -> Vec<PathBuf> {
+    let settings = prefix.join("pyvenv.cfg");
+    let Ok(text) = std::fs::read_to_string(&settings) else { return vec![] };
+    let home = text.lines().find_map(|line| Path::new(line.strip_prefix("home = ")?).parent());
+    let bases = home.into_iter().flat_map(|home| home.canonicalize().into_iter().chain([home.to_owned()]));
+    bases.flat_map(|base| INSTALLED.map(|name| base.join(name))).chain([settings]).collect()
 }
 
 /// An executable and its inputs, as a test declares them.

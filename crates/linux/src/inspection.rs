@@ -134,7 +134,11 @@ pub(crate) struct LongWait;
 impl LongWait {
     pub(crate) fn begin(me: &Thread, limit: Duration) -> Option<Self> {
         let may_run_test = || runtime::current().executables.borrow().harness.may_run_test(me.number);
-        (LONG_WAITS.contains(&limit) && may_run_test() && me.process.is_first()).then(|| {
+        (LONG_WAITS.contains(&limit)
+            && may_run_test()
+            && me.process.is_first()
+            && !crate::steps::serves_test(me.process.id))
+        .then(|| {
             runtime::current().executables.borrow_mut().long_waits_begun += 1;
             Self
         })

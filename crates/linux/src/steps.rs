@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::io::Write as _;
 
+use tumult_base::ProcessId;
 use tumult_interpose::outside;
 use tumult_runtime::runtime;
 use tumult_runtime::runtime::steps::{Act, Caller, Step, ThreadId};
@@ -29,7 +30,7 @@ pub fn note(act: impl FnOnce() -> Option<Act>) {
 
 fn add(me: &Thread, act: Act) {
     let all = &runtime::current().executables;
-    if all.borrow().steps.wants(&act) {
+    if all.borrow().steps.wants(&act) && !serves_test(me.process.id) {
         let (at, stack) = (runtime::with(|w| w.now()), stack_of(me));
         let step = Step { thread: id_of(me), name: name_in_reports(me), at, act, caller: Caller::default() };
         all.borrow_mut().steps.add(step, stack);
@@ -41,13 +42,21 @@ pub(crate) fn end_stall(me: &Thread) {
     runtime::current().executables.borrow_mut().steps.end_stall(id_of(me), runtime::with(|w| w.now()));
 }
 
+/// Returns whether a machine is only a server of the test whose steps matter.
+pub(crate) fn serves_test(process: ProcessId) -> bool {
+    runtime::current().executables.borrow().serves_test(process)
+}
+
 pub(crate) fn id_of(thread: &Thread) -> ThreadId {
     (thread.process.pid() - thread.machine().first_pid, thread.number)
 }
 
 /// Handles random bytes that the calling thread has just drawn. The inquiry may replace them.
 pub(crate) fn on_random(bytes: &mut [u8]) {
-    let Some(me) = me().filter(|me| me.process.remote.is_some() && !bytes.is_empty()) else { return };
+    let Some(me) = me().filter(|me| me.process.remote.is_some() && !bytes.is_empty() && !serves_test(me.process.id))
+    else {
+        return;
+    };
     outside(|| {
         let given = &mut runtime::current().executables.borrow_mut().steps.inquiry.random;
         if let Some(index) = given.iter().position(|(thread, _)| *thread == id_of(me)) {
@@ -58,8 +67,10 @@ pub(crate) fn on_random(bytes: &mut [u8]) {
 }
 
 /// Passes on a line of output, if the inquiry asks for that. The run does not depend on the reader.
-pub(crate) fn echo(stream: u8, line: &[u8]) {
-    if let Some(pipe) = &runtime::current().executables.borrow().steps.inquiry.echo {
+pub(crate) fn echo(process: ProcessId, stream: u8, line: &[u8]) {
+    if let Some(pipe) = &runtime::current().executables.borrow().steps.inquiry.echo
+        && !serves_test(process)
+    {
         _ = outside(|| File::options().write(true).open(pipe)?.write_all(&[&[stream], line, b"\n"].concat()));
     }
 }

@@ -56,7 +56,7 @@ struct Output {
 impl Output {
     fn note(&self, line: &[u8]) {
         runtime::with(|w| w.print(self.process, self.stream, line));
-        crate::steps::echo(self.stream as u8, line);
+        crate::steps::echo(self.process, self.stream as u8, line);
         crate::inspection::note_line(self.process, line);
     }
 

@@ -24,8 +24,16 @@ impl PostgresClient {
     /// # Errors
     /// Returns an error if the server is unreachable, does not accept sessions yet, or asks for a password.
     pub fn connect(address: &str, timeout: Duration) -> Result<Self, Error> {
+        Self::connect_with(address, &[("user", "postgres")], timeout)
+    }
+
+    /// Connects with these parameters of the session, such as `user` and `database`.
+    ///
+    /// # Errors
+    /// Those of [`connect`](Self::connect).
+    pub fn connect_with(address: &str, parameters: &[(&str, &str)], timeout: Duration) -> Result<Self, Error> {
         let (mut client, mut message) = (Self(Stream::connect(address, timeout)?), BytesMut::new());
-        frontend::startup_message([("user", "postgres")], &mut message)?;
+        frontend::startup_message(parameters.iter().copied(), &mut message)?;
         client.exchange(&message).map_err(Error::before_commit)?;
         Ok(client)
     }

@@ -1,5 +1,6 @@
 //! `PostgreSQL`, alone or with a standby.
 
+mod login;
 mod migrations;
 
 use std::fmt::Display;
@@ -8,6 +9,7 @@ use std::path::PathBuf;
 use tumult_sim::Sim;
 use tumult_sim::process::{Command, command};
 
+use self::login::Login;
 use self::migrations::Migration;
 use crate::installation::Package;
 use crate::options::Options;
@@ -59,6 +61,7 @@ pub struct Postgres {
     executable: Option<PathBuf>,
     options: Options,
     migrations: Vec<Migration>,
+    login: Login,
 }
 
 /// The way in which a standby of [`Postgres`] receives commits.
@@ -74,7 +77,14 @@ impl Postgres {
     /// Describes a server with this host name. Its superuser and its database are called `postgres`.
     pub fn new(name: impl Into<String>) -> Self {
         let options = Options::with_repeatable(REPEATABLE);
-        Self { name: name.into(), standby: None, executable: None, options, migrations: vec![] }
+        Self {
+            name: name.into(),
+            standby: None,
+            executable: None,
+            options,
+            migrations: vec![],
+            login: Login::default(),
+        }
     }
 
     /// Adds a standby, which is called `NAME-standby` and answers queries that only read. It becomes a primary when a client
@@ -96,6 +106,24 @@ impl Postgres {
     #[track_caller]
     pub fn option(mut self, name: &str, value: impl Display) -> Self {
         self.options.set(name, value, RESERVED);
+        self
+    }
+
+    /// Adds a superuser with this name, as whom the migrations run. [`Servers::url`] keeps naming `postgres`.
+    pub fn user(mut self, name: impl Into<String>) -> Self {
+        self.login.user = name.into();
+        self
+    }
+
+    /// Lets the server ask that user for this password. It then has the further superuser `tumult`, who needs none.
+    pub fn password(mut self, password: impl Into<String>) -> Self {
+        self.login.password = Some(password.into());
+        self
+    }
+
+    /// Adds a database with this name, in which the migrations run. [`Servers::url`] keeps naming `postgres`.
+    pub fn database(mut self, name: impl Into<String>) -> Self {
+        self.login.database = name.into();
         self
     }
 
@@ -153,11 +181,13 @@ impl Postgres {
             .args(["--username=postgres", "--auth=trust", "--encoding=UTF8", "--locale=C"])
             .args(["--no-sync", "--wal-segsize=1"]);
         let mut server = self.configure(run(executable)).prepare(initdb);
-        if !self.migrations.is_empty() {
+        let all: Vec<_> =
+            self.login.commands().into_iter().map(Migration::Text).chain(self.migrations.clone()).collect();
+        if !all.is_empty() {
             server = server.prepare(migrations::step(
                 self.configure(run("/bin/sh".into()).read_only(tools.join(".."))),
                 &tools,
-                &self.migrations,
+                &all,
             ));
         }
         server
@@ -171,7 +201,7 @@ impl Postgres {
         let retention = if self.standby.is_some() { "wal_keep_size = '1GB'\n" } else { "" };
         command
             .file_with("/data/postgresql.auto.conf", format!("{SETTINGS}{retention}{options}"))
-            .file_with("/data/pg_hba.conf", ACCESS)
+            .file_with("/data/pg_hba.conf", self.login.access_rule() + ACCESS)
     }
 }
 

@@ -73,6 +73,8 @@ obligations! {
 
     /// An `eventually` is decided.
     Deadline => EveryRun(Inconclusive), Some("open-deadlines");
+    /// The query of an invariant gets an answer at the end of a run.
+    Sample => EveryRun(Inconclusive), Some("missing-samples");
     /// A requirement such as `recovers` is decided, and not excused by a lost quorum.
     Recovery => SomeRun(Inconclusive), Some("excused-recoveries");
     /// An experiment gets past its baseline.
@@ -121,6 +123,8 @@ obligations! {
     Task => EveryRun(Warning), Some("panics");
     /// A pass does not depend on a withheld environment variable.
     Variable => EveryRun(Warning), Some("withheld-variables");
+    /// A pass does not depend on the absence of a server.
+    Connection => EveryRun(Warning), Some("absent-servers");
     /// No refused call makes a program write its files in another way.
     Call => EveryRun(Warning), Some("fallbacks");
     /// The children of a command end before it does.

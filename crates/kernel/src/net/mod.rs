@@ -76,6 +76,8 @@ pub struct Net {
     pub pipes: Pipes,
     /// The declared DNS names.
     pub directory: Directory,
+    /// The TCP ports of each loopback that lead to a port of a server, unless the machine listens there itself.
+    pub published: std::collections::BTreeMap<u16, (ProcessId, u16)>,
     impairments: Impairments,
     /// The packets on the loopback that arrive within the current call. The first one is being delivered.
     loopback_queue: std::collections::VecDeque<u32>,
@@ -100,6 +102,7 @@ impl Net {
             tcp: Tcp::default(),
             pipes: Pipes::default(),
             directory: Directory::new(key),
+            published: std::collections::BTreeMap::new(),
             impairments: Impairments::default(),
             loopback_queue: std::collections::VecDeque::new(),
             key: key.child("net"),

@@ -122,6 +122,29 @@ pub struct Process {
     pub output: Option<Box<OutputWatch>>,
     /// The end of the grace period of the last shutdown request.
     pub(crate) grace_until: Option<Time>,
+    /// Starts it again when it has ended by itself.
+    pub restart_policy: Option<RestartPolicy>,
+    /// The time of that start.
+    pub(crate) restarts_at: Option<Time>,
+}
+
+/// The rule by which a service manager starts a process again. After a fault, the end of that fault does.
+#[derive(Clone, Copy, Debug)]
+pub struct RestartPolicy {
+    /// The time between the end and the start.
+    pub delay: std::time::Duration,
+    /// Whether a process that has succeeded starts again too.
+    pub follows_success: bool,
+}
+
+impl RestartPolicy {
+    pub(crate) const fn applies_to(self, exit: Exit) -> bool {
+        match exit {
+            Exit::Finished => self.follows_success,
+            Exit::Exited(_) | Exit::Aborted | Exit::Panicked | Exit::OutOfMemory => true,
+            Exit::Killed | Exit::PowerLost => false,
+        }
+    }
 }
 
 impl Process {
@@ -184,6 +207,7 @@ impl Process {
         self.takes_signals = 0;
         self.awaits_signals = 0;
         self.grace_until = None;
+        self.restarts_at = None;
     }
 }
 
@@ -240,6 +264,8 @@ impl Processes {
             release: None,
             output: None,
             grace_until: None,
+            restart_policy: None,
+            restarts_at: None,
         });
         Ok(id)
     }

@@ -6,7 +6,7 @@ mod output;
 mod slow_threads;
 
 pub use cell::Exit;
-pub use cell::{IncarnationSpan, Process, Processes, Release, State};
+pub use cell::{IncarnationSpan, Process, Processes, Release, RestartPolicy, State};
 pub use descriptors::Descriptors;
 pub use output::OutputWatch;
 pub(crate) use slow_threads::StallOdds;

@@ -19,6 +19,8 @@ pub(crate) enum Pending {
     Cue(u32),
     /// A process's grace period ends.
     Grace(u32),
+    /// The delay of a process's restart policy ends.
+    Restart(u32),
     /// A protocol timer of this stream endpoint is due.
     Stream(u32),
     /// From now on, the order of ready tasks is drawn from the seed.

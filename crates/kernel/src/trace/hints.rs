@@ -50,6 +50,13 @@ pub enum Hint {
     DiskLimit,
     /// A call has succeeded, but this setting lacks the effect that it has on Linux.
     Ignored(Cow<'static, str>),
+    /// The process has complained about something that only the real machine has.
+    Missing {
+        /// The file or the variable.
+        what: String,
+        /// The setting that provides it.
+        fix: String,
+    },
 }
 
 /// A hint with its last occurrence.
@@ -83,15 +90,13 @@ impl Hints {
 
     /// Returns the features that were refused, each with the last time.
     pub fn refusals(&self) -> impl Iterator<Item = (Time, &str)> {
-        self.0.iter().filter_map(|entry| match &entry.hint {
-            Hint::Refused { what, .. } => Some((entry.at, &**what)),
-            _ => None,
-        })
+        self.0.iter().filter_map(Entry::refusal)
     }
 
-    /// Returns the feature that was refused last.
-    pub fn last_refusal(&self) -> Option<&str> {
-        self.refusals().max_by_key(|(at, _)| *at).map(|(_, what)| what)
+    /// Returns the feature that was refused last, to one of the processes that `counts` accepts.
+    pub fn last_refusal(&self, counts: &dyn Fn(ProcessId) -> bool) -> Option<&str> {
+        let entries = self.0.iter().filter(|entry| counts(ProcessId(entry.process)));
+        entries.filter_map(Entry::refusal).max_by_key(|(at, _)| *at).map(|(_, what)| what)
     }
 
     /// Describes each hint in two lines: what happened, and the fix or the setting. The latest one comes first. `names`
@@ -113,6 +118,10 @@ impl Recording {
 }
 
 impl Entry {
+    fn refusal(&self) -> Option<(Time, &str)> {
+        if let Hint::Refused { what, .. } = &self.hint { Some((self.at, what)) } else { None }
+    }
+
     fn describe(&self, names: &[String], places: &[String]) -> String {
         let name = |process: u32| names.get(process as usize).map_or("a process", String::as_str);
         let process = name(self.process);
@@ -141,6 +150,7 @@ impl Entry {
                 format!("{process} could not connect to port {port} of its own loopback"),
                 format!("each process has its own loopback; to reach {0}, connect to \"{0}:{port}\"", name(*server)),
             ),
+            Hint::Missing { what, fix } => return format!("{process} lacks {what}\n  {fix}"),
             Hint::DiskLimit => (
                 format!("{process} has filled its disk"),
                 "a simulated disk stores 2 GiB, unless a Rust test sets `DiskConfig::capacity`".into(),

@@ -105,6 +105,13 @@ impl World {
                 self.core.deferred.cues.push(n);
                 self.core.deferred.agenda.defer();
             }
+            Pending::Restart(process) => {
+                let id = ProcessId(process);
+                if self.processes.get(id).restarts_at == Some(at) {
+                    self.core.set_cause(self.processes.get(id).changed);
+                    self.restart(id);
+                }
+            }
             Pending::Grace(process) => {
                 let id = ProcessId(process);
                 if self.processes.get(id).grace_until == Some(at) {

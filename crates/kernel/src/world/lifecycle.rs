@@ -74,6 +74,9 @@ impl World {
             return false;
         }
         p.state = State::Ended(exit);
+        if let Some(policy) = p.restart_policy.filter(|it| it.applies_to(exit) && p.grace_until.is_none()) {
+            self.core.queue.push(*p.restarts_at.insert(self.core.now + policy.delay), Pending::Restart(id.0));
+        }
         self.acting.changed(id, false);
         let (list, is_client, waits) = (p.tasks, p.is_client, std::mem::take(&mut p.waits_for_end));
         self.processes.record_incarnation(id, self.core.now, exit);
@@ -149,7 +152,7 @@ impl World {
         if !matches!(p.state, State::Ended(exit) if !matches!(exit, Exit::Finished | Exit::PowerLost)) {
             return false;
         }
-        p.state = State::Ended(Exit::PowerLost);
+        (p.state, p.restarts_at) = (State::Ended(Exit::PowerLost), None);
         self.note_change(id, ProcessEvent::PowerLost);
         let ended = self.processes.get(id).changed;
         self.core.with_cause(ended, |core| self.net.end_process(core, id, true));

@@ -20,11 +20,11 @@ use crate::thread::Thread;
 use crate::wait::wake_all;
 pub(super) use options::scope_of;
 use tumult_base::ProcessId;
-use tumult_kernel::net::LocalAddress;
 use tumult_kernel::net::tcp::{ListenerId, Readiness, Reservation, StreamId};
+use tumult_kernel::net::{LocalAddress, address_of};
 use tumult_kernel::task::{Waiter, Waiters};
 use tumult_runtime::net::{bindable, is_own, process_for};
-use tumult_runtime::runtime::with;
+use tumult_runtime::runtime::{self, with};
 
 /// Maximum number of connections that wait at a listener, whatever the program requests (`net.core.somaxconn`).
 const BACKLOG_MAX: usize = 4096;
@@ -46,6 +46,8 @@ pub(crate) struct TcpSocket {
     family: Family,
     state: Cell<State>,
     bound: Cell<Option<SocketAddr>>,
+    /// The published port to which the program has connected, and which it takes for its peer.
+    published: Cell<Option<SocketAddr>>,
     /// The port that the socket holds while it is bound and neither listens nor is connected.
     port: Cell<Option<Reservation>>,
     settings: SocketOptions,
@@ -60,6 +62,7 @@ impl TcpSocket {
             family,
             state: Cell::new(State::Fresh),
             bound: Cell::new(None),
+            published: Cell::new(None),
             port: Cell::new(None),
             settings: SocketOptions::default(),
             watchers: RefCell::default(),
@@ -96,8 +99,23 @@ impl TcpSocket {
         self.family.reported(address)
     }
 
+    /// Returns the server behind a published port of the loopback. Notes a port with neither that nor a listener.
+    fn server_behind(&self, to: SocketAddr) -> Option<SocketAddr> {
+        if !is_own(to.ip()) || with(|w| w.net.tcp.common.ports.listening(self.process).any(|port| port == to.port())) {
+            return None;
+        }
+        let server = with(|w| w.net.published.get(&to.port()).copied());
+        if server.is_none() {
+            runtime::current().executables.borrow_mut().note_unserved(self.process, to.port());
+        }
+        server.map(|(process, port)| (address_of(process), port).into())
+    }
+
     /// Starts to connect.
     fn start_connecting(&self, to: SocketAddr) -> Result<(), Errno> {
+        let server = self.server_behind(to);
+        self.published.set(server.and(Some(to)));
+        let to = server.unwrap_or(to);
         let process = process_for(self.process, to.ip()).ok_or(Errno(libc::ENETUNREACH))?;
         let bound = self.bound();
         if !is_own(to.ip()) && bound.ip().is_loopback() {
@@ -299,6 +317,7 @@ impl Socket for TcpSocket {
         let (id, port) =
             with_tcp(|tcp, core| tcp.listen(self.process, at, backlog, (reuse, self.port.get()), core.now))?;
         self.bound.set(Some(SocketAddr::new(bound.ip(), port)));
+        runtime::current().executables.borrow_mut().unserved_ports.remove(&port);
         self.set_state(State::Listening(id));
         self.apply()
     }
@@ -376,7 +395,7 @@ impl Socket for TcpSocket {
             _ => return Err(Errno(libc::ENOTCONN)),
         }
         let [_, (process, at, port)] = try_stream(id, |s| Ok(s.addresses()))?;
-        Ok(self.reported(SocketAddr::new(at.ip(process), port)))
+        Ok(self.reported(self.published.get().unwrap_or(SocketAddr::new(at.ip(process), port))))
     }
 
     fn shutdown(&self, what: Shutdown) -> Result<(), Errno> {

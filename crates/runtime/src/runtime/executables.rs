@@ -136,6 +136,10 @@ pub struct Executables {
     pub long_waits_begun: u64,
     /// The number of those that have ended.
     pub long_waits_ended: u64,
+    /// The machine of an ordinary test. Any others are its servers.
+    pub tested: Option<ProcessId>,
+    /// The ports of its loopback to which it has connected, and at which nothing has listened since.
+    pub unserved_ports: BTreeSet<u16>,
     /// The variations of an ordinary test.
     pub variations: Vec<Variation>,
     /// `None` after the start-up of an ordinary test, and if it has none.
@@ -211,6 +215,8 @@ pub struct ExecutablesOutcome {
     pub steps: Vec<Step>,
     /// The last value of [`Executables::calls`].
     pub calls: u64,
+    /// The last value of [`Executables::unserved_ports`].
+    pub unserved_ports: BTreeSet<u16>,
     /// The last value of [`Executables::cost`].
     pub cost: Duration,
     /// The last value of [`Executables::fingerprint`].
@@ -230,6 +236,16 @@ pub struct ExecutablesOutcome {
 }
 
 impl Executables {
+    /// Returns whether a process is a server of an ordinary test.
+    pub fn serves_test(&self, process: ProcessId) -> bool {
+        self.tested.is_some_and(|tested| tested != process)
+    }
+
+    /// Notes that nothing listens at a port of the loopback to which a process connects.
+    pub fn note_unserved(&mut self, process: ProcessId, port: u16) {
+        self.unserved_ports.extend((self.tested == Some(process)).then_some(port));
+    }
+
     /// Returns whether the run has a variation of this kind.
     pub fn varies(&self, kind: fn(u64) -> Variation) -> bool {
         self.variations.iter().any(|it| std::mem::discriminant(it) == std::mem::discriminant(&kind(0)))
@@ -334,6 +350,12 @@ impl Executables {
     /// Returns the last line that a process has printed.
     pub fn last_line(&self, process: ProcessId) -> Option<&str> {
         Some(&self.output.get(&process)?.back()?.1)
+    }
+
+    /// Returns the lines of a process that a report could show.
+    pub fn kept_lines(&self, process: ProcessId) -> impl Iterator<Item = &str> {
+        let of_crashes = self.crashes.iter().filter(move |it| it.crash.process == process).flat_map(|it| &it.output);
+        of_crashes.chain(self.output.get(&process).into_iter().flatten()).map(|(_, text)| text.as_str())
     }
 
     /// Returns the number of the process and the time of each crash.

@@ -64,12 +64,18 @@ impl Profile {
                 break;
             }
             let kind = weighted(&weights, stream.below(total));
-            let lasts = within(end, at, log_uniform(&mut stream, self.lasts.0, self.lasts.1));
+            let mut lasts = within(end, at, log_uniform(&mut stream, self.lasts.0, self.lasts.1));
             let mut drawn = FaultDraw { kind, lasts, stream: &mut stream, all: &all, targets: &targets, profile: self };
             let mut what = kind.draw(&mut drawn);
             if let What::DiskLatent(process, .., zone) = &mut what {
                 let Some(allowed) = atlas.zone(process, self.weights.contains_key(&kind)) else { continue };
                 *zone = allowed;
+            }
+            if let (What::Shutdown(_, grace), Some(period)) = (&mut what, self.grace) {
+                (*grace, lasts) = (period, within(end, at, lasts.saturating_add(period)));
+                if lasts < period {
+                    continue;
+                }
             }
             let lasts = (!kind.is_instant()).then_some(lasts);
             let fault = PlannedFault { id: format!("f{n}"), when: When::At(at), what, lasts };

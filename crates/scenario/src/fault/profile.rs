@@ -22,6 +22,7 @@ pub struct Profile {
     pub(super) weights: VecMap<FaultKind, u32>,
     pub(super) every: Duration,
     pub(crate) lasts: (Duration, Duration),
+    pub(super) grace: Option<Duration>,
     pub(super) max_active: usize,
     pub(super) budget: Budget,
     /// Whether the budget was set, and is not the default.
@@ -80,6 +81,7 @@ impl Profile {
             weights: VecMap::new(),
             every: Duration::from_secs(10),
             lasts: (Duration::from_millis(100), Duration::from_secs(10)),
+            grace: None,
             max_active: 3,
             budget: Budget::new().max_dead(1),
             has_own_budget: false,
@@ -147,6 +149,11 @@ impl Profile {
             "invalid range of durations {shortest:?} to {longest:?}: expected the shortest duration first"
         );
         Self { lasts: (shortest, longest), ..self }
+    }
+
+    /// Sets the grace period of shutdowns, which then last that much longer. Default: a quarter of the drawn duration.
+    pub fn grace(self, period: Duration) -> Self {
+        Self { grace: Some(period), ..self }
     }
 
     /// Limits the number of faults that are active at once.

@@ -12,6 +12,7 @@ mod goodput;
 pub mod intern;
 mod marks;
 mod observed;
+mod query;
 mod recovery;
 mod replicas;
 mod verdict;
@@ -24,6 +25,7 @@ pub use coverage::{Coverage, CoverageInternals, Covered, Gap, SiteCount, SiteCou
 pub(crate) use goodput::History;
 pub use goodput::{Goodput, Load, LoadRate, Request};
 pub use observed::Observed;
+pub use query::Query;
 pub(crate) use recovery::{Requirement, Window};
 pub(crate) use replicas::Logs;
 pub use replicas::Replicas;

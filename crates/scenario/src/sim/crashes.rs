@@ -6,7 +6,7 @@ use super::Sim;
 use crate::fault::{Category, FaultKind, Outcome};
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_base::{ProcessId, Time};
-use tumult_kernel::process::Exit;
+use tumult_kernel::process::{Exit, RestartPolicy};
 use tumult_runtime::runtime::incidents::{Death, Manner, may_be_detached};
 
 /// The time that a server may take to react to a fault that has ended. After a longer fault, it may take as long as that lasted.
@@ -39,13 +39,18 @@ impl Sim {
     /// Returns the kind of the last fault that can explain a crash.
     pub(super) fn excuse(&self, death: &Death, faults: &[Outcome]) -> Option<FaultKind> {
         let name = self.name(death.process);
+        // Such a server may leave it to its next start to reconnect, whichever machine a fault has hit.
+        let may_give_up = death.manner != Manner::Trap && !death.is_of_child && self.restart_policy(death).is_some();
         let explains = |outcome: &&Outcome| {
             // A fault without processes hits all of them.
             let targets = outcome.fault.what.processes();
             // The effect of an active fault may not have been noticed yet.
             let start = outcome.injected_at.filter(|_| outcome.is_met() || outcome.is_active());
-            (targets.is_empty() || targets.contains(&&name))
-                && start.is_some_and(|start| can_follow(death, outcome.fault.what.kind(), start, outcome.healed_at))
+            let is_hit = targets.is_empty() || targets.contains(&&name);
+            start.is_some_and(|start| {
+                may_give_up && start <= death.at
+                    || is_hit && can_follow(death, outcome.fault.what.kind(), start, outcome.healed_at)
+            })
         };
         faults.iter().rfind(explains).map(|outcome| outcome.fault.what.kind())
     }
@@ -101,6 +106,10 @@ impl Sim {
         }
     }
 
+    fn restart_policy(&self, death: &Death) -> Option<RestartPolicy> {
+        self.run.world.borrow().processes.get(death.process).restart_policy
+    }
+
     fn is_server(&self, process: ProcessId) -> bool {
         !self.run.world.borrow().processes.get(process).is_client
     }
@@ -131,6 +140,7 @@ impl Sim {
             return vec![];
         }
         let mut all = self.ends(&|exit| (exit == Exit::Finished).then(|| ("exit(0)".to_owned(), Manner::Exit)));
+        all.retain(|it| self.restart_policy(it).is_none_or(|policy| !policy.follows_success));
         all.retain(|it| {
             launched.contains(&it.process) && self.startup.listeners.contains(&it.process) && self.is_server(it.process)
         });

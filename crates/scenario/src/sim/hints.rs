@@ -53,7 +53,9 @@ impl Sim {
     pub(super) fn executables_outcome(&self, reported: Option<&Failure>) -> ExecutablesOutcome {
         let all = self.run.executables.borrow();
         let hang = reported.filter(|failure| failure.is_hang());
-        let refusal = || Some(Limit::Refused(self.run.world.borrow().core.trace.hints().last_refusal()?.to_owned()));
+        let is_tested = |process| !all.serves_test(process);
+        let refusal =
+            || Some(Limit::Refused(self.run.world.borrow().core.trace.hints().last_refusal(&is_tested)?.to_owned()));
         let copied = self.initial_files.iter().filter_map(|(_, (_, source))| match source {
             FileSource::Real(path) => Some(path),
             FileSource::Directory | FileSource::Bytes(_) => None,
@@ -66,6 +68,7 @@ impl Sim {
             limit: all.limit.clone().or_else(refusal),
             steps: all.steps.resolve(),
             calls: all.calls,
+            unserved_ports: all.unserved_ports.clone(),
             realism: self.run.world.borrow().realism(),
             cost: all.cost,
             fingerprint: all.fingerprint,

@@ -40,6 +40,7 @@ mod redraws;
 mod report;
 mod roles;
 mod run_once;
+mod samples;
 mod server_states;
 mod slow_threads;
 mod snapshots;
@@ -142,6 +143,7 @@ pub struct Sim {
     isolation: isolation::IsolationState,
     /// The workloads drawn so far.
     workloads: Vec<workload::DrawnWorkload>,
+    samplings: Vec<Rc<samples::Sampling>>,
     /// The histories declared so far.
     histories: Vec<Box<dyn histories::AnyHistory>>,
     symmetric: Vec<Vec<u32>>,
@@ -218,6 +220,7 @@ impl Sim {
             finished: false,
             isolation: isolation::IsolationState::default(),
             workloads: vec![],
+            samplings: vec![],
             histories: vec![],
             symmetric: vec![],
             declared_first: 0,

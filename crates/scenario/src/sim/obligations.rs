@@ -51,6 +51,7 @@ impl Sim {
             hooks,
             liveness,
             histories,
+            samplings,
             faults: _,       // see `record_faults`
             results: _,      // see `first_breach`
             slow_threads: _, // fails the run if it has no effect
@@ -73,6 +74,9 @@ impl Sim {
         } = self;
         hooks.checks.record(&mut ledger);
         liveness.record(&mut ledger);
+        for sampling in samplings {
+            sampling.record(&mut ledger);
+        }
         for history in histories {
             history.record_checker(&mut ledger);
             let kinds = history.record_operations(&mut ledger, &|at| faults.iter().any(|it| covers(it, at)));

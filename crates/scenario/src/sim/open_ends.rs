@@ -21,6 +21,7 @@ impl Sim {
         if self.has_failed() {
             return;
         }
+        self.take_last_samples();
         self.outside_any_process(|| self.hooks.check_deadlines());
         let open = self.hooks.checks.open_deadlines();
         if open.is_empty() {

@@ -13,6 +13,8 @@ use tumult_runtime::task::{Until, run_until};
 /// A test hangs when it has exceeded both this time and this number of wake-ups.
 const FREE_TIME: Duration = Duration::from_secs(300);
 const FREE_WAKE_UPS: u64 = 50_000;
+/// Servers keep a run busy forever, so a test beside them also hangs when its machine has done nothing for this time.
+const SILENCE_MAX: Duration = Duration::from_secs(900);
 /// A wake-up follows at least this time in which nothing runs. Threads that work together pause for less.
 const IDLE_MIN: Duration = Duration::from_micros(500);
 
@@ -23,13 +25,19 @@ impl Sim {
         self.start();
         let run = Rc::clone(&self.run);
         let (mut wake_ups, mut last) = (0, Time::ZERO);
+        let tested = run.executables.borrow().tested.filter(|_| self.processes().len() > 1);
+        let (mut polls, mut active_at) = (None, Time::ZERO);
         let mut is_over = || {
             let (world, waits) = (run.world.borrow(), run.executables.borrow());
             let idle = world.now().saturating_since(std::mem::replace(&mut last, world.now()));
             // A long wait counts once, whatever other threads do meanwhile.
             wake_ups += u64::from(idle >= IDLE_MIN && waits.long_waits_begun == waits.long_waits_ended);
             let hangs = last.since_start() > FREE_TIME && wake_ups + waits.long_waits_ended > FREE_WAKE_UPS;
-            world.clients_left == 0 || hangs
+            let before = std::mem::replace(&mut polls, tested.map(|it| world.processes.get(it).polls));
+            if tested.is_none() || polls != before || waits.long_waits_begun > waits.long_waits_ended {
+                active_at = last;
+            }
+            world.clients_left == 0 || hangs || last > active_at + SILENCE_MAX
         };
         if !self.has_failed() {
             run_until(&run, Time::ZERO + LONG_WAITS.end, Until::Condition(&mut is_over));

@@ -22,7 +22,7 @@ pub(super) struct Startup {
     conditions: BTreeMap<Process, Conditions>,
     /// The arguments of [`Sim::start_after`].
     order: BTreeMap<Process, Vec<Process>>,
-    /// The ordinary program, if the start-up consists of loading it.
+    /// The ordinary program, if the start-up ends with loading it.
     pub(super) loaded: Option<Process>,
     ended_at: Time,
     pub(super) crashes: crashes::Crashes,
@@ -138,7 +138,8 @@ impl Sim {
         self.startup.listeners = listeners.map(|(process, _)| *process).collect();
         self.arm_start_up_cycle();
         if let Some(program) = self.startup.loaded {
-            return self.load(program) && self.end_start_up(&[program]);
+            present.retain(|server| *server != program);
+            return self.start_up(present) && self.load(program) && self.end_start_up(&[program]);
         }
         let mut last = present;
         if !self.startup.conditions.is_empty() || !self.startup.order.is_empty() {
@@ -158,6 +159,7 @@ impl Sim {
     /// Runs an ordinary program until it is loaded. Returns false if the run has failed.
     fn load(&mut self, program: Process) -> bool {
         let run = &self.run;
+        run.executables.borrow_mut().loading = Some(Loading::Begun);
         run.world.borrow_mut().start(program);
         let mut is_done =
             || run.executables.borrow().loading != Some(Loading::Begun) || run.world.borrow().clients_left == 0;

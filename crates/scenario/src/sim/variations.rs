@@ -14,7 +14,7 @@ impl Sim {
         let has_start_up = self.config.search.keeps_start_up;
         let mut executables = self.run.executables.borrow_mut();
         executables.steps.inquiry.clone_from(&self.config.search.inquiry);
-        executables.loading = has_start_up.then_some(Loading::Begun);
+        executables.tested = Some(process);
         drop(executables);
         if has_start_up {
             self.startup.loaded = Some(process);
@@ -30,7 +30,9 @@ impl Sim {
             match *variation {
                 Variation::StartTime(ns) => {
                     let ahead_ns = ns.cast_signed().saturating_sub_unsigned(now_ns);
-                    self.run.world.borrow_mut().processes.get_mut(process).clock.step(ahead_ns);
+                    for machine in self.processes() {
+                        self.run.world.borrow_mut().processes.get_mut(machine).clock.step(ahead_ns);
+                    }
                 }
                 Variation::SlowThreads(ms) => {
                     self.offer_fault(&Fault::slow_threads(process, Duration::from_millis(ms)));

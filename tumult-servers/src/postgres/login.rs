@@ -1,0 +1,41 @@
+//! The user, the password and the database of an application.
+
+/// The user and the database that each server has.
+const BUILT_IN: &str = "postgres";
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Login {
+    pub(super) user: String,
+    pub(super) password: Option<String>,
+    pub(super) database: String,
+}
+
+impl Default for Login {
+    fn default() -> Self {
+        Self { user: BUILT_IN.into(), password: None, database: BUILT_IN.into() }
+    }
+}
+
+impl Login {
+    /// Returns the commands with which `psql` creates all three, and then uses them.
+    pub(super) fn commands(&self) -> Vec<String> {
+        let (user, database) = (quoted(&self.user), quoted(&self.database));
+        let password = self.password.as_ref().map(|it| it.replace('\'', "''"));
+        let all = [
+            (self.user != BUILT_IN).then(|| format!("CREATE USER {user} SUPERUSER")),
+            password.map(|it| format!("ALTER USER {user} PASSWORD '{it}'; CREATE USER tumult SUPERUSER")),
+            (self.database != BUILT_IN).then(|| format!("CREATE DATABASE {database} OWNER {user}")),
+            (*self != Self::default()).then(|| format!(r"\connect {database} {user}")),
+        ];
+        all.into_iter().flatten().collect()
+    }
+
+    /// Returns the line of `pg_hba.conf` that asks for the password. The method `md5` uses SCRAM where the server does.
+    pub(super) fn access_rule(&self) -> String {
+        if self.password.is_some() { format!("host all {} all md5\n", quoted(&self.user)) } else { String::new() }
+    }
+}
+
+fn quoted(name: &str) -> String {
+    format!("\"{}\"", name.replace('"', "\"\""))
+}
