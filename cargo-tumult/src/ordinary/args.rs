@@ -9,6 +9,7 @@ use tumult_base::judge::Allowance;
 use tumult_scenario::process::OrdinaryFault;
 
 use super::kinds::Kind;
+use super::servers::Servers;
 use crate::args::{Features, at_least_one, time};
 use crate::error::Error;
 use crate::messages::Format;
@@ -273,6 +274,11 @@ pub(crate) struct Machine {
     /// The simulated user: `root`, `daemon`, `www-data`, `nobody` or a number [default: user].
     #[arg(long, value_name = "NAME")]
     pub(super) user: Option<String>,
+    /// Virtual time that each read of the clock takes, for a program that measures its own speed [default: 1us].
+    #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
+    pub(super) clock_read: Option<String>,
+    #[command(flatten)]
+    pub(super) servers: Servers,
 }
 
 impl Machine {
@@ -282,6 +288,8 @@ impl Machine {
         let mut all = Words::default();
         all.each("--faults", &faults).each("--timeout", &self.timeout);
         all.each("--env", &self.variables).each("--folder", &self.folders).each("--user", &self.user);
+        all.each("--clock-read", &self.clock_read);
+        all.each("--server", &self.servers.options).each("--server-fault", &self.servers.faults);
         all.0
     }
 }

@@ -29,6 +29,7 @@ const INCOMPLETE_IN_SIMULATOR: i32 = 4;
 /// Options of `cargo tumult crash`.
 #[derive(Debug, Args)]
 #[command(mut_arg("faults", |faults| faults.hide(true)))]
+#[command(mut_arg("server", |server| server.hide(true)), mut_arg("server_fault", |fault| fault.hide(true)))]
 #[command(mut_arg("timeout", |timeout| timeout.help("Virtual time after which a run fails as hung [default: 1h]")))]
 pub(crate) struct Crash {
     /// The program, as a path or a name in the PATH, and its arguments.
@@ -106,6 +107,11 @@ fn search(args: &Crash) -> Result<ExitCode, Error> {
     let Crash { states, twice, errors, .. } = *args;
     if !args.machine.faults.is_empty() {
         return Err(Error::new("use `--faults`: `crash` plans its own faults; `--errors` lets writes and syncs fail"));
+    }
+    if !args.machine.servers.is_empty() {
+        return Err(Error::new(
+            "use `--server`: `crash` has one machine; write an experiment file with `crash_states`",
+        ));
     }
     if args.check.trim().is_empty() {
         return Err(Error::new(

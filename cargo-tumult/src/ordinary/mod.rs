@@ -17,6 +17,7 @@ mod listing;
 mod request;
 mod results;
 mod schedule;
+mod servers;
 mod settings;
 mod suite;
 

@@ -15,6 +15,7 @@ use super::crash;
 use super::kinds::Kind;
 use super::libraries;
 use super::listing::{Listed, file_name};
+use super::servers::Servers;
 use crate::companion::Simulator;
 use crate::error::Error;
 use crate::text::shell_words;
@@ -41,6 +42,10 @@ pub(super) struct Request {
     #[serde(skip_serializing_if = "Option::is_none")]
     user: Option<String>,
     pub(super) faults: Vec<String>,
+    #[serde(skip_serializing_if = "Servers::is_empty")]
+    pub(super) servers: Servers,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    clock_read: Option<Duration>,
     timeout: Option<Duration>,
     is_test: bool,
     pub(super) runs_natively: bool,
@@ -78,7 +83,7 @@ impl Request {
         let selects = |name: &String, fault| name == ALL_FAULTS || name.parse().ok() == Some(fault);
         let is_asked = |fault: &&OrdinaryFault| machine.faults.iter().any(|name| selects(name, **fault));
         let faults = OrdinaryFault::ALL.iter().filter(is_asked).map(ToString::to_string);
-        let timeout = machine.timeout.as_deref().map(tumult_base::parse_duration).transpose();
+        let duration = |text: &String| tumult_base::parse_duration(text).expect("the option was checked");
         Ok(Self {
             version: env!("CARGO_PKG_VERSION"),
             options: shell_words(machine.options()),
@@ -86,7 +91,9 @@ impl Request {
             folders: machine.folders.iter().map(|it| folder(it)).collect::<Result<_, _>>()?,
             user: machine.user.clone(),
             faults: faults.collect(),
-            timeout: timeout.expect("the option was checked"),
+            servers: machine.servers.clone(),
+            clock_read: machine.clock_read.as_ref().map(duration),
+            timeout: machine.timeout.as_ref().map(duration),
             ..Self::default()
         })
     }
@@ -109,8 +116,8 @@ impl Request {
     /// Returns whether both requests start the same program on the same machine, with the same variations.
     pub(super) fn has_machine_of(&self, other: &Self) -> bool {
         let is_varied_alike = |kind: &Kind| *kind == Kind::SlowThreads || self.varies.contains(kind);
-        (&self.program, &self.variables, &self.folders, &self.user)
-            == (&other.program, &other.variables, &other.folders, &other.user)
+        (&self.program, &self.variables, &self.folders, &self.user, &self.servers)
+            == (&other.program, &other.variables, &other.folders, &other.user, &other.servers)
             && other.varies.iter().all(is_varied_alike)
     }
 

@@ -1,8 +1,9 @@
 //! The settings that a project stores in `[workspace.metadata.tumult.test]` and `[package.metadata.tumult.test]`.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
+use serde_json::{Map, Value};
 use tumult_base::judge::Allowance;
 
 use super::args::Machine;
@@ -33,6 +34,11 @@ pub(super) struct Settings {
     env: Vec<String>,
     folders: Vec<String>,
     user: Option<String>,
+    servers: Option<Vec<Map<String, Value>>>,
+    machines: Option<Vec<Map<String, Value>>>,
+    server_faults: Vec<String>,
+    #[serde(skip)]
+    manifest: PathBuf,
     overrides: Vec<Self>,
 }
 
@@ -51,7 +57,11 @@ impl Settings {
             let overrides = std::mem::take(&mut first.overrides);
             for mut table in [first].into_iter().chain(overrides) {
                 table.resolve(&manifest).map_err(invalid)?;
-                all.push(Self { is_of_workspace: manifest == workspace.root_manifest(), ..table });
+                all.push(Self {
+                    is_of_workspace: manifest == workspace.root_manifest(),
+                    manifest: manifest.clone(),
+                    ..table
+                });
             }
         }
         Ok(all)
@@ -84,7 +94,16 @@ impl Settings {
 
     /// Returns a `machine` with these settings, where it has none of its own.
     pub(super) fn below(&self, machine: Machine) -> Machine {
+        let mut servers = machine.servers;
+        servers.faults.extend_from_slice(&self.server_faults);
+        if servers.manifest.is_none() && (self.servers.is_some() || self.machines.is_some()) {
+            servers.stored = self.servers.clone().unwrap_or_default();
+            servers.machines = self.machines.clone().unwrap_or_default();
+            servers.manifest = Some(self.manifest.clone());
+        }
         Machine {
+            servers,
+            clock_read: machine.clock_read,
             faults: [self.faults.clone(), machine.faults].concat(),
             timeout: machine.timeout.or_else(|| self.timeout.clone()),
             variables: [self.env.clone(), machine.variables].concat(),

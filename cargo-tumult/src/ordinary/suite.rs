@@ -200,8 +200,9 @@ impl Suite<'_> {
             request.denies_slow_threads = stored.deny_slow_threads.unwrap_or(request.denies_slow_threads);
         }
         request.apply(&args.search);
+        // A native run would find no server, or change the data of a real one.
         (request.runs_natively, request.shows_output) =
-            (!args.no_native, args.shown.nocapture && test.members.is_empty());
+            (!args.no_native && request.servers.is_empty(), args.shown.nocapture && test.members.is_empty());
         request.may_instrument = !self.build.is_instrumented() && test.binary.label != doctests::LABEL;
         Ok(request)
     }

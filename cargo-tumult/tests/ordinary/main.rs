@@ -8,6 +8,7 @@ mod instrumented;
 mod kinds;
 mod options;
 mod programs;
+mod servers;
 mod starts;
 mod stress;
 mod tokens;
@@ -42,6 +43,8 @@ static PACKAGE: LazyLock<PathBuf> = LazyLock::new(|| {
         ("tests/signals.rs", include_str!("suite/signals.rs")),
         ("kinds/Cargo.toml", "[package]\nname = 'kinds'\nedition = '2024'\n[workspace]\n"),
         ("kinds/tests/kinds.rs", kinds::SOURCE),
+        ("cache/Cargo.toml", servers::MANIFEST),
+        ("cache/tests/cache.rs", include_str!("suite/cache.rs")),
         ("early/Cargo.toml", "[package]\nname = 'early'\nedition = '2024'\n[workspace]\n"),
         ("early/tests/early.rs", include_str!("suite/early.rs")),
         ("early/early.c", include_str!("suite/early.c")),

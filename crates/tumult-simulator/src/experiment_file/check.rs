@@ -4,10 +4,12 @@ use std::time::Duration;
 
 use tumult_sim::fault::{self, FaultKind, PlannedFault};
 
-use super::consistency;
-use super::definition::{Client, Definition, Estimate, Hypothesis, Machine, Measure, Request, When, keyed};
-use super::placeholders::{self, Number, Placeholders};
+use super::definition::{Client, Definition, Estimate, Hypothesis, Machine, Measure, Request, Restart, When, keyed};
+use super::placeholders::{self, Capture, Number, Placeholders};
 use super::problem::Problem;
+use super::request::sample_captures;
+use super::servers::ServerKind;
+use super::{consistency, invariants, jobs};
 
 /// Maximum number of requests that a client starts in one run. All results are kept until its end.
 const REQUESTS_MAX: u128 = 1_000_000;
@@ -18,6 +20,14 @@ const PROCESSES_MAX: usize = 256;
 
 /// Returns the first problem of a definition.
 pub(super) fn check(definition: &Definition) -> Result<(), Problem> {
+    check_keys(definition)?;
+    let reason =
+        "the experiment checks nothing; add `consistency`, `invariants`, `hypotheses`, or `verify` to a client";
+    require(!definition.hypotheses.is_empty() || definition.checks_data(), "", reason)
+}
+
+/// Does the same for a definition that needs no check of its own.
+pub(super) fn check_keys(definition: &Definition) -> Result<(), Problem> {
     require(definition.title.contains(char::is_alphanumeric), "title", "the title has no words; write one")?;
     require(definition.machine_names().next().is_some(), "machines", "there is none; add a machine or `servers`")?;
     let count = definition.machine_names().count() + definition.clients().count();
@@ -27,6 +37,14 @@ pub(super) fn check(definition: &Definition) -> Result<(), Problem> {
     is_positive(definition.phases.during.0, "phases.during")?;
     definition.estimate.as_ref().map_or(Ok(()), estimate)?;
     keyed("servers", &definition.servers).try_for_each(|(key, it)| it.check(&key))?;
+    let mut ports = std::collections::BTreeSet::new();
+    for (key, it) in keyed("servers", &definition.servers) {
+        require(
+            it.port.is_none_or(|port| ports.insert(port)),
+            format!("{key}.port"),
+            "another server has this port; choose a free one",
+        )?;
+    }
     names(definition)?;
     definition.disks.check()?;
     keyed("links", &definition.links).try_for_each(|(key, it)| it.check(&key, definition))?;
@@ -37,11 +55,7 @@ pub(super) fn check(definition: &Definition) -> Result<(), Problem> {
     definition.clients().try_for_each(|(key, it)| client(&key, it, definition))?;
     keyed("faults", &definition.faults).try_for_each(|(key, line)| fault(&key, line, definition))?;
     keyed("hypotheses", &definition.hypotheses).try_for_each(|(key, it)| hypothesis(&key, it, definition))?;
-    if !definition.consistency.is_empty() {
-        return consistency::check_absence_of_phases(definition);
-    }
-    let is_checked = !definition.hypotheses.is_empty() || definition.clients().any(|(_, it)| it.verify.is_some());
-    require(is_checked, "", "the experiment checks nothing; add `consistency`, `hypotheses`, or `verify` to a client")
+    invariants::check(definition)
 }
 
 /// Parses a line of a plan, whose ID may be left out.
@@ -120,8 +134,19 @@ fn machine(key: &str, machine: &Machine) -> Result<(), Problem> {
     for (key, path) in directory.chain(machine.files.keys().map(|path| (format!("{key}.files.{path}"), path))) {
         require(path.starts_with('/'), key, format!("`{path}` is on the simulated disk: begin it with `/`"))?;
     }
+    let restarts = machine.restart != Restart::No;
+    require(
+        !(restarts && machine.one_off),
+        format!("{key}.restart"),
+        "the command is `one_off`; remove one of these keys",
+    )?;
+    if let Some(delay) = machine.restart_delay {
+        require(restarts, format!("{key}.restart_delay"), "the command never starts again; add `restart`")?;
+        is_positive(delay.0, format!("{key}.restart_delay"))?;
+    }
     if let Some(ready) = &machine.ready {
-        let has_condition = ready.port.is_some() || ready.output.is_some() || ready.command.is_some();
+        let has_condition =
+            machine.one_off || ready.port.is_some() || ready.output.is_some() || ready.command.is_some();
         require(has_condition, format!("{key}.ready"), "there is no condition; add `port`, `output` or `command`")?;
         require(ready.port != Some(0), format!("{key}.ready.port"), "expected a port from 1")?;
         let is_line = ready.output.as_ref().is_none_or(|text| !text.is_empty() && !text.contains('\n'));
@@ -141,13 +166,13 @@ fn machine(key: &str, machine: &Machine) -> Result<(), Problem> {
 }
 
 /// Checks the placeholders of texts, each of which has the name of its key below `key`.
-fn are_spelt_right<'a>(
+fn are_spelt_right(
     key: &str,
-    mut texts: impl Iterator<Item = (&'static str, &'a String)>,
+    mut texts: impl Iterator<Item = (&'static str, impl AsRef<str>)>,
     number: Number,
 ) -> Result<(), Problem> {
     texts.try_for_each(|(name, text)| {
-        let Some(word) = placeholders::misspelt(text, number) else { return Ok(()) };
+        let Some(word) = placeholders::misspelt(text.as_ref(), number) else { return Ok(()) };
         let reason = format!("unknown placeholder `{{{word}}}`: expected `{{n}}`, `{{n:08}}` or `{{machine}}`");
         Err(Problem::at(format!("{key}.{name}"), reason))
     })
@@ -159,7 +184,8 @@ fn client(key: &str, client: &Client, definition: &Definition) -> Result<(), Pro
     is_positive(every, key_of("every"))?;
     let reason = "the interval is longer than `phases.baseline`, which would have no request; shorten it";
     require(every <= phases.baseline.0, key_of("every"), reason)?;
-    let length = phases.warmup.0 + 2 * phases.baseline.0 + phases.during.0;
+    let outage = definition.random_faults.as_ref().and_then(|it| it.long_outage).map_or(Duration::ZERO, |it| it.0);
+    let length = phases.warmup.0 + 2 * (phases.baseline.0 + outage) + phases.during.0;
     let reason = format!("a run would have more than {REQUESTS_MAX} requests; choose a longer interval");
     require(length.as_nanos() / every.as_nanos() <= REQUESTS_MAX, key_of("every"), reason)?;
     let longest = client.request.longest();
@@ -169,24 +195,91 @@ fn client(key: &str, client: &Client, definition: &Definition) -> Result<(), Pro
                   `timeout`, or lengthen the phase";
     require(longest <= phases.baseline.0, key_of("request.timeout"), reason)?;
 
-    keyed(&key_of("setup"), &client.setup).try_for_each(|(key, it)| request(&key, it, Number::Unneeded, definition))?;
-    let Some(verify) = &client.verify else {
-        return request(&key_of("request"), &client.request, Number::Missing, definition);
-    };
-    let reason = "without `expect`, a request over TCP reads no answer, and so verifies nothing; add `expect`";
-    require(verify.tcp.is_none() || verify.expect.is_some(), key_of("verify"), reason)?;
-    let pattern = verify.expect.as_ref().and_then(|expect| regex_lite::Regex::new(expect).ok());
-    let accepts_all = pattern.is_some_and(|pattern| pattern.is_match("") && pattern.is_match("?"));
-    require(!accepts_all, key_of("verify.expect"), "each answer matches, so this verifies nothing; expect the data")?;
-    request(&key_of("request"), &client.request, Number::MissingForVerify, definition)?;
-    request(&key_of("verify"), verify, Number::MissingForVerify, definition)
+    jobs::check(key, client)?;
+    requests_of(key, client, definition)
 }
 
-/// Checks a request. `without_number` applies if none of its texts has `{n}`.
-fn request(key: &str, request: &Request, without_number: Number, definition: &Definition) -> Result<(), Problem> {
+/// Checks the requests of a client, each of which can use the named groups of those before it.
+fn requests_of(key: &str, client: &Client, definition: &Definition) -> Result<(), Problem> {
+    let mut captures = vec![];
+    for (key, it) in keyed(&format!("{key}.setup"), &client.setup) {
+        request(&key, it, (Number::Unneeded, &captures), definition)?;
+        captures.extend(sample_captures(it, &captures));
+    }
+    let own = sample_captures(&client.request, &captures);
+    let reader =
+        client.verify.iter().map(|it| ("verify", it)).chain(client.effects.iter().map(|it| ("effects", it))).next();
+    let number = match reader {
+        Some((_, reader)) if reader.uses(&own) => Number::Unneeded,
+        Some(_) => Number::MissingForVerify,
+        None => Number::Missing,
+    };
+    request(&format!("{key}.request"), &client.request, (number, &captures), definition)?;
+    let Some((name, reader)) = reader else { return Ok(()) };
+    let key = format!("{key}.{name}");
+    let reason = "without `expect`, a request over TCP reads no answer, and so verifies nothing; add `expect`";
+    require(reader.tcp.is_none() || reader.expect.is_some(), &key, reason)?;
+    if client.verify.is_some() {
+        let is_query = reader.sql.is_some() || reader.redis.is_some();
+        require(!is_query || reader.expect.is_some(), &key, "a query also succeeds if it finds nothing; add `expect`")?;
+        let pattern = reader.expect.as_ref().and_then(|expect| regex_lite::Regex::new(expect).ok());
+        let accepts_all = pattern.is_some_and(|pattern| pattern.is_match("") && pattern.is_match("?"));
+        require(
+            !accepts_all,
+            format!("{key}.expect"),
+            "each answer matches, so this verifies nothing; expect the data",
+        )?;
+    }
+    request(&key, reader, (number, &[own, captures].concat()), definition)
+}
+
+/// Finds the server of a request by `sql` or `redis`.
+fn login(key: &str, request: &Request, definition: &Definition) -> Result<(), Problem> {
+    let (kinds, what): (&[_], _) = match request {
+        Request { sql: Some(_), .. } => (&[ServerKind::Postgres, ServerKind::Mariadb], "server for SQL"),
+        Request { redis: Some(_), .. } => (&[ServerKind::Redis], "Redis"),
+        _ => {
+            return require(
+                request.server.is_none(),
+                format!("{key}.server"),
+                "this key applies only to `sql` and `redis`; remove it",
+            );
+        }
+    };
+    let mut fitting: Vec<_> = definition.servers.iter().filter(|it| kinds.contains(&it.kind)).collect();
+    if let Some(name) = &request.server {
+        is_among(name, fitting.iter().map(|it| &*it.name), what, &format!("{key}.server"))?;
+        fitting.retain(|it| it.name == *name);
+    }
+    require(!fitting.is_empty(), key, format!("`servers` has no {what}; add one, or use `command`"))?;
+    require(fitting.len() == 1, key, "several servers can answer; name one with `server`")?;
+    request.login.get_or_init(|| fitting[0].login());
+    Ok(())
+}
+
+/// Checks a request that can use these `captures`. `without_number` applies if none of its texts has `{n}`.
+pub(super) fn request(
+    key: &str,
+    request: &Request,
+    (without_number, captures): (Number, &[Capture]),
+    definition: &Definition,
+) -> Result<(), Problem> {
     let key_of = |name: &str| format!("{key}.{name}");
-    let kinds = [request.http.is_some(), request.tcp.is_some(), request.command.is_some()];
-    require(kinds.iter().filter(|is| **is).count() == 1, key, "expected exactly one of `http`, `tcp` and `command`")?;
+    let kinds = [
+        request.http.is_some(),
+        request.tcp.is_some(),
+        request.sql.is_some(),
+        request.redis.is_some(),
+        request.command.is_some(),
+    ];
+    require(
+        kinds.iter().filter(|is| **is).count() == 1,
+        key,
+        "expected exactly one of `http`, `tcp`, `sql`, `redis` and `command`",
+    )?;
+    login(key, request, definition)?;
+    let has_tls = request.http.as_ref().is_some_and(|url| url.starts_with("https:"));
+    require(request.ca.is_none() || has_tls, key_of("ca"), "this key applies only to a URL with `https`; remove it")?;
     for (name, is_set) in [
         ("method", request.method.is_some()),
         ("headers", !request.headers.is_empty()),
@@ -195,13 +288,18 @@ fn request(key: &str, request: &Request, without_number: Number, definition: &De
         require(!is_set || request.http.is_some(), key_of(name), "this key applies only to `http`; remove it")?;
     }
     let reason = "this key applies only to `http` and `tcp`; remove it";
-    require(request.send.is_none() || request.command.is_none(), key_of("send"), reason)?;
+    require(request.send.is_none() || request.http.is_some() || request.tcp.is_some(), key_of("send"), reason)?;
     let is_status = request.status.is_none_or(|status| (100..600).contains(&status));
     require(is_status, key_of("status"), "expected a status of HTTP, such as 204")?;
     is_positive(request.timeout.0, key_of("timeout"))?;
 
     let has_number = request.texts().any(|(_, text)| Number::is_in(text));
-    are_spelt_right(key, request.texts(), if has_number { Number::Unneeded } else { without_number })?;
+    let captured = Placeholders { captures, ..Placeholders::default() };
+    are_spelt_right(
+        key,
+        request.texts().map(|(name, text)| (name, captured.fill(text))),
+        if has_number { Number::Unneeded } else { without_number },
+    )?;
     if let Some((name, _)) = request.texts().find(|(name, text)| *name != "command" && text.contains("${n}")) {
         require(has_number, key_of(name), "`${n}` stays as it is, for shells; write `{n}`")?;
     }
@@ -213,7 +311,7 @@ fn request(key: &str, request: &Request, without_number: Number, definition: &De
         is_among(machine, definition.machine_names(), "machine", &key_of("machines"))?;
     }
 
-    let values = Placeholders { machine: machines.first().map(String::as_str), number: Some(1) };
+    let values = Placeholders { machine: machines.first().map(String::as_str), number: Some(1), captures };
     let flaw = |(name, reason)| Problem::at(key_of(name), reason);
     if let Some((name, host)) = super::request::examine(request, values).map_err(flaw)? {
         is_among(&host, definition.machine_names(), "machine", &key_of(name))?;
@@ -231,9 +329,10 @@ fn fault(key: &str, line: &str, definition: &Definition) -> Result<(), Problem> 
         return Err(Problem::at(key, format!("an experiment file cannot use `{kind}`: {why}; choose another fault")));
     }
     let time = definition.time_for_faults();
-    let reason = match definition.consistency[..] {
-        [] => format!("DURING ends after {time:?}, before this fault; move it, or lengthen `phases.during`"),
-        _ => format!("the workloads end after {time:?}, before this fault; move it, or lengthen their `duration`"),
+    let reason = if definition.has_phases() {
+        format!("DURING ends after {time:?}, before this fault; move it, or lengthen `phases.during`")
+    } else {
+        format!("the workloads end after {time:?}, before this fault; move it, or lengthen their `duration`")
     };
     require(at.since_start() < time, key, reason)?;
     for name in fault.what.processes() {
@@ -254,6 +353,13 @@ pub(super) fn why_unusable(kind: FaultKind) -> Option<&'static str> {
     })
 }
 
+pub(super) fn limits(key: &str, min: Option<f64>, max: Option<f64>) -> Result<(), Problem> {
+    for (name, limit) in [("min", min), ("max", max)] {
+        require(limit.is_none_or(f64::is_finite), format!("{key}.{name}"), "expected a finite number")?;
+    }
+    require(min.zip(max).is_none_or(|(min, max)| min <= max), format!("{key}.max"), "it is below `min`; swap them")
+}
+
 fn hypothesis(key: &str, hypothesis: &Hypothesis, definition: &Definition) -> Result<(), Problem> {
     let key_of = |name: &str| format!("{key}.{name}");
     let Hypothesis { title, of, measure, min, max, equals, over, when } = hypothesis;
@@ -265,13 +371,10 @@ fn hypothesis(key: &str, hypothesis: &Hypothesis, definition: &Definition) -> Re
     let reason = "DURING could have no request of this client; shorten its `every`, or lengthen `phases.during`";
     require(!is_rare || !when.contains(&When::During), key_of("of"), reason)?;
 
-    for (name, limit) in [("min", *min), ("max", *max)] {
-        require(limit.is_none_or(f64::is_finite), key_of(name), "expected a finite number")?;
-        if *measure == Measure::Availability {
-            is_ratio(limit, key_of(name))?;
-        }
+    if *measure == Measure::Availability {
+        is_ratio(*min, key_of("min")).and(is_ratio(*max, key_of("max")))?;
     }
-    require(min.zip(*max).is_none_or(|(min, max)| min <= max), key_of("max"), "it is below `min`; swap them")?;
+    limits(key, *min, *max)?;
     let accepts_all = *measure == Measure::Availability && min.unwrap_or(0.0) <= 0.0 && max.unwrap_or(1.0) >= 1.0;
     let has_limit = min.is_some() || max.is_some();
     require(has_limit != equals.is_some(), key, "expected `min`, `max` or both, or else `equals`")?;

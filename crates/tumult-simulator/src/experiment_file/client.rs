@@ -10,14 +10,14 @@ use tumult_sim::{Observed, Time, time, verdict};
 use super::definition::{Client, Request};
 use super::request::send;
 use super::results::{Ended, Results};
-use super::verify;
+use super::{jobs, verify};
 
 /// Sends requests until the end of POST. `post` is the duration of POST.
 pub(super) fn run(client: &'static Client, results: &Observed<Results>, phases: &Phases, post: Duration) {
     results.update(|results| {
         for (number, begun) in std::mem::take(&mut results.waiting) {
             let (at, value) = (time::now(), Err("a fault has ended its client".to_owned()));
-            results.ended.push(Ended { number: Some(number), begun, at, took: at - begun, value });
+            results.ended.push(Ended { number: Some(number), begun, at, took: at - begun, value, captures: vec![] });
         }
     });
     let for_requests = results.clone();
@@ -26,6 +26,9 @@ pub(super) fn run(client: &'static Client, results: &Observed<Results>, phases: 
         verify::run(request, results, phases, post);
     }
     requests.join().expect("a panic of the thread fails the run");
+    if let Some(effects) = &client.effects {
+        jobs::run(effects, results);
+    }
 }
 
 /// Starts a request at each interval. A client that waited for each answer would send few requests during an outage, and
@@ -34,9 +37,14 @@ fn send_periodically(client: &'static Client, results: &Observed<Results>) {
     let every = client.every.0;
     if results.read(|results| results.begun == 0) {
         for request in &client.setup {
-            while let failed @ Ended { value: Err(_), .. } = timed(request, None, time::now()) {
-                record(results, failed);
+            let mut ended = timed(results, request, None, time::now());
+            while ended.value.is_err() {
+                record(results, ended);
                 thread::sleep(every);
+                ended = timed(results, request, None, time::now());
+            }
+            if !ended.captures.is_empty() {
+                results.update(|results| results.captures = ended.captures);
             }
         }
     }
@@ -50,21 +58,21 @@ fn send_periodically(client: &'static Client, results: &Observed<Results>) {
             results.begun = number;
             results.waiting.insert(number, begun);
         });
-        thread::spawn(move || record(&results, timed(&client.request, Some(number), begun)));
+        thread::spawn(move || record(&results, timed(&results, &client.request, Some(number), begun)));
     }
 }
 
-fn timed(request: &Request, number: Option<u64>, begun: Time) -> Ended {
-    let (answer, at) = (send(request, number.unwrap_or(1)), time::now());
+fn timed(results: &Observed<Results>, request: &Request, number: Option<u64>, begun: Time) -> Ended {
+    let given = results.read(|results| results.captures.clone());
+    let (answer, at) = (send(request, number.unwrap_or(1), &given), time::now());
     let took = (at - begun).saturating_sub(answer.as_ref().map_or(Duration::ZERO, |answer| answer.silence));
-    Ended { number, begun, at, took, value: answer.map(|answer| answer.text) }
+    let captures = answer.as_ref().map_or(given, |answer| answer.captures.clone());
+    Ended { number, begun, at, took, captures, value: answer.map(|answer| answer.text) }
 }
 
 fn record(results: &Observed<Results>, ended: Ended) {
     let client = results.read(|results| results.client);
-    // Only `verify` shows that a request writes.
-    let count =
-        if client.verify.is_some() && ended.number.is_some() { verdict::record_write } else { verdict::record_read };
+    let count = if client.writes() && ended.number.is_some() { verdict::record_write } else { verdict::record_read };
     count(&client.name, ended.value.as_ref().map(drop).map_err(|error| -> &dyn Display { error }));
     results.update(|results| {
         if let Some(number) = ended.number {

@@ -1,4 +1,4 @@
-//! The table `consistency`: ready workloads. A file with them runs as a test, without phases.
+//! The table `consistency`: ready workloads. A file with nothing else runs as a test, without phases.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,10 +9,10 @@ use tumult_servers::workloads::{Guarantee, Kind, Protocol, SqlIsolation, Target,
 use tumult_sim::{Cause, Failure, Sim};
 
 use super::check::{is_among, is_positive, require};
-use super::declare::{self, planned_faults};
-use super::definition::{Definition, Phases, keyed};
+use super::definition::{Definition, keyed};
 use super::problem::Problem;
 use super::surprises::{self, AS_PLANNED};
+use super::system::{self, planned_faults};
 #[cfg(test)]
 use super::values::names_of;
 use super::values::{Named, Names, Span};
@@ -46,9 +46,8 @@ pub(super) struct Consistency {
     name: Option<StaticName>,
     /// The number of clients. Default: 3.
     clients: Option<u8>,
-    /// The time for which they work. Default: 5 s.
-    #[serde(default = "Consistency::usual_duration")]
-    pub(super) duration: Span,
+    /// The time for which they work. Default: 5 s. In a file with phases, they work until the end of POST instead.
+    duration: Option<Span>,
     /// The mean time between two operations of a client. Default: 50 ms.
     pause: Option<Span>,
     /// The time for which a client waits for an answer. Default: 2 s.
@@ -84,12 +83,15 @@ impl<'de> Deserialize<'de> for StaticName {
 }
 
 impl Consistency {
-    fn usual_duration() -> Span {
-        Span(Duration::from_secs(5))
+    /// Returns the time for which the clients work in a file without phases.
+    pub(super) fn own_duration(&self) -> Duration {
+        self.duration.map_or(Duration::from_secs(5), |it| it.0)
     }
 
     fn check(&self, key: &str, definition: &Definition) -> Result<(), Problem> {
-        is_positive(self.duration.0, format!("{key}.duration"))?;
+        is_positive(self.own_duration(), format!("{key}.duration"))?;
+        let reason = "this file has phases, and the clients work through all of them; set `phases` instead";
+        require(self.duration.is_none() || !definition.has_phases(), format!("{key}.duration"), reason)?;
         let ways = [self.protocol.is_some(), self.http.is_some(), self.commands.is_some()];
         let ways = ways.into_iter().filter(|is_set| *is_set).count();
         require(ways <= 1, key, "expected at most one of `protocol`, `http` and `commands`")?;
@@ -115,7 +117,8 @@ impl Consistency {
     }
 
     fn workload(&self) -> Workload {
-        let it = Workload::new(self.workload.0).duration(self.duration.0).serializable_reads(self.serializable_reads);
+        let it =
+            Workload::new(self.workload.0).duration(self.own_duration()).serializable_reads(self.serializable_reads);
         let it = self.claims.iter().fold(it, |it, guarantee| it.claims(guarantee.0));
         let it = self.name.iter().fold(it, |it, name| it.name(name.0));
         let it = self.clients.map(usize::from).into_iter().fold(it, Workload::clients);
@@ -158,7 +161,7 @@ impl Consistency {
 
 /// Returns the first problem of the workloads.
 pub(super) fn check(definition: &Definition) -> Result<(), Problem> {
-    let mut taken: Vec<String> = definition.machine_names().map(str::to_owned).collect();
+    let mut taken: Vec<String> = definition.process_names().map(str::to_owned).collect();
     for (key, it) in keyed("consistency", &definition.consistency) {
         it.check(&key, definition)?;
         let added = it.workload().check(&it.target_for_checks(definition), &taken);
@@ -167,37 +170,31 @@ pub(super) fn check(definition: &Definition) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Refuses the keys that need phases, in a file that has none.
-pub(super) fn check_absence_of_phases(definition: &Definition) -> Result<(), Problem> {
-    let Definition { workload, probes, hypotheses, phases, estimate, target, tags, regulatory, .. } = definition;
-    for (key, is_absent) in [
-        ("workload", workload.is_empty()),
-        ("probes", probes.is_empty()),
-        ("hypotheses", hypotheses.is_empty()),
-        ("phases", *phases == Phases::default()),
-        ("estimate", estimate.is_none()),
-        ("target", target.is_none()),
-        ("tags", tags.is_empty()),
-        ("regulatory", regulatory.is_empty()),
-    ] {
-        require(is_absent, key, "a file with `consistency` has no phases and no journal; move this to another file")?;
-    }
-    Ok(())
+/// Declares the workloads, and returns the names of their processes. The duration of the `phases` replaces their own.
+pub(super) fn declare(
+    sim: &mut Sim,
+    definition: &Definition,
+    servers: &[Servers],
+    phases: Option<Duration>,
+) -> Vec<String> {
+    let declare = |it: &Consistency| {
+        let workload = phases.into_iter().fold(it.workload(), Workload::duration);
+        workload.declare(sim, it.target(definition, servers)).names().to_vec()
+    };
+    definition.consistency.iter().flat_map(declare).collect()
 }
 
 /// Runs the workloads with the seed of `sim`.
 pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static str) {
-    let servers = declare::system(sim, definition, file);
-    let mut clients = vec![];
-    for it in &definition.consistency {
-        clients.extend_from_slice(it.workload().declare(sim, it.target(definition, &servers)).names());
-    }
-    definition.links.iter().for_each(|link| link.apply(sim));
+    let servers = system::declare(sim, definition, file);
+    let mut clients = declare(sim, definition, &servers, None);
+    clients.extend(definition.invariants.iter().map(|it| it.declare(sim, file)));
+    system::connect(sim, definition);
     for fault in planned_faults(sim, definition) {
         sim.fault(fault);
     }
     if let Some(random) = &definition.random_faults {
-        sim.draw_faults(random.profile(clients.iter()), definition.time_for_faults());
+        sim.draw_faults(random.profile(definition, &clients), definition.time_for_faults());
     }
     match sim.try_run() {
         Ok(_) => {}

@@ -2,17 +2,22 @@
 
 use std::collections::BTreeMap;
 use std::num::{NonZeroU32, NonZeroU64};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use serde::Deserialize;
 use tumult_sim::journal::{Outcome, Unit};
 
 use super::consistency::Consistency;
+use super::invariants::DataInvariant;
+use super::jobs::Delivery;
+use super::login::Login;
+use super::placeholders::{Capture, Placeholders};
 use super::random_faults::RandomFaults;
 use super::servers::Server;
 use super::settings::{Disks, Link, Realism};
 use super::surprises::Allowed;
-use super::values::{Named, Names, Span, Words};
+use super::values::{Date, Named, Names, Span, Words};
 
 /// An experiment for `cargo tumult run FILE`, in TOML or TOON.
 #[derive(Debug, Deserialize, PartialEq)]
@@ -35,6 +40,9 @@ pub(super) struct Definition {
     #[serde(default)]
     pub(super) phases: Phases,
     pub(super) estimate: Option<Estimate>,
+    /// The date that all clocks show at the start, such as `2027-03-01`. Default: `2026-01-01`.
+    #[cfg_attr(test, schemars(with = "Option<String>"))]
+    pub(super) start_date: Option<Named<Date>>,
     /// The model of all disks. Default: `ext4`.
     pub(super) disk: Option<Disk>,
     /// The behaviour of the network and the disks without any fault. Default: `typical`.
@@ -51,7 +59,7 @@ pub(super) struct Definition {
     /// The machines of the system under test.
     #[serde(default)]
     pub(super) machines: Vec<Machine>,
-    /// Ready workloads, whose histories are checked. A file with them has no phases, other clients and hypotheses.
+    /// Ready workloads, whose histories are checked.
     #[serde(default)]
     pub(super) consistency: Vec<Consistency>,
     /// Replaces the seeds by a search of crash points, with this many states at each. With phases, the points lie in DURING.
@@ -76,6 +84,9 @@ pub(super) struct Definition {
     /// The claims about the answers that clients get.
     #[serde(default)]
     pub(super) hypotheses: Vec<Hypothesis>,
+    /// The claims about the data of the system.
+    #[serde(default)]
+    pub(super) invariants: Vec<DataInvariant>,
 }
 
 impl Definition {
@@ -94,9 +105,42 @@ impl Definition {
         self.machine_names().chain(self.clients().map(|(_, client)| &*client.name))
     }
 
+    /// Returns each request with its key.
+    pub(super) fn requests_mut(&mut self) -> Vec<(String, &mut Request)> {
+        let mut all = vec![];
+        for (key, client) in keyed("workload", &mut self.workload).chain(keyed("probes", &mut self.probes)) {
+            all.extend(keyed(&format!("{key}.setup"), &mut client.setup));
+            let named = [
+                ("request", Some(&mut client.request)),
+                ("verify", client.verify.as_mut()),
+                ("effects", client.effects.as_mut()),
+            ];
+            all.extend(named.into_iter().filter_map(|(name, request)| Some((format!("{key}.{name}"), request?))));
+        }
+        all.extend(keyed("invariants", &mut self.invariants).map(|(key, it)| (format!("{key}.query"), &mut it.query)));
+        all
+    }
+
+    /// Returns whether anything but hypotheses judges a run.
+    pub(super) fn checks_data(&self) -> bool {
+        !self.consistency.is_empty() || !self.invariants.is_empty() || self.clients().any(|(_, client)| client.writes())
+    }
+
+    /// Returns whether the file is an experiment. With `consistency` and no key that needs phases, it runs as a test.
+    pub(super) fn has_phases(&self) -> bool {
+        let has_labels = self.target.is_some() || !self.tags.is_empty() || !self.regulatory.is_empty();
+        self.consistency.is_empty()
+            || self.phases != Phases::default()
+            || self.clients().next().is_some()
+            || self.estimate.is_some()
+            || self.random_faults.as_ref().is_some_and(|it| it.long_outage.is_some())
+            || has_labels
+    }
+
     /// Returns the time within which faults begin: DURING, or else the longest ready workload.
     pub(super) fn time_for_faults(&self) -> Duration {
-        self.consistency.iter().map(|it| it.duration.0).max().unwrap_or(self.phases.during.0)
+        let longest = self.consistency.iter().map(Consistency::own_duration).max();
+        longest.filter(|_| !self.has_phases()).unwrap_or(self.phases.during.0)
     }
 }
 
@@ -129,7 +173,7 @@ pub(super) struct Requirement {
 }
 
 /// The durations of the phases, in virtual time.
-#[derive(Debug, Deserialize, PartialEq)]
+#[derive(Clone, Copy, Debug, Deserialize, PartialEq)]
 #[serde(default, deny_unknown_fields, expecting = "a table with keys such as `baseline`")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct Phases {
@@ -206,6 +250,27 @@ pub(super) struct Machine {
     pub(super) prepare: Vec<Words>,
     /// The conditions under which the machine is ready. Later machines, the clients and the phases wait for them.
     pub(super) ready: Option<Ready>,
+    /// Whether the command runs to its end before later entries start, as a migration does.
+    #[serde(default)]
+    pub(super) one_off: bool,
+    #[serde(default)]
+    pub(super) restart: Restart,
+    /// The time before such a restart. Default: 1 s.
+    pub(super) restart_delay: Option<Span>,
+}
+
+/// The exits after which a command starts again. Default: `no`.
+#[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq)]
+#[serde(rename_all = "kebab-case")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) enum Restart {
+    /// None.
+    #[default]
+    No,
+    /// Those with an error or by a signal.
+    OnFailure,
+    /// All.
+    Always,
 }
 
 /// The conditions under which a machine is ready. All of them must have held.
@@ -240,6 +305,14 @@ pub(super) struct Client {
     pub(super) request: Request,
     /// A request that must succeed from the middle of POST, for each `{n}` for which `request` has succeeded.
     pub(super) verify: Option<Request>,
+    /// For background jobs: a request whose value is the number of times that job `{n}` has taken effect.
+    pub(super) effects: Option<Request>,
+    /// The number of these effects.
+    pub(super) claims: Option<Delivery>,
+    /// The time after the end of POST within which each job must have taken effect. Default: 1 min.
+    pub(super) within: Option<Span>,
+    /// The time after which `effects` or `verify` look again, to find duplicates and late jobs. Default for `effects`: 5 min.
+    pub(super) settle: Option<Span>,
     /// The unit of the value that the answers contain. With it, the journal has a probe of this value.
     #[serde(default)]
     #[cfg_attr(test, schemars(with = "String", extend("enum" = Unit::ALL), skip_serializing))]
@@ -247,14 +320,20 @@ pub(super) struct Client {
 }
 
 impl Client {
+    /// Returns whether its requests are known to write, because something reads them back.
+    pub(super) const fn writes(&self) -> bool {
+        self.verify.is_some() || self.effects.is_some()
+    }
+
     fn usual_interval() -> Span {
         Span(Duration::from_millis(500))
     }
 }
 
-/// A request by `http`, `tcp` or `command`. Its texts can contain `{machine}`, `{n}`, and `{n:08}` for eight digits.
+/// A request by `http`, `tcp`, `sql`, `redis` or `command`. Its texts can contain `{machine}`, `{n}`, `{n:08}` for eight
+/// digits, and the named groups of earlier requests.
 #[derive(Debug, Deserialize, PartialEq)]
-#[serde(deny_unknown_fields, expecting = "a table with `http`, `tcp` or `command`")]
+#[serde(deny_unknown_fields, expecting = "a table with `http`, `tcp`, `sql`, `redis` or `command`")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct Request {
     /// The URL of an HTTP request.
@@ -266,6 +345,18 @@ pub(super) struct Request {
     pub(super) headers: BTreeMap<String, String>,
     /// The HTTP status of a success. Default: any from 200 to 299.
     pub(super) status: Option<u16>,
+    /// For HTTPS: a PEM file with the authorities that the client trusts. Default: it accepts any certificate.
+    pub(super) ca: Option<String>,
+    #[serde(skip)]
+    pub(super) ca_contents: Vec<u8>,
+    /// A query for an entry of `servers`. The answer has a line for each row, with `|` between the columns.
+    pub(super) sql: Option<String>,
+    /// A command for an entry of `servers`. The answer has a line for each element.
+    pub(super) redis: Option<Words>,
+    /// The name of that entry, if several have the same kind.
+    pub(super) server: Option<String>,
+    #[serde(skip)]
+    pub(super) login: OnceLock<Login>,
     /// The host and the port of a TCP connection.
     pub(super) tcp: Option<String>,
     /// A command that runs on the machine of the client, and must exit with 0.
@@ -295,10 +386,22 @@ impl Request {
 
     /// Returns the texts that can have placeholders, each with the name of its key.
     pub(super) fn texts(&self) -> impl Iterator<Item = (&'static str, &String)> {
-        let single = [("http", &self.http), ("tcp", &self.tcp), ("send", &self.send), ("expect", &self.expect)];
+        let single = [
+            ("http", &self.http),
+            ("tcp", &self.tcp),
+            ("sql", &self.sql),
+            ("send", &self.send),
+            ("expect", &self.expect),
+        ];
         let words = self.command.iter().flat_map(|words| &words.0).map(|word| ("command", word));
+        let words = words.chain(self.redis.iter().flat_map(|words| &words.0).map(|word| ("redis", word)));
         let single = single.into_iter().filter_map(|(name, text)| Some((name, text.as_ref()?)));
         single.chain(self.headers.values().map(|value| ("headers", value))).chain(words)
+    }
+
+    /// Returns whether a text has the placeholder of one of these captures.
+    pub(super) fn uses(&self, captures: &[Capture]) -> bool {
+        self.texts().any(|(_, text)| Placeholders { captures, ..Placeholders::default() }.fill(text) != *text)
     }
 
     /// Returns the time after which all attempts have ended.

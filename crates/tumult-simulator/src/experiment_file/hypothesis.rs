@@ -23,7 +23,7 @@ pub(super) struct Judge {
     pub(super) number: usize,
     pub(super) file: &'static str,
     pub(super) results: Observed<Results>,
-    pub(super) durations: &'static Phases,
+    pub(super) durations: Phases,
 }
 
 impl Judge {
@@ -93,16 +93,20 @@ impl Judge {
             Reading::Text(text) => format!("{text:?}"),
             Reading::Failed => "unknown".to_owned(),
         };
-        let expected = match (min, max) {
-            (Some(min), Some(max)) => format!("{min} to {max}"),
-            (Some(min), None) => format!("at least {min}"),
-            (None, Some(max)) => format!("at most {max}"),
-            (None, None) => format!("{:?}", equals.as_deref().unwrap_or_default()),
-        };
+        let expected =
+            describe_limits(*min, *max).unwrap_or_else(|| format!("{:?}", equals.as_deref().unwrap_or_default()));
         let what = format!("the {measure} of `{of}` is {found}, expected {expected}\n{}", recent.failure());
         // Failures with the same ID count as the same, so shrinking keeps the hypothesis and the phase.
         let id = format!("hypothesis {} ({when} the faults)", self.number).leak();
         Cause::Violation { id, title, what: what.trim_end().to_owned(), site: self.file.to_owned() }
+    }
+}
+
+pub(super) fn describe_limits(min: Option<f64>, max: Option<f64>) -> Option<String> {
+    match (min, max) {
+        (Some(min), Some(max)) => Some(format!("{min} to {max}")),
+        (Some(min), None) => Some(format!("at least {min}")),
+        (None, max) => max.map(|max| format!("at most {max}")),
     }
 }
 

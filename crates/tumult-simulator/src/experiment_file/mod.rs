@@ -5,11 +5,14 @@
 //! | `encoding`, `syntax` | turn the bytes into a `definition`, and find the line of a `problem` |
 //! | `definition`, `values`, `placeholders` | the keys of a file and their types, from which the published schema is derived |
 //! | `check`, `real_files` | the rules between keys; the executables and files that the keys name |
-//! | `declare` | turns the definition into an `Experiment`, and runs it |
-//! | `servers`, `settings`, `random_faults` | further tables, each with its rules and its declaration |
-//! | `consistency` | ready workloads, with which a file runs as a test instead |
-//! | `client`, `request`, `tcp`, `results` | the processes of workloads and probes, their requests, and the answers |
-//! | `hypothesis`, `verify`, `surprises`, `obligations` | judge the answers, the data, the faults and the file itself |
+//! | `declare`, `system` | turn the definition into an `Experiment` with its machines, and run it |
+//! | `test_servers` | gives the same machines to `test` and `exec` |
+//! | `servers`, `settings`, `random_faults`, `invariants` | further tables, each with its rules and its declaration |
+//! | `consistency` | ready workloads, with which a file can run as a test instead |
+//! | `client`, `request`, `tcp`, `login`, `results` | the processes of workloads and probes, their requests, and the answers |
+//! | `verify`, `jobs`, `read_back` | look for the effects of these requests |
+//! | `hypothesis`, `surprises`, `obligations` | judge the answers, the faults and the file itself |
+//! | `missing` | names the real files and variables that a machine lacks |
 //!
 //! *Must never* ignore a key, or pass an experiment that has checked nothing.
 
@@ -20,10 +23,15 @@ mod declare;
 mod definition;
 mod encoding;
 mod hypothesis;
+mod invariants;
+mod jobs;
+mod login;
+mod missing;
 mod obligations;
 mod placeholders;
 mod problem;
 mod random_faults;
+mod read_back;
 mod real_files;
 mod request;
 mod results;
@@ -31,13 +39,16 @@ mod servers;
 mod settings;
 mod surprises;
 mod syntax;
+mod system;
 mod tcp;
+pub(crate) mod test_servers;
 #[cfg(test)]
 mod tests;
 mod values;
 mod verify;
 
 use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::{Path, PathBuf};
 
 use tumult_runner::failure_modes::run_standalone;
@@ -63,7 +74,7 @@ const NAME_LEN_MAX: usize = 50;
 /// Returns the message for a file that is unreadable or invalid.
 pub(crate) fn run(path: &Path) -> Result<bool, String> {
     let (shown, folder, definition) = load(path)?;
-    let has_phases = definition.consistency.is_empty();
+    let has_phases = definition.has_phases();
     if has_phases && std::env::var("TUMULT_CRASH_STATES").is_ok_and(|states| !states.trim().is_empty()) {
         return Err(format!("TUMULT_CRASH_STATES does not apply to {shown}; unset it, and write `crash_states` there"));
     }
@@ -87,10 +98,12 @@ pub(crate) fn run(path: &Path) -> Result<bool, String> {
         if has_phases { (TestKind::Experiment, declare::run) } else { (TestKind::Test, consistency::run) };
     let orphans = tumult_runner::search::orphaned_pins(&folder, MODULE, &|| names_in(&folder));
     let test = |sim: &mut Sim| {
-        run(sim, definition, declaration.file);
+        let result = catch_unwind(AssertUnwindSafe(|| run(sim, definition, declaration.file)));
+        missing::add_hints(sim, definition, &folder);
+        result.unwrap_or_else(|failure| resume_unwind(failure));
         obligations::record(sim, definition, &orphans);
     };
-    Ok(std::panic::catch_unwind(|| run_standalone(declaration, kind, &test)).is_ok())
+    Ok(catch_unwind(|| run_standalone(declaration, kind, &test)).is_ok())
 }
 
 /// Returns the names of the experiments in a folder.

@@ -25,8 +25,7 @@ pub(super) fn record(sim: &Sim, definition: &Definition, orphans: &[String]) {
 fn record_claims(ledger: &mut Ledger, definition: &Definition) {
     let has_faults =
         !definition.faults.is_empty() || definition.random_faults.is_some() || definition.crash_states.is_some();
-    let is_checked = !definition.consistency.is_empty()
-        || definition.clients().any(|(_, client)| client.verify.is_some())
+    let is_checked = definition.checks_data()
         || definition.hypotheses.iter().flat_map(|it| &it.when).any(|when| !matches!(when, When::Before));
     if has_faults && !is_checked {
         ledger.miss(Obligation::Check, "", &|| {

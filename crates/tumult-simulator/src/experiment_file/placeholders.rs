@@ -2,29 +2,37 @@
 
 use strsim::osa_distance;
 
+/// The name of a group in `expect`, and the text that it has matched in an earlier answer.
+pub(super) type Capture = (String, String);
+
 /// The values of the placeholders in a text.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Placeholders<'a> {
     pub(super) machine: Option<&'a str>,
     /// The number of a request.
     pub(super) number: Option<u64>,
+    pub(super) captures: &'a [Capture],
 }
 
 impl Placeholders<'_> {
     pub(super) const MACHINE: &'static str = "{machine}";
 
-    /// Replaces `{machine}`, `{n}` and `{n:08}`, as far as they have values. A shell's `${n}` stays.
+    /// Replaces `{machine}`, `{n}`, `{n:08}` and the captures, as far as they have values. A shell's `${n}` stays.
     pub(super) fn fill(self, text: &str) -> String {
         let values = [
             (Self::MACHINE, self.machine.map(str::to_owned)),
             ("{n}", self.number.map(|n| n.to_string())),
             ("{n:08}", self.number.map(|n| format!("{n:08}"))),
         ];
-        values.into_iter().fold(text.to_owned(), |text, (placeholder, value)| {
-            let Some(value) = value else { return text };
-            let variable = format!("${placeholder}");
-            text.split(&variable).map(|part| part.replace(placeholder, &value)).collect::<Vec<_>>().join(&variable)
-        })
+        let captured = self.captures.iter().map(|(name, value)| (format!("{{{name}}}"), Some(value.clone())));
+        values.into_iter().map(|(name, value)| (name.to_owned(), value)).chain(captured).fold(
+            text.to_owned(),
+            |text, (placeholder, value)| {
+                let Some(value) = value else { return text };
+                let variable = format!("${placeholder}");
+                text.split(&variable).map(|part| part.replace(&placeholder, &value)).collect::<Vec<_>>().join(&variable)
+            },
+        )
     }
 }
 

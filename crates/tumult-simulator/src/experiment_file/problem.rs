@@ -1,6 +1,6 @@
 //! [`Problem`]: a mistake in an experiment file, and its message.
 
-use std::fmt::Write as _;
+use std::fmt::{self, Write as _};
 
 /// Maximum number of characters of a line that a message quotes.
 const QUOTED_LEN_MAX: usize = 160;
@@ -32,12 +32,12 @@ impl Problem {
 
     /// Returns the message, which quotes the line of `text`. `line_of` returns the line of a key.
     pub(super) fn message(&self, file: &str, text: &str, line_of: impl FnOnce(&str) -> usize) -> String {
-        let (line, key) = match &self.place {
-            Place::Line(line) => (*line, String::new()),
-            Place::Key(key) if key.is_empty() => (1, String::new()),
-            Place::Key(key) => (line_of(key), format!("`{key}`: ")),
+        let line = match &self.place {
+            Place::Line(line) => *line,
+            Place::Key(key) if key.is_empty() => 1,
+            Place::Key(key) => line_of(key),
         };
-        let mut message = printable(&format!("{file}:{line}: {key}{}", self.reason));
+        let mut message = printable(&format!("{file}:{line}: {self}"));
         let quoted = text.lines().nth(line - 1).unwrap_or_default();
         if let Some(name) = quoted.chars().find_map(lookalike) {
             write!(message, "; the line contains {name}").expect("writing to a String cannot fail");
@@ -47,6 +47,15 @@ impl Problem {
             write!(message, "\n{line:>5} | {}", printable(&quoted)).expect("writing to a String cannot fail");
         }
         message
+    }
+}
+
+impl fmt::Display for Problem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.place {
+            Place::Key(key) if !key.is_empty() => write!(f, "`{key}`: {}", self.reason),
+            _ => f.write_str(&self.reason),
+        }
     }
 }
 

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use serde::Deserialize;
-use tumult_sim::fault::{Budget, FaultKind, Profile};
+use tumult_sim::fault::{Budget, FaultKind, PlannedFault, Profile, When};
+use tumult_sim::{Key, Seed, Time};
 
 use super::check::{is_among, is_positive, require, why_unusable};
 use super::definition::Definition;
@@ -21,6 +22,10 @@ pub(super) struct RandomFaults {
     every: Span,
     /// The shortest and the longest duration of a fault. Default: 100 ms and 3 s.
     lasting: [Span; 2],
+    /// The grace period of a `shutdown`, which then lasts that much longer. Default: a quarter of its duration.
+    grace: Option<Span>,
+    /// Lets half of the seeds end with one fault of up to this duration. DURING then lasts longer, by twice its duration.
+    pub(super) long_outage: Option<Span>,
     /// The number of machines that can be down at once. Default: 1.
     max_down: usize,
     /// Machines that only faults of the network can affect.
@@ -32,7 +37,15 @@ impl Default for RandomFaults {
         let kinds = [FaultKind::Kill, FaultKind::PowerLoss, FaultKind::Pause, FaultKind::Partition];
         let [every, shortest, longest] = [2_000, 100, 3_000].map(|ms| Span(Duration::from_millis(ms)));
         let kinds = Names(kinds.map(|kind| kind.to_string()).into());
-        Self { kinds, every, lasting: [shortest, longest], max_down: 1, spare: Names::default() }
+        Self {
+            kinds,
+            every,
+            lasting: [shortest, longest],
+            grace: None,
+            long_outage: None,
+            max_down: 1,
+            spare: Names::default(),
+        }
     }
 }
 
@@ -56,14 +69,36 @@ impl RandomFaults {
         is_positive(self.every.0, key("every"))?;
         let is_rare_enough = definition.time_for_faults() <= self.every.0.saturating_mul(10_000);
         require(is_rare_enough, key("every"), "a run would have more than 10000 faults; choose a longer time")?;
+        if let Some(grace) = self.grace {
+            let has_shutdowns = self.kinds.0.contains(&FaultKind::Shutdown.to_string());
+            require(has_shutdowns, key("grace"), "no shutdown is drawn; add `shutdown` to `kinds`")?;
+            let reason = "no such shutdown ends in time; lengthen `phases.during` or the workload";
+            require(grace.0 < definition.time_for_faults(), key("grace"), reason)?;
+        }
+        let is_longer = self.long_outage.is_none_or(|outage| outage.0 > self.lasting[1].0);
+        require(is_longer, key("long_outage"), "expected a duration above those of `lasting`, such as \"5min\"")?;
         require(self.lasting[0].0 <= self.lasting[1].0, key("lasting"), "expected the shortest duration first")
     }
 
-    /// Returns the profile, which spares these `clients` too.
-    pub(super) fn profile<'a>(&'a self, clients: impl Iterator<Item = &'a String>) -> Profile {
+    /// Returns the profile, which spares the clients, the one-off commands and these `others` too.
+    pub(super) fn profile(&self, definition: &Definition, others: &[String]) -> Profile {
+        let one_off = definition.machines.iter().filter(|it| it.one_off).flat_map(|it| &it.name.0);
+        let clients = definition.clients().map(|(_, client)| &client.name).chain(one_off).chain(others);
         let kinds = drawable().filter(|kind| self.kinds.0.contains(&kind.to_string()));
         let profile = kinds.fold(Profile::none(), |profile, kind| profile.weight(kind, 1));
         let profile = profile.every(self.every.0).lasting(self.lasting[0].0, self.lasting[1].0);
+        let profile = self.grace.iter().fold(profile, |profile, period| profile.grace(period.0));
         self.spare.0.iter().chain(clients).fold(profile.budget(Budget::new().max_dead(self.max_down)), Profile::spare)
+    }
+
+    /// Draws the long outage of a seed, if it has one. It follows the other faults, which it would otherwise displace.
+    pub(super) fn draw_outage(&self, definition: &Definition, seed: Seed) -> Option<PlannedFault> {
+        let (key, longest) = (Key::root(seed).child("outage"), self.long_outage?.0);
+        let profile = self.profile(definition, &[]).lasting(longest / 4, longest).every(longest);
+        let names: Vec<&str> = definition.process_names().collect();
+        let candidates = profile.draw(&key, &names, 32 * longest).expect("the names were checked");
+        let fault = candidates.iter().find(|it| it.lasts.is_some()).filter(|_| key.stream().below(2) == 0)?;
+        let at = Time::ZERO + definition.phases.during.0 + Duration::from_millis(1);
+        Some(PlannedFault { when: When::At(at), ..fault.clone() })
     }
 }

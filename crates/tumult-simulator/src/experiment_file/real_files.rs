@@ -1,15 +1,18 @@
 //! Finds the executables and the files that an experiment file names on the real machine.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use super::check::require;
 use super::definition::{Definition, keyed};
 use super::problem::Problem;
+use super::request::authorities;
 
 /// Replaces the names of programs and real files by absolute paths. Relative paths begin in `folder`.
 pub(super) fn resolve(definition: &mut Definition, folder: &Path) -> Result<(), Problem> {
     for (key, server) in keyed("servers", &mut definition.servers) {
         server.executable.iter_mut().try_for_each(|name| program(&format!("{key}.executable"), name, folder))?;
+        server.migrations.iter_mut().try_for_each(|path| file(&format!("{key}.migrations"), path, folder))?;
     }
     for (key, it) in keyed("consistency", &mut definition.consistency) {
         for (operation, line) in it.commands.iter_mut().flatten() {
@@ -41,14 +44,16 @@ pub(super) fn resolve(definition: &mut Definition, folder: &Path) -> Result<(), 
             file(&key, real, folder)?;
         }
     }
-    for (key, client) in keyed("workload", &mut definition.workload).chain(keyed("probes", &mut definition.probes)) {
-        let requests = keyed(&format!("{key}.setup"), &mut client.setup)
-            .chain([(format!("{key}.request"), &mut client.request)])
-            .chain(client.verify.iter_mut().map(|verify| (format!("{key}.verify"), verify)));
-        for (key, request) in requests {
-            if let Some(command) = &mut request.command {
-                program(&format!("{key}.command"), &mut command.0[0], folder)?;
-            }
+    for (key, request) in definition.requests_mut() {
+        if let Some(command) = &mut request.command {
+            program(&format!("{key}.command"), &mut command.0[0], folder)?;
+        }
+        if let Some(path) = &mut request.ca {
+            let key = format!("{key}.ca");
+            file(&key, path, folder)?;
+            request.ca_contents = std::fs::read(&path).unwrap_or_default();
+            let reason = format!("`{path}` has no certificate; name a readable file in the format PEM");
+            require(!authorities(&request.ca_contents).is_empty(), key, reason)?;
         }
     }
     Ok(())
@@ -68,8 +73,18 @@ fn program(key: &str, name: &mut String, folder: &Path) -> Result<(), Problem> {
     let folders = std::env::var_os("PATH").unwrap_or_default();
     let found = std::env::split_paths(&folders).map(|folder| folder.join(&*name)).find(|path| path.is_file());
     let missing = || format!("no folder of PATH has the program `{name}`; install it, or write its path");
-    *name = absolute(key, &found.ok_or_else(|| Problem::at(key, missing()))?)?;
+    let found = found.ok_or_else(|| Problem::at(key, missing()))?;
+    *name = absolute(key, &behind_shim(&found, folder).unwrap_or(found))?;
     Ok(())
+}
+
+/// Asks a version manager such as pyenv, asdf or mise for the program that one of its wrappers starts in this folder.
+fn behind_shim(wrapper: &Path, folder: &Path) -> Option<PathBuf> {
+    let root = wrapper.parent().filter(|it| it.ends_with("shims"))?.parent()?;
+    let name = root.file_name()?.to_str()?.trim_start_matches('.');
+    let manager = Some(root.join("bin").join(name)).filter(|it| it.is_file()).unwrap_or_else(|| name.into());
+    let answer = Command::new(manager).arg("which").arg(wrapper.file_name()?).current_dir(folder).output().ok()?;
+    Some(PathBuf::from(String::from_utf8(answer.stdout).ok()?.trim_end())).filter(|it| it.is_file())
 }
 
 fn file(key: &str, path: &mut String, folder: &Path) -> Result<(), Problem> {

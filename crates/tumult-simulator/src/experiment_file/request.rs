@@ -1,4 +1,4 @@
-//! Sends a request by HTTP, by TCP or with a command. This code runs in a simulated process, as an unmodified program.
+//! Sends a request by HTTP, by TCP, to a ready server or with a command. This code runs in a simulated process, as an unmodified program.
 
 use std::io::{self, ErrorKind, Read};
 use std::process::{Child, Command, ExitStatus, Stdio};
@@ -8,9 +8,10 @@ use std::time::{Duration, Instant};
 
 use regex_lite::Regex;
 use ureq::http;
+use ureq::tls::{self, PemItem, RootCerts, TlsConfig};
 
 use super::definition::Request;
-use super::placeholders::Placeholders;
+use super::placeholders::{Capture, Placeholders};
 use super::problem::printable;
 use super::tcp;
 
@@ -19,23 +20,28 @@ pub(super) const ANSWER_LEN_MAX: u64 = 1 << 20;
 /// Maximum number of characters of an answer that an error quotes.
 const QUOTED_LEN_MAX: usize = 200;
 
+/// A part of the error for something that an HTTP server does not know.
+pub(super) const NOT_FOUND: &str = "status 404 with ";
+
 /// The answer to a request, or the value in it.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Answer {
+    /// The named groups of `expect`, and then those that the request has been given.
+    pub(super) captures: Vec<Capture>,
     pub(super) text: String,
     /// The time for which the client has waited in vain for more of it. That is no part of the latency.
     pub(super) silence: Duration,
 }
 
 /// Makes the attempts of the request with this number. Returns the value in the answer, or why the last attempt failed.
-pub(super) fn send(request: &Request, number: u64) -> Result<Answer, String> {
+pub(super) fn send(request: &Request, number: u64, captures: &[Capture]) -> Result<Answer, String> {
     let machines = request.machines.0.iter().map(String::as_str);
     let mut machines = machines.cycle().skip((number - 1) as usize % request.machines.0.len().max(1));
     let mut attempts_left = request.attempts();
     loop {
         let deadline = Instant::now() + request.timeout.0;
         let machine = machines.next();
-        let result = attempt(request, Placeholders { machine, number: Some(number) }, deadline);
+        let result = attempt(request, Placeholders { machine, number: Some(number), captures }, deadline);
         attempts_left -= 1;
         if result.is_ok() || attempts_left == 0 {
             return result.map_err(|error| machine.map_or(error.clone(), |machine| format!("{machine}: {error}")));
@@ -64,30 +70,50 @@ pub(super) fn examine(
     }
 }
 
+/// Returns the named groups of a valid request, each with a sample value.
+pub(super) fn sample_captures(request: &Request, earlier: &[Capture]) -> Vec<Capture> {
+    let pattern =
+        pattern(request, Placeholders { machine: Some(""), number: Some(1), captures: earlier }).ok().flatten();
+    pattern.iter().flat_map(Regex::capture_names).flatten().map(|name| (name.to_owned(), "1".to_owned())).collect()
+}
+
 fn pattern(request: &Request, values: Placeholders<'_>) -> Result<Option<Regex>, String> {
+    let literal: Vec<Capture> =
+        values.captures.iter().map(|(name, text)| (name.clone(), regex_lite::escape(text))).collect();
+    let values = Placeholders { captures: &literal, ..values };
     let compiled = request.expect.as_ref().map(|expect| Regex::new(&values.fill(expect))).transpose();
     compiled.map_err(|error| format!("invalid regular expression: {error}; put a backslash before a plain ([{{+*?"))
 }
 
 fn attempt(request: &Request, values: Placeholders<'_>, deadline: Instant) -> Result<Answer, String> {
     let pattern = pattern(request, values)?;
-    let whole = |text| Answer { text, silence: Duration::ZERO };
-    let Answer { text, silence } = match (&request.http, &request.tcp, &request.command) {
+    let whole = |text| Answer { text, ..Answer::default() };
+    let Answer { text, silence, .. } = match (&request.http, &request.tcp, &request.command) {
         (Some(url), ..) => whole(by_http(request, url, values)?),
         (_, Some(address), _) => {
             let sent = values.fill(request.send.as_deref().unwrap_or_default());
             tcp::ask(&values.fill(address), &sent, pattern.as_ref(), deadline).map_err(|error| error.to_string())?
         }
         (.., Some(command)) => whole(by_command(command.0.iter().map(|word| values.fill(word)), deadline)?),
-        _ => unreachable!("each request was checked to have a kind"),
+        _ => whole(
+            request
+                .login
+                .get()
+                .expect("the check has found the server")
+                .ask(request, values)
+                .map_err(|it| it.to_string())?,
+        ),
     };
-    let groups = pattern.map(|it| it.captures(&text).ok_or_else(|| format!("no `{it}` in {}", quoted(&text))));
-    let value = groups.transpose()?.and_then(|groups| groups.get(1)).map_or(text.trim(), |group| group.as_str());
-    Ok(Answer { text: value.to_owned(), silence })
+    let groups = pattern.as_ref().map(|it| it.captures(&text).ok_or_else(|| format!("no `{it}` in {}", quoted(&text))));
+    let groups = groups.transpose()?;
+    let value = groups.as_ref().and_then(|groups| groups.get(1)).map_or(text.trim(), |group| group.as_str());
+    let names = pattern.iter().flat_map(Regex::capture_names).flatten();
+    let own = names.filter_map(|name| Some((name.to_owned(), groups.as_ref()?.name(name)?.as_str().to_owned())));
+    Ok(Answer { text: value.to_owned(), silence, captures: own.chain(values.captures.iter().cloned()).collect() })
 }
 
 /// Returns the end of an answer for an error.
-fn quoted(answer: &str) -> String {
+pub(super) fn quoted(answer: &str) -> String {
     let answer = answer.trim();
     let left_out = answer.chars().count().saturating_sub(QUOTED_LEN_MAX);
     let end: String = answer.chars().skip(left_out).collect();
@@ -106,9 +132,8 @@ fn http_request(
 ) -> Result<http::Request<String>, (&'static str, String)> {
     let mut built = http::Request::new(values.fill(request.send.as_deref().unwrap_or_default()));
     let uri = values.fill(url).parse::<http::Uri>().ok();
-    let uri = uri.filter(|uri| uri.scheme_str() == Some("http") && !url.contains('#'));
-    let invalid =
-        || ("http", format!("invalid URL `{url}`: expected one such as `http://web:8080/health`, without TLS"));
+    let uri = uri.filter(|uri| matches!(uri.scheme_str(), Some("http" | "https")) && !url.contains('#'));
+    let invalid = || ("http", format!("invalid URL `{url}`: expected one such as `http://web:8080/health`"));
     *built.uri_mut() = uri.ok_or_else(invalid)?;
 
     let method = request.method.as_deref().unwrap_or(if request.send.is_some() { "POST" } else { "GET" });
@@ -124,11 +149,25 @@ fn http_request(
     Ok(built)
 }
 
+/// Returns the certificates of a PEM file.
+pub(super) fn authorities(pem: &[u8]) -> Vec<tls::Certificate<'static>> {
+    tls::parse_pem(pem)
+        .map_while(Result::ok)
+        .filter_map(|item| if let PemItem::Certificate(it) = item { Some(it) } else { None })
+        .collect()
+}
+
 fn by_http(request: &Request, url: &str, values: Placeholders<'_>) -> Result<String, String> {
     let config = ureq::Agent::config_builder()
         .timeout_global(Some(request.timeout.0))
         .http_status_as_error(false)
         .allow_non_standard_methods(true)
+        .tls_config(
+            TlsConfig::builder()
+                .root_certs(RootCerts::from(authorities(&request.ca_contents)))
+                .disable_verification(request.ca.is_none())
+                .build(),
+        )
         .max_redirects(0)
         .proxy(None);
     let agent = config.build().new_agent();

@@ -6,7 +6,8 @@ use std::time::Duration;
 use tumult_sim::Time;
 
 use super::definition::Client;
-use super::verify::ReadBack;
+use super::placeholders::Capture;
+use super::read_back::ReadBack;
 
 /// The state of a client, outside its process.
 #[derive(Debug)]
@@ -21,6 +22,8 @@ pub(super) struct Results {
     /// Whether all checks of hypotheses are over, so that no further request is needed.
     pub(super) is_over: bool,
     pub(super) read_back: ReadBack,
+    /// The named groups of the setup.
+    pub(super) captures: Vec<Capture>,
 }
 
 /// A request that has ended.
@@ -34,6 +37,8 @@ pub(super) struct Ended {
     pub(super) took: Duration,
     /// The value in the answer, or the reason of the failure.
     pub(super) value: Result<String, String>,
+    /// The named groups of the answer and of the setup.
+    pub(super) captures: Vec<Capture>,
 }
 
 /// The requests that one check of a hypothesis judges.
@@ -56,7 +61,7 @@ impl Window {
 impl Results {
     pub(super) fn new(client: &'static Client) -> Self {
         let (waiting, read_back) = (BTreeMap::new(), ReadBack::default());
-        Self { client, begun: 0, waiting, ended: vec![], is_over: false, read_back }
+        Self { client, begun: 0, waiting, ended: vec![], is_over: false, read_back, captures: vec![] }
     }
 
     /// Returns the requests of a window, or `None` while one of them waits.

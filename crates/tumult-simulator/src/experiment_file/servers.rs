@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::num::NonZeroU8;
+use std::num::{NonZeroU8, NonZeroU16};
 use std::sync::OnceLock;
 
 use serde::Deserialize;
@@ -11,6 +11,7 @@ use tumult_servers::{Etcd, MariaDb, Nats, Postgres, Redis, Replication, Servers}
 use tumult_sim::Sim;
 
 use super::check::require;
+use super::login::Login;
 use super::problem::Problem;
 
 /// A ready server, or a cluster of them.
@@ -20,7 +21,7 @@ use super::problem::Problem;
 pub(super) struct Server {
     /// The host name, and the beginning of those of further machines.
     pub(super) name: String,
-    kind: ServerKind,
+    pub(super) kind: ServerKind,
     /// The executable. Default: the installed one.
     pub(super) executable: Option<String>,
     /// Options of the server, as its manual names them.
@@ -32,6 +33,16 @@ pub(super) struct Server {
     standby: Option<Standby>,
     /// Postgres and Mariadb: SQL that prepares the database.
     sql: Option<String>,
+    /// Postgres: a file of SQL or a folder of migrations, which runs before `sql`.
+    pub(super) migrations: Option<String>,
+    /// Postgres and Mariadb: the user of the application. Default: `postgres` or `root`.
+    user: Option<String>,
+    /// Postgres, Mariadb and Redis: the password. Mariadb accepts any.
+    password: Option<String>,
+    /// Postgres and Mariadb: the database of the application. Default: `postgres` or `test`.
+    database: Option<String>,
+    /// A port of `localhost` at which all machines reach the server too.
+    pub(super) port: Option<NonZeroU16>,
     /// Redis: the number of machines `NAME-replica-1` and so on.
     replicas: Option<u8>,
     /// Redis: the number of machines `NAME-sentinel-1` and so on.
@@ -49,12 +60,31 @@ pub(super) struct Server {
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
 #[serde(rename_all = "snake_case")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
-enum ServerKind {
+pub(super) enum ServerKind {
     Postgres,
     Mariadb,
     Redis,
     Etcd,
     Nats,
+}
+
+impl ServerKind {
+    pub(super) const ALL: [Self; 5] = [Self::Postgres, Self::Mariadb, Self::Redis, Self::Etcd, Self::Nats];
+
+    /// Returns its usual port.
+    pub(super) const fn port(self) -> u16 {
+        match self {
+            Self::Postgres => 5432,
+            Self::Mariadb => 3306,
+            Self::Redis => 6379,
+            Self::Etcd => 2379,
+            Self::Nats => 4222,
+        }
+    }
+
+    pub(super) fn name(self) -> String {
+        format!("{self:?}").to_lowercase()
+    }
 }
 
 /// Whether a commit waits for the standby.
@@ -98,6 +128,22 @@ impl Server {
         })
     }
 
+    /// Returns the way into its first machine.
+    pub(super) fn login(&self) -> Login {
+        let (user, database) = match self.kind {
+            ServerKind::Postgres => ("postgres", "postgres"),
+            ServerKind::Mariadb => ("root", "test"),
+            _ => ("", ""),
+        };
+        Login {
+            kind: self.kind,
+            host: self.machine_names()[0].clone(),
+            user: self.user.as_deref().unwrap_or(user).into(),
+            password: self.password.clone(),
+            database: self.database.as_deref().unwrap_or(database).into(),
+        }
+    }
+
     /// Returns the protocol of its clients.
     pub(super) const fn protocol(&self) -> Protocol {
         match self.kind {
@@ -116,15 +162,25 @@ impl Server {
             ("nodes", self.nodes.is_some(), &[Etcd, Nats][..]),
             ("standby", self.standby.is_some(), &[Postgres]),
             ("sql", self.sql.is_some(), &[Postgres, Mariadb]),
+            ("migrations", self.migrations.is_some(), &[Postgres]),
+            ("user", self.user.is_some(), &[Postgres, Mariadb]),
+            ("password", self.password.is_some(), &[Postgres, Mariadb, Redis]),
+            ("database", self.database.is_some(), &[Postgres, Mariadb]),
             ("replicas", self.replicas.is_some(), &[Redis]),
             ("sentinels", self.sentinels.is_some(), &[Redis]),
             ("sentinel_options", !self.sentinel_options.is_empty(), &[Redis]),
             ("repair_at_start", self.repair_at_start.is_some(), &[Redis]),
         ] {
-            let names: Vec<_> = kinds.iter().map(|kind| format!("`{kind:?}`").to_lowercase()).collect();
+            let names: Vec<_> = kinds.iter().map(|kind| format!("`{}`", kind.name())).collect();
             let reason = format!("this key applies only to {}; remove it", names.join(" and "));
             require(!is_set || kinds.contains(&self.kind), format!("{key}.{name}"), reason)?;
         }
+        let is_alone = self.replicas.or(self.sentinels).is_none();
+        require(
+            self.password.is_none() || is_alone,
+            format!("{key}.password"),
+            "replicas and sentinels have none; remove it",
+        )?;
         let reason = "there are no sentinels; add `sentinels`";
         require(self.sentinel_options.is_empty() || self.sentinels > Some(0), format!("{key}.sentinel_options"), reason)
     }
@@ -148,16 +204,26 @@ impl Server {
                     Standby::Asynchronous => Replication::Asynchronous,
                 });
                 let server = standby.into_iter().fold(Postgres::new(name), Postgres::standby);
+                let server = self.user.iter().fold(server, Postgres::user);
+                let server = self.password.iter().fold(server, Postgres::password);
+                let server = self.database.iter().fold(server, Postgres::database);
+                let server = self.migrations.iter().fold(server, Postgres::migrations);
                 declare!(self.sql.iter().fold(server, Postgres::sql))
             }
             ServerKind::Redis => {
                 let [replicas, sentinels] = [self.replicas, self.sentinels].map(|count| count.unwrap_or(0).into());
                 let server = Redis::new(name).replicas(replicas).sentinels(sentinels);
                 let server = if self.repair_at_start == Some(true) { server.repair_at_start() } else { server };
+                let server =
+                    self.password.iter().fold(server, |server, it| server.option("requirepass", format!("{it:?}")));
                 let options = self.sentinel_options.iter();
                 declare!(options.fold(server, |server, (name, value)| server.sentinel_option(name, value)))
             }
-            ServerKind::Mariadb => declare!(self.sql.iter().fold(MariaDb::new(name), MariaDb::sql)),
+            ServerKind::Mariadb => {
+                let create = |name| [format!("CREATE DATABASE IF NOT EXISTS `{name}`"), format!("USE `{name}`")];
+                let statements = self.database.iter().flat_map(create).chain(self.sql.clone());
+                declare!(statements.fold(MariaDb::new(name), MariaDb::sql))
+            }
             ServerKind::Etcd => declare!(Etcd::new(name).nodes(nodes)),
             ServerKind::Nats => declare!(Nats::new(name).nodes(nodes).jetstream()),
         }

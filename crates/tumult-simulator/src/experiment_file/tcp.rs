@@ -47,7 +47,7 @@ pub(super) fn ask(address: &str, sent: &str, pattern: Option<&Regex>, deadline: 
         }
         last_byte = Instant::now();
     }
-    Ok(Answer { text: String::from_utf8_lossy(&answer).into_owned(), silence: last_byte.elapsed() })
+    Ok(Answer { captures: vec![], text: String::from_utf8_lossy(&answer).into_owned(), silence: last_byte.elapsed() })
 }
 
 /// Returns whether an open answer would pass for a whole one.

@@ -1,8 +1,8 @@
-//! The values of an experiment file that have a text form of their own: durations, commands and names.
+//! The values of an experiment file that have a text form of their own: durations, dates, commands and names.
 
 use std::fmt;
 use std::str::FromStr;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use serde::de::{self, Deserialize, Deserializer, SeqAccess, Visitor};
 use unicode_normalization::UnicodeNormalization as _;
@@ -28,6 +28,22 @@ impl<'de> Deserialize<'de> for Span {
             Ok(_) => Err(de::Error::custom(format!("`{text}` is too long: expected at most 365 days"))),
             Err(why) => Err(de::Error::custom(format!("invalid duration `{text}`: {why}"))),
         }
+    }
+}
+
+/// A date such as `2027-03-01`, or a time such as `2027-03-01T12:00:00Z`, in nanoseconds since 1970.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) struct Date(pub(super) i64);
+
+impl FromStr for Date {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let time =
+            humantime::parse_rfc3339_weak(&format!("{text}{}", if text.contains(':') { "" } else { "T00:00:00" }));
+        let ns = time.ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok()?.as_nanos().try_into().ok());
+        ns.map(Self)
+            .ok_or_else(|| format!("invalid date `{text}`: expected one such as \"2027-03-01\", from 1970 to 2261"))
     }
 }
 

@@ -1,116 +1,76 @@
-//! `verify`: reads back the requests of a client that have succeeded. The run waits for that, however long it takes.
+//! `verify`: reads back the requests of a client that have succeeded.
 
 use std::thread;
 use std::time::{Duration, Instant};
 
-use tumult_base::judge::Obligation;
-use tumult_runtime::runtime;
+use tumult_sim::Observed;
 use tumult_sim::experiments::{Phase, Phases};
-use tumult_sim::invariant::InvariantInfo;
-use tumult_sim::{Invariant, Observed, Sim, Verdict, violated};
 
-use super::definition::Request;
+use super::definition::{Client, Request};
+use super::read_back::{self, DATA, Finding, LATE, STEPS, Sent};
 use super::request::send;
-use super::results::{Recent, Results};
-use tumult_scenario::sim::SimInternals as _;
+use super::results::Results;
 
-/// The number of times in the duration of POST at which a wait looks at its condition, or a failed request is repeated.
-const STEPS: u32 = 20;
+/// The further wait that tells a late request from a lost one.
+const LAST_CHANCE: Duration = Duration::from_secs(30);
+const FIX: &str = "to wait longer, raise `attempts` of `verify`; for background jobs, use `effects`";
 
-/// A number that no request has, and for which `verify` must therefore fail.
-const NEVER_SENT: u64 = 987_654_321;
-
-/// The progress of `verify`.
-#[derive(Debug, Default)]
-pub(super) struct ReadBack {
-    /// The number of requests for which it has succeeded.
-    done: usize,
-    /// Its result, with the description of a failure.
-    result: Option<Result<(), String>>,
+/// Returns the longest time between two successes, apart from the waits that depend on POST.
+pub(super) fn longest_silence(client: &Client) -> Option<Duration> {
+    let waits = LAST_CHANCE + client.settle.map_or(Duration::ZERO, |settle| settle.0);
+    Some(client.verify.as_ref()?.longest().saturating_mul(2).saturating_add(waits))
 }
-
-/// The invariant of a client with `verify`. Its tag makes it the journal's check for data loss.
-pub(super) const READ_BACK: Invariant<Results> = Invariant {
-    info: &InvariantInfo {
-        id: "DATA",
-        title: "acknowledged requests can be read back",
-        tags: &["data"],
-        name: "verify",
-        module: "",
-        file: "",
-        line: 0,
-    },
-    check: |Results { client, read_back, is_over, .. }| match &read_back.result {
-        Some(Err(why)) => violated!("{why}"),
-        None if *is_over => {
-            violated!("`{}` has stopped after it had verified {} requests", client.name, read_back.done)
-        }
-        _ => Verdict::Holds,
-    },
-};
 
 /// Waits for the middle of POST, which lasts for `post`, and verifies the requests that have begun until then.
 pub(super) fn run(verify: &Request, results: &Observed<Results>, phases: &Phases, post: Duration) {
-    let wait_until = |holds: &dyn Fn() -> bool| {
-        while !holds() {
-            thread::sleep(post / STEPS);
-        }
-    };
-    wait_until(&|| phases.current() == Some(Phase::Post));
+    while phases.current() != Some(Phase::Post) {
+        thread::sleep(post / STEPS);
+    }
     // The system gets time to recover: a server that has been cut off may still have data that the others lack.
     thread::sleep(post / 2);
-    let last = results.read(|results| results.begun);
-    wait_until(&|| results.read(|results| results.waiting.range(..=last).next().is_none()));
-    let result = read_back(verify, results, post);
-    results.update(|results| results.read_back.result = Some(result));
+    let findings = verify_all(verify, results, post).unwrap_or_else(|loss| vec![(DATA.info.id, loss)]);
+    results.update(|results| results.read_back.findings = Some(findings));
 }
 
-/// Sends `verify` for each request that has succeeded, and repeats it for half of `post`.
-fn read_back(verify: &Request, results: &Observed<Results>, post: Duration) -> Result<(), String> {
-    let (name, due): (_, Vec<u64>) = results.read(|results| {
-        let succeeded = results.ended.iter().filter(|ended| ended.value.is_ok());
-        (&results.client.name, succeeded.filter_map(|ended| ended.number).collect())
-    });
-    if due.is_empty() {
-        let why = results.read(|results| results.ended.iter().collect::<Recent<'_>>().failure());
-        return Err(format!("no request of `{name}` has succeeded, so nothing was verified\n{why}"));
-    }
-    for number in due {
+/// Returns the late requests, or else describes the first loss.
+fn verify_all(verify: &Request, results: &Observed<Results>, post: Duration) -> Result<Vec<Finding>, String> {
+    let (due, mut late) = (read_back::acknowledged(results, post / STEPS)?, vec![]);
+    let Client { name, settle, .. } = results.read(|results| results.client);
+    let ask = |(number, captures): &Sent| send(verify, *number, captures).map(drop);
+    for sent @ (number, _) in &due {
         let begun = Instant::now();
-        while let Err(error) = send(verify, number) {
-            if begun.elapsed() >= post / 2 {
-                return Err(format!("request {number} of `{name}` has succeeded, but `verify` fails for it\n{error}"));
-            }
-            thread::sleep(post / STEPS);
+        if let Err(error) = repeat(|| ask(sent), post) {
+            let waited = begun.elapsed();
+            thread::sleep(LAST_CHANCE);
+            ask(sent).map_err(|_| {
+                let times = format!("it was repeated for {waited:.1?}, and {LAST_CHANCE:?} later");
+                format!("request {number} of `{name}` has succeeded, but `verify` fails for it\n{error}\n{times}")
+            })?;
+            let what = format!("`verify` failed for {waited:.1?}, but succeeded {LAST_CHANCE:?} later");
+            late.push((LATE.info.id, format!("request {number} of `{name}` is late: {what}\n{error}\n{FIX}")));
         }
         results.update(|results| results.read_back.done += 1);
     }
-    verify_unsent_request(verify, name);
-    Ok(())
-}
-
-/// Records whether `verify` can fail at all, unless the file allows that it cannot.
-fn verify_unsent_request(verify: &Request, name: &str) {
-    let why = format!("`verify` of `{name}` may not notice a loss: it succeeds for the unsent request {NEVER_SENT}");
-    let run = runtime::current();
-    if !run.allows(Obligation::Check, &why) {
-        let can_fail = send(verify, NEVER_SENT).is_err();
-        run.with_ledger(|ledger| ledger.record(Obligation::Check, &why, can_fail, &|| why.clone()));
+    if let Some(settle) = settle {
+        thread::sleep(settle.0);
+        for sent @ (number, _) in &due {
+            repeat(|| ask(sent), post).map_err(|error| {
+                format!("request {number} of `{name}` was verified, but fails `verify` {:?} later\n{error}", settle.0)
+            })?;
+            results.update(|results| results.read_back.done += 1);
+        }
     }
+    read_back::try_unsent_request(results, "verify", &due[0], |unsent| ask(unsent).is_ok());
+    Ok(late)
 }
 
-/// Continues the simulation after POST, for as long as the verification of a client advances.
-pub(super) fn wait(sim: &mut Sim, results: &Observed<Results>, post: Duration) {
-    let Some(verify) = results.read(|results| results.client.verify.as_ref()) else { return };
-    let patience = verify.longest().saturating_add(2 * post);
-    let (mut done, mut since) = (0, sim.now());
-    while results.read(|results| results.read_back.result.is_none())
-        && sim.now() < since + patience
-        && sim.advance_to(sim.now() + post / STEPS)
-    {
-        let now_done = results.read(|results| results.read_back.done);
-        if now_done > done {
-            (done, since) = (now_done, sim.now());
+/// Calls `ask` until it succeeds, for half of `post`.
+fn repeat(ask: impl Fn() -> Result<(), String>, post: Duration) -> Result<(), String> {
+    let begun = Instant::now();
+    loop {
+        match ask() {
+            Err(_) if begun.elapsed() < post / 2 => thread::sleep(post / STEPS),
+            result => return result,
         }
     }
 }

@@ -91,8 +91,7 @@ pub(super) fn search(search: &Search, request: &Request, machine: &OrdinaryMachi
     let test = |sim: &mut Sim| {
         let boots = Rc::new(Boots::default());
         let process = sim.process("machine", Machine(commands.clone(), Rc::clone(&boots)));
-        sim.realism(tumult_sim::Realism::Typical);
-        sim.ordinary_machine(process, machine);
+        super::simulation::set_up(sim, process, request, machine);
         sim.disk(process, DiskConfig::default().model(DiskModel::Ext4));
         sim.time_limit(request.timeout.unwrap_or(TIME_LIMIT));
         sim.inner().with_ledger(|ledger| ledger.add(request.ledger()));

@@ -24,7 +24,7 @@ use std::time::Duration;
 use tumult_base::Variation;
 use tumult_base::judge::plain::{self, Decision, Observations, classify};
 use tumult_base::judge::{Ledger, Obligation};
-use tumult_runner::search::census::{Census, Ending, Finding, Settings, Verdict, headline};
+use tumult_runner::search::census::{Census, Ending, Finding, Observation, Settings, Verdict, headline};
 use tumult_runner::search::why_not_started;
 use tumult_runner::sections::{Label, Report};
 use tumult_runner::text::visible;
@@ -32,6 +32,7 @@ use tumult_sim::search::{Found, Summary};
 use tumult_sim::{Cause, Failure, Sim};
 
 use crate::Ended;
+use crate::experiment_file::test_servers::option_for;
 use native::Native;
 use request::Request;
 use tumult_runtime::runtime::FailureInternals as _;
@@ -92,13 +93,17 @@ pub(crate) fn run(request: &str) -> Result<Ended, String> {
     // Each further run up to the time limit takes seconds.
     let hangs = census.failures().any(|it| matches!(it.cause, Cause::TimeLimit { .. }));
     let may_differ = judged.finding == Finding::Differs || judged.finding == Finding::Failing && !request.runs_natively;
-    if may_differ && request.is_test && census.tally().overran == 0 {
-        let missing = if hangs { vec![] } else { missing_parts(&census, &machine) };
+    if matches!(judged.finding, Finding::Differs | Finding::Failing) && census.tally().overran == 0 {
+        let seen = if hangs { Observation::default() } else { census.observe_failure() };
+        let mut missing = missing_servers(&seen);
+        if may_differ && request.is_test && !hangs {
+            missing.extend(missing_parts(&census, &seen, &machine));
+        }
         // The test may expect that its computation takes time.
         if missing.is_empty()
             && request.may_instrument
             && judged.finding == Finding::Differs
-            && (hangs || census.may_notice_time())
+            && seen.may_depend_on_speed()
         {
             census.discard();
             return Ok(Ended::NeedsInstrumentation);
@@ -143,12 +148,22 @@ fn decisive_variables<'a>(
     names.filter(move |name| kept.contains(&variations::of_variable(name)))
 }
 
+/// Describes the servers that a test expects on its machine. A port that the kernel chooses is none of theirs.
+fn missing_servers(seen: &Observation) -> Vec<String> {
+    const FIRST_EPHEMERAL: u16 = 32_768;
+    let describe = |port: &u16| {
+        let option = option_for(*port).unwrap_or_else(|| format!("--server KIND://localhost:{port}"));
+        format!("a server at port {port} of localhost: `{option}` starts one in the simulation")
+    };
+    seen.unserved_ports.range(..FIRST_EPHEMERAL).take(PATHS_MAX).map(describe).collect()
+}
+
 /// Describes the variables and the paths that only the real machine has.
-fn missing_parts(census: &Census<'_>, machine: &simulation::Machine) -> Vec<String> {
+fn missing_parts(census: &Census<'_>, seen: &Observation, machine: &simulation::Machine) -> Vec<String> {
     let variables = decisive_variables(machine.withheld.iter().map(|(name, _)| name), |all| census.passes_with(all));
     let variables =
         variables.map(|name| format!("the variable {name} of your shell: the test passes with `--env {name}`"));
-    let paths = census.missing_paths().into_iter().take(PATHS_MAX).map(|path| {
+    let paths = seen.missing_paths().into_iter().take(PATHS_MAX).map(|path| {
         let folder = Path::new(&path).ancestors().find(|it| it.is_dir()).unwrap_or(Path::new("/")).display();
         format!("{path}, which only the real machine has: `--folder {folder}` makes it readable")
     });
@@ -207,7 +222,7 @@ fn classified(census: &mut Census<'_>, request: &Request) -> Result<Judged, Stri
                 let mut judged = with_report(census, finding, examined);
                 if let Some(section) = comparison {
                     judged.report.get_or_insert_default().sections.push(section);
-                } else if finding == Finding::Failing && request.is_test {
+                } else if finding == Finding::Failing && request.is_test && request.servers.is_none() {
                     judged.reason.insert_str(0, "(not run natively) ");
                 }
                 return Ok(judged);

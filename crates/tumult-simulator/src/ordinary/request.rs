@@ -36,6 +36,9 @@ pub(super) struct Request {
     pub(super) folders: Vec<PathBuf>,
     pub(super) user: Option<String>,
     pub(super) faults: Vec<String>,
+    pub(super) servers: Option<crate::experiment_file::test_servers::Wanted>,
+    /// The time that each read of the clock takes, if the user has set it.
+    pub(super) clock_read: Option<Duration>,
     /// The limit of virtual time for a run, and of real time for the native run, if the user has set one.
     pub(super) timeout: Option<Duration>,
     pub(super) is_test: bool,

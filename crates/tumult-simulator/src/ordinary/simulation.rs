@@ -13,6 +13,7 @@ use tumult_sim::{Cause, Failure, Process, Sim};
 use super::request::Request;
 use super::tools::{Tools, variables_of_shell};
 use super::{cargo_config, variations};
+use crate::experiment_file::test_servers::{TestServers, option_for};
 use tumult_scenario::sim::SimInternals as _;
 
 /// The lines with which std and the test harness continue after the message of a panic.
@@ -25,6 +26,7 @@ const NO_TEST: &str = "test result: ok. 0 passed; 0 failed; 0 ignored; 0 measure
 #[derive(Debug)]
 pub(super) struct Machine {
     pub(super) ordinary: OrdinaryMachine,
+    servers: Option<TestServers>,
     /// The real paths that can be read, but not changed.
     readable: Vec<PathBuf>,
     /// The folder [`SCANS`], if the command has created it.
@@ -38,10 +40,12 @@ pub(super) fn machine(request: &Request) -> Result<Machine, String> {
     let cargo = request.variables.iter().find(|(name, _)| name == "CARGO").filter(|_| request.is_test);
     let Tools { readable, variables } = cargo.map(|(_, path)| Tools::beside(path.as_ref())).unwrap_or_default();
     let faults: Result<Vec<OrdinaryFault>, _> = request.faults.iter().map(|name| name.parse()).collect();
+    let servers = request.servers.as_ref().map(TestServers::new).transpose()?;
+    let addresses = servers.iter().flat_map(|it| it.variables.clone());
     // The order of the variables must not depend on their source.
     let configured = if request.is_test { cargo_config::variables() } else { vec![] };
     let variables: BTreeMap<_, _> =
-        variables.into_iter().chain(configured).chain(request.variables.iter().cloned()).collect();
+        variables.into_iter().chain(configured).chain(addresses).chain(request.variables.iter().cloned()).collect();
     let withheld = variables_of_shell()
         .filter(|(name, _)| !variables.contains_key(name) && !name.starts_with("TUMULT_"))
         .collect();
@@ -51,11 +55,18 @@ pub(super) fn machine(request: &Request) -> Result<Machine, String> {
         .envs(request.is_test.then_some((SIMULATED, "1")))
         .faults(faults.map_err(|error| error.to_string())?);
     let scans = std::env::var_os("TUMULT_OUT").map(|out| PathBuf::from(out).join(SCANS)).filter(|it| it.is_dir());
-    Ok(Machine { ordinary: request.folders.iter().fold(machine, OrdinaryMachine::folder), readable, scans, withheld })
+    Ok(Machine {
+        ordinary: request.folders.iter().fold(machine, OrdinaryMachine::folder),
+        servers,
+        readable,
+        scans,
+        withheld,
+    })
 }
 
 /// Declares the program with the variations of this run.
 fn declare(sim: &mut Sim, request: &Request, machine: &Machine) -> Process {
+    machine.servers.iter().for_each(|servers| servers.declare(sim));
     let chosen = sim.variations();
     let mut command = if request.must_fail {
         process::command("/bin/sh").args(["-c", r#"! "$0""#]).arg(&request.program)
@@ -77,8 +88,7 @@ fn declare(sim: &mut Sim, request: &Request, machine: &Machine) -> Process {
     command = machine.readable.iter().fold(command, process::Command::read_only);
     let name = if request.is_test { "test" } else { "program" };
     let process = sim.client(name, request.user.iter().fold(command, process::Command::user));
-    sim.realism(tumult_sim::Realism::Typical);
-    sim.ordinary_machine(process, &machine.ordinary);
+    set_up(sim, process, request, &machine.ordinary);
     sim.apply_variations(process);
     sim.inner().executables.borrow_mut().may_instrument = request.may_instrument && !request.is_group();
     sim.inner().executables.borrow_mut().scans.clone_from(&machine.scans);
@@ -86,6 +96,13 @@ fn declare(sim: &mut Sim, request: &Request, machine: &Machine) -> Process {
         sim.protect_root_folder(process);
     }
     process
+}
+
+/// Gives a process the machine of a request.
+pub(super) fn set_up(sim: &mut Sim, process: Process, request: &Request, machine: &OrdinaryMachine) {
+    sim.realism(tumult_sim::Realism::Typical);
+    request.clock_read.inspect(|cost| sim.clock(process, tumult_sim::time::ClockConfig::default().read(*cost)));
+    sim.ordinary_machine(process, machine);
 }
 
 /// Runs the program with the seed of `sim`.
@@ -98,6 +115,9 @@ pub(super) fn run(sim: &mut Sim, request: &Request, machine: &Machine) {
     let cause = match sim.try_run() {
         // Each failing test exits with the same code. Its panic tells one failure from another, which shrinking must know.
         Err(Failure { cause: Cause::Ended { .. }, .. }) => fatal_panic(sim),
+        Err(failure @ Failure { cause: Cause::NotReady { .. }, .. }) => {
+            Some(Cause::Setup { message: failure.to_string() })
+        }
         Ok(_) if request.is_test && !request.arguments.is_empty() && !request.is_group() => missing_test(sim, process),
         _ => None,
     };
@@ -108,6 +128,11 @@ pub(super) fn run(sim: &mut Sim, request: &Request, machine: &Machine) {
     if request.has_standard_harness() && !sim.inner().executables.borrow().incidents.has_test_result {
         let why = || "the process exited with 0 before the test had ended, so the rest of it did not run".to_owned();
         sim.inner().with_ledger(|ledger| ledger.miss(Obligation::Harness, "", &why));
+    }
+    for option in sim.inner().executables.borrow().unserved_ports.iter().filter_map(|port| option_for(*port)) {
+        let why =
+            || format!("it passes although a server that it tried is absent, so it may skip its work; add `{option}`");
+        sim.inner().with_ledger(|ledger| ledger.miss(Obligation::Connection, &option, &why));
     }
     if let Some(cause) = cause {
         sim.fail_at(sim.now(), cause);

@@ -1,8 +1,10 @@
-//! Runs experiment files against real servers, which must be in `PATH`: `scripts/servers.sh redis nginx etcd nats`.
+//! Runs experiment files against real servers, which must be in `PATH`: `scripts/servers.sh redis nginx postgres etcd nats`.
 
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
+mod deployments;
 mod disks;
+mod effects;
 mod drawn;
 mod obligations;
 mod reports;
@@ -66,6 +68,13 @@ impl Ran {
     #[track_caller]
     fn assert_fails_with(&self, parts: &[&str]) {
         assert!(self.code == 1 && parts.iter().all(|part| self.report.contains(part)), "{}", self.report);
+    }
+
+    /// Asserts that the line WHAT has this `finding` and the report this `part`, or that the file passes if there is no finding.
+    #[track_caller]
+    fn assert_finding(&self, finding: &str, part: &str) {
+        assert_eq!(self.code, i32::from(!finding.is_empty()), "{}", self.report);
+        assert!(finding.is_empty() || self.line("WHAT ").contains(finding) && self.report.contains(part), "{}", self.report);
     }
 
     /// Returns the rest of the report's line with this label.

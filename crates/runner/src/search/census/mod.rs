@@ -5,7 +5,7 @@
 mod runs;
 
 #[cfg(feature = "executables")]
-pub use runs::{Census, Ending, Settings};
+pub use runs::{Census, Ending, Observation, Settings};
 pub use tumult_base::judge::plain::{Finding, Tally, Verdict};
 use tumult_runtime::runtime::{Cause, Failure};
 pub use tumult_scenario::sim::nested::{NESTED_EXIT_CODE, SIMULATED};

@@ -13,6 +13,7 @@ use crate::search::shrink::ddmin;
 use crate::search::starts::with_other_seed;
 use crate::search::time_limit::TimeLimit;
 use tumult_base::{Choices, Fired, Key, STALL, STALL_IN_TURN, SUSPENSION, Seed, Variation, VariedChoices as _};
+use tumult_runtime::runtime::executables::ExecutablesOutcome;
 use tumult_runtime::runtime::steps::{Act, Step, ThreadId};
 use tumult_scenario::fault::FaultKind;
 use tumult_scenario::sim::SimConfig;
@@ -45,11 +46,20 @@ impl Source {
 
 /// Repeats a run, and returns its steps if it ends as expected: with the failure of this `signature`, or without any.
 pub(in crate::search) fn observe(runner: &Runner<'_>, config: &SimConfig, signature: Option<&str>) -> Option<Threads> {
+    observed_run(runner, config, signature).map(|run| Threads::new(run, signature.is_some()))
+}
+
+/// Does the same, and returns all facts about the executables.
+pub(in crate::search) fn observed_run(
+    runner: &Runner<'_>,
+    config: &SimConfig,
+    signature: Option<&str>,
+) -> Option<ExecutablesOutcome> {
     let mut config = config.clone();
     config.search.inquiry.observes = true;
     let outcome = runner.run_one(&config, false, Padding::NONE);
     let is_expected = outcome.failure.map(|failure| failure.signature()).as_deref() == signature;
-    is_expected.then(|| Threads::new(outcome.executables, signature.is_some()))
+    is_expected.then_some(outcome.executables)
 }
 
 /// Explains a failing run. Without a `limit` of time for further runs, it only describes the steps.

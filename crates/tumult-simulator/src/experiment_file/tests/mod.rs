@@ -1,5 +1,6 @@
 //! Tests of reading experiment files. `tests/files` runs them.
 
+mod applications;
 mod forms;
 mod mistakes;
 
@@ -107,7 +108,7 @@ fn name_follows_from_the_words_of_the_title() {
 #[test]
 fn placeholders_are_filled_and_variables_of_a_shell_stay() {
     let text = "{machine} {n} {n:08} ${n} {\"n\": {n}} {x}";
-    let all = Placeholders { machine: Some("db"), number: Some(42) };
+    let all = Placeholders { machine: Some("db"), number: Some(42), captures: &[] };
     assert_eq!(all.fill(text), "db 42 00000042 ${n} {\"n\": 42} {x}");
     assert_eq!(Placeholders::default().fill(text), text);
 }

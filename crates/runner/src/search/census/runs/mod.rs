@@ -27,6 +27,7 @@ use crate::search::worker::SearchPosition;
 use crate::sections::Report;
 use crate::text::visible;
 pub use ending::Ending;
+pub use needs::Observation;
 use tumult_base::judge::{Judgement, Ledger, Obligation};
 use tumult_base::{Choices, ChoicesInternals as _, Error, Seed, Variation, VariedChoices as _};
 use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _, snapshots::Wanted};

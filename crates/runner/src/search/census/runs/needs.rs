@@ -1,10 +1,12 @@
 //! Finds what the failure of a census needs: stalls, other tests, more real time, or the absence of something that
 //! the real machine has.
 
+use std::collections::BTreeSet;
 use std::time::Instant;
 
 use super::{Census, Ending, Settings, has_stalls, variations, without_stalls};
-use crate::search::explain::source::observe;
+use crate::report::threads::Threads;
+use crate::search::explain::source::observed_run;
 use crate::search::main_loop::RunDigest;
 use crate::search::shrink::ddmin;
 use tumult_base::{Seed, Variation};
@@ -99,21 +101,32 @@ impl Census<'_> {
         if !offered.is_empty() && fails(&offered) && !fails(&[]) { ddmin(offered, &mut fails) } else { vec![] }
     }
 
-    /// Returns the steps of the first failing seed.
-    fn failing_steps(&self) -> Vec<Step> {
+    /// Repeats the first failing seed, to see what it looks for.
+    pub fn observe_failure(&self) -> Observation {
         let first = self.digests.iter().find_map(|(_, run)| run.config.as_ref().zip(run.failure.as_ref()));
-        let run = first.and_then(|(config, failure)| observe(&self.runner, config, Some(&failure.signature())));
-        run.unwrap_or_default().steps
+        let run = first.and_then(|(config, failure)| observed_run(&self.runner, config, Some(&failure.signature())));
+        let run = run.unwrap_or_default();
+        Observation { unserved_ports: run.unserved_ports.clone(), steps: Threads::new(run, true).steps }
     }
+}
 
-    /// Returns whether that seed may notice how long its computations take: it reads a clock, or has other threads.
-    pub fn may_notice_time(&self) -> bool {
+/// The things that a failing seed has looked for.
+#[derive(Debug, Default)]
+pub struct Observation {
+    steps: Vec<Step>,
+    /// The ports of its loopback at which it has found no server.
+    pub unserved_ports: BTreeSet<u16>,
+}
+
+impl Observation {
+    /// Returns whether the seed may notice how long its computations take: it reads a clock, or has other threads.
+    pub fn may_depend_on_speed(&self) -> bool {
         let notices = |step: &Step| match &step.act {
             _ if step.thread == (0, 0) && step.caller.lines.is_empty() => false,
             Act::Call(name) if name.contains("time") || name == "getrusage" => true,
             act => matches!(act, Act::Clock | Act::Starts(_)) || Harness::has_further_threads(step.thread.1 + 1),
         };
-        let steps = self.failing_steps();
+        let steps = &self.steps;
         // A long list lacks the later calls.
         !(1..ROUTINE_MAX).contains(&steps.len()) || steps.iter().any(notices)
     }
@@ -121,11 +134,11 @@ impl Census<'_> {
     /// Returns the paths that it looks for, and that only the real machine has. The last one comes first.
     pub fn missing_paths(&self) -> Vec<String> {
         let mut paths = vec![];
-        for step in self.failing_steps().into_iter().rev() {
-            if let Act::Misses(path) = step.act
-                && !paths.contains(&path)
+        for step in self.steps.iter().rev() {
+            if let Act::Misses(path) = &step.act
+                && !paths.contains(path)
             {
-                paths.push(path);
+                paths.push(path.clone());
             }
         }
         paths

@@ -1,0 +1,65 @@
+//! Tests and programs with real servers, which must be in `PATH`: `scripts/servers.sh redis postgres`.
+
+use crate::{Ran, User};
+
+pub(crate) const MANIFEST: &str = "[package]\nname = 'cache'\nedition = '2024'\n[workspace]
+    [[package.metadata.tumult.test.overrides]]
+    filter = 'stored'
+    servers = [{ kind = 'redis', port = 7000 }]
+    machines = [
+        { name = 'fill', command = 'redis-cli -p 7000 set n 7', one_off = true },
+        { name = 'other', command = 'redis-server --port 7001', ready.port = 7001 },
+    ]";
+
+/// Without `--no-native`, these tests could reach a real Redis.
+fn test(user: &User, options: &str) -> Ran {
+    user.run(&format!("cd cache && cargo tumult test --no-native {options}"))
+}
+
+#[test]
+fn each_seed_has_a_clean_server_which_tests_share_only_together() {
+    test(&User::new("servers clean"), "--server redis --seeds 4 counts").has(1, &["2 passed", "together"]);
+}
+
+#[test]
+fn race_through_a_server_is_replayed_and_pinned() {
+    let user = User::new("servers race");
+    let found = test(&user, "--server redis --seeds 60 races");
+    found.has(1, &["1 flaky"]);
+    user.run(&format!("cd cache && {}", found.line("REPLAY "))).has(1, &["fails with seed"]);
+    user.run(&format!("cd cache && {}", found.pin())).has(0, &["pinned in "]);
+    test(&user, "--server redis --seeds 1 races").has(1, &[", pinned in "]);
+}
+
+#[test]
+fn absent_server_is_named() {
+    let user = User::new("servers absent");
+    test(&user, "--seeds 1 counts_first").has(1, &["MISSING a server at port 6379 of localhost: `--server redis`"]);
+    test(&user, "--seeds 1 --strict skips").has(1, &["may skip its work; add `--server redis`"]);
+    test(&user, "--seeds 1 --strict skips --server redis").has(0, &["1 passed"]);
+    test(&user, "skips --server reddis").has(1, &["invalid `--server reddis`: expected one of postgres"]);
+    user.run("t=$(command -v tumult); PATH= $t exec --server redis /bin/true").has(1, &["apt install redis-server"]);
+}
+
+#[test]
+fn faults_reach_a_server_whose_timers_hide_no_hang() {
+    let user = User::new("servers faults");
+    test(&user, "--server redis --server-fault 'at 0s kill redis' --seeds 1 counts_first").has(1, &["refused"]);
+    test(&user, "--server redis --seeds 1 waits_forever").has(1, &["1 failing"]);
+}
+
+#[test]
+fn manifest_stores_servers_and_commands() {
+    test(&User::new("servers stored"), "--seeds 3 --strict stored").has(0, &["1 passed"]);
+}
+
+#[test]
+fn url_chooses_the_login() {
+    let user = User::new("servers login");
+    let exec = |options: &str| {
+        let query = "psql -Atc 'select user, current_database()'";
+        user.run(&format!("cargo tumult exec --seed 1 --server postgres://my-app:s%27t@localhost:5433/Shop {options} -- {query}"))
+    };
+    assert_eq!(exec("").has(0, &[]).stdout, "my-app|Shop\n");
+    exec("--env PGPASSWORD=wrong").has(1, &["password authentication failed"]);
+}

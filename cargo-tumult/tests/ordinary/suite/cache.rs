@@ -1,0 +1,46 @@
+//! Tests that expect Redis on localhost.
+
+use std::io::{self, BufRead, BufReader, Write};
+use std::net::TcpStream;
+use std::thread;
+
+fn ask(command: &str) -> io::Result<String> {
+    let url = std::env::var("REDIS_URL").unwrap_or("redis://127.0.0.1:6379".into());
+    let (mut stream, mut line) = (TcpStream::connect(url.trim_start_matches("redis://"))?, String::new());
+    assert!(stream.peer_addr()?.ip().is_loopback());
+    stream.write_all(format!("{command}\r\n").as_bytes())?;
+    BufReader::new(stream).read_line(&mut line)?;
+    Ok(line.trim().into())
+}
+
+#[test]
+fn counts_first() {
+    assert_eq!(ask("INCR n").unwrap(), ":1");
+}
+
+#[test]
+fn counts_too() {
+    assert_eq!(ask("INCR n").unwrap(), ":1");
+}
+
+#[test]
+fn races() {
+    thread::spawn(|| ask("INCR n"));
+    assert_eq!(ask("INCR n").unwrap(), ":1");
+}
+
+#[test]
+fn waits_forever() {
+    ask("BLPOP jobs 0").unwrap();
+}
+
+#[test]
+fn skips_itself() {
+    assert!(ask("PING").ok().is_none_or(|answer| answer == "+PONG"));
+}
+
+#[test]
+fn stored() {
+    assert_eq!(ask("INCR n").unwrap(), ":8");
+    TcpStream::connect("localhost:7001").unwrap();
+}

@@ -1,0 +1,115 @@
+//! The table `invariants`: named claims about the answers to queries.
+
+use std::time::Duration;
+
+use serde::Deserialize;
+use tumult_sim::invariant::{InvariantInfo, Query};
+use tumult_sim::{Invariant, Sim, Verdict, violated};
+
+use super::check::{self, is_positive, require};
+use super::definition::{Definition, Request, keyed};
+use super::placeholders::Number;
+use super::problem::Problem;
+use super::request::{quoted, send};
+use super::values::Span;
+
+const WITHIN: Duration = Duration::from_secs(60);
+
+/// A claim about the data of the system. Without `min`, `max` and `equals`, the query lists the violations.
+#[derive(Debug, Deserialize, PartialEq)]
+#[serde(deny_unknown_fields, expecting = "a table with `id`, `title` and `query`")]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "Invariant"))]
+pub(super) struct DataInvariant {
+    /// The name in reports, such as `INV_001`.
+    pub(super) id: String,
+    /// The claim in words.
+    title: String,
+    /// The request that takes a sample. If it fails, there is none.
+    pub(super) query: Request,
+    /// The lowest number that is accepted.
+    min: Option<f64>,
+    /// The highest number that is accepted.
+    max: Option<f64>,
+    /// The text that the value must be.
+    equals: Option<String>,
+    #[serde(default)]
+    holds: Holds,
+    /// The time limit of `eventually`. Default: 1 min.
+    within: Option<Span>,
+    /// The pause between two samples. Default: 1 s.
+    every: Option<Span>,
+}
+
+/// The samples for which an invariant must hold. Default: `always`.
+#[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq)]
+#[serde(rename_all = "kebab-case")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+enum Holds {
+    /// All.
+    #[default]
+    Always,
+    /// One after the end of the workload.
+    Eventually,
+    /// The first after the end of the workload.
+    AtEnd,
+}
+
+/// Returns the first problem of the invariants.
+pub(super) fn check(definition: &Definition) -> Result<(), Problem> {
+    let mut taken = vec![];
+    for (key, it) in keyed("invariants", &definition.invariants) {
+        require(!taken.contains(&&it.id), format!("{key}.id"), "another invariant has this ID; choose a new one")?;
+        taken.push(&it.id);
+        it.check(&key, definition)?;
+    }
+    Ok(())
+}
+
+impl DataInvariant {
+    fn check(&self, key: &str, definition: &Definition) -> Result<(), Problem> {
+        let Self { id, title, query, min, max, equals, holds, within, every } = self;
+        let key_of = |name: &str| format!("{key}.{name}");
+        let is_id = id.len() > 4 && id.starts_with("INV_") && id.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+        require(is_id, key_of("id"), format!("invalid ID `{id}`: expected one such as `INV_001`"))?;
+        require(!title.trim().is_empty(), key_of("title"), "the title is empty; write the claim")?;
+        check::request(&key_of("query"), query, (Number::Unneeded, &[]), definition)?;
+        let reason = "a query is no numbered request; let it look at all of them, or use `verify`";
+        require(query.texts().all(|(_, text)| !Number::is_in(text)), key_of("query"), reason)?;
+        let reason = "a mismatch would count as a missing sample; put the value into a group, and judge that";
+        let has_group = query.expect.as_ref().map_or(query.tcp.is_none(), |expect| expect.contains('('));
+        require(has_group, key_of("query.expect"), reason)?;
+        check::limits(key, *min, *max)?;
+        let ways = usize::from(min.or(*max).is_some()) + usize::from(equals.is_some());
+        let reason = "expected `min`, `max` or both, or else `equals`; only `sql` can list the violations instead";
+        require(ways == 1 || ways == 0 && query.sql.is_some(), key, reason)?;
+        let reason = "this key applies only to `holds = \"eventually\"`; add that, or remove it";
+        require(within.is_none() || *holds == Holds::Eventually, key_of("within"), reason)?;
+        every.map_or(Ok(()), |pause| is_positive(pause.0, key_of("every")))
+    }
+
+    /// Declares the invariant, and returns the name of the process that samples it.
+    pub(super) fn declare(&'static self, sim: &mut Sim, file: &'static str) -> String {
+        let query = Query::new(|| send(&self.query, 1, &[]).map(|answer| self.judge(&answer.text)));
+        let query = self.query.command.iter().fold(query, |query, command| query.executable(&command.0[0]));
+        let query = self.every.iter().fold(query, |query, pause| query.every(pause.0));
+        let query = match self.holds {
+            Holds::Always => query,
+            Holds::Eventually => query.eventually(self.within.map_or(WITHIN, |limit| limit.0)),
+            Holds::AtEnd => query.at_end(),
+        };
+        let tags: &[&str] = if self.holds == Holds::Eventually { &[] } else { &["data"] };
+        let info = InvariantInfo { id: &self.id, title: &self.title, tags, name: &self.id, module: "", file, line: 0 };
+        let process = sim.sample(Invariant { info: Box::leak(Box::new(info)), check: Verdict::clone }, query);
+        sim.name(process)
+    }
+
+    fn judge(&self, value: &str) -> Verdict {
+        let range = self.min.unwrap_or(f64::MIN)..=self.max.unwrap_or(f64::MAX);
+        let (holds, expected) = match (super::hypothesis::describe_limits(self.min, self.max), &self.equals) {
+            (Some(limits), _) => (value.parse().is_ok_and(|number: f64| range.contains(&number)), limits),
+            (None, Some(text)) => (value == text, format!("{text:?}")),
+            (None, None) => (value.is_empty(), "no rows".to_owned()),
+        };
+        if holds { Verdict::Holds } else { violated!("the query returned {}, expected {expected}", quoted(value)) }
+    }
+}

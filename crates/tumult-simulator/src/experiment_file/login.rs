@@ -1,0 +1,77 @@
+//! [`Login`]: the way into a ready server, for the requests `sql` and `redis` and for the variables of a test.
+
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use serde_json::Value;
+use tumult_servers::clients::{Error, MysqlClient, PostgresClient, RedisClient};
+
+use super::definition::Request;
+use super::placeholders::Placeholders;
+use super::servers::ServerKind;
+
+/// The characters that a part of a URL must escape.
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
+
+#[derive(Debug, PartialEq)]
+pub(super) struct Login {
+    pub(super) kind: ServerKind,
+    pub(super) host: String,
+    /// Empty for a server without users, like the database.
+    pub(super) user: String,
+    pub(super) password: Option<String>,
+    pub(super) database: String,
+}
+
+impl Login {
+    /// Sends the `sql` or the `redis` of a request over a new connection, and returns the answer.
+    pub(super) fn ask(&self, request: &Request, values: Placeholders<'_>) -> Result<String, Error> {
+        let (address, timeout) = (format!("{}:{}", self.host, self.kind.port()), request.timeout.0);
+        let Some(sql) = request.sql.as_ref().map(|sql| values.fill(sql)) else {
+            let mut client = RedisClient::connect(&address, timeout)?;
+            self.password.iter().try_for_each(|password| client.call(["AUTH", password]).map(drop))?;
+            return client.call(request.redis.iter().flat_map(|it| &it.0).map(|word| values.fill(word))).map(text_of);
+        };
+        let rows = if self.kind == ServerKind::Postgres {
+            let user = if self.password.is_some() { "tumult" } else { &self.user };
+            let session = [("user", user), ("role", &self.user), ("database", &self.database)];
+            PostgresClient::connect_with(&address, &session, timeout)?.query(&sql)?
+        } else {
+            let mut client = MysqlClient::connect(&address, timeout)?;
+            client.query(&format!("USE `{}`", self.database)).and_then(|_| client.query(&sql))?
+        };
+        // A row without any text must not look like no row.
+        let line = |row: &Vec<String>| Some(row.join("|")).filter(|it| !it.trim().is_empty()).unwrap_or("NULL".into());
+        Ok(rows.iter().map(line).collect::<Vec<_>>().join("\n"))
+    }
+
+    /// Returns the usual variables that lead to the server at this `port` of the loopback.
+    pub(super) fn variables(&self, port: u16) -> Vec<(&'static str, String)> {
+        let Self { user, password, database, .. } = self;
+        let part = |before: &str, text: &str| {
+            if text.is_empty() { String::new() } else { format!("{before}{}", utf8_percent_encode(text, RESERVED)) }
+        };
+        let credentials = part("", user) + &part(":", password.as_deref().unwrap_or_default());
+        let at = if credentials.is_empty() { "" } else { "@" };
+        let url = |scheme: &str| format!("{scheme}://{credentials}{at}localhost:{port}{}", part("/", database));
+        match self.kind {
+            ServerKind::Postgres => {
+                let place =
+                    [("DATABASE_URL", url("postgres")), ("PGHOST", "localhost".into()), ("PGPORT", port.to_string())];
+                let names = [("PGUSER", user.clone()), ("PGDATABASE", database.clone())];
+                place.into_iter().chain(names).chain(password.clone().map(|it| ("PGPASSWORD", it))).collect()
+            }
+            ServerKind::Mariadb => vec![("DATABASE_URL", url("mysql")), ("MYSQL_URL", url("mysql"))],
+            ServerKind::Redis => vec![("REDIS_URL", url("redis"))],
+            ServerKind::Etcd => vec![("ETCD_ENDPOINTS", url("http")), ("ETCDCTL_ENDPOINTS", url("http"))],
+            ServerKind::Nats => vec![("NATS_URL", url("nats"))],
+        }
+    }
+}
+
+fn text_of(answer: Value) -> String {
+    match answer {
+        Value::Null => String::new(),
+        Value::String(text) => text,
+        Value::Array(items) => items.into_iter().map(text_of).collect::<Vec<_>>().join("\n"),
+        other => other.to_string(),
+    }
+}

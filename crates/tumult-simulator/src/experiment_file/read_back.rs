@@ -1,0 +1,117 @@
+//! The results of `verify` and `effects`, as invariants. The run waits for them, however long that takes.
+
+use std::thread;
+use std::time::Duration;
+
+use tumult_base::judge::Obligation;
+use tumult_runtime::runtime;
+use tumult_scenario::sim::SimInternals as _;
+use tumult_sim::invariant::InvariantInfo;
+use tumult_sim::{Invariant, Observed, Sim, Verdict, violated};
+
+use super::definition::Client;
+use super::placeholders::Capture;
+use super::results::{Recent, Results};
+use super::{jobs, verify};
+
+/// The number of times in the duration of POST at which a wait looks at its condition, or a failed request is repeated.
+pub(super) const STEPS: u32 = 20;
+/// A number that no request has.
+const NEVER_SENT: u64 = 987_654_321;
+
+/// The number of a request, and the named groups of its answer.
+pub(super) type Sent = (u64, Vec<Capture>);
+/// The ID of a violated invariant, and the description.
+pub(super) type Finding = (&'static str, String);
+
+/// The progress of a client that reads its requests back.
+#[derive(Debug, Default)]
+pub(super) struct ReadBack {
+    /// The number of answers so far.
+    pub(super) done: usize,
+    /// `None` until it has finished.
+    pub(super) findings: Option<Vec<Finding>>,
+}
+
+/// Defines an invariant for each kind of finding, because shrinking keeps the ID. The tag `data` means a loss in the journal.
+macro_rules! invariants {
+    ($($id:ident $title:literal $tags:tt)*) => {$(
+        pub(super) const $id: Invariant<Results> = Invariant {
+            info: &InvariantInfo { id: stringify!($id), title: $title, tags: &$tags, name: "verify", module: "", file: "", line: 0 },
+            check: |results| verdict(results, stringify!($id)),
+        };
+    )*};
+}
+
+invariants! {
+    DATA "acknowledged requests can be read back" ["data"]
+    LOST "each accepted job takes effect" ["data"]
+    DUPLICATED "no job takes effect twice" []
+    UNREACHABLE "the effects of each job can be counted" []
+    LATE "acknowledged requests take effect in time" []
+}
+
+/// Returns the invariants of a client, the gravest first.
+pub(super) fn invariants(client: &Client) -> &'static [Invariant<Results>] {
+    match client {
+        Client { verify: Some(_), .. } => &[DATA, LATE],
+        Client { effects: Some(_), .. } => &[LOST, DUPLICATED, UNREACHABLE, LATE],
+        _ => &[],
+    }
+}
+
+fn verdict(Results { client, read_back, is_over, .. }: &Results, id: &str) -> Verdict {
+    if read_back.findings.is_none() && *is_over && ["DATA", "UNREACHABLE"].contains(&id) {
+        return violated!("`{}` has stopped after it had verified {} requests", client.name, read_back.done);
+    }
+    let found = read_back.findings.iter().flatten().find(|(of, _)| *of == id);
+    found.map_or(Verdict::Holds, |(_, why)| violated!("{why}"))
+}
+
+/// Waits for the requests that have begun, and returns those that have succeeded.
+///
+/// # Errors
+/// Says why there is none.
+pub(super) fn acknowledged(results: &Observed<Results>, pause: Duration) -> Result<Vec<Sent>, String> {
+    let last = results.read(|results| results.begun);
+    while results.read(|results| results.waiting.range(..=last).next().is_some()) {
+        thread::sleep(pause);
+    }
+    results.read(|Results { client, ended, .. }| {
+        let succeeded = ended.iter().filter(|it| it.value.is_ok());
+        let all: Vec<Sent> = succeeded.filter_map(|it| Some((it.number?, it.captures.clone()))).collect();
+        if all.is_empty() {
+            let why = ended.iter().collect::<Recent<'_>>().failure();
+            return Err(format!("no request of `{}` has succeeded, so nothing was verified\n{why}", client.name));
+        }
+        Ok(all)
+    })
+}
+
+/// Records whether the check with this `key` can fail at all, unless the file allows that it cannot.
+pub(super) fn try_unsent_request(results: &Observed<Results>, key: &str, sent: &Sent, finds: impl Fn(&Sent) -> bool) {
+    let (name, mut captures) = results.read(|results| (&results.client.name, results.captures.clone()));
+    captures.extend(sent.1.iter().map(|(name, _)| (name.clone(), NEVER_SENT.to_string())));
+    let why = format!("`{key}` of `{name}` may not notice a loss: it succeeds for the unsent request {NEVER_SENT}");
+    let run = runtime::current();
+    if !run.allows(Obligation::Check, &why) {
+        let can_fail = !finds(&(NEVER_SENT, captures));
+        run.with_ledger(|ledger| ledger.record(Obligation::Check, &why, can_fail, &|| why.clone()));
+    }
+}
+
+/// Continues the simulation after POST, which has lasted for `post`, for as long as a client gets further answers.
+pub(super) fn wait(sim: &mut Sim, results: &Observed<Results>, post: Duration) {
+    let client = results.read(|results| results.client);
+    let Some(silence) = verify::longest_silence(client).or_else(|| jobs::longest_silence(client)) else { return };
+    let (mut done, mut since) = (0, sim.now());
+    while results.read(|results| results.read_back.findings.is_none())
+        && sim.now() < since + silence + 2 * post
+        && sim.advance_to(sim.now() + post / STEPS)
+    {
+        let now_done = results.read(|results| results.read_back.done);
+        if now_done > done {
+            (done, since) = (now_done, sim.now());
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! Declares the servers and the machines of a definition.
+
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::rc::Rc;
+use std::time::Duration;
+
+use tumult_base::judge::Obligation;
+use tumult_kernel::process::{Exit, RestartPolicy, State};
+use tumult_scenario::sim::SimInternals as _;
+use tumult_servers::Servers;
+use tumult_sim::process::{self, Command};
+use tumult_sim::{Cause, Fault, Process, Sim, Time};
+
+use super::check::parse_fault;
+use super::definition::{Definition, Machine, Restart};
+use super::placeholders::Placeholders;
+use super::settings::Realism;
+use super::surprises;
+use super::values::Words;
+
+const RESTART_DELAY: Duration = Duration::from_secs(1);
+
+/// Declares the servers and the machines, and returns the former.
+pub(super) fn declare(sim: &mut Sim, definition: &Definition, file: &str) -> Vec<Servers> {
+    sim.realism(match definition.realism {
+        Some(Realism::Typical) | None => tumult_sim::Realism::Typical,
+        Some(Realism::Adversarial) => tumult_sim::Realism::Adversarial,
+    });
+    sim.crash_first_start(definition.crash_first_start.unwrap_or(true));
+    surprises::allow(sim, definition);
+    sim.inner().executables.borrow_mut().inputs.push(file.into());
+    let mut all = vec![];
+    for (n, server) in definition.servers.iter().enumerate() {
+        let declared = catch_unwind(AssertUnwindSafe(|| server.declare(sim))).unwrap_or_else(|panic| {
+            // Other payloads end the run, or repeat it in a process of its own.
+            let reason = panic.downcast::<String>().unwrap_or_else(|other| resume_unwind(other));
+            sim.fail_at(Time::ZERO, Cause::Setup { message: format!("{file}: `servers[{n}]`: {reason}") })
+        });
+        for process in declared.processes() {
+            sim.disk(process, definition.disks.config(definition.disk));
+        }
+        server.port.inspect(|port| publish(sim, port.get(), (declared.process(), server.kind.port())));
+        all.push(declared);
+    }
+    for machine in &definition.machines {
+        // The machines of one entry start together, because the members of a cluster need each other to become ready.
+        let earlier = sim.processes();
+        for name in &machine.name.0 {
+            let process = sim.process(name, server(machine, name));
+            machine.upgrade.iter().for_each(|words| sim.new_release(process, command(machine, name, words)));
+            sim.disk(process, definition.disks.config(machine.disk.or(definition.disk)));
+            machine
+                .clock_read
+                .iter()
+                .for_each(|it| sim.clock(process, tumult_sim::time::ClockConfig::default().read(it.0)));
+            handle_exits(sim, process, machine);
+            sim.start_after(process, earlier.clone());
+            if machine.upgrade.as_ref() == Some(&machine.command) {
+                let why = format!("the `upgrade` of {name} is the same as its `command`; name the new release");
+                sim.inner().with_ledger(|ledger| ledger.miss(Obligation::Upgrade, &why, &|| why.clone()));
+            }
+        }
+    }
+    all
+}
+
+/// Applies the keys that concern all processes, once these are declared.
+pub(super) fn connect(sim: &mut Sim, definition: &Definition) {
+    definition.links.iter().for_each(|link| link.apply(sim));
+    let Some(date) = definition.start_date else { return };
+    for process in sim.processes() {
+        let mut world = sim.inner().world.borrow_mut();
+        let ahead_ns = date.0.0 - world.config().epoch_ns;
+        world.processes.get_mut(process).clock.step(ahead_ns);
+    }
+}
+
+/// Lets a port of each machine's loopback lead to a port of a server.
+pub(super) fn publish(sim: &Sim, port: u16, server: (Process, u16)) {
+    sim.inner().world.borrow_mut().net.published.entry(port).or_insert(server);
+}
+
+fn handle_exits(sim: &mut Sim, process: Process, machine: &Machine) {
+    let (run, delay) = (Rc::clone(sim.inner()), machine.restart_delay.map_or(RESTART_DELAY, |it| it.0));
+    let policy = RestartPolicy { delay, follows_success: machine.restart == Restart::Always };
+    run.world.borrow_mut().processes.get_mut(process).restart_policy =
+        (machine.restart != Restart::No).then_some(policy);
+    if machine.one_off {
+        sim.ready_when(process, move || {
+            run.world.borrow().processes.get(process).state == State::Ended(Exit::Finished)
+        });
+    }
+}
+
+pub(super) fn planned_faults(sim: &Sim, definition: &Definition) -> Vec<Fault> {
+    let planned = definition.faults.iter().map(|line| parse_fault(line).expect("the faults were checked"));
+    planned.map(|fault| Fault::from_planned(&fault, |name| sim.process_named(name))).collect()
+}
+
+/// Returns the command of the machine `name`, with its preparation and its conditions of readiness.
+fn server(machine: &Machine, name: &str) -> Command {
+    let steps = machine.prepare.iter().map(|step| command(machine, name, step));
+    let server = steps.fold(command(machine, name, &machine.command), Command::prepare);
+    let Some(ready) = &machine.ready else { return server };
+    let server = ready.port.into_iter().fold(server, Command::ready_on_port);
+    let server = ready.output.iter().fold(server, Command::ready_on_output);
+    let probe = ready.command.iter().map(|words| command(machine, name, words));
+    let server = probe.fold(server, Command::ready_on_command);
+    ready.within.iter().fold(server, |server, within| server.ready_within(within.0))
+}
+
+fn command(machine: &Machine, name: &str, words: &Words) -> Command {
+    let values = Placeholders { machine: Some(name), ..Placeholders::default() };
+    let (program, arguments) = words.0.split_first().expect("a command has a program");
+    let command = process::command(program)
+        .args(arguments.iter().map(|word| values.fill(word)))
+        .envs(machine.env.iter().map(|(name, value)| (name, values.fill(value))));
+    let command = machine.user.iter().fold(command, Command::user);
+    let command = machine.directory.iter().fold(command, Command::current_dir);
+    let command = machine.files.iter().fold(command, |command, (simulated, real)| command.file(simulated, real));
+    machine.read_only.iter().fold(command, Command::read_only)
+}

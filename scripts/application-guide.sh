@@ -1,0 +1,18 @@
+#!/usr/bin/env bash
+# Follows docs/applications.md: finds the lost order of examples/shop, and fixes the worker.
+#
+# Requires postgres and python3 in PATH, and the command `tumult` in target/debug.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+folder=$(mktemp -d)
+trap 'cat "$folder/output"; rm -rf "$folder"' EXIT
+export PATH=${CARGO_TARGET_DIR:-$PWD/target}/debug:$PATH TUMULT_EXPLAIN=off TUMULT_OUT=$folder/out
+cp examples/shop/* "$folder"
+cd "$folder"
+python3 -m venv .venv >output
+.venv/bin/pip install --quiet psycopg2-binary
+
+tumult run shop.toml >output 2>&1 && exit 1
+grep --quiet '^ WHAT  *LOST' output
+sed --in-place '/database.commit()/d' shop.py
+tumult run shop.toml --seeds 2 --strict >output 2>&1
