@@ -119,10 +119,11 @@ impl Decisions {
     }
 }
 
-/// Returns the index of the first write of the last flush among these entries.
+/// Returns the index of the first pending write of the last flush among these entries.
 pub(super) fn open_flush(dirty: &Dirty, entries: Range<u64>) -> Option<usize> {
     let last = dirty.changes.iter().filter_map(|change| change.flushed_by).rfind(|entry| entries.contains(entry))?;
-    dirty.changes.iter().position(|change| change.written.is_some() && change.flushed_by == Some(last))
+    let is_pending = |i: usize| dirty.changes[i].sectors().any(|sector| dirty.is_pending(sector, i));
+    (0..dirty.changes.len()).find(|i| dirty.changes[*i].flushed_by == Some(last) && is_pending(*i))
 }
 
 /// Returns whether any decisions that keep the rules turn the pending changes into the content `after`.

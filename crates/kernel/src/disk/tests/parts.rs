@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::disk::tests::CREATE;
-use crate::disk::{Disk, DiskConfig, Lost};
+use crate::disk::{Disk, DiskConfig, DiskModel, Lost, Synced};
 use tumult_base::{Bytes, Key, Seed, Time};
 
 const NOW: Time = Time::ZERO;
@@ -24,6 +24,10 @@ fn write(disk: &mut Disk, path: &str, offset: u64, bytes: &[u8]) {
 
 fn files_after_power_loss(mut disk: Disk) -> Vec<(String, Vec<u8>)> {
     disk.power_loss();
+    files_of(&mut disk)
+}
+
+fn files_of(disk: &mut Disk) -> Vec<(String, Vec<u8>)> {
     let snapshot = disk.snapshot();
     snapshot.files().map(|path| (path.to_owned(), snapshot.read(path).unwrap().to_vec())).collect()
 }
@@ -99,4 +103,38 @@ fn states_are_incomplete_once_history_was_dropped() {
 fn lost_parts_are_split_by_operation() {
     let pending = disk_after(0, |disk| write(disk, "/b", 0, &[2; 600])).pending_parts(1);
     assert_eq!(pending.by_operation(&vec![1..=1, 4..=5]), [vec![1, 4], vec![5]]);
+}
+
+proptest::proptest! {
+    #[test]
+    fn losing_no_part_keeps_everything_after_syncs_of_single_pages(
+        steps in proptest::collection::vec((0..5, 0..3_u64, 1..5000_usize), 1..8),
+        model in proptest::sample::select(vec![DiskModel::Ext4, DiskModel::Posix]),
+    ) {
+        assert_keeps_everything(model, &steps);
+    }
+}
+
+#[test]
+fn synced_page_does_not_hide_the_flush_of_the_others() {
+    assert_keeps_everything(DiskModel::Ext4, &[(2, 1, 4), (0, 0, 4096), (0, 1, 4), (3, 0, 1), (4, 0, 1)]);
+}
+
+/// Performs steps, each with its kind, a page and a length, and then cuts the power without a loss.
+fn assert_keeps_everything(model: DiskModel, steps: &[(i32, u64, usize)]) {
+    let mut disk = disk_after(0, |_| ());
+    disk.configure(DiskConfig::default().model(model));
+    let fd = disk.open("/b", CREATE, NOW).unwrap();
+    for (byte, &(kind, page, len)) in (2..).zip(steps) {
+        let (start, end) = (page * 4096, page * 4096 + len as u64);
+        match kind {
+            0 | 1 => _ = disk.write_at(fd, start, &vec![byte; len], NOW).unwrap(),
+            2 => disk.set_len(fd, end, NOW).unwrap(),
+            3 => disk.sync_range(fd, start..end, Synced::Data).unwrap(),
+            _ => _ = disk.rename("/b", "/a", NOW),
+        }
+    }
+    let before = files_of(&mut disk);
+    disk.choose_losses(&[]);
+    assert!(files_after_power_loss(disk) == before);
 }
