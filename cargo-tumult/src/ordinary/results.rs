@@ -78,7 +78,7 @@ pub(super) fn varied(requests: &[Request], records: &[Record], has_groups: bool,
     {
         fixed.push(format!("other tests beside {} (in most seeds)", count(tests as u64, "stress test")));
     }
-    let has_faults = requests.iter().any(|request| !request.faults.is_empty() || !request.servers.faults.is_empty());
+    let has_faults = requests.iter().any(|request| !request.faults.is_empty());
     for (is_on, words) in
         [(is_instrumented, "races of plain loads and stores (--instrument)"), (has_faults, "faults (--faults)")]
     {

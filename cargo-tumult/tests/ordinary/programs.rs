@@ -86,7 +86,9 @@ fn slow_reader_of_the_output_does_not_fail_a_run() {
 
 #[test]
 fn reading_the_clock_takes_the_chosen_time() {
-    let line = |option: &str| format!("cargo tumult exec --seed 1 {option} -- perl -e '$t = time for 1..4000; exit($t % 60 > 1)'");
+    let line = |option: &str| {
+        format!("cargo tumult exec --seed 1 {option} -- perl -e '$t = time for 1..4000; exit($t % 60 > 1)'")
+    };
     User::new("clock read").run(&line("")).has(0, &[]);
     User::new("clock read").run(&line("--clock-read 1ms")).has(1, &[]);
 }

@@ -9,11 +9,14 @@ pub(crate) const MANIFEST: &str = "[package]\nname = 'cache'\nedition = '2024'\n
     machines = [
         { name = 'fill', command = 'redis-cli -p 7000 set n 7', one_off = true },
         { name = 'other', command = 'redis-server --port 7001', ready.port = 7001 },
-    ]";
+    ]
+    [[package.metadata.tumult.test.overrides]]
+    filter = 'outlives'
+    machines = [{ name = 'worker', command = 'timeout 1 sleep 9' }]";
 
 /// Without `--no-native`, these tests could reach a real Redis.
 fn test(user: &User, options: &str) -> Ran {
-    user.run(&format!("cd cache && cargo tumult test --no-native {options}"))
+    user.run(&format!("cd cache && TUMULT_PATIENCE=5m cargo tumult test --no-native {options}"))
 }
 
 #[test]
@@ -45,7 +48,7 @@ fn absent_server_is_named() {
 fn faults_reach_a_server_whose_timers_hide_no_hang() {
     let user = User::new("servers faults");
     test(&user, "--server redis --server-fault 'at 0s kill redis' --seeds 1 counts_first").has(1, &["refused"]);
-    test(&user, "--server redis --seeds 1 waits_forever").has(1, &["1 failing"]);
+    test(&user, "--server redis --seeds 1 waits_forever").has(1, &["has not finished at 300."]);
 }
 
 #[test]
@@ -58,8 +61,23 @@ fn url_chooses_the_login() {
     let user = User::new("servers login");
     let exec = |options: &str| {
         let query = "psql -Atc 'select user, current_database()'";
-        user.run(&format!("cargo tumult exec --seed 1 --server postgres://my-app:s%27t@localhost:5433/Shop {options} -- {query}"))
+        user.run(&format!(
+            "cargo tumult exec --seed 1 --server postgres://my-app:s%27t@localhost:5433/Shop {options} -- {query}"
+        ))
     };
     assert_eq!(exec("").has(0, &[]).stdout, "my-app|Shop\n");
     exec("--env PGPASSWORD=wrong").has(1, &["password authentication failed"]);
+}
+
+#[test]
+fn unnoticed_crashes_servers_and_faults_warn() {
+    let user = User::new("servers unnoticed");
+    test(&user, "--seeds 1 --strict outlives").has(1, &["worker ended by exit(124)"]);
+    let exec = |script: &str| {
+        let fault = "--server-fault 'at 1s kill redis for 1s'";
+        user.run(&format!("cargo tumult exec --seeds 1 --strict --server redis {fault} -- bash -c '{script}'"))
+    };
+    exec("sleep 3").has(1, &["never connected to a server"]);
+    exec("sleep 3; : </dev/tcp/localhost/6379").has(1, &["was over before the first connection"]);
+    exec(": </dev/tcp/localhost/6379; sleep 3").has(0, &["1 passed"]);
 }

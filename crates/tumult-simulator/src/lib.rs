@@ -54,7 +54,10 @@ pub fn run(arguments: &[OsString]) -> ExitCode {
 
 fn dispatch(arguments: &[OsString]) -> Result<Ended, String> {
     match arguments {
-        [command, file] if command == "run" => experiment_file::run(Path::new(file)).map(Ended::from),
+        [command, file] if command == "run" => experiment_file::run(Path::new(file), None).map(Ended::from),
+        [command, file, test] if command == "run" && (test == "repro" || test == "prevent") => {
+            experiment_file::run(Path::new(file), test.to_str()).map(Ended::from)
+        }
         [command, files @ ..] if command == "check" => {
             experiment_file::check_all(files.iter().map(Path::new)).map(|()| Ended::Passed)
         }

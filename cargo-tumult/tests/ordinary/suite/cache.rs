@@ -44,3 +44,8 @@ fn stored() {
     assert_eq!(ask("INCR n").unwrap(), ":8");
     TcpStream::connect("localhost:7001").unwrap();
 }
+
+#[test]
+fn outlives_its_worker() {
+    thread::sleep(std::time::Duration::from_secs(2));
+}

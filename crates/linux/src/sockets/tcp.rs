@@ -122,6 +122,7 @@ impl TcpSocket {
             // A socket that is bound to the loopback can only connect there.
             return Err(Errno(libc::EINVAL));
         }
+        runtime::current().executables.borrow_mut().note_contact(self.process, process, with(|w| w.now()));
         let at = LocalAddress::of(to.ip());
         let (from, to) = ((self.process, at.source(bound.ip()), bound.port()), (process, at, to.port()));
         let exists = with(|w| process.index() < w.processes.len());

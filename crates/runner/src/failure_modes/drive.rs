@@ -15,8 +15,22 @@ const UNTRIGGERED_MAX: usize = 8;
 /// Runs one test of a failure mode.
 #[track_caller]
 pub fn run_mode(mode: &'static FailureMode, options: ModeOptions, kind: TestKind) {
+    run_test_of(mode, options, kind, None);
+}
+
+/// Declares an experiment and runs its phases, in place of the scenario.
+type Standalone<'a> = &'a (dyn Fn(&mut Experiment<'_>) + Sync);
+
+/// Runs one test of the failure mode of an experiment file, on the main thread and without a harness.
+pub fn run_standalone_mode(mode: &'static FailureMode, options: ModeOptions, kind: TestKind, run: Standalone<'_>) {
+    run_test_of(mode, options, kind, Some(run));
+}
+
+#[track_caller]
+fn run_test_of(mode: &'static FailureMode, options: ModeOptions, kind: TestKind, standalone: Option<Standalone<'_>>) {
     let symptoms = Symptoms { invariants: mode.violates, texts: options.symptoms };
     let mut subject = mode.subject(kind);
+    subject.is_standalone = standalone.is_some();
     subject.repeats = (kind == TestKind::Prevent).then(|| mode.subject(TestKind::Repro).id);
     // The session comes first, so that it records a failure of the checks.
     let about = Mode { id: mode.id, title: mode.title, state: options.state(), symptoms };
@@ -25,7 +39,7 @@ pub fn run_mode(mode: &'static FailureMode, options: ModeOptions, kind: TestKind
     if let Some(missing) = super::unwritten::missing(mode) {
         panic!("{missing}");
     }
-    let test = ModeTest { mode, options, symptoms, session };
+    let test = ModeTest { standalone, mode, options, symptoms, session };
     match kind {
         _ if test.session.runs_on_another_machine() => {}
         TestKind::Repro => test.repro(),
@@ -51,14 +65,15 @@ impl FailureMode {
 }
 
 /// One running test of a failure mode.
-struct ModeTest {
+struct ModeTest<'a> {
+    standalone: Option<Standalone<'a>>,
     mode: &'static FailureMode,
     options: ModeOptions,
     symptoms: Symptoms,
     session: Session,
 }
 
-impl ModeTest {
+impl ModeTest<'_> {
     /// Runs the failure mode without its guard.
     #[track_caller]
     fn repro(&self) {
@@ -195,6 +210,10 @@ impl ModeTest {
 
     /// Declares the scenario, and runs it to its end.
     fn run<'a>(&self, mut x: Experiment<'a>) -> Experiment<'a> {
+        if let Some(run) = self.standalone {
+            run(&mut x);
+            return x;
+        }
         if self.options.has_slow_threads {
             x.declare_with_slow_threads(self.mode.scenario);
         } else {

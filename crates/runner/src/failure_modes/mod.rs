@@ -20,7 +20,7 @@ pub use registry::{failure_modes, invariants};
 pub use once::{Once, Part, journal, once};
 pub use unwritten::{INV_000, UNWRITTEN};
 
-pub use drive::{run_mode, run_mode_alias};
+pub use drive::{run_mode, run_mode_alias, run_standalone_mode};
 pub use entry::{check_result, run_experiment, run_standalone, run_test};
 
 /// A failure mode of a catalogue. The attribute `#[failure_mode]` creates it.

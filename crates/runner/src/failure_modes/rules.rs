@@ -50,6 +50,11 @@ pub(super) fn record_any_effect(ledger: &mut Ledger) {
 pub(super) fn record_checks(ledger: &mut Ledger, named: &[&InvariantInfo], is_fixed: bool) {
     let (obligation, with) = if is_fixed { (Obligation::Reproduction, "fix") } else { (Obligation::Check, "guard") };
     for InvariantInfo { id, .. } in named {
+        if ledger.counts(Obligation::Invariant).any(|(allowed, _)| allowed.contains(id)) {
+            let why =
+                || format!("{id} is violated in spite of the {with}; a failure mode cannot allow its own violation");
+            ledger.miss(Obligation::Guard, id, &why);
+        }
         if !is_declared(ledger, id) {
             ledger.miss(obligation, id, &|| format!("with its {with}, the scenario never checks {id}"));
         }

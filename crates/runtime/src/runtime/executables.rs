@@ -138,6 +138,8 @@ pub struct Executables {
     pub long_waits_ended: u64,
     /// The machine of an ordinary test. Any others are its servers.
     pub tested: Option<ProcessId>,
+    /// The time at which it has first tried to connect to each of them.
+    pub first_contacts: VecMap<ProcessId, Time>,
     /// The ports of its loopback to which it has connected, and at which nothing has listened since.
     pub unserved_ports: BTreeSet<u16>,
     /// The variations of an ordinary test.
@@ -239,6 +241,13 @@ impl Executables {
     /// Returns whether a process is a server of an ordinary test.
     pub fn serves_test(&self, process: ProcessId) -> bool {
         self.tested.is_some_and(|tested| tested != process)
+    }
+
+    /// Notes that a process begins to connect to another one.
+    pub fn note_contact(&mut self, from: ProcessId, to: ProcessId, now: Time) {
+        if self.tested == Some(from) && to != from {
+            self.first_contacts.get_or_insert(to, now);
+        }
     }
 
     /// Notes that nothing listens at a port of the loopback to which a process connects.

@@ -96,13 +96,14 @@ fn is_uncaught_exception(line: &str) -> bool {
         || ENDS.iter().any(|end| line.ends_with(end))
 }
 
-/// Returns whether a line is the summary of no tests, from the usual runners of Python, Go, Node or Ruby.
+/// Returns whether a line is the summary of no tests, from the usual runners of Python, Go, Node, Perl or Ruby.
 fn is_empty_suite(line: &str) -> bool {
     [
         "Ran 0 tests in ",
         "testing: warning: no tests to run",
         "# tests 0",
         "ℹ tests 0",
+        "1..0",
         "0 examples, ",
         "0 runs, 0 assertions",
     ]

@@ -59,17 +59,23 @@ impl Sim {
         let executables = self.run.executables.borrow();
         let incidents = &executables.incidents;
         self.record_panics(ledger);
-        // A plain test judges its own children, which often must fail.
-        if !executables.harness.tests.is_empty() {
-            return;
-        }
-        let of_clients = incidents.deaths.iter().filter(|it| it.is_of_child && !self.is_server(it.process)).cloned();
+        self.record_crash_loops(ledger, faults);
+        // A plain test judges its own children and scripts, which often must fail.
+        let is_plain_test = !executables.harness.tests.is_empty();
+        let of_clients = incidents
+            .deaths
+            .iter()
+            .filter(|it| it.is_of_child && !self.is_server(it.process) && !is_plain_test)
+            .cloned();
         let quiet_exits = self.quiet_exits().into_iter().filter(|it| self.excuse(it, faults).is_none());
         for ref death @ Death { ref what, .. } in of_clients.chain(self.crashes_of_servers()).chain(quiet_exits) {
             match self.excuse(death, faults) {
                 Some(kind) => ledger.meet(Obligation::ExcusedCrashes, &format!("{what} after `{kind}`"), 1),
                 None => ledger.miss(Obligation::Server, what, &|| unexplained(what)),
             }
+        }
+        if is_plain_test {
+            return;
         }
         for (process, line) in &incidents.exceptions {
             record_line(ledger, Obligation::Task, &format!("{} printed `{line}`, and continued", self.name(*process)));
@@ -86,6 +92,23 @@ impl Sim {
         // In a pipe, in a condition or after `!`, such an error does not fail a script.
         for line in &incidents.script_errors {
             record_line(ledger, Obligation::Command, &format!("a script has continued after `{line}`"));
+        }
+    }
+
+    /// Records the servers whose restart policy has not brought them back after the last fault.
+    fn record_crash_loops(&self, ledger: &mut Ledger, faults: &[Outcome]) {
+        let world = self.run.world.borrow();
+        for (id, server) in world.processes.iter().filter(|(_, it)| it.restart_policy.is_some()) {
+            let calm = faults.iter().filter_map(|it| it.healed_at.or(it.injected_at)).max().unwrap_or(Time::MAX);
+            let mut deaths = self.crashes_of_servers();
+            deaths.retain(|it| it.process == id && !it.is_of_child && it.since >= calm);
+            let longest = deaths.iter().map(|it| it.at - it.since).max().unwrap_or_default();
+            if let [first, _, ..] = &deaths[..]
+                && (!server.is_alive() || world.now() - server.since <= longest)
+            {
+                let why = || format!("{} at each of {} starts after the last fault", first.what, deaths.len());
+                ledger.miss(Obligation::Server, &server.name, &why);
+            }
         }
     }
 

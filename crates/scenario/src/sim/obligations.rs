@@ -102,6 +102,16 @@ impl Sim {
         ledger
     }
 
+    /// Records the kinds of trouble that the test declares. A run that has failed needs these too, as it may show a symptom.
+    pub(super) fn record_disturbances(&self, ledger: &mut Ledger, faults: &[Outcome]) {
+        let declared = faults.iter().filter(|it| matches!(self.faults.origin(&it.fault), Origin::Test));
+        let link = self.run.world.borrow().net.links.has_explicit_settings().then_some("link");
+        let random = self.faults.has_random().then_some("draw_faults");
+        for kind in declared.map(|it| it.fault.what.kind().verb()).chain(link).chain(random) {
+            ledger.meet(Obligation::Disturbances, kind, 1);
+        }
+    }
+
     fn record_faults(&self, ledger: &mut Ledger, faults: &[Outcome]) {
         let (mut drawn, mut has_hit) = (0, false);
         for outcome @ Outcome { fault, .. } in faults {
@@ -117,7 +127,6 @@ impl Sim {
         self.record_random_kinds(ledger, faults, drawn);
         // A given plan replaces the random faults.
         if self.faults.has_random() && (has_hit || self.given_plan().is_none()) {
-            ledger.meet(Obligation::Disturbances, "random faults", 1);
             ledger.record(Obligation::RandomFaults, "", has_hit, &|| {
                 let why = match drawn {
                     0 => "none was drawn; choose a shorter `every`, or let more processes fail",
@@ -149,7 +158,6 @@ impl Sim {
         };
         let why =
             || format!("the fault `{}` ({}) took effect in no seed: {}", fault.what, fault.id, self.why_unmet(outcome));
-        ledger.meet(Obligation::Disturbances, fault.what.kind().verb(), 1);
         if matches!(fault.what.kind(), FaultKind::Duplicate | FaultKind::Reorder) && outcome.is_met() {
             let has_datagrams = !self.run.world.borrow().net.udp_sockets.is_unused();
             ledger.record(Obligation::FaultGroup, "datagrams", has_datagrams, &|| {
@@ -226,7 +234,6 @@ impl Sim {
         }
         let mut links = net.links.usage();
         for (link, settings) in links.iter().filter_map(|link| Some((link, link.explicit_settings?))) {
-            ledger.meet(Obligation::Disturbances, "link", 1);
             ledger.record(Obligation::FaultGroup, &format!("link {settings}"), link.was_used, &|| {
                 let [from, to] = link.ends.map(|end| self.name(end));
                 format!("the link from {from} to {to} has settings of its own, but never carried a packet")

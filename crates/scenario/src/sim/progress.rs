@@ -14,7 +14,7 @@ use tumult_runtime::task::{Until, run_until};
 const FREE_TIME: Duration = Duration::from_secs(300);
 const FREE_WAKE_UPS: u64 = 50_000;
 /// Servers keep a run busy forever, so a test beside them also hangs when its machine has done nothing for this time.
-const SILENCE_MAX: Duration = Duration::from_secs(900);
+const SILENCE_MAX: Duration = Duration::from_secs(300);
 /// A wake-up follows at least this time in which nothing runs. Threads that work together pause for less.
 const IDLE_MIN: Duration = Duration::from_micros(500);
 

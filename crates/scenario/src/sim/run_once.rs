@@ -181,11 +181,12 @@ impl Sim {
         self.settle_plan();
         let faults = self.fault_outcomes();
         let seed = Redraw::seed_of_run(self.config.seed, &self.config.search.redraws);
-        let ledger = if failure.is_none() {
+        let mut ledger = if failure.is_none() {
             self.take_ledger(seed, &faults)
         } else {
             self.run.with_ledger(|it| it.only_allowances())
         };
+        self.record_disturbances(&mut ledger, &faults);
         let (is_triggered, limits) = (self.is_triggered(&faults), self.fault_limits());
         let surprises = self.surprises();
         let roles = self.roles();

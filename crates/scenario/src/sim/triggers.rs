@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::faults::Origin;
 use super::{DRAWN, Sim};
 use crate::fault::{Fault, Outcome, Plan};
 use tumult_base::Time;
@@ -81,7 +82,9 @@ impl Sim {
     pub(super) fn is_triggered(&self, faults: &[Outcome]) -> bool {
         match &self.faults.triggers.plan {
             Some(plan) if self.config.plan.is_none() => faults.iter().filter(|it| it.is_met()).count() == plan.len(),
-            _ => faults.iter().all(|outcome| outcome.is_met() || outcome.fault.id.starts_with(DRAWN)),
+            _ => faults
+                .iter()
+                .all(|outcome| outcome.is_met() || outcome.fault.id.starts_with(DRAWN) || matches!(self.faults.origin(&outcome.fault), Origin::Seed)),
         }
     }
 

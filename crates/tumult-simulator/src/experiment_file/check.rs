@@ -9,7 +9,7 @@ use super::placeholders::{self, Capture, Number, Placeholders};
 use super::problem::Problem;
 use super::request::sample_captures;
 use super::servers::ServerKind;
-use super::{consistency, invariants, jobs};
+use super::{consistency, failure_mode, invariants, jobs};
 
 /// Maximum number of requests that a client starts in one run. All results are kept until its end.
 const REQUESTS_MAX: u128 = 1_000_000;
@@ -55,6 +55,7 @@ pub(super) fn check_keys(definition: &Definition) -> Result<(), Problem> {
     definition.clients().try_for_each(|(key, it)| client(&key, it, definition))?;
     keyed("faults", &definition.faults).try_for_each(|(key, line)| fault(&key, line, definition))?;
     keyed("hypotheses", &definition.hypotheses).try_for_each(|(key, it)| hypothesis(&key, it, definition))?;
+    failure_mode::check(definition)?;
     invariants::check(definition)
 }
 
@@ -192,7 +193,7 @@ fn client(key: &str, client: &Client, definition: &Definition) -> Result<(), Pro
     let reason = format!("more than {WAITING_MAX} requests could wait at once; choose a longer interval or less time");
     require(longest.as_nanos() / every.as_nanos() <= WAITING_MAX, key_of("every"), reason)?;
     let reason = "the attempts can take longer than `phases.baseline`, so a hang could go unnoticed; shorten \
-                  `timeout`, or lengthen the phase";
+                  `timeout`, make fewer `attempts`, or lengthen the phase";
     require(longest <= phases.baseline.0, key_of("request.timeout"), reason)?;
 
     jobs::check(key, client)?;

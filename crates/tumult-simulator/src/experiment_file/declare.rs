@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tumult_base::Key;
 use tumult_base::judge::Obligation;
-use tumult_scenario::experiments::{ExperimentInternals as _, Role, run_with_epilogue};
+use tumult_scenario::experiments::{run_with_epilogue};
 use tumult_scenario::sim::SimInternals as _;
 use tumult_sim::disk::DiskConfig;
 use tumult_sim::experiments::{Estimate, Unit};
@@ -19,28 +19,27 @@ use super::system::{self, planned_faults};
 use super::values::Span;
 use super::{client, consistency, read_back};
 
-/// Runs the experiment with the seed of `sim`. The run fails if a hypothesis or a `verify` does not hold, or at a
+/// Declares and runs the experiment. The run fails if a hypothesis or a `verify` does not hold, or at a
 /// surprise.
-pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static str) {
-    let mut x = Experiment::new(sim, &definition.title, Role::Plain);
-    describe(&mut x, definition);
+pub(super) fn run(x: &mut Experiment<'_>, definition: &'static Definition, file: &'static str) {
+    describe(x, definition);
     let outage = definition.random_faults.as_ref().and_then(|random| random.draw_outage(definition, x.seed()));
     // A system that backs off exponentially may need as long to recover as the outage has lasted.
     let during = Span(definition.phases.during.0 + 2 * outage.as_ref().and_then(|it| it.lasts).unwrap_or_default());
     let durations = Phases { during, ..definition.phases };
-    let (length, post) = (set_phases(&mut x, definition, durations), durations.baseline.0);
-    let servers = system::declare(&mut x, definition, file);
-    let others = consistency::declare(&mut x, definition, &servers, Some(length));
+    let (length, post) = (set_phases(x, definition, durations), durations.baseline.0);
+    let servers = system::declare(x, definition, file);
+    let others = consistency::declare(x, definition, &servers, Some(length));
     let clients: BTreeMap<&str, _> = definition
         .clients()
-        .map(|(_, it)| (&*it.name, add_client(&mut x, it, post, definition.disks.config(definition.disk))))
+        .map(|(_, it)| (&*it.name, add_client(x, it, post, definition.disks.config(definition.disk))))
         .collect();
     for invariant in &definition.invariants {
-        invariant.declare(&mut x, file);
+        invariant.declare(x, file);
     }
-    system::connect(&mut x, definition);
+    system::connect(x, definition);
     let outage = outage.map(|fault| Fault::from_planned(&fault, |name| x.process_named(name)));
-    for fault in planned_faults(&x, definition).into_iter().chain(drawn_faults(&x, definition, &others)).chain(outage) {
+    for fault in planned_faults(x, definition).into_iter().chain(drawn_faults(x, definition, &others)).chain(outage) {
         x.trigger(fault);
     }
     if let Some(random) = &definition.random_faults {
@@ -49,12 +48,12 @@ pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static
     let first = FirstViolation::default();
     for (number, hypothesis) in (1..).zip(&definition.hypotheses) {
         let results = clients[&*hypothesis.of].clone();
-        Judge { hypothesis, number, file, results, durations }.declare(&mut x, first.clone());
+        Judge { hypothesis, number, file, results, durations }.declare(x, first.clone());
     }
     let unplanned = x.observe("surprises", vec![]);
     x.at_end(AS_PLANNED, &unplanned);
 
-    run_with_epilogue(&mut x, |sim| {
+    run_with_epilogue(x, |sim| {
         for results in clients.values() {
             results.update(|results| results.is_over = true);
         }
@@ -68,7 +67,7 @@ pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static
         let found = surprises::forbidden(sim, definition);
         unplanned.update(|lines| *lines = found);
     });
-    fail_for_gravest(&x, definition, &first, file);
+    fail_for_gravest(x, definition, &first, file);
 }
 
 /// Fails a run that has ended with a violation which the file does not allow.

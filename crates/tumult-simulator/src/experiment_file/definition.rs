@@ -9,6 +9,7 @@ use serde::Deserialize;
 use tumult_sim::journal::{Outcome, Unit};
 
 use super::consistency::Consistency;
+use super::failure_mode::{FailureMode, Guard};
 use super::invariants::DataInvariant;
 use super::jobs::Delivery;
 use super::login::Login;
@@ -40,6 +41,7 @@ pub(super) struct Definition {
     #[serde(default)]
     pub(super) phases: Phases,
     pub(super) estimate: Option<Estimate>,
+    pub(super) failure_mode: Option<FailureMode>,
     /// The date that all clocks show at the start, such as `2027-03-01`. Default: `2026-01-01`.
     #[cfg_attr(test, schemars(with = "Option<String>"))]
     pub(super) start_date: Option<Named<Date>>,
@@ -133,6 +135,7 @@ impl Definition {
             || self.phases != Phases::default()
             || self.clients().next().is_some()
             || self.estimate.is_some()
+            || self.failure_mode.is_some()
             || self.random_faults.as_ref().is_some_and(|it| it.long_outage.is_some())
             || has_labels
     }
@@ -228,6 +231,7 @@ pub(super) struct Machine {
     pub(super) command: Words,
     /// The command of a new release, to which the fault `upgrade` changes.
     pub(super) upgrade: Option<Words>,
+    pub(super) guard: Option<Guard>,
     /// Environment variables.
     #[serde(default)]
     pub(super) env: BTreeMap<String, String>,

@@ -3,6 +3,8 @@
 use std::time::Duration;
 
 use serde::Deserialize;
+use tumult_base::judge::Obligation;
+use tumult_runtime::runtime;
 use tumult_sim::invariant::{InvariantInfo, Query};
 use tumult_sim::{Invariant, Sim, Verdict, violated};
 
@@ -10,7 +12,7 @@ use super::check::{self, is_positive, require};
 use super::definition::{Definition, Request, keyed};
 use super::placeholders::Number;
 use super::problem::Problem;
-use super::request::{quoted, send};
+use super::request::{MISMATCH, quoted, send};
 use super::values::Span;
 
 const WITHIN: Duration = Duration::from_secs(60);
@@ -78,6 +80,12 @@ impl DataInvariant {
         let reason = "a mismatch would count as a missing sample; put the value into a group, and judge that";
         let has_group = query.expect.as_ref().map_or(query.tcp.is_none(), |expect| expect.contains('('));
         require(has_group, key_of("query.expect"), reason)?;
+        let reason = "it would judge only one row; select the values instead";
+        require(
+            query.expect.is_none() || query.sql.is_none() && query.redis.is_none(),
+            key_of("query.expect"),
+            reason,
+        )?;
         check::limits(key, *min, *max)?;
         let ways = usize::from(min.or(*max).is_some()) + usize::from(equals.is_some());
         let reason = "expected `min`, `max` or both, or else `equals`; only `sql` can list the violations instead";
@@ -89,7 +97,7 @@ impl DataInvariant {
 
     /// Declares the invariant, and returns the name of the process that samples it.
     pub(super) fn declare(&'static self, sim: &mut Sim, file: &'static str) -> String {
-        let query = Query::new(|| send(&self.query, 1, &[]).map(|answer| self.judge(&answer.text)));
+        let query = Query::new(|| self.sample());
         let query = self.query.command.iter().fold(query, |query, command| query.executable(&command.0[0]));
         let query = self.every.iter().fold(query, |query, pause| query.every(pause.0));
         let query = match self.holds {
@@ -103,10 +111,22 @@ impl DataInvariant {
         sim.name(process)
     }
 
+    fn sample(&self) -> Result<Verdict, String> {
+        let answer = send(&self.query, 1, &[]);
+        if let Some(error) = answer.as_ref().err().filter(|error| error.contains(MISMATCH)) {
+            let why = || format!("{} did not judge an answer: {error}", self.id);
+            runtime::current()
+                .with_ledger(|ledger| ledger.miss(Obligation::Check, &format!("answers of {}", self.id), &why));
+        }
+        answer.map(|answer| self.judge(&answer.text))
+    }
+
     fn judge(&self, value: &str) -> Verdict {
         let range = self.min.unwrap_or(f64::MIN)..=self.max.unwrap_or(f64::MAX);
         let (holds, expected) = match (super::hypothesis::describe_limits(self.min, self.max), &self.equals) {
-            (Some(limits), _) => (value.parse().is_ok_and(|number: f64| range.contains(&number)), limits),
+            (Some(limits), _) => {
+                (value.split('\n').all(|line| line.trim().parse().is_ok_and(|it: f64| range.contains(&it))), limits)
+            }
             (None, Some(text)) => (value == text, format!("{text:?}")),
             (None, None) => (value.is_empty(), "no rows".to_owned()),
         };

@@ -82,7 +82,11 @@ impl Jobs<'_> {
         let accepted = read_back::acknowledged(self.results, PAUSE)?;
         let overdue = self.overdue(&accepted, Instant::now() + within)?;
         let is_exact = self.client.claims == Some(Delivery::ExactlyOnce);
-        let again = if is_exact { [accepted.clone(), self.unacknowledged()].concat() } else { overdue.clone() };
+        let again = if is_exact || self.client.settle.is_some() {
+            [accepted.clone(), self.unacknowledged()].concat()
+        } else {
+            overdue.clone()
+        };
         if !again.is_empty() {
             thread::sleep(settle);
         }

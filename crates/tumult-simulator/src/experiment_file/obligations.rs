@@ -15,6 +15,7 @@ pub(super) fn record(sim: &Sim, definition: &Definition, orphans: &[String]) {
         record_claims(ledger, definition);
         record_faults_of_clients(ledger, definition);
         record_disk_model(ledger, definition, sim.plan());
+        record_long_outage(ledger, definition, sim.plan());
         for text in orphans {
             ledger.miss(Obligation::Pin, text, &|| text.clone());
         }
@@ -60,5 +61,16 @@ fn record_disk_model(ledger: &mut Ledger, definition: &Definition, plan: &Plan) 
         ledger.record(Obligation::FaultGroup, "disk", cuts_power, &|| {
             "`disk` applies only to a `power-loss`, which no seed had; a `kill` keeps all written data".into()
         });
+    }
+}
+
+fn record_long_outage(ledger: &mut Ledger, definition: &Definition, plan: &Plan) {
+    if let Some(longest) = definition.random_faults.as_ref().and_then(|it| it.long_outage) {
+        ledger.record(
+            Obligation::FaultGroup,
+            "long_outage",
+            plan.iter().any(|it| it.lasts >= Some(longest.0 / 4)),
+            &|| "no seed had a long outage; run more seeds, and let `kinds` have a fault with a duration".into(),
+        );
     }
 }

@@ -1,5 +1,6 @@
 //! The results of `verify` and `effects`, as invariants. The run waits for them, however long that takes.
 
+use std::collections::BTreeMap;
 use std::thread;
 use std::time::Duration;
 
@@ -10,7 +11,7 @@ use tumult_sim::invariant::InvariantInfo;
 use tumult_sim::{Invariant, Observed, Sim, Verdict, violated};
 
 use super::definition::Client;
-use super::placeholders::Capture;
+use super::placeholders::{Capture, Placeholders};
 use super::results::{Recent, Results};
 use super::{jobs, verify};
 
@@ -84,8 +85,28 @@ pub(super) fn acknowledged(results: &Observed<Results>, pause: Duration) -> Resu
             let why = ended.iter().collect::<Recent<'_>>().failure();
             return Err(format!("no request of `{}` has succeeded, so nothing was verified\n{why}", client.name));
         }
+        record_equal_answers(client, &all);
         Ok(all)
     })
+}
+
+/// Records two requests that are read back by the same captured value, so that one effect would count for both.
+fn record_equal_answers(client: &Client, sent: &[Sent]) {
+    let Some(reader) = client.verify.iter().chain(&client.effects).find(|it| it.uses(&sent[0].1)) else { return };
+    let mut seen = BTreeMap::new();
+    for (number, captures) in sent {
+        let values = Placeholders { machine: None, number: Some(*number), captures };
+        if let Some(first) = seen.insert(reader.texts().map(|(_, text)| values.fill(text)).collect::<Vec<_>>(), number)
+        {
+            let why = || {
+                format!(
+                    "requests {first} and {number} of `{}` got the same ID, so one effect counts for both",
+                    client.name
+                )
+            };
+            runtime::current().with_ledger(|ledger| ledger.miss(Obligation::Check, "equal IDs", &why));
+        }
+    }
 }
 
 /// Records whether the check with this `key` can fail at all, unless the file allows that it cannot.

@@ -20,6 +20,8 @@ pub(super) const ANSWER_LEN_MAX: u64 = 1 << 20;
 /// Maximum number of characters of an answer that an error quotes.
 const QUOTED_LEN_MAX: usize = 200;
 
+/// A part of the error for an answer that lacks `expect`.
+pub(super) const MISMATCH: &str = "no `";
 /// A part of the error for something that an HTTP server does not know.
 pub(super) const NOT_FOUND: &str = "status 404 with ";
 
@@ -104,7 +106,8 @@ fn attempt(request: &Request, values: Placeholders<'_>, deadline: Instant) -> Re
                 .map_err(|it| it.to_string())?,
         ),
     };
-    let groups = pattern.as_ref().map(|it| it.captures(&text).ok_or_else(|| format!("no `{it}` in {}", quoted(&text))));
+    let groups =
+        pattern.as_ref().map(|it| it.captures(&text).ok_or_else(|| format!("{MISMATCH}{it}` in {}", quoted(&text))));
     let groups = groups.transpose()?;
     let value = groups.as_ref().and_then(|groups| groups.get(1)).map_or(text.trim(), |group| group.as_str());
     let names = pattern.iter().flat_map(Regex::capture_names).flatten();

@@ -26,7 +26,10 @@ pub(super) struct Server {
     pub(super) executable: Option<String>,
     /// Options of the server, as its manual names them.
     #[serde(default)]
-    options: BTreeMap<String, Value>,
+    pub(super) options: BTreeMap<String, Value>,
+    /// The options that prevent the failure of a failure mode.
+    #[serde(default)]
+    pub(super) guard: BTreeMap<String, Value>,
     /// etcd and NATS: the number of members. Several are called `NAME-1`, `NAME-2` and so on.
     nodes: Option<NonZeroU8>,
     /// Postgres: adds the machine `NAME-standby`.
@@ -97,10 +100,10 @@ enum Standby {
 }
 
 /// The value of an option.
-#[derive(Debug, Deserialize, PartialEq)]
+#[derive(Clone, Debug, Deserialize, PartialEq)]
 #[serde(untagged, expecting = "expected a text or an integer; write words such as \"yes\" and \"true\" in quotes")]
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(inline))]
-enum Value {
+pub(super) enum Value {
     Text(String),
     Integer(i64),
 }

@@ -14,6 +14,7 @@ use tumult_runtime::runtime::executables::PathUse;
 pub(super) struct Changes {
     begun: Time,
     paths: BTreeSet<String>,
+    has_output: bool,
 }
 
 impl Changes {
@@ -22,7 +23,8 @@ impl Changes {
         take_paths(run);
     }
 
-    pub(super) fn end_program(&mut self, run: &Run, machine: ProcessId) {
+    pub(super) fn end_program(&mut self, run: &Run, machine: ProcessId, output: &[u8]) {
+        self.has_output = !output.is_empty();
         let mut world = run.world.borrow_mut();
         let disk = world.disks.get_mut(machine);
         for (path, how) in take_paths(run) {
@@ -45,6 +47,8 @@ impl Changes {
             let why = || "the check never opened $PRINTED, which is the name of a file and not its text".to_owned();
             let is_read = used.iter().any(|(path, _)| path == PRINTED);
             run.with_ledger(|ledger| ledger.record(Obligation::Check, PRINTED, is_read, &why));
+            let why = || "the check uses $PRINTED, but the program printed nothing".to_owned();
+            run.with_ledger(|ledger| ledger.record(Obligation::Check, "output", self.has_output, &why));
         }
         let is_relevant = used.iter().any(shows_change);
         let why = || "in no state did the check look at a file that the program had changed".to_owned();

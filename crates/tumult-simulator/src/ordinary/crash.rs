@@ -100,6 +100,12 @@ pub(super) fn search(search: &Search, request: &Request, machine: &OrdinaryMachi
             let why = || format!("the check reads ${name}, which nothing sets; it gets $STATUS and $PRINTED");
             sim.inner().with_ledger(|ledger| ledger.miss(Obligation::Command, name, &why));
         }
+        if compares_nothing(&search.check) {
+            let why = || {
+                "the check compares an empty text with 0; put it in single quotes, so that your shell leaves $STATUS alone".into()
+            };
+            sim.inner().with_ledger(|ledger| ledger.miss(Obligation::Command, "", &why));
+        }
         // The exit status of the check decides, however the program has ended.
         sim.inner().executables.borrow_mut().incidents.supervised = Some(process);
         Run { sim, boots }.run(search);
@@ -119,6 +125,12 @@ fn misspelled_variables(check: &str) -> impl Iterator<Item = &str> {
             && !["STATUS", "PRINTED", "PIPESTATUS"].contains(name)
             && check.match_indices(name).all(|(at, _)| check[..at].ends_with(['$', '{']))
     })
+}
+
+/// Returns whether a check has a comparison such as `"" = 0`.
+fn compares_nothing(check: &str) -> bool {
+    let words: Vec<&str> = check.split([' ', ';', '\n']).collect();
+    words.windows(3).any(|it| matches!(it, ["''" | "\"\"", "=" | "==" | "!=", "0" | "'0'" | "\"0\""]))
 }
 
 impl Commands {
@@ -180,7 +192,7 @@ impl ProcessFunction<()> for Machine {
                 boots.changes.borrow_mut().begin_program(runtime::current());
             }
             if former == Some(Stage::Program) {
-                boots.changes.borrow_mut().end_program(runtime::current(), MACHINE);
+                boots.changes.borrow_mut().end_program(runtime::current(), MACHINE, &printed);
                 let status = status.map(|it| exit_code(it).to_string()).unwrap_or_default() + "\n";
                 for (path, bytes) in [(PRINTED, &printed[..]), (STATUS, status.as_bytes())] {
                     runtime::with(|world| write_file(world, MACHINE, path, bytes))

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use tumult_base::Variation;
-use tumult_base::judge::Obligation;
+use tumult_base::judge::{Ledger, Obligation};
 use tumult_runner::search::census::{SCANS, SIMULATED};
 use tumult_runtime::runtime::harness::Harness;
 use tumult_sim::process::{self, OrdinaryFault, OrdinaryMachine};
@@ -129,13 +129,36 @@ pub(super) fn run(sim: &mut Sim, request: &Request, machine: &Machine) {
         let why = || "the process exited with 0 before the test had ended, so the rest of it did not run".to_owned();
         sim.inner().with_ledger(|ledger| ledger.miss(Obligation::Harness, "", &why));
     }
-    for option in sim.inner().executables.borrow().unserved_ports.iter().filter_map(|port| option_for(*port)) {
-        let why =
-            || format!("it passes although a server that it tried is absent, so it may skip its work; add `{option}`");
-        sim.inner().with_ledger(|ledger| ledger.miss(Obligation::Connection, &option, &why));
-    }
+    sim.inner().with_ledger(|ledger| record_contacts(ledger, sim, request));
     if let Some(cause) = cause {
         sim.fail_at(sim.now(), cause);
+    }
+}
+
+/// Records servers that a run has missed or ignored, and faults that it cannot have noticed.
+fn record_contacts(ledger: &mut Ledger, sim: &Sim, request: &Request) {
+    let executables = sim.inner().executables.borrow();
+    for option in executables.unserved_ports.iter().filter_map(|port| option_for(*port)) {
+        let why =
+            || format!("it passes although a server that it tried is absent, so it may skip its work; add `{option}`");
+        ledger.miss(Obligation::Connection, &option, &why);
+    }
+    let contacts = &executables.first_contacts;
+    // Most suites also have tests that need no server.
+    if request.servers.is_some() && !request.is_test {
+        let why = || "the program never connected to a server; check the variable or the address that it uses".into();
+        ledger.record(Obligation::Check, "--server", !contacts.entries().is_empty(), &why);
+    }
+    for outcome in sim.fault_outcomes() {
+        let Some(end) = outcome.healed_at else { continue };
+        for first in
+            outcome.fault.what.processes().into_iter().filter_map(|name| contacts.get(&sim.process_named(name)))
+        {
+            let why = || {
+                format!("`{}` was over before the first connection, at {first}; let it come later", outcome.fault.what)
+            };
+            ledger.record(Obligation::FaultGroup, "connections", *first < end, &why);
+        }
     }
 }
 

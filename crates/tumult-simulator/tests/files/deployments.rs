@@ -31,7 +31,7 @@ fn policy_decides_whether_a_command_starts_again() {
         ("", 0, "restart = 'always'", ""),
         (fault, 0, "restart = 'on-failure'", "hypothesis"),
         (fault, 1, "restart = 'always'\nrestart_delay = '1min'", "hypothesis"),
-        ("faults = ['at 1500ms power-loss app']", 0, "restart = 'always'", ""),
+        ("faults = ['at 0s kill other', 'at 1500ms power-loss app']", 1, "restart = 'always'", ""),
         ("", 1, "restart = 'always'", "PLAN"),
     ] {
         let app = serving_after(&format!("if mkdir /ran; then sync; sleep 3; exit {status}; fi"));
@@ -64,7 +64,9 @@ fn drawn_shutdown_has_the_given_grace() {
 
 #[test]
 fn only_a_long_outage_outlasts_a_lease() {
-    for (outage, lease, finding) in [("", 12, ""), (", long_outage = '1min'", 12, "hypothesis"), (", long_outage = '1min'", 99, "")] {
+    for (outage, lease, finding) in
+        [("", 12, ""), (", long_outage = '1min'", 12, "hypothesis"), (", long_outage = '1min'", 99, "")]
+    {
         let keys = format!("seeds = 6\nrandom_faults = {{ kinds = 'kill'{outage} }}");
         let app = serving_after(&format!("test $(($(date +%s) % 3600)) -lt {lease}"));
         run("outage.toml", file(&keys, CONNECT, &app), &[]).assert_finding(finding, "");
@@ -113,5 +115,22 @@ fn https_checks_the_authority_and_the_date() {
         let keys = format!("seeds = 2\nstart_date = '{year}-01-01'");
         fs::write(folder.join("https.toml"), file(&keys, &format!("http = 'https://app/'{ca}"), app)).unwrap();
         run_in(folder.clone(), "https.toml", &[]).assert_finding(finding, part);
+    }
+}
+
+#[test]
+fn crash_loop_and_missing_outage_warn() {
+    for (keys, option, warning) in [
+        ("faults = ['at 0s kill app for 1s']", "-p", None),
+        ("faults = ['at 0s kill app for 1s']", "", Some("starts after the last fault")),
+        ("random_faults = { kinds = 'restart', long_outage = '1min' }", "-p", Some("no seed had a long outage")),
+    ] {
+        let app = format!("{}\nrestart = 'always'", serving_after(&format!("mkdir {option} /lock")));
+        let ran = run("loop.toml", file(&format!("seeds = 2\n{keys}"), "command = 'true'", &app), &[]);
+        assert!(
+            ran.code == 0 && ran.report.contains(warning.unwrap_or("warning")) == warning.is_some(),
+            "{}",
+            ran.report
+        );
     }
 }

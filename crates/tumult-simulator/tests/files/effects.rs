@@ -17,7 +17,9 @@ fn with_worker(name: &str, keys: &str, script: &str) -> Ran {
 
 /// Returns a worker that does this for the second job, and counts each other one once.
 fn second_job(work: &str) -> String {
-    format!("while id=$(r blmove jobs taken left left 0); do if [ $id = 2 ]; then ({work}) & else r incr done$id; fi; done")
+    format!(
+        "while id=$(r blmove jobs taken left left 0); do if [ $id = 2 ]; then ({work}) & else r incr done$id; fi; done"
+    )
 }
 
 #[test]
@@ -104,4 +106,13 @@ fn consistency_combines_with_hypotheses_invariants_and_the_journal() {
     assert!(journal.faults[0].met && journal.post.unwrap().data_integrity_verified == Some(true));
     run("all.toml", file("on", "select null"), &[]).assert_finding("INV_001", "expected no rows");
     run("all.toml", file("off", "select where false"), &[]).assert_finding("set", "");
+}
+
+#[test]
+fn answers_that_cannot_be_judged_warn() {
+    let keys = "workload = [{ name = 'c', request = { redis = 'incr id', expect = '(?<id>.+)' }, \
+                verify.command = 'test {id} -lt 99' }]";
+    with_worker("unjudged.toml", keys, "sleep 2; r del id").assert_fails_with(&["got the same ID"]);
+    let keys = "invariants = [{ id = 'INV_001', title = 'time', query = { command = 'date +%S', expect = '(0[^3])' }, min = 0 }]";
+    with_worker("unjudged.toml", keys, "true").assert_fails_with(&["INV_001 did not judge an answer"]);
 }

@@ -4,8 +4,9 @@
 
 mod deployments;
 mod disks;
-mod effects;
 mod drawn;
+mod effects;
+mod failure_modes;
 mod obligations;
 mod reports;
 mod searches;
@@ -74,7 +75,11 @@ impl Ran {
     #[track_caller]
     fn assert_finding(&self, finding: &str, part: &str) {
         assert_eq!(self.code, i32::from(!finding.is_empty()), "{}", self.report);
-        assert!(finding.is_empty() || self.line("WHAT ").contains(finding) && self.report.contains(part), "{}", self.report);
+        assert!(
+            finding.is_empty() || self.line("WHAT ").contains(finding) && self.report.contains(part),
+            "{}",
+            self.report
+        );
     }
 
     /// Returns the rest of the report's line with this label.

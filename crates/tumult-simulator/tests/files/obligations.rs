@@ -113,7 +113,7 @@ fn settings_that_lack_their_fault_warn() {
     for (form, setting, useless, useful, warning) in [
         (PHASES, estimate, "", "'at 1s kill other'", "the file has no `faults`"),
         (PHASES, "disk = 'posix'", "'at 1s kill other'", "'at 1s power-loss other'", "applies only to a `power-loss`"),
-        (WORKLOAD, "", "'at 1s duplicate * 50% for 1s'", "'at 1s pause store for 1s'", "TCP hides"),
+        (WORKLOAD, "", "'at 1s duplicate everyone 0.5 for 1s'", "'at 1s pause store for 1s'", "TCP hides"),
     ] {
         for faults in [useless, useful] {
             let ran =

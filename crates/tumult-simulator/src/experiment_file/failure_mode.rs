@@ -1,0 +1,119 @@
+//! The table `failure_mode`, which turns an experiment into the tests `repro` and `prevent`, and the keys `guard`.
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+use tumult_runner::failure_modes::{self, ModeOptions, run_standalone_mode};
+use tumult_sim::Experiment;
+use tumult_sim::search::{TestDecl, TestKind};
+
+use super::check::require;
+use super::definition::Definition;
+use super::problem::Problem;
+use super::values::{Names, Words};
+
+/// The bug that the experiment shows. It is `open`, `fixed`, or has a guard.
+#[derive(Debug, Deserialize, PartialEq)]
+#[serde(deny_unknown_fields, expecting = "a table with `id` and `symptom`")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) struct FailureMode {
+    /// The name, such as `FM_001`. The seeds follow from it.
+    id: String,
+    /// Parts of the line WHAT, such as the ID of an invariant. A failure with any of them is this bug.
+    symptom: Names,
+    /// Whether the bug has no fix yet.
+    #[serde(default)]
+    open: bool,
+    /// The version in which the bug was fixed.
+    fixed: Option<String>,
+}
+
+/// The changes to a machine that prevent the failure.
+#[derive(Debug, Deserialize, PartialEq)]
+#[serde(deny_unknown_fields, expecting = "a table with `command` or `env`")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) struct Guard {
+    /// Another command.
+    command: Option<Words>,
+    /// Further environment variables, or other values.
+    #[serde(default)]
+    env: BTreeMap<String, String>,
+}
+
+/// Checks that a failure mode has exactly one state, and that no other file has a guard.
+pub(super) fn check(definition: &Definition) -> Result<(), Problem> {
+    let has_guard = definition.machines.iter().any(|it| it.guard.is_some())
+        || definition.servers.iter().any(|it| !it.guard.is_empty());
+    let Some(FailureMode { id, symptom, open, fixed }) = &definition.failure_mode else {
+        return require(!has_guard, "", "only a failure mode runs with its `guard`; add `failure_mode`");
+    };
+    let is_id = id.strip_prefix("FM_").is_some_and(|it| it.len() >= 3 && it.bytes().all(|byte| byte.is_ascii_digit()));
+    require(is_id, "failure_mode.id", format!("invalid ID `{id}`: expected one such as `FM_001`"))?;
+    let has_words = symptom.0.iter().all(|text| text.contains(char::is_alphabetic));
+    require(has_words, "failure_mode.symptom", "it matches each failure; copy a part of the line WHAT")?;
+    require(
+        definition.crash_states.is_none(),
+        "crash_states",
+        "a failure mode runs seeds; write the fault into `faults`",
+    )?;
+    let states = [*open, fixed.is_some(), has_guard].into_iter().filter(|is_set| *is_set).count();
+    require(
+        states == 1,
+        "failure_mode",
+        "expected exactly one of `open = true`, `fixed`, and a `guard` of machines or servers",
+    )
+}
+
+/// Turns a definition into that of `prevent`.
+pub(super) fn apply_guards(definition: &mut Definition) {
+    for machine in &mut definition.machines {
+        if let Some(Guard { command, env }) = &machine.guard {
+            machine.command = command.as_ref().unwrap_or(&machine.command).clone();
+            machine.env.extend(env.clone());
+        }
+    }
+    for server in &mut definition.servers {
+        server.options.extend(server.guard.clone());
+    }
+}
+
+impl FailureMode {
+    /// Returns its tests.
+    pub(super) fn tests(&self) -> Vec<TestKind> {
+        [self.fixed.is_none().then_some(TestKind::Repro), (!self.open).then_some(TestKind::Prevent)]
+            .into_iter()
+            .flatten()
+            .collect()
+    }
+
+    /// Returns the names of both tests, in results and pins.
+    pub(super) fn names(&self) -> Vec<String> {
+        ["repro", "prevent"].map(|test| format!("{}::{test}", self.id.to_lowercase())).into()
+    }
+
+    /// Runs one test, and panics if it fails.
+    pub(super) fn run(
+        &'static self,
+        title: &'static str,
+        decl: TestDecl,
+        kind: TestKind,
+        run: &(dyn Fn(&mut Experiment<'_>) + Sync),
+    ) {
+        let (id, name, seeds) = (&self.id, decl.name, decl.seeds.expect("a file has a default"));
+        let mode = failure_modes::FailureMode {
+            id,
+            title,
+            name,
+            violates: &[],
+            seeds,
+            recover: false,
+            spec: "",
+            decl,
+            scenario: |_| (),
+        };
+        let symptoms = self.symptom.0.iter().map(String::as_str).collect::<Vec<_>>().leak();
+        let options =
+            ModeOptions { is_open: self.open, fixed: self.fixed.as_deref(), symptoms, ..ModeOptions::default() };
+        run_standalone_mode(Box::leak(Box::new(mode)), options, kind, run);
+    }
+}

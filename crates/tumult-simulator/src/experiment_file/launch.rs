@@ -1,0 +1,118 @@
+//! Starts the searches of a file: that of an experiment, or the tests of a failure mode.
+
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use tumult_runner::failure_modes::run_standalone;
+use tumult_runner::search::{Replay, orphaned_pins};
+use tumult_scenario::experiments::{ExperimentInternals as _, Role};
+use tumult_sim::search::{TestDecl, TestKind};
+use tumult_sim::{Experiment, Sim};
+
+use super::definition::Definition;
+use super::failure_mode::{FailureMode, apply_guards};
+use super::syntax::Syntax;
+use super::{consistency, declare, load, missing, name, names, obligations, read};
+
+/// The package of all experiment files, in tokens and in the folder of artifacts. cargo-tumult has the same constant.
+const PACKAGE: &str = "experiment-files";
+/// The first part of the names of their pins.
+const MODULE: &str = "experiment";
+/// The default number of seeds. Runs of executables are slow, so it is lower than that of tests.
+const SEEDS: u64 = 10;
+
+/// Runs a file, or only this `test` of its failure mode, and returns whether it passed. The report of a failure goes to standard
+/// error.
+///
+/// # Errors
+/// Returns the message for a file that is unreadable or invalid.
+pub(crate) fn run(path: &Path, test: Option<&str>) -> Result<bool, String> {
+    let (shown, folder, definition) = load(path, |_| ())?;
+    if definition.has_phases() && std::env::var("TUMULT_CRASH_STATES").is_ok_and(|states| !states.trim().is_empty()) {
+        return Err(format!("TUMULT_CRASH_STATES does not apply to {shown}; unset it, and write `crash_states` there"));
+    }
+    // The declaration of a test is static, and this process runs only one.
+    let definition: &Definition = Box::leak(Box::new(definition));
+    let declaration: &TestDecl = Box::leak(Box::new(declaration(shown, &folder, definition)));
+    let (file, orphans) = (declaration.file, orphaned_pins(&folder, MODULE, &|| names_in(&folder)));
+    let conclude = |result: std::thread::Result<()>, sim: &Sim| {
+        missing::add_hints(sim, definition, &folder);
+        result.unwrap_or_else(|failure| resume_unwind(failure));
+        obligations::record(sim, definition, &orphans);
+    };
+    let experiment = |x: &mut Experiment<'_>, keys| conclude(caught(|| declare::run(x, keys, file)), x);
+    let result = if let Some(mode) = &definition.failure_mode {
+        let guarded: &Definition = Box::leak(Box::new(load(path, apply_guards)?.2));
+        let Some(kind) = chosen_test(test) else { return run_each_test(mode) };
+        caught(|| {
+            mode.run(&definition.title, *declaration, kind, &|x| {
+                experiment(x, if x.guarded() { guarded } else { definition });
+            });
+        })
+    } else if definition.has_phases() {
+        let test = |sim: &mut Sim| experiment(&mut Experiment::new(sim, &definition.title, Role::Plain), definition);
+        caught(|| run_standalone(declaration, TestKind::Experiment, &test))
+    } else {
+        let test = |sim: &mut Sim| conclude(caught(|| consistency::run(sim, definition, file)), sim);
+        caught(|| run_standalone(declaration, TestKind::Test, &test))
+    };
+    Ok(result.is_ok())
+}
+
+/// Calls a function that unwinds if its run or its test fails.
+fn caught(run: impl FnOnce()) -> std::thread::Result<()> {
+    catch_unwind(AssertUnwindSafe(run))
+}
+
+/// Returns the test that the command line or the token of a replay names.
+fn chosen_test(name: Option<&str>) -> Option<TestKind> {
+    match std::env::var("TUMULT_REPLAY").ok().and_then(|token| token.parse::<Replay>().ok()) {
+        Some(token) if token.path.ends_with("::prevent") => Some(TestKind::Prevent),
+        Some(_) => Some(TestKind::Repro),
+        None => [TestKind::Repro, TestKind::Prevent].into_iter().find(|kind| Some(kind.as_str()) == name),
+    }
+}
+
+/// Runs each test in a process of its own, because the workers of a search repeat the command line.
+fn run_each_test(mode: &FailureMode) -> Result<bool, String> {
+    let start = |kind: TestKind| {
+        Command::new(std::env::current_exe()?).args(std::env::args_os().skip(1)).arg(kind.as_str()).status()
+    };
+    mode.tests().into_iter().try_fold(true, |has_passed, kind| {
+        let status = start(kind).map_err(|error| format!("failed to start the test `{}`: {error}", kind.as_str()))?;
+        Ok(has_passed && status.success())
+    })
+}
+
+fn declaration(shown: &str, folder: &Path, definition: &Definition) -> TestDecl {
+    let file = tumult_runner::text::shell_words([shown]);
+    TestDecl {
+        package: format!("{PACKAGE} --file {file}").leak(),
+        module: MODULE,
+        name: name(&definition.title).leak(),
+        file: shown.to_owned().leak(),
+        line: 1,
+        manifest_dir: folder.display().to_string().leak(),
+        seeds: Some(definition.seeds.map_or(SEEDS, u64::from)),
+        schedule: None,
+        search: definition.crash_states.map(|states| &*format!("crash_states = {states}").leak()),
+        isolated: false,
+        checked: false,
+    }
+}
+
+/// Returns the names of the experiments in a folder.
+fn names_in(folder: &Path) -> Vec<String> {
+    let name_in = |path: PathBuf| {
+        let shown = path.to_str().filter(|shown| Syntax::of(shown).is_ok())?;
+        Some(names(&read(shown, &std::fs::read(&path).ok()?, |_| Ok(())).ok()?))
+    };
+    std::fs::read_dir(folder)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .filter_map(|entry| name_in(entry.path()))
+        .flatten()
+        .collect()
+}
