@@ -88,6 +88,13 @@ impl Diagnosis<'_> {
     }
 }
 
+/// Returns whether two recorded runs differ at most in their data, as they do if a program writes uninitialised memory.
+pub(super) fn has_same_events(one: &RunOutcome, other: &RunOutcome) -> bool {
+    let events =
+        |run: &RunOutcome| Some(run.recording.as_ref()?.iter().map(|it| (it.at, it.kind, it.a)).collect::<Vec<_>>());
+    one.trace == other.trace || events(one).is_some_and(|ours| Some(ours) == events(other))
+}
+
 fn with_first_failure(cause: Cause, first: &Failure) -> Cause {
     match cause {
         Cause::Nondeterminism { what } => {

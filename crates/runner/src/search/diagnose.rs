@@ -231,13 +231,13 @@ impl Diagnosis<'_> {
     }
 
     /// Describes how a failure came about, with source locations. These are collected in a separate run, which is used
-    /// only if its trace is the same: collecting them allocates memory, which can change a run that depends on
+    /// only if its events are the same: collecting them allocates memory, which can change a run that depends on
     /// addresses.
     fn describe_causes(&self, config: &SimConfig, recorded: &RunOutcome, failure: &Failure) -> Details {
         let locating = with_source_lines(config, failure, recorded.executables.output_lines);
         let again = || self.determinism.runner.run_one(&locating, true, Padding::NONE);
         let again = failure.is_reproducible().then(again);
-        let is_same = |again: &RunOutcome| again.trace == recorded.trace;
+        let is_same = |again: &RunOutcome| super::confirm::has_same_events(again, recorded);
         // Another run that hangs in the same way still shows where tasks wait.
         let hangs =
             again.as_ref().filter(|again| failure.is_hang() || is_same(again)).and_then(|run| run.failure.clone());

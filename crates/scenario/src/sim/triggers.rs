@@ -82,9 +82,11 @@ impl Sim {
     pub(super) fn is_triggered(&self, faults: &[Outcome]) -> bool {
         match &self.faults.triggers.plan {
             Some(plan) if self.config.plan.is_none() => faults.iter().filter(|it| it.is_met()).count() == plan.len(),
-            _ => faults
-                .iter()
-                .all(|outcome| outcome.is_met() || outcome.fault.id.starts_with(DRAWN) || matches!(self.faults.origin(&outcome.fault), Origin::Seed)),
+            _ => faults.iter().all(|outcome| {
+                outcome.is_met()
+                    || outcome.fault.id.starts_with(DRAWN)
+                    || matches!(self.faults.origin(&outcome.fault), Origin::Seed)
+            }),
         }
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tumult_base::Key;
 use tumult_base::judge::Obligation;
-use tumult_scenario::experiments::{run_with_epilogue};
+use tumult_scenario::experiments::run_with_epilogue;
 use tumult_scenario::sim::SimInternals as _;
 use tumult_sim::disk::DiskConfig;
 use tumult_sim::experiments::{Estimate, Unit};
