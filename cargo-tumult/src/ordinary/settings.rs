@@ -95,7 +95,9 @@ impl Settings {
     /// Returns a `machine` with these settings, where it has none of its own.
     pub(super) fn below(&self, machine: Machine) -> Machine {
         let mut servers = machine.servers;
-        servers.faults.extend_from_slice(&self.server_faults);
+        if servers.manifest.is_none() {
+            servers.faults.extend_from_slice(&self.server_faults);
+        }
         if servers.manifest.is_none() && (self.servers.is_some() || self.machines.is_some()) {
             servers.stored = self.servers.clone().unwrap_or_default();
             servers.machines = self.machines.clone().unwrap_or_default();

@@ -98,5 +98,5 @@ fn search_warns_if_writes_succeed_only_before_or_only_after_the_faults() {
 #[test]
 fn failure_mode_cannot_allow_its_own_violation() {
     let (passes, text) = run(PREVENT, "violation without the trigger", &[("ALLOW", "violations")]);
-    assert!(!passes && text.contains("INV_001 is violated in spite of the guard"));
+    assert!(!passes && text.contains("`INV_001` still occurs"));
 }

@@ -23,7 +23,7 @@ impl Login {
         let password = self.password.as_ref().map(|it| it.replace('\'', "''"));
         let all = [
             (self.user != BUILT_IN).then(|| format!("CREATE USER {user} SUPERUSER")),
-            password.map(|it| format!("ALTER USER {user} PASSWORD '{it}'; CREATE USER tumult SUPERUSER")),
+            password.map(|it| format!("ALTER USER {user} PASSWORD '{it}'; CREATE USER tumult_check SUPERUSER")),
             (self.database != BUILT_IN).then(|| format!("CREATE DATABASE {database} OWNER {user}")),
             (*self != Self::default()).then(|| format!(r"\connect {database} {user}")),
         ];

@@ -115,7 +115,7 @@ impl Postgres {
         self
     }
 
-    /// Lets the server ask that user for this password. It then has the further superuser `tumult`, who needs none.
+    /// Lets the server ask that user for this password. It then has the further superuser `tumult_check`, who needs none.
     pub fn password(mut self, password: impl Into<String>) -> Self {
         self.login.password = Some(password.into());
         self

@@ -61,6 +61,12 @@ impl Ledger {
         entries.map(|entry| (&*entry.subject, entry.met))
     }
 
+    /// Returns the description of one miss for each subject that has missed an obligation.
+    pub fn misses(&self, obligation: Obligation) -> impl Iterator<Item = &str> {
+        let entries = self.entries.iter().filter(move |entry| entry.obligation == obligation);
+        entries.filter_map(|entry| Some(&*entry.example.as_ref()?.1))
+    }
+
     /// Completes the ledger of a run that has passed.
     pub fn close_run(&mut self, seed: Seed) {
         self.meet(Obligation::Run, "", 1);

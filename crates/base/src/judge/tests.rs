@@ -219,3 +219,12 @@ fn runs_that_end_early_keep_their_allowances_and_their_final_misses() {
     let texts: Vec<String> = judge(&ledger, Extent::Whole, false).problems.into_iter().map(|it| it.text).collect();
     assert_eq!(texts, ["panicked"]);
 }
+
+#[test]
+fn ledger_describes_only_the_misses_of_the_asked_obligation() {
+    let mut ledger = Ledger::default();
+    ledger.meet(Obligation::Invariant, "a", 1);
+    ledger.miss(Obligation::Invariant, "b", &|| "lost".into());
+    ledger.miss(Obligation::Task, "c", &|| "panicked".into());
+    assert_eq!(ledger.misses(Obligation::Invariant).collect::<Vec<_>>(), ["lost"]);
+}

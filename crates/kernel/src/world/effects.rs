@@ -9,7 +9,7 @@ impl World {
     /// Applies one effect. Returns `false` if it changed nothing, for example because the process has already ended.
     pub fn apply(&mut self, effect: &Effect) -> bool {
         match effect {
-            Effect::Kill(p) => self.end(*p, Exit::Killed),
+            Effect::Kill(p) => self.end(*p, Exit::Killed) || self.cancel_restart(*p),
             Effect::PowerLoss(p) => self.end(*p, Exit::PowerLost) || self.switch_off(*p),
             Effect::PowerCycle(p, lost) => self.power_cycle(*p, lost),
             Effect::Restart(p) => self.restart(*p),

@@ -146,13 +146,25 @@ impl World {
         self.processes.iter().find(|(_, p)| waits(p)).map(|(id, _)| id)
     }
 
+    /// Treats a process that waits for its restart policy as killed, so that it stays down.
+    pub(super) fn cancel_restart(&mut self, id: ProcessId) -> bool {
+        let p = self.processes.get_mut(id);
+        let is_waiting = p.restarts_at.take().is_some();
+        if is_waiting {
+            p.state = State::Ended(Exit::Killed);
+            self.note_change(id, ProcessEvent::Killed);
+        }
+        is_waiting
+    }
+
     /// Cuts the power of a machine whose process has already ended abnormally, for example because it was killed.
     pub(super) fn switch_off(&mut self, id: ProcessId) -> bool {
+        self.cancel_restart(id);
         let p = self.processes.get_mut(id);
         if !matches!(p.state, State::Ended(exit) if !matches!(exit, Exit::Finished | Exit::PowerLost)) {
             return false;
         }
-        (p.state, p.restarts_at) = (State::Ended(Exit::PowerLost), None);
+        p.state = State::Ended(Exit::PowerLost);
         self.note_change(id, ProcessEvent::PowerLost);
         let ended = self.processes.get(id).changed;
         self.core.with_cause(ended, |core| self.net.end_process(core, id, true));

@@ -129,6 +129,7 @@ impl ModeTest<'_> {
         let test = |sim: &mut Sim| drop(self.run(self.experiment(sim, Role::Prevent)));
         let mut found = self.session.search().run(test);
         rules::record_checks(&mut found.ledger, self.mode.violates, self.options.fixed.is_some());
+        rules::record_allowed_symptoms(&mut found.ledger, self.symptoms);
         rules::record_checker(&mut found.ledger, self.symptoms.texts);
         rules::record_trigger(&mut found.ledger, &found.passed, &found.pinned);
         match self.options.fixed {

@@ -50,11 +50,6 @@ pub(super) fn record_any_effect(ledger: &mut Ledger) {
 pub(super) fn record_checks(ledger: &mut Ledger, named: &[&InvariantInfo], is_fixed: bool) {
     let (obligation, with) = if is_fixed { (Obligation::Reproduction, "fix") } else { (Obligation::Check, "guard") };
     for InvariantInfo { id, .. } in named {
-        if ledger.counts(Obligation::Invariant).any(|(allowed, _)| allowed.contains(id)) {
-            let why =
-                || format!("{id} is violated in spite of the {with}; a failure mode cannot allow its own violation");
-            ledger.miss(Obligation::Guard, id, &why);
-        }
         if !is_declared(ledger, id) {
             ledger.miss(obligation, id, &|| format!("with its {with}, the scenario never checks {id}"));
         }
@@ -108,6 +103,21 @@ pub(super) fn record_same_disturbances(ledger: &mut Ledger, without: &Ledger, wh
                 "only the scenario without {what} declares `{kind}`, so the comparison does not show that {what} helps"
             )
         });
+    }
+}
+
+/// Records the symptoms that have occurred in `prevent`, and that the test has allowed.
+pub(super) fn record_allowed_symptoms(ledger: &mut Ledger, symptoms: Symptoms) {
+    let ids = symptoms.invariants.iter().map(|it| format!("{} ", it.id));
+    for symptom in ids.chain(symptoms.texts.iter().map(|text| (*text).to_owned())) {
+        if [Obligation::Invariant, Obligation::Hypothesis]
+            .into_iter()
+            .flat_map(|it| ledger.misses(it))
+            .any(|it| it.contains(&symptom))
+        {
+            let why = || format!("`{}` still occurs; a failure mode cannot allow its own violation", symptom.trim());
+            ledger.miss(Obligation::Guard, &symptom, &why);
+        }
     }
 }
 

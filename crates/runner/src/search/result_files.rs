@@ -1,8 +1,8 @@
 //! The files in which a test records its start and its result, for `cargo tumult`.
 //!
 //! Each file has the layout of a [`Summary`]. Tests with the same name in several crates of a package share a folder, so
-//! the files that report a problem have the crate in their name: a passing test cannot hide them. For a program, a hash
-//! of its options follows, because those of `--check` or `--faults` make it another test.
+//! the files that report a problem have the crate in their name: a passing test cannot hide them. So do the checks of
+//! one program under `tumult crash`, whose hash follows.
 //!
 //! | file | exists |
 //! |---|---|
@@ -33,8 +33,9 @@ pub const INVOCATION: &str = "TUMULT_INVOCATION";
 #[derive(Debug)]
 pub(super) struct ResultFiles {
     folder: PathBuf,
-    /// Distinguishes the tests that share the folder.
-    owner: String,
+    own_crate: String,
+    /// The hash of the check of `tumult crash`.
+    check: Option<u64>,
     share: Option<Shard>,
     features: &'static str,
 }
@@ -125,11 +126,8 @@ impl ResultFiles {
     /// `share` is the share of this machine, if the user divides the tests among several.
     pub(super) fn new(subject: &Subject, out: Option<&Path>, share: Option<Shard>) -> Self {
         let folder = artifacts::folder(subject, out);
-        let owner = match subject.own_crate() {
-            name if subject.is_program() => format!("{name}-{:016x}", stable_hash(subject.features.as_bytes())),
-            name => name.to_owned(),
-        };
-        Self { folder, owner, share, features: subject.features }
+        let check = subject.features.rsplit_once(" --check ").map(|(_, script)| stable_hash(script.as_bytes()));
+        Self { folder, own_crate: subject.own_crate().to_owned(), check, share, features: subject.features }
     }
 
     pub(super) fn folder(&self) -> &Path {
@@ -164,7 +162,8 @@ impl ResultFiles {
     }
 
     fn of_crate(&self, state: &str) -> PathBuf {
-        self.folder.join(format!("{state}-{}.json", self.owner))
+        let check = self.check.map(|hash| format!("-{hash:016x}")).unwrap_or_default();
+        self.folder.join(format!("{state}-{}{check}.json", self.own_crate))
     }
 
     fn json(&self, summary: &Summary, extras: &Extras<'_>) -> Vec<u8> {

@@ -120,11 +120,6 @@ impl Subject {
         crates
     }
 
-    /// Returns whether `exec` or `crash` runs it.
-    pub(super) fn is_program(&self) -> bool {
-        self.features.starts_with("--exec")
-    }
-
     /// Returns whether the test was built with instrumentation.
     pub(super) fn is_instrumented(&self) -> bool {
         self.features.split(' ').any(|option| option == INSTRUMENT)
@@ -148,7 +143,7 @@ impl Subject {
         let (path, features) = (&self.path, self.features());
         if self.is_standalone {
             // The path of an ordinary test begins with its target. Programs and experiment files are not built.
-            let is_built = self.own_crate() == super::census::CRATE && !self.is_program();
+            let is_built = self.own_crate() == super::census::CRATE && !self.features.starts_with("--exec");
             let (_, name) = path.split_once("::").filter(|_| is_built)?;
             return Some(format!("{} test --exact {name}{features}", command_name()));
         }

@@ -103,7 +103,7 @@ fn record_availability(x: &Experiment<'_>, Sampled { probe, series, .. }: &Sampl
     const SHARE_MIN: f64 = 0.75;
     let Some(usual) = usual.filter(|_| matches!(probe.method, Method::Availability { .. })) else { return };
     let late = series.iter().filter(|(at, _)| *at > ended + x.declared.baseline / 2);
-    let late: Vec<f64> = late.map(|(_, value)| value.unwrap_or_default()).collect();
+    let late: Vec<f64> = late.filter_map(|(_, value)| value).collect();
     // A system that has only just recovered is back for the last quarter.
     let means = [&late[..], &late[late.len() / 2..]].into_iter().filter_map(statistics::mean);
     let Some(best) = means.reduce(f64::max) else { return };

@@ -86,7 +86,9 @@ impl Sim {
             let name = self.name(*server);
             ledger.miss(Obligation::Task, &name, &|| format!("{name} printed a traceback at {at}, before any fault"));
         }
-        if let Some(line) = &incidents.empty_suite {
+        if let Some(line) = &incidents.empty_suite
+            && executables.tested.is_some()
+        {
             record_line(ledger, Obligation::Filter, &format!("a test runner found no test: it printed `{line}`"));
         }
         // In a pipe, in a condition or after `!`, such an error does not fail a script.

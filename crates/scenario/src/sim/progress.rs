@@ -26,18 +26,18 @@ impl Sim {
         let run = Rc::clone(&self.run);
         let (mut wake_ups, mut last) = (0, Time::ZERO);
         let tested = run.executables.borrow().tested.filter(|_| self.processes().len() > 1);
-        let (mut polls, mut active_at) = (None, Time::ZERO);
+        let mut polls = None;
         let mut is_over = || {
             let (world, waits) = (run.world.borrow(), run.executables.borrow());
+            let before = std::mem::replace(&mut polls, tested.map(|it| world.processes.get(it).polls));
+            if tested.is_some() && polls == before && world.clients_left > 0 {
+                return waits.long_waits_begun == waits.long_waits_ended && world.now() > last + SILENCE_MAX;
+            }
             let idle = world.now().saturating_since(std::mem::replace(&mut last, world.now()));
             // A long wait counts once, whatever other threads do meanwhile.
             wake_ups += u64::from(idle >= IDLE_MIN && waits.long_waits_begun == waits.long_waits_ended);
             let hangs = last.since_start() > FREE_TIME && wake_ups + waits.long_waits_ended > FREE_WAKE_UPS;
-            let before = std::mem::replace(&mut polls, tested.map(|it| world.processes.get(it).polls));
-            if tested.is_none() || polls != before || waits.long_waits_begun > waits.long_waits_ended {
-                active_at = last;
-            }
-            world.clients_left == 0 || hangs || last > active_at + SILENCE_MAX
+            world.clients_left == 0 || hangs
         };
         if !self.has_failed() {
             run_until(&run, Time::ZERO + LONG_WAITS.end, Until::Condition(&mut is_over));

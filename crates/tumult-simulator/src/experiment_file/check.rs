@@ -220,9 +220,16 @@ fn requests_of(key: &str, client: &Client, definition: &Definition) -> Result<()
     let key = format!("{key}.{name}");
     let reason = "without `expect`, a request over TCP reads no answer, and so verifies nothing; add `expect`";
     require(reader.tcp.is_none() || reader.expect.is_some(), &key, reason)?;
+    let may_get_two_ids = client.request.attempts() > 1 && reader.uses(&own);
+    let reason =
+        "a further attempt can create the job again under another ID, which would go unnoticed; count by `{n}`";
+    require(!may_get_two_ids || client.claims != Some(jobs::Delivery::ExactlyOnce), &key, reason)?;
     if client.verify.is_some() {
-        let is_query = reader.sql.is_some() || reader.redis.is_some();
-        require(!is_query || reader.expect.is_some(), &key, "a query also succeeds if it finds nothing; add `expect`")?;
+        require(
+            !reader.is_query() || reader.expect.is_some(),
+            &key,
+            "a query also succeeds if it finds nothing; add `expect`",
+        )?;
         let pattern = reader.expect.as_ref().and_then(|expect| regex_lite::Regex::new(expect).ok());
         let accepts_all = pattern.is_some_and(|pattern| pattern.is_match("") && pattern.is_match("?"));
         require(

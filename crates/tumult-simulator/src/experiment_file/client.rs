@@ -67,7 +67,7 @@ fn timed(results: &Observed<Results>, request: &Request, number: Option<u64>, be
     let (answer, at) = (send(request, number.unwrap_or(1), &given), time::now());
     let took = (at - begun).saturating_sub(answer.as_ref().map_or(Duration::ZERO, |answer| answer.silence));
     let captures = answer.as_ref().map_or(given, |answer| answer.captures.clone());
-    Ended { number, begun, at, took, captures, value: answer.map(|answer| answer.text) }
+    Ended { number, begun, at, took, captures, value: answer.map(|answer| answer.text).map_err(|failed| failed.text) }
 }
 
 fn record(results: &Observed<Results>, ended: Ended) {

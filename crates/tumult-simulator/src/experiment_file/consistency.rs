@@ -11,7 +11,7 @@ use tumult_sim::{Cause, Failure, Sim};
 use super::check::{is_among, is_positive, require};
 use super::definition::{Definition, keyed};
 use super::problem::Problem;
-use super::surprises::{self, AS_PLANNED};
+use super::surprises;
 use super::system::{self, planned_faults};
 #[cfg(test)]
 use super::values::names_of;
@@ -97,6 +97,9 @@ impl Consistency {
         require(ways <= 1, key, "expected at most one of `protocol`, `http` and `commands`")?;
         let key = format!("{key}.of");
         if ways == 0 {
+            let login = self.server(definition).map(|n| definition.servers[n].login());
+            let is_locked = login.is_some_and(|it| it.password.is_some() && ["", "postgres"].contains(&&*it.user));
+            require(!is_locked, &key, "the ready clients send no password; remove it from the server")?;
             let reason = "expected the name of one entry of `servers`; addresses need `protocol`, `http` or `commands`";
             require(self.of.0.len() == 1 && !self.of.0[0].contains(':'), &key, reason)?;
             return is_among(&self.of.0[0], definition.servers.iter().map(|it| &*it.name), "entry of `servers`", &key);
@@ -204,9 +207,5 @@ pub(super) fn run(sim: &mut Sim, definition: &'static Definition, file: &'static
         // The run keeps its failure.
         Err(_) => return,
     }
-    let surprises = surprises::forbidden(sim, definition);
-    if !surprises.is_empty() {
-        let (id, title) = (AS_PLANNED.info.id, AS_PLANNED.info.title);
-        sim.fail_at(sim.now(), Cause::Violation { id, title, what: surprises.join("\n"), site: file.to_owned() });
-    }
+    surprises::enforce(sim, definition, file);
 }

@@ -91,6 +91,8 @@ fn fail_for_gravest(x: &Sim, definition: &Definition, first: &FirstViolation, fi
     if let Some((at, cause)) = failure {
         x.fail_at(at, cause);
     }
+    // A server can also crash during the last samples of the invariants.
+    surprises::enforce(x, definition, file);
 }
 
 /// Draws the random faults of DURING. The simulation itself would draw them from the start of the run.

@@ -403,6 +403,11 @@ impl Request {
         single.chain(self.headers.values().map(|value| ("headers", value))).chain(words)
     }
 
+    /// Returns whether it goes to a ready server, whose answer has rows.
+    pub(super) const fn is_query(&self) -> bool {
+        self.sql.is_some() || self.redis.is_some()
+    }
+
     /// Returns whether a text has the placeholder of one of these captures.
     pub(super) fn uses(&self, captures: &[Capture]) -> bool {
         self.texts().any(|(_, text)| Placeholders { captures, ..Placeholders::default() }.fill(text) != *text)

@@ -12,7 +12,7 @@ use super::check::{self, is_positive, require};
 use super::definition::{Definition, Request, keyed};
 use super::placeholders::Number;
 use super::problem::Problem;
-use super::request::{MISMATCH, quoted, send};
+use super::request::{Reason, quoted, send};
 use super::values::Span;
 
 const WITHIN: Duration = Duration::from_secs(60);
@@ -81,11 +81,7 @@ impl DataInvariant {
         let has_group = query.expect.as_ref().map_or(query.tcp.is_none(), |expect| expect.contains('('));
         require(has_group, key_of("query.expect"), reason)?;
         let reason = "it would judge only one row; select the values instead";
-        require(
-            query.expect.is_none() || query.sql.is_none() && query.redis.is_none(),
-            key_of("query.expect"),
-            reason,
-        )?;
+        require(query.expect.is_none() || !query.is_query(), key_of("query.expect"), reason)?;
         check::limits(key, *min, *max)?;
         let ways = usize::from(min.or(*max).is_some()) + usize::from(equals.is_some());
         let reason = "expected `min`, `max` or both, or else `equals`; only `sql` can list the violations instead";
@@ -111,14 +107,26 @@ impl DataInvariant {
         sim.name(process)
     }
 
+    /// Asks each of the query's `machines`. A violation outweighs a missing answer.
     fn sample(&self) -> Result<Verdict, String> {
-        let answer = send(&self.query, 1, &[]);
-        if let Some(error) = answer.as_ref().err().filter(|error| error.contains(MISMATCH)) {
-            let why = || format!("{} did not judge an answer: {error}", self.id);
+        let mut all = Ok(Verdict::Holds);
+        for turn in 1..=self.query.machines.0.len().max(1) {
+            match self.ask(turn as u64) {
+                violation @ Ok(Verdict::Violated(_)) => return violation,
+                answer => all = all.and(answer),
+            }
+        }
+        all
+    }
+
+    fn ask(&self, turn: u64) -> Result<Verdict, String> {
+        let answer = send(&self.query, turn, &[]);
+        if let Some(error) = answer.as_ref().err().filter(|error| error.reason == Reason::Mismatch) {
+            let why = || format!("{} did not judge an answer: {}", self.id, error.text);
             runtime::current()
                 .with_ledger(|ledger| ledger.miss(Obligation::Check, &format!("answers of {}", self.id), &why));
         }
-        answer.map(|answer| self.judge(&answer.text))
+        answer.map(|answer| self.judge(&answer.text)).map_err(|failed| failed.text)
     }
 
     fn judge(&self, value: &str) -> Verdict {

@@ -11,7 +11,7 @@ use super::check::require;
 use super::definition::{Client, Request};
 use super::problem::Problem;
 use super::read_back::{self, DUPLICATED, Finding, LATE, LOST, Sent, UNREACHABLE};
-use super::request::{NOT_FOUND, quoted, send};
+use super::request::{Reason, quoted, send};
 use super::results::Results;
 
 const WITHIN: Duration = Duration::from_secs(60);
@@ -43,6 +43,8 @@ pub(super) fn check(key: &str, client: &Client) -> Result<(), Problem> {
     )?;
     let reason = "`effects` needs a claim; set `claims` to \"at-least-once\" or \"exactly-once\"";
     require(!has_jobs || client.claims.is_some(), format!("{key}.effects"), reason)?;
+    let hides_rows = client.effects.as_ref().is_some_and(|it| it.is_query() && it.expect.is_some());
+    require(!hides_rows, format!("{key}.effects.expect"), "it would see only one row; let the query count them")?;
     for (name, is_needless) in [
         ("claims", client.claims.is_some()),
         ("within", client.within.is_some()),
@@ -149,11 +151,11 @@ impl Jobs<'_> {
         self.results.update(|results| results.read_back.done += 1);
         match answer {
             Ok(text) if text.is_empty() => Ok(0),
-            Ok(text) => {
-                text.parse().map_err(|_| format!("{} is no number; mark it by a group in `expect`", quoted(&text)))
-            }
-            Err(error) if error.contains(NOT_FOUND) => Ok(0),
-            Err(error) => Err(error),
+            Ok(text) => text.parse().map_err(|_| {
+                format!("{} is no number; let the query count, or mark the count by a group in `expect`", quoted(&text))
+            }),
+            Err(error) if error.reason == Reason::Status(404) => Ok(0),
+            Err(error) => Err(error.text),
         }
     }
 

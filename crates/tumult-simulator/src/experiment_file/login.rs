@@ -31,7 +31,7 @@ impl Login {
             return client.call(request.redis.iter().flat_map(|it| &it.0).map(|word| values.fill(word))).map(text_of);
         };
         let rows = if self.kind == ServerKind::Postgres {
-            let user = if self.password.is_some() { "tumult" } else { &self.user };
+            let user = if self.password.is_some() { "tumult_check" } else { &self.user };
             let session = [("user", user), ("role", &self.user), ("database", &self.database)];
             PostgresClient::connect_with(&address, &session, timeout)?.query(&sql)?
         } else {

@@ -8,6 +8,7 @@ use tumult_sim::journal::Outcome;
 
 use super::check::parse_fault;
 use super::definition::{Definition, When};
+use super::random_faults::RandomFaults;
 
 /// Makes the records of a run that has ended. `orphans` describes the pins in the folder whose experiment is gone.
 pub(super) fn record(sim: &Sim, definition: &Definition, orphans: &[String]) {
@@ -15,7 +16,7 @@ pub(super) fn record(sim: &Sim, definition: &Definition, orphans: &[String]) {
         record_claims(ledger, definition);
         record_faults_of_clients(ledger, definition);
         record_disk_model(ledger, definition, sim.plan());
-        record_long_outage(ledger, definition, sim.plan());
+        record_long_outage(ledger, definition, sim);
         for text in orphans {
             ledger.miss(Obligation::Pin, text, &|| text.clone());
         }
@@ -64,13 +65,11 @@ fn record_disk_model(ledger: &mut Ledger, definition: &Definition, plan: &Plan) 
     }
 }
 
-fn record_long_outage(ledger: &mut Ledger, definition: &Definition, plan: &Plan) {
-    if let Some(longest) = definition.random_faults.as_ref().and_then(|it| it.long_outage) {
-        ledger.record(
-            Obligation::FaultGroup,
-            "long_outage",
-            plan.iter().any(|it| it.lasts >= Some(longest.0 / 4)),
-            &|| "no seed had a long outage; run more seeds, and let `kinds` have a fault with a duration".into(),
-        );
+fn record_long_outage(ledger: &mut Ledger, definition: &Definition, sim: &Sim) {
+    if let Some(shortest) = definition.random_faults.as_ref().and_then(RandomFaults::shortest_outage) {
+        let has_occurred = sim.fault_outcomes().iter().any(|it| it.is_met() && it.fault.lasts >= Some(shortest));
+        ledger.record(Obligation::FaultGroup, "long_outage", has_occurred, &|| {
+            "no seed had a long outage; run more seeds, and let `kinds` have a fault with a duration".into()
+        });
     }
 }

@@ -91,10 +91,15 @@ impl RandomFaults {
         self.spare.0.iter().chain(clients).fold(profile.budget(Budget::new().max_dead(self.max_down)), Profile::spare)
     }
 
+    /// Returns the duration from which a fault is a long outage.
+    pub(super) fn shortest_outage(&self) -> Option<Duration> {
+        self.long_outage.map(|longest| (longest.0 / 4).max(self.lasting[1].0))
+    }
+
     /// Draws the long outage of a seed, if it has one. It follows the other faults, which it would otherwise displace.
     pub(super) fn draw_outage(&self, definition: &Definition, seed: Seed) -> Option<PlannedFault> {
         let (key, longest) = (Key::root(seed).child("outage"), self.long_outage?.0);
-        let profile = self.profile(definition, &[]).lasting(longest / 4, longest).every(longest);
+        let profile = self.profile(definition, &[]).lasting(self.shortest_outage()?, longest).every(longest);
         let names: Vec<&str> = definition.process_names().collect();
         let candidates = profile.draw(&key, &names, 32 * longest).expect("the names were checked");
         let fault = candidates.iter().find(|it| it.lasts.is_some()).filter(|_| key.stream().below(2) == 0)?;

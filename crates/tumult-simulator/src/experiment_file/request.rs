@@ -1,5 +1,6 @@
 //! Sends a request by HTTP, by TCP, to a ready server or with a command. This code runs in a simulated process, as an unmodified program.
 
+use std::fmt::Display;
 use std::io::{self, ErrorKind, Read};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::mpsc;
@@ -20,10 +21,27 @@ pub(super) const ANSWER_LEN_MAX: u64 = 1 << 20;
 /// Maximum number of characters of an answer that an error quotes.
 const QUOTED_LEN_MAX: usize = 200;
 
-/// A part of the error for an answer that lacks `expect`.
-pub(super) const MISMATCH: &str = "no `";
-/// A part of the error for something that an HTTP server does not know.
-pub(super) const NOT_FOUND: &str = "status 404 with ";
+/// The reason why a request has failed.
+#[derive(Debug)]
+pub(super) struct Failed {
+    pub(super) reason: Reason,
+    pub(super) text: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Reason {
+    /// The answer lacks `expect`.
+    Mismatch,
+    /// The answer has this status of HTTP.
+    Status(u16),
+    Other,
+}
+
+impl<E: Display> From<E> for Failed {
+    fn from(error: E) -> Self {
+        Self { reason: Reason::Other, text: error.to_string() }
+    }
+}
 
 /// The answer to a request, or the value in it.
 #[derive(Debug, Default)]
@@ -36,7 +54,7 @@ pub(super) struct Answer {
 }
 
 /// Makes the attempts of the request with this number. Returns the value in the answer, or why the last attempt failed.
-pub(super) fn send(request: &Request, number: u64, captures: &[Capture]) -> Result<Answer, String> {
+pub(super) fn send(request: &Request, number: u64, captures: &[Capture]) -> Result<Answer, Failed> {
     let machines = request.machines.0.iter().map(String::as_str);
     let mut machines = machines.cycle().skip((number - 1) as usize % request.machines.0.len().max(1));
     let mut attempts_left = request.attempts();
@@ -46,7 +64,8 @@ pub(super) fn send(request: &Request, number: u64, captures: &[Capture]) -> Resu
         let result = attempt(request, Placeholders { machine, number: Some(number), captures }, deadline);
         attempts_left -= 1;
         if result.is_ok() || attempts_left == 0 {
-            return result.map_err(|error| machine.map_or(error.clone(), |machine| format!("{machine}: {error}")));
+            let prefix = machine.map(|machine| format!("{machine}: ")).unwrap_or_default();
+            return result.map_err(|it| Failed { text: prefix + &it.text, ..it });
         }
         thread::sleep(deadline.saturating_duration_since(Instant::now()));
     }
@@ -87,28 +106,20 @@ fn pattern(request: &Request, values: Placeholders<'_>) -> Result<Option<Regex>,
     compiled.map_err(|error| format!("invalid regular expression: {error}; put a backslash before a plain ([{{+*?"))
 }
 
-fn attempt(request: &Request, values: Placeholders<'_>, deadline: Instant) -> Result<Answer, String> {
+fn attempt(request: &Request, values: Placeholders<'_>, deadline: Instant) -> Result<Answer, Failed> {
     let pattern = pattern(request, values)?;
     let whole = |text| Answer { text, ..Answer::default() };
     let Answer { text, silence, .. } = match (&request.http, &request.tcp, &request.command) {
         (Some(url), ..) => whole(by_http(request, url, values)?),
         (_, Some(address), _) => {
             let sent = values.fill(request.send.as_deref().unwrap_or_default());
-            tcp::ask(&values.fill(address), &sent, pattern.as_ref(), deadline).map_err(|error| error.to_string())?
+            tcp::ask(&values.fill(address), &sent, pattern.as_ref(), deadline)?
         }
         (.., Some(command)) => whole(by_command(command.0.iter().map(|word| values.fill(word)), deadline)?),
-        _ => whole(
-            request
-                .login
-                .get()
-                .expect("the check has found the server")
-                .ask(request, values)
-                .map_err(|it| it.to_string())?,
-        ),
+        _ => whole(request.login.get().expect("the check has found the server").ask(request, values)?),
     };
-    let groups =
-        pattern.as_ref().map(|it| it.captures(&text).ok_or_else(|| format!("{MISMATCH}{it}` in {}", quoted(&text))));
-    let groups = groups.transpose()?;
+    let mismatch = |it: &Regex| Failed { reason: Reason::Mismatch, text: format!("no `{it}` in {}", quoted(&text)) };
+    let groups = pattern.as_ref().map(|it| it.captures(&text).ok_or_else(|| mismatch(it))).transpose()?;
     let value = groups.as_ref().and_then(|groups| groups.get(1)).map_or(text.trim(), |group| group.as_str());
     let names = pattern.iter().flat_map(Regex::capture_names).flatten();
     let own = names.filter_map(|name| Some((name.to_owned(), groups.as_ref()?.name(name)?.as_str().to_owned())));
@@ -160,7 +171,7 @@ pub(super) fn authorities(pem: &[u8]) -> Vec<tls::Certificate<'static>> {
         .collect()
 }
 
-fn by_http(request: &Request, url: &str, values: Placeholders<'_>) -> Result<String, String> {
+fn by_http(request: &Request, url: &str, values: Placeholders<'_>) -> Result<String, Failed> {
     let config = ureq::Agent::config_builder()
         .timeout_global(Some(request.timeout.0))
         .http_status_as_error(false)
@@ -176,12 +187,13 @@ fn by_http(request: &Request, url: &str, values: Placeholders<'_>) -> Result<Str
     let agent = config.build().new_agent();
     let built = http_request(request, url, values).map_err(|(_, reason)| reason)?;
     let response = if request.send.is_some() { agent.run(built) } else { agent.run(built.map(drop)) };
-    let (head, body) = response.map_err(|error| error.to_string())?.into_parts();
-    let answer = read_all(body.into_reader()).map_err(|error| error.to_string())?;
+    let (head, body) = response?.into_parts();
+    let answer = read_all(body.into_reader())?;
     if request.status.map_or(head.status.is_success(), |status| head.status == status) {
         Ok(answer)
     } else {
-        Err(format!("status {} with {}", head.status.as_u16(), quoted(&answer)))
+        let status = head.status.as_u16();
+        Err(Failed { reason: Reason::Status(status), text: format!("status {status} with {}", quoted(&answer)) })
     }
 }
 

@@ -4,7 +4,7 @@ use std::str::FromStr;
 
 use tumult_base::judge::{Allowance, Obligation};
 use tumult_sim::invariant::InvariantInfo;
-use tumult_sim::{Invariant, Sim, Surprise, Verdict, violated};
+use tumult_sim::{Cause, Invariant, Sim, Surprise, Verdict, violated};
 
 use super::definition::Definition;
 use tumult_scenario::sim::SimInternals as _;
@@ -65,4 +65,13 @@ pub(super) fn forbidden(sim: &Sim, definition: &Definition) -> Vec<String> {
     values.dedup();
     lines.extend((!values.is_empty()).then(|| format!("if that is expected, write `allow = {values:?}`")));
     lines
+}
+
+/// Fails a run that has ended with such a surprise.
+pub(super) fn enforce(sim: &Sim, definition: &Definition, file: &str) {
+    let surprises = forbidden(sim, definition);
+    if !surprises.is_empty() {
+        let (id, title) = (AS_PLANNED.info.id, AS_PLANNED.info.title);
+        sim.fail_at(sim.now(), Cause::Violation { id, title, what: surprises.join("\n"), site: file.to_owned() });
+    }
 }

@@ -65,6 +65,9 @@ impl TestServers {
         for machine in &mut definition.machines {
             machine.env = variables.clone().into_iter().chain(std::mem::take(&mut machine.env)).collect();
         }
+        if let Some(name) = definition.machine_names().find(|name| ["test", "program"].contains(name)) {
+            return Err(format!("{origin}: `{name}` is the name of the tested machine; give the server another"));
+        }
         let folder = wanted.manifest.as_deref().and_then(Path::parent).unwrap_or(Path::new("."));
         check::check_keys(&definition).and_then(|()| real_files::resolve(&mut definition, folder)).map_err(invalid)?;
         Ok(Self { definition, origin, variables: variables.into_iter().collect() })
@@ -127,7 +130,8 @@ fn keys_of(option: &str) -> Option<Map<String, Value>> {
     let (user, password) = credentials.split_once(':').unwrap_or((credentials, ""));
     let name =
         url.host().filter(|host| host.starts_with(char::is_alphabetic) && *host != "localhost").unwrap_or_default();
-    // Each Redis has its numbered databases.
+    // Each Redis has this user, and its numbered databases.
+    let user = if (kind, user) == (ServerKind::Redis, "default") { "" } else { user };
     let database = if kind == ServerKind::Redis { "" } else { url.path().trim_start_matches('/') };
     let texts =
         [("kind", &*kind.name()), ("name", name), ("user", user), ("password", password), ("database", database)];

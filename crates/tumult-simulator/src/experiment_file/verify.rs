@@ -36,7 +36,7 @@ pub(super) fn run(verify: &Request, results: &Observed<Results>, phases: &Phases
 fn verify_all(verify: &Request, results: &Observed<Results>, post: Duration) -> Result<Vec<Finding>, String> {
     let (due, mut late) = (read_back::acknowledged(results, post / STEPS)?, vec![]);
     let Client { name, settle, .. } = results.read(|results| results.client);
-    let ask = |(number, captures): &Sent| send(verify, *number, captures).map(drop);
+    let ask = |(number, captures): &Sent| send(verify, *number, captures).map(drop).map_err(|failed| failed.text);
     for sent @ (number, _) in &due {
         let begun = Instant::now();
         if let Err(error) = repeat(|| ask(sent), post) {

@@ -95,12 +95,11 @@ pub(crate) fn run(request: &str) -> Result<Ended, String> {
     let may_differ = judged.finding == Finding::Differs || judged.finding == Finding::Failing && !request.runs_natively;
     if matches!(judged.finding, Finding::Differs | Finding::Failing) && census.tally().overran == 0 {
         let seen = if hangs { Observation::default() } else { census.observe_failure() };
-        let mut missing = missing_servers(&seen);
-        if may_differ && request.is_test && !hangs {
-            missing.extend(missing_parts(&census, &seen, &machine));
-        }
+        let missing =
+            if may_differ && request.is_test && !hangs { missing_parts(&census, &seen, &machine) } else { vec![] };
         // The test may expect that its computation takes time.
         if missing.is_empty()
+            && seen.unserved_ports.iter().all(|port| option_for(*port).is_none())
             && request.may_instrument
             && judged.finding == Finding::Differs
             && seen.may_depend_on_speed()
@@ -108,7 +107,7 @@ pub(crate) fn run(request: &str) -> Result<Ended, String> {
             census.discard();
             return Ok(Ended::NeedsInstrumentation);
         }
-        for line in missing {
+        for line in missing_servers(&seen).into_iter().chain(missing) {
             judged.report.get_or_insert_default().add(Label::Missing, &line, "");
         }
     }

@@ -31,7 +31,8 @@ fn policy_decides_whether_a_command_starts_again() {
         ("", 0, "restart = 'always'", ""),
         (fault, 0, "restart = 'on-failure'", "hypothesis"),
         (fault, 1, "restart = 'always'\nrestart_delay = '1min'", "hypothesis"),
-        ("faults = ['at 0s kill other', 'at 1500ms power-loss app']", 1, "restart = 'always'", ""),
+        ("faults = ['at 1500ms kill app']", 0, "restart = 'always'", ""),
+        ("faults = ['at 1500ms power-loss app']", 0, "restart = 'always'", ""),
         ("", 1, "restart = 'always'", "PLAN"),
     ] {
         let app = serving_after(&format!("if mkdir /ran; then sync; sleep 3; exit {status}; fi"));

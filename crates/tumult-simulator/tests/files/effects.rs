@@ -116,3 +116,12 @@ fn answers_that_cannot_be_judged_warn() {
     let keys = "invariants = [{ id = 'INV_001', title = 'time', query = { command = 'date +%S', expect = '(0[^3])' }, min = 0 }]";
     with_worker("unjudged.toml", keys, "true").assert_fails_with(&["INV_001 did not judge an answer"]);
 }
+
+#[test]
+fn invariant_asks_each_of_its_machines() {
+    for (machines, finding) in [("'db'", ""), ("'db', 'worker'", "INV_001")] {
+        let query = format!("{{ command = 'echo {{machine}}', machines = [{machines}] }}");
+        let keys = format!("invariants = [{{ id = 'INV_001', title = 'name', query = {query}, equals = 'db' }}]");
+        with_worker("each.toml", &keys, "true").assert_finding(finding, "returned `worker`");
+    }
+}

@@ -10,6 +10,7 @@ mod nats;
 mod postgres;
 mod readme;
 mod redis;
+mod samples;
 #[path = "../../../tests/common/shrinking.rs"]
 mod shrinking;
 mod workloads;

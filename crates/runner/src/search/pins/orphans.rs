@@ -46,6 +46,9 @@ pub(in crate::search) fn report_orphans_once(subject: &Subject, folder: &Path, f
 /// Describes each file of pins that none of the `tests` replays. These are the names of all tests of one `kind`, such as the plain
 /// tests, in the package or folder `root`.
 pub fn orphaned_pins(root: &Path, kind: &str, tests: &dyn Fn() -> Vec<String>) -> Vec<String> {
+    if std::env::var_os("TUMULT_REGRESSIONS").is_some_and(|shared_folder| !shared_folder.is_empty()) {
+        return vec![];
+    }
     let used = LazyCell::new(|| tests().iter().map(|test| file_name(&format!("::{kind}::{test}"))).collect::<Vec<_>>());
     let is_orphan = |file: &PathBuf| {
         let name = file.file_name().unwrap_or_default().to_string_lossy().into_owned();

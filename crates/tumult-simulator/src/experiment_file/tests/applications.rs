@@ -22,6 +22,8 @@ fn mistakes_name_their_key_and_their_fix() {
         ("FROM jobs", "FROM jobs LIMIT {n}", "a query is no numbered request"),
         ("holds =", "query.expect = 'ok'\nholds =", "a mismatch would count as a missing sample"),
         ("holds = \"eventually\"", "within = '1s'", "applies only to `holds = \"eventually\"`"),
+        ("method =", "attempts = 2, method =", "under another ID"),
+        ("effects.sql", "effects.expect = '(.)'\neffects.sql", "it would see only one row"),
         ("INV_001", "LOST", "invalid ID `LOST`"),
         ("servers = [", "servers = [{ name = 'b', kind = 'mariadb' }, ", "name one with `server`"),
         ("restart = \"always\"", "restart_delay = '1s'", "add `restart`"),
