@@ -201,10 +201,11 @@ fn passing_check_does_not_hide_a_failing_one_of_the_same_program() {
 }
 
 #[test]
-fn check_that_cannot_see_the_output_or_the_status_warns() {
+fn check_that_cannot_see_the_results_warns() {
     let user = User::new("crash printed");
     search(&user, "--strict", "cat file; echo $PRINTED", "echo new >file").has(1, &["never opened $PRINTED"]);
     search(&user, "--strict", "cat file $PRINTED", "echo new >file").has(1, &["printed nothing"]);
     search(&user, "--strict", r#"cat file; test "" != 0"#, "echo new >file").has(1, &["compares an empty text"]);
-    search(&user, "--strict", "cat file $PRINTED", "echo new | tee file").has(0, &["passed: "]);
+    search(&user, "--strict", "echo old >file; cat file", "echo new >file").has(1, &["in no state did the check look"]);
+    search(&user, "--strict", "cat file $PRINTED; : >file", "echo new | tee file").has(0, &["passed: "]);
 }

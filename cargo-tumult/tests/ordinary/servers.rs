@@ -79,5 +79,8 @@ fn unnoticed_crashes_servers_and_faults_warn() {
     };
     exec("sleep 3").has(1, &["never connected to a server"]);
     exec("sleep 3; : </dev/tcp/localhost/6379").has(1, &["was over before the first connection"]);
-    exec(": </dev/tcp/localhost/6379; sleep 3").has(0, &["1 passed"]);
+    exec(": </dev/tcp/localhost/6379; sleep 3").has(1, &["nothing connected again"]);
+    exec(": </dev/tcp/localhost/6379; sleep 3; : </dev/tcp/localhost/6379").has(0, &["1 passed"]);
+    test(&user, "--seeds 1 --strict --allow crashes --server redis outlives")
+        .has(1, &["no test connected to a server"]);
 }

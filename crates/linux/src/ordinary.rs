@@ -234,6 +234,15 @@ pub(crate) fn note_use(path: &str, how: PathUse) {
     }
 }
 
+/// Notes how a file is opened for the first time.
+pub(crate) fn note_open(path: &str, truncates: bool) {
+    if let Some(paths) = &mut runtime::current().executables.borrow_mut().used_paths
+        && !paths.contains(&(canonical(path), PathUse::FirstOpen { truncates: !truncates }))
+    {
+        paths.insert((canonical(path), PathUse::FirstOpen { truncates }));
+    }
+}
+
 /// Notes the lookup of a path of the disk if the real machine lacks it, or if only that has it and the call `needs` a file.
 pub(crate) fn note_lookup(me: &Thread, path: &str, needs: bool) {
     steps::note(|| {

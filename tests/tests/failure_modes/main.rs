@@ -66,6 +66,7 @@ fn each_kind_of_failure_can_be_the_symptom() {
         expect("fm_003::prevent", &[with(symptom)], true, "covered");
         expect("fm_003::prevent", &[with(symptom), BUG], false, " WHAT ");
     }
+    expect("fm_003::prevent", &[with("witness")], false, "without the guard declares `auditor`");
     expect("fm_003::repro", &[with("violation and panic")], false, "WHAT    INV_001");
 }
 

@@ -77,6 +77,9 @@ fn former_bug(x: &mut Experiment<'_>) -> Result<(), Box<dyn Error>> {
 #[failure_mode(id = "FM_003", symptom = ["confused", "deadlock", "is still false", "must be linearizable"], seeds = 2)]
 fn restart_in_phases(x: &mut Experiment<'_>) {
     let effect = if x.guarded() && !has_bug() { String::new() } else { change() };
+    if effect == "witness" {
+        x.client("auditor", async { assert!(change().is_empty(), "confused") });
+    }
     let (starts, is_lost, is_done) = (x.observe("starts", 0), x.observe("lost", false), x.observe("done", false));
     let (history, phases, seen) = (x.history::<Counter>("likes"), x.phases(), is_done.clone());
     x.always(INV_001, &is_lost);

@@ -6,6 +6,7 @@ use std::time::Duration;
 use tumult_sim::check::models::{Counter, CounterInput, CounterOutput};
 use tumult_sim::experiments::Estimate;
 use tumult_sim::net::{PacketAction, rpc};
+use tumult_sim::search::Search;
 use tumult_sim::time::{now, sleep};
 use tumult_sim::{Experiment, Fault, Process, Sim, experiment, verdict};
 
@@ -19,7 +20,7 @@ fn server(sim: &mut Sim) -> Process {
     sim.process("server", move || {
         let total = total.clone();
         async move {
-            if has("stuck restart") && now().since_start() > SECOND {
+            if (has("stuck restart") || has("stuck restart, sparse counter")) && now().since_start() > SECOND {
                 pending::<()>().await;
             }
             let add = move |amount: i64, _| {
@@ -108,7 +109,8 @@ fn load(x: &mut Experiment<'_>) {
     if has("no probe") {
         x.recovery_target(SECOND);
     } else {
-        x.counter("answers", SECOND, move || seen_answers.get());
+        let is_sparse = has("sparse counter") || has("stuck restart, sparse counter");
+        x.counter("answers", if is_sparse { SECOND / 20 } else { SECOND }, move || seen_answers.get());
     }
     x.hypothesis("most requests succeed", move || f64::from(seen_errors.get()), 0.0..=499.0);
     let kill = Fault::kill(server).lasting(delay());
@@ -119,5 +121,23 @@ fn load(x: &mut Experiment<'_>) {
         x.recovery_target(SECOND).fault(kill.at(SECOND));
     } else {
         x.trigger(kill);
+    }
+}
+
+#[test]
+fn history_needs_a_read_after_the_first_fault() {
+    for (wait, warns) in [(1, true), (5, false)] {
+        let found = Search::new("reads").seeds(2).run(|sim: &mut Sim| {
+            let (server, history) = (server(sim), sim.history::<Counter>("likes"));
+            sim.linearizable(&history, Counter::default());
+            sim.client("fan", async move {
+                sleep(wait * SECOND).await;
+                history.invoke(CounterInput::Read).ok(CounterOutput::Value(0));
+                sleep(5 * SECOND).await;
+            });
+            sim.fault(Fault::kill(server).at(2 * SECOND).lasting(SECOND));
+            sim.run();
+        });
+        assert_eq!(found.warnings().concat().contains("nothing was read after"), warns);
     }
 }

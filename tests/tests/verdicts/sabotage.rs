@@ -50,6 +50,8 @@ const SABOTAGES: &[(&str, &[&str], Expected, &str)] = &[
     ("uncaught exception", &[EXEC], Warns("panics"), "printed `Exception in thread"),
     ("stuck restart", &[HISTORY], Warns("missing-progress"), "no `likes read` succeeded after the faults"),
     ("stuck restart", &[LOAD], Warns("slow-recoveries"), "`answers` did not recover within 10 s"),
+    ("sparse counter", &[LOAD], Passes, "passed"),
+    ("stuck restart, sparse counter", &[LOAD], Warns("slow-recoveries"), "and then 0.000"),
     ("traceback", &[FILE], Warns("panics"), "db printed a traceback"),
     ("livelock", &[PREVENT], Warns("unfinished-clients"), "worker finishes without the guard"),
     // Disconnected declarations.
@@ -92,6 +94,7 @@ const SABOTAGES: &[(&str, &[&str], Expected, &str)] = &[
     ("unguarded fault", &[PREVENT], Warns("different-triggers"), "without the guard declares `pause`"),
     ("empty suite", &[EXEC], Warns("unused-filters"), "a test runner found no test"),
     ("orphaned pin", &[FILE, PLAIN], Warns("stale-pins"), "__gone.txt"),
+    ("failed test", &[EXEC], Warns("script-errors"), "continued after `not ok 1`"),
     ("useless kind", &[TEST], Warns("rare-faults"), "no random `disk-bit-rot` took effect"),
     ("short load", &[LOAD], Warns("missing-progress"), "the faults hit an idle system"),
     ("early violation", &[REPRO], Warns("needless-triggers"), "INV_001 without the trigger"),

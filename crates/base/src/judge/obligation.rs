@@ -147,6 +147,10 @@ obligations! {
     UnfinishedClients => Counted, None;
     /// The runs that the symptom of a failure mode has ended.
     Symptoms => Counted, None;
+    /// The processes whose panic has shown that symptom, and all processes of a guarded scenario.
+    Witnesses => Counted, None;
+    /// The runs of a plain test that have connected to a server.
+    Contacts => Counted, None;
     /// The crashes that a fault explains.
     ExcusedCrashes => Counted, None;
     /// The calls that the simulation refused.

@@ -187,7 +187,10 @@ impl ModeTest<'_> {
         }
         rules::record_effect(&mut found.ledger, without.passed_and_pinned().iter().any(fails), without.runs(), what);
         rules::record_same_trigger(&mut found.ledger, &found.passed, &without.passed, what);
-        rules::record_same_disturbances(&mut found.ledger, &without.ledger, what);
+        rules::record_same_parts(&mut found.ledger, &without.ledger, Obligation::Disturbances, what);
+        if found.ledger.counts(Obligation::Witnesses).next().is_some() {
+            rules::record_same_parts(&mut found.ledger, &without.ledger, Obligation::Witnesses, what);
+        }
         rules::record_completion(&mut found.ledger, &without.ledger, what);
     }
 
@@ -225,6 +228,9 @@ impl ModeTest<'_> {
             self.options.fixed.is_none() || !x.processes().is_empty(),
             "the scenario declares no process, so it checks nothing"
         );
+        for process in if x.guarded() && !self.symptoms.texts.is_empty() { x.processes() } else { vec![] } {
+            x.inner().with_ledger(|ledger| ledger.meet(Obligation::Witnesses, &x.name(process), 1));
+        }
         if x.guarded() && x.has_recovery() && !self.mode.recover {
             let why = || "no test runs the declared recovery: add `recover` to the attribute".to_owned();
             x.inner().with_ledger(|ledger| ledger.miss(Obligation::Check, "x.recover", &why));

@@ -94,10 +94,10 @@ pub(super) fn record_same_trigger(ledger: &mut Ledger, runs: &[PassedRun], witho
     }
 }
 
-/// Records the faults and the settings of links that exist only `without` the guard or the action.
-pub(super) fn record_same_disturbances(ledger: &mut Ledger, without: &Ledger, what: &str) {
-    for (kind, _) in without.counts(Obligation::Disturbances) {
-        let remains = ledger.counts(Obligation::Disturbances).any(|(other, _)| other == kind);
+/// Records the `parts` of a scenario, such as its faults, that exist only `without` the guard or the action.
+pub(super) fn record_same_parts(ledger: &mut Ledger, without: &Ledger, parts: Obligation, what: &str) {
+    for (kind, _) in without.counts(parts) {
+        let remains = ledger.counts(parts).any(|(other, _)| other == kind);
         ledger.record(Obligation::SameTrigger, kind, remains, &|| {
             format!(
                 "only the scenario without {what} declares `{kind}`, so the comparison does not show that {what} helps"

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use tumult_base::judge::Obligation;
-use tumult_runtime::runtime::{Failure, FailureInternals as _};
+use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
 use tumult_scenario::invariant::{InvariantInfo, Violation};
 use tumult_scenario::sim::RunOutcome;
 
@@ -86,6 +86,9 @@ impl Symptoms {
             let mut others = outcome.violations.iter().filter(|it| !self.match_violation(it)).map(Failure::from);
             outcome.failure = others.find(|it| !outcome.ledger.allows(Obligation::Invariant, &it.to_string()));
             outcome.ledger.meet(Obligation::Symptoms, "", 1);
+            if let Some(Failure { process: Some(name), cause: Cause::Panic { .. }, .. }) = &ending {
+                outcome.ledger.meet(Obligation::Witnesses, name, 1);
+            }
             for fault in outcome.faults.iter().filter(|it| it.is_met()) {
                 outcome.ledger.meet(Obligation::Effects, &fault.fault.what.kind().to_string(), 1);
             }

@@ -113,6 +113,11 @@ pub enum PathUse {
     Edit,
     /// It has read the directory.
     Listing,
+    /// It has opened the file for the first time.
+    FirstOpen {
+        /// Whether that has discarded the contents.
+        truncates: bool,
+    },
 }
 
 /// The last of equal crashes.
@@ -138,8 +143,8 @@ pub struct Executables {
     pub long_waits_ended: u64,
     /// The machine of an ordinary test. Any others are its servers.
     pub tested: Option<ProcessId>,
-    /// The time at which it has first tried to connect to each of them.
-    pub first_contacts: VecMap<ProcessId, Time>,
+    /// The first and the last time at which it has tried to connect to each of them.
+    pub contacts: VecMap<ProcessId, (Time, Time)>,
     /// The ports of its loopback to which it has connected, and at which nothing has listened since.
     pub unserved_ports: BTreeSet<u16>,
     /// The variations of an ordinary test.
@@ -246,7 +251,7 @@ impl Executables {
     /// Notes that a process begins to connect to another one.
     pub fn note_contact(&mut self, from: ProcessId, to: ProcessId, now: Time) {
         if self.tested == Some(from) && to != from {
-            self.first_contacts.get_or_insert(to, now);
+            self.contacts.get_or_insert(to, (now, now)).1 = now;
         }
     }
 

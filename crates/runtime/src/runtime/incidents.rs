@@ -81,7 +81,9 @@ impl Incidents {
             self.empty_suite = Some(line.to_owned());
         }
         self.has_test_result |= line.starts_with("test result: ");
-        if (is_script_error(line) || is_missing_script(line)) && self.script_errors.len() < LINES_MAX {
+        if (is_script_error(line) || is_missing_script(line) || is_failed_tap_test(line))
+            && self.script_errors.len() < LINES_MAX
+        {
             self.script_errors.insert(line.to_owned());
         }
     }
@@ -109,6 +111,12 @@ fn is_empty_suite(line: &str) -> bool {
     ]
     .iter()
     .any(|start| line.starts_with(start))
+}
+
+/// Returns whether a line of the Test Anything Protocol reports an unexpected failure.
+fn is_failed_tap_test(line: &str) -> bool {
+    line.strip_prefix("not ok ")
+        .is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()) && !rest.contains("# TODO"))
 }
 
 /// Returns whether Python or Perl says that its script does not exist.

@@ -6,8 +6,11 @@ use super::{Experiment, PhasesInternals as _, Role, statistics};
 use crate::sim::SimInternals as _;
 use tumult_base::Time;
 use tumult_base::judge::{Ledger, Obligation};
-use tumult_journal::{HypothesisCheck, HypothesisRecord, Journal, Phase, ProbeMode};
+use tumult_journal::{HypothesisCheck, HypothesisRecord, Journal, Phase, ProbeMode, Unit};
 use tumult_runtime::runtime::{Cause, intern_str};
+
+/// A counter with this many events in BASELINE should have one in POST.
+const EVENTS_MIN: f64 = 8.0;
 
 /// Records the results of an experiment that has ended, or `was_aborted` after its baseline.
 pub(super) fn record(x: &mut Experiment<'_>, journal: &Journal, was_aborted: bool, failed_actions: Vec<String>) {
@@ -86,8 +89,17 @@ pub(super) fn record_recovery(x: &Experiment<'_>, journal: &Journal, ended: Time
         // The journal asks for an unbroken series of good samples, which a healthy but noisy probe can miss.
         let is_late = |at: Time| at.saturating_since(ended).as_secs_f64() > target || Some(at) == series.last_at();
         let late: Option<Vec<f64>> = series.iter().filter(|(at, _)| is_late(*at)).map(|(_, value)| value).collect();
+        let observed_s = late.as_ref().map_or(0, Vec::len) as f64 * probe.interval().as_secs_f64();
         let late = late.and_then(|values| statistics::mean(&values));
-        let is_met = result.recovery_duration_s.is_some_and(|took| took <= target) || probe.within(&usual.bounds, late);
+        // The bounds of a steady rate are narrower than one event, and those of a sparse one include 0.
+        let rate = usual.mean.filter(|_| probe.unit() == Unit::PerSecond);
+        let is_near =
+            rate.zip(late).is_some_and(|(usual, late)| late > 0.0 && (usual - late).abs() * observed_s <= 1.0);
+        let has_stopped = rate.is_some_and(|usual| usual * x.declared.baseline.as_secs_f64() >= EVENTS_MIN)
+            && series.iter().all(|(at, value)| at <= ended || value == Some(0.0));
+        let is_back =
+            result.recovery_duration_s.is_some_and(|took| took <= target) || probe.within(&usual.bounds, late);
+        let is_met = (is_back || is_near) && !has_stopped;
         let why = || {
             let [usual, late] =
                 [usual.mean, late].map(|it| it.map_or_else(|| "unknown".into(), |it| format!("{it:.3}")));

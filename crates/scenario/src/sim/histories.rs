@@ -13,6 +13,9 @@ pub(super) trait AnyHistory {
     fn export(&self) -> HistoryFile;
     /// Records a history whose operations nothing has read.
     fn record_checker(&self, ledger: &mut Ledger);
+
+    /// Returns the time of the last answer that has a value.
+    fn last_read(&self) -> Option<Time>;
     /// Records whether each kind of operation has succeeded, and returns the times of those that have.
     fn record_operations(&self, ledger: &mut Ledger, has_fault: &dyn Fn(Time) -> bool) -> BTreeMap<String, Successes>;
 }
@@ -77,6 +80,14 @@ mod checks {
                     kinds.extend(times.map(|times| (name, times)));
                 }
                 kinds
+            })
+        }
+
+        fn last_read(&self) -> Option<Time> {
+            self.read(|operations| {
+                let all = operations.history().operations.iter();
+                let reads = all.filter(|it| it.outcome.answer().is_some_and(|answer| !W::answer(answer).is_null()));
+                reads.filter_map(|it| it.completed).max().map(Time::from_nanos)
             })
         }
 

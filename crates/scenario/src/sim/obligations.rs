@@ -81,6 +81,7 @@ impl Sim {
             history.record_checker(&mut ledger);
             let kinds = history.record_operations(&mut ledger, &|at| faults.iter().any(|it| covers(it, at)));
             record_risk(&mut ledger, faults, kinds.values().map(|it| it.first).min(), "operation");
+            record_last_read(&mut ledger, faults, &|| history.last_read());
             for (name, successes) in kinds {
                 record_resumption(&mut ledger, faults, successes, &format!("`{name}`"));
             }
@@ -281,6 +282,15 @@ fn record_risk(ledger: &mut Ledger, faults: &[Outcome], first: Option<Time>, nou
     ledger.record(Obligation::Progress, "before", first <= end, &|| {
         let fix = "plan later faults, or check that the clients reach the leader";
         format!("the faults put no data at risk: they ended at {end}, and the first {noun} succeeded at {first}; {fix}")
+    });
+}
+
+/// Records whether a history has read anything that a fault could have damaged.
+fn record_last_read(ledger: &mut Ledger, faults: &[Outcome], last_read: &dyn Fn() -> Option<Time>) {
+    let Some(start) = faults.iter().filter(|it| it.is_met()).filter_map(|it| it.injected_at).min() else { return };
+    let Some(last) = last_read() else { return };
+    ledger.record(Obligation::Progress, "reads", last >= start, &|| {
+        format!("nothing was read after the first fault, at {start}, so a loss would go unnoticed; read once more at the end")
     });
 }
 

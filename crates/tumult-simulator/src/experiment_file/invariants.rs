@@ -121,7 +121,9 @@ impl DataInvariant {
 
     fn ask(&self, turn: u64) -> Result<Verdict, String> {
         let answer = send(&self.query, turn, &[]);
-        if let Some(error) = answer.as_ref().err().filter(|error| error.reason == Reason::Mismatch) {
+        if let Some(error) =
+            answer.as_ref().err().filter(|error| matches!(error.reason, Reason::Mismatch | Reason::False))
+        {
             let why = || format!("{} did not judge an answer: {}", self.id, error.text);
             runtime::current()
                 .with_ledger(|ledger| ledger.miss(Obligation::Check, &format!("answers of {}", self.id), &why));

@@ -34,6 +34,8 @@ pub(super) enum Reason {
     Mismatch,
     /// The answer has this status of HTTP.
     Status(u16),
+    /// The command has exited with 1 and printed nothing, as `grep` and `test` do.
+    False,
     Other,
 }
 
@@ -204,18 +206,22 @@ fn read_all(source: impl Read) -> io::Result<String> {
 }
 
 /// Runs a command, and returns its standard output.
-fn by_command(mut words: impl Iterator<Item = String>, deadline: Instant) -> Result<String, String> {
+fn by_command(mut words: impl Iterator<Item = String>, deadline: Instant) -> Result<String, Failed> {
     let program = words.next().expect("a command has a program");
     let mut command = Command::new(&program);
     command.args(words).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.spawn().map_err(|error| format!("cannot start `{program}`: {error}"))?;
     match wait(&mut child, deadline) {
         Ok((status, output, _)) if status.success() => Ok(output),
-        Ok((status, output, errors)) => Err(format!("{status} with {}", quoted(&(output + &errors)))),
+        Ok((status, output, errors)) => {
+            let said = output + &errors;
+            let reason = if status.code() == Some(1) && said.is_empty() { Reason::False } else { Reason::Other };
+            Err(Failed { reason, text: format!("{status} with {}", quoted(&said)) })
+        }
         Err(error) => {
             // The child may have ended meanwhile.
             let _ = child.kill().and_then(|()| child.wait());
-            Err(error.to_string())
+            Err(error.into())
         }
     }
 }

@@ -50,7 +50,8 @@ impl Changes {
             let why = || "the check uses $PRINTED, but the program printed nothing".to_owned();
             run.with_ledger(|ledger| ledger.record(Obligation::Check, "output", self.has_output, &why));
         }
-        let is_relevant = used.iter().any(shows_change);
+        let is_overwritten = |path: &String| used.contains(&(path.clone(), PathUse::FirstOpen { truncates: true }));
+        let is_relevant = used.iter().filter(|(path, _)| !is_overwritten(path)).any(shows_change);
         let why = || "in no state did the check look at a file that the program had changed".to_owned();
         run.with_ledger(|ledger| ledger.record(Obligation::Check, "--check", is_relevant, &why));
     }

@@ -7,6 +7,7 @@ use tumult_base::Variation;
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_runner::search::census::{SCANS, SIMULATED};
 use tumult_runtime::runtime::harness::Harness;
+use tumult_sim::fault::FaultKind;
 use tumult_sim::process::{self, OrdinaryFault, OrdinaryMachine};
 use tumult_sim::{Cause, Failure, Process, Sim};
 
@@ -143,21 +144,28 @@ fn record_contacts(ledger: &mut Ledger, sim: &Sim, request: &Request) {
             || format!("it passes although a server that it tried is absent, so it may skip its work; add `{option}`");
         ledger.miss(Obligation::Connection, &option, &why);
     }
-    let contacts = &executables.first_contacts;
-    // Most suites also have tests that need no server.
+    let contacts = &executables.contacts;
+    if !contacts.entries().is_empty() {
+        ledger.meet(Obligation::Contacts, "", 1);
+    }
+    // Most suites also have tests that need no server, so the command judges all of them together.
     if request.servers.is_some() && !request.is_test {
         let why = || "the program never connected to a server; check the variable or the address that it uses".into();
         ledger.record(Obligation::Check, "--server", !contacts.entries().is_empty(), &why);
     }
     for outcome in sim.fault_outcomes() {
         let Some(end) = outcome.healed_at else { continue };
-        for first in
+        for (first, last) in
             outcome.fault.what.processes().into_iter().filter_map(|name| contacts.get(&sim.process_named(name)))
         {
             let why = || {
                 format!("`{}` was over before the first connection, at {first}; let it come later", outcome.fault.what)
             };
             ledger.record(Obligation::FaultGroup, "connections", *first < end, &why);
+            if matches!(outcome.fault.what.kind(), FaultKind::Kill | FaultKind::PowerLoss | FaultKind::Restart) {
+                let why = || format!("nothing connected again after `{}`; let it come earlier", outcome.fault.what);
+                ledger.record(Obligation::FaultGroup, "reconnections", Some(*last) >= outcome.injected_at, &why);
+            }
         }
     }
 }

@@ -115,6 +115,8 @@ fn answers_that_cannot_be_judged_warn() {
     with_worker("unjudged.toml", keys, "sleep 2; r del id").assert_fails_with(&["got the same ID"]);
     let keys = "invariants = [{ id = 'INV_001', title = 'time', query = { command = 'date +%S', expect = '(0[^3])' }, min = 0 }]";
     with_worker("unjudged.toml", keys, "true").assert_fails_with(&["INV_001 did not judge an answer"]);
+    let keys = keys.replace("'date +%S'", "['sh', '-c', 'date +%S | grep -v 3']");
+    with_worker("unjudged.toml", &keys, "true").assert_fails_with(&["did not judge an answer: exit status: 1"]);
 }
 
 #[test]

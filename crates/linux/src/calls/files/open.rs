@@ -88,6 +88,7 @@ fn open_object(me: &Thread, location: &Location, flags: Flags, mode: u32) -> Res
                 permissions::check(me, path, flags.access())?;
             }
             let watches = &me.machine().files.watches;
+            crate::ordinary::note_open(path, flags.has(libc::O_TRUNC));
             let existed = watches.find(path).is_some();
             let file = OpenFile::open(me, path, flags, mode)?;
             if !existed {
