@@ -85,7 +85,7 @@ impl Case {
             self.choose("crashing child", "sh -c 'kill -SEGV $$'", "sh -c 'exit 1'"),
             self.choose("lost data", "", "sync new"),
             self.choose("empty suite", "echo 'Ran 0 tests in 0.0s'", "echo 'Ran 10 tests in 0.1s'"),
-            self.choose("failed test", "echo not ok 1", "echo 'not ok 1 # TODO'"),
+            self.choose("failed test", "echo not ok 1", "echo 'not ok 1 # SKIP'"),
             self.choose("missing script", "perl missing.pl", ""),
             self.choose("uncaught exception", "echo 'Exception in thread Thread-1:' >&2", ""),
             self.choose("other state", "mv new other", "mv new out"),

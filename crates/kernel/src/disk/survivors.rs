@@ -35,11 +35,13 @@ impl Survivors {
                     }
                 }
             }
-            if change.len_before == change.len_after || i < len_synced {
+            if change.len_before == change.len_after {
                 continue;
             }
-            let Some(len) = fates.length(change) else { continue };
-            (it.len, it.len_survived) = (len, true);
+            if i >= len_synced {
+                let Some(len) = fates.length(change) else { continue };
+                (it.len, it.len_survived) = (len, true);
+            }
             if change.len_after < change.len_before {
                 // A truncation also zeroes the bytes after the new end. All pages there have a durable copy.
                 let first = change.len_after / SECTOR;

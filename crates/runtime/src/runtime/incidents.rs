@@ -113,10 +113,10 @@ fn is_empty_suite(line: &str) -> bool {
     .any(|start| line.starts_with(start))
 }
 
-/// Returns whether a line of the Test Anything Protocol reports an unexpected failure.
+/// Returns whether a line of the Test Anything Protocol reports a failure, without a directive that excuses it.
 fn is_failed_tap_test(line: &str) -> bool {
     line.strip_prefix("not ok ")
-        .is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()) && !rest.contains("# TODO"))
+        .is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()) && !rest.contains(" # "))
 }
 
 /// Returns whether Python or Perl says that its script does not exist.

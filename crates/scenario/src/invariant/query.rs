@@ -17,7 +17,7 @@ pub struct Query<T> {
 }
 
 impl<T> Query<T> {
-    /// Creates a query that calls `ask`, as an [unmodified program](crate::process::program) on a machine of its own. An error
+    /// Creates a query that calls `ask`, as an [unmodified program](crate::process::program()) on a machine of its own. An error
     /// means that there is no sample, as while a server is down.
     pub fn new<E: Display>(ask: impl Fn() -> Result<T, E> + 'static) -> Self {
         Self {

@@ -120,6 +120,11 @@ fn synced_page_does_not_hide_the_flush_of_the_others() {
     assert_keeps_everything(DiskModel::Ext4, &[(2, 1, 4), (0, 0, 4096), (0, 1, 4), (3, 0, 1), (4, 0, 1)]);
 }
 
+#[test]
+fn synced_truncation_also_clears_the_other_pages() {
+    assert_keeps_everything(DiskModel::Posix, &[(0, 2, 1), (2, 0, 1), (3, 0, 1), (2, 2, 1)]);
+}
+
 /// Performs steps, each with its kind, a page and a length, and then cuts the power without a loss.
 fn assert_keeps_everything(model: DiskModel, steps: &[(i32, u64, usize)]) {
     let mut disk = disk_after(0, |_| ());
