@@ -52,14 +52,6 @@ impl Folder {
 
     fn pin(&self, token: &str, defect: bool) -> (bool, String) {
         let mut command = self.command(env!("CARGO_BIN_EXE_cargo-tumult"), defect);
-        // ring's build script watches the variables that cargo sets for a test. If the nested cargo inherits them, it
-        // rebuilds ring, and replaces this executable while it runs.
-        let prefixes = ["CARGO_PKG_", "CARGO_MANIFEST_", "OUT_DIR"];
-        for (name, _) in std::env::vars_os() {
-            if prefixes.iter().any(|prefix| name.to_string_lossy().starts_with(prefix)) {
-                command.env_remove(name);
-            }
-        }
         said(command.args(["tumult", "pin", token]))
     }
 
