@@ -46,8 +46,9 @@ pub(super) struct RunDigest {
     pub(super) virtual_time: Duration,
     /// Number of system calls, if it is an ordinary test.
     pub(super) calls: u64,
-    /// An estimate of the CPU time of its executables.
+    /// An estimate of the CPU time of its executables, and the part of it for their start-up.
     pub(super) cost: Duration,
+    pub(super) start_cost: Duration,
     pub(super) failure: Option<Box<Failure>>,
     killed_by: Option<i32>,
     output_lines: u64,
@@ -69,6 +70,7 @@ impl RunDigest {
             virtual_time: outcome.ended_at.since_start(),
             calls: outcome.executables.calls,
             cost: outcome.executables.cost,
+            start_cost: outcome.executables.start_cost,
             killed_by: outcome.killed_by,
             output_lines: outcome.executables.output_lines,
             has_declared_faults: outcome.limits.has_declared,

@@ -232,6 +232,8 @@ pub struct ExecutablesOutcome {
     pub ready_at: Time,
     /// The first event after it, if it has started executables and no client; otherwise 0.
     pub first_event: u64,
+    /// The part of `cost` before that event.
+    pub start_cost: Duration,
     /// Whether other seeds can continue from there.
     pub can_share_start: bool,
     /// The snapshot that the run has taken, or the reason why it could not.

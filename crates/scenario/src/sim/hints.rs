@@ -71,6 +71,7 @@ impl Sim {
             unserved_ports: all.unserved_ports.clone(),
             realism: self.run.world.borrow().realism(),
             cost: all.cost,
+            start_cost: self.snapshots.start_cost,
             fingerprint: all.fingerprint,
             output_lines: all.output_lines,
             harness: all.harness.clone(),

@@ -33,6 +33,8 @@ pub(super) struct SnapshotState {
     pub(super) taken: Option<Result<Snapshot, String>>,
     /// The estimated CPU time of the executables at the snapshot from which the run continues.
     saved_time: Duration,
+    /// The same at the end of the start-up.
+    pub(super) start_cost: Duration,
     /// The first event after the start-up, if that has started executables and has left all clients for later.
     pub(super) after_servers: Option<u64>,
     /// Whether the test has read the seed or drawn from it, in a way that new keys after the start-up do not change.
@@ -63,6 +65,7 @@ impl Sim {
             self.snapshots.uses_seed.update(|uses| uses || world.has_test_drawn());
         }
         drop(world);
+        self.snapshots.start_cost = self.run.executables.borrow().cost;
         if self.wanted_limit().is_some_and(|limit| limit.at.is_none()) {
             self.take_snapshot(None);
         }

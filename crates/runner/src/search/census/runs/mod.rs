@@ -46,6 +46,8 @@ const HITS_MAX: usize = 1000;
 const SHARING_SEEDS_MIN: u64 = 2;
 /// A longer run gains nothing by a snapshot, and would be repeated from zero if it reached the limit of real time.
 const LONG_RUN: Duration = Duration::from_secs(1);
+/// A run with slow servers still gains, until it takes as long as this many start-ups.
+const START_UPS_MAX: u32 = 10;
 /// Maximum number of other failures that a report names.
 const OTHERS_MAX: usize = 3;
 
@@ -228,7 +230,7 @@ impl<'a> Census<'a> {
 
     fn add(&mut self, case: u64, ending: Ending, digest: RunDigest) {
         ending.add_to(&mut self.tally);
-        if digest.cost > LONG_RUN || matches!(ending, Ending::Overran(_)) {
+        if digest.cost > LONG_RUN.max(digest.start_cost * START_UPS_MAX) || matches!(ending, Ending::Overran(_)) {
             self.runner.isolator.stop_snapshots();
         }
         self.tally.calls = self.tally.calls.max(digest.calls);
