@@ -9,7 +9,7 @@ use std::fmt;
 use std::rc::Rc;
 
 use tumult_sim::net::{PacketAction, UdpSocket};
-use tumult_sim::{Process, Sim};
+use tumult_sim::{Process, Sim, verdict};
 
 /// A way in which S3 fails a request. Plans and reports show it as `rule`, the server and the kind: `rule s3.slow-down`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -81,8 +81,10 @@ pub(crate) struct ActiveFaults {
 impl ActiveFaults {
     pub(crate) fn declare_rules(self: Rc<Self>, sim: &mut Sim, server: Process) {
         for &kind in S3Fault::ALL {
-            let faults = Rc::clone(&self);
-            sim.rule(&kind.rule_name(&sim.name(server)), move |packet| {
+            let (faults, name) = (Rc::clone(&self), kind.rule_name(&sim.name(server)));
+            // The test has not declared these rules, so it need not use them.
+            verdict::allow(&format!("unused-faults: the rule `{name}` was never switched on"));
+            sim.rule(&name, move |packet| {
                 let is_question = packet.from == server && packet.tcp.is_none();
                 if is_question && faults.found.get().is_none() && faults.candidates.borrow().contains(&kind) {
                     faults.found.set(Some(kind));

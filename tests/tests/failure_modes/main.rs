@@ -40,7 +40,7 @@ fn pin(folder: &tempfile::TempDir, mode: &str, report: &str) {
 fn open_failure_mode_passes_until_its_bug_is_gone() {
     expect("fm_4393::repro", &[BUG], true, "4 kill");
     expect("fm_4393::repro", &[BUG, ("TUMULT_SHOW", "1")], false, "WHAT    worker panicked: the job ran 2 times");
-    expect("fm_4393::repro", &[], false, "if the bug is fixed, replace `open` in the attribute by `fixed =");
+    expect("fm_4393::repro", &[], false, "if the bug is fixed, replace the key `open` by `fixed =");
     expect("fm_4393::repro", &[BUG, with("early symptom")], false, "before any fault has taken effect");
     expect("fm_4393::repro", &[BUG, with("other panic")], false, "add `symptom = \"panicked: out of paper\"`");
 }

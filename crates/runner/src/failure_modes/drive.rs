@@ -94,7 +94,7 @@ impl ModeTest<'_> {
                 if !self.symptoms.match_failure(failure) && failure.invariant().is_none() && failure.is_of_system() =>
             {
                 let note =
-                    format!("if this failure is the bug, add `symptom = {:?}` to the attribute", failure.symptom());
+                    format!("if this failure is the bug, add `symptom = {:?}` to the failure mode", failure.symptom());
                 found.notes.push(note);
             }
             None if expected.is_some() => self.try_without_trigger(&mut found),

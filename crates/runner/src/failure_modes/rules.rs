@@ -9,7 +9,7 @@ pub(super) fn record_reproduction(ledger: &mut Ledger, runs: &[PassedRun], sympt
     let invariants = symptoms.invariants.iter().map(|it| (it.id, format!("violated {}", it.id)));
     let texts =
         (!symptoms.texts.is_empty()).then(|| (SYMPTOM.id, format!("failed with `{}`", symptoms.texts.join("` or `"))));
-    let change = if is_open { ", replace `open` in the attribute by" } else { " and has no switch, add" };
+    let change = if is_open { ", replace the key `open` by" } else { " and has no switch, add" };
     for (id, event) in invariants.chain(texts) {
         let advice = if id == SYMPTOM.id || is_declared(ledger, id) {
             let otherwise = advice(runs, "widen the trigger, raise `seeds`, or pin a run that fails");

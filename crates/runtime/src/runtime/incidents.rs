@@ -64,6 +64,8 @@ pub struct Incidents {
     pub tracebacks: Vec<(ProcessId, Time)>,
     /// The line with which the test runner of another language has said that it found no test.
     pub empty_suite: Option<String>,
+    /// Whether a test has passed by the Test Anything Protocol.
+    has_tap_test: bool,
     /// Whether a test harness has printed its result. An `exit` within the test prevents that.
     pub has_test_result: bool,
 }
@@ -77,9 +79,12 @@ impl Incidents {
         if is_uncaught_exception(line) && self.exceptions.len() < LINES_MAX {
             self.exceptions.insert((process, line.trim_end_matches(':').to_owned()));
         }
+        self.has_tap_test |= line == "ok 1" || line.starts_with("ok 1 ");
         if is_empty_suite(line) {
             self.empty_suite = Some(line.to_owned());
         }
+        // Each file of such a suite has its own plan, and some may skip themselves.
+        self.empty_suite.take_if(|plan| self.has_tap_test && plan.starts_with("1..0"));
         self.has_test_result |= line.starts_with("test result: ");
         if (is_script_error(line) || is_missing_script(line) || is_failed_tap_test(line))
             && self.script_errors.len() < LINES_MAX
@@ -183,6 +188,16 @@ mod tests {
         let survived = ["Exception in thread Thread-1 (flush):", "ERROR:asyncio:Task exception was never retrieved"];
         let others = ["Exception in thread \"main\" java.io.IOException", "Traceback (most recent call last):"];
         assert_eq!((survived.map(is_uncaught_exception), others.map(is_uncaught_exception)), ([true; 2], [false; 2]));
+    }
+
+    #[test]
+    fn skipped_file_leaves_a_suite_empty_only_without_other_tests() {
+        let is_empty = |output: &str| {
+            let mut incidents = Incidents::default();
+            output.lines().for_each(|line| incidents.add_line(ProcessId(0), Time::ZERO, line));
+            incidents.empty_suite.is_some()
+        };
+        assert_eq!(["1..0 # SKIP", "1..0 # SKIP\nok 1", "ok 1 - a\n1..0"].map(is_empty), [true, false, false]);
     }
 
     #[test]

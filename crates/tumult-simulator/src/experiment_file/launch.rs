@@ -1,7 +1,9 @@
 //! Starts the searches of a file: that of an experiment, or the tests of a failure mode.
 
+use std::cell::LazyCell;
+use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 use tumult_runner::failure_modes::run_standalone;
@@ -35,7 +37,7 @@ pub(crate) fn run(path: &Path, test: Option<&str>) -> Result<bool, String> {
     // The declaration of a test is static, and this process runs only one.
     let definition: &Definition = Box::leak(Box::new(definition));
     let declaration: &TestDecl = Box::leak(Box::new(declaration(shown, &folder, definition)));
-    let (file, orphans) = (declaration.file, orphaned_pins(&folder, MODULE, &|| names_in(&folder)));
+    let (file, orphans) = (declaration.file, orphans_in(&folder));
     let conclude = |result: std::thread::Result<()>, sim: &Sim| {
         missing::add_hints(sim, definition, &folder);
         result.unwrap_or_else(|failure| resume_unwind(failure));
@@ -102,17 +104,26 @@ fn declaration(shown: &str, folder: &Path, definition: &Definition) -> TestDecl 
     }
 }
 
-/// Returns the names of the experiments in a folder.
-fn names_in(folder: &Path) -> Vec<String> {
-    let name_in = |path: PathBuf| {
-        let shown = path.to_str().filter(|shown| Syntax::of(shown).is_ok())?;
-        Some(names(&read(shown, &std::fs::read(&path).ok()?, |_| Ok(())).ok()?))
+/// Describes the files of pins that belong to no experiment in a folder.
+fn orphans_in(folder: &Path) -> Vec<String> {
+    let files = LazyCell::new(|| {
+        let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+        entries.filter_map(|entry| names_in(&entry.path())).collect::<BTreeSet<_>>()
+    });
+    let orphans = orphaned_pins(folder, MODULE, &|| files.iter().flatten().flatten().cloned().collect());
+    let qualify = |orphan: String| match files.iter().find_map(|it| it.as_ref().err()) {
+        Some(invalid) => format!("{orphan}, unless it belongs to {invalid}, which is invalid"),
+        None => orphan,
     };
-    std::fs::read_dir(folder)
-        .into_iter()
-        .flatten()
-        .flatten()
-        .filter_map(|entry| name_in(entry.path()))
-        .flatten()
-        .collect()
+    orphans.into_iter().map(qualify).collect()
+}
+
+/// Returns the names of the tests of an experiment file, or its own name if it is invalid. Other files have no title.
+fn names_in(path: &Path) -> Option<Result<Vec<String>, String>> {
+    let name = path.file_name()?.to_str().filter(|name| Syntax::of(name).is_ok())?;
+    let bytes = std::fs::read(path).ok()?;
+    match read(name, &bytes, |_| Ok(())) {
+        Ok(definition) => Some(Ok(names(&definition))),
+        Err(_) => memchr::memmem::find(&bytes, b"title").map(|_| Err(name.to_owned())),
+    }
 }
