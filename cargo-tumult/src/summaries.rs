@@ -5,7 +5,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use tumult_runner::search::Summary;
+use serde_json::{Map, Value, json};
+use tumult_base::judge::Judgement;
+use tumult_journal::atomic_file;
+use tumult_runner::search::{Status, Summary};
 
 use crate::error::Error;
 use crate::record::{Record, is_failure, is_start};
@@ -100,6 +103,21 @@ const SUMMARY: &str = "summary.json";
 pub(crate) fn of_test(out: &Path, package: &str, test: &str, since: Since) -> Option<Record> {
     let file = worst_in(Summary::path(out, package, test).parent()?, since);
     since.has(&file).ok().filter(|is_new| *is_new).and_then(|_| Record::read(&file).ok())
+}
+
+/// Gives a passed test the judgement of its changed obligations, also in its file, which `merge` and `report` read.
+pub(crate) fn revise(record: &mut Record, judgement: Judgement) -> Result<(), Error> {
+    record.summary.status = if judgement.passes { Status::Passed } else { Status::Failed };
+    record.judgement = Some(judgement);
+    let file = record.folder.join(SUMMARY);
+    let write = || -> Result<(), Box<dyn std::error::Error>> {
+        let mut keys: Map<String, Value> = serde_json::from_slice(&fs::read(&file)?)?;
+        keys.insert("status".into(), json!(record.summary.status));
+        keys.insert("obligations".into(), json!(record.obligations));
+        keys.insert("judgement".into(), json!(record.judgement));
+        Ok(atomic_file::replace(&file, &serde_json::to_vec_pretty(&keys)?)?)
+    };
+    write().map_err(|e| Error::new(format!("update {}: {e}; set TUMULT_OUT to a writable folder", file.display())))
 }
 
 /// Returns the file of a failure in a test's folder, else that of an unfinished test, else the summary.

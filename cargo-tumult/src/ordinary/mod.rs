@@ -71,11 +71,8 @@ pub(crate) fn test(args: &Test) -> Result<ExitCode, Error> {
     let (tests, groups) = suite.select(args)?;
     let (has_groups, begun) = (!groups.is_empty() && args.partition.is_none(), Instant::now());
     let mut records = with_scans(&out, || run_suite(&suite, args, (&tests, groups), &out))?;
-    // A selection may contain only the tests that need no stored server.
-    let has_all = !args.filter.has_names() && args.targets.options().is_empty() && !args.targets.doc;
-    let expects_use = !args.machine.servers.is_empty() || has_all && tests.iter().any(|it| !it.servers.is_empty());
-    if expects_use && args.partition.is_none() && args.search.seed.is_none() {
-        servers::warn_if_unused(&mut records, args.search.strict.is_on());
+    if servers::must_be_used(args, &tests) {
+        servers::warn_if_unused(&mut records, args.search.strict.is_on())?;
     }
     merge::write_junit(&junit, &records)?;
     mark.finish()?;

@@ -6,15 +6,18 @@ use clap::Args;
 use serde::Serialize;
 use serde_json::{Map, Value};
 use tumult_base::judge::{Extent, Obligation, judge};
-use tumult_runner::search::Status;
 
+use super::args::Test;
+use super::request::Request;
+use crate::error::Error;
 use crate::record::Record;
+use crate::summaries;
 
 /// The options, and the stored settings that only a manifest can have.
 #[derive(Clone, Debug, Default, PartialEq, Args, Serialize)]
 pub(super) struct Servers {
-    /// Start a real server in the simulation, on localhost: postgres, mariadb, redis, etcd or nats, or its URL with a user, a
-    /// password, a port and a database; can be repeated.
+    /// Start a real server in the simulation, on localhost: postgres, mariadb, redis, etcd, nats or s3, or its URL with a
+    /// user, a password, a port and a database; can be repeated.
     #[arg(long = "server", id = "server", value_name = "KIND|URL")]
     pub(super) options: Vec<String>,
     /// A fault of a server, such as 'at 20ms kill postgres for 1s'; can be repeated.
@@ -34,10 +37,23 @@ impl Servers {
     pub(super) fn is_empty(&self) -> bool {
         self.options.is_empty() && self.faults.is_empty() && self.stored.is_empty() && self.machines.is_empty()
     }
+
+    /// Returns whether a table has set `servers` or `machines`, even to an empty list.
+    pub(super) const fn has_stored_lists(&self) -> bool {
+        self.manifest.is_some()
+    }
+}
+
+/// Returns whether one of these tests should connect to a server.
+pub(super) fn must_be_used(args: &Test, tests: &[Request]) -> bool {
+    // A selection may contain only the tests that need no stored server.
+    let has_all = !args.filter.has_names() && args.targets.options().is_empty() && !args.targets.doc;
+    let has_servers = !args.machine.servers.is_empty() || has_all && tests.iter().any(|it| !it.servers.is_empty());
+    has_servers && args.partition.is_none() && args.search.seed.is_none()
 }
 
 /// Gives the first test a warning if all have passed, but none has connected to a server.
-pub(super) fn warn_if_unused(records: &mut [Record], is_strict: bool) {
+pub(super) fn warn_if_unused(records: &mut [Record], is_strict: bool) -> Result<(), Error> {
     let is_idle = |it: &Record| {
         !it.is_failed() && it.obligations.iter().all(|it| it.counts(Obligation::Contacts).next().is_none())
     };
@@ -48,7 +64,7 @@ pub(super) fn warn_if_unused(records: &mut [Record], is_strict: bool) {
         let why = || "no test connected to a server; check the variable or the address that they use".into();
         ledger.miss(Obligation::Check, "--server", &why);
         let judgement = judge(ledger, Extent::Sample, is_strict);
-        first.summary.status = if judgement.passes { Status::Passed } else { Status::Failed };
-        first.judgement = Some(judgement);
+        summaries::revise(first, judgement)?;
     }
+    Ok(())
 }

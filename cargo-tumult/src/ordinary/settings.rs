@@ -8,6 +8,7 @@ use tumult_base::judge::Allowance;
 
 use super::args::Machine;
 use super::kinds::Kind;
+use super::servers::Servers;
 use crate::error::Error;
 use crate::workspace::Workspace;
 
@@ -92,19 +93,24 @@ impl Settings {
         Ok(())
     }
 
+    /// Returns the servers `above` with those of this table, unless a more specific table has replaced them.
+    fn servers_below(&self, mut above: Servers) -> Servers {
+        if above.has_stored_lists() {
+            return above;
+        }
+        above.faults.extend_from_slice(&self.server_faults);
+        if self.servers.is_some() || self.machines.is_some() {
+            above.stored = self.servers.clone().unwrap_or_default();
+            above.machines = self.machines.clone().unwrap_or_default();
+            above.manifest = Some(self.manifest.clone());
+        }
+        above
+    }
+
     /// Returns a `machine` with these settings, where it has none of its own.
     pub(super) fn below(&self, machine: Machine) -> Machine {
-        let mut servers = machine.servers;
-        if servers.manifest.is_none() {
-            servers.faults.extend_from_slice(&self.server_faults);
-        }
-        if servers.manifest.is_none() && (self.servers.is_some() || self.machines.is_some()) {
-            servers.stored = self.servers.clone().unwrap_or_default();
-            servers.machines = self.machines.clone().unwrap_or_default();
-            servers.manifest = Some(self.manifest.clone());
-        }
         Machine {
-            servers,
+            servers: self.servers_below(machine.servers),
             clock_read: machine.clock_read,
             faults: [self.faults.clone(), machine.faults].concat(),
             timeout: machine.timeout.or_else(|| self.timeout.clone()),
