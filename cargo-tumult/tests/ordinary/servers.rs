@@ -81,6 +81,36 @@ fn unnoticed_crashes_servers_and_faults_warn() {
     exec("sleep 3; : </dev/tcp/localhost/6379").has(1, &["was over before the first connection"]);
     exec(": </dev/tcp/localhost/6379; sleep 3").has(1, &["nothing connected again"]);
     exec(": </dev/tcp/localhost/6379; sleep 3; : </dev/tcp/localhost/6379").has(0, &["1 passed"]);
-    test(&user, "--seeds 1 --strict --allow crashes --server redis outlives")
-        .has(1, &["no test connected to a server"]);
+}
+
+#[test]
+fn unused_server_warns_also_in_merged_results() {
+    let user = User::new("servers unused");
+    let warning = ["no test connected to a server"];
+    test(&user, "--seeds 1 --allow crashes --server redis outlives").has(0, &warning);
+    user.run("cd \"$OWN\" && TUMULT_OUT=merged cargo tumult merge --strict out").has(1, &warning);
+    test(&user, "--seeds 1 --strict --allow crashes --server redis outlives").has(1, &warning);
+}
+
+#[test]
+#[cfg(not(feature = "s3"))]
+fn s3_names_its_feature() {
+    User::new("servers s3").run("cargo tumult exec --server s3 /bin/true").has(1, &["with `--features s3`"]);
+}
+
+#[test]
+#[cfg(feature = "s3")]
+fn s3_has_its_buckets_variables_and_faults() {
+    let user = User::new("servers s3");
+    let exec = |options: &str| {
+        // The condition fails if an earlier seed has left its object.
+        let put = r#"curl -fsS -X PUT -H "if-none-match: *" -d spice $AWS_ENDPOINT_URL/books/dune"#;
+        let get = "curl -fsS localhost:9000/books/dune | grep spice";
+        user.run(&format!("cargo tumult exec --strict --seeds 3 {options} -- sh -c '{put} && {get}'"))
+    };
+    exec("--server s3://localhost/books").has(0, &["1 passed"]);
+    exec("--server s3://books").has(0, &["1 passed"]);
+    exec("--server s3").has(1, &["returned error: 404"]);
+    exec("--server s3://books --server-fault 'at 0s rule s3.slow-down'").has(1, &["returned error: 503"]);
+    exec("--server s3://books --server-fault 'at 0s rule s3.slowdown'").has(1, &["`s3.slowdown`", "s3.slow-down"]);
 }

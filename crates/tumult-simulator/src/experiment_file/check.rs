@@ -8,7 +8,7 @@ use super::definition::{Client, Definition, Estimate, Hypothesis, Machine, Measu
 use super::placeholders::{self, Capture, Number, Placeholders};
 use super::problem::Problem;
 use super::request::sample_captures;
-use super::servers::ServerKind;
+use super::servers::{Server, ServerKind};
 use super::{consistency, failure_mode, invariants, jobs};
 
 /// Maximum number of requests that a client starts in one run. All results are kept until its end.
@@ -333,7 +333,10 @@ fn fault(key: &str, line: &str, definition: &Definition) -> Result<(), Problem> 
         return Err(Problem::at(key, "a fault of an experiment file needs a time; write `at` and a time"));
     };
     let kind = fault.what.kind();
-    if let Some(why) = why_unusable(kind) {
+    let rules: Vec<String> = definition.servers.iter().flat_map(Server::rules).collect();
+    if let (fault::What::Rule(name), [_, ..]) = (&fault.what, &rules[..]) {
+        is_among(name, rules.iter().map(String::as_str), "fault of S3", key)?;
+    } else if let Some(why) = why_unusable(kind) {
         return Err(Problem::at(key, format!("an experiment file cannot use `{kind}`: {why}; choose another fault")));
     }
     let time = definition.time_for_faults();

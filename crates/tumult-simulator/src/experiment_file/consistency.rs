@@ -96,6 +96,8 @@ impl Consistency {
         let ways = ways.into_iter().filter(|is_set| *is_set).count();
         require(ways <= 1, key, "expected at most one of `protocol`, `http` and `commands`")?;
         let key = format!("{key}.of");
+        let has_workloads = self.server(definition).is_none_or(|n| definition.servers[n].protocol().is_some());
+        require(has_workloads, &key, "S3 has no ready workloads; name the address of the service that uses it")?;
         if ways == 0 {
             let login = self.server(definition).map(|n| definition.servers[n].login());
             let is_locked = login.is_some_and(|it| it.password.is_some() && ["", "postgres"].contains(&&*it.user));
@@ -146,8 +148,8 @@ impl Consistency {
         })
     }
 
-    fn target(&self, definition: &Definition, servers: &[Servers]) -> Target {
-        let ready = self.server(definition).map(|n| &servers[n]);
+    fn target(&self, definition: &Definition, servers: &[Option<Servers>]) -> Target {
+        let ready = self.server(definition).and_then(|n| servers[n].as_ref());
         let own = self.own_target(&ready.map_or_else(|| self.of.0.clone(), Servers::addresses));
         own.or_else(|| ready.map(Target::from)).expect("`of` was checked")
     }
@@ -158,7 +160,8 @@ impl Consistency {
             return self.own_target(&self.of.0).expect("`of` was checked");
         };
         let addresses: Vec<String> = ready.machine_names().iter().map(|name| format!("{name}:1")).collect();
-        self.own_target(&addresses).unwrap_or_else(|| Target::new(ready.protocol(), addresses))
+        self.own_target(&addresses)
+            .unwrap_or_else(|| Target::new(ready.protocol().expect("`of` was checked"), addresses))
     }
 }
 
@@ -177,7 +180,7 @@ pub(super) fn check(definition: &Definition) -> Result<(), Problem> {
 pub(super) fn declare(
     sim: &mut Sim,
     definition: &Definition,
-    servers: &[Servers],
+    servers: &[Option<Servers>],
     phases: Option<Duration>,
 ) -> Vec<String> {
     let declare = |it: &Consistency| {

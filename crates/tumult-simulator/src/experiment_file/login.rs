@@ -63,6 +63,7 @@ impl Login {
             ServerKind::Redis => vec![("REDIS_URL", url("redis"))],
             ServerKind::Etcd => vec![("ETCD_ENDPOINTS", url("http")), ("ETCDCTL_ENDPOINTS", url("http"))],
             ServerKind::Nats => vec![("NATS_URL", url("nats"))],
+            ServerKind::S3 => super::s3::variables(port),
         }
     }
 }

@@ -8,7 +8,7 @@
 //! | `launch`, `failure_mode` | start the search, or those of `repro` and `prevent` |
 //! | `declare`, `system` | turn the definition into an `Experiment` with its machines, and run it |
 //! | `test_servers` | gives the same machines to `test` and `exec` |
-//! | `servers`, `settings`, `random_faults`, `invariants` | further tables, each with its rules and its declaration |
+//! | `servers`, `s3`, `settings`, `random_faults`, `invariants` | further tables, each with its rules and its declaration |
 //! | `consistency` | ready workloads, with which a file can run as a test instead |
 //! | `client`, `request`, `tcp`, `login`, `results` | the processes of workloads and probes, their requests, and the answers |
 //! | `verify`, `jobs`, `read_back` | look for the effects of these requests |
@@ -38,6 +38,7 @@ mod read_back;
 mod real_files;
 mod request;
 mod results;
+mod s3;
 mod servers;
 mod settings;
 mod surprises;

@@ -13,6 +13,7 @@ use tumult_sim::Sim;
 use super::check::require;
 use super::login::Login;
 use super::problem::Problem;
+use super::s3;
 
 /// A ready server, or a cluster of them.
 #[derive(Debug, Deserialize, PartialEq)]
@@ -55,6 +56,9 @@ pub(super) struct Server {
     sentinel_options: BTreeMap<String, Value>,
     /// Redis: whether `redis-check-aof --fix` runs before each start.
     repair_at_start: Option<bool>,
+    /// S3: the buckets that exist at the start.
+    #[serde(default)]
+    buckets: Vec<String>,
     #[serde(skip)]
     machine_names: OnceLock<Vec<String>>,
 }
@@ -69,10 +73,11 @@ pub(super) enum ServerKind {
     Redis,
     Etcd,
     Nats,
+    S3,
 }
 
 impl ServerKind {
-    pub(super) const ALL: [Self; 5] = [Self::Postgres, Self::Mariadb, Self::Redis, Self::Etcd, Self::Nats];
+    pub(super) const ALL: [Self; 6] = [Self::Postgres, Self::Mariadb, Self::Redis, Self::Etcd, Self::Nats, Self::S3];
 
     /// Returns its usual port.
     pub(super) const fn port(self) -> u16 {
@@ -82,6 +87,7 @@ impl ServerKind {
             Self::Redis => 6379,
             Self::Etcd => 2379,
             Self::Nats => 4222,
+            Self::S3 => 9000,
         }
     }
 
@@ -147,22 +153,33 @@ impl Server {
         }
     }
 
-    /// Returns the protocol of its clients.
-    pub(super) const fn protocol(&self) -> Protocol {
-        match self.kind {
+    /// Returns the names of the rules that faults can enable.
+    pub(super) fn rules(&self) -> Vec<String> {
+        if self.kind == ServerKind::S3 { s3::rules(&self.name) } else { vec![] }
+    }
+
+    /// Returns the protocol of its ready workloads, if it has any.
+    pub(super) const fn protocol(&self) -> Option<Protocol> {
+        Some(match self.kind {
             ServerKind::Postgres => Protocol::Postgres,
             ServerKind::Mariadb => Protocol::Mysql,
             ServerKind::Redis => Protocol::Redis,
             ServerKind::Etcd => Protocol::Etcd,
             ServerKind::Nats => Protocol::Nats,
-        }
+            ServerKind::S3 => return None,
+        })
     }
 
     /// Refuses the keys of other kinds.
     pub(super) fn check(&self, key: &str) -> Result<(), Problem> {
-        use ServerKind::{Etcd, Mariadb, Nats, Postgres, Redis};
+        use ServerKind::{Etcd, Mariadb, Nats, Postgres, Redis, S3};
+        require(self.kind != S3 || cfg!(feature = "s3"), format!("{key}.kind"), s3::MISSING)?;
+        let is_configured = self.executable.is_some() || !self.options.is_empty() || !self.guard.is_empty();
+        let reason = "S3 is built in; remove `executable`, `options` and `guard`";
+        require(self.kind != S3 || !is_configured, key, reason)?;
         for (name, is_set, kinds) in [
             ("nodes", self.nodes.is_some(), &[Etcd, Nats][..]),
+            ("buckets", !self.buckets.is_empty(), &[S3]),
             ("standby", self.standby.is_some(), &[Postgres]),
             ("sql", self.sql.is_some(), &[Postgres, Mariadb]),
             ("migrations", self.migrations.is_some(), &[Postgres]),
@@ -188,15 +205,15 @@ impl Server {
         require(self.sentinel_options.is_empty() || self.sentinels > Some(0), format!("{key}.sentinel_options"), reason)
     }
 
-    /// Adds the machines to a simulation.
+    /// Adds the machines to a simulation, and returns them if they have ready workloads.
     ///
     /// # Panics
     /// Panics with a message for the user if the server is not installed, or refuses an option.
-    pub(super) fn declare(&self, sim: &mut Sim) -> Servers {
+    pub(super) fn declare(&self, sim: &mut Sim) -> Option<Servers> {
         macro_rules! declare {
             ($server:expr) => {{
                 let server = self.executable.iter().fold($server, |server, path| server.executable(path));
-                self.options.iter().fold(server, |server, (name, value)| server.option(name, value)).declare(sim)
+                Some(self.options.iter().fold(server, |server, (name, value)| server.option(name, value)).declare(sim))
             }};
         }
         let (name, nodes) = (&self.name, self.nodes.map_or(1, |nodes| usize::from(nodes.get())));
@@ -229,6 +246,10 @@ impl Server {
             }
             ServerKind::Etcd => declare!(Etcd::new(name).nodes(nodes)),
             ServerKind::Nats => declare!(Nats::new(name).nodes(nodes).jetstream()),
+            ServerKind::S3 => {
+                s3::declare(sim, name, &self.buckets);
+                None
+            }
         }
     }
 }

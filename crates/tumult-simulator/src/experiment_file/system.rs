@@ -21,7 +21,7 @@ use super::values::Words;
 const RESTART_DELAY: Duration = Duration::from_secs(1);
 
 /// Declares the servers and the machines, and returns the former.
-pub(super) fn declare(sim: &mut Sim, definition: &Definition, file: &str) -> Vec<Servers> {
+pub(super) fn declare(sim: &mut Sim, definition: &Definition, file: &str) -> Vec<Option<Servers>> {
     sim.realism(match definition.realism {
         Some(Realism::Typical) | None => tumult_sim::Realism::Typical,
         Some(Realism::Adversarial) => tumult_sim::Realism::Adversarial,
@@ -36,10 +36,11 @@ pub(super) fn declare(sim: &mut Sim, definition: &Definition, file: &str) -> Vec
             let reason = panic.downcast::<String>().unwrap_or_else(|other| resume_unwind(other));
             sim.fail_at(Time::ZERO, Cause::Setup { message: format!("{file}: `servers[{n}]`: {reason}") })
         });
-        for process in declared.processes() {
-            sim.disk(process, definition.disks.config(definition.disk));
+        let processes: Vec<Process> = server.machine_names().iter().map(|name| sim.process_named(name)).collect();
+        for process in &processes {
+            sim.disk(*process, definition.disks.config(definition.disk));
         }
-        server.port.inspect(|port| publish(sim, port.get(), (declared.process(), server.kind.port())));
+        server.port.inspect(|port| publish(sim, port.get(), (processes[0], server.kind.port())));
         all.push(declared);
     }
     for machine in &definition.machines {

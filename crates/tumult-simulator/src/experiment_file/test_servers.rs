@@ -130,6 +130,13 @@ fn keys_of(option: &str) -> Option<Map<String, Value>> {
     let (user, password) = credentials.split_once(':').unwrap_or((credentials, ""));
     let name =
         url.host().filter(|host| host.starts_with(char::is_alphabetic) && *host != "localhost").unwrap_or_default();
+    let port = url.port_u16().map(|port| ("port".to_owned(), json!(port)));
+    if kind == ServerKind::S3 {
+        // Most tools write the bucket in the place of the host. The server accepts any credentials.
+        let bucket = [name, url.path().trim_matches('/')].into_iter().find(|it| !it.is_empty());
+        let buckets = bucket.map(|name| ("buckets".to_owned(), json!([name])));
+        return Some([("kind".to_owned(), json!("s3"))].into_iter().chain(buckets).chain(port).collect());
+    }
     // Each Redis has this user, and its numbered databases.
     let user = if (kind, user) == (ServerKind::Redis, "default") { "" } else { user };
     let database = if kind == ServerKind::Redis { "" } else { url.path().trim_start_matches('/') };
@@ -137,10 +144,11 @@ fn keys_of(option: &str) -> Option<Map<String, Value>> {
         [("kind", &*kind.name()), ("name", name), ("user", user), ("password", password), ("database", database)];
     let given = texts.into_iter().filter(|(_, text)| !text.is_empty());
     let given = given.map(|(key, text)| (key.to_owned(), json!(percent_decode_str(text).decode_utf8_lossy())));
-    Some(given.chain(url.port_u16().map(|port| ("port".to_owned(), json!(port)))).collect())
+    Some(given.chain(port).collect())
 }
 
-/// Returns the option that starts the usual server of a port.
+/// Returns the option that starts the usual server of a port. Many other programs use that of S3.
 pub(crate) fn option_for(port: u16) -> Option<String> {
-    ServerKind::ALL.into_iter().find(|kind| kind.port() == port).map(|kind| format!("--server {}", kind.name()))
+    let kind = ServerKind::ALL.into_iter().find(|kind| kind.port() == port && *kind != ServerKind::S3);
+    kind.map(|kind| format!("--server {}", kind.name()))
 }
