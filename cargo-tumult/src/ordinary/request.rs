@@ -120,6 +120,7 @@ impl Request {
         let is_varied_alike = |kind: &Kind| *kind == Kind::SlowThreads || self.varies.contains(kind);
         (&self.program, &self.variables, &self.folders, &self.user, &self.servers)
             == (&other.program, &other.variables, &other.folders, &other.user, &other.servers)
+            && self.clock_read == other.clock_read
             && other.varies.iter().all(is_varied_alike)
     }
 

@@ -32,6 +32,7 @@ pub(super) struct Settings {
     pub(super) deny_slow_threads: Option<bool>,
     faults: Vec<String>,
     timeout: Option<String>,
+    clock_read: Option<String>,
     env: Vec<String>,
     folders: Vec<String>,
     user: Option<String>,
@@ -76,6 +77,9 @@ impl Settings {
         if let Some(text) = &self.timeout {
             crate::args::time(text).map_err(|fix| format!("the timeout is `{text}`, {fix}"))?;
         }
+        if let Some(text) = &self.clock_read {
+            crate::args::time(text).map_err(|fix| format!("`clock-read` is `{text}`, {fix}"))?;
+        }
         for name in self.faults.iter().filter(|name| *name != super::args::ALL_FAULTS) {
             name.parse::<tumult_scenario::process::OrdinaryFault>().map_err(|e| e.to_string())?;
         }
@@ -111,7 +115,7 @@ impl Settings {
     pub(super) fn below(&self, machine: Machine) -> Machine {
         Machine {
             servers: self.servers_below(machine.servers),
-            clock_read: machine.clock_read,
+            clock_read: machine.clock_read.or_else(|| self.clock_read.clone()),
             faults: [self.faults.clone(), machine.faults].concat(),
             timeout: machine.timeout.or_else(|| self.timeout.clone()),
             variables: [self.env.clone(), machine.variables].concat(),

@@ -5,6 +5,7 @@ use crate::{Ran, User};
 pub(crate) const MANIFEST: &str = "[package]\nname = 'cache'\nedition = '2024'\n[workspace]
     [[package.metadata.tumult.test.overrides]]
     filter = 'stored'
+    clock-read = '1ms'
     servers = [{ kind = 'redis', port = 7000 }]
     machines = [
         { name = 'fill', command = 'redis-cli -p 7000 set n 7', one_off = true },

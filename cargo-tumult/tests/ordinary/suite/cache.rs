@@ -41,6 +41,7 @@ fn skips_itself() {
 
 #[test]
 fn stored() {
+    assert!(std::time::Instant::now().elapsed().as_millis() >= 1, "`clock-read` is stored too");
     assert_eq!(ask("INCR n").unwrap(), ":8");
     TcpStream::connect("localhost:7001").unwrap();
 }
