@@ -52,7 +52,9 @@ impl From<&Violation> for tumult_runtime::runtime::Failure {
 impl From<&Violation> for Cause {
     fn from(v: &Violation) -> Self {
         let InvariantInfo { id, title, file, line, .. } = *v.invariant;
-        Self::Violation { id, title, what: v.what.clone(), site: format!("{file}:{line}") }
+        // The invariants of experiment files have no line.
+        let site = if line == 0 { file.to_owned() } else { format!("{file}:{line}") };
+        Self::Violation { id, title, what: v.what.clone(), site }
     }
 }
 

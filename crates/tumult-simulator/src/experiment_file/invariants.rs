@@ -121,8 +121,10 @@ impl DataInvariant {
 
     fn ask(&self, turn: u64) -> Result<Verdict, String> {
         let answer = send(&self.query, turn, &[]);
-        if let Some(error) =
-            answer.as_ref().err().filter(|error| matches!(error.reason, Reason::Mismatch | Reason::False))
+        if let Some(error) = answer
+            .as_ref()
+            .err()
+            .filter(|error| matches!(error.reason, Reason::Mismatch | Reason::False | Reason::Query))
         {
             let why = || format!("{} did not judge an answer: {}", self.id, error.text);
             runtime::current()

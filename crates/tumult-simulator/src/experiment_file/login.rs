@@ -1,11 +1,14 @@
 //! [`Login`]: the way into a ready server, for the requests `sql` and `redis` and for the variables of a test.
 
+use std::time::Instant;
+
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 use tumult_servers::clients::{Error, MysqlClient, PostgresClient, RedisClient};
 
 use super::definition::Request;
 use super::placeholders::Placeholders;
+use super::request::{Failed, Reason};
 use super::servers::ServerKind;
 
 /// The characters that a part of a URL must escape.
@@ -23,20 +26,27 @@ pub(super) struct Login {
 
 impl Login {
     /// Sends the `sql` or the `redis` of a request over a new connection, and returns the answer.
-    pub(super) fn ask(&self, request: &Request, values: Placeholders<'_>) -> Result<String, Error> {
+    pub(super) fn ask(&self, request: &Request, values: Placeholders<'_>) -> Result<String, Failed> {
         let (address, timeout) = (format!("{}:{}", self.host, self.kind.port()), request.timeout.0);
+        let deadline = Instant::now() + timeout;
         let Some(sql) = request.sql.as_ref().map(|sql| values.fill(sql)) else {
             let mut client = RedisClient::connect(&address, timeout)?;
             self.password.iter().try_for_each(|password| client.call(["AUTH", password]).map(drop))?;
-            return client.call(request.redis.iter().flat_map(|it| &it.0).map(|word| values.fill(word))).map(text_of);
+            if !self.database.is_empty() {
+                client.call(["SELECT", &self.database])?;
+            }
+            let answer = client.call(request.redis.iter().flat_map(|it| &it.0).map(|word| values.fill(word)));
+            return answer.map(text_of).map_err(|error| classify(&error, deadline, || client.call(["PING"]).is_ok()));
         };
         let rows = if self.kind == ServerKind::Postgres {
             let user = if self.password.is_some() { "tumult_check" } else { &self.user };
             let session = [("user", user), ("role", &self.user), ("database", &self.database)];
-            PostgresClient::connect_with(&address, &session, timeout)?.query(&sql)?
+            let mut client = PostgresClient::connect_with(&address, &session, timeout)?;
+            client.query(&sql).map_err(|error| classify(&error, deadline, || client.query("SELECT 1").is_ok()))?
         } else {
             let mut client = MysqlClient::connect(&address, timeout)?;
-            client.query(&format!("USE `{}`", self.database)).and_then(|_| client.query(&sql))?
+            client.query(&format!("USE `{}`", self.database))?;
+            client.query(&sql).map_err(|error| classify(&error, deadline, || client.query("SELECT 1").is_ok()))?
         };
         // A row without any text must not look like no row.
         let line = |row: &Vec<String>| Some(row.join("|")).filter(|it| !it.trim().is_empty()).unwrap_or("NULL".into());
@@ -66,6 +76,12 @@ impl Login {
             ServerKind::S3 => super::s3::variables(port),
         }
     }
+}
+
+/// Tells an error in a query or in its data from an outage, by whether the server `answers` a trivial query.
+fn classify(error: &Error, deadline: Instant, answers: impl FnOnce() -> bool) -> Failed {
+    let is_of_query = matches!(error, Error::Unknown(_)) && Instant::now() < deadline && answers();
+    Failed { reason: if is_of_query { Reason::Query } else { Reason::Other }, text: error.to_string() }
 }
 
 fn text_of(answer: Value) -> String {

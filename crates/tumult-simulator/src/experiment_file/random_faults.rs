@@ -72,7 +72,7 @@ impl RandomFaults {
         if let Some(grace) = self.grace {
             let has_shutdowns = self.kinds.0.contains(&FaultKind::Shutdown.to_string());
             require(has_shutdowns, key("grace"), "no shutdown is drawn; add `shutdown` to `kinds`")?;
-            let reason = "no such shutdown ends in time; lengthen `phases.during` or the workload";
+            let reason = "no such shutdown ends in time; make `phases.during` or the workload several times as long";
             require(grace.0 < definition.time_for_faults(), key("grace"), reason)?;
         }
         let is_longer = self.long_outage.is_none_or(|outage| outage.0 > self.lasting[1].0);

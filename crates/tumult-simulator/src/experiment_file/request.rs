@@ -36,6 +36,8 @@ pub(super) enum Reason {
     Status(u16),
     /// The command has exited with 1 and printed nothing, as `grep` and `test` do.
     False,
+    /// A server that works has answered the query with an error.
+    Query,
     Other,
 }
 
@@ -173,6 +175,13 @@ pub(super) fn authorities(pem: &[u8]) -> Vec<tls::Certificate<'static>> {
         .collect()
 }
 
+/// Adds the fix to the error for the certificate that `openssl req -x509` creates by default.
+fn with_advice(error: String) -> String {
+    let advice =
+        "; the certificate is that of an authority: remove `ca`, or create it with `-addext basicConstraints=CA:FALSE`";
+    if error.contains("CaUsedAsEndEntity") { error + advice } else { error }
+}
+
 fn by_http(request: &Request, url: &str, values: Placeholders<'_>) -> Result<String, Failed> {
     let config = ureq::Agent::config_builder()
         .timeout_global(Some(request.timeout.0))
@@ -189,7 +198,7 @@ fn by_http(request: &Request, url: &str, values: Placeholders<'_>) -> Result<Str
     let agent = config.build().new_agent();
     let built = http_request(request, url, values).map_err(|(_, reason)| reason)?;
     let response = if request.send.is_some() { agent.run(built) } else { agent.run(built.map(drop)) };
-    let (head, body) = response?.into_parts();
+    let (head, body) = response.map_err(|error| with_advice(error.to_string()))?.into_parts();
     let answer = read_all(body.into_reader())?;
     if request.status.map_or(head.status.is_success(), |status| head.status == status) {
         Ok(answer)

@@ -43,7 +43,7 @@ pub(super) struct Server {
     user: Option<String>,
     /// Postgres, Mariadb and Redis: the password. Mariadb accepts any.
     password: Option<String>,
-    /// Postgres and Mariadb: the database of the application. Default: `postgres` or `test`.
+    /// Postgres and Mariadb: the database of the application. Default: `postgres` or `test`. Redis: its number, in quotes.
     database: Option<String>,
     /// A port of `localhost` at which all machines reach the server too.
     pub(super) port: Option<NonZeroU16>,
@@ -185,7 +185,7 @@ impl Server {
             ("migrations", self.migrations.is_some(), &[Postgres]),
             ("user", self.user.is_some(), &[Postgres, Mariadb]),
             ("password", self.password.is_some(), &[Postgres, Mariadb, Redis]),
-            ("database", self.database.is_some(), &[Postgres, Mariadb]),
+            ("database", self.database.is_some(), &[Postgres, Mariadb, Redis]),
             ("replicas", self.replicas.is_some(), &[Redis]),
             ("sentinels", self.sentinels.is_some(), &[Redis]),
             ("sentinel_options", !self.sentinel_options.is_empty(), &[Redis]),

@@ -44,7 +44,13 @@ pub(crate) struct TestServers {
 impl TestServers {
     /// Checks the settings, and finds their real files.
     pub(crate) fn new(wanted: &Wanted) -> Result<Self, String> {
-        let origin = wanted.manifest.as_ref().map_or_else(|| "`--server`".into(), |it| it.display().to_string());
+        if let ([fault, ..], [], [], []) = (&*wanted.faults, &*wanted.options, &*wanted.servers, &*wanted.machines) {
+            return Err(format!("the server fault `{fault}` has no server; add one with `--server`"));
+        }
+        let origin = wanted
+            .manifest
+            .as_ref()
+            .map_or_else(|| "`--server` or `--server-fault`".into(), |it| it.display().to_string());
         let keys = json!({
             "title": "servers",
             "servers": wanted.tables()?,
@@ -137,9 +143,9 @@ fn keys_of(option: &str) -> Option<Map<String, Value>> {
         let buckets = bucket.map(|name| ("buckets".to_owned(), json!([name])));
         return Some([("kind".to_owned(), json!("s3"))].into_iter().chain(buckets).chain(port).collect());
     }
-    // Each Redis has this user, and its numbered databases.
+    // Each Redis has this user.
     let user = if (kind, user) == (ServerKind::Redis, "default") { "" } else { user };
-    let database = if kind == ServerKind::Redis { "" } else { url.path().trim_start_matches('/') };
+    let database = url.path().trim_start_matches('/');
     let texts =
         [("kind", &*kind.name()), ("name", name), ("user", user), ("password", password), ("database", database)];
     let given = texts.into_iter().filter(|(_, text)| !text.is_empty());

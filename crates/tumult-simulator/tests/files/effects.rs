@@ -117,6 +117,8 @@ fn answers_that_cannot_be_judged_warn() {
     with_worker("unjudged.toml", keys, "true").assert_fails_with(&["INV_001 did not judge an answer"]);
     let keys = keys.replace("'date +%S'", "['sh', '-c', 'date +%S | grep -v 3']");
     with_worker("unjudged.toml", &keys, "true").assert_fails_with(&["did not judge an answer: exit status: 1"]);
+    let keys = "invariants = [{ id = 'INV_001', title = 'short', query.redis = 'llen list', max = 0 }]";
+    with_worker("unjudged.toml", keys, "sleep 2; r set list text ex 2").assert_fails_with(&["an answer: WRONGTYPE"]);
 }
 
 #[test]

@@ -131,3 +131,16 @@ fn probe_that_never_succeeds_again_warns() {
         assert!(ran.code == 0 && ran.report.contains("availability of `p` did not return") == warns, "{}", ran.report);
     }
 }
+
+#[test]
+fn pins_beside_an_invalid_file_may_belong_to_it() {
+    let folder = run("sibling.toml", crate::REDIS, &[]).folder;
+    std::fs::create_dir(folder.join("tumult-regressions")).unwrap();
+    std::fs::write(folder.join("tumult-regressions/experiment__other.txt"), "").unwrap();
+    for (sibling, is_named) in [("[package]", false), ("title = 'other'\nmachines =", true)] {
+        std::fs::write(folder.join("other.toml"), sibling).unwrap();
+        let report = crate::run_in(folder.clone(), "sibling.toml", &[]).report;
+        assert!(report.contains("experiment__other.txt"), "{report}");
+        assert_eq!(report.contains("unless it belongs to other.toml"), is_named, "{report}");
+    }
+}
