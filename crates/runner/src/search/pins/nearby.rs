@@ -21,8 +21,9 @@ use tumult_scenario::sim::{DRAWN, FaultLimits, OperationPattern, RunOutcome, Sim
 
 /// Maximum number of runs for one pin.
 const RUNS: usize = 48;
-/// Number of these that are left for other random decisions.
-const REDRAWN_MIN: usize = 12;
+/// Slow executables get as many runs as fit this estimated CPU time, but not fewer than this number.
+const COST_MAX: Duration = Duration::from_secs(30);
+const RUNS_MIN: usize = 12;
 /// Number of places that are tried for each fault.
 const PLACES: usize = 10;
 /// The similarity from which a place counts as the pinned one.
@@ -53,6 +54,7 @@ pub(super) struct Nearby<'a> {
     token: &'a Token,
     pinned: &'a SimConfig,
     runs: usize,
+    runs_max: usize,
     /// The first passing run that has reached the pinned situation.
     reached: Option<PassedRun>,
     has_same_trace: bool,
@@ -69,6 +71,7 @@ impl<'a> Nearby<'a> {
             token,
             pinned,
             runs: 0,
+            runs_max: RUNS,
             reached: None,
             has_same_trace: false,
             other_failure: None,
@@ -79,6 +82,7 @@ impl<'a> Nearby<'a> {
     /// Makes the pinned run and, if it has changed and the search `may_vary` it, the nearby ones.
     pub(super) fn search(&mut self, may_vary: bool) -> ControlFlow<Caught> {
         let mut first = self.run(self.pinned, false);
+        self.runs_max = (COST_MAX.div_duration_f64(first.executables.cost) as usize).clamp(RUNS_MIN, RUNS);
         self.ledger = std::mem::take(&mut first.ledger).only_final_misses();
         // Operations need not appear in the trace.
         let changed_workload = self.token.situation.as_ref().and_then(|it| it.changed_workload(&first));
@@ -151,7 +155,8 @@ impl<'a> Nearby<'a> {
             config.search.budgeted = true;
         }
         let (mut open, mut best) = (vec![Attempt { config, ..start }], None);
-        while self.may_run(RUNS - REDRAWN_MIN) {
+        // A quarter is left for other random decisions.
+        while self.may_run(self.runs_max * 3 / 4) {
             open.sort_by_key(|it| (Reverse(it.cost), it.placed));
             let Some(attempt) = open.pop() else { break };
             let run = self.run(&attempt.config, attempt.placed < landmarks.len());
@@ -192,7 +197,7 @@ impl<'a> Nearby<'a> {
         for drawn in [latency, schedule].into_iter().filter(|it| **it != Drawn::Never) {
             *drawn = Drawn::Always;
         }
-        while self.may_run(RUNS) {
+        while self.may_run(self.runs_max) {
             let (mut config, seed) = (base.clone(), seed_of("nearby", self.runs as u64));
             // The changed code may need a kind of decision that the pinned code did not.
             if self.runs % 2 == 1 {
