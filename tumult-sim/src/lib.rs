@@ -102,7 +102,7 @@
 //! | `check` | records histories of clients, and checks them for linearizability and transaction isolation |
 //! | `proptest` | draws workloads from proptest strategies |
 //! | `regex` | lets hypotheses match text against a pattern |
-//! | `protocols` | reports describe the messages of HTTP/2, gRPC, Redis, PostgreSQL and TLS |
+//! | `protocols` | reports describe the messages of HTTP, gRPC, Redis, PostgreSQL, MySQL, NATS and TLS |
 //! | `toon` | also writes journals as TOON |
 
 #[doc(hidden)]

@@ -1,12 +1,17 @@
 //! Describes the messages of a TCP connection in words, for reports.
 //!
 //! The protocol is recognized by the first bytes, not by a port. Each module decodes one, up to the first bytes that it
-//! does not understand. The fixed headers of HTTP/2 frames, TLS records and the messages that a client sends to Postgres are read
-//! here; libraries parse the rest.
+//! does not understand. Libraries parse HTTP/1.1, the headers of HTTP/2, Redis, and the replies of Postgres.
+//!
+//! A description has the values of its message, so that reports can follow them. It begins with `push` if the message
+//! answers no request.
 //!
 //! This crate is a part of [tumult-sim](https://docs.rs/tumult-sim), and has no stable interface of its own.
 
+mod http1;
 mod http2;
+mod mysql;
+mod nats;
 mod postgres;
 mod redis;
 mod tls;
@@ -18,7 +23,15 @@ pub type Messages = Vec<(Range<usize>, String)>;
 
 /// Returns the messages in the bytes that the client and the server have sent; none if the protocol is unknown.
 pub fn describe(streams: [&[u8]; 2]) -> [Messages; 2] {
-    let protocols = [http2::describe, tls::describe, postgres::describe, redis::describe];
+    let protocols = [
+        http2::describe,
+        tls::describe,
+        postgres::describe,
+        mysql::describe,
+        nats::describe,
+        http1::describe,
+        redis::describe,
+    ];
     protocols.iter().find_map(|describe| describe(streams)).unwrap_or_default()
 }
 
@@ -39,12 +52,27 @@ fn number(bytes: &[u8], at: usize, len: usize) -> Option<usize> {
     Some(bytes.get(at..at + len)?.iter().fold(0, |number, byte| number << 8 | usize::from(*byte)))
 }
 
-/// Returns the beginning of some bytes as text on one line.
+/// Returns the beginning of some bytes as text on one line. A dot stands for each stretch of binary data.
 fn text(bytes: &[u8]) -> String {
-    const SHOWN: usize = 72;
+    const SHOWN: usize = 4096;
     let head = String::from_utf8_lossy(&bytes[..bytes.len().min(SHOWN)]);
-    let escape = |c: char| if c.is_control() { c.escape_debug().to_string() } else { c.to_string() };
-    head.chars().map(escape).chain((bytes.len() > SHOWN).then(|| "…".to_owned())).collect()
+    let mut line = String::new();
+    for c in head.chars() {
+        match c {
+            '\n' | '\r' | '\t' => line.extend(c.escape_debug()),
+            _ if c.is_control() || c == char::REPLACEMENT_CHARACTER => {
+                line.extend((!line.ends_with('·')).then_some('·'));
+            }
+            _ => line.push(c),
+        }
+    }
+    line + if bytes.len() > SHOWN { "…" } else { "" }
+}
+
+/// Returns a statement without the indentation and the line breaks of its source code.
+fn sql(bytes: &[u8]) -> String {
+    let words: Vec<&[u8]> = bytes.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty()).collect();
+    text(&words.join(&b' '))
 }
 
 /// Returns the descriptions of both directions.
@@ -70,7 +98,7 @@ mod tests {
     #[test]
     fn other_protocols_have_no_messages() {
         for (client, server) in [
-            (&b"GET / HTTP/1.1\r\n\r\n"[..], &b"HTTP/1.1 200 OK\r\n\r\n"[..]),
+            (&b"get key\r\n"[..], &b"END\r\n"[..]),
             (b"\0\0\0\x08\0\0\0\x01", b"\0\0\0\0"),
             (b"3\n", b"-3\n"),
             (b"", b""),

@@ -1,10 +1,13 @@
 //! The messages of the protocol of Postgres, by the names in its documentation.
 
+use std::collections::BTreeMap;
+use std::ops::Range;
+
 use bytes::BytesMut;
 use fallible_iterator::FallibleIterator as _;
 use postgres_protocol::message::backend::{ErrorFields, Message};
 
-use crate::{Messages, messages, number, text, tls};
+use crate::{Messages, messages, number, sql, text, tls};
 
 /// The numbers that follow the length of a client's first message. A start-up message has the major version in its upper
 /// half.
@@ -43,7 +46,9 @@ fn session(stream: &[u8], start: usize) -> Option<Messages> {
         }
         _ => return None,
     };
-    Some([vec![(start..start + len, first)], messages(stream, start + len, from_client)].concat())
+    let mut statements = BTreeMap::new();
+    let rest = messages(stream, start + len, |bytes| from_client(bytes, &mut statements));
+    Some([vec![(start..start + len, first)], rest].concat())
 }
 
 /// Returns the first message, if it is complete: its type, its length and its body.
@@ -51,13 +56,21 @@ fn complete(bytes: &[u8]) -> Option<&[u8]> {
     bytes.get(..=number(bytes, 1, 4).filter(|len| *len >= 4)?)
 }
 
-fn from_client(bytes: &[u8]) -> Option<(usize, String)> {
+/// `statements` has the SQL of the prepared statements, by their names.
+fn from_client(bytes: &[u8], statements: &mut BTreeMap<String, String>) -> Option<(usize, String)> {
     let message = complete(bytes)?;
-    let string = |n: usize| text(message[5..].split(|byte| *byte == 0).nth(n).unwrap_or_default());
+    let string = |n: usize| sql(message[5..].split(|byte| *byte == 0).nth(n).unwrap_or_default());
     let words = match message[0] {
         b'Q' => format!("Query {}", string(0)),
-        b'P' => format!("Parse {}", [string(0), string(1)].join(" ").trim_start()),
-        b'B' => format!("Bind {}", string(1)).trim_end().to_owned(),
+        b'P' => {
+            statements.insert(string(0), string(1));
+            format!("Parse {}", [string(0), string(1)].join(" ").trim_start())
+        }
+        b'B' => {
+            let (name, values) = (string(1), parameters(&message[5..])?);
+            let values = if values.is_empty() { String::new() } else { format!(" with {}", values.join(" | ")) };
+            format!("Bind {}{values}", statements.get(&name).unwrap_or(&name))
+        }
         other => match other {
             b'C' => "Close",
             b'D' => "Describe",
@@ -77,6 +90,35 @@ fn from_client(bytes: &[u8]) -> Option<(usize, String)> {
     Some((message.len(), words))
 }
 
+/// Returns the values in the body of a `Bind`, which follow two names and a list of formats.
+fn parameters(body: &[u8]) -> Option<Vec<String>> {
+    let rest = body.splitn(3, |byte| *byte == 0).nth(2)?;
+    let mut at = 2 * number(rest, 0, 2)? + 4;
+    let count = number(rest, at - 2, 2)?;
+    let next = |_| {
+        let len = Some(number(rest, at, 4)?).filter(|len| *len != u32::MAX as usize);
+        at += 4 + len.unwrap_or(0);
+        len.map_or_else(|| Some("NULL".to_owned()), |len| rest.get(at - len..at).map(value))
+    };
+    (0..count).map(next).collect()
+}
+
+/// Returns a value as text. The type of a binary one is guessed from its length: an integer or a UUID.
+fn value(bytes: &[u8]) -> String {
+    let is_text = str::from_utf8(bytes).is_ok_and(|it| it.chars().all(|c| !c.is_control() || c.is_whitespace()));
+    let hex =
+        |part: Range<usize>| format!("{:01$x}", number(bytes, part.start, part.len()).unwrap_or(0), 2 * part.len());
+    match bytes.len() {
+        len @ (1 | 2 | 4 | 8) if !is_text => {
+            let unused = 64 - 8 * len;
+            ((number(bytes, 0, len).unwrap_or(0) as i64) << unused >> unused).to_string()
+        }
+        16 if !is_text => [0..4, 4..6, 6..8, 8..10, 10..16].map(hex).join("-"),
+        // `jsonb` begins with its version.
+        _ => text(bytes.strip_prefix(b"\x01").unwrap_or(bytes)),
+    }
+}
+
 fn from_server(bytes: &[u8]) -> Option<(usize, String)> {
     let message = complete(bytes)?;
     let words = match Message::parse(&mut BytesMut::from(message)) {
@@ -84,10 +126,14 @@ fn from_server(bytes: &[u8]) -> Option<(usize, String)> {
         Ok(Some(Message::ErrorResponse(body))) => format!("ErrorResponse {}", fields(body.fields())?),
         Ok(Some(Message::NoticeResponse(body))) => format!("NoticeResponse {}", fields(body.fields())?),
         Ok(Some(Message::DataRow(body))) => {
-            let value = |range: Option<_>| Ok(range.map_or_else(|| "NULL".to_owned(), |at| text(&body.buffer()[at])));
-            let values: Vec<String> =
-                body.ranges().map(|range: Option<std::ops::Range<usize>>| value(range)).collect().ok()?;
+            let column =
+                |at: Option<Range<usize>>| Ok(at.map_or_else(|| "NULL".into(), |at| value(&body.buffer()[at])));
+            let values: Vec<String> = body.ranges().map(column).collect().ok()?;
             format!("DataRow {}", values.join(" | "))
+        }
+        Ok(Some(Message::NotificationResponse(body))) => {
+            let [channel, payload] = [body.channel().ok()?, body.message().ok()?].map(|it| text(it.as_bytes()));
+            format!("push NotificationResponse {channel} {payload}").trim_end().to_owned()
         }
         Ok(Some(Message::ReadyForQuery(body))) => match body.status() {
             b'T' => "ReadyForQuery, in a transaction".to_owned(),
@@ -100,7 +146,6 @@ fn from_server(bytes: &[u8]) -> Option<(usize, String)> {
             b'1' => "ParseComplete",
             b'2' => "BindComplete",
             b'3' => "CloseComplete",
-            b'A' => "NotificationResponse",
             b'G' => "CopyInResponse",
             b'H' => "CopyOutResponse",
             b'I' => "EmptyQueryResponse",
@@ -146,6 +191,7 @@ mod tests {
         frontend::startup_message([("user", "ann"), ("database", "shop")], &mut client).unwrap();
         frontend::query("SELECT 1,\nNULL", &mut client).unwrap();
         frontend::parse("s1", "COMMIT", [], &mut client).unwrap();
+        client.extend(message(b'B', b"\0s1\0\0\0\0\x03\0\0\0\x02\xff\xfe\xff\xff\xff\xff\0\0\0\x0264\0\0"));
         frontend::sync(&mut client);
         let server = [
             b"N".to_vec(),
@@ -157,7 +203,17 @@ mod tests {
         ];
         let [client, server] = words(&client, &server.concat());
         let startup = "Startup user=ann database=shop";
-        assert_eq!(client, ["SSLRequest", startup, "Query SELECT 1,\\nNULL", "Parse s1 COMMIT", "Sync"]);
+        assert_eq!(
+            client,
+            [
+                "SSLRequest",
+                startup,
+                "Query SELECT 1, NULL",
+                "Parse s1 COMMIT",
+                "Bind COMMIT with -2 | NULL | 64",
+                "Sync"
+            ]
+        );
         assert_eq!(
             server,
             [
@@ -169,6 +225,11 @@ mod tests {
                 "ReadyForQuery, in a failed transaction",
             ]
         );
+    }
+
+    #[test]
+    fn binary_uuid_reads_like_its_text() {
+        assert_eq!(value(&Vec::from_iter(0..16)), "00010203-0405-0607-0809-0a0b0c0d0e0f");
     }
 
     #[test]

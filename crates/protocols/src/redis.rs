@@ -7,7 +7,7 @@ use redis_protocol::{resp2, resp3};
 use crate::{Messages, messages, text};
 
 /// Number of the elements of a list that are shown.
-const SHOWN: usize = 8;
+const SHOWN: usize = 64;
 /// The first bytes of values that contain others.
 const AGGREGATES: &[u8] = b"*%~>|";
 /// Maximum number of those in a message. The parsers are recursive, so this limits their stack.

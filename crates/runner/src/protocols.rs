@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use tumult_base::shortened;
 use tumult_kernel::trace::{Kind, Recording, RecordingInternals as _, Transport};
 
 /// The messages of one direction of a connection, in order: the place of each in the stream, and its description.
@@ -16,23 +17,37 @@ pub static DECODERS: [Decoder];
 
 /// Further messages of a segment are only counted once its description has this many characters.
 const TEXT_MAX: usize = 72;
+/// Maximum number of characters of one message.
+const MESSAGE_MAX: usize = 100;
 
 /// A connection. Its arrays have the direction from the client first.
 #[derive(Default)]
-struct Connection {
+pub(crate) struct Connection {
     streams: [Vec<u8>; 2],
     /// The event of each segment with data, and its place in the stream.
-    segments: [Vec<(usize, Range<usize>)>; 2],
+    pub(crate) segments: [Vec<(usize, Range<usize>)>; 2],
+}
+
+impl Connection {
+    /// Returns the messages of both directions; none if the protocol is unknown.
+    pub(crate) fn messages(&self) -> [Messages; 2] {
+        let [client, server] = &self.streams;
+        // The bytes are arbitrary, and a defect of a parser must not hide the failure of the run.
+        DECODERS
+            .first()
+            .and_then(|decode| std::panic::catch_unwind(|| decode([client, server])).ok())
+            .unwrap_or_default()
+    }
 }
 
 /// Adds the descriptions to the recording.
 pub(crate) fn describe_segments(recording: &mut Recording) {
-    let Some(decode) = DECODERS.first() else { return };
+    if DECODERS.is_empty() {
+        return;
+    }
     let mut texts = vec![];
-    for Connection { streams: [client, server], segments } in connections(recording).into_values() {
-        // The bytes are arbitrary, and a defect of a parser must not hide the failure of the run.
-        let messages = std::panic::catch_unwind(|| decode([&client, &server])).unwrap_or_default();
-        for (segments, messages) in segments.iter().zip(&messages) {
+    for connection in connections(recording).into_values() {
+        for (segments, messages) in connection.segments.iter().zip(&connection.messages()) {
             texts
                 .extend(segments.iter().filter_map(|(event, bytes)| Some((*event as u32, describe(bytes, messages)?))));
         }
@@ -40,7 +55,8 @@ pub(crate) fn describe_segments(recording: &mut Recording) {
     recording.add_explanations(texts);
 }
 
-fn connections(recording: &Recording) -> BTreeMap<u64, Connection> {
+/// Returns the connections with data, by their numbers.
+pub(crate) fn connections(recording: &Recording) -> BTreeMap<u64, Connection> {
     let mut all = BTreeMap::<u64, Connection>::new();
     for (event, r) in recording.iter().enumerate().filter(|(_, r)| r.kind == Kind::Send && !r.bytes.is_empty()) {
         let Some(Transport::Tcp(tcp)) = recording.header(event).map(|header| header.transport) else { continue };
@@ -66,9 +82,9 @@ fn describe(bytes: &Range<usize>, messages: &Messages) -> Option<String> {
             parts.push(format!("… {left} more"));
             break;
         }
-        let (place, text) = &equal[0];
+        let (place, text) = (&equal[0].0, shortened(&equal[0].1, MESSAGE_MAX));
         parts.push(match (place.start < bytes.start, place.end > bytes.end, equal.len()) {
-            (false, false, 1) => text.clone(),
+            (false, false, 1) => text,
             (false, false, count) => format!("{count} × {text}"),
             (false, true, _) => format!("{text} (start)"),
             (true, true, _) => format!("{text} (continued)"),

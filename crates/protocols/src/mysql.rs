@@ -1,0 +1,168 @@
+//! The commands and results of `MySQL` and `MariaDB`. The binary values of prepared statements are not decoded.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use crate::{Messages, sql, text, tls};
+
+/// The first byte of a server's greeting.
+const VERSION: u8 = 10;
+/// Capabilities of a client.
+const TLS: usize = 1 << 11;
+const QUERY_ATTRIBUTES: usize = 1 << 27;
+/// The first bytes of commands.
+const QUIT: u8 = 1;
+const QUERY: u8 = 3;
+const PING: u8 = 14;
+const PREPARE: u8 = 22;
+const EXECUTE: u8 = 23;
+const LONG_DATA: u8 = 24;
+const CLOSE: u8 = 25;
+/// The beginning of the definition of a column.
+const CATALOGUE: &[u8] = b"\x03def";
+
+struct Packet<'a> {
+    place: Range<usize>,
+    /// Counts the packets of a command and of its answer.
+    number: u8,
+    body: &'a [u8],
+}
+
+pub(crate) fn describe([client, server]: [&[u8]; 2]) -> Option<[Messages; 2]> {
+    let mut answers = packets(server).peekable();
+    let greeting = answers.next().filter(|it| it.number == 0 && matches!(it.body, [VERSION, b'1'..=b'9', ..]))?;
+    let login = packets(client).next().filter(|it| it.number == 1)?;
+    let capabilities = integer(login.body.get(..4)?);
+    let mut replies = vec![(greeting.place.clone(), "Handshake".to_owned())];
+    let mut requests = vec![(login.place.clone(), "Login".to_owned())];
+    if capabilities & TLS != 0 {
+        requests.extend(tls::records(client, login.place.end));
+        replies.extend(tls::records(server, greeting.place.end));
+        return Some([requests, replies]);
+    }
+    while let Some(packet) = answers.next_if(|it| it.number != 1) {
+        replies.push((packet.place, status(packet.body).unwrap_or_else(|| "Authentication".into())));
+    }
+    let answers: Vec<Packet<'_>> = answers.collect();
+    let mut answers = answers.chunk_by(|last, next| next.number == last.number.wrapping_add(1));
+    let mut statements = BTreeMap::new();
+    for Packet { place, number, body } in packets(client).skip(1) {
+        let (0, Some((&kind, rest))) = (number, body.split_first()) else {
+            requests.push((place, "Data".into()));
+            continue;
+        };
+        let answer = if [QUIT, LONG_DATA, CLOSE].contains(&kind) { &[] } else { answers.next().unwrap_or_default() };
+        let words = match kind {
+            QUERY if capabilities & QUERY_ATTRIBUTES != 0 => {
+                format!("Query {}", sql(rest.strip_prefix(b"\0\x01").unwrap_or(rest)))
+            }
+            QUERY => format!("Query {}", sql(rest)),
+            PREPARE => {
+                statements.insert(answer.first().and_then(|it| it.body.get(1..5)), sql(rest));
+                format!("Prepare {}", sql(rest))
+            }
+            EXECUTE => format!("Execute {}", statements.get(&rest.get(..4)).map_or("a statement", String::as_str)),
+            QUIT => "Quit".into(),
+            PING => "Ping".into(),
+            CLOSE => "Close".into(),
+            _ => format!("Command {kind}"),
+        };
+        requests.push((place, words));
+        replies.extend(answer.iter().enumerate().map(|(n, it)| (it.place.clone(), part_of_answer(kind, n, it.body))));
+    }
+    Some([requests, replies])
+}
+
+fn packets(stream: &[u8]) -> impl Iterator<Item = Packet<'_>> {
+    let at = move |start: usize| {
+        let end = start + 4 + integer(stream.get(start..start + 3)?);
+        Some(Packet { place: start..end, number: *stream.get(start + 3)?, body: stream.get(start + 4..end)? })
+    };
+    std::iter::successors(at(0), move |last| at(last.place.end))
+}
+
+/// Describes the packet with this `index` in the answer to a `command`.
+fn part_of_answer(command: u8, index: usize, mut body: &[u8]) -> String {
+    match (index, body) {
+        (0, [0, ..]) if command == PREPARE => "OK".into(),
+        (0, _) | (_, [0xff, ..]) => status(body).unwrap_or_else(|| "Result".into()),
+        (_, [0xfe, ..]) => "End".into(),
+        _ if body.starts_with(CATALOGUE) => "Column".into(),
+        _ if command == QUERY => {
+            format!("Row {}", std::iter::from_fn(|| take_value(&mut body)).collect::<Vec<_>>().join(" | "))
+        }
+        _ => "Row".into(),
+    }
+}
+
+/// Describes a packet that reports success or an error.
+fn status(body: &[u8]) -> Option<String> {
+    match body.split_first()? {
+        (0, mut rest) => Some(match (take_integer(&mut rest)?, take_integer(&mut rest)?) {
+            (0, _) => "OK".into(),
+            (rows, 0) => format!("OK rows={rows}"),
+            (rows, id) => format!("OK rows={rows} id={id}"),
+        }),
+        (0xff, [low, high, b'#', _, _, _, _, _, message @ ..] | [low, high, message @ ..]) => {
+            Some(format!("error {} {}", integer(&[*low, *high]), text(message)))
+        }
+        _ => None,
+    }
+}
+
+fn take_value(bytes: &mut &[u8]) -> Option<String> {
+    if let Some(rest) = bytes.strip_prefix(b"\xfb") {
+        *bytes = rest;
+        return Some("NULL".into());
+    }
+    let len = take_integer(bytes)?;
+    bytes.split_off(..len).map(text)
+}
+
+/// Removes an integer whose first byte is its value or tells its length.
+fn take_integer(bytes: &mut &[u8]) -> Option<usize> {
+    let len = match *bytes.split_off_first()? {
+        0xfc => 2,
+        0xfd => 3,
+        0xfe => 8,
+        small => return Some(small.into()),
+    };
+    bytes.split_off(..len).map(integer)
+}
+
+fn integer(little_endian: &[u8]) -> usize {
+    little_endian.iter().rfold(0, |number, byte| number << 8 | usize::from(*byte))
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::words;
+
+    fn stream(packets: &[(u8, &[u8])]) -> Vec<u8> {
+        packets.iter().flat_map(|(number, body)| [&[body.len() as u8, 0, 0, *number], *body].concat()).collect()
+    }
+
+    #[test]
+    fn session_is_described_with_its_statements_rows_and_errors() {
+        let execute = &b"\x17\x07\0\0\0"[..];
+        let client = stream(&[
+            (1, &[0; 4]),
+            (0, b"\x03SELECT\n 64"),
+            (0, b"\x16INSERT"),
+            (0, execute),
+            (0, b"\x19"),
+            (0, execute),
+        ]);
+        let server = [
+            stream(&[(0, b"\n11.4\0"), (2, &[0; 7])]),
+            stream(&[(1, b"\x02"), (2, b"\x03def"), (3, b"\x0264\xfb"), (4, b"\xfe")]),
+            stream(&[(1, b"\0\x07\0\0\0"), (1, b"\0\x01\xfc\0\x01"), (1, b"\xff\xbd\x04#40001Deadlock")]),
+        ];
+        let [client, server] = words(&client, &server.concat()).map(|all| all.join("; "));
+        assert_eq!(client, "Login; Query SELECT 64; Prepare INSERT; Execute INSERT; Close; Execute INSERT");
+        assert_eq!(
+            server,
+            "Handshake; OK; Result; Column; Row 64 | NULL; End; OK; OK rows=1 id=256; error 1213 Deadlock"
+        );
+    }
+}
