@@ -22,8 +22,8 @@ const THREADS_MAX: usize = 8;
 /// The signals that report a defect of the process that gets them.
 const CRASHES: [c_int; 6] = [libc::SIGSEGV, libc::SIGBUS, libc::SIGILL, libc::SIGFPE, libc::SIGABRT, libc::SIGTRAP];
 
-/// The programs whose stacks show nothing about the script that they run.
-const SHELLS: [&str; 4] = ["sh", "dash", "bash", "busybox"];
+/// The programs whose stacks show nothing about the script that they run. A version can follow their names.
+const INTERPRETERS: [&str; 10] = ["sh", "dash", "bash", "busybox", "python", "node", "java", "ruby", "perl", "php"];
 
 /// Looks into one thread of an executable, which is stopped.
 pub trait Inspector {
@@ -102,7 +102,7 @@ pub(crate) fn note_end(me: &Thread, status: c_int) {
         me.process.flush_streams();
         let how = if signal == 0 { format!("exit({code})") } else { signals::name(signal) };
         let mut crash = Crash { failed_child, ..crash(me, format!("ended by {how}")) };
-        if signal == 0 && is_shell(&me.process) {
+        if signal == 0 && is_interpreter(&me.process) {
             crash.stacks.clear();
         }
         let manner = match signal {
@@ -118,8 +118,9 @@ pub(crate) fn note_end(me: &Thread, status: c_int) {
     }
 }
 
-pub(crate) fn is_shell(process: &Process) -> bool {
-    process.program_name().is_some_and(|name| SHELLS.contains(&&*name))
+pub(crate) fn is_interpreter(process: &Process) -> bool {
+    let is_of_version = |c: char| c.is_ascii_digit() || c == '.';
+    process.program_name().is_some_and(|name| INTERPRETERS.contains(&name.trim_end_matches(is_of_version)))
 }
 
 /// Returns the command line of an executable.

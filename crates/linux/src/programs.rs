@@ -134,7 +134,7 @@ impl runtime::UnmodifiedPrograms for Programs {
                 waits_for = waits_for.replace(futex::WAITS, &format!("a futex ({called})"));
             }
         }
-        let shows_stack = finds_lines && !inspection::is_shell(&thread.process);
+        let shows_stack = finds_lines && !inspection::is_interpreter(&thread.process);
         if let Some(stack) = shows_stack.then(|| inspection::stack_of(&thread)).flatten() {
             backtrace = interpose::outside(|| stack.lines(&Locator::new()));
         }
@@ -143,6 +143,10 @@ impl runtime::UnmodifiedPrograms for Programs {
 
     fn foreign_stack(&self) -> Option<Box<dyn ForeignStack>> {
         inspection::stack_of(me()?)
+    }
+
+    fn is_interpreting(&self) -> bool {
+        me().is_some_and(|me| inspection::is_interpreter(&me.process))
     }
 
     fn calling_thread(&self) -> Option<String> {

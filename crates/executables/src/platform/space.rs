@@ -1,10 +1,12 @@
 //! The address space of an executable. The simulator chooses every address, so that they are the same in each run without
 //! `personality`, which containers forbid.
 
+use std::cell::OnceCell;
 use std::ffi::c_int;
 use std::io;
 use std::ops::Range;
 use std::os::fd::RawFd;
+use std::rc::Rc;
 
 use libc::{MAP_FIXED, MAP_FIXED_NOREPLACE, MREMAP_FIXED, MREMAP_MAYMOVE};
 use tumult_linux::remote::Pages;
@@ -12,6 +14,7 @@ use tumult_linux::snapshots::ANONYMOUS_FILE;
 
 use crate::confinement::{MAP_FILE, SCRATCH};
 use crate::ranges::Ranges;
+use crate::stacks::Code;
 use crate::tracee::Tracee;
 
 pub(crate) const PAGE: usize = 4096;
@@ -39,11 +42,13 @@ const REAL_FLAGS: c_int = libc::MAP_TYPE | libc::MAP_ANONYMOUS | libc::MAP_NORES
 pub(crate) struct Space {
     mapped: Ranges,
     heap_end: usize,
+    /// The mappings with code, once a stack has needed them. Reading them costs much more than a stack.
+    pub(crate) code: OnceCell<Rc<Code>>,
 }
 
 impl Space {
     pub(crate) fn new() -> Self {
-        Self { mapped: Ranges::default(), heap_end: HEAP.start }
+        Self { mapped: Ranges::default(), heap_end: HEAP.start, code: OnceCell::new() }
     }
 
     /// Removes all mappings of the program.
@@ -63,6 +68,9 @@ impl Space {
         file: Option<(RawFd, u64)>,
     ) -> io::Result<usize> {
         let pages = Pages { address: self.place(pages, flags)?, ..pages };
+        if file.is_some() || protection & libc::PROT_EXEC != 0 {
+            self.code.take();
+        }
         map_at(tracee, pages, protection, flags, file).inspect(|_| self.mapped.insert(extent(pages)))
     }
 
@@ -172,6 +180,7 @@ fn extent(pages: Pages) -> Range<usize> {
 }
 
 /// A line of the real `/proc/PID/maps`.
+#[derive(Debug)]
 pub(crate) struct Mapping {
     pub(crate) addresses: Range<usize>,
     /// The permissions and the offset.

@@ -106,7 +106,7 @@ impl RecordingInternals for Recording {
     }
 
     fn has_places(&self) -> bool {
-        !self.sites.places().is_empty()
+        self.sites.were_sought
     }
 
     fn functions(&self, index: usize) -> Option<&str> {

@@ -23,6 +23,9 @@ pub trait Locate: Debug {
 pub(super) struct Sites {
     /// Pairs of event and place number, ordered by event.
     of: Vec<(u32, u32)>,
+    /// Whether the run has looked for places. Those in interpreters stay unknown.
+    #[serde(default)]
+    pub(super) were_sought: bool,
     places: Vec<String>,
     functions: Vec<String>,
 }
@@ -41,6 +44,7 @@ impl Sites {
     }
 
     pub(super) fn finish(&mut self, locate: &dyn Locate) {
+        self.were_sought = true;
         (self.places, self.functions) = (locate.places(), locate.functions());
     }
 

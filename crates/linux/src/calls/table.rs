@@ -304,7 +304,7 @@ pub(super) const OTHERS: &[(Level<()>, &str)] = &[
     (Refused(ENOSYS), "io_setup io_destroy io_getevents io_pgetevents io_submit io_cancel"),
     (Refused(ENOSYS), "io_uring_setup io_uring_enter io_uring_register fanotify_init fanotify_mark"),
     (Refused(ENOSYS), "mbind set_mempolicy get_mempolicy set_mempolicy_home_node migrate_pages move_pages"),
-    (Refused(ENOSYS), "pkey_mprotect pkey_alloc pkey_free memfd_secret userfaultfd modify_ldt"),
+    (Refused(ENOSYS), "memfd_secret userfaultfd modify_ldt"),
     (Refused(ENOSYS), "add_key request_key keyctl perf_event_open bpf kcmp process_vm_readv process_vm_writev"),
     (Refused(ENOSYS), "seccomp landlock_create_ruleset landlock_add_rule landlock_restrict_self"),
     // Older kernels lack these.
@@ -314,6 +314,8 @@ pub(super) const OTHERS: &[(Level<()>, &str)] = &[
     (Refused(ENOSYS), "setxattrat getxattrat listxattrat removexattrat file_getattr file_setattr"),
     // C libraries try these first.
     (Absent(ENOSYS), "clone3 rseq fchmodat2"),
+    // Many processors have no protection keys, so runtimes work without them.
+    (Absent(ENOSYS), "pkey_mprotect pkey_alloc pkey_free"),
     // Linux has removed these, has never implemented them, or keeps them for itself.
     (Absent(ENOSYS), "uselib sysfs _sysctl create_module get_kernel_syms query_module nfsservctl lookup_dcookie"),
     (Absent(ENOSYS), "getpmsg putpmsg afs_syscall tuxcall security vserver epoll_ctl_old epoll_wait_old"),

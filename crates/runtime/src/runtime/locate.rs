@@ -225,6 +225,9 @@ impl Locate for Locator {
     fn here(&mut self) -> Option<u32> {
         interpose::outside(|| {
             let programs = try_current().and_then(|run| run.programs.try_borrow().ok()?.clone());
+            if programs.as_ref().is_some_and(|programs| programs.is_interpreting()) {
+                return None;
+            }
             if let Some(stack) = programs.and_then(|programs| programs.foreign_stack()) {
                 let (identity, number) = (stack.identity(), self.traces.len());
                 if !self.stacks.contains_key(&identity) && number - self.own_count < FOREIGN_STACKS_MAX {

@@ -65,6 +65,8 @@ pub trait UnmodifiedPrograms: Any {
     fn calling_thread(&self) -> Option<String>;
     /// Returns the stack of the thread of an executable for which the calling thread acts, if there is one.
     fn foreign_stack(&self) -> Option<Box<dyn ForeignStack>>;
+    /// Returns whether that executable is an interpreter, whose stack does not show its script.
+    fn is_interpreting(&self) -> bool;
     /// Returns whether a task is a thread of a program, or the list of threads is being changed.
     fn may_be_thread(&self, task: TaskId) -> bool;
     /// Returns the waiting tasks of the programs' own async runtimes, for reports, if the run finds their lines.

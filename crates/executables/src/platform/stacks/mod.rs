@@ -22,10 +22,12 @@ use tumult_runtime::runtime::steps::Caller;
 use tumult_runtime::runtime::{CodeLine, Locator, Origin, StackFrame, ThreadRow};
 
 use crate::core_file;
+use crate::image::Image;
 use crate::process::Process;
 use crate::thread::Thread;
-use crate::tracee::{Context, Tracee};
+use crate::tracee::Context;
 use module::Module;
+pub(crate) use unwind::Code;
 use unwind::Unwinder;
 
 /// Maximum number of frames in a report, for each [`Origin`] of the most relevant frames.
@@ -57,7 +59,7 @@ impl Inspector for InspectedThread {
     }
 
     fn tasks(&self) -> Vec<ThreadRow> {
-        goroutines(&self.0.image().tracee)
+        goroutines(&self.0.image())
     }
 
     fn registers(&self) -> Vec<u8> {
@@ -75,11 +77,11 @@ pub(crate) fn atomic_operations(path: &str) -> &'static [(usize, Operation, u8)]
 }
 
 /// Describes the waiting goroutines of a Go program that are in its own code. Equal ones are counted.
-fn goroutines(tracee: &Tracee) -> Vec<ThreadRow> {
+fn goroutines(image: &Image) -> Vec<ThreadRow> {
     let locator = Locator::new();
     let mut stacks: Vec<(Stack, usize)> = vec![];
     for stack in
-        Unwinder::new(tracee).map(|unwinder| unwinder.of_goroutines()).unwrap_or_default().into_iter().map(Stack)
+        Unwinder::new(image).map(|unwinder| unwinder.of_goroutines()).unwrap_or_default().into_iter().map(Stack)
     {
         match stacks.iter_mut().find(|(other, _)| *other == stack) {
             Some((_, count)) => *count += 1,
@@ -131,7 +133,7 @@ impl Samples {
 impl Stack {
     fn of(process: &Process, context: &Context) -> Self {
         let (image, registers) = (process.image(), context.registers.get());
-        Self(Unwinder::new(&image.tracee).map(|unwinder| unwinder.of_thread(&registers)).unwrap_or_default())
+        Self(Unwinder::new(&image).map(|unwinder| unwinder.of_thread(&registers)).unwrap_or_default())
     }
 
     fn frames(&self) -> impl Iterator<Item = StackFrame> {

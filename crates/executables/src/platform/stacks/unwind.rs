@@ -1,7 +1,8 @@
 //! Finds the return addresses of a thread, from the tables that exceptions use. Where code has no table, as in musl, the
 //! stack is searched.
 
-use std::cell::OnceCell;
+use std::cell::{OnceCell, RefCell};
+use std::rc::Rc;
 
 use addr2line::gimli::{
     BaseAddresses, CfaRule, EhFrame, EhFrameHdr, LittleEndian, RegisterRule, UnwindContext, UnwindSection as _,
@@ -10,7 +11,8 @@ use addr2line::gimli::{
 use super::module::Module;
 use super::{Address, go};
 use crate::confinement::SIGNAL_RETURN;
-use crate::space::{self, Mapping};
+use crate::image::Image;
+use crate::space::{self, Mapping, PAGE};
 use crate::tracee::{Registers, Tracee};
 
 /// Maximum number of frames.
@@ -63,16 +65,35 @@ impl Rule {
     }
 }
 
+/// The executable mappings of a process, each with its module once that is needed.
+#[derive(Debug)]
+pub(crate) struct Code(Vec<(Mapping, OnceCell<Option<&'static Module>>)>);
+
+impl Code {
+    fn read(tracee: &Tracee) -> Rc<Self> {
+        let all = space::real_mappings(tracee).unwrap_or_default().into_iter();
+        Rc::new(Self(all.filter(|it| it.attributes.contains('x')).map(|it| (it, OnceCell::new())).collect()))
+    }
+}
+
 /// The code and the memory of a stopped process.
 pub(super) struct Unwinder<'a> {
     tracee: &'a Tracee,
-    code: Vec<(Mapping, OnceCell<Option<&'static Module>>)>,
+    code: Rc<Code>,
+    /// The page that was read last, with its address. One system call thus reads many frames.
+    page: RefCell<Option<(usize, Vec<u8>)>>,
 }
 
 impl<'a> Unwinder<'a> {
-    pub(super) fn new(tracee: &'a Tracee) -> Option<Self> {
-        let code = space::real_mappings(tracee).ok()?.into_iter().filter(|mapping| mapping.attributes.contains('x'));
-        Some(Self { tracee, code: code.map(|mapping| (mapping, OnceCell::new())).collect() })
+    /// Returns `None` if the process is gone.
+    pub(super) fn new(Image { tracee, space, .. }: &'a Image) -> Option<Self> {
+        tracee.pid().ok()?;
+        let code = match space.try_borrow() {
+            Ok(space) => Rc::clone(space.code.get_or_init(|| Code::read(tracee))),
+            // The mappings are being changed.
+            Err(_) => Code::read(tracee),
+        };
+        Some(Self { tracee, code, page: RefCell::new(None) })
     }
 
     /// Returns the frames of the thread with these registers.
@@ -100,7 +121,7 @@ impl<'a> Unwinder<'a> {
             };
             Some(parked.into_iter().map(unwind).collect())
         };
-        self.code.iter().find_map(of_module).unwrap_or_default()
+        self.code.0.iter().find_map(of_module).unwrap_or_default()
     }
 
     /// `is_after_call` says whether the first frame is in the instruction before its `RIP`.
@@ -178,10 +199,16 @@ impl<'a> Unwinder<'a> {
     }
 
     fn mapping(&self, pc: u64) -> Option<&(Mapping, OnceCell<Option<&'static Module>>)> {
-        self.code.iter().find(|(mapping, _)| mapping.addresses.contains(&(pc as usize)))
+        self.code.0.iter().find(|(mapping, _)| mapping.addresses.contains(&(pc as usize)))
     }
 
     fn word(&self, address: u64) -> Option<u64> {
-        self.tracee.read_words(address as usize).ok().map(|[word]| word)
+        let (start, offset) = (address as usize / PAGE * PAGE, address as usize % PAGE);
+        let mut page = self.page.borrow_mut();
+        if page.as_ref().is_none_or(|(known, _)| *known != start) {
+            let mut bytes = vec![0; PAGE];
+            *page = self.tracee.read(start, &mut bytes).ok().map(|()| (start, bytes));
+        }
+        page.as_ref()?.1[offset..].first_chunk().copied().map(u64::from_le_bytes)
     }
 }
