@@ -16,5 +16,6 @@ python3 -m venv .venv >output
 
 tumult run shop.toml >output 2>&1 && exit 1
 grep --quiet '^ WHAT  *LOST' output
+grep --quiet 'worker -> db  *Query COMMIT' output
 sed --in-place '/database.commit()/d' shop.py
 tumult run shop.toml --seeds 2 --strict >output 2>&1

@@ -8,9 +8,9 @@ pub fn shortened(text: &str, chars_max: usize) -> String {
     }
 }
 
-/// Returns whether a line of output is the third or a later frame of a stack, as Java, JavaScript and .NET print it. Such
-/// frames would displace the message above them from the last lines. `earlier` are the lines that were kept, in order.
-pub fn is_outer_frame<'a>(line: &str, earlier: impl DoubleEndedIterator<Item = &'a str>) -> bool {
+/// Returns whether a line of output is a frame of a stack, as Java, JavaScript and .NET print it, after `frames_max` others.
+/// Such frames would displace the message above them from the last lines. `earlier` are the lines that were kept, in order.
+pub fn is_outer_frame<'a>(line: &str, earlier: impl DoubleEndedIterator<Item = &'a str>, frames_max: usize) -> bool {
     let is_frame = |line: &str| line.starts_with([' ', '\t']) && line.trim_start().starts_with("at ");
-    is_frame(line) && earlier.rev().take_while(|line| is_frame(line)).nth(1).is_some()
+    is_frame(line) && earlier.rev().take_while(|line| is_frame(line)).nth(frames_max - 1).is_some()
 }

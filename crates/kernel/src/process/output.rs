@@ -29,7 +29,7 @@ impl OutputWatch {
         }
         let line = String::from_utf8_lossy(line);
         self.missing.retain(|text| !line.contains(text));
-        if is_outer_frame(&line, self.last_lines.iter().map(String::as_str)) {
+        if is_outer_frame(&line, self.last_lines.iter().map(String::as_str), 2) {
             return;
         }
         // A readiness command prints the same lines at each attempt, which would displace those of the server.

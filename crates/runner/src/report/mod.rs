@@ -14,6 +14,7 @@ mod suspects;
 mod tests;
 mod text;
 pub(crate) mod threads;
+mod traffic;
 mod words;
 
 pub(crate) use event::{EventView, RunView};
@@ -23,3 +24,4 @@ pub(crate) use how::How;
 pub(crate) use page::{PageData, RunData, page};
 pub(crate) use suspects::{Suspect, Suspects};
 pub(crate) use text::{Details, FailureText};
+pub(crate) use traffic::{Story, Traffic};

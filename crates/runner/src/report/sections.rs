@@ -22,6 +22,7 @@ pub enum Label {
     Budget,
     Suspect,
     How,
+    Changed,
     Last,
     Waits,
     Output,

@@ -56,7 +56,7 @@ pub(crate) struct Details {
     pub(crate) hints: Vec<String>,
     /// Those in a start-up that has succeeded all the same. They follow the course of the failure.
     pub(crate) start_up_hints: Vec<String>,
-    /// Whether the failure is known to need a fault. The faults then come first, and all hints follow its course.
+    /// Whether the failure needs a fault, or its story points to one. The faults then come first, and all hints follow its course.
     pub(crate) needs_fault: bool,
     /// The faults and processes that the failure needs.
     pub(crate) why: Vec<String>,
@@ -70,6 +70,10 @@ pub(crate) struct Details {
     pub(crate) plan: Vec<String>,
     /// The events that led to the failure.
     pub(crate) how: Vec<String>,
+    /// The course of the request that the failure names. It precedes `how`, or replaces it if it shows a difference.
+    pub(crate) story: super::Story,
+    /// The habits of machines that the faults have changed.
+    pub(crate) changes: Vec<String>,
     /// The last events, if it is unknown how the failure came about.
     pub(crate) last: Vec<String>,
     /// The event after which the failure is inevitable.
@@ -113,10 +117,15 @@ impl FailureText<'_> {
         out.add(Label::Stuck, &stuck, "");
         out.add(Label::Why, &last_why.join("\n"), "");
         out.add(Label::Race, &self.details.race.join("\n"), "");
+        // These two name the fault or the time that matters, which a long plan would push off the first screen.
+        out.add(Label::How, &self.details.story.lines.join("\n"), "");
+        out.add(Label::Changed, &self.details.changes.join("\n"), "");
         out.add(Label::Plan, &self.details.plan.join("\n"), "");
         out.add(Label::Budget, self.budget, "  ");
         out.add(Label::Suspect, &self.details.suspects.text(), "");
-        out.add(Label::How, &self.details.how.join("\n"), "");
+        if !self.details.story.has_difference {
+            out.add(Label::How, &self.details.how.join("\n"), "");
+        }
         out.add(Label::Last, &self.details.last.join("\n"), "");
         out.add(Label::Hint, &[last_hints, start_up_hints].concat().join("\n"), "");
         // A run that hangs has no part STUCK.

@@ -61,6 +61,7 @@ pub(super) fn write_failure_files(
         title: subject.path.clone(),
         sections: report.sections,
         suspects,
+        story: details.story.events.clone(),
         lanes: details.lanes.clone(),
         runs,
     });

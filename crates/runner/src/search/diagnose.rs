@@ -5,7 +5,9 @@ use std::time::{Duration, Instant};
 
 use super::artifacts;
 use super::confirm::Replays;
+use super::course::{describe_causes, describe_race, fails_in_set_up};
 use super::determinism::DeterminismCheck;
+use super::evidence::Evidence;
 use super::explain::source::{self, Source};
 use super::explain::{Explained, Near, Other, Scope, explain, scope, suspects};
 use super::found::Failed;
@@ -19,18 +21,14 @@ use super::subject::Subject;
 use super::time_limit::TimeLimit;
 use super::token::{FileHashes, Token};
 use crate::report::threads::Threads;
-use crate::report::{Details, FailureText, How, RunView, Suspects};
-use tumult_base::{Seed, VariedChoices as _};
+use crate::report::{Details, FailureText, Suspects};
+use tumult_base::Seed;
 use tumult_kernel::Realism;
 use tumult_kernel::trace::{RecordingInternals as _, TraceHash};
-use tumult_runtime::runtime::executables::ExecutablesOutcome;
 use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
 use tumult_scenario::fault::{Outcome, Plan, Style};
 use tumult_scenario::invariant::{Catalogue, Coverage, Gap};
-use tumult_scenario::sim::{RunHints, RunOutcome, SearchOptions, SimConfig, SourceLines};
-
-/// Number of events before the failure that a report shows.
-const LAST: usize = 12;
+use tumult_scenario::sim::{RunOutcome, SearchOptions, SimConfig, SourceLines};
 
 /// Maximum number of unreached sites that a report lists.
 const GAPS: usize = 5;
@@ -208,7 +206,9 @@ impl Diagnosis<'_> {
         };
         let steps = self.shows_steps(failure).then(|| Source::of_steps(&Threads::new(run.executables.clone(), true)));
         let source = Source { why: run.executables.endless_loop.clone(), ..steps.unwrap_or_default() };
-        Some(self.replay_and_report(&case, failure, with_source(details, source), &[("as found", &run)]))
+        let mut failed = self.replay_and_report(&case, failure, with_source(details, source), &[("as found", &run)]);
+        failed.evidence = Some(Evidence::of(self.determinism.subject, &case.config, run));
+        Some(failed)
     }
 
     /// Returns whether the report has the steps of threads even without an explanation.
@@ -372,15 +372,8 @@ impl Diagnosis<'_> {
         // Under `cargo test`, the message of an assertion keeps its colours.
         let text = if subject.is_standalone { crate::text::visible(&report.to_string()) } else { report.to_string() };
         let (token, seed) = (token.to_string(), case.found);
-        Box::new(Failed { case: case.number, seed, config: None, failure, token, report, text, page })
+        Box::new(Failed { case: case.number, seed, config: None, evidence: None, failure, token, report, text, page })
     }
-}
-
-/// Returns whether the test function has panicked before the first event of its run, for example because a server is not
-/// installed. Unless it has drawn a workload, there is nothing to shrink or to explain.
-fn fails_in_set_up(run: &RunOutcome) -> bool {
-    let has_panicked = matches!(run.failure, Some(Failure { cause: Cause::Panic { .. }, .. }));
-    has_panicked && run.trace == TraceHash::default() && run.workloads.is_empty()
 }
 
 /// Removes the call at the end of a hint, which the users of files and commands cannot make.
@@ -423,40 +416,6 @@ fn with_faults(config: &SimConfig, plan: Option<Plan>, style: Style) -> SimConfi
 pub(super) fn with_source_lines(config: &SimConfig, failure: &Failure, output_lines: u64) -> SimConfig {
     let lines = if failure.is_hang() { SourceLines::OfEventsAndWaits } else { SourceLines::OfEvents };
     SimConfig { search: SearchOptions { lines, output_lines, ..config.search.clone() }, ..config.clone() }
-}
-
-/// Describes the switches of threads in a shrunk run. In other runs, most of them have nothing to do with the failure.
-fn describe_race(config: &SimConfig, run: &RunOutcome) -> Vec<String> {
-    let recording = run.recording.as_ref().filter(|_| config.choices.allowed_hits().is_some());
-    recording.map_or_else(Vec::new, |recording| RunView { recording, names: &run.process_names }.race())
-}
-
-/// Describes how a failure came about, from the recording of `located`. If the causes are unknown, returns the last
-/// events before it instead. `race` has the lines of RACE, if the report has them.
-fn describe_causes(
-    config: &SimConfig,
-    recorded: &RunOutcome,
-    located: &RunOutcome,
-    failure: &Failure,
-    race: Vec<String>,
-) -> Details {
-    let Some(recording) = located.recording.as_ref().or(recorded.recording.as_ref()) else { return Details::default() };
-    let view = RunView { recording, names: &recorded.process_names };
-    // A hung run has no meaningful failure time.
-    let hung = matches!(failure.cause, Cause::Hung { .. });
-    let How { lines: how, has_split_message } = if hung { How::default() } else { view.how(failure) };
-    let until = if hung { recorded.ended_at } else { failure.at };
-    let last_events = if race.is_empty() { RunView::last } else { RunView::last_of_race };
-    let last = if how.is_empty() { last_events(&view, LAST, until) } else { vec![] };
-    let best = if located.recording.is_some() { located } else { recorded };
-    let ExecutablesOutcome { crashes, stuck, output, .. } = best.executables.clone();
-    let cause = if recording.has_places() { view.crash_cause() } else { vec![] };
-    let RunHints { causes: mut hints, start_up: start_up_hints } = best.hints(&config.choices, has_split_message);
-    if fails_in_set_up(recorded) {
-        hints.push("the test has failed in its set-up, before anything was simulated".to_owned());
-    }
-    let needs_fault = !cause.is_empty();
-    Details { cause, crashes, stuck, output, hints, start_up_hints, needs_fault, race, how, last, ..Details::default() }
 }
 
 /// Lists the sites of the test's package and of its executables that no run reached.

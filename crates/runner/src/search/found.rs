@@ -87,6 +87,8 @@ pub(super) struct Failed {
     /// The settings of the run as it was found; the token may identify a shrunk run. Unknown for failures that another
     /// process found.
     pub(super) config: Option<Box<SimConfig>>,
+    /// The journal of that run, if the report has already made it.
+    pub(super) evidence: Option<super::evidence::Evidence>,
     pub(super) failure: Failure,
     pub(super) token: String,
     pub(super) report: Report,

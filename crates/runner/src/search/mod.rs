@@ -13,6 +13,7 @@ mod builder;
 pub mod census;
 mod confirm;
 mod corpus;
+mod course;
 mod culprit;
 pub mod debug;
 mod determinism;
@@ -20,6 +21,7 @@ mod diagnose;
 #[cfg(answers_libc)]
 mod endless;
 mod environment;
+mod evidence;
 mod exhaust;
 mod explain;
 mod found;

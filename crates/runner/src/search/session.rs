@@ -9,8 +9,9 @@ use std::time::{Duration, Instant, SystemTime};
 use super::announce::{enforce, warn};
 use super::artifacts;
 use super::builder::Search;
-use super::diagnose::{gaps, with_explicit_plan};
+use super::diagnose::gaps;
 use super::environment::Environment;
+use super::evidence::Evidence;
 use super::exhaust::Bounds;
 use super::found::{Found, PassedRun};
 use super::isolation::{Isolation, Isolator};
@@ -23,7 +24,6 @@ use super::runner::{Runner, Test};
 use super::seeds::Shard;
 use super::subject::{Subject, TestDecl};
 use super::summary::{Status, Summary, TestKind};
-use super::token::Token;
 use super::worker;
 use crate::text::visible;
 use tumult_base::judge::{Extent, Judgement, Ledger, Obligation, judge};
@@ -52,14 +52,6 @@ pub(crate) struct Session {
     started_at: i64,
     /// Whether the summary was written.
     has_written_summary: AtomicBool,
-}
-
-/// The run that represents a test in its history.
-#[derive(Debug)]
-pub(super) struct Evidence {
-    /// The token of this run itself, not of a shrunk version.
-    token: String,
-    journal: Option<Box<Journal>>,
 }
 
 impl Session {
@@ -372,6 +364,9 @@ impl Session {
         if self.kind == TestKind::Test || found.failure().is_some_and(is_lost) {
             return None;
         }
+        if let Some(known) = found.failed.as_ref().and_then(|failed| failed.evidence.clone()) {
+            return Some(known);
+        }
         let failed = found.failed.as_ref().map(|failed| (failed.seed, &failed.config));
         let (seed, config) = failed.or(shown.map(|run| (run.seed, &run.config)))?;
         let search = self.search();
@@ -381,13 +376,7 @@ impl Session {
             let patience = self.env.run_time_limit();
             runner.isolator = Arc::new(Isolator::new(Isolation::Process, position.clone(), patience));
         }
-        let outcome = runner.run_one(&config, false, Padding::NONE);
-        let mut token = Token::of(&self.subject.id, &with_explicit_plan(&config, &outcome));
-        if outcome.journal.is_some() && !outcome.has_drawn_faults() {
-            // The declared rate has no effect, so the journal has the same token as in earlier versions.
-            token.rate = token.rate.filter(|rate| *rate > 1);
-        }
-        Some(Evidence { token: token.to_string(), journal: outcome.journal })
+        Some(Evidence::of(&self.subject, &config, runner.run_one(&config, false, Padding::NONE)))
     }
 
     /// Writes the summary, and the journal of the representative run.

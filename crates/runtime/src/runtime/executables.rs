@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::incidents::Incidents;
 use super::output::{self, Line, cut};
+use super::requests::Requests;
 use super::snapshots::Snapshot;
 use super::steps::{Caller, Step, Steps};
 use super::{CodeLine, Locator};
@@ -29,7 +30,9 @@ pub const LONG_WAITS: Range<Duration> = Duration::from_secs(120)..Duration::from
 /// Maximum number of different crashes. A further one replaces the last.
 const CRASHES_MAX: usize = 4;
 /// Number of lines of output that are kept for each process.
-const KEPT_LINES: usize = 256;
+const KEPT_LINES: usize = 1024;
+/// Number of those for the frames of one stack.
+const KEPT_FRAMES: usize = 32;
 /// The message of a panic follows it in at most this many lines, within this time.
 const MESSAGE_LINES: usize = 4;
 const MESSAGE_TIME: Duration = Duration::from_millis(1);
@@ -189,6 +192,8 @@ pub struct Executables {
     pub used_paths: Option<BTreeSet<(String, PathUse)>>,
     /// The crashes and panics for the verdict.
     pub incidents: Incidents,
+    /// The requests of the client that the failure names.
+    pub requests: Option<Requests>,
     files: Vec<String>,
     /// For each process with executables, the last lines that belong to no crash.
     output: VecMap<ProcessId, VecDeque<Line>>,
@@ -240,6 +245,10 @@ pub struct ExecutablesOutcome {
     pub snapshot: Option<Result<Snapshot, String>>,
     /// The last value of [`Executables::output_lines`].
     pub output_lines: u64,
+    /// The last value of [`Executables::requests`].
+    pub requests: Option<Requests>,
+    /// The numbers of the machines in [`Executables::launched`].
+    pub launched: Vec<u32>,
     /// The tests that have run in the process.
     pub harness: super::harness::Harness,
 }
@@ -300,7 +309,7 @@ impl Executables {
             *left -= 1;
             return entry.output.push(line);
         }
-        if is_outer_frame(&line.1, output.iter().map(|(_, text)| text.as_str())) {
+        if is_outer_frame(&line.1, output.iter().map(|(_, text)| text.as_str()), KEPT_FRAMES) {
             return;
         }
         if output.len() == KEPT_LINES {

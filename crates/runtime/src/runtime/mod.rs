@@ -25,6 +25,7 @@ mod numbers;
 mod output;
 mod own_thread;
 mod panics;
+pub mod requests;
 mod rules;
 mod run;
 pub mod snapshots;
@@ -32,6 +33,7 @@ mod stack_frames;
 pub mod steps;
 mod stop;
 mod taint;
+pub mod tracebacks;
 mod waits;
 mod waker;
 

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use super::tracebacks::{self, Printed};
 use tumult_base::{Time, shortened};
 
 /// Number of lines that a crash or a hang shows.
@@ -14,6 +15,11 @@ const WARNINGS: [&str; 9] = ["warn", "[wrn]", " w | ", "error", "[err]", " e | "
 /// The lines with which a Go program begins to print its own stacks, and the number of lines that are shown from there.
 const GO_CRASHES: [&str; 2] = ["panic: ", "fatal error: "];
 const GO_LINES: usize = 14;
+/// The lines with which the test runners of Node, Perl and Go begin a failure, long before their last lines.
+const FAILED_TESTS: [&str; 3] = ["not ok ", "✖ ", "--- FAIL: "];
+const FAILED_TEST_LINES: usize = 14;
+/// Number of stacks before the last lines: an error, and the place that has passed it on.
+const STACKS_MAX: usize = 2;
 /// Maximum number of characters of a line.
 const LINE_LEN_MAX: usize = 200;
 
@@ -25,11 +31,39 @@ pub(super) fn begins_go_crash((_, text): &Line) -> bool {
     GO_CRASHES.iter().any(|start| text.starts_with(start))
 }
 
-/// Returns the last lines, or the first ones of the crash of a Go program, which name its reason and its goroutine.
+/// Returns the lines that say why a program has ended: its crash, its first failed test, or its last stack and lines.
 pub(super) fn last(output: &VecDeque<Line>) -> Vec<Line> {
-    let Some(first) = output.iter().position(begins_go_crash) else {
-        return output.iter().skip(output.len().saturating_sub(LAST_LINES)).cloned().collect();
+    if let Some(first) = output.iter().position(begins_go_crash) {
+        return go_crash(output, first);
+    }
+    let all = tracebacks::fold(output.iter().map(|(_, text)| text.as_str()));
+    let fails_test = |line: &Printed<'_>| {
+        FAILED_TESTS.iter().any(|start| line.text.trim_start().starts_with(start)) && !line.text.contains(" # TODO")
     };
+    if let Some(first) = all.iter().position(fails_test) {
+        return with_frames(output, all[first..].iter().take(FAILED_TEST_LINES));
+    }
+    // Node lists the fields of an error below its stack, on hundreds of indented lines.
+    let is_at_end = |at: &usize| all[*at..].iter().filter(|line| !line.text.starts_with(' ')).count() <= LAST_LINES;
+    let stacks: Vec<usize> = (0..all.len()).filter(|at| all[*at].has_frames() && is_at_end(at)).collect();
+    let recent = all.len().saturating_sub(if stacks.is_empty() { LAST_LINES } else { RECENT_LINES });
+    let earlier = stacks[stacks.len().saturating_sub(STACKS_MAX)..].iter().filter(|at| **at < recent);
+    with_frames(output, earlier.map(|at| &all[*at]).chain(&all[recent..]))
+}
+
+/// Returns the `chosen` lines of an output, each followed by its frames.
+fn with_frames<'a>(output: &VecDeque<Line>, chosen: impl Iterator<Item = &'a Printed<'a>>) -> Vec<Line> {
+    let mut lines = vec![];
+    for printed in chosen {
+        let line = &output[printed.index];
+        lines.push(line.clone());
+        lines.extend(printed.frames().iter().map(|frame| (line.0, format!("  at {frame}"))));
+    }
+    lines
+}
+
+/// Returns the lines of a crash from the `first` on, which name its reason and its goroutine.
+fn go_crash(output: &VecDeque<Line>, first: usize) -> Vec<Line> {
     let mut lines: Vec<Line> = vec![];
     for line in output.iter().skip(first).take(GO_LINES) {
         // Go prints a frame as `path/package.function(arguments)`, and its place on an indented line.
@@ -47,11 +81,16 @@ pub(super) fn last(output: &VecDeque<Line>) -> Vec<Line> {
 
 /// Returns the last lines from `since` on, and the last warnings before these.
 pub(super) fn relevant(output: &VecDeque<Line>, since: Time) -> Vec<Line> {
-    let lines: Vec<&Line> = output.iter().filter(|(at, _)| *at >= since).collect();
+    let mut lines = tracebacks::fold(output.iter().map(|(_, text)| text.as_str()));
+    lines.retain(|line| output[line.index].0 >= since);
     let (earlier, recent) = lines.split_at(lines.len().saturating_sub(RECENT_LINES));
-    let warns = |(_, text): &&&Line| WARNINGS.iter().any(|word| text.to_lowercase().contains(word));
-    let warnings: Vec<&&Line> = earlier.iter().rev().filter(warns).take(WARNINGS_MAX).collect();
-    warnings.into_iter().rev().chain(recent).map(|line| (*line).clone()).collect()
+    let warns = |line: &&Printed<'_>| WARNINGS.iter().any(|word| line.text.to_lowercase().contains(word));
+    let warnings: Vec<&Printed<'_>> = earlier.iter().rev().filter(warns).take(WARNINGS_MAX).collect();
+    let with_place = |printed: &Printed<'_>| {
+        let place = printed.place().map(|place| format!("   at {place}")).unwrap_or_default();
+        (output[printed.index].0, format!("{}{place}", printed.text))
+    };
+    warnings.into_iter().rev().chain(recent).map(with_place).collect()
 }
 
 /// Shortens a line, and replaces the characters that would control a terminal.
@@ -78,6 +117,14 @@ mod tests {
         let expected = ["panic: lost", "goroutine 1 [running]:", "  kv.(*log).read   /kv/log.go:7"];
         assert_eq!(texts(last(&output(&crash))), expected);
         assert_eq!(texts(last(&output(&crash[2..]))), crash[2..], "other output stays as it is");
+    }
+
+    #[test]
+    fn stack_or_failed_test_is_not_displaced_by_later_lines() {
+        let before_more = |lines: &[&str]| texts(last(&output(&[&["start"], lines, &["  more"; 20]].concat())));
+        assert_eq!(before_more(&["Error: gone", "    at a.js:1"])[..3], ["Error: gone", "  at a.js:1", "  more"]);
+        assert_eq!(before_more(&["  not ok 2 - adds"])[0], "  not ok 2 - adds");
+        assert_eq!(before_more(&["not ok 2 # TODO"]), ["  more"; LAST_LINES]);
     }
 
     #[test]

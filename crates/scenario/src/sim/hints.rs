@@ -74,6 +74,8 @@ impl Sim {
             start_cost: self.snapshots.start_cost,
             fingerprint: all.fingerprint,
             output_lines: all.output_lines,
+            requests: reported.and_then(|_| all.requests.clone()),
+            launched: all.launched.iter().map(|process| process.0).collect(),
             harness: all.harness.clone(),
             files: all.files().to_vec(),
             inputs: all.inputs.iter().chain(copied).map(|path| path.display().to_string()).collect(),

@@ -67,11 +67,19 @@ pub(super) fn run(x: &mut Experiment<'_>, definition: &'static Definition, file:
         let found = surprises::forbidden(sim, definition);
         unplanned.update(|lines| *lines = found);
     });
-    fail_for_gravest(x, definition, &first, file);
+    if let Some((at, cause)) = gravest(x, definition, &first, file) {
+        if let Cause::Violation { id, .. } = cause {
+            let requests = clients.values().find_map(|it| it.read(|results| read_back::requests(x, results, id)));
+            x.inner().executables.borrow_mut().requests = requests;
+        }
+        x.fail_at(at, cause);
+    }
+    // A server can also crash during the last samples of the invariants.
+    surprises::enforce(x, definition, file);
 }
 
-/// Fails a run that has ended with a violation which the file does not allow.
-fn fail_for_gravest(x: &Sim, definition: &Definition, first: &FirstViolation, file: &str) {
+/// Returns the gravest violation that the file does not allow.
+fn gravest(x: &Sim, definition: &Definition, first: &FirstViolation, file: &str) -> Option<(Time, Cause)> {
     let violation = |InvariantInfo { id, title, .. }: &InvariantInfo| {
         let found = x.violations().into_iter().find(|violation| violation.invariant.id == *id)?;
         Some((found.at, Cause::Violation { id, title, what: found.what, site: file.to_owned() }))
@@ -79,20 +87,16 @@ fn fail_for_gravest(x: &Sim, definition: &Definition, first: &FirstViolation, fi
     let is_forbidden = |obligation, (at, cause): &(Time, Cause)| {
         !x.inner().allows(obligation, &Failure { cause: cause.clone(), at: *at, process: None }.to_string())
     };
-    // Lost data weighs more than a hypothesis, and their reports show a crash too. The run itself fails for any other violation.
+    // Lost data weighs more than a hypothesis. The run itself fails for any other violation.
     let of_clients = definition.clients().flat_map(|(_, client)| read_back::invariants(client)).map(|it| it.info);
     let named = x.invariants().into_iter().filter(|it| it.file == file || it.has_tag("data"));
-    let failure = of_clients
+    of_clients
         .chain(named)
         .filter_map(violation)
         .find(|lost| is_forbidden(Obligation::Invariant, lost))
+        .map(|lost| surprises::crash_before(x, definition, &lost).unwrap_or(lost))
         .or_else(|| first.get().filter(|untrue| is_forbidden(Obligation::Hypothesis, untrue)).cloned())
-        .or_else(|| violation(AS_PLANNED.info));
-    if let Some((at, cause)) = failure {
-        x.fail_at(at, cause);
-    }
-    // A server can also crash during the last samples of the invariants.
-    surprises::enforce(x, definition, file);
+        .or_else(|| violation(AS_PLANNED.info))
 }
 
 /// Draws the random faults of DURING. The simulation itself would draw them from the start of the run.

@@ -67,7 +67,7 @@ fn settle(client: &Client) -> Duration {
 /// Judges the jobs of a client that has sent its last request.
 pub(super) fn run(effects: &Request, results: &Observed<Results>) {
     let jobs = Jobs { effects, results, client: results.read(|results| results.client) };
-    let findings = jobs.judge().unwrap_or_else(|why| vec![(UNREACHABLE.info.id, why)]);
+    let findings = jobs.judge().unwrap_or_else(|why| vec![Finding::new(UNREACHABLE, why, &[])]);
     results.update(|results| results.read_back.findings = Some(findings));
 }
 
@@ -105,7 +105,10 @@ impl Jobs<'_> {
         if found.is_empty() {
             read_back::try_unsent_request(self.results, "effects", &accepted[0], |it| self.has_effect(it));
         }
-        Ok(found.into_iter().map(|(id, (what, numbers))| (id, self.describe(&numbers, &what))).collect())
+        Ok(found
+            .into_iter()
+            .map(|(id, (what, requests))| Finding { id, text: self.describe(&requests, &what), requests })
+            .collect())
     }
 
     /// Waits for one job after the other, and returns those that have no effect at the deadline.

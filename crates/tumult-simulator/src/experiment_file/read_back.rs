@@ -6,13 +6,14 @@ use std::time::Duration;
 
 use tumult_base::judge::Obligation;
 use tumult_runtime::runtime;
+use tumult_runtime::runtime::requests::{Request, Requests};
 use tumult_scenario::sim::SimInternals as _;
 use tumult_sim::invariant::InvariantInfo;
 use tumult_sim::{Invariant, Observed, Sim, Verdict, violated};
 
 use super::definition::Client;
 use super::placeholders::{Capture, Placeholders};
-use super::results::{Recent, Results};
+use super::results::{Ended, Recent, Results};
 use super::{jobs, verify};
 
 /// The number of times in the duration of POST at which a wait looks at its condition, or a failed request is repeated.
@@ -22,8 +23,22 @@ const NEVER_SENT: u64 = 987_654_321;
 
 /// The number of a request, and the named groups of its answer.
 pub(super) type Sent = (u64, Vec<Capture>);
-/// The ID of a violated invariant, and the description.
-pub(super) type Finding = (&'static str, String);
+
+/// A violation that a client has found.
+#[derive(Debug)]
+pub(super) struct Finding {
+    /// The ID of the invariant.
+    pub(super) id: &'static str,
+    pub(super) text: String,
+    /// The request that the text names, and the others that may have the same defect.
+    pub(super) requests: Vec<u64>,
+}
+
+impl Finding {
+    pub(super) fn new(invariant: Invariant<Results>, text: String, requests: &[Sent]) -> Self {
+        Self { id: invariant.info.id, text, requests: requests.iter().map(|(number, _)| *number).collect() }
+    }
+}
 
 /// The progress of a client that reads its requests back.
 #[derive(Debug, Default)]
@@ -65,8 +80,26 @@ fn verdict(Results { client, read_back, is_over, .. }: &Results, id: &str) -> Ve
     if read_back.findings.is_none() && *is_over && ["DATA", "UNREACHABLE"].contains(&id) {
         return violated!("`{}` has stopped after it had verified {} requests", client.name, read_back.done);
     }
-    let found = read_back.findings.iter().flatten().find(|(of, _)| *of == id);
-    found.map_or(Verdict::Holds, |(_, why)| violated!("{why}"))
+    let found = read_back.findings.iter().flatten().find(|it| it.id == id);
+    found.map_or(Verdict::Holds, |it| violated!("{}", it.text))
+}
+
+/// Returns the requests of a client for the report, if one of them has violated the invariant with this ID.
+pub(super) fn requests(sim: &Sim, Results { client, ended, read_back, .. }: &Results, id: &str) -> Option<Requests> {
+    let findings = read_back.findings.as_ref()?;
+    let failed = *findings.iter().find(|it| it.id == id)?.requests.first()?;
+    let request = |ended: &Ended| {
+        let number = ended.number?;
+        let is_good = ended.value.is_ok() && findings.iter().all(|it| !it.requests.contains(&number));
+        Some(Request { number, begun: ended.begun, ended: ended.at, is_good })
+    };
+    let all: Vec<Request> = ended.iter().filter_map(request).collect();
+    Some(Requests {
+        client: sim.process_named(&client.name).0,
+        noun: if client.effects.is_some() { "job" } else { "request" }.into(),
+        failed: all.iter().position(|it| it.number == failed)?,
+        all,
+    })
 }
 
 /// Waits for the requests that have begun, and returns those that have succeeded.

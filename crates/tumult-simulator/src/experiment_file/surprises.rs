@@ -3,10 +3,11 @@
 use std::str::FromStr;
 
 use tumult_base::judge::{Allowance, Obligation};
+use tumult_runtime::runtime::incidents::Death;
 use tumult_sim::invariant::InvariantInfo;
-use tumult_sim::{Cause, Invariant, Sim, Surprise, Verdict, violated};
+use tumult_sim::{Cause, Invariant, Sim, Surprise, Time, Verdict, violated};
 
-use super::definition::Definition;
+use super::definition::{Definition, Restart};
 use tumult_scenario::sim::SimInternals as _;
 
 /// The invariant of the descriptions that [`forbidden`] returns.
@@ -64,7 +65,27 @@ pub(super) fn forbidden(sim: &Sim, definition: &Definition) -> Vec<String> {
     }
     values.dedup();
     lines.extend((!values.is_empty()).then(|| format!("if that is expected, write `allow = {values:?}`")));
+    if values.contains(&"crashes") && definition.machines.iter().any(|it| it.restart == Restart::No) {
+        lines.push("if a supervisor restarts it in production, give its machine a `restart`".into());
+    }
     lines
+}
+
+/// Returns the crash of a machine that was still down at a violation, as the likelier cause.
+pub(super) fn crash_before(sim: &Sim, definition: &Definition, (at, cause): &(Time, Cause)) -> Option<(Time, Cause)> {
+    // A failure mode names the violation that it expects.
+    let (Cause::Violation { id, title, what, site }, None) = (cause, &definition.failure_mode) else { return None };
+    let is_down = |death: &&Death| {
+        let has_started_again = sim.inner().world.borrow().processes.get(death.process).since > death.at;
+        !death.is_of_child
+            && death.at <= *at
+            && !has_started_again
+            && !sim.inner().allows(Obligation::Server, &death.what)
+    };
+    let deaths = sim.inner().executables.borrow().incidents.deaths.clone();
+    let death = deaths.iter().find(is_down)?;
+    let what = format!("{} at {}, and stayed down\nthen {id} {title}: {what}", death.what, death.at);
+    Some((*at, Cause::Violation { id: "CRASH", title: "servers keep running", what, site: site.clone() }))
 }
 
 /// Fails a run that has ended with such a surprise.

@@ -28,34 +28,39 @@ pub(super) fn run(verify: &Request, results: &Observed<Results>, phases: &Phases
     }
     // The system gets time to recover: a server that has been cut off may still have data that the others lack.
     thread::sleep(post / 2);
-    let findings = verify_all(verify, results, post).unwrap_or_else(|loss| vec![(DATA.info.id, loss)]);
+    let findings = verify_all(verify, results, post).unwrap_or_else(|loss| vec![loss]);
     results.update(|results| results.read_back.findings = Some(findings));
 }
 
-/// Returns the late requests, or else describes the first loss.
-fn verify_all(verify: &Request, results: &Observed<Results>, post: Duration) -> Result<Vec<Finding>, String> {
-    let (due, mut late) = (read_back::acknowledged(results, post / STEPS)?, vec![]);
+/// Returns the late requests, or else the first loss.
+fn verify_all(verify: &Request, results: &Observed<Results>, post: Duration) -> Result<Vec<Finding>, Finding> {
+    let due = read_back::acknowledged(results, post / STEPS).map_err(|why| Finding::new(DATA, why, &[]))?;
+    let mut late = vec![];
     let Client { name, settle, .. } = results.read(|results| results.client);
     let ask = |(number, captures): &Sent| send(verify, *number, captures).map(drop).map_err(|failed| failed.text);
-    for sent @ (number, _) in &due {
+    for (n, sent @ (number, _)) in due.iter().enumerate() {
         let begun = Instant::now();
         if let Err(error) = repeat(|| ask(sent), post) {
             let waited = begun.elapsed();
             thread::sleep(LAST_CHANCE);
             ask(sent).map_err(|_| {
                 let times = format!("it was repeated for {waited:.1?}, and {LAST_CHANCE:?} later");
-                format!("request {number} of `{name}` has succeeded, but `verify` fails for it\n{error}\n{times}")
+                let text = format!("request {number} of `{name}` has succeeded, but `verify` fails for it");
+                Finding::new(DATA, format!("{text}\n{error}\n{times}"), &due[n..])
             })?;
             let what = format!("`verify` failed for {waited:.1?}, but succeeded {LAST_CHANCE:?} later");
-            late.push((LATE.info.id, format!("request {number} of `{name}` is late: {what}\n{error}\n{FIX}")));
+            let text = format!("request {number} of `{name}` is late: {what}\n{error}\n{FIX}");
+            late.push(Finding::new(LATE, text, &due[n..=n]));
         }
         results.update(|results| results.read_back.done += 1);
     }
     if let Some(settle) = settle {
         thread::sleep(settle.0);
-        for sent @ (number, _) in &due {
+        for (n, sent @ (number, _)) in due.iter().enumerate() {
             repeat(|| ask(sent), post).map_err(|error| {
-                format!("request {number} of `{name}` was verified, but fails `verify` {:?} later\n{error}", settle.0)
+                let text =
+                    format!("request {number} of `{name}` was verified, but fails `verify` {:?} later", settle.0);
+                Finding::new(DATA, format!("{text}\n{error}"), &due[n..])
             })?;
             results.update(|results| results.read_back.done += 1);
         }

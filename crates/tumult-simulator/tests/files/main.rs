@@ -10,6 +10,7 @@ mod failure_modes;
 mod obligations;
 mod reports;
 mod searches;
+mod stories;
 mod verdicts;
 
 use std::fs;

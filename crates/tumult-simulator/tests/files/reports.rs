@@ -30,14 +30,14 @@ fn restarted(script: &str) -> String {
 
 impl Ran {
     #[track_caller]
-    fn assert_first_screen_has(&self, parts: &[&str]) {
+    pub(crate) fn assert_first_screen_has(&self, parts: &[&str]) {
         let lines = self.report.lines().skip_while(|line| !line.starts_with(" FOUND "));
         let screen: String = lines.take(SCREEN).flat_map(|line| [line, "\n"]).collect();
         assert!(self.code == 1 && parts.iter().all(|part| screen.contains(part)), "{parts:?}\n{}", self.report);
     }
 
     #[track_caller]
-    fn assert_lacks(&self, parts: &[&str]) {
+    pub(crate) fn assert_lacks(&self, parts: &[&str]) {
         assert!(!parts.iter().any(|part| self.report.contains(part)), "{parts:?}\n{}", self.report);
     }
 }

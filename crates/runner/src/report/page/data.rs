@@ -22,6 +22,8 @@ pub(crate) struct PageData {
     pub(crate) suspects: Vec<Excerpt>,
     /// The threads of an ordinary test, in the failing run and in a passing one.
     pub(crate) lanes: Vec<Lanes>,
+    /// The events of the request that the failure names, in the first run.
+    pub(crate) story: Vec<usize>,
     /// The runs, from top to bottom; the first is the most important one.
     pub(crate) runs: Vec<RunData>,
 }

@@ -66,7 +66,7 @@ mod tests {
     fn run_data_is_escaped_in_the_page() {
         let title = "</title><script>{{data}}".to_owned();
         let sections = vec![Section { label: Label::What, lines: vec!["</script><!-- /*{{script}}*/".to_owned()] }];
-        let page = page(&PageData { title, sections, suspects: vec![], lanes: vec![], runs: vec![] });
+        let page = page(&PageData { title, sections, suspects: vec![], lanes: vec![], story: vec![], runs: vec![] });
         assert!(page.contains("&lt;/title&gt;&lt;script&gt;{{data}}"), "the title is escaped and otherwise unchanged");
         assert!(page.contains(r"\u003c/script>\u003c!-- /*{{script}}*/"), "the text is escaped within the data");
         assert_eq!(page.matches("</script>").count(), 2, "one for the data and one for the script");
@@ -74,8 +74,14 @@ mod tests {
 
     #[test]
     fn page_refers_to_no_other_file() {
-        let page =
-            page(&PageData { title: "t".into(), sections: vec![], suspects: vec![], lanes: vec![], runs: vec![] });
+        let page = page(&PageData {
+            title: "t".into(),
+            sections: vec![],
+            suspects: vec![],
+            lanes: vec![],
+            story: vec![],
+            runs: vec![],
+        });
         for outside in ["http://", "https://", "src=", "@import", "url(", "fetch(", "<link"] {
             assert!(!page.contains(outside), "{outside}");
         }

@@ -159,7 +159,8 @@ fn least(reruns: &Rerunner<'_>, config: &SimConfig, faults: &[PlannedFault], fau
 fn messages(shrunk: &Shrunk) -> Vec<(String, String)> {
     let row = |m: &MessageName| {
         let (message, random_effect) = random_effect(shrunk, m);
-        (format!("{message} {}", random_effect.as_str()), "at random; otherwise the run passes".into())
+        let need = if shrunk.cut_short { "at random" } else { "at random; otherwise the run passes" };
+        (format!("{message} {}", random_effect.as_str()), need.into())
     };
     shrunk.config.choices.messages.iter().flatten().map(row).collect()
 }

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use super::ddmin::ddmin;
 use super::merge::merged;
 use super::{REPLAYS, Shrinker};
+use crate::report::Traffic;
 use crate::search::starts::with_other_seed;
 use tumult_base::{Key, Seed, Time};
 use tumult_scenario::fault::{Plan, PlannedFault, When};
@@ -24,6 +25,17 @@ const OTHER_SEEDS_REPLAYS: u64 = REPLAYS / 4 * 3;
 const PARTS: u32 = 64;
 
 impl Shrinker<'_> {
+    /// Tries the faults that are closest to the failed request, each alone. Such runs are slow, so few fit the time limit.
+    pub(super) fn try_likeliest_faults(&mut self) {
+        const TRIED_MAX: usize = 3;
+        let story = Traffic::of(self.first).and_then(|traffic| traffic.story()).unwrap_or_default();
+        for id in story.faults.iter().take(TRIED_MAX) {
+            if self.change(|config| config.plan.get_or_insert_default().retain(|fault| fault.id == *id)) {
+                return;
+            }
+        }
+    }
+
     /// Drops all faults that the failure does not need, beginning with those that never became due.
     pub(super) fn drop_faults(&mut self) {
         let first = self.first;

@@ -105,6 +105,7 @@ pub(super) fn shrink(
     // Other decisions during the start-up of executables would move everything after it.
     shrinker.best.search.keeps_start_up |= first.executables.first_event > 0 && config.choices.is_default();
     let is_optional = shrinker.best.search.keeps_start_up != config.search.keeps_start_up;
+    shrinker.try_likeliest_faults();
     // The plan, passed explicitly, must make the same run. Otherwise shrinking has no starting point.
     let best = shrinker.best.clone();
     if !shrinker.fails(&best) && !shrinker.is_exhausted {

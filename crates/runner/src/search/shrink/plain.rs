@@ -10,8 +10,6 @@ use tumult_runtime::net::DropReason;
 const STEPS: usize = 400;
 /// The time range in which values are drawn is found to this fraction of the run.
 const PARTS: u64 = 64;
-/// Maximum number of hits that a run with faults lists, if there was no time to try it without each of them.
-const UNTESTED_HITS_MAX: usize = 8;
 
 impl Shrinker<'_> {
     /// Shrinks the generated workloads by the rules of their strategies.
@@ -144,7 +142,7 @@ impl Shrinker<'_> {
 /// Returns whether a report must not list the hits that are `left` of `all` when the time ends. It presents a list as needed,
 /// and so would show a race or a hint without evidence.
 const fn unfinished_list_misleads(left: usize, all: usize, has_faults: bool) -> bool {
-    left == all || has_faults && left > UNTESTED_HITS_MAX
+    left == all || has_faults && left > 0
 }
 
 /// Returns the messages that were randomly lost, duplicated, damaged or reordered in a run.
@@ -186,7 +184,7 @@ mod tests {
 
     #[test]
     fn unfinished_list_of_hits_is_kept_only_if_shrinking_has_narrowed_it() {
-        assert!(unfinished_list_misleads(1, 1, false) && unfinished_list_misleads(245, 289, true));
-        assert!(!unfinished_list_misleads(3, 289, true) && !unfinished_list_misleads(245, 289, false));
+        assert!(unfinished_list_misleads(1, 1, false) && unfinished_list_misleads(1, 289, true));
+        assert!(!unfinished_list_misleads(0, 289, true) && !unfinished_list_misleads(245, 289, false));
     }
 }

@@ -33,7 +33,7 @@ function fillRows() {
       element("span", { class: "kind" }, kind), element("span", { class: "what" }, run.text(i)));
     row.style.top = `${scale > 1 ? rows.scrollTop + (k - first) * ROW : k * ROW}px`;
     if (run.slice && run.slice[i]) row.classList.add("slice");
-    if (state.matching && state.matching[i]) row.classList.add("match");
+    if (state.matching ? state.matching[i] : run.story && run.story[i]) row.classList.add("match");
     if (i === chosen) row.classList.add("selected");
     made.push(row);
   }

@@ -110,6 +110,18 @@ function showFailure() {
   look(at - span * 0.8, at + span * 0.2);
 }
 
+// Opens the diagram on the messages of the failed request. Other runs of the page have no such events.
+function showStory(events) {
+  const wanted = new Set(events), box = byId("story");
+  for (const run of state.runs) run.story = run.shown.map((_, i) => run.number === 0 && wanted.has(run.numberOf(i) - 1));
+  if (!state.runs[0].story.includes(1)) return;
+  const apply = () => { state.onlyStory = box.checked; filter(); setOrder(box.checked); fit(); };
+  box.addEventListener("change", apply);
+  box.parentElement.hidden = false;
+  box.checked = true;
+  apply();
+}
+
 function listen() {
   const click = (id, what) => byId(id).addEventListener("click", what);
   click("theme", toggleTheme);
@@ -159,6 +171,7 @@ function start() {
   fillFilters();
   filter();
   fit();
+  showStory(page.story);
   fillTables();
   fillProbes();
   if (state.runs.length > 1) for (const run of state.runs) {

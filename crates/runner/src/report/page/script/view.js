@@ -1,7 +1,7 @@
 // The current view: visible range, visible kinds and processes, and selected event. All runs of the page share it.
 
 const state = {
-  runs: [], order: false, from: 0, to: 1, kindOff: new Set(), processOff: new Set(), selected: null, onlySlice: false,
+  runs: [], order: false, from: 0, to: 1, kindOff: new Set(), processOff: new Set(), selected: null, onlySlice: false, onlyStory: false,
   find: "", matches: [], matching: null, listed: 0, colours: {},
 };
 const listeners = [];
@@ -68,7 +68,7 @@ function filter() {
   for (const run of state.runs) {
     const kindOn = run.kinds.map((kind) => !state.kindOff.has(kind));
     const processOn = run.data.processes.map((name) => !state.processOff.has(name));
-    const only = state.onlySlice ? run.slice : null;
+    const only = state.onlySlice ? run.slice : state.onlyStory ? run.story : null;
     let rank = 0;
     for (let i = 0; i < run.n; i++) {
       const p = run.process[i], q = run.peer[i];

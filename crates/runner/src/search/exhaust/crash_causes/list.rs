@@ -83,7 +83,8 @@ impl CauseSearch<'_> {
         let mut failures = causes.iter().filter_map(|digest| digest.failure.as_deref());
         if let Some(failure) = failures.next().filter(|failure| why_not_started(failure).is_some()).cloned() {
             let (token, report, text) = (String::new(), Report::default(), failure.to_string());
-            let failed = Failed { case: 0, seed, config: None, failure, token, report, text, page: None };
+            let failed =
+                Failed { case: 0, seed, config: None, evidence: None, failure, token, report, text, page: None };
             return Found { failed: Some(Box::new(failed)), ..Found::nothing() };
         }
         let mut causes = (0..).zip(causes.into_iter().take(CAUSES_MAX));

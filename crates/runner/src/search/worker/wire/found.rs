@@ -99,7 +99,7 @@ impl FoundWire {
         };
         let failed = |wire: FailedWire| {
             let FailedWire { case, seed, failure, token, report, text, page } = wire;
-            Box::new(Failed { case, seed, config: None, failure, token, report, text, page })
+            Box::new(Failed { case, seed, config: None, evidence: None, failure, token, report, text, page })
         };
         Found {
             has_declared_faults: false,
@@ -133,7 +133,7 @@ mod tests {
         let passed = PassedRun { seed, met: true, violated, newly_violated: true, score, ..PassedRun::default() };
         let failure = Failure { cause: Cause::Error { message: "full".into() }, at: Time::ZERO, process: None };
         let (token, report, text) = ("tm1:x".into(), Report::default(), "FOUND".into());
-        let failed = Failed { case: 3, seed, config: None, failure, token, report, text, page: None };
+        let failed = Failed { case: 3, seed, config: None, evidence: None, failure, token, report, text, page: None };
         let found = Found {
             passed: vec![passed],
             runs: 4,

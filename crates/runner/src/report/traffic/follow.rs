@@ -1,0 +1,215 @@
+//! Finds the messages of each request of a client.
+//!
+//! The *direct* ones are on its connection, or are sent by its server before the reply. Later ones are found by the values
+//! that only this request has there. A long ID counts in any message. A number counts only in a field that carries the
+//! numbers of the other requests too, since 64 is also a length, or the ID of another job.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::Traffic;
+use super::message::{KIND_WORDS, Message, fixed_words, is_value, words};
+use tumult_runtime::runtime::requests::Requests;
+
+/// A value of this length, with a letter, does not occur twice by chance.
+const LONG_ID: usize = 12;
+/// A field needs the values of this many requests to count as theirs.
+const MATCHES_MIN: usize = 3;
+/// A server is taken to work for this long on a request that it never answers.
+const UNANSWERED: Duration = Duration::from_secs(1);
+
+/// A place in messages: their kind, the word before the value, and the number of values in between.
+type Field<'a> = (Vec<&'a str>, &'a str, usize);
+/// The indexes of the messages that have each value in a field.
+type Occurrences<'a> = BTreeMap<&'a str, Vec<usize>>;
+
+/// The messages of one request, by their indexes, and the values that connect them.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Path<'a> {
+    pub(super) messages: BTreeSet<usize>,
+    pub(super) values: Vec<&'a str>,
+}
+
+/// The reason for which a message was sent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Owner {
+    /// It is a direct message of the request with this index.
+    Request(usize),
+    /// A probe, or the check of a request.
+    Check,
+    Unknown,
+}
+
+/// A value in a direct message that no other request has in that field.
+#[derive(Clone, Debug)]
+struct Id<'a> {
+    value: &'a str,
+    request: usize,
+    /// The direct messages that have it; at least one.
+    messages: Vec<usize>,
+}
+
+impl Traffic<'_> {
+    /// Returns the path of each request.
+    pub(super) fn paths(&self, requests: &Requests) -> Vec<Path<'_>> {
+        let owners = self.owners(requests);
+        let mut paths = self.notable_direct_messages(requests, &owners);
+        let direct = self.fields(&|n| matches!(owners[n], Owner::Request(_)));
+        let sources: Vec<Vec<Id<'_>>> =
+            direct.values().map(|field| ids(field, &owners)).filter(|it| !it.is_empty()).collect();
+        let long: Vec<Id<'_>> = sources.iter().flatten().filter(|id| is_long(id.value)).cloned().collect();
+        for field in self.fields(&|n| owners[n] == Owner::Unknown).values() {
+            for id in long.iter().chain(self.source_of(field, &sources)) {
+                let path = &mut paths[id.request];
+                path.messages.extend(later(field, id));
+                path.values.extend((!later(field, id).is_empty()).then_some(id.value));
+            }
+        }
+        // A value that others have passed on matters also in a request that has not come so far.
+        let travels =
+            |ids: &&Vec<Id<'_>>| ids.iter().filter(|id| paths[id.request].values.contains(&id.value)).count() > 1;
+        for id in sources.iter().filter(travels).flatten().collect::<Vec<_>>() {
+            paths[id.request].messages.extend(&id.messages);
+            paths[id.request].values.push(id.value);
+        }
+        paths
+    }
+
+    /// Returns the direct messages that matter even without a value: those of the client, errors and losses, and requests
+    /// that few others need, as for a new connection.
+    fn notable_direct_messages(&self, requests: &Requests, owners: &[Owner]) -> Vec<Path<'_>> {
+        let direct = || {
+            let all = self.messages.iter().zip(owners).enumerate();
+            all.filter_map(
+                |(n, (message, owner))| if let Owner::Request(it) = owner { Some((n, message, *it)) } else { None },
+            )
+        };
+        let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+        direct().for_each(|(_, message, _)| *counts.entry(&message.kind).or_default() += 1);
+        let mut paths = vec![Path::default(); requests.all.len()];
+        for (n, message, request) in direct() {
+            let is_rare = message.is_request() && 4 * counts[&*message.kind] < paths.len();
+            if message.involves(requests.client) || message.error().is_some() || message.is_lost() || is_rare {
+                paths[request].messages.insert(n);
+            }
+        }
+        paths
+    }
+
+    /// Returns the owner of each message.
+    fn owners(&self, requests: &Requests) -> Vec<Owner> {
+        let connections = self.connections_of(requests);
+        let mut owners: Vec<Owner> = vec![];
+        // The requests with an owner that a server works on.
+        let mut open: Vec<(&Message, Owner)> = vec![];
+        for (n, message) in self.messages.iter().enumerate() {
+            open.retain(|(it, _)| it.reply().map_or(message.at < it.at + UNANSWERED, |reply| n < reply));
+            let owner = if let Some(request) = message.connection().and_then(|it| connections.get(&it)) {
+                Owner::Request(*request)
+            } else if !message.is_request() {
+                message.request().map_or(Owner::Unknown, |request| owners[request])
+            } else if self.run.executables.launched.contains(&message.from) {
+                self.served_by(message, &open, requests)
+            } else {
+                Owner::Check
+            };
+            open.extend(
+                (message.is_request() && !message.is_lost() && owner != Owner::Unknown).then_some((message, owner)),
+            );
+            owners.push(owner);
+        }
+        owners
+    }
+
+    /// Returns the owner of the `open` request for which a server sends a message. Among several, the message has its
+    /// number, or comes from the thread that answers it, or else it is the next to be answered.
+    fn served_by(&self, message: &Message, open: &[(&Message, Owner)], requests: &Requests) -> Owner {
+        let recording = self.view.recording;
+        let thread = |it: &Message| Some(recording.get(recording.cause(it.event)?)?.a);
+        let rank = |(request, owner): &&(&Message, Owner)| {
+            let is_named = matches!(owner, Owner::Request(it) if has_number(message, requests.all[*it].number));
+            let has_thread = request.reply().is_some_and(|reply| thread(&self.messages[reply]) == thread(message));
+            (!is_named, !has_thread, request.reply().unwrap_or(usize::MAX))
+        };
+        let served = open.iter().filter(|(request, _)| request.from != message.from && request.involves(message.from));
+        served.min_by_key(rank).map_or(Owner::Unknown, |(_, owner)| *owner)
+    }
+
+    /// Returns the index of the request for each connection: those that carry its number, or else the first one in its time.
+    fn connections_of(&self, requests: &Requests) -> BTreeMap<u64, usize> {
+        let sent: Vec<&Message> =
+            self.messages.iter().filter(|it| it.from == requests.client && it.is_request()).collect();
+        let mut all = BTreeMap::new();
+        for (n, request) in requests.all.iter().enumerate() {
+            let within =
+                sent[sent.partition_point(|it| it.at < request.begun)..].iter().take_while(|it| it.at <= request.ended);
+            let mut own: Vec<u64> =
+                within.clone().filter(|it| has_number(it, request.number)).filter_map(|it| it.connection()).collect();
+            if own.is_empty() {
+                own.extend(within.filter_map(|it| it.connection()).find(|it| !all.contains_key(it)));
+            }
+            all.extend(own.into_iter().map(|connection| (connection, n)));
+        }
+        all
+    }
+
+    /// Returns the fields of the messages that `is_included` accepts by their index.
+    fn fields(&self, is_included: &dyn Fn(usize) -> bool) -> BTreeMap<Field<'_>, Occurrences<'_>> {
+        let mut all: BTreeMap<Field<'_>, Occurrences<'_>> = BTreeMap::new();
+        let included = self.messages.iter().enumerate().filter(|(n, _)| is_included(*n));
+        for (n, message, part) in included.flat_map(|(n, it)| it.parts.iter().map(move |part| (n, it, part))) {
+            // A client can send unrelated requests together.
+            let kind =
+                if message.is_request() { fixed_words(part).take(KIND_WORDS).collect() } else { vec![&*message.kind] };
+            let (mut name, mut position) = ("", 0);
+            for word in words(part).map(|word| &part[word]) {
+                if is_value(word) {
+                    all.entry((kind.clone(), name, position)).or_default().entry(word).or_default().push(n);
+                    position += 1;
+                } else {
+                    (name, position) = (word, 0);
+                }
+            }
+        }
+        all
+    }
+
+    /// Returns the IDs that explain most values of a field, and do so soonest; none unless they explain half of them.
+    fn source_of<'s, 'a>(&self, field: &Occurrences<'_>, sources: &'s [Vec<Id<'a>>]) -> &'s [Id<'a>] {
+        let delay = |id: &Id<'_>| Some(self.messages[*later(field, id).first()?].at - self.messages[id.messages[0]].at);
+        let rate = |ids: &'s Vec<Id<'a>>| {
+            let delays: Vec<Duration> = ids.iter().filter_map(delay).collect();
+            let rank = (field.len() - delays.len(), delays.iter().sum::<Duration>());
+            (delays.len() >= MATCHES_MIN.max(field.len() / 2)).then_some((rank, ids))
+        };
+        sources.iter().filter_map(rate).min_by_key(|(rank, _)| *rank).map_or(&[], |(_, ids)| ids)
+    }
+}
+
+/// Returns the IDs in a field of direct messages; none if few requests have one, or many share their values.
+fn ids<'a>(field: &Occurrences<'a>, owners: &[Owner]) -> Vec<Id<'a>> {
+    let (mut ids, mut shared) = (vec![], 0);
+    for (value, messages) in field {
+        match owners[messages[0]] {
+            owner @ Owner::Request(request) if messages.iter().all(|n| owners[*n] == owner) => {
+                ids.push(Id { value, request, messages: messages.clone() });
+            }
+            _ => shared += messages.len(),
+        }
+    }
+    let requests: BTreeSet<usize> = ids.iter().map(|id| id.request).collect();
+    if 2 * shared > ids.len() || requests.len() < MATCHES_MIN { vec![] } else { ids }
+}
+
+/// Returns the messages that have an ID in a field, after its direct message.
+fn later<'f>(field: &'f Occurrences<'_>, id: &Id<'_>) -> &'f [usize] {
+    field.get(id.value).map_or(&[], |all| &all[all.partition_point(|n| *n < id.messages[0])..])
+}
+
+fn is_long(value: &str) -> bool {
+    value.len() >= LONG_ID && value.contains(char::is_alphabetic) && !value.contains(':')
+}
+
+fn has_number(message: &Message, number: u64) -> bool {
+    message.parts.iter().any(|part| words(part).any(|word| part[word].parse() == Ok(number)))
+}

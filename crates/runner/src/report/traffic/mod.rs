@@ -1,0 +1,66 @@
+//! Explains a failure by the messages between the machines of an application, and by their output.
+//!
+//! `message` reads them from a recording. `follow` finds those of each request, and `story` compares a failed request with a
+//! good one. `changes` compares each machine before and after the faults.
+//!
+//! *Must never* name an application or a library.
+
+mod changes;
+mod follow;
+mod message;
+mod story;
+
+use super::RunView;
+use message::Message;
+pub(crate) use story::Story;
+use tumult_base::Time;
+use tumult_scenario::sim::RunOutcome;
+
+/// The messages and the lines of output of a run, in their order.
+pub(crate) struct Traffic<'a> {
+    run: &'a RunOutcome,
+    view: RunView<'a>,
+    messages: Vec<Message>,
+}
+
+impl<'a> Traffic<'a> {
+    /// Returns `None` unless the run is recorded and has executables.
+    pub(crate) fn of(run: &'a RunOutcome) -> Option<Self> {
+        // The constant lets other builds generate no code for this module.
+        if !cfg!(feature = "executables") || run.executables.launched.is_empty() {
+            return None;
+        }
+        let view = RunView { recording: run.recording.as_ref()?, names: &run.process_names };
+        Some(Self { run, view, messages: message::read(view) })
+    }
+
+    /// Returns the sender and the receiver of a message, as in `web -> db`.
+    fn route(&self, message: &Message) -> String {
+        let from = self.view.name(message.from);
+        message
+            .link
+            .as_ref()
+            .map_or_else(|| format!("{from} prints"), |it| format!("{from} -> {}", self.view.name(it.to)))
+    }
+
+    /// Returns the parts of a message that have these values. A reply also names its request.
+    fn words(&self, message: &Message, values: &[&str]) -> String {
+        const REQUEST_MAX: usize = 48;
+        match message.request().map(|n| &self.messages[n]) {
+            Some(request) => {
+                format!(
+                    "reply to {}: {}",
+                    tumult_base::shortened(request.main_part(), REQUEST_MAX),
+                    message.excerpt(values)
+                )
+            }
+            None => message.excerpt(values),
+        }
+    }
+}
+
+/// Formats a time with this number of decimals.
+fn seconds(at: Time, decimals: u32) -> String {
+    let since = at.since_start();
+    format!("{}.{:02$}s", since.as_secs(), since.subsec_nanos() / 10_u32.pow(9 - decimals), decimals as usize)
+}

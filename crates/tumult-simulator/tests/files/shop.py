@@ -1,0 +1,47 @@
+"""A web service and a worker with a queue in Redis. The IDs of its jobs are the numbers of later orders."""
+
+import io
+import socket
+import sys
+import time
+
+
+def connect() -> io.TextIOWrapper:
+    return socket.create_connection(("db", 6379)).makefile("rw")
+
+
+def ask(db: io.TextIOWrapper, command: str) -> str:
+    print(command, file=db, flush=True)
+    line = db.readline().strip()
+    return db.readline().strip() if line[0] == "$" and line != "$-1" else line[1:]
+
+
+def web() -> None:
+    server = socket.create_server(("", 8000))
+    ask(connect(), "SET ids 2")
+    while True:
+        with server.accept()[0] as client, connect() as db:
+            order = client.recv(999).split()[1].decode().removeprefix("/orders/")
+            job = ask(db, "INCR ids")
+            ask(db, f"SET job:{job} {order}")
+            ask(db, f"RPUSH jobs {job}")
+            client.sendall(b"HTTP/1.1 202 Accepted\r\ncontent-length: 0\r\n\r\n")
+
+
+def worker() -> None:
+    db = connect()
+    while True:
+        order = ask(db, "GET job:" + ask(db, "BLMOVE jobs taken LEFT LEFT 0"))
+        time.sleep(0.1)
+        ask(db, f"INCR shipped:{order}")
+
+
+def idler() -> None:
+    try:
+        worker()
+    except IndexError:
+        sys.excepthook(*sys.exc_info())
+        time.sleep(999)
+
+
+globals()[sys.argv[1]]()

@@ -1,0 +1,58 @@
+//! The reports about an application, `shop.py`: the story of a job, the habits that have changed, and tracebacks.
+
+use crate::{Ran, run};
+
+/// Runs the shop with these faults. Order 7 arrives 250 ms after the start of DURING, and takes 100 ms.
+fn shop(name: &str, worker: &str, faults: &[&str]) -> Ran {
+    let files = format!("files = {{ '/shop.py' = '{}/tests/files/shop.py' }}", env!("CARGO_MANIFEST_DIR"));
+    let text = format!(
+        "title = 'shop'\nseeds = 1\nphases = {{ warmup = '0s', baseline = '3s', during = '3s' }}\nfaults = {faults:?}\n\
+         servers = [{{ name = 'db', kind = 'redis', options = {{ hz = 1, appendonly = 'yes' }} }}]\n\
+         [[machines]]\nname = 'worker'\ncommand = 'python3 -S shop.py {worker}'\n{files}\n\
+         [[machines]]\nname = 'web'\ncommand = 'python3 -S shop.py web'\n{files}\nready.port = 8000\n\
+         [[workload]]\nname = 'orders'\nrequest = {{ http = 'http://web:8000/orders/{{n}}', method = 'POST' }}\n\
+         effects.redis = 'get shipped:{{n}}'\nclaims = 'at-least-once'\nwithin = '1s'\nsettle = '1s'"
+    );
+    run(name, text, &[])
+}
+
+#[test]
+fn story_follows_a_job_by_its_own_id_up_to_the_lost_message() {
+    let found = shop("story.toml", "worker", &["at 200ms power-loss worker for 100ms"]);
+    found.assert_first_screen_has(&[
+        "POST /orders/7\n",
+        "RPUSH jobs 9\n",
+        "reply to BLMOVE jobs taken LEFT LEFT 0: \"9\"   ** lost: worker has no power **",
+        "job 6, which succeeded, continued with:",
+        "INCR shipped:6",
+    ]);
+    found.assert_lacks(&["shipped:9", "get shipped", " CHANGED "]);
+}
+
+#[test]
+fn story_names_only_the_closest_fault() {
+    let faults = ["at 0s pause web for 1ms", "at 1300ms kill worker for 10ms", "at 2s kill worker for 10ms"];
+    let found = shop("nearest.toml", "worker", &faults);
+    found.assert_first_screen_has(&["GET job:11", "fault t2 "]);
+    found.assert_lacks(&["fault t1 ", "fault t3 ", "** lost"]);
+}
+
+#[test]
+fn machine_that_has_stopped_shows_its_habits_and_its_first_error() {
+    let found = shop("idle.toml", "idler", &["at 0s kill db for 10ms"]);
+    found.assert_first_screen_has(&[
+        " CHANGED worker, after the faults:",
+        "no longer    worker -> db  BLMOVE",
+        "first error  worker prints  IndexError",
+        "shop.py:16)",
+    ]);
+    found.assert_lacks(&["web, after the faults"]);
+}
+
+#[test]
+fn crash_is_the_headline_and_has_the_frames_of_the_script() {
+    let found = shop("traceback.toml", "worker", &["at 0s kill db for 10ms"]);
+    found.assert_finding("CRASH servers keep running: worker ended by exit(1)", "then LOST");
+    found.assert_first_screen_has(&["IndexError", "at ask (", "at worker ("]);
+    found.assert_lacks(&["main thread", "^^^"]);
+}
