@@ -23,7 +23,7 @@ pub(crate) fn command() -> Command {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     // `cargo run` and `cargo test` describe their package in these variables. Some build scripts, such as ring's, watch
     // them, so a cargo that inherited them would rebuild those crates.
-    let prefixes = ["CARGO_PKG_", "CARGO_MANIFEST_"];
+    let prefixes = ["CARGO_PKG_", "CARGO_MANIFEST_", "OUT_DIR"];
     for (name, _) in std::env::vars_os() {
         if prefixes.iter().any(|prefix| name.as_encoded_bytes().starts_with(prefix.as_bytes())) {
             command.env_remove(name);

@@ -75,6 +75,12 @@ fn sql(bytes: &[u8]) -> String {
     text(&words.join(&b' '))
 }
 
+/// Returns the beginning of a prepared statement, which each of its executions repeats.
+fn brief(statement: &str) -> String {
+    const SHOWN: usize = 160;
+    statement.chars().take(SHOWN).chain(statement.chars().nth(SHOWN).map(|_| '…')).collect()
+}
+
 /// Returns the descriptions of both directions.
 #[cfg(test)]
 fn words(client: &[u8], server: &[u8]) -> [Vec<String>; 2] {

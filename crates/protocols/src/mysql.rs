@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use crate::{Messages, sql, text, tls};
+use crate::{Messages, brief, sql, text, tls};
 
 /// The first byte of a server's greeting.
 const VERSION: u8 = 10;
@@ -58,7 +58,7 @@ pub(crate) fn describe([client, server]: [&[u8]; 2]) -> Option<[Messages; 2]> {
             }
             QUERY => format!("Query {}", sql(rest)),
             PREPARE => {
-                statements.insert(answer.first().and_then(|it| it.body.get(1..5)), sql(rest));
+                statements.insert(answer.first().and_then(|it| it.body.get(1..5)), brief(&sql(rest)));
                 format!("Prepare {}", sql(rest))
             }
             EXECUTE => format!("Execute {}", statements.get(&rest.get(..4)).map_or("a statement", String::as_str)),

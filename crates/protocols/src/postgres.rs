@@ -7,7 +7,7 @@ use bytes::BytesMut;
 use fallible_iterator::FallibleIterator as _;
 use postgres_protocol::message::backend::{ErrorFields, Message};
 
-use crate::{Messages, messages, number, sql, text, tls};
+use crate::{Messages, brief, messages, number, sql, text, tls};
 
 /// The numbers that follow the length of a client's first message. A start-up message has the major version in its upper
 /// half.
@@ -63,7 +63,7 @@ fn from_client(bytes: &[u8], statements: &mut BTreeMap<String, String>) -> Optio
     let words = match message[0] {
         b'Q' => format!("Query {}", string(0)),
         b'P' => {
-            statements.insert(string(0), string(1));
+            statements.insert(string(0), brief(&string(1)));
             format!("Parse {}", [string(0), string(1)].join(" ").trim_start())
         }
         b'B' => {

@@ -50,7 +50,16 @@ fn command(words: &[Frame2]) -> String {
         Frame2::BulkString(bytes) if !bytes.is_empty() && bytes.iter().all(u8::is_ascii_graphic) => text(bytes),
         _ => value2(frame),
     };
-    list(words, word, " ")
+    let is = |n: usize, name: &str| matches!(words.get(n), Some(Frame2::BulkString(it)) if it.eq_ignore_ascii_case(name.as_bytes()));
+    // A password follows these words.
+    let shown = if is(0, "AUTH") {
+        1
+    } else if is(0, "HELLO") && is(2, "AUTH") {
+        3
+    } else {
+        words.len()
+    };
+    list(&words[..shown], word, " ")
 }
 
 fn value2(frame: &Frame2) -> String {
@@ -95,6 +104,11 @@ mod tests {
         let [client, server] = words(client, server);
         assert_eq!(client, ["SET \"key 3\" 7", "SMEMBERS all"]);
         assert_eq!(server, ["OK", "[\"a\", 2]", "nil", "error READONLY no", "a map of size 1", "push [gone, true]"]);
+    }
+
+    #[test]
+    fn password_is_left_out() {
+        assert_eq!(words(b"*2\r\n$4\r\nauth\r\n$1\r\nx\r\n", b"")[0], ["auth"]);
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::Story;
 use super::sections::{Label, Report};
 use super::words::span;
 use tumult_base::{Seed, Time};
@@ -71,7 +72,7 @@ pub(crate) struct Details {
     /// The events that led to the failure.
     pub(crate) how: Vec<String>,
     /// The course of the request that the failure names. It precedes `how`, or replaces it if it shows a difference.
-    pub(crate) story: super::Story,
+    pub(crate) story: Story,
     /// The habits of machines that the faults have changed.
     pub(crate) changes: Vec<String>,
     /// The last events, if it is unknown how the failure came about.
@@ -111,19 +112,22 @@ impl FailureText<'_> {
             ((&[][..], &**why), (&**hints, &[][..]))
         };
         out.add(Label::Why, &first_why.join("\n"), "");
+        let Story { lines: story, has_difference, .. } = &self.details.story;
+        if *has_difference {
+            out.add(Label::How, &story.join("\n"), "");
+        }
         out.add(Label::Crash, &self.details.crashes.join("\n"), "");
         out.add(Label::Hint, &first_hints.join("\n"), "");
         let (stuck, stuck_waits) = split_waits(&self.details.stuck.join("\n"));
         out.add(Label::Stuck, &stuck, "");
         out.add(Label::Why, &last_why.join("\n"), "");
         out.add(Label::Race, &self.details.race.join("\n"), "");
-        // These two name the fault or the time that matters, which a long plan would push off the first screen.
-        out.add(Label::How, &self.details.story.lines.join("\n"), "");
         out.add(Label::Changed, &self.details.changes.join("\n"), "");
         out.add(Label::Plan, &self.details.plan.join("\n"), "");
         out.add(Label::Budget, self.budget, "  ");
         out.add(Label::Suspect, &self.details.suspects.text(), "");
-        if !self.details.story.has_difference {
+        if !has_difference {
+            out.add(Label::How, &story.join("\n"), "");
             out.add(Label::How, &self.details.how.join("\n"), "");
         }
         out.add(Label::Last, &self.details.last.join("\n"), "");

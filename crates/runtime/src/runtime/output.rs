@@ -31,24 +31,23 @@ pub(super) fn begins_go_crash((_, text): &Line) -> bool {
     GO_CRASHES.iter().any(|start| text.starts_with(start))
 }
 
-/// Returns the lines that say why a program has ended: its crash, its first failed test, or its last stack and lines.
+/// Returns the lines that say why a program has ended: its crash, or its first failed test and its last stacks and lines.
 pub(super) fn last(output: &VecDeque<Line>) -> Vec<Line> {
     if let Some(first) = output.iter().position(begins_go_crash) {
         return go_crash(output, first);
     }
     let all = tracebacks::fold(output.iter().map(|(_, text)| text.as_str()));
     let fails_test = |line: &Printed<'_>| {
-        FAILED_TESTS.iter().any(|start| line.text.trim_start().starts_with(start)) && !line.text.contains(" # TODO")
+        FAILED_TESTS.iter().any(|start| line.text.trim_start().starts_with(start)) && !line.text.contains(" # ")
     };
-    if let Some(first) = all.iter().position(fails_test) {
-        return with_frames(output, all[first..].iter().take(FAILED_TEST_LINES));
-    }
+    let test = all.iter().position(fails_test).map_or(0..0, |first| first..first + FAILED_TEST_LINES);
     // Node lists the fields of an error below its stack, on hundreds of indented lines.
     let is_at_end = |at: &usize| all[*at..].iter().filter(|line| !line.text.starts_with(' ')).count() <= LAST_LINES;
     let stacks: Vec<usize> = (0..all.len()).filter(|at| all[*at].has_frames() && is_at_end(at)).collect();
     let recent = all.len().saturating_sub(if stacks.is_empty() { LAST_LINES } else { RECENT_LINES });
-    let earlier = stacks[stacks.len().saturating_sub(STACKS_MAX)..].iter().filter(|at| **at < recent);
-    with_frames(output, earlier.map(|at| &all[*at]).chain(&all[recent..]))
+    let stacks = &stacks[stacks.len().saturating_sub(STACKS_MAX)..];
+    let chosen = (0..all.len()).filter(|at| test.contains(at) || stacks.contains(at) || *at >= recent);
+    with_frames(output, chosen.map(|at| &all[at]))
 }
 
 /// Returns the `chosen` lines of an output, each followed by its frames.
@@ -124,7 +123,7 @@ mod tests {
         let before_more = |lines: &[&str]| texts(last(&output(&[&["start"], lines, &["  more"; 20]].concat())));
         assert_eq!(before_more(&["Error: gone", "    at a.js:1"])[..3], ["Error: gone", "  at a.js:1", "  more"]);
         assert_eq!(before_more(&["  not ok 2 - adds"])[0], "  not ok 2 - adds");
-        assert_eq!(before_more(&["not ok 2 # TODO"]), ["  more"; LAST_LINES]);
+        assert_eq!(before_more(&["not ok 2 # SKIP"]), ["  more"; LAST_LINES]);
     }
 
     #[test]

@@ -78,9 +78,13 @@ pub fn fold<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<Printed<'a>> {
         } else if PYTHON_LINKS.iter().any(|link| text.starts_with(link)) {
             is_linked = true;
         } else if !is_filler && text != PYTHON_START {
-            chain = if std::mem::take(&mut is_linked) { chain } else { all.len() };
-            // The stack of a cause ends where it was caught, often within a package.
-            all[chain..].iter_mut().for_each(|cause| cause.frames.extend_from_slice(&python));
+            if !python.is_empty() {
+                chain = if std::mem::take(&mut is_linked) { chain } else { all.len() };
+                // The stack of a cause ends where it was caught, often within a package.
+                for cause in all[chain..].iter_mut().filter(|it| it.has_frames()) {
+                    cause.frames.extend_from_slice(&python);
+                }
+            }
             all.push(Printed { index, text, frames: std::mem::take(&mut python) });
         }
     }
@@ -90,7 +94,8 @@ pub fn fold<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<Printed<'a>> {
 /// Turns `File "a.py", line 8, in ship` into `ship (a.py:8)`.
 fn python_frame(line: &str) -> Option<String> {
     let (file, rest) = line.strip_prefix("File \"")?.split_once("\", line ")?;
-    let (number, function) = rest.split_once(", in ").unwrap_or((rest, "<module>"));
+    // `faulthandler` omits the comma, and so does a syntax error. Their lines stay as they are.
+    let (number, function) = rest.split_once(", in ")?;
     Some(format!("{function} ({file}:{number})"))
 }
 
@@ -121,9 +126,10 @@ mod tests {
 
     #[test]
     fn cause_gets_the_frames_of_the_exception_that_wraps_it() {
-        let output = |between: &str| format!("  File \"a\", line 1, in f\nA\n{between}\n  File \"b\", line 2, in g\nB");
-        assert_eq!(folded(&output(PYTHON_LINKS[0])), ["A < f (a:1) < g (b:2)", "B < g (b:2)"]);
-        assert_eq!(folded(&output(PYTHON_START)), ["A < f (a:1)", "B < g (b:2)"]);
+        let output =
+            |between: &str| format!("  File \"a\", line 1, in f\nA\nmore\n{between}\n  File \"b\", line 2, in g\nB");
+        assert_eq!(folded(&output(PYTHON_LINKS[0])), ["A < f (a:1) < g (b:2)", "more", "B < g (b:2)"]);
+        assert_eq!(folded(&output(PYTHON_START)), ["A < f (a:1)", "more", "B < g (b:2)"]);
     }
 
     #[test]

@@ -94,7 +94,7 @@ fn gravest(x: &Sim, definition: &Definition, first: &FirstViolation, file: &str)
         .chain(named)
         .filter_map(violation)
         .find(|lost| is_forbidden(Obligation::Invariant, lost))
-        .map(|lost| surprises::crash_before(x, definition, &lost).unwrap_or(lost))
+        .map(|lost| surprises::with_crash_first(x, lost))
         .or_else(|| first.get().filter(|untrue| is_forbidden(Obligation::Hypothesis, untrue)).cloned())
         .or_else(|| violation(AS_PLANNED.info))
 }

@@ -1,6 +1,6 @@
 //! The results of `verify` and `effects`, as invariants. The run waits for them, however long that takes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::thread;
 use std::time::Duration;
 
@@ -88,9 +88,10 @@ fn verdict(Results { client, read_back, is_over, .. }: &Results, id: &str) -> Ve
 pub(super) fn requests(sim: &Sim, Results { client, ended, read_back, .. }: &Results, id: &str) -> Option<Requests> {
     let findings = read_back.findings.as_ref()?;
     let failed = *findings.iter().find(|it| it.id == id)?.requests.first()?;
+    let suspects: BTreeSet<&u64> = findings.iter().flat_map(|it| &it.requests).collect();
     let request = |ended: &Ended| {
         let number = ended.number?;
-        let is_good = ended.value.is_ok() && findings.iter().all(|it| !it.requests.contains(&number));
+        let is_good = ended.value.is_ok() && !suspects.contains(&number);
         Some(Request { number, begun: ended.begun, ended: ended.at, is_good })
     };
     let all: Vec<Request> = ended.iter().filter_map(request).collect();

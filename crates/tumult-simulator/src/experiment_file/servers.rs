@@ -195,6 +195,8 @@ impl Server {
             let reason = format!("this key applies only to {}; remove it", names.join(" and "));
             require(!is_set || kinds.contains(&self.kind), format!("{key}.{name}"), reason)?;
         }
+        let has_valid_database = self.kind != Redis || self.database.iter().all(|it| it.parse::<u16>().is_ok());
+        require(has_valid_database, format!("{key}.database"), "Redis numbers its databases; write one such as \"2\"")?;
         let is_alone = self.replicas.or(self.sentinels).is_none();
         require(
             self.password.is_none() || is_alone,

@@ -71,21 +71,20 @@ pub(super) fn forbidden(sim: &Sim, definition: &Definition) -> Vec<String> {
     lines
 }
 
-/// Returns the crash of a machine that was still down at a violation, as the likelier cause.
-pub(super) fn crash_before(sim: &Sim, definition: &Definition, (at, cause): &(Time, Cause)) -> Option<(Time, Cause)> {
-    // A failure mode names the violation that it expects.
-    let (Cause::Violation { id, title, what, site }, None) = (cause, &definition.failure_mode) else { return None };
+/// Begins a violation with the crash of a machine that was still down then. The ID stays, because pins depend on it.
+pub(super) fn with_crash_first(sim: &Sim, (at, mut cause): (Time, Cause)) -> (Time, Cause) {
     let is_down = |death: &&Death| {
         let has_started_again = sim.inner().world.borrow().processes.get(death.process).since > death.at;
         !death.is_of_child
-            && death.at <= *at
+            && death.at <= at
             && !has_started_again
             && !sim.inner().allows(Obligation::Server, &death.what)
     };
     let deaths = sim.inner().executables.borrow().incidents.deaths.clone();
-    let death = deaths.iter().find(is_down)?;
-    let what = format!("{} at {}, and stayed down\nthen {id} {title}: {what}", death.what, death.at);
-    Some((*at, Cause::Violation { id: "CRASH", title: "servers keep running", what, site: site.clone() }))
+    if let (Cause::Violation { what, .. }, Some(death)) = (&mut cause, deaths.iter().find(is_down)) {
+        what.insert_str(0, &format!("{} at {}, and stayed down\nthen ", death.what, death.at));
+    }
+    (at, cause)
 }
 
 /// Fails a run that has ended with such a surprise.

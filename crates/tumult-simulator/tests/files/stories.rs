@@ -1,6 +1,6 @@
 //! The reports about an application, `shop.py`: the story of a job, the habits that have changed, and tracebacks.
 
-use crate::{Ran, run};
+use crate::{Ran, run, run_in};
 
 /// Runs the shop with these faults. Order 7 arrives 250 ms after the start of DURING, and takes 100 ms.
 fn shop(name: &str, worker: &str, faults: &[&str]) -> Ran {
@@ -30,11 +30,13 @@ fn story_follows_a_job_by_its_own_id_up_to_the_lost_message() {
 }
 
 #[test]
-fn story_names_only_the_closest_fault() {
+fn closest_fault_is_named_and_tried_first() {
     let faults = ["at 0s pause web for 1ms", "at 1300ms kill worker for 10ms", "at 2s kill worker for 10ms"];
     let found = shop("nearest.toml", "worker", &faults);
     found.assert_first_screen_has(&["GET job:11", "fault t2 "]);
     found.assert_lacks(&["fault t1 ", "fault t3 ", "** lost"]);
+    let shrunk = run_in(found.folder, "nearest.toml", &[("TUMULT_EXPLAIN", "1ms")]);
+    shrunk.assert_first_screen_has(&["1 fault of 3", "(2 replays"]);
 }
 
 #[test]
@@ -52,7 +54,7 @@ fn machine_that_has_stopped_shows_its_habits_and_its_first_error() {
 #[test]
 fn crash_is_the_headline_and_has_the_frames_of_the_script() {
     let found = shop("traceback.toml", "worker", &["at 0s kill db for 10ms"]);
-    found.assert_finding("CRASH servers keep running: worker ended by exit(1)", "then LOST");
+    found.assert_finding("worker ended by exit(1)", "then job 7");
     found.assert_first_screen_has(&["IndexError", "at ask (", "at worker ("]);
     found.assert_lacks(&["main thread", "^^^"]);
 }

@@ -41,7 +41,7 @@ enum Owner {
 }
 
 /// A value in a direct message that no other request has in that field.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 struct Id<'a> {
     value: &'a str,
     request: usize,
@@ -57,12 +57,19 @@ impl Traffic<'_> {
         let direct = self.fields(&|n| matches!(owners[n], Owner::Request(_)));
         let sources: Vec<Vec<Id<'_>>> =
             direct.values().map(|field| ids(field, &owners)).filter(|it| !it.is_empty()).collect();
-        let long: Vec<Id<'_>> = sources.iter().flatten().filter(|id| is_long(id.value)).cloned().collect();
+        let mut by_value: BTreeMap<&str, Vec<(usize, &Id<'_>)>> = BTreeMap::new();
+        for (source, ids) in sources.iter().enumerate() {
+            for id in ids {
+                by_value.entry(id.value).or_default().push((source, id));
+            }
+        }
         for field in self.fields(&|n| owners[n] == Owner::Unknown).values() {
-            for id in long.iter().chain(self.source_of(field, &sources)) {
-                let path = &mut paths[id.request];
-                path.messages.extend(later(field, id));
-                path.values.extend((!later(field, id).is_empty()).then_some(id.value));
+            let equal = field.keys().filter_map(|value| by_value.get(value)).flatten();
+            let matches: Vec<_> = equal.copied().filter(|(_, id)| !later(field, id).is_empty()).collect();
+            let best = self.source_of(field, &matches);
+            for (_, id) in matches.iter().filter(|(source, id)| Some(*source) == best || is_long(id.value)) {
+                paths[id.request].messages.extend(later(field, id));
+                paths[id.request].values.push(id.value);
             }
         }
         // A value that others have passed on matters also in a request that has not come so far.
@@ -174,15 +181,16 @@ impl Traffic<'_> {
         all
     }
 
-    /// Returns the IDs that explain most values of a field, and do so soonest; none unless they explain half of them.
-    fn source_of<'s, 'a>(&self, field: &Occurrences<'_>, sources: &'s [Vec<Id<'a>>]) -> &'s [Id<'a>] {
-        let delay = |id: &Id<'_>| Some(self.messages[*later(field, id).first()?].at - self.messages[id.messages[0]].at);
-        let rate = |ids: &'s Vec<Id<'a>>| {
-            let delays: Vec<Duration> = ids.iter().filter_map(delay).collect();
-            let rank = (field.len() - delays.len(), delays.iter().sum::<Duration>());
-            (delays.len() >= MATCHES_MIN.max(field.len() / 2)).then_some((rank, ids))
-        };
-        sources.iter().filter_map(rate).min_by_key(|(rank, _)| *rank).map_or(&[], |(_, ids)| ids)
+    /// Returns the source whose `matches` explain most values of a field, and do so soonest, if they explain half of them.
+    fn source_of(&self, field: &Occurrences<'_>, matches: &[(usize, &Id<'_>)]) -> Option<usize> {
+        let mut sources: BTreeMap<usize, (usize, Duration)> = BTreeMap::new();
+        for (source, id) in matches {
+            let (count, delay) = sources.entry(*source).or_default();
+            *count += 1;
+            *delay += self.messages[later(field, id)[0]].at - self.messages[id.messages[0]].at;
+        }
+        sources.retain(|_, (count, _)| *count >= MATCHES_MIN.max(field.len() / 2));
+        sources.into_iter().min_by_key(|(_, (count, delay))| (field.len() - count, *delay)).map(|(source, _)| source)
     }
 }
 

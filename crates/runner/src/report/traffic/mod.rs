@@ -1,6 +1,6 @@
 //! Explains a failure by the messages between the machines of an application, and by their output.
 //!
-//! `message` reads them from a recording. `follow` finds those of each request, and `story` compares a failed request with a
+//! `read` takes each `message` from a recording. `follow` finds those of each request, and `story` compares a failed request with a
 //! good one. `changes` compares each machine before and after the faults.
 //!
 //! *Must never* name an application or a library.
@@ -8,6 +8,7 @@
 mod changes;
 mod follow;
 mod message;
+mod read;
 mod story;
 
 use super::RunView;
@@ -24,14 +25,15 @@ pub(crate) struct Traffic<'a> {
 }
 
 impl<'a> Traffic<'a> {
-    /// Returns `None` unless the run is recorded and has executables.
+    /// Returns `None` unless the run is recorded, has executables, and has faults or a failed request.
     pub(crate) fn of(run: &'a RunOutcome) -> Option<Self> {
+        let has_subject = run.executables.requests.is_some() || !run.faults.is_empty();
         // The constant lets other builds generate no code for this module.
-        if !cfg!(feature = "executables") || run.executables.launched.is_empty() {
+        if !cfg!(feature = "executables") || run.executables.launched.is_empty() || !has_subject {
             return None;
         }
         let view = RunView { recording: run.recording.as_ref()?, names: &run.process_names };
-        Some(Self { run, view, messages: message::read(view) })
+        Some(Self { run, view, messages: read::messages(view) })
     }
 
     /// Returns the sender and the receiver of a message, as in `web -> db`.

@@ -97,13 +97,23 @@ impl Traffic<'_> {
             (omitted > 0).then(|| format!("… and {omitted} more")).into_iter().chain(verdict),
         );
 
-        let events = |n: &usize| [Some(self.messages[*n].event), self.messages[*n].link.as_ref().and_then(|it| it.end)];
         Some(Story {
             lines,
-            events: shown.iter().flat_map(events).flatten().collect(),
+            events: self.events(&shown, faults.first().copied()),
             has_difference: parting.is_some(),
             faults: faults.iter().map(|it| it.fault.id.clone()).collect(),
         })
+    }
+
+    /// Returns the events at which these messages are sent and end, and those at which a fault begins and ends.
+    fn events(&self, messages: &[usize], fault: Option<&Outcome>) -> Vec<usize> {
+        let of_message =
+            |n: &usize| [Some(self.messages[*n].event), self.messages[*n].link.as_ref().and_then(|it| it.end)];
+        let of_fault = self.view.recording.iter().enumerate().filter(|(_, r)| {
+            matches!(r.kind, Kind::Fault | Kind::Process)
+                && fault.is_some_and(|it| [it.injected_at, it.healed_at].contains(&Some(r.at)))
+        });
+        messages.iter().flat_map(of_message).flatten().chain(of_fault.map(|(n, _)| n)).collect()
     }
 
     fn compare(&self, ours: &[usize], theirs: &[usize]) -> Comparison {

@@ -82,7 +82,12 @@ impl<'a> Nearby<'a> {
     /// Makes the pinned run and, if it has changed and the search `may_vary` it, the nearby ones.
     pub(super) fn search(&mut self, may_vary: bool) -> ControlFlow<Caught> {
         let mut first = self.run(self.pinned, false);
-        self.runs_max = (COST_MAX.div_duration_f64(first.executables.cost) as usize).clamp(RUNS_MIN, RUNS);
+        // Placing a fault takes a run, and so does each similar workload.
+        let least = match &self.token.situation {
+            Some(it) if it.workloads.is_empty() => RUNS_MIN.max(2 * it.landmarks.len() + 2),
+            _ => RUNS,
+        };
+        self.runs_max = (COST_MAX.div_duration_f64(first.executables.cost) as usize).max(least).min(RUNS);
         self.ledger = std::mem::take(&mut first.ledger).only_final_misses();
         // Operations need not appear in the trace.
         let changed_workload = self.token.situation.as_ref().and_then(|it| it.changed_workload(&first));

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::ddmin::ddmin;
 use super::merge::merged;
-use super::{REPLAYS, Shrinker};
+use super::{REPLAYS, Shrinker, key_of};
 use crate::report::Traffic;
 use crate::search::starts::with_other_seed;
 use tumult_base::{Key, Seed, Time};
@@ -25,12 +25,22 @@ const OTHER_SEEDS_REPLAYS: u64 = REPLAYS / 4 * 3;
 const PARTS: u32 = 64;
 
 impl Shrinker<'_> {
-    /// Tries the faults that are closest to the failed request, each alone. Such runs are slow, so few fit the time limit.
+    /// Tries the faults that are closest to the failed request, each alone. The first is tried even if no run fits the
+    /// time limit, because it usually suffices.
     pub(super) fn try_likeliest_faults(&mut self) {
         const TRIED_MAX: usize = 3;
+        if self.first.executables.requests.is_none() || self.plan().len() < 2 {
+            return;
+        }
         let story = Traffic::of(self.first).and_then(|traffic| traffic.story()).unwrap_or_default();
-        for id in story.faults.iter().take(TRIED_MAX) {
-            if self.change(|config| config.plan.get_or_insert_default().retain(|fault| fault.id == *id)) {
+        for (n, id) in story.faults.iter().take(TRIED_MAX).enumerate() {
+            let mut config = self.best.clone();
+            config.plan.get_or_insert_default().retain(|fault| fault.id == *id);
+            if n == 0 {
+                let outcome = self.run_anyway(&config);
+                self.known.insert(key_of(&config), self.is_same(&outcome));
+            }
+            if self.keep(config) {
                 return;
             }
         }

@@ -184,15 +184,16 @@ impl Shrinker<'_> {
 
     /// Makes a run, unless the limits allow no further one.
     fn run(&mut self, config: &SimConfig) -> Option<RunOutcome> {
-        if !self.has_time() {
-            return None;
-        }
+        self.has_time().then(|| self.run_anyway(config))
+    }
+
+    fn run_anyway(&mut self, config: &SimConfig) -> RunOutcome {
         self.replays += 1;
         let outcome = self.limit.run(&|| self.progress(), || self.runner.run_one(config, false, Padding::NONE));
         if outcome.failure.is_none() {
             self.held.push(config.clone());
         }
-        Some(outcome)
+        outcome
     }
 
     fn is_same(&self, outcome: &RunOutcome) -> bool {

@@ -2,6 +2,8 @@
 //!
 //! None of them is a part of the trace.
 
+mod outcome;
+
 use std::any::Any;
 use std::collections::{BTreeSet, VecDeque};
 use std::fmt::Debug;
@@ -15,9 +17,9 @@ use serde::{Deserialize, Serialize};
 use super::incidents::Incidents;
 use super::output::{self, Line, cut};
 use super::requests::Requests;
-use super::snapshots::Snapshot;
-use super::steps::{Caller, Step, Steps};
+use super::steps::{Caller, Steps};
 use super::{CodeLine, Locator};
+pub use outcome::ExecutablesOutcome;
 use tumult_base::judge::plain::STRESS_CALLS;
 use tumult_base::{ProcessId, Time, Variation, VecMap, is_outer_frame};
 use tumult_kernel::task::TaskId;
@@ -200,57 +202,6 @@ pub struct Executables {
     crashes: Vec<Entry>,
     /// The index of the last crash if it is a panic, and the number of lines that its message may still have.
     panic: Option<(usize, usize)>,
-}
-
-/// The facts, after the run.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ExecutablesOutcome {
-    /// The realism of the run.
-    pub realism: tumult_kernel::Realism,
-    /// The real paths of the executables and libraries, in the order in which they were first loaded.
-    pub files: Vec<String>,
-    /// The last value of [`Executables::inputs`], and the files that were copied to disks.
-    pub inputs: Vec<String>,
-    /// The lines that describe the crashes, if the run has failed and is recorded.
-    pub crashes: Vec<String>,
-    /// The numbers of the processes of these crashes, and their times.
-    pub crashed: Vec<(u32, Time)>,
-    /// The last output of each process if the run also hangs, and otherwise the relevant output of the servers.
-    pub output: Vec<String>,
-    /// The lines that describe the servers which do not answer, with their stacks.
-    pub stuck: Vec<String>,
-    /// The lines that describe an endless computation.
-    pub endless_loop: Vec<String>,
-    /// The limit at which the run has failed.
-    pub limit: Option<Limit>,
-    /// The steps of the threads, if the run has observed them.
-    pub steps: Vec<Step>,
-    /// The last value of [`Executables::calls`].
-    pub calls: u64,
-    /// The last value of [`Executables::unserved_ports`].
-    pub unserved_ports: BTreeSet<u16>,
-    /// The last value of [`Executables::cost`].
-    pub cost: Duration,
-    /// The last value of [`Executables::fingerprint`].
-    pub fingerprint: Option<u64>,
-    /// The end of the start-up.
-    pub ready_at: Time,
-    /// The first event after it, if it has started executables and no client; otherwise 0.
-    pub first_event: u64,
-    /// The part of `cost` before that event.
-    pub start_cost: Duration,
-    /// Whether other seeds can continue from there.
-    pub can_share_start: bool,
-    /// The snapshot that the run has taken, or the reason why it could not.
-    pub snapshot: Option<Result<Snapshot, String>>,
-    /// The last value of [`Executables::output_lines`].
-    pub output_lines: u64,
-    /// The last value of [`Executables::requests`].
-    pub requests: Option<Requests>,
-    /// The numbers of the machines in [`Executables::launched`].
-    pub launched: Vec<u32>,
-    /// The tests that have run in the process.
-    pub harness: super::harness::Harness,
 }
 
 impl Executables {
@@ -473,7 +424,10 @@ mod tests {
         let mut all = after(stack("cannot start").chain(stack("Caused by: empty file")));
         all.add_crash(crash("ended"), false);
         let shown: Vec<&str> = all.crashes[0].output.iter().map(|(_, text)| text.trim()).collect();
-        assert_eq!(shown, ["cannot start", "at f0", "at f1", "Caused by: empty file", "at f0", "at f1"]);
+        assert_eq!(
+            shown,
+            ["cannot start", "at f0", "at f1", "at f2", "Caused by: empty file", "at f0", "at f1", "at f2"]
+        );
     }
 
     #[test]
