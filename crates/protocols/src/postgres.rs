@@ -229,7 +229,7 @@ mod tests {
 
     #[test]
     fn binary_uuid_reads_like_its_text() {
-        assert_eq!(value(&Vec::from_iter(0..16)), "00010203-0405-0607-0809-0a0b0c0d0e0f");
+        assert_eq!(value(&(0..16).collect::<Vec<_>>()), "00010203-0405-0607-0809-0a0b0c0d0e0f");
     }
 
     #[test]

@@ -207,7 +207,7 @@ impl Diagnosis<'_> {
         let steps = self.shows_steps(failure).then(|| Source::of_steps(&Threads::new(run.executables.clone(), true)));
         let source = Source { why: run.executables.endless_loop.clone(), ..steps.unwrap_or_default() };
         let mut failed = self.replay_and_report(&case, failure, with_source(details, source), &[("as found", &run)]);
-        failed.evidence = Some(Evidence::of(self.determinism.subject, &case.config, run));
+        failed.evidence = Evidence::of_recorded(self.determinism.subject, &case.config, run);
         Some(failed)
     }
 

@@ -14,6 +14,13 @@ pub(super) struct Evidence {
 }
 
 impl Evidence {
+    /// Returns the evidence of an experiment file from a recorded run, without the samples that recording adds. A test in
+    /// Rust may have asked for those, so it needs another run.
+    pub(super) fn of_recorded(subject: &Subject, config: &SimConfig, mut outcome: RunOutcome) -> Option<Self> {
+        outcome.journal.as_mut()?.samples = None;
+        subject.is_standalone.then(|| Self::of(subject, config, outcome))
+    }
+
     pub(super) fn of(subject: &Subject, config: &SimConfig, outcome: RunOutcome) -> Self {
         let mut token = Token::of(&subject.id, &with_explicit_plan(config, &outcome));
         if outcome.journal.is_some() && !outcome.has_drawn_faults() {
