@@ -147,7 +147,7 @@ fn at_top_level(name: &str) -> (String, PathBuf) {
 /// Creates the packages as `cargo publish` does, and returns a folder with the contents of each.
 fn packages(folder: &Path) -> PathBuf {
     let mut all = libraries();
-    all.extend(["cargo-tumult", "tumult-query", "tumult-otlp", "tumult-servers"].map(at_top_level));
+    all.extend(["cargo-tumult", "tumult-query", "tumult-otlp", "tumult-servers", "tumult-s3"].map(at_top_level));
     all.push(("tumult-simulator".to_owned(), built::checkout().join("crates/tumult-simulator")));
     let mut cargo = built::command("cargo", built::checkout());
     cargo.args(["package", "--quiet", "--no-verify", "--allow-dirty"]);
