@@ -1,4 +1,4 @@
-//! The commands and results of `MySQL` and `MariaDB`. The binary values of prepared statements are not decoded.
+//! The commands and results of `MySQL` and `MariaDB`.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -26,6 +26,37 @@ struct Packet<'a> {
     /// Counts the packets of a command and of its answer.
     number: u8,
     body: &'a [u8],
+}
+
+/// A prepared statement.
+struct Statement {
+    text: String,
+    /// The type of each parameter, which an execution sends only if it has changed.
+    types: Vec<u8>,
+}
+
+impl Statement {
+    /// Describes an execution from the bytes after its command.
+    fn execute(&mut self, bytes: &[u8], has_attributes: bool) -> String {
+        let values = self.parameters(bytes, has_attributes).map(|values| format!(" with {values}"));
+        format!("Execute {}{}", self.text, values.unwrap_or_default())
+    }
+
+    fn parameters(&mut self, bytes: &[u8], has_attributes: bool) -> Option<String> {
+        // They follow the ID, the flags and the number of iterations.
+        let mut rest = bytes.get(9..)?;
+        if has_attributes && take_integer(&mut rest)? != self.types.len() {
+            return None;
+        }
+        let nulls = rest.split_off(..self.types.len().div_ceil(8))?;
+        if *rest.split_off_first()? == 1 {
+            for kind in &mut self.types {
+                // Its sign follows, and with attributes its empty name.
+                *kind = rest.split_off(..2 + usize::from(has_attributes))?[0];
+            }
+        }
+        binary_values(&self.types, nulls, 0, rest)
+    }
 }
 
 pub(crate) fn describe([client, server]: [&[u8]; 2]) -> Option<[Messages; 2]> {
@@ -58,17 +89,26 @@ pub(crate) fn describe([client, server]: [&[u8]; 2]) -> Option<[Messages; 2]> {
             }
             QUERY => format!("Query {}", sql(rest)),
             PREPARE => {
-                statements.insert(answer.first().and_then(|it| it.body.get(1..5)), brief(&sql(rest)));
+                let field = |place: Range<usize>| answer.first()?.body.get(place);
+                let types = vec![0; field(7..9).map_or(0, integer)];
+                statements.insert(field(1..5), Statement { text: brief(&sql(rest)), types });
                 format!("Prepare {}", sql(rest))
             }
-            EXECUTE => format!("Execute {}", statements.get(&rest.get(..4)).map_or("a statement", String::as_str)),
+            EXECUTE => match statements.get_mut(&rest.get(..4)) {
+                Some(statement) => statement.execute(rest, capabilities & QUERY_ATTRIBUTES != 0),
+                None => "Execute a statement".into(),
+            },
             QUIT => "Quit".into(),
             PING => "Ping".into(),
             CLOSE => "Close".into(),
             _ => format!("Command {kind}"),
         };
         requests.push((place, words));
-        replies.extend(answer.iter().enumerate().map(|(n, it)| (it.place.clone(), part_of_answer(kind, n, it.body))));
+        let columns = answer.iter().filter(|it| it.body.starts_with(CATALOGUE));
+        let types: Vec<u8> = columns.filter_map(|it| Some(it.body.last_chunk::<6>()?[0])).collect();
+        replies.extend(
+            answer.iter().enumerate().map(|(n, it)| (it.place.clone(), part_of_answer(kind, &types, n, it.body))),
+        );
     }
     Some([requests, replies])
 }
@@ -81,8 +121,8 @@ fn packets(stream: &[u8]) -> impl Iterator<Item = Packet<'_>> {
     std::iter::successors(at(0), move |last| at(last.place.end))
 }
 
-/// Describes the packet with this `index` in the answer to a `command`.
-fn part_of_answer(command: u8, index: usize, mut body: &[u8]) -> String {
+/// Describes the packet with this `index` in the answer to a `command`, whose columns have these `types`.
+fn part_of_answer(command: u8, types: &[u8], index: usize, mut body: &[u8]) -> String {
     match (index, body) {
         (0, [0, ..]) if command == PREPARE => "OK".into(),
         (0, _) | (_, [0xff, ..]) => status(body).unwrap_or_else(|| "Result".into()),
@@ -91,8 +131,39 @@ fn part_of_answer(command: u8, index: usize, mut body: &[u8]) -> String {
         _ if command == QUERY => {
             format!("Row {}", std::iter::from_fn(|| take_value(&mut body)).collect::<Vec<_>>().join(" | "))
         }
-        _ => "Row".into(),
+        _ => {
+            // The bits of the nulls begin after a byte and two bits.
+            let parts = body.split_at_checked((types.len() + 10).div_ceil(8)).filter(|_| !types.is_empty());
+            let values = parts.and_then(|(nulls, rest)| binary_values(types, nulls, 10, rest));
+            values.map_or_else(|| "Row".into(), |values| format!("Row {values}"))
+        }
     }
+}
+
+/// Describes values of these `types`. `nulls` has a bit for each, from the `first_bit` on.
+fn binary_values(types: &[u8], nulls: &[u8], first_bit: usize, mut bytes: &[u8]) -> Option<String> {
+    let value = |(bit, kind): (usize, &u8)| {
+        if nulls.get(bit / 8)? >> (bit % 8) & 1 == 1 { Some("NULL".into()) } else { take_binary(*kind, &mut bytes) }
+    };
+    Some((first_bit..).zip(types).map(value).collect::<Option<Vec<_>>>()?.join(" | "))
+}
+
+/// Removes a value, by the number of its type. Integers are taken to have a sign.
+fn take_binary(kind: u8, bytes: &mut &[u8]) -> Option<String> {
+    Some(match kind {
+        1 => i8::from_le_bytes(take_array(bytes)?).to_string(),
+        2 | 13 => i16::from_le_bytes(take_array(bytes)?).to_string(),
+        3 | 9 => i32::from_le_bytes(take_array(bytes)?).to_string(),
+        8 => i64::from_le_bytes(take_array(bytes)?).to_string(),
+        4 => f32::from_le_bytes(take_array(bytes)?).to_string(),
+        5 => f64::from_le_bytes(take_array(bytes)?).to_string(),
+        7 | 10..=12 => take_value(bytes).map(|_| "a time".into())?,
+        _ => take_value(bytes)?,
+    })
+}
+
+fn take_array<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {
+    bytes.split_off(..N)?.try_into().ok()
 }
 
 /// Describes a packet that reports success or an error.
@@ -140,6 +211,23 @@ mod tests {
 
     fn stream(packets: &[(u8, &[u8])]) -> Vec<u8> {
         packets.iter().flat_map(|(number, body)| [&[body.len() as u8, 0, 0, *number], *body].concat()).collect()
+    }
+
+    #[test]
+    fn prepared_statement_has_its_parameters_and_rows() {
+        let client = stream(&[
+            (1, &[0; 4]),
+            (0, b"\x16SELECT ?, ?"),
+            (0, b"\x17\x07\0\0\0\0\x01\0\0\0\0\x01\x02\0\xfe\0\xfe\xff\x02ab"),
+            (0, b"\x17\x07\0\0\0\0\x01\0\0\0\x02\0\x40\0"),
+        ]);
+        let server = [
+            stream(&[(0, b"\n11.4\0"), (2, &[0; 7]), (1, b"\0\x07\0\0\0\x02\0\x02\0")]),
+            stream(&[(1, b"\x02"), (2, b"\x03def\xfe\0\0\0\0\0"), (3, b"\x03def\x01\0\0\0\0\0"), (4, b"\0\x04\x40")]),
+        ];
+        let [client, server] = words(&client, &server.concat());
+        assert_eq!(client[2..], ["Execute SELECT ?, ? with -2 | ab", "Execute SELECT ?, ? with 64 | NULL"]);
+        assert_eq!(server.last().unwrap(), "Row NULL | 64");
     }
 
     #[test]

@@ -31,7 +31,8 @@ fn values(stream: &[u8], is_client: bool) -> Messages {
             b'\n' => Some((1, "an empty line".to_owned())),
             first if is_client && first.is_ascii_alphabetic() => {
                 let line = &rest[..=rest.iter().position(|byte| *byte == b'\n')?];
-                Some((line.len(), text(line.trim_ascii_end())))
+                let words = line.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty());
+                Some((line.len(), command(&words.map(|word| Frame2::BulkString(word.into())).collect::<Vec<_>>())))
             }
             first if is_client && first != b'*' || first.is_ascii_alphabetic() => None,
             _ => match resp2::decode::decode(rest) {
@@ -109,6 +110,7 @@ mod tests {
     #[test]
     fn password_is_left_out() {
         assert_eq!(words(b"*2\r\n$4\r\nauth\r\n$1\r\nx\r\n", b"")[0], ["auth"]);
+        assert_eq!(words(b"AUTH x\r\n", b"+OK\r\n")[0], ["AUTH"]);
     }
 
     #[test]
