@@ -103,6 +103,9 @@ unsafe impl Remote for Process {
     }
 
     fn protect(&self, pages: Pages, protection: c_int) -> io::Result<()> {
+        if protection & libc::PROT_EXEC != 0 {
+            self.image().space.borrow_mut().code.take();
+        }
         self.image().tracee.call(libc::SYS_mprotect, &[pages.address, pages.len, protection as usize]).map(drop)
     }
 

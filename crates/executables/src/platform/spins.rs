@@ -18,8 +18,10 @@ use crate::tracee::{STOP, Stop, numbered};
 
 /// Maximum number of instructions in a round.
 const ROUND_LEN_MAX: usize = 4096;
-/// Instructions that a check may execute for each tick that the thread has computed.
+/// Instructions that a check may execute for each tick that the thread has computed. They take about as long as the tick.
 const STEPS_PER_TICK: usize = 256;
+/// The same for the only thread of a process, which rarely spins.
+const STEPS_PER_TICK_ALONE: usize = 64;
 /// Maximum number of ticks between two checks.
 const CHECK_INTERVAL_MAX: usize = 64;
 /// The resume flag, which depends on the way in which the thread was stopped.
@@ -60,7 +62,8 @@ impl Thread {
     /// Checks now and then whether a thread that has computed for `ticks` is spinning. If it is, it is left at a fixed place.
     pub(crate) fn is_spinning(&self, ticks: usize, spin: &mut Spin) -> io::Result<bool> {
         let is_due = ticks > 0 && ticks.is_multiple_of(ticks.next_power_of_two().min(CHECK_INTERVAL_MAX));
-        let len_max = ROUND_LEN_MAX.min(ticks * STEPS_PER_TICK);
+        let steps = if self.proxy.threads() > 1 { STEPS_PER_TICK } else { STEPS_PER_TICK_ALONE };
+        let len_max = ROUND_LEN_MAX.min(ticks * steps);
         // Most computations fail the first test, which needs no copy of the memory.
         if !is_due || self.step_round(len_max, &mut || true)?.is_none() {
             return Ok(false);

@@ -1,6 +1,8 @@
 //! Copies from and to the memory of a remote process. They are functions of their own, so that the accesses of other
 //! programs stay small.
 
+use std::alloc::{Layout, alloc_zeroed, handle_alloc_error};
+use std::ptr::NonNull;
 use std::slice;
 
 use super::{Plain, Ptr, zeroed};
@@ -31,7 +33,12 @@ pub(super) fn write<T: Plain>(remote: &dyn Remote, into: Ptr<T>, values: &[T]) -
 
 #[cold]
 pub(super) fn buffer<T: Plain>(count: usize) -> Vec<T> {
-    vec![zeroed(); count]
+    // `vec!` would write one structure at a time, and servers pass thousands to each `epoll_wait`.
+    let Some(layout) = Layout::array::<T>(count).ok().filter(|layout| layout.size() > 0) else { return vec![] };
+    // SAFETY: the size is not zero.
+    let values = NonNull::new(unsafe { alloc_zeroed(layout) }).unwrap_or_else(|| handle_alloc_error(layout));
+    // SAFETY: the global allocator has returned room for `count` values, and zeros are a valid `T`.
+    unsafe { Vec::from_raw_parts(values.as_ptr().cast(), count, count) }
 }
 
 /// Returns the bytes before the first zero, at most `len_max`. It reads no page after the one with the zero.
