@@ -1,6 +1,6 @@
 //! Reduces the stacks that Python, JavaScript, Java and .NET print to their message and their most telling frames.
 
-const PYTHON_START: &str = "Traceback (most recent call last):";
+pub(super) const PYTHON_START: &str = "Traceback (most recent call last):";
 /// The lines between the tracebacks of chained exceptions.
 const PYTHON_LINKS: [&str; 2] = ["During handling of the above exception", "The above exception was the direct cause"];
 /// Parts of the frames of packages, and of those of the language itself.
@@ -71,7 +71,7 @@ pub fn fold<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<Printed<'a>> {
         let indented = text.starts_with([' ', '\t']).then(|| text.trim());
         // Python quotes its source, and the others count the frames that they omit.
         let is_filler = indented.is_some_and(|it| !python.is_empty() || it.trim_start_matches('[').starts_with("... "));
-        if let Some(frame) = indented.and_then(python_frame) {
+        if let Some(frame) = indented.and_then(|it| python_frame(it, !python.is_empty())) {
             python.insert(0, frame);
         } else if let Some((frame, message)) = indented.and_then(|it| it.strip_prefix("at ")).zip(all.last_mut()) {
             message.frames.push(frame.trim_end_matches(" {").to_owned());
@@ -92,11 +92,13 @@ pub fn fold<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<Printed<'a>> {
 }
 
 /// Turns `File "a.py", line 8, in ship` into `ship (a.py:8)`.
-fn python_frame(line: &str) -> Option<String> {
+fn python_frame(line: &str, has_caller: bool) -> Option<String> {
     let (file, rest) = line.strip_prefix("File \"")?.split_once("\", line ")?;
-    // `faulthandler` omits the comma, and so does a syntax error. Their lines stay as they are.
-    let (number, function) = rest.split_once(", in ")?;
-    Some(format!("{function} ({file}:{number})"))
+    match rest.split_once(", in ") {
+        Some((number, function)) => Some(format!("{function} ({file}:{number})")),
+        // A syntax error names no function. Without a caller its lines stay as they are, like those of `faulthandler`.
+        None => has_caller.then(|| format!("{file}:{rest}")),
+    }
 }
 
 fn without_folder_of_packages(frame: &str) -> String {
@@ -130,6 +132,12 @@ mod tests {
             |between: &str| format!("  File \"a\", line 1, in f\nA\nmore\n{between}\n  File \"b\", line 2, in g\nB");
         assert_eq!(folded(&output(PYTHON_LINKS[0])), ["A < f (a:1) < g (b:2)", "more", "B < g (b:2)"]);
         assert_eq!(folded(&output(PYTHON_START)), ["A < f (a:1)", "more", "B < g (b:2)"]);
+    }
+
+    #[test]
+    fn syntax_error_in_an_import_keeps_its_place() {
+        let output = "  File \"a\", line 1, in f\n    import b\n  File \"b\", line 2\n    if\nSyntaxError";
+        assert_eq!(folded(output), ["SyntaxError < b:2 < f (a:1)"]);
     }
 
     #[test]
