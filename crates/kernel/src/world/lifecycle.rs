@@ -7,7 +7,7 @@ use super::World;
 use crate::process::{Exit, Process, State};
 use crate::task::{EndReason, NO_TASKS, TaskId};
 use crate::time::{Clock, Pending};
-use crate::trace::Kind;
+use crate::trace::{Kind, Record};
 use tumult_base::{ProcessId, Signal, SignalInternals as _, Site};
 
 /// The name of the point that a process reaches when it finishes. The trace does not record it.
@@ -16,7 +16,8 @@ pub const FINISH_POINT: &str = "process.finished";
 /// A change of a process's state, as the trace records it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
-pub(crate) enum ProcessEvent {
+#[expect(missing_docs, reason = "the names say it")]
+pub enum ProcessEvent {
     Started = 0,
     Finished = 1,
     Killed = 2,
@@ -29,6 +30,13 @@ pub(crate) enum ProcessEvent {
     Exited = 9,
     Aborted = 10,
     Signalled = 11,
+}
+
+impl ProcessEvent {
+    /// Returns whether a record is this change.
+    pub fn matches(self, record: &Record<'_>) -> bool {
+        record.kind == Kind::Process && record.b as u32 == self as u32
+    }
 }
 
 impl World {

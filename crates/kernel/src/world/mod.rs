@@ -25,7 +25,7 @@ use tumult_base::{Branch, Key, ProcessId, Seed, Site, Stream, Time, TimeInternal
 
 pub use actor::Actor;
 pub use advance::Advance;
-pub use lifecycle::FINISH_POINT;
+pub use lifecycle::{FINISH_POINT, ProcessEvent};
 pub use memory::OUT_OF_MEMORY;
 pub use polls::Next;
 

@@ -2,17 +2,15 @@
 //! have relied on them, and the missing sync.
 
 use super::super::packet::Packet;
+use super::RunView;
 use super::line::cut;
-use super::{FINISHED, POWER_LOST, RunView};
 use tumult_kernel::disk::{Action, CREATES};
 use tumult_kernel::trace::{Kind, Record, RecordingInternals as _};
+use tumult_kernel::world::ProcessEvent;
 
 /// Maximum number of lost operations that are shown, and of characters in the description of a message or a printed line.
 const LOST_MAX: usize = 3;
 const TEXT_MAX: usize = 200;
-/// The changes of processes with which an incarnation begins, and with which it ends with an error.
-const STARTED: u32 = 0;
-const EXITED: u32 = 9;
 
 /// An operation that changes a file or its name, or syncs it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -57,7 +55,7 @@ impl RunView<'_> {
 
     /// Returns the event of the last power loss of a process, or of any.
     pub(crate) fn last_power_loss(&self, process: Option<u32>) -> Option<usize> {
-        let is_it = |r: Record<'_>| is_change(&r, &[POWER_LOST]) && process.is_none_or(|it| it == r.a_high());
+        let is_it = |r: Record<'_>| ProcessEvent::PowerLost.matches(&r) && process.is_none_or(|it| it == r.a_high());
         (0..self.recording.len()).rfind(|event| self.recording.get(*event).is_some_and(is_it))
     }
 
@@ -67,7 +65,7 @@ impl RunView<'_> {
         let (mut lines, mut missing) = (vec![], None);
         for (event, r) in self.recording.iter().enumerate() {
             let (rows, advice) = match r.kind {
-                Kind::Process if r.b as u32 == POWER_LOST && is_planned(event) => self.loss(event, &r),
+                Kind::Process if ProcessEvent::PowerLost.matches(&r) && is_planned(event) => self.loss(event, &r),
                 Kind::Disk if r.b >> 63 == 1 && missing.is_none() && is_planned(event) => self.error(event, &r),
                 _ => continue,
             };
@@ -77,7 +75,7 @@ impl RunView<'_> {
             );
             lines.extend(rows);
         }
-        if let Some(write) = self.write_on_full_disk().filter(|_| missing.is_none()) {
+        if let Some(write) = self.write_on_full_disk(is_planned).filter(|_| missing.is_none()) {
             lines.push(self.row("short", write));
             missing = Some("the handling of a short write: the disk had room for only a part".to_owned());
         }
@@ -85,10 +83,11 @@ impl RunView<'_> {
         lines
     }
 
-    /// Returns the first write after a fault of the disk, which can only be a lack of space if no operation has failed.
-    fn write_on_full_disk(&self) -> Option<usize> {
+    /// Returns the first write after a planned fault of the disk, which can only be a lack of space if no operation has failed.
+    fn write_on_full_disk(&self, is_planned: impl Fn(usize) -> bool) -> Option<usize> {
         let is = |r: &Record<'_>, action: Action| r.kind == Kind::Disk && r.a_low() == action as u32;
-        let mut later = self.recording.iter().enumerate().skip_while(|(_, r)| !is(r, Action::Change));
+        let mut later =
+            self.recording.iter().enumerate().skip_while(|(n, r)| !(is(r, Action::Change) && is_planned(*n)));
         later.find(|(_, r)| is(r, Action::Write)).map(|(event, _)| event)
     }
 
@@ -97,9 +96,10 @@ impl RunView<'_> {
         let mut lost: Vec<(usize, FileChange)> =
             self.recording.causes(cycle).filter_map(|event| Some((event, self.file_change(event)?))).collect();
         lost.sort_by_key(|(event, _)| *event);
-        let incarnation = self.events_of(r.a_high(), (0..cycle).rev()).take_while(|(_, r)| !is_change(r, &[STARTED]));
+        let incarnation =
+            self.events_of(r.a_high(), (0..cycle).rev()).take_while(|(_, r)| !ProcessEvent::Started.matches(r));
         let mut earlier: Vec<_> = incarnation.collect();
-        let end = earlier.iter().find(|(_, r)| is_change(r, &[FINISHED, EXITED])).map(|(event, _)| *event);
+        let end = earlier.iter().find(|(_, r)| is_exit(r)).map(|(event, _)| *event);
         earlier.retain(|(event, _)| lost.first().is_none_or(|(first, _)| event > first));
         let is_done = |(event, r): &&(usize, Record<'_>)| r.b >> 63 == 0 && self.file_change(*event).is_some();
         let last_change = earlier.iter().find(is_done).map(|(event, _)| *event);
@@ -141,9 +141,9 @@ impl RunView<'_> {
     /// Describes an operation that has failed with the end of its process, and the repair.
     fn error(&self, failed: usize, r: &Record<'_>) -> (Vec<String>, String) {
         let later = self.events_of(r.a_high(), failed..self.recording.len());
-        let end = later.take_while(|(_, r)| !is_change(r, &[STARTED])).find(|(_, r)| is_change(r, &[FINISHED, EXITED]));
+        let end = later.take_while(|(_, r)| !ProcessEvent::Started.matches(r)).find(|(_, r)| is_exit(r));
         let advice = match &end {
-            Some((_, end)) if is_change(end, &[FINISHED]) => "the handling of this error",
+            Some((_, end)) if ProcessEvent::Finished.matches(end) => "the handling of this error",
             _ => "a clean-up after this error",
         };
         let end = end.map(|(event, _)| self.row("then", event));
@@ -187,8 +187,8 @@ fn normal(path: &str) -> String {
     path.split('/').filter(|part| *part != ".").collect::<Vec<_>>().join("/")
 }
 
-fn is_change(r: &Record<'_>, changes: &[u32]) -> bool {
-    r.kind == Kind::Process && changes.contains(&(r.b as u32))
+fn is_exit(r: &Record<'_>) -> bool {
+    ProcessEvent::Finished.matches(r) || ProcessEvent::Exited.matches(r)
 }
 
 fn labelled(label: &str, text: &str) -> String {

@@ -4,10 +4,11 @@ use std::ops::Range;
 use std::time::Duration;
 
 use super::super::packet::Packet;
+use super::RunView;
 use super::slice::{Slice, changes_disk};
-use super::{KILLED, RunView};
 use tumult_base::VecMap;
 use tumult_kernel::trace::{Kind, RecordingInternals as _};
+use tumult_kernel::world::ProcessEvent;
 use tumult_scenario::fault::Step;
 
 /// Maximum number of lines that show the effects of faults.
@@ -101,7 +102,7 @@ impl RunView<'_> {
 
     /// Returns the last change of a disk before `event`, if that is a kill which has interrupted the work on the disk.
     pub(super) fn interrupted_by(&self, event: usize) -> Option<usize> {
-        let kill = self.recording.get(event).filter(|r| r.kind == Kind::Process && r.b as u32 == KILLED)?;
+        let kill = self.recording.get(event).filter(|r| ProcessEvent::Killed.matches(r))?;
         let before = (0..event).rev().filter_map(|n| Some((n, self.recording.get(n)?)));
         let mut recent = before.take_while(|(_, r)| kill.at.saturating_since(r.at) <= INTERRUPTS_WITHIN);
         recent.find(|(_, r)| r.a_high() == kill.a_high() && changes_disk(r)).map(|(n, _)| n)

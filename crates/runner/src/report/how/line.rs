@@ -3,10 +3,11 @@
 use super::super::RunView;
 use super::super::packet::{Packet, RESETS};
 use super::super::words::payload;
-use super::{POWER_LOST, SYNC, WRITE};
+use super::{SYNC, WRITE};
 use tumult_base::{Time, shortened};
 use tumult_kernel::net::DropReasonInternals as _;
 use tumult_kernel::trace::{Kind, Record, RecordInternals as _, RecordingInternals as _};
+use tumult_kernel::world::ProcessEvent;
 use tumult_runtime::net::DropReason;
 use tumult_scenario::invariant::site_of_hash;
 
@@ -181,7 +182,7 @@ impl RunView<'_> {
         let mut same = after.filter(|r| r.a_high() == write.a_high());
         same.find_map(|r| match r.kind {
             Kind::Disk if r.a_low() == SYNC && r.b >> 63 == 0 => Some(false),
-            Kind::Process if r.b as u32 == POWER_LOST => Some(true),
+            Kind::Process if ProcessEvent::PowerLost.matches(&r) => Some(true),
             _ => None,
         })
         .unwrap_or(false)

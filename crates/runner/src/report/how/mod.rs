@@ -15,15 +15,13 @@ use line::Line;
 use slice::{Slice, is_meaningful};
 use tumult_base::collections::HashMap;
 use tumult_kernel::trace::{Kind, RecordInternals as _};
+use tumult_kernel::world::ProcessEvent;
 use tumult_runtime::net::DropReason;
 use tumult_runtime::runtime::{Cause, Failure};
 
-/// Numbers of disk operations and process changes in the trace.
+/// Numbers of disk operations in the trace.
 const WRITE: u32 = 2;
 const SYNC: u32 = 4;
-const FINISHED: u32 = 1;
-const KILLED: u32 = 2;
-const POWER_LOST: u32 = 3;
 /// Maximum number of lines, without `tracing` events.
 const LINES_MAX: usize = 14;
 /// Up to this many messages that links have lost are all shown.
@@ -117,7 +115,7 @@ impl RunView<'_> {
 
     /// Corrects the line of a process that has finished with the error that failed the run.
     fn with_returned_error(&self, line: Line, failure: &Failure) -> Line {
-        let finishes = self.recording.get(line.event).filter(|r| r.kind == Kind::Process && r.b as u32 == FINISHED);
+        let finishes = self.recording.get(line.event).filter(|r| ProcessEvent::Finished.matches(r));
         match (&failure.cause, finishes) {
             (Cause::Error { .. }, Some(r)) => {
                 Line { what: format!("{} returns", self.name(r.a_high())), outcome: "** error **".into(), ..line }

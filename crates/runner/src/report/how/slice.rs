@@ -9,9 +9,10 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use super::super::packet::Packet;
-use super::{POWER_LOST, SYNC, WRITE};
+use super::{SYNC, WRITE};
 use tumult_base::VecMap;
 use tumult_kernel::trace::{Effects, Kind, Record, RecordInternals as _, Recording, RecordingInternals as _};
+use tumult_kernel::world::ProcessEvent;
 use tumult_runtime::net::DropReason;
 
 /// Extra distance of the previous update of an observed state. It equals two messages, so that the causes of an update
@@ -140,7 +141,7 @@ impl<'a> Slice<'a> {
                 }
             }
             Kind::Process => {
-                if r.b as u32 == POWER_LOST {
+                if ProcessEvent::PowerLost.matches(&r) {
                     let lost = self.not_synced(event);
                     for write in lost {
                         self.reach(distance + 1, write);
@@ -172,7 +173,7 @@ impl<'a> Slice<'a> {
     fn not_synced(&self, power_lost: usize) -> Vec<usize> {
         let process = self.get(power_lost).a_high();
         let disk = (0..power_lost).rev().map(|n| (n, self.get(n))).filter(|(_, r)| {
-            let ends_its_life = r.kind == Kind::Process && r.b as u32 == POWER_LOST;
+            let ends_its_life = ProcessEvent::PowerLost.matches(&r);
             r.a_high() == process && (r.kind == Kind::Disk || ends_its_life)
         });
         let done = |r: &Record<'_>, what: u32| r.kind == Kind::Disk && r.a_low() == what && r.b >> 63 == 0;
