@@ -171,6 +171,9 @@ impl Search {
         search.debugs = env.debug.clone().filter(|_| env.replay.is_some());
         if let Some(filter) = &env.log {
             search = search.log(filter.clone());
+        } else if search.subject.is_standalone {
+            // Executables have no `tracing` events, and listening for them can change the run, which then takes five more.
+            search.logs.filter = "off".parse()?;
         }
         search.explains_replays = env.explain.filter(|budget| !budget.is_zero());
         if env.seed.is_none() {
