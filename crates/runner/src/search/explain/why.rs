@@ -4,7 +4,8 @@ use super::{Rate, Rerunner, branches};
 use crate::search::shrink::{Shrunk, with};
 use crate::search::starts::{after_start_up, seed_of_run};
 use tumult_base::{
-    Choices, Drawn, EARLY_WAKE, FEW_EARLY_WAKES, Fired, MessageName, SPLIT, SUSPENSION, Seed, VariedChoices as _,
+    Choices, Drawn, EARLY_WAKE, FEW_EARLY_WAKES, Fired, MessageName, SPLIT, SUSPENSION, Seed, Variation,
+    VariedChoices as _,
 };
 use tumult_kernel::trace::{Kind, RecordInternals as _, Recording};
 use tumult_scenario::fault::{PlannedFault, When};
@@ -49,7 +50,8 @@ pub(super) fn why(reruns: &Rerunner<'_>, shrunk: &Shrunk) -> Vec<String> {
         let rate = reruns.failing(&other_runs(config, shrunk, reruns.sample(1, RUNS, 2)));
         lines.extend(with_faults(faults.len(), rate));
     }
-    lines.extend(drawn(&config.choices).into_iter().map(|line| format!("  {line}")));
+    let tests = &shrunk.outcome.executables.harness.tests;
+    lines.extend(drawn(&config.choices, tests).into_iter().map(|line| format!("  {line}")));
     lines.extend(shrunk.outcome.workloads.iter().flat_map(operations));
     lines.extend(not_shrunk(shrunk));
     lines
@@ -214,8 +216,8 @@ pub(super) fn random_effect(shrunk: &Shrunk, m: &MessageName) -> (String, Random
     (format!("message {at}{} -> {} #{}", m.from, m.to, m.number), random_effect)
 }
 
-/// Describes which decisions must stay random, although the decisive draw is unknown.
-fn drawn(choices: &Choices) -> Vec<String> {
+/// Describes which decisions must stay random, although the decisive draw is unknown, and the `tests` that run together.
+fn drawn(choices: &Choices, tests: &[String]) -> Vec<String> {
     let mut lines = vec![];
     let mut say = |what: &str, drawn: Drawn, plain: &str| match drawn {
         Drawn::Never | Drawn::Always => {}
@@ -227,7 +229,11 @@ fn drawn(choices: &Choices) -> Vec<String> {
         choices.allowed_hits().into_iter().flatten().partition(|hit| hit.site == SUSPENSION);
     // A long list is not shrunk, and would push the cause off the first screen.
     let wakeups = others.iter().filter(|hit| hit.site == EARLY_WAKE).count();
-    let is_listed = |hit: &&Fired| hit.site != EARLY_WAKE || wakeups <= FEW_EARLY_WAKES;
+    let is_listed = |hit: &&Fired| match Variation::of(hit) {
+        Some(Variation::Test(_)) => false,
+        _ => hit.site != EARLY_WAKE || wakeups <= FEW_EARLY_WAKES,
+    };
+    lines.extend((tests.len() > 1).then(|| format!("these tests in one process: `{}`", tests.join("`, `"))));
     lines.extend(others.into_iter().filter(is_listed).map(Fired::words));
     lines.extend(
         (wakeups > FEW_EARLY_WAKES).then(|| format!("{wakeups} spurious wake-ups, which also shift later steps")),
@@ -245,6 +251,13 @@ fn drawn(choices: &Choices) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn tests_that_run_together_are_listed_by_name() {
+        let choices = Choices::varied(&[Variation::Test(1), Variation::Test(2)]);
+        assert_eq!(drawn(&choices, &["a".into(), "b".into()]), ["these tests in one process: `a`, `b`"]);
+        assert!(drawn(&Choices::default(), &["a".into()]).is_empty());
+    }
 
     #[test]
     fn only_many_runs_without_a_failure_show_that_it_needs_its_timing() {
