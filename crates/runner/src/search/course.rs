@@ -40,7 +40,7 @@ pub(super) fn describe_causes(
     if fails_in_set_up(recorded) {
         hints.push("the test has failed in its set-up, before anything was simulated".to_owned());
     }
-    let traffic = Traffic::of(best).filter(|_| cause.is_empty());
+    let traffic = if cause.is_empty() { Traffic::of(best) } else { None };
     let (story, changes) = traffic.map(|it| (it.story().unwrap_or_default(), it.changes())).unwrap_or_default();
     let needs_fault = !cause.is_empty() || story.has_difference && !story.faults.is_empty();
     Details {

@@ -1,6 +1,7 @@
 """A web service and a worker with a queue in Redis. The IDs of its jobs are the numbers of later orders."""
 
 import io
+import select
 import socket
 import sys
 import time
@@ -42,6 +43,32 @@ def idler() -> None:
     except IndexError:
         sys.excepthook(*sys.exc_info())
         time.sleep(999)
+
+
+def impatient() -> None:
+    db = socket.create_connection(("db", 6379))
+    while True:
+        for command in [b"MULTI\n", b"EXEC\n"]:
+            db.sendall(command)
+            if not select.select([db], [], [], 0.2)[0]:
+                break
+            db.recv(99)
+        db.sendall(b"INCR rounds\n")
+        select.select([db], [], [])
+        db.recv(99)
+        time.sleep(0.7)
+
+
+def lookup() -> None:
+    server, db = socket.create_server(("", 8000)), connect()
+    while True:
+        with server.accept()[0] as client:
+            try:
+                order = int(client.recv(999).split()[1][1:])
+                assert ask(db, f"GET job:{order + 2}") == str(order)
+                client.sendall(b"HTTP/1.1 204 No Content\r\n\r\n")
+            except AssertionError:
+                sys.excepthook(*sys.exc_info())
 
 
 globals()[sys.argv[1]]()

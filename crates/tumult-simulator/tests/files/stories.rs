@@ -4,6 +4,15 @@ use crate::{Ran, run, run_in};
 
 /// Runs the shop with these faults. Order 7 arrives 250 ms after the start of DURING, and takes 100 ms.
 fn shop(name: &str, worker: &str, faults: &[&str]) -> Ran {
+    shop_with(
+        name,
+        worker,
+        faults,
+        "effects.redis = 'get shipped:{n}'\nclaims = 'at-least-once'\nwithin = '1s'\nsettle = '1s'",
+    )
+}
+
+fn shop_with(name: &str, worker: &str, faults: &[&str], check: &str) -> Ran {
     let files = format!("files = {{ '/shop.py' = '{}/tests/files/shop.py' }}", env!("CARGO_MANIFEST_DIR"));
     let text = format!(
         "title = 'shop'\nseeds = 1\nphases = {{ warmup = '0s', baseline = '3s', during = '3s' }}\nfaults = {faults:?}\n\
@@ -11,7 +20,7 @@ fn shop(name: &str, worker: &str, faults: &[&str]) -> Ran {
          [[machines]]\nname = 'worker'\ncommand = 'python3 -S shop.py {worker}'\n{files}\n\
          [[machines]]\nname = 'web'\ncommand = 'python3 -S shop.py web'\n{files}\nready.port = 8000\n\
          [[workload]]\nname = 'orders'\nrequest = {{ http = 'http://web:8000/orders/{{n}}', method = 'POST' }}\n\
-         effects.redis = 'get shipped:{{n}}'\nclaims = 'at-least-once'\nwithin = '1s'\nsettle = '1s'"
+         {check}"
     );
     run(name, text, &[])
 }
@@ -46,7 +55,7 @@ fn machine_that_has_stopped_shows_its_habits_and_its_first_error() {
         " CHANGED worker, after the faults:",
         "no longer    worker -> db  BLMOVE",
         "first error  worker prints  IndexError",
-        "shop.py:16)",
+        "shop.py:17)",
     ]);
     found.assert_lacks(&["web, after the faults"]);
 }
@@ -57,4 +66,38 @@ fn crash_is_the_headline_and_has_the_frames_of_the_script() {
     found.assert_finding("worker ended by exit(1)", "then job 7");
     found.assert_first_screen_has(&["IndexError", "at ask (", "at worker ("]);
     found.assert_lacks(&["main thread", "^^^"]);
+}
+
+#[test]
+fn connection_that_is_reused_after_a_timeout_is_shown() {
+    shop("reuse.toml", "impatient", &["at 0s pause db for 1s"]).assert_first_screen_has(&[
+        " CHANGED worker reuses a connection",
+        "no reply to  worker -> db  MULTI",
+        "then sent    worker -> db  INCR rounds",
+        "instead of   worker -> db  EXEC",
+    ]);
+    shop("patient.toml", "impatient", &["at 450ms pause db for 150ms"]).assert_lacks(&[" CHANGED "]);
+}
+
+#[test]
+fn slow_disk_is_not_blamed_for_a_short_write() {
+    let found = shop("slow.toml", "worker", &["at 0s disk-slow db 1ms for 1s", "at 200ms power-loss worker for 100ms"]);
+    found.assert_first_screen_has(&["** lost: worker has no power **"]);
+    found.assert_lacks(&[" CAUSE "]);
+}
+
+#[test]
+fn violated_query_shows_the_request_that_has_changed_its_data() {
+    let check = "[[invariants]]\nid = 'INV_001'\ntitle = 'a'\nquery.redis = 'exists shipped:7'\nmax = 0";
+    let found = shop_with("writer.toml", "worker", &["at 200ms pause worker for 100ms"], check);
+    found.assert_first_screen_has(&["GET job:9", "INCR shipped:7", "reply to exists shipped:7: 1"]);
+    found.assert_lacks(&["RPUSH", "INCR shipped:2"]);
+}
+
+#[test]
+fn traceback_for_the_unsent_request_is_no_warning() {
+    let check = "verify = { http = 'http://worker:8000/{n}' }\n";
+    let passed = shop_with("unsent.toml", "lookup", &[], check);
+    passed.journal(0);
+    passed.assert_lacks(&["warning:"]);
 }

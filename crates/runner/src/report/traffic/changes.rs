@@ -7,6 +7,7 @@ use super::message::Message;
 use super::{Traffic, seconds};
 use tumult_base::Time;
 use tumult_kernel::trace::Kind;
+use tumult_kernel::world::ProcessEvent::{Resumed, Signalled, Started};
 
 /// A machine has a habit if it does something this often.
 const HABIT_MIN: usize = 3;
@@ -16,8 +17,6 @@ const SILENCE_MIN: Duration = Duration::from_secs(1);
 /// Maximum number of stopped and of new habits of a machine, and of machines.
 const HABITS_MAX: usize = 2;
 const MACHINES_MAX: usize = 2;
-/// The changes of a process after which it runs: it starts, resumes, or receives a signal.
-const RUNNING: [u32; 3] = [0, 6, 11];
 
 /// The messages of one kind, in their order.
 type Habit<'a> = Vec<&'a Message>;
@@ -29,13 +28,19 @@ impl Traffic<'_> {
         let Some(first) = faults().filter_map(|it| it.injected_at).min() else { return vec![] };
         let last = faults().filter_map(|it| it.healed_at.or(it.injected_at)).max().unwrap_or(first);
         let machines = (0..self.view.names.len() as u32).map(|machine| self.changes_of(machine, first, last));
-        machines.filter(|lines| !lines.is_empty()).take(MACHINES_MAX).flatten().collect()
+        machines.chain([self.reuse(first)]).filter(|lines| !lines.is_empty()).take(MACHINES_MAX).flatten().collect()
+    }
+
+    /// Formats one line about a machine.
+    pub(super) fn change(&self, verb: &str, message: &Message, when: &str) -> String {
+        let place = message.place.as_ref().map(|place| format!("   {place}")).unwrap_or_default();
+        format!("  {verb:<11}  {}  {}   ({when}){place}", self.route(message), self.words(message, &[]))
     }
 
     /// Describes one machine. The faults have lasted from `first` to `last`.
     fn changes_of(&self, machine: u32, first: Time, last: Time) -> Vec<String> {
         let change = self.view.recording.iter().rfind(|r| r.kind == Kind::Process && r.a_high() == machine);
-        let is_running = change.is_some_and(|r| RUNNING.contains(&(r.b as u32)));
+        let is_running = change.is_some_and(|r| [Started, Resumed, Signalled].iter().any(|it| it.matches(&r)));
         let request = self.messages.iter().rfind(|it| it.from == machine && it.is_request());
         let Some(request) = request.filter(|_| is_running) else { return vec![] };
         let (old, new): (Vec<_>, Vec<_>) = self.habits(machine).into_iter().partition(|habit| habit[0].at < first);
@@ -60,10 +65,7 @@ impl Traffic<'_> {
             return vec![];
         }
 
-        let line = |verb: &str, message: &Message, when: String| {
-            let place = message.place.as_ref().map(|place| format!("   {place}")).unwrap_or_default();
-            format!("  {verb:<11}  {}  {}   ({when}){place}", self.route(message), self.words(message, &[]))
-        };
+        let line = |verb: &str, message: &Message, when: String| self.change(verb, message, &when);
         let mut lines = vec![format!("{}, after the faults:", self.view.name(machine))];
         lines.extend(stopped.iter().map(|it| {
             line("no longer", latest(it), format!("{} times until {}", it.len(), seconds(latest(it).at, 3)))

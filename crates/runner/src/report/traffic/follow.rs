@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::Traffic;
 use super::message::{KIND_WORDS, Message, fixed_words, is_value, words};
+use super::{REACTION_MAX, Traffic};
 use tumult_runtime::runtime::requests::Requests;
 
 /// A value of this length, with a letter, does not occur twice by chance.
@@ -82,8 +82,8 @@ impl Traffic<'_> {
         paths
     }
 
-    /// Returns the direct messages that matter even without a value: those of the client, errors and losses, and requests
-    /// that few others need, as for a new connection.
+    /// Returns the direct messages that matter even without a value that travels on: those of the client, errors, losses, and
+    /// the requests of its server that are rare, as for a new connection, or usually have its number.
     fn notable_direct_messages(&self, requests: &Requests, owners: &[Owner]) -> Vec<Path<'_>> {
         let direct = || {
             let all = self.messages.iter().zip(owners).enumerate();
@@ -93,10 +93,16 @@ impl Traffic<'_> {
         };
         let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
         direct().for_each(|(_, message, _)| *counts.entry(&message.kind).or_default() += 1);
+        let mut numbered: BTreeMap<&str, usize> = BTreeMap::new();
+        for (_, message, request) in direct() {
+            *numbered.entry(&message.kind).or_default() +=
+                usize::from(has_number(message, requests.all[request].number));
+        }
         let mut paths = vec![Path::default(); requests.all.len()];
         for (n, message, request) in direct() {
-            let is_rare = message.is_request() && 4 * counts[&*message.kind] < paths.len();
-            if message.involves(requests.client) || message.error().is_some() || message.is_lost() || is_rare {
+            let is_rare = 4 * counts[&*message.kind] < paths.len();
+            let is_telling = message.is_request() && (is_rare || 2 * numbered[&*message.kind] > counts[&*message.kind]);
+            if message.involves(requests.client) || message.error().is_some() || message.is_lost() || is_telling {
                 paths[request].messages.insert(n);
             }
         }
@@ -113,6 +119,8 @@ impl Traffic<'_> {
             open.retain(|(it, _)| it.reply().map_or(message.at < it.at + UNANSWERED, |reply| n < reply));
             let owner = if let Some(request) = message.connection().and_then(|it| connections.get(&it)) {
                 Owner::Request(*request)
+            } else if message.link.is_none() {
+                if self.is_log_of_check(n, &owners) { Owner::Check } else { Owner::Unknown }
             } else if !message.is_request() {
                 message.request().map_or(Owner::Unknown, |request| owners[request])
             } else if self.run.executables.launched.contains(&message.from) {
@@ -126,6 +134,14 @@ impl Traffic<'_> {
             owners.push(owner);
         }
         owners
+    }
+
+    /// Returns whether a line of output directly follows a message of its machine that belongs to a check.
+    fn is_log_of_check(&self, line: usize, owners: &[Owner]) -> bool {
+        let Message { at, from, .. } = self.messages[line];
+        let mut recent =
+            self.messages[..line].iter().zip(owners).rev().take_while(|(it, _)| at <= it.at + REACTION_MAX);
+        recent.find(|(it, _)| it.involves(from)).is_some_and(|(_, owner)| *owner == Owner::Check)
     }
 
     /// Returns the owner of the `open` request for which a server sends a message. Among several, the message has its

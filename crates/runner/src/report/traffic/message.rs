@@ -48,6 +48,10 @@ impl Message {
         self.link.as_ref().is_some_and(|it| it.is_from_client)
     }
 
+    pub(super) fn is_decoded(&self) -> bool {
+        self.link.as_ref().is_some_and(|it| it.is_decoded)
+    }
+
     pub(super) fn is_lost(&self) -> bool {
         self.link.as_ref().is_some_and(|it| it.is_lost)
     }
@@ -71,8 +75,15 @@ impl Message {
         self.link.as_ref()?.partner.filter(|_| self.is_request())
     }
 
+    pub(super) fn has_word(&self, word: &str) -> bool {
+        self.parts.iter().any(|part| words(part).any(|it| part[it] == *word))
+    }
+
     /// Returns the part that reports an error.
     pub(super) fn error(&self) -> Option<&str> {
+        if self.is_request() {
+            return None;
+        }
         let is_error = |part: &&str| {
             let start = shortened(part, OUTPUT_MAX).to_lowercase();
             let is_alarm = |word: &str| ["error", "exception", "fatal"].iter().any(|it| word.ends_with(it));
@@ -84,7 +95,7 @@ impl Message {
                 }
             }
         };
-        self.parts.iter().map(String::as_str).find(is_error).filter(|_| !self.is_request())
+        self.parts.iter().map(String::as_str).find(is_error)
     }
 
     /// Returns the part that says most: an error, the longest part of a request, or the first reply with a value.
@@ -105,17 +116,23 @@ impl Message {
         }
         let excerpt = |part: &String| Some(around(part, words(part).find(|it| values.contains(&&part[it.clone()]))?));
         let mut with_values = self.parts.iter().filter_map(excerpt);
-        let first = with_values.next().unwrap_or_else(|| {
-            let main = self.main_part();
-            let others = self
-                .parts
-                .iter()
-                .skip_while(|it| *it != main)
-                .skip(1)
-                .filter(|it| self.is_request() && it.contains(' '));
-            shortened(&others.fold(main.to_owned(), |all, next| all + "; " + next), START_MAX)
-        });
+        let Some(first) = with_values.next() else { return self.overview() };
         with_values.take(2).fold(first, |all, next| format!("{all}; {}", shortened(&next, 2 * CONTEXT)))
+    }
+
+    /// Returns the main part, and the beginnings of the first other requests that were sent with it.
+    fn overview(&self) -> String {
+        const OTHERS_MAX: usize = 2;
+        let main = self.main_part();
+        let position = self.parts.iter().position(|it| it == main).unwrap_or(0);
+        // The execution of a statement repeats its definition.
+        let is_other = |part: &&String| self.is_request() && part.contains(' ') && !part.starts_with("Parse ");
+        let brief = |parts: &[String]| {
+            parts.iter().filter(is_other).take(OTHERS_MAX).map(|it| shortened(it, 2 * CONTEXT)).collect()
+        };
+        [brief(&self.parts[..position]), vec![shortened(main, START_MAX)], brief(&self.parts[position + 1..])]
+            .concat()
+            .join("; ")
     }
 }
 

@@ -1,7 +1,8 @@
 //! Explains a failure by the messages between the machines of an application, and by their output.
 //!
 //! `read` takes each `message` from a recording. `follow` finds those of each request, and `story` compares a failed request with a
-//! good one. `changes` compares each machine before and after the faults.
+//! good one. If the failure names no request, `writers` finds those that have changed the checked data. Both consist of `rows`.
+//! `changes` compares each machine before and after the faults, and `reuse` each connection.
 //!
 //! *Must never* name an application or a library.
 
@@ -9,13 +10,23 @@ mod changes;
 mod follow;
 mod message;
 mod read;
+mod reuse;
+mod rows;
 mod story;
+mod writers;
+
+use std::time::Duration;
 
 use super::RunView;
 use message::Message;
 pub(crate) use story::Story;
 use tumult_base::Time;
 use tumult_scenario::sim::RunOutcome;
+
+/// A message is the direct consequence of another one within this time.
+const REACTION_MAX: Duration = Duration::from_millis(20);
+/// A delay is unusual if it exceeds the expected one by this time.
+const SLACK: Duration = Duration::from_secs(1);
 
 /// The messages and the lines of output of a run, in their order.
 pub(crate) struct Traffic<'a> {

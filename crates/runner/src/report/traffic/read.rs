@@ -7,7 +7,8 @@ use super::message::{KIND_WORDS, KIND_WORDS_OF_OUTPUT, Link, Message, fixed_word
 use crate::protocols::{Connection, connections};
 use crate::report::RunView;
 use crate::report::words::payload;
-use tumult_kernel::trace::{Effects, Kind, Recording};
+use tumult_kernel::trace::{Effects, Kind, Record, Recording};
+use tumult_kernel::world::ProcessEvent::{AskedToEnd, Paused, Resumed, Signalled};
 use tumult_runtime::runtime::tracebacks;
 
 /// Segments in one direction form one message if they follow each other within this time.
@@ -56,16 +57,18 @@ struct Fates<'a> {
     recording: &'a Recording,
     effects: Effects,
     /// The event and the machine of each start and end.
-    lives: Vec<(usize, u32)>,
+    starts_and_ends: Vec<(usize, u32)>,
 }
 
 impl<'a> Fates<'a> {
     fn new(recording: &'a Recording) -> Self {
-        /// The other changes of a process: a pause, its end, a request to exit, and a signal.
-        const HARMLESS: [u32; 4] = [5, 6, 7, 11];
-        let lives =
-            recording.iter().enumerate().filter(|(_, r)| r.kind == Kind::Process && !HARMLESS.contains(&(r.b as u32)));
-        Self { recording, effects: recording.effects(), lives: lives.map(|(n, r)| (n, r.a_high())).collect() }
+        let continues = |r: &Record<'_>| [Paused, Resumed, AskedToEnd, Signalled].iter().any(|it| it.matches(r));
+        let changes = recording.iter().enumerate().filter(|(_, r)| r.kind == Kind::Process && !continues(r));
+        Self {
+            recording,
+            effects: recording.effects(),
+            starts_and_ends: changes.map(|(n, r)| (n, r.a_high())).collect(),
+        }
     }
 
     /// Returns the event at which one of these `sends` has arrived, or else the first has failed, and whether all have failed.
@@ -74,7 +77,8 @@ impl<'a> Fates<'a> {
         for (event, r) in sends.flat_map(|send| self.effects.of(send)).filter_map(|n| Some((n, self.recording.get(n)?)))
         {
             // A machine that has ended does not read a connection that was `opened` before.
-            let is_forgotten = self.lives.iter().any(|(end, of)| *of == r.a_low() && (opened..event).contains(end));
+            let is_forgotten =
+                self.starts_and_ends.iter().any(|(end, of)| *of == r.a_low() && (opened..event).contains(end));
             match r.kind {
                 Kind::Deliver if !is_forgotten => return (Some(event), false),
                 Kind::Deliver | Kind::Drop => first_loss = first_loss.or(Some(event)),
@@ -87,6 +91,7 @@ impl<'a> Fates<'a> {
 
 fn of_connection(recording: &Recording, fates: &Fates<'_>, number: u64, connection: &Connection) -> Vec<Message> {
     let mut segments: Vec<Message> = vec![];
+    let opened = connection.segments.iter().filter_map(|it| Some(it.first()?.0)).min().unwrap_or(0);
     for ((sent, decoded), is_from_client) in connection.segments.iter().zip(connection.messages()).zip([true, false]) {
         let mut known = 0;
         for (n, (event, bytes)) in sent.iter().enumerate() {
@@ -108,7 +113,6 @@ fn of_connection(recording: &Recording, fates: &Fates<'_>, number: u64, connecti
                 .take(RETRANSMITTED_WITHIN)
                 .filter(|(_, again)| again.contains(&new.start))
                 .map(|(send, _)| *send);
-            let opened = connection.segments.iter().filter_map(|it| Some(it.first()?.0)).min().unwrap_or(*event);
             let (end, is_lost) = fates.of(attempts, opened);
             let link =
                 Link { to: r.a_low(), connection: number, is_from_client, is_decoded, partner: None, end, is_lost };
