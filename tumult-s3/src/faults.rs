@@ -50,7 +50,8 @@ impl S3Fault {
     /// The kinds that `with_faults` adds to a profile. A further one would change the faults that each seed draws.
     pub(crate) const DRAWN: &[Self] = Self::ALL.split_at(7).0;
 
-    pub(crate) fn rule_name(self, server: &str) -> String {
+    /// Returns the name under which plans and reports list this fault of a server.
+    pub fn rule_name(self, server: &str) -> String {
         format!("{server}.{self}")
     }
 }

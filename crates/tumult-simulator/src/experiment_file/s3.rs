@@ -19,7 +19,7 @@ pub(super) fn declare(_: &mut Sim, _: &str, _: &[String]) {
 /// Returns the names of the rules that stand for the faults of a server.
 #[cfg(feature = "s3")]
 pub(super) fn rules(server: &str) -> Vec<String> {
-    tumult_s3::S3Fault::ALL.iter().map(|fault| format!("{server}.{fault}")).collect()
+    tumult_s3::S3Fault::ALL.iter().map(|fault| fault.rule_name(server)).collect()
 }
 
 #[cfg(not(feature = "s3"))]
