@@ -8,12 +8,17 @@ use crate::{Messages, brief, sql, text, tls};
 /// The first byte of a server's greeting.
 const VERSION: u8 = 10;
 /// Capabilities of a client.
+const WITH_DATABASE: usize = 1 << 3;
 const TLS: usize = 1 << 11;
 const QUERY_ATTRIBUTES: usize = 1 << 27;
+/// Number of bytes before the user of a login.
+const LOGIN_HEADER_LEN: usize = 32;
 /// The first bytes of commands.
 const QUIT: u8 = 1;
+const USE: u8 = 2;
 const QUERY: u8 = 3;
 const PING: u8 = 14;
+const CHANGE_USER: u8 = 17;
 const PREPARE: u8 = 22;
 const EXECUTE: u8 = 23;
 const LONG_DATA: u8 = 24;
@@ -65,7 +70,8 @@ pub(crate) fn describe([client, server]: [&[u8]; 2]) -> Option<[Messages; 2]> {
     let login = packets(client).next().filter(|it| it.number == 1)?;
     let capabilities = integer(login.body.get(..4)?);
     let mut replies = vec![(greeting.place.clone(), "Handshake".to_owned())];
-    let mut requests = vec![(login.place.clone(), "Login".to_owned())];
+    let chosen = login.body.get(LOGIN_HEADER_LEN..).filter(|_| capabilities & WITH_DATABASE != 0).and_then(database);
+    let mut requests = vec![(login.place.clone(), format!("Login{}", chosen.unwrap_or_default()))];
     if capabilities & TLS != 0 {
         requests.extend(tls::records(client, login.place.end));
         replies.extend(tls::records(server, greeting.place.end));
@@ -98,6 +104,8 @@ pub(crate) fn describe([client, server]: [&[u8]; 2]) -> Option<[Messages; 2]> {
                 Some(statement) => statement.execute(rest, capabilities & QUERY_ATTRIBUTES != 0),
                 None => "Execute a statement".into(),
             },
+            USE => format!("Use {}", text(rest)),
+            CHANGE_USER => format!("ChangeUser{}", database(rest).unwrap_or_default()),
             QUIT => "Quit".into(),
             PING => "Ping".into(),
             CLOSE => "Close".into(),
@@ -111,6 +119,13 @@ pub(crate) fn describe([client, server]: [&[u8]; 2]) -> Option<[Messages; 2]> {
         );
     }
     Some([requests, replies])
+}
+
+/// Describes the database that follows a user and a password.
+fn database(bytes: &[u8]) -> Option<String> {
+    let mut rest = bytes.splitn(2, |byte| *byte == 0).nth(1)?;
+    take_value(&mut rest)?;
+    Some(format!(" database={}", text(rest.split(|byte| *byte == 0).next()?)))
 }
 
 fn packets(stream: &[u8]) -> impl Iterator<Item = Packet<'_>> {
@@ -211,6 +226,14 @@ mod tests {
 
     fn stream(packets: &[(u8, &[u8])]) -> Vec<u8> {
         packets.iter().flat_map(|(number, body)| [&[body.len() as u8, 0, 0, *number], *body].concat()).collect()
+    }
+
+    #[test]
+    fn login_has_its_database_but_no_password() {
+        let login = [&[8][..], &[0; 31], b"me\0\x02pwshop\0plugin\0"].concat();
+        let client = stream(&[(1, &login), (0, b"\x11me\0\0old\0"), (0, b"\x02new")]);
+        let [client, _] = words(&client, &stream(&[(0, b"\n11.4\0")]));
+        assert_eq!(client, ["Login database=shop", "ChangeUser database=old", "Use new"]);
     }
 
     #[test]
