@@ -38,7 +38,7 @@ pub(super) fn buffer<T: Plain>(count: usize) -> Vec<T> {
     // SAFETY: the size is not zero.
     let values = NonNull::new(unsafe { alloc_zeroed(layout) }).unwrap_or_else(|| handle_alloc_error(layout));
     // SAFETY: the global allocator has returned room for `count` values, and zeros are a valid `T`.
-    unsafe { Vec::from_raw_parts(values.as_ptr().cast(), count, count) }
+    unsafe { Box::from_raw(NonNull::slice_from_raw_parts(values.cast::<T>(), count).as_ptr()) }.into_vec()
 }
 
 /// Returns the bytes before the first zero, at most `len_max`. It reads no page after the one with the zero.
