@@ -41,7 +41,8 @@ pub(super) fn describe_causes(
         hints.push("the test has failed in its set-up, before anything was simulated".to_owned());
     }
     let traffic = if cause.is_empty() { Traffic::of(best) } else { None };
-    let (story, changes) = traffic.map(|it| (it.story().unwrap_or_default(), it.changes())).unwrap_or_default();
+    let story = traffic.as_ref().and_then(Traffic::story).unwrap_or_default();
+    let changes = traffic.map(|it| it.changes(&story)).unwrap_or_default();
     let needs_fault = !cause.is_empty() || story.has_difference && !story.faults.is_empty();
     Details {
         cause,

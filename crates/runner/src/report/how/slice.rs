@@ -173,7 +173,7 @@ impl<'a> Slice<'a> {
     fn not_synced(&self, power_lost: usize) -> Vec<usize> {
         let process = self.get(power_lost).a_high();
         let disk = (0..power_lost).rev().map(|n| (n, self.get(n))).filter(|(_, r)| {
-            let ends_its_life = ProcessEvent::PowerLost.matches(&r);
+            let ends_its_life = ProcessEvent::PowerLost.matches(r);
             r.a_high() == process && (r.kind == Kind::Disk || ends_its_life)
         });
         let done = |r: &Record<'_>, what: u32| r.kind == Kind::Disk && r.a_low() == what && r.b >> 63 == 0;

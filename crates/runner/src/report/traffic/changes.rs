@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::message::Message;
-use super::{Traffic, seconds};
+use super::{Story, Traffic, seconds};
 use tumult_base::Time;
 use tumult_kernel::trace::Kind;
 use tumult_kernel::world::ProcessEvent::{Resumed, Signalled, Started};
@@ -22,13 +22,14 @@ const MACHINES_MAX: usize = 2;
 type Habit<'a> = Vec<&'a Message>;
 
 impl Traffic<'_> {
-    /// Describes the machines that have not returned to their habits after the faults.
-    pub(crate) fn changes(&self) -> Vec<String> {
+    /// Describes the machines that have not returned to their habits after the faults, and what a `story` leaves out.
+    pub(crate) fn changes(&self, story: &Story) -> Vec<String> {
         let faults = || self.run.faults.iter();
         let Some(first) = faults().filter_map(|it| it.injected_at).min() else { return vec![] };
         let last = faults().filter_map(|it| it.healed_at.or(it.injected_at)).max().unwrap_or(first);
         let machines = (0..self.view.names.len() as u32).map(|machine| self.changes_of(machine, first, last));
-        machines.chain([self.reuse(first)]).filter(|lines| !lines.is_empty()).take(MACHINES_MAX).flatten().collect()
+        let changed = machines.chain([self.reuse(first)]).filter(|lines| !lines.is_empty()).take(MACHINES_MAX);
+        changed.flatten().chain(self.novelties(first, story)).collect()
     }
 
     /// Formats one line about a machine.

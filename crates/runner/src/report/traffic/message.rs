@@ -109,6 +109,18 @@ impl Message {
         self.error().unwrap_or_else(|| part.unwrap_or(&self.parts[0]))
     }
 
+    /// Returns a reply without its data: its first words or its first character, and whether it has found or changed nothing.
+    pub(super) fn gist(&self) -> String {
+        let text = self.main_part();
+        let start: String = if text.starts_with(char::is_alphabetic) {
+            let is_row = fixed_words(text).next().is_some_and(|it| it.ends_with("Row"));
+            fixed_words(text).take(if is_row { 1 } else { 2 }).collect()
+        } else {
+            text.chars().take(1).filter(|c| !c.is_ascii_digit()).collect()
+        };
+        if matches!(text.rsplit(' ').next(), Some("0" | "[]")) { start + " 0" } else { start }
+    }
+
     /// Returns the parts that have one of these values, or else the main part, in brief.
     pub(super) fn excerpt(&self, values: &[&str]) -> String {
         if self.link.is_none() || self.error().is_some() {

@@ -1,14 +1,18 @@
 //! Explains a failure by the messages between the machines of an application, and by their output.
 //!
-//! `read` takes each `message` from a recording. `follow` finds those of each request, and `story` compares a failed request with a
-//! good one. If the failure names no request, `writers` finds those that have changed the checked data. Both consist of `rows`.
-//! `changes` compares each machine before and after the faults, and `reuse` each connection.
+//! - `read` takes each `message` from a recording.
+//! - `follow` finds those of each request, and `story` compares a failed request with a good one. If the failure names none,
+//!   `writers` finds the requests that have changed the checked data. Both stories consist of `rows`.
+//! - `changes`, `reuse` and `novelties` compare the traffic before and after the faults.
+//! - `distinct` lists the requests for a search.
 //!
 //! *Must never* name an application or a library.
 
 mod changes;
+mod distinct;
 mod follow;
 mod message;
+mod novelties;
 mod read;
 mod reuse;
 mod rows;
@@ -18,6 +22,7 @@ mod writers;
 use std::time::Duration;
 
 use super::RunView;
+pub(crate) use distinct::Exchange;
 use message::Message;
 pub(crate) use story::Story;
 use tumult_base::Time;
@@ -45,6 +50,12 @@ impl<'a> Traffic<'a> {
         }
         let view = RunView { recording: run.recording.as_ref()?, names: &run.process_names };
         Some(Self { run, view, messages: read::messages(view) })
+    }
+
+    /// Returns whether only executables send and receive a message, and no check or workload.
+    fn is_inner(&self, message: &Message) -> bool {
+        let launched = &self.run.executables.launched;
+        launched.contains(&message.from) && message.link.as_ref().is_none_or(|link| launched.contains(&link.to))
     }
 
     /// Returns the sender and the receiver of a message, as in `web -> db`.

@@ -2,7 +2,7 @@
 //!
 //! The server may still execute that request, so the next one can get its reply, or run within its transaction.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::message::Message;
 use super::{Traffic, seconds};
@@ -19,13 +19,17 @@ impl Traffic<'_> {
     pub(super) fn reuse(&self, first: Time) -> Vec<String> {
         let mut latest: BTreeMap<Option<u64>, &Message> = BTreeMap::new();
         let mut usual: BTreeMap<&str, Vec<Pair<'_>>> = BTreeMap::new();
+        // A client that leaves several requests unanswered does so by design.
+        let mut pipelined = BTreeSet::new();
         for next in self.messages.iter().filter(|it| it.is_request() && it.is_decoded()) {
             let Some(request) = latest.insert(next.connection(), next) else { continue };
             let earlier = usual.entry(&request.kind).or_default();
             if next.at < first {
                 earlier.push((request, next));
-            } else if self.is_abandoned((request, next), earlier) {
+            } else if !pipelined.contains(&next.connection()) && self.is_abandoned((request, next), earlier) {
                 return self.describe_reuse((request, next), earlier);
+            } else if request.reply().is_none() {
+                pipelined.insert(next.connection());
             }
         }
         vec![]

@@ -8,14 +8,11 @@ use super::rows::{Row, render};
 use super::{Story, Traffic};
 use tumult_base::Time;
 use tumult_kernel::trace::Kind;
-use tumult_scenario::fault::Outcome;
 
 /// Maximum number of requests that name the data, and of the messages of each sender before and after them.
 const WRITERS_MAX: usize = 2;
 const BEFORE_MAX: usize = 5;
 const AFTER_MAX: usize = 2;
-/// Maximum number of requests of a machine after its fault.
-const AFTER_FAULT_MAX: usize = 3;
 /// The words of a query that name no data, apart from short ones and those in capitals.
 const KEYWORDS: [&str; 20] = [
     "Query", "select", "from", "where", "and", "not", "null", "count", "sum", "max", "min", "group", "having", "order",
@@ -23,39 +20,39 @@ const KEYWORDS: [&str; 20] = [
 ];
 
 impl Traffic<'_> {
-    /// Returns the story of the data whose query has ended with a violation, if other machines have written it.
+    /// Returns the story of the data whose query has ended with a violation.
     pub(super) fn story_of_data(&self) -> Option<Story> {
         let answer = self.violating_answer()?;
         let query = &self.messages[answer.request()?];
         let value = answer.parts.iter().flat_map(|part| words(part).map(|it| &part[it])).find(|it| is_value(it));
+        // In a test whose own code makes the requests, the chain of causes says more.
+        self.messages.iter().find(|it| it.is_request() && self.is_inner(it))?;
         let writers = self.writers(query, value);
-        let faults = self.faults_near(&self.messages[*writers.first()?], None);
+        let faults = self.faults_near(writers.first().map_or(answer, |n| &self.messages[*n]), None);
         let fault = faults.first().copied();
 
         let mut shown: BTreeSet<usize> = writers.iter().flat_map(|n| self.surroundings(*n)).collect();
-        shown.extend(fault.iter().flat_map(|it| self.around_fault(it, answer.at)));
         shown.extend(query.reply());
         let shown: Vec<usize> = shown.into_iter().collect();
         let mut rows: Vec<Row> = shown.iter().map(|n| self.row(*n, &[], &shown, false)).collect();
         rows.extend(fault.and_then(|fault| self.row_of_fault(fault, &shown)));
         rows.sort_by_key(|row| row.at);
-        Some(Story { lines: render(&rows), events: self.events(&shown, fault), ..Story::default() })
+        let faults = faults.iter().map(|it| it.fault.id.clone()).collect();
+        Some(Story { lines: render(&rows), events: self.events(&shown, fault), has_difference: false, faults })
     }
 
     /// Returns the reply with which a check has found the first violation.
     fn violating_answer(&self) -> Option<&Message> {
         let recording = self.view.recording;
-        let violation = recording.iter().find(|r| r.kind == Kind::Violation)?;
+        let (event, violation) = recording.iter().enumerate().find(|(_, r)| r.kind == Kind::Violation)?;
+        // The violation of a history has its own operations.
+        if recording.cause(event).and_then(|cause| recording.get(cause)).is_some_and(|it| it.kind == Kind::Note) {
+            return None;
+        }
         self.messages.iter().rfind(|message| {
             let arrival = message.link.as_ref().and_then(|link| recording.get(link.end?));
             message.is_decoded() && !self.is_inner(message) && arrival.is_some_and(|it| it.at == violation.at)
         })
-    }
-
-    /// Returns whether only executables send and receive a message, and no check or workload.
-    fn is_inner(&self, message: &Message) -> bool {
-        let launched = &self.run.executables.launched;
-        launched.contains(&message.from) && message.link.as_ref().is_none_or(|link| launched.contains(&link.to))
     }
 
     /// Returns the requests that name the data of a `query` when the `value` appears in its answers. Those with that value are
@@ -105,17 +102,6 @@ impl Traffic<'_> {
             period.end = answer.at;
         }
         period
-    }
-
-    /// Returns the last request of the machines that a fault hits, and their next ones before the `end`.
-    fn around_fault(&self, outcome: &Outcome, end: Time) -> Vec<usize> {
-        let hit = outcome.fault.what.processes();
-        let is_own = |n: &usize| {
-            let message = &self.messages[*n];
-            message.is_request() && message.at < end && hit.iter().any(|name| *name == self.view.name(message.from))
-        };
-        let start = self.messages.partition_point(|it| Some(it.at) < outcome.injected_at);
-        (start..self.messages.len()).filter(is_own).take(AFTER_FAULT_MAX).chain((0..start).rfind(is_own)).collect()
     }
 
     /// Returns a request and the nearest messages of its sender, without mere confirmations.
