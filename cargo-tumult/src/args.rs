@@ -179,6 +179,9 @@ pub(crate) struct Run {
     /// Number of seeds that run in parallel in each test [default: number of cores].
     #[arg(long, short, value_name = "N", value_parser = at_least_one, allow_negative_numbers = true)]
     pub(crate) jobs: Option<u64>,
+    /// The kind of search; `requests` tries faults at each distinct request of one run [default: as declared].
+    #[arg(long, value_name = "KIND", value_parser = ["seeds", "rates", "guided", "portfolio", "requests"])]
+    pub(crate) search: Option<String>,
     /// Model of all disks at a power loss [default: as declared, or ext4 for experiment files and posix for tests].
     #[arg(long, value_name = "MODEL", value_parser = ["ext4", "posix"])]
     pub(crate) disk: Option<String>,

@@ -179,6 +179,7 @@ fn variables(args: &Run, out: &Path) -> Vec<(&'static str, PathBuf)> {
     all.extend(args.seeds.map(|n| ("TUMULT_SEEDS", n.to_string().into())));
     all.extend(args.jobs.map(|n| ("TUMULT_JOBS", n.to_string().into())));
     all.extend(args.time.iter().flat_map(|time| time_variables(time)));
+    all.extend(args.search.as_ref().map(|kind| ("TUMULT_SEARCH", kind.into())));
     all.extend(args.strict.variable());
     all.extend(args.realism.variable());
     all.extend(args.disk.as_ref().map(|model| ("TUMULT_DISK", model.into())));

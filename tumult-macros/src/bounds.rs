@@ -43,6 +43,9 @@ impl Bounds {
                 errors.at(states, "`max_faults` and `crash_states` select different searches: remove one of them");
             }
         }
+        if let Some(seeds) = seeds.filter(|_| search.is_some_and(|it| it.value() == "requests")) {
+            errors.at(seeds, "a search of requests has one seed: remove `seeds`");
+        }
         let (key, runs) = match self {
             Self { max_faults: Some(_), .. } => ("max_faults", "every fault plan"),
             Self { crash_states: Some(_), .. } => ("crash_states", "every crash point"),

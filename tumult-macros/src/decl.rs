@@ -45,8 +45,11 @@ pub(crate) fn validate_schedule(schedule: Option<&LitStr>, errors: &mut Errors) 
 pub(crate) fn validate_search(search: Option<&LitStr>, errors: &mut Errors) {
     let Some(search) = search else { return };
     let name = search.value();
-    if !matches!(&*name, "seeds" | "rates" | "guided" | "portfolio") {
-        errors.at(search, format!("unknown search `{name}`: write \"seeds\", \"rates\", \"guided\" or \"portfolio\""));
+    if !matches!(&*name, "seeds" | "rates" | "guided" | "portfolio" | "requests") {
+        errors.at(
+            search,
+            format!("unknown search `{name}`: write \"seeds\", \"rates\", \"guided\", \"portfolio\" or \"requests\""),
+        );
     }
 }
 
@@ -158,7 +161,7 @@ mod tests {
         assert_eq!(said(parse_quote!("portfolio")), [""; 0]);
         assert_eq!(
             said(parse_quote!("swarm")),
-            ["unknown search `swarm`: write \"seeds\", \"rates\", \"guided\" or \"portfolio\""]
+            ["unknown search `swarm`: write \"seeds\", \"rates\", \"guided\", \"portfolio\" or \"requests\""]
         );
     }
 

@@ -45,6 +45,7 @@ fn arguments_are_parsed() {
     assert_eq!(
         all,
         Run {
+            search: None,
             strict: Strict::default(),
             message_format: messages::Format::Human,
             filter,

@@ -11,6 +11,7 @@ mod engine;
 mod greeting;
 mod primary_backup;
 mod reliable_broadcast;
+mod requests;
 mod retrying_broadcast;
 mod settings;
 mod simple_broadcast;

@@ -130,7 +130,8 @@ impl Environment {
             patience: parse(lookup, "TUMULT_PATIENCE", duration)?,
             snapshots: parse(lookup, "TUMULT_SNAPSHOTS", snapshots)?,
             strategy: parse(lookup, "TUMULT_SEARCH", |value| {
-                Strategy::named(value).ok_or_else(|| "expected `rates`, `guided`, `portfolio` or `seeds`".into())
+                Strategy::named(value)
+                    .ok_or_else(|| "expected `rates`, `guided`, `portfolio`, `requests` or `seeds`".into())
             })?,
             crash_states: parse(lookup, "TUMULT_CRASH_STATES", crash_states)?,
             realism: parse(lookup, "TUMULT_REALISM", |v| {
@@ -379,7 +380,7 @@ mod tests {
             ("TUMULT_REALISM", "high", "expected `typical` or `adversarial`"),
             ("TUMULT_DISK", "xfs", "expected `ext4` or `posix`"),
             ("TUMULT_PATIENCE", "9", "expected a duration with a unit"),
-            ("TUMULT_SEARCH", "random", "expected `rates`, `guided`, `portfolio` or `seeds`"),
+            ("TUMULT_SEARCH", "random", "expected `rates`, `guided`, `portfolio`, `requests` or `seeds`"),
             (
                 "TUMULT_LOG",
                 "info,a=loud",

@@ -159,6 +159,9 @@ impl Search {
         if let Some(bounds) = self.bounds.checked() {
             return self.exhaust(bounds, runner, begun);
         }
+        if self.bounds.requests {
+            return self.exhaust_requests(runner, begun);
+        }
         if let Some(states) = self.bounds.crash_states {
             #[cfg(feature = "executables")]
             if let Some(options) = self.causes {

@@ -78,6 +78,14 @@ impl Session {
             env.progress = Some(Duration::ZERO);
         }
         env.crash_states = env.crash_states.filter(|_| kind == TestKind::Test);
+        if mode.is_some() {
+            env.strategy.take_if(|it| *it == Strategy::Requests);
+            assert!(
+                decl.search != Some("requests"),
+                "failed to run {}: a failure mode needs a trigger; move `search = \"requests\"` to a test",
+                subject.path
+            );
+        }
         if let Some((_, folder)) = env.package.as_ref().filter(|(name, _)| *name == subject.package) {
             subject.manifest_dir.clone_from(folder);
         }

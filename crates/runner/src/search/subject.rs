@@ -36,7 +36,7 @@ pub struct TestDecl {
     pub seeds: Option<u64>,
     /// The schedule, if declared: `random`, `fifo` or `pct(3)`.
     pub schedule: Option<&'static str>,
-    /// The kind of search, if declared: `seeds` (each case is its seed alone), `rates`, `guided`, `portfolio`, or the
+    /// The kind of search, if declared: `seeds` (each case is its seed alone), `rates`, `guided`, `portfolio`, `requests`, or the
     /// bounds of an exhaustive search (`max_faults = 2, max_crashes = 1, losses_until = 300ms`, or `crash_states = 16`).
     pub search: Option<&'static str>,
     /// Whether each run has its own process, even without unmodified programs.

@@ -103,6 +103,17 @@ fn crash_states(definition: &Definition) -> Result<(), Problem> {
     require(definition.random_faults.is_none(), "random_faults", reason)
 }
 
+pub(super) fn search(definition: &Definition) -> Result<(), Problem> {
+    let reason = "a search of requests has one seed, and chooses the faults itself; remove this key";
+    let excluded = [
+        ("seeds", definition.seeds.is_some()),
+        ("random_faults", definition.random_faults.is_some()),
+        ("crash_states", definition.crash_states.is_some()),
+        ("failure_mode", definition.failure_mode.is_some()),
+    ];
+    excluded.into_iter().try_for_each(|(key, is_set)| require(!is_set || definition.search.is_none(), key, reason))
+}
+
 fn estimate(estimate: &Estimate) -> Result<(), Problem> {
     let is_time = estimate.expected_recovery_s.is_none_or(|s| s >= 0.0 && s.is_finite());
     require(is_time, "estimate.expected_recovery_s", "expected a number of seconds from 0")?;
@@ -224,6 +235,9 @@ fn requests_of(key: &str, client: &Client, definition: &Definition) -> Result<()
     let reason =
         "a further attempt can create the job again under another ID, which would go unnoticed; count by `{n}`";
     require(!may_get_two_ids || client.claims != Some(jobs::Delivery::ExactlyOnce), &key, reason)?;
+    let is_boolean = reader.has_redis_command(&["exists", "hexists", "sismember"]);
+    let reason = "this command cannot show a second effect; count the effects, as with INCR and GET";
+    require(!is_boolean || client.claims != Some(jobs::Delivery::ExactlyOnce), &key, reason)?;
     if client.verify.is_some() {
         require(
             !reader.is_query() || reader.expect.is_some(),

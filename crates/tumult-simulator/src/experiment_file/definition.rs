@@ -68,6 +68,8 @@ pub(super) struct Definition {
     pub(super) crash_states: Option<NonZeroU32>,
     /// Whether that search also cuts the power during the start-up. Default: yes.
     pub(super) crash_first_start: Option<bool>,
+    /// Replaces the seeds by another search.
+    pub(super) search: Option<Search>,
     /// The clients that put load on the system.
     #[serde(default)]
     pub(super) workload: Vec<Client>,
@@ -89,6 +91,14 @@ pub(super) struct Definition {
     /// The claims about the data of the system.
     #[serde(default)]
     pub(super) invariants: Vec<DataInvariant>,
+}
+
+/// The values of `search`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) enum Search {
+    Requests,
 }
 
 impl Definition {
@@ -406,6 +416,10 @@ impl Request {
     /// Returns whether it goes to a ready server, whose answer has rows.
     pub(super) const fn is_query(&self) -> bool {
         self.sql.is_some() || self.redis.is_some()
+    }
+
+    pub(super) fn has_redis_command(&self, names: &[&str]) -> bool {
+        self.redis.as_ref().and_then(|words| words.0.first()).is_some_and(|it| names.contains(&&*it.to_lowercase()))
     }
 
     /// Returns whether a text has the placeholder of one of these captures.

@@ -83,6 +83,10 @@ impl DataInvariant {
         let reason = "it would judge only one row; select the values instead";
         require(query.expect.is_none() || !query.is_query(), key_of("query.expect"), reason)?;
         check::limits(key, *min, *max)?;
+        let is_count = query.has_redis_command(&["llen", "hlen", "xlen", "scard", "zcard", "zcount", "exists"])
+            || query.sql.as_ref().is_some_and(|sql| sql.to_lowercase().starts_with("select count(*) from"));
+        let accepts_all = is_count && max.is_none() && min.is_some_and(|min| min <= 0.0);
+        require(!accepts_all, key_of("min"), "a count is never below this; write `max` to limit it")?;
         let ways = usize::from(min.or(*max).is_some()) + usize::from(equals.is_some());
         let reason = "expected `min`, `max` or both, or else `equals`; only `sql` can list the violations instead";
         require(ways == 1 || ways == 0 && query.sql.is_some(), key, reason)?;

@@ -12,7 +12,7 @@ use tumult_scenario::experiments::{ExperimentInternals as _, Role};
 use tumult_sim::search::{TestDecl, TestKind};
 use tumult_sim::{Experiment, Sim};
 
-use super::definition::Definition;
+use super::definition::{Definition, Search};
 use super::failure_mode::{FailureMode, apply_guards};
 use super::syntax::Syntax;
 use super::{consistency, declare, load, missing, name, names, obligations, read};
@@ -30,7 +30,7 @@ const SEEDS: u64 = 10;
 /// # Errors
 /// Returns the message for a file that is unreadable or invalid.
 pub(crate) fn run(path: &Path, test: Option<&str>) -> Result<bool, String> {
-    let (shown, folder, definition) = load(path, |_| ())?;
+    let (shown, folder, definition) = load(path, apply_search)?;
     if definition.has_phases() && std::env::var("TUMULT_CRASH_STATES").is_ok_and(|states| !states.trim().is_empty()) {
         return Err(format!("TUMULT_CRASH_STATES does not apply to {shown}; unset it, and write `crash_states` there"));
     }
@@ -87,6 +87,14 @@ fn run_each_test(mode: &FailureMode) -> Result<bool, String> {
     })
 }
 
+/// Applies `--search requests`, so that the file is checked for it.
+fn apply_search(definition: &mut Definition) {
+    let is_replaceable = definition.failure_mode.is_none() && definition.crash_states.is_none();
+    if is_replaceable && std::env::var("TUMULT_SEARCH").is_ok_and(|kind| kind.trim() == "requests") {
+        (definition.search, definition.seeds) = (Some(Search::Requests), None);
+    }
+}
+
 fn declaration(shown: &str, folder: &Path, definition: &Definition) -> TestDecl {
     let file = tumult_runner::text::shell_words([shown]);
     TestDecl {
@@ -98,7 +106,10 @@ fn declaration(shown: &str, folder: &Path, definition: &Definition) -> TestDecl 
         manifest_dir: folder.display().to_string().leak(),
         seeds: Some(definition.seeds.map_or(SEEDS, u64::from)),
         schedule: None,
-        search: definition.crash_states.map(|states| &*format!("crash_states = {states}").leak()),
+        search: definition
+            .crash_states
+            .map(|states| &*format!("crash_states = {states}").leak())
+            .or(definition.search.map(|_| "requests")),
         isolated: false,
         checked: false,
     }

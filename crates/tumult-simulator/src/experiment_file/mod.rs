@@ -94,6 +94,7 @@ fn load(path: &Path, change: fn(&mut Definition)) -> Result<(&str, PathBuf, Defi
     let folder = absolute.parent().unwrap_or(&absolute);
     let definition = read(shown, &bytes, |definition| {
         change(definition);
+        check::search(definition)?;
         real_files::resolve(definition, folder)
     })?;
     Ok((shown, folder.to_owned(), definition))

@@ -25,8 +25,10 @@ pub(super) fn record(sim: &Sim, definition: &Definition, orphans: &[String]) {
 
 /// Records faults without a later check, and an estimate of their impact without faults.
 fn record_claims(ledger: &mut Ledger, definition: &Definition) {
-    let has_faults =
-        !definition.faults.is_empty() || definition.random_faults.is_some() || definition.crash_states.is_some();
+    let has_faults = !definition.faults.is_empty()
+        || definition.random_faults.is_some()
+        || definition.crash_states.is_some()
+        || definition.search.is_some();
     let is_checked = definition.checks_data()
         || definition.hypotheses.iter().flat_map(|it| &it.when).any(|when| !matches!(when, When::Before));
     if has_faults && !is_checked {

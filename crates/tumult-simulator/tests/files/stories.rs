@@ -35,7 +35,7 @@ fn story_follows_a_job_by_its_own_id_up_to_the_lost_message() {
         "job 6, which succeeded, continued with:",
         "INCR shipped:6",
     ]);
-    found.assert_lacks(&["shipped:9", "get shipped", " CHANGED "]);
+    found.assert_lacks(&["shipped:9", "get shipped", "after the faults"]);
 }
 
 #[test]
@@ -75,8 +75,10 @@ fn connection_that_is_reused_after_a_timeout_is_shown() {
         "no reply to  worker -> db  MULTI",
         "then sent    worker -> db  INCR rounds",
         "instead of   worker -> db  EXEC",
+        "new order    worker -> db  INCR rounds",
+        "new reply    db -> worker  reply to MULTI: error ERR MULTI calls can not be nested",
     ]);
-    shop("patient.toml", "impatient", &["at 450ms pause db for 150ms"]).assert_lacks(&[" CHANGED "]);
+    shop("patient.toml", "impatient", &["at 450ms pause db for 150ms"]).assert_lacks(&["reuses", "new order"]);
 }
 
 #[test]
@@ -100,4 +102,22 @@ fn traceback_for_the_unsent_request_is_no_warning() {
     let passed = shop_with("unsent.toml", "lookup", &[], check);
     passed.journal(0);
     passed.assert_lacks(&["warning:"]);
+}
+
+#[test]
+fn search_of_requests_finds_the_lost_job_without_a_fault_in_the_file() {
+    let passed = shop("requests.toml", "worker", &[]);
+    passed.journal(0);
+    run_in(passed.folder, "requests.toml", &[("TUMULT_SEARCH", "requests")]).assert_fails_with(&[
+        "at 7 of 7 distinct requests",
+        "the end of DURING limits delays to 2.",
+        "if the sender is killed after  worker -> db BLMOVE jobs",
+    ]);
+}
+
+#[test]
+fn check_that_cannot_count_a_duplicate_is_refused() {
+    let check = "effects.redis = 'exists shipped:{n}'\nclaims = 'exactly-once'";
+    let refused = shop_with("exists.toml", "worker", &[], check);
+    assert!(refused.line("error:").contains("cannot show a second effect"));
 }

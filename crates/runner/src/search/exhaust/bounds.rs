@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::search::builder::Search;
 use crate::search::environment::{self, Environment};
+use crate::search::portfolio::Strategy;
 use crate::search::subject::TestDecl;
 use tumult_base::{Error, Kind, Time, parse_duration};
 
@@ -15,6 +16,8 @@ pub(in crate::search) struct Bounds {
     pub(in crate::search) losses_until: Option<Duration>,
     /// Number of states at each crash point, in a search of these.
     pub(in crate::search) crash_states: Option<u32>,
+    /// Whether the search disturbs each request.
+    pub(in crate::search) requests: bool,
 }
 
 /// The bounds of a search that is exhaustive.
@@ -32,16 +35,20 @@ impl Bounds {
     /// # Errors
     /// Returns an error if a declared value is invalid.
     pub(in crate::search) fn requested(decl: &TestDecl, env: &Environment) -> Result<Self, Error> {
-        env.crash_states.map_or_else(|| Self::of(decl), |states| Ok(Self::of_crash_points(Some(states))))
+        let bounds =
+            env.crash_states.map_or_else(|| Self::of(decl), |states| Ok(Self::of_crash_points(Some(states))))?;
+        // `TUMULT_SEARCH` replaces only a search of seeds. Any other one makes the faults of its test.
+        let strategies = [env.strategy, decl.search.and_then(Strategy::named)];
+        Ok(Self { requests: !bounds.is_exhaustive() && strategies.contains(&Some(Strategy::Requests)), ..bounds })
     }
 
     fn of_crash_points(crash_states: Option<u32>) -> Self {
         Self { crash_states, ..Self::default() }
     }
 
-    /// Returns whether the search runs plans or crash points instead of seeds.
+    /// Returns whether the search runs plans, crash points or requests instead of seeds.
     pub(in crate::search) const fn is_exhaustive(self) -> bool {
-        self.faults.is_some() || self.crash_states.is_some()
+        self.faults.is_some() || self.crash_states.is_some() || self.requests
     }
 
     /// Returns the bounds that a test declares as its kind of search: `max_faults = 2, losses_until = 300ms`.
@@ -77,9 +84,14 @@ impl Bounds {
     /// crash states.
     #[track_caller]
     pub(in crate::search) fn checked(self) -> Option<CompleteBounds> {
+        let searches = [self.faults.is_some(), self.crash_states.is_some()];
+        assert!(
+            !(self.requests && searches.contains(&true)),
+            "failed to search: `requests` excludes `max_faults` and `crash_states`; remove one of them"
+        );
         let Some(faults) = self.faults else {
             assert!(
-                self == Self::of_crash_points(self.crash_states),
+                self.crashes.is_none() && self.losses_until.is_none(),
                 "failed to search: `max_crashes` and `losses_until` limit an exhaustive search; add `max_faults`"
             );
             return None;
@@ -125,6 +137,16 @@ impl Search {
     /// ```
     pub fn max_faults(mut self, faults: u32) -> Self {
         self.bounds.faults = Some(faults);
+        self
+    }
+
+    /// Disturbs each distinct request of one run, instead of running many seeds.
+    ///
+    /// A request is data that a process sends over a TCP connection that it has opened. At each one, the search breaks the
+    /// connection before and after its effect, delays the reply, and kills or pauses the servers among the two processes. It
+    /// continues after a failure, and its report lists the distinct causes.
+    pub fn requests(mut self) -> Self {
+        self.bounds.requests = true;
         self
     }
 
@@ -190,11 +212,21 @@ mod tests {
     fn declared_bounds_are_read() {
         let until = |ms| Some(Duration::from_millis(ms));
         let bounds = declared("max_faults = 2, max_crashes = 0, losses_until = 300ms").unwrap();
-        assert_eq!(bounds, Bounds { faults: Some(2), crashes: Some(0), losses_until: until(300), crash_states: None });
+        assert_eq!(bounds, Bounds { faults: Some(2), crashes: Some(0), losses_until: until(300), ..Bounds::default() });
         let bounds = declared("max_faults = 1, losses_until = 0ms").unwrap();
-        assert_eq!(bounds, Bounds { faults: Some(1), crashes: None, losses_until: until(0), crash_states: None });
+        assert_eq!(bounds, Bounds { faults: Some(1), crashes: None, losses_until: until(0), ..Bounds::default() });
         assert_eq!(declared("crash_states = 16").unwrap(), Bounds::of_crash_points(Some(16)));
         assert_eq!(declared("portfolio").unwrap(), Bounds::default());
+    }
+
+    #[test]
+    fn variable_replaces_only_a_search_of_seeds() {
+        let has_requests = |search: &'static str, asked: &'static str| {
+            let env = Environment::from_lookup(&|name| (name == "TUMULT_SEARCH").then(|| asked.into())).unwrap();
+            Bounds::requested(&TestDecl { search: Some(search), ..crate::search::trials::DECL }, &env).unwrap().requests
+        };
+        assert!(has_requests("rates", "requests") && has_requests("requests", "seeds"));
+        assert!(!has_requests("max_faults = 1", "requests") && !has_requests("rates", "seeds"));
     }
 
     #[test]

@@ -9,7 +9,7 @@
 //! symmetric processes are tried once ([`symmetry`]).
 //!
 //! A search of crash points ([`crash_points`]) has the same plain runs, each with one power cycle. `crash_causes` continues it
-//! after a failure.
+//! after a failure. A search of [`requests`] has other points and faults, and shares the [`walk`] over them.
 //!
 //! *Must never* report that no counterexample exists if a plan was left out, except for those that an interrupted search
 //! of the same test program has run ([`progress`]).
@@ -19,8 +19,10 @@ mod bounds;
 pub(super) mod crash_causes;
 mod crash_points;
 mod progress;
+mod requests;
 mod step;
 mod symmetry;
+mod walk;
 
 use std::time::{Duration, Instant};
 
@@ -38,7 +40,7 @@ use step::{Step, extensions, plan, steps};
 use symmetry::{difference, is_least};
 use tumult_base::judge::Obligation;
 use tumult_base::{Choices, Drawn, Seed};
-use tumult_scenario::fault::Plan;
+use tumult_scenario::fault::{Plan, PlannedFault, What, When};
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 
 /// Number of runs between two updates of the progress.
@@ -221,6 +223,15 @@ fn declared_faults(run: &RunOutcome) -> Plan {
     let mut declared = run.plan.clone();
     declared.retain(|fault| !fault.id.starts_with('g'));
     declared
+}
+
+/// Returns the settings with a further fault.
+fn with_planned(config: &SimConfig, when: When, what: What, lasts: Option<Duration>) -> SimConfig {
+    let mut config = config.clone();
+    let plan = config.plan.get_or_insert_default();
+    let id = format!("e{}", 1 + plan.iter().filter(|fault| fault.id.starts_with('e')).count());
+    plan.push(PlannedFault { id, when, what, lasts }).expect("only these searches use IDs that begin with `e`");
+    config
 }
 
 /// Returns choices with which a run depends on its plan alone.

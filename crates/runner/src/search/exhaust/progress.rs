@@ -38,7 +38,7 @@ pub(super) struct Progress {
     path: Option<PathBuf>,
     identity: String,
     /// The things that are counted, in the plural.
-    unit: &'static str,
+    pub(super) unit: &'static str,
     begun: Instant,
     updated: Instant,
     shown: bool,

@@ -24,6 +24,7 @@ fn mistakes_name_their_key_and_their_fix() {
         ("holds = \"eventually\"", "within = '1s'", "applies only to `holds = \"eventually\"`"),
         ("method =", "attempts = 2, method =", "under another ID"),
         ("effects.sql", "effects.expect = '(.)'\neffects.sql", "it would see only one row"),
+        ("order_id FROM jobs\"", "count(*) FROM jobs\"\nmin = 0", "a count is never below this"),
         ("INV_001", "LOST", "invalid ID `LOST`"),
         ("servers = [", "servers = [{ name = 'b', kind = 'mariadb' }, ", "name one with `server`"),
         ("restart = \"always\"", "restart_delay = '1s'", "add `restart`"),

@@ -174,8 +174,8 @@ impl<'a> Census<'a> {
     /// Returns the variable that asks for another search than that of seeds, which a census cannot make.
     pub fn other_search(&self) -> Option<&'static str> {
         let asked = [
-            (self.search.bounds.is_exhaustive(), "TUMULT_CRASH_STATES"),
-            (self.search.strategy.learns(), "TUMULT_SEARCH"),
+            (self.search.bounds.crash_states.is_some(), "TUMULT_CRASH_STATES"),
+            (self.search.strategy.learns() || self.search.bounds.requests, "TUMULT_SEARCH"),
         ];
         asked.into_iter().find_map(|(is_asked, variable)| is_asked.then_some(variable))
     }

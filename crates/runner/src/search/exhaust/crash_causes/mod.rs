@@ -13,8 +13,9 @@ mod tried;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
-use super::crash_points::{BATCH, CrashStates, SHRINKING_RUNS, is_tried_late, with_fault};
+use super::crash_points::{CrashStates, SHRINKING_RUNS, is_tried_late, with_fault};
 use super::plain;
+use super::walk::BATCH;
 use crate::search::builder::Search;
 use crate::search::found::Found;
 use crate::search::main_loop::RunDigest;
