@@ -19,7 +19,7 @@ from pathlib import Path
 from . import ROOT, Broken, cpu_seconds_of_children
 
 HOST = "127.0.0.1"
-KEYS = {"postgres": {"kind", "port", "user", "database", "migrations", "sql"}, "redis": {"kind", "port"}}
+KEYS = {"postgres": {"kind", "port", "user", "database", "migrations", "sql"}, "redis": {"kind", "port", "options"}}
 START_SECONDS = 60
 # PostgreSQL refuses to run as root.
 AS_USER = ["unshare", "--map-user=1000", "--map-group=1000"]
@@ -76,7 +76,8 @@ def redis(server: dict, folder: Path) -> Iterator[dict[str, str]]:
     """Runs Redis, and gives the variable that leads to it."""
     port = server.get("port", 6379)
     url = f"redis://{HOST}:{port}"
-    with running(["redis-server", "--bind", HOST, "--port", str(port)], port, ["redis-cli", "-u", url, "ping"], folder):
+    options = [word for name, value in server.get("options", {}).items() for word in (f"--{name}", str(value))]
+    with running(["redis-server", *options, "--bind", HOST, "--port", str(port)], port, ["redis-cli", "-u", url, "ping"], folder):
         yield {"REDIS_URL": url}
 
 
