@@ -221,6 +221,7 @@ impl Record {
         let severity = self.judgement.as_ref().and_then(Judgement::reason).map(|reason| reason.severity);
         match (self.finding(), self.status) {
             (Some(Finding::Flaky), _) => "flaky",
+            (Some(Finding::Fragile), _) => "fragile",
             (Some(Finding::Together), _) => "failing together",
             _ if severity == Some(Severity::Warning) => "failing by a warning",
             (finding, _) if finding == Some(Finding::Inconclusive) || severity == Some(Severity::Inconclusive) => {

@@ -43,8 +43,8 @@ impl Bounds {
                 errors.at(states, "`max_faults` and `crash_states` select different searches: remove one of them");
             }
         }
-        if let Some(seeds) = seeds.filter(|_| search.is_some_and(|it| it.value() == "requests")) {
-            errors.at(seeds, "a search of requests has one seed: remove `seeds`");
+        if search.is_some_and(|it| it.value() == "requests") && self.crash_states.is_none() {
+            return self.validate_for_requests(seeds, errors);
         }
         let (key, runs) = match self {
             Self { max_faults: Some(_), .. } => ("max_faults", "every fault plan"),
@@ -56,6 +56,18 @@ impl Bounds {
         }
         if let Some(search) = search {
             errors.at(search, format!("`{key}` selects an exhaustive search: remove `search`"));
+        }
+    }
+
+    fn validate_for_requests(&self, seeds: Option<&LitInt>, errors: &mut Errors) {
+        if let Some(seeds) = seeds {
+            errors.at(seeds, "a search of requests has one seed: remove `seeds`");
+        }
+        let has_other_limits = self.max_crashes.is_some() || self.losses_until.is_some();
+        if let Some(faults) =
+            self.max_faults.as_ref().filter(|it| has_other_limits || !["1", "2"].contains(&it.base10_digits()))
+        {
+            errors.at(faults, "the only limit of a search of requests is `max_faults`, with 1 or 2");
         }
     }
 

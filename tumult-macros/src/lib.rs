@@ -34,7 +34,7 @@ use proc_macro::{Span, TokenStream};
 /// | `max_faults = 2` | runs every plan with up to this many faults, each a lost message or a crash, instead of many seeds | off |
 /// | `max_crashes = 1` | number of crashes in each of these plans | `max_faults` |
 /// | `losses_until = "300ms"` | virtual time from which these plans lose no message | the end of the run |
-/// | `search = "requests"` | disturbs each distinct request over TCP in one run, instead of many seeds; not for failure modes | off |
+/// | `search = "requests"` | disturbs each distinct request over TCP in one run, and drops each `cancellable` future at each suspension point, instead of many seeds; `max_faults = 2` adds a fault during each recovery | off |
 /// | `crash_states = 16` | cuts the power at every change of a disk in one run, and tries up to this many states of the disk there, instead of many seeds | off |
 /// | `isolated` | each run has its own operating system process, which may crash and shares no statics | on for tests that run unmodified programs, or whose function asserts a snapshot of insta |
 /// | `checked` | each seed is run again in this process and in a new one, to check determinism; `TUMULT_CHECK` overrides it | a sample of the seeds, in CI |

@@ -71,7 +71,10 @@ impl SearchKeys {
 
     /// Returns the `TestDecl` of `function`, with this number of `seeds`.
     pub(crate) fn decl(&self, library: &Path, function: &ItemFn, seeds: Option<&LitInt>) -> TokenStream {
-        let search = self.bounds.as_search().or_else(|| self.search.clone());
+        let search = match (self.search.clone(), self.bounds.as_search()) {
+            (Some(kind), Some(bounds)) => Some(LitStr::new(&[kind.value(), bounds.value()].join(", "), kind.span())),
+            (kind, bounds) => kind.or(bounds),
+        };
         let order = (self.schedule.as_ref(), search.as_ref());
         let decl = decl::expand(library, &function.sig.ident, seeds, order, (self.isolated, self.checked));
         // insta counts the snapshots of a test in statics, so each run needs its own.

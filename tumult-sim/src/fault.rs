@@ -4,12 +4,12 @@
 //! replayed. A [`Profile`] draws a plan from a seed.
 //!
 //! *May*: kill, pause and restart processes, affect packets, move clocks, make disks fail, and take CPU time and
-//! memory, at a given time or when the code reaches a [`point`].
+//! memory, at a given time, at a [request](Condition::request), or when the code reaches a [`point`].
 //! *Must never*: do anything that is not in the plan, or draw random numbers during the run.
 //! *Why survivable*: each fault is healed after its duration, which restores the previous state, and a [`Budget`] keeps
 //! generated plans within the limits that the system claims to tolerate.
 
 pub use tumult_scenario::fault::{
     Between, Budget, Condition, Fault, FaultKind, Outcome, Plan, PlannedFault, Profile, RollingUpgrade, Signal, What,
-    When, ahead, behind, blocking_point, point, quiet_since,
+    When, ahead, behind, blocking_point, cancellable, point, quiet_since,
 };

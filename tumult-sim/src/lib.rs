@@ -147,8 +147,8 @@ pub use tumult_scenario::{experiments::Experiment, fault::Fault};
 
 // Registered here, so that the feature does not change the build of the other parts.
 #[cfg(feature = "protocols")]
-#[linkme::distributed_slice(tumult_runner::protocols::DECODERS)]
-static DECODER: tumult_runner::protocols::Decoder = tumult_protocols::describe;
+#[linkme::distributed_slice(tumult_scenario::requests::DECODERS)]
+static DECODER: fn() -> tumult_protocols::Decode = tumult_protocols::decoder;
 
 /// The checkers and the models of recorded histories: the crate `tumult-check`.
 #[cfg(feature = "check")]

@@ -202,6 +202,10 @@ pub(super) struct Search {
     /// Run only this seed, and show the output.
     #[arg(long, value_parser = seed, conflicts_with_all = ["seeds", "time"])]
     pub(super) seed: Option<Seed>,
+    /// In place of seeds, lose and delay the reply to each distinct request to a `--server`, and look for repeated writes and
+    /// for transactions that stay open.
+    #[arg(long = "search", value_name = "KIND", value_parser = ["requests"], conflicts_with_all = ["seeds", "seed", "vary"])]
+    pub(super) kind: Option<String>,
     /// Number of runs in parallel [default: number of cores].
     #[arg(long, short, visible_alias = "test-threads", value_name = "N")]
     #[arg(value_parser = at_least_one, allow_negative_numbers = true)]
@@ -246,6 +250,7 @@ impl Search {
     pub(super) fn variables(&self, jobs: usize, out: PathBuf) -> Vec<(&'static str, PathBuf)> {
         let mut all = vec![("TUMULT_OUT", out), ("TUMULT_JOBS", jobs.to_string().into())];
         all.extend(self.seeds.map(|seeds| ("TUMULT_SEEDS", seeds.to_string().into())));
+        all.extend(self.kind.as_ref().map(|kind| ("TUMULT_SEARCH", kind.into())));
         all.extend(self.strict.variable());
         all.extend(self.realism.variable());
         all.extend(self.seed.map(|seed| ("TUMULT_SEED", seed.to_string().into())));

@@ -78,7 +78,7 @@ pub(crate) fn test(args: &Test) -> Result<ExitCode, Error> {
     mark.finish()?;
     let not_run = tests.len() - records.iter().filter(|record| !listing::is_group(&record.test)).count();
     let varied = results::varied(&tests, &records, has_groups, args.build.is_instrumented());
-    conclude(&records, not_run, begun, &varied, args.search.message_format)
+    conclude(&records, not_run, begun, &varied, &args.search)
 }
 
 /// Calls `run` while an empty folder for scans exists. Without it, runs are only slower.
@@ -141,7 +141,7 @@ pub(crate) fn exec(args: &Exec) -> Result<ExitCode, Error> {
     }
     let record = summaries::of_test(&out, PROGRAMS, &request.name, since);
     let record = record.ok_or_else(|| Error::new(format!("read the result in {}", out.display())))?;
-    conclude(&[record], 0, begun, &results::varied(&[request], &[], false, false), format)
+    conclude(&[record], 0, begun, &results::varied(&[request], &[], false, false), &args.search)
 }
 
 /// Repeats the run of a token, and returns whether it passes. A program has no `workspace`.
@@ -188,20 +188,27 @@ fn conclude(
     not_run: usize,
     begun: Instant,
     varied: &str,
-    format: Format,
+    search: &args::Search,
 ) -> Result<ExitCode, Error> {
+    let (varied, unit) = if search.kind.is_some() { (results::OF_REQUESTS, "run") } else { (varied, "seed") };
     let (has_failed, error) = (records.iter().any(Record::is_failed), nothing_simulated(records));
-    match format {
+    match search.message_format {
         Format::Json => messages::print(records, &Record::replay, &BTreeSet::new(), !has_failed && error.is_none())?,
         Format::Human => {
-            print_results(records, not_run, begun, Some(varied).filter(|_| !has_failed && error.is_none()))?;
+            print_results(records, unit, not_run, begun, Some(varied).filter(|_| !has_failed && error.is_none()))?;
         }
     }
     error.map_or(Ok(if has_failed { ExitCode::FAILURE } else { ExitCode::SUCCESS }), Err)
 }
 
 /// Prints the table, the commands that replay the failures, what a pass has `varied`, and the closing line.
-fn print_results(records: &[Record], not_run: usize, begun: Instant, varied: Option<&str>) -> Result<(), Error> {
+fn print_results(
+    records: &[Record],
+    unit: &str,
+    not_run: usize,
+    begun: Instant,
+    varied: Option<&str>,
+) -> Result<(), Error> {
     print(table(records))?;
     for record in records.iter().filter(|record| record.is_failed() && record.finding() != Some(Finding::Failing)) {
         if let Some(command) = record.replay() {
@@ -210,5 +217,5 @@ fn print_results(records: &[Record], not_run: usize, begun: Instant, varied: Opt
     }
     let not_run = if not_run > 0 { format!(", {not_run} not run") } else { String::new() };
     varied.iter().try_for_each(|varied| print(format_args!("\n{varied}")))?;
-    line(format_args!("\n{}{not_run} in {}", results::closing(records), duration(begun.elapsed())))
+    line(format_args!("\n{}{not_run} in {}", results::closing(records, unit), duration(begun.elapsed())))
 }

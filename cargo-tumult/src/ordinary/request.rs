@@ -104,6 +104,7 @@ impl Request {
         self.denies_slow_threads |= search.deny_slow_threads;
         self.allowed.extend_from_slice(&search.allow);
         self.varies = Kind::changed(&self.varies, &search.vary, &search.no_vary);
+        self.varies.retain(|_| search.kind.is_none());
         // The stored machines have started before the seed, so another date would end their leases and sessions.
         self.varies.retain(|kind| *kind != Kind::Clock || self.servers.machines.is_empty());
         let is_fault = self.has_slow_threads();

@@ -14,6 +14,10 @@ use crate::table::{columns, notes};
 /// Maximum length of the reason in the table, in characters. The report has all of it.
 const REASON_LEN_MAX: usize = 100;
 
+/// Takes the place of [`varied`] in a search of requests.
+pub(super) const OF_REQUESTS: &str = "checked: repeated writes (PostgreSQL, Redis), open transactions (PostgreSQL), timeouts\n\
+                                      not checked: the tests' own results under faults, ignored errors, mixed-up replies, scripts";
+
 /// Returns the table of the tests that did not pass, the most urgent first.
 pub(crate) fn table(records: &[Record]) -> String {
     let several = records.iter().any(|record| record.package != records[0].package);
@@ -44,7 +48,7 @@ pub(crate) fn nothing_simulated(records: &[Record]) -> Option<Error> {
 }
 
 /// Returns the closing line, such as `12 tests with 240 seeds: 1 flaky, 11 passed`.
-pub(super) fn closing(records: &[Record]) -> String {
+pub(super) fn closing(records: &[Record], unit: &str) -> String {
     let records: &[Record] = &records.iter().filter(|it| !is_passing_group(it)).cloned().collect::<Vec<_>>();
     let mut outcomes: Vec<(&str, usize)> = vec![];
     for outcome in by_urgency(records).into_iter().map(Record::outcome) {
@@ -54,7 +58,7 @@ pub(super) fn closing(records: &[Record]) -> String {
         }
     }
     let outcomes: Vec<String> = outcomes.into_iter().map(|(outcome, tests)| format!("{tests} {outcome}")).collect();
-    let seeds = count(total(records.iter().map(|record| record.seeds)), "seed");
+    let seeds = count(total(records.iter().map(|record| record.seeds)), unit);
     format!("{} with {seeds}: {}", count(records.len() as u64, "test"), outcomes.join(", "))
 }
 

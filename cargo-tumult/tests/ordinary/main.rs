@@ -8,6 +8,7 @@ mod instrumented;
 mod kinds;
 mod options;
 mod programs;
+mod requests;
 mod servers;
 mod starts;
 mod stress;

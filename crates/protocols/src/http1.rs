@@ -1,63 +1,92 @@
 //! The requests and responses of HTTP/1.1, with their bodies and without their headers.
 
+use std::collections::VecDeque;
+
 use httparse::{EMPTY_HEADER, Header, Request, Response, Status};
 
-use crate::{Messages, messages, text};
+use crate::{Protocol, Rest, Side, text};
 
 const HEADERS_MAX: usize = 128;
 
-pub(crate) fn describe([client, server]: [&[u8]; 2]) -> Option<[Messages; 2]> {
-    let requests = messages(client, 0, request);
-    let mut unanswered = requests.iter().map(|(_, words)| words.as_str());
-    let responses = messages(server, 0, |bytes| response(bytes, &mut unanswered));
-    (!requests.is_empty()).then_some([requests, responses])
+#[derive(Default)]
+struct Http1 {
+    /// For each request without a response, whether its method is `HEAD`.
+    unanswered: VecDeque<bool>,
 }
 
-fn request(bytes: &[u8]) -> Option<(usize, String)> {
-    let mut headers = [EMPTY_HEADER; HEADERS_MAX];
-    let mut head = Request::new(&mut headers);
-    let Status::Complete(start) = head.parse(bytes).ok()? else { return None };
-    let (len, body) = body(head.headers, &bytes[start..]).unwrap_or_default();
-    Some((start + len, with_body(&format!("{} {}", head.method?, head.path?), &body)))
+pub(crate) fn recognize([client, _]: [&[u8]; 2]) -> Option<Box<dyn Protocol>> {
+    Request::new(&mut [EMPTY_HEADER; HEADERS_MAX])
+        .parse(client)
+        .ok()?
+        .is_complete()
+        .then(|| Box::<Http1>::default() as _)
 }
 
-fn response<'a>(bytes: &[u8], unanswered: &mut impl Iterator<Item = &'a str>) -> Option<(usize, String)> {
-    let mut headers = [EMPTY_HEADER; HEADERS_MAX];
-    let mut head = Response::new(&mut headers);
-    let Status::Complete(start) = head.parse(bytes).ok()? else { return None };
-    let (code, rest) = (head.code?, &bytes[start..]);
-    let is_empty =
-        code < 200 || unanswered.next().is_some_and(|it| it.starts_with("HEAD ")) || [204, 304].contains(&code);
-    // Without a length, the body ends with the connection.
-    let (len, body) =
-        if is_empty { (0, vec![]) } else { body(head.headers, rest).unwrap_or_else(|| (rest.len(), rest.to_vec())) };
-    Some((start + len, with_body(&format!("{code} {}", head.reason?), &body)))
+impl Protocol for Http1 {
+    fn next(&mut self, side: Side, rest: Rest<'_>) -> Option<(usize, String)> {
+        if side == Side::Client { self.request(rest) } else { self.response(rest) }
+    }
 }
 
-/// Returns the length in the stream and the contents of the body at the start of `rest`, if the headers announce one.
-fn body(headers: &[Header<'_>], rest: &[u8]) -> Option<(usize, Vec<u8>)> {
+impl Http1 {
+    fn request(&mut self, rest: Rest<'_>) -> Option<(usize, String)> {
+        let mut headers = [EMPTY_HEADER; HEADERS_MAX];
+        let mut head = Request::new(&mut headers);
+        let Status::Complete(start) = head.parse(rest.bytes).ok()? else { return None };
+        let (len, body) = body(head.headers, &rest.bytes[start..]).unwrap_or((Some(0), vec![]));
+        let len = message_len(rest, start, len)?;
+        self.unanswered.push_back(head.method? == "HEAD");
+        Some((len, with_body(&format!("{} {}", head.method?, head.path?), &body.concat())))
+    }
+
+    fn response(&mut self, rest: Rest<'_>) -> Option<(usize, String)> {
+        let mut headers = [EMPTY_HEADER; HEADERS_MAX];
+        let mut head = Response::new(&mut headers);
+        let Status::Complete(start) = head.parse(rest.bytes).ok()? else { return None };
+        let (code, bytes) = (head.code?, &rest.bytes[start..]);
+        let is_empty = code < 200 || self.unanswered.front() == Some(&true) || [204, 304].contains(&code);
+        // Without a length, the body ends with the connection.
+        let (len, body) =
+            if is_empty { (Some(0), vec![]) } else { body(head.headers, bytes).unwrap_or((None, vec![bytes])) };
+        let len = message_len(rest, start, len)?;
+        if code >= 200 {
+            self.unanswered.pop_front();
+        }
+        Some((len, with_body(&format!("{code} {}", head.reason?), &body.concat())))
+    }
+}
+
+/// The length of a body in its stream, if its end is known, and the pieces of its contents.
+type Body<'a> = (Option<usize>, Vec<&'a [u8]>);
+
+fn message_len(rest: Rest<'_>, head: usize, body: Option<usize>) -> Option<usize> {
+    body.map_or(rest.is_final.then_some(rest.bytes.len()), |body| rest.whole(head + body))
+}
+
+/// Returns the body at the start of `rest`, if the headers announce one.
+fn body<'a>(headers: &[Header<'_>], rest: &'a [u8]) -> Option<Body<'a>> {
     let value = |name: &str| str::from_utf8(headers.iter().find(|it| it.name.eq_ignore_ascii_case(name))?.value).ok();
     if value("transfer-encoding").is_some_and(|codings| codings.ends_with("chunked")) {
         return Some(chunks(rest));
     }
     let len = value("content-length")?.parse::<u32>().ok()? as usize;
-    Some((len, rest[..len.min(rest.len())].to_vec()))
+    Some((Some(len), vec![&rest[..len.min(rest.len())]]))
 }
 
-fn chunks(bytes: &[u8]) -> (usize, Vec<u8>) {
+fn chunks(bytes: &[u8]) -> Body<'_> {
     let (mut rest, mut body) = (bytes, vec![]);
     while let Ok(Status::Complete((start, len))) = httparse::parse_chunk_size(rest) {
         rest = &rest[start..];
         if len == 0
             && let Ok(Status::Complete((trailers, _))) = httparse::parse_headers(rest, &mut [EMPTY_HEADER; HEADERS_MAX])
         {
-            return (bytes.len() - rest.len() + trailers, body);
+            return (Some(bytes.len() - rest.len() + trailers), body);
         }
         let (data, after) = rest.split_at(rest.len().min(len as usize));
-        body.extend(data);
+        body.push(data);
         rest = after.get(2..).unwrap_or_default();
     }
-    (bytes.len(), body)
+    (None, body)
 }
 
 fn with_body(line: &str, body: &[u8]) -> String {

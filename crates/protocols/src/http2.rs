@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 
 use loona_hpack::Decoder;
 
-use crate::{Messages, messages, number, text};
+use crate::{Protocol, Rest, Side, number, text};
 
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 const HEADER_LEN: usize = 9;
@@ -57,13 +57,26 @@ const ERRORS: [&str; 14] = [
     "HTTP_1_1_REQUIRED",
 ];
 
-pub(crate) fn describe([client, server]: [&[u8]; 2]) -> Option<[Messages; 2]> {
-    let frames = |stream, start| {
-        let mut direction = Direction { headers: Decoder::new(), block: vec![], grpc: BTreeMap::new() };
-        messages(stream, start, |rest| direction.frame(rest))
-    };
-    let preface = || vec![(0..PREFACE.len(), "HTTP/2 preface".to_owned())];
-    client.starts_with(PREFACE).then(|| [[preface(), frames(client, PREFACE.len())].concat(), frames(server, 0)])
+struct Http2 {
+    has_begun: bool,
+    directions: [Direction; 2],
+}
+
+pub(crate) fn recognize([client, _]: [&[u8]; 2]) -> Option<Box<dyn Protocol>> {
+    let direction = |_| Direction { headers: Decoder::new(), block: vec![], grpc: BTreeMap::new() };
+    client
+        .starts_with(PREFACE)
+        .then(|| Box::new(Http2 { has_begun: false, directions: std::array::from_fn(direction) }) as _)
+}
+
+impl Protocol for Http2 {
+    fn next(&mut self, side: Side, rest: Rest<'_>) -> Option<(usize, String)> {
+        if side == Side::Client && !std::mem::replace(&mut self.has_begun, true) {
+            return Some((PREFACE.len(), "HTTP/2 preface".to_owned()));
+        }
+        rest.whole(HEADER_LEN + number(rest.bytes, 0, 3)?)?;
+        self.directions[side as usize].frame(rest.bytes)
+    }
 }
 
 /// The state of one direction.

@@ -1,4 +1,4 @@
-//! Describes the messages of a TCP connection in words, for reports.
+//! Describes the messages of a TCP connection in words, for reports and for the conditions of faults.
 //!
 //! The protocol is recognized by the first bytes, not by a port. Each module decodes one, up to the first bytes that it
 //! does not understand. Libraries parse HTTP/1.1, the headers of HTTP/2, Redis, and the replies of Postgres.
@@ -21,30 +21,103 @@ use std::ops::Range;
 /// The messages of one direction, in order: the place of each in the stream, and its description.
 pub type Messages = Vec<(Range<usize>, String)>;
 
-/// Returns the messages in the bytes that the client and the server have sent; none if the protocol is unknown.
-pub fn describe(streams: [&[u8]; 2]) -> [Messages; 2] {
-    let protocols = [
-        http2::describe,
-        tls::describe,
-        postgres::describe,
-        mysql::describe,
-        nats::describe,
-        http1::describe,
-        redis::describe,
-    ];
-    protocols.iter().find_map(|describe| describe(streams)).unwrap_or_default()
+/// A protocol is unknown unless this many bytes show it.
+const UNRECOGNIZED_MAX: usize = 1 << 16;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Side {
+    Client,
+    Server,
 }
 
-/// Returns the messages of `stream` from the position `start` on. `next` gets the remaining bytes, and returns the length
-/// and the description of their first message. The last message may be incomplete.
-fn messages(stream: &[u8], mut start: usize, mut next: impl FnMut(&[u8]) -> Option<(usize, String)>) -> Messages {
-    let mut all = vec![];
-    while let Some((len, text)) = stream.get(start..).filter(|rest| !rest.is_empty()).and_then(&mut next) {
-        assert!(len > 0, "a message has bytes");
-        all.push((start..start + len, text));
-        start += len;
+/// The bytes of one direction that follow its last message; at least one.
+#[derive(Clone, Copy)]
+struct Rest<'a> {
+    bytes: &'a [u8],
+    /// Whether no more will follow, so that an incomplete message is described too.
+    is_final: bool,
+}
+
+impl Rest<'_> {
+    /// Returns the length of a message, unless further bytes may still complete it.
+    fn whole(self, len: usize) -> Option<usize> {
+        (self.is_final || len <= self.bytes.len()).then_some(len)
     }
-    all
+}
+
+/// The state of a connection whose protocol is known.
+trait Protocol {
+    /// Returns the length and the description of the next message of a side. After `None`, the state is unchanged.
+    fn next(&mut self, side: Side, rest: Rest<'_>) -> Option<(usize, String)>;
+}
+
+/// Describes one connection, as its bytes arrive.
+#[derive(Default)]
+struct Decoder {
+    protocol: Option<Box<dyn Protocol>>,
+    /// The bytes of the client and of the server that belong to no message yet, and the numbers of those before them.
+    pending: [Vec<u8>; 2],
+    described: [usize; 2],
+}
+
+impl Decoder {
+    /// Adds further bytes of the client and of the server, and returns the messages that they complete; `None` while the
+    /// protocol is unknown. If the call `is_final`, the last messages may be incomplete.
+    fn add(&mut self, bytes: [&[u8]; 2], is_final: bool) -> Option<[Messages; 2]> {
+        if self.protocol.is_none() && self.pending.iter().any(|it| it.len() > UNRECOGNIZED_MAX) {
+            return None;
+        }
+        for (pending, new) in self.pending.iter_mut().zip(bytes) {
+            pending.extend_from_slice(new);
+        }
+        if self.protocol.is_none() {
+            self.protocol = Some(recognize([&self.pending[0], &self.pending[1]])?);
+        }
+        let (mut all, mut used) = ([vec![], vec![]], [0; 2]);
+        // The meaning of a message can depend on an earlier one of the other side.
+        while let Some((side, len, words)) = self.next(used, is_final) {
+            assert!(len > 0, "a message has bytes");
+            all[side].push((self.described[side]..self.described[side] + len, words));
+            self.described[side] += len;
+            used[side] += len;
+        }
+        for (pending, used) in self.pending.iter_mut().zip(used) {
+            pending.drain(..used.min(pending.len()));
+        }
+        Some(all)
+    }
+
+    /// Returns the side, the length and the description of a message that follows the `used` bytes.
+    fn next(&mut self, used: [usize; 2], is_final: bool) -> Option<(usize, usize, String)> {
+        [Side::Client, Side::Server].into_iter().enumerate().find_map(|(n, side)| {
+            let bytes = self.pending[n].get(used[n]..).filter(|rest| !rest.is_empty())?;
+            let (len, words) = self.protocol.as_mut()?.next(side, Rest { bytes, is_final })?;
+            Some((n, len, words))
+        })
+    }
+}
+
+/// The function that adds bytes to a decoder. Crates that do not depend on this one can name its type.
+pub type Decode = Box<dyn FnMut([&[u8]; 2], bool) -> Option<[Messages; 2]>>;
+
+/// Returns the decoder for a new connection.
+pub fn decoder() -> Decode {
+    let mut decoder = Decoder::default();
+    Box::new(move |bytes, is_final| decoder.add(bytes, is_final))
+}
+
+/// Returns the protocol with which the streams of a client and a server begin.
+fn recognize(streams: [&[u8]; 2]) -> Option<Box<dyn Protocol>> {
+    let protocols = [
+        http2::recognize,
+        tls::recognize,
+        postgres::recognize,
+        mysql::recognize,
+        nats::recognize,
+        http1::recognize,
+        redis::recognize,
+    ];
+    protocols.iter().find_map(|recognize| recognize(streams))
 }
 
 /// Returns the big-endian number of `len` bytes at `at`, if the bytes have it.
@@ -81,7 +154,12 @@ fn brief(statement: &str) -> String {
     statement.chars().take(SHOWN).chain(statement.chars().nth(SHOWN).map(|_| '…')).collect()
 }
 
-/// Returns the descriptions of both directions.
+#[cfg(test)]
+fn describe(streams: [&[u8]; 2]) -> [Messages; 2] {
+    Decoder::default().add(streams, true).unwrap_or_default()
+}
+
+/// Returns the descriptions of both directions, which must be the same if the bytes arrive one by one.
 #[cfg(test)]
 fn words(client: &[u8], server: &[u8]) -> [Vec<String>; 2] {
     // A run can end anywhere, and a fault can damage any byte.
@@ -94,7 +172,15 @@ fn words(client: &[u8], server: &[u8]) -> [Vec<String>; 2] {
             describe([&client, &server]);
         }
     }
-    describe([client, server]).map(|messages| messages.into_iter().map(|(_, text)| text).collect())
+    let (mut decoder, mut gradual) = (Decoder::default(), [vec![], vec![]]);
+    let pieces = client.chunks(1).map(|byte| [byte, &[]]).chain(server.chunks(1).map(|byte| [&[], byte]));
+    for (bytes, is_final) in pieces.map(|bytes| (bytes, false)).chain([([&[][..]; 2], true)]) {
+        for (all, new) in gradual.iter_mut().zip(decoder.add(bytes, is_final).unwrap_or_default()) {
+            all.extend(new);
+        }
+    }
+    assert_eq!(gradual, describe([client, server]));
+    gradual.map(|messages| messages.into_iter().map(|(_, text)| text).collect())
 }
 
 #[cfg(test)]

@@ -1,10 +1,11 @@
 //! The commands and results of `MySQL` and `MariaDB`.
 
-use std::collections::BTreeMap;
-use std::ops::Range;
+use std::collections::{BTreeMap, VecDeque};
 
-use crate::{Messages, brief, sql, text, tls};
+use crate::tls::Tls;
+use crate::{Protocol, Rest, Side, brief, sql, text};
 
+const HEADER_LEN: usize = 4;
 /// The first byte of a server's greeting.
 const VERSION: u8 = 10;
 /// Capabilities of a client.
@@ -27,7 +28,6 @@ const CLOSE: u8 = 25;
 const CATALOGUE: &[u8] = b"\x03def";
 
 struct Packet<'a> {
-    place: Range<usize>,
     /// Counts the packets of a command and of its answer.
     number: u8,
     body: &'a [u8],
@@ -64,44 +64,66 @@ impl Statement {
     }
 }
 
-pub(crate) fn describe([client, server]: [&[u8]; 2]) -> Option<[Messages; 2]> {
-    let mut answers = packets(server).peekable();
-    let greeting = answers.next().filter(|it| it.number == 0 && matches!(it.body, [VERSION, b'1'..=b'9', ..]))?;
-    let login = packets(client).next().filter(|it| it.number == 1)?;
-    let capabilities = integer(login.body.get(..4)?);
-    let mut replies = vec![(greeting.place.clone(), "Handshake".to_owned())];
-    let chosen = login.body.get(LOGIN_HEADER_LEN..).filter(|_| capabilities & WITH_DATABASE != 0).and_then(database);
-    let mut requests = vec![(login.place.clone(), format!("Login{}", chosen.unwrap_or_default()))];
-    if capabilities & TLS != 0 {
-        requests.extend(tls::records(client, login.place.end));
-        replies.extend(tls::records(server, greeting.place.end));
-        return Some([requests, replies]);
-    }
-    while let Some(packet) = answers.next_if(|it| it.number != 1) {
-        replies.push((packet.place, status(packet.body).unwrap_or_else(|| "Authentication".into())));
-    }
-    let answers: Vec<Packet<'_>> = answers.collect();
-    let mut answers = answers.chunk_by(|last, next| next.number == last.number.wrapping_add(1));
-    let mut statements = BTreeMap::new();
-    for Packet { place, number, body } in packets(client).skip(1) {
-        let (0, Some((&kind, rest))) = (number, body.split_first()) else {
-            requests.push((place, "Data".into()));
-            continue;
+#[derive(Default)]
+struct MySql {
+    capabilities: usize,
+    /// For each side, whether it has sent its greeting or its login.
+    has_begun: [bool; 2],
+    tls: Tls,
+    /// The prepared statements, by their IDs.
+    statements: BTreeMap<usize, Statement>,
+    /// The commands that wait for an answer, each with the statement that it prepares.
+    unanswered: VecDeque<(u8, Option<String>)>,
+    /// The latest answer; `None` during the login.
+    answer: Option<Answer>,
+}
+
+struct Answer {
+    command: u8,
+    /// The types of its columns so far.
+    types: Vec<u8>,
+    packets: usize,
+    next_number: u8,
+}
+
+pub(crate) fn recognize([client, server]: [&[u8]; 2]) -> Option<Box<dyn Protocol>> {
+    packet(server).filter(|it| it.number == 0 && matches!(it.body, [VERSION, b'1'..=b'9', ..]))?;
+    let login = packet(client).filter(|it| it.number == 1)?;
+    Some(Box::new(MySql { capabilities: integer(login.body.get(..4)?), ..MySql::default() }))
+}
+
+impl Protocol for MySql {
+    fn next(&mut self, side: Side, rest: Rest<'_>) -> Option<(usize, String)> {
+        let has_begun = std::mem::replace(&mut self.has_begun[side as usize], true);
+        if has_begun && self.capabilities & TLS != 0 {
+            return self.tls.next(side, rest);
+        }
+        let packet = packet(rest.bytes)?;
+        let words = match (side, has_begun) {
+            (Side::Server, false) => "Handshake".to_owned(),
+            (Side::Client, false) => {
+                let user = packet.body.get(LOGIN_HEADER_LEN..).filter(|_| self.capabilities & WITH_DATABASE != 0);
+                format!("Login{}", user.and_then(database).unwrap_or_default())
+            }
+            (Side::Client, true) => self.command(&packet)?,
+            (Side::Server, true) => self.reply(&packet),
         };
-        let answer = if [QUIT, LONG_DATA, CLOSE].contains(&kind) { &[] } else { answers.next().unwrap_or_default() };
+        Some((HEADER_LEN + packet.body.len(), words))
+    }
+}
+
+impl MySql {
+    /// Returns `None` for an execution whose statement the server has yet to name.
+    fn command(&mut self, packet: &Packet<'_>) -> Option<String> {
+        let (0, Some((&kind, rest))) = (packet.number, packet.body.split_first()) else { return Some("Data".into()) };
+        let has_attributes = self.capabilities & QUERY_ATTRIBUTES != 0;
         let words = match kind {
-            QUERY if capabilities & QUERY_ATTRIBUTES != 0 => {
-                format!("Query {}", sql(rest.strip_prefix(b"\0\x01").unwrap_or(rest)))
-            }
+            QUERY if has_attributes => format!("Query {}", sql(rest.strip_prefix(b"\0\x01").unwrap_or(rest))),
             QUERY => format!("Query {}", sql(rest)),
-            PREPARE => {
-                let field = |place: Range<usize>| answer.first()?.body.get(place);
-                let types = vec![0; field(7..9).map_or(0, integer)];
-                statements.insert(field(1..5), Statement { text: brief(&sql(rest)), types });
-                format!("Prepare {}", sql(rest))
-            }
-            EXECUTE => match statements.get_mut(&rest.get(..4)) {
-                Some(statement) => statement.execute(rest, capabilities & QUERY_ATTRIBUTES != 0),
+            PREPARE => format!("Prepare {}", sql(rest)),
+            EXECUTE => match rest.get(..4).and_then(|id| self.statements.get_mut(&integer(id))) {
+                Some(statement) => statement.execute(rest, has_attributes),
+                None if self.unanswered.iter().any(|(command, _)| *command == PREPARE) => return None,
                 None => "Execute a statement".into(),
             },
             USE => format!("Use {}", text(rest)),
@@ -111,14 +133,27 @@ pub(crate) fn describe([client, server]: [&[u8]; 2]) -> Option<[Messages; 2]> {
             CLOSE => "Close".into(),
             _ => format!("Command {kind}"),
         };
-        requests.push((place, words));
-        let columns = answer.iter().filter(|it| it.body.starts_with(CATALOGUE));
-        let types: Vec<u8> = columns.filter_map(|it| Some(it.body.last_chunk::<6>()?[0])).collect();
-        replies.extend(
-            answer.iter().enumerate().map(|(n, it)| (it.place.clone(), part_of_answer(kind, &types, n, it.body))),
-        );
+        if ![QUIT, LONG_DATA, CLOSE].contains(&kind) {
+            self.unanswered.push_back((kind, (kind == PREPARE).then(|| brief(&sql(rest)))));
+        }
+        Some(words)
     }
-    Some([requests, replies])
+
+    fn reply(&mut self, &Packet { number, body }: &Packet<'_>) -> String {
+        if self.answer.as_ref().map_or(number == 1, |it| number != it.next_number) {
+            let (command, prepared) = self.unanswered.pop_front().unwrap_or_default();
+            if let Some((text, id)) = prepared.zip(body.get(1..5)) {
+                self.statements
+                    .insert(integer(id), Statement { text, types: vec![0; body.get(7..9).map_or(0, integer)] });
+            }
+            self.answer = Some(Answer { command, types: vec![], packets: 0, next_number: number });
+        }
+        let Some(answer) = &mut self.answer else { return status(body).unwrap_or_else(|| "Authentication".into()) };
+        answer.types.extend(body.last_chunk::<6>().filter(|_| body.starts_with(CATALOGUE)).map(|it| it[0]));
+        let words = part_of_answer(answer.command, &answer.types, answer.packets, body);
+        (answer.packets, answer.next_number) = (answer.packets + 1, number.wrapping_add(1));
+        words
+    }
 }
 
 /// Describes the database that follows a user and a password.
@@ -128,12 +163,9 @@ fn database(bytes: &[u8]) -> Option<String> {
     Some(format!(" database={}", text(rest.split(|byte| *byte == 0).next()?)))
 }
 
-fn packets(stream: &[u8]) -> impl Iterator<Item = Packet<'_>> {
-    let at = move |start: usize| {
-        let end = start + 4 + integer(stream.get(start..start + 3)?);
-        Some(Packet { place: start..end, number: *stream.get(start + 3)?, body: stream.get(start + 4..end)? })
-    };
-    std::iter::successors(at(0), move |last| at(last.place.end))
+/// Returns the first packet, if it is complete.
+fn packet(bytes: &[u8]) -> Option<Packet<'_>> {
+    Some(Packet { number: *bytes.get(3)?, body: bytes.get(HEADER_LEN..HEADER_LEN + integer(&bytes[..3]))? })
 }
 
 /// Describes the packet with this `index` in the answer to a `command`, whose columns have these `types`.
@@ -165,14 +197,25 @@ fn binary_values(types: &[u8], nulls: &[u8], first_bit: usize, mut bytes: &[u8])
 
 /// Removes a value, by the number of its type. Integers are taken to have a sign.
 fn take_binary(kind: u8, bytes: &mut &[u8]) -> Option<String> {
+    const TINY: u8 = 1;
+    const SHORT: u8 = 2;
+    const LONG: u8 = 3;
+    const FLOAT: u8 = 4;
+    const DOUBLE: u8 = 5;
+    const TIMESTAMP: u8 = 7;
+    const LONGLONG: u8 = 8;
+    const INT24: u8 = 9;
+    const DATE: u8 = 10;
+    const DATETIME: u8 = 12;
+    const YEAR: u8 = 13;
     Some(match kind {
-        1 => i8::from_le_bytes(take_array(bytes)?).to_string(),
-        2 | 13 => i16::from_le_bytes(take_array(bytes)?).to_string(),
-        3 | 9 => i32::from_le_bytes(take_array(bytes)?).to_string(),
-        8 => i64::from_le_bytes(take_array(bytes)?).to_string(),
-        4 => f32::from_le_bytes(take_array(bytes)?).to_string(),
-        5 => f64::from_le_bytes(take_array(bytes)?).to_string(),
-        7 | 10..=12 => take_value(bytes).map(|_| "a time".into())?,
+        TINY => i8::from_le_bytes(take_array(bytes)?).to_string(),
+        SHORT | YEAR => i16::from_le_bytes(take_array(bytes)?).to_string(),
+        LONG | INT24 => i32::from_le_bytes(take_array(bytes)?).to_string(),
+        LONGLONG => i64::from_le_bytes(take_array(bytes)?).to_string(),
+        FLOAT => f32::from_le_bytes(take_array(bytes)?).to_string(),
+        DOUBLE => f64::from_le_bytes(take_array(bytes)?).to_string(),
+        TIMESTAMP | DATE..=DATETIME => take_value(bytes).map(|_| "a time".into())?,
         _ => take_value(bytes)?,
     })
 }

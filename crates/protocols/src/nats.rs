@@ -1,9 +1,18 @@
 //! The operations between a client and a server of NATS.
 
-use crate::{Messages, messages, text};
+use crate::{Protocol, Rest, Side, text};
 
-pub(crate) fn describe(streams: [&[u8]; 2]) -> Option<[Messages; 2]> {
-    streams[1].starts_with(b"INFO {").then(|| streams.map(|stream| messages(stream, 0, operation)))
+struct Nats;
+
+pub(crate) fn recognize([_, server]: [&[u8]; 2]) -> Option<Box<dyn Protocol>> {
+    server.starts_with(b"INFO {").then(|| Box::new(Nats) as _)
+}
+
+impl Protocol for Nats {
+    fn next(&mut self, _: Side, rest: Rest<'_>) -> Option<(usize, String)> {
+        let (len, words) = operation(rest.bytes)?;
+        Some((rest.whole(len)?, words))
+    }
 }
 
 fn operation(bytes: &[u8]) -> Option<(usize, String)> {

@@ -7,7 +7,8 @@ use bytes::BytesMut;
 use fallible_iterator::FallibleIterator as _;
 use postgres_protocol::message::backend::{ErrorFields, Message};
 
-use crate::{Messages, brief, messages, number, sql, text, tls};
+use crate::tls::Tls;
+use crate::{Protocol, Rest, Side, brief, number, sql, text};
 
 /// The numbers that follow the length of a client's first message. A start-up message has the major version in its upper
 /// half.
@@ -18,37 +19,57 @@ const MAJOR_VERSION: usize = 3;
 const REQUEST_LEN: usize = 8;
 const START_LEN_MAX: usize = 10_000;
 
-pub(crate) fn describe([client, server]: [&[u8]; 2]) -> Option<[Messages; 2]> {
-    if (number(client, 0, 4)?, number(client, 4, 4)?) != (REQUEST_LEN, SSL_REQUEST) {
-        return session(client, 0).map(|requests| [requests, messages(server, 0, from_server)]);
-    }
-    let (answer, rest) = match server.first() {
-        Some(b'S') => ("accepts TLS", [tls::records(client, REQUEST_LEN), tls::records(server, 1)]),
-        _ => ("refuses TLS", [session(client, REQUEST_LEN).unwrap_or_default(), messages(server, 1, from_server)]),
-    };
-    let [requests, answers] = rest;
-    let after = |len, first: &str, rest: Messages| [vec![(0..len, first.to_owned())], rest].concat();
-    Some([after(REQUEST_LEN, "SSLRequest", requests), after(1, answer, answers)])
+/// The stages of a connection.
+enum Postgres {
+    Starting,
+    AskedForTls,
+    Encrypted(Tls),
+    /// The SQL of the prepared statements, by their names.
+    Session(BTreeMap<String, String>),
 }
 
-/// Returns the messages of a client, if the bytes at `start` begin a session or cancel a query.
-fn session(stream: &[u8], start: usize) -> Option<Messages> {
-    let (len, code) = (number(stream, start, 4).filter(|len| *len <= START_LEN_MAX)?, number(stream, start + 4, 4)?);
-    let parameters: Vec<&[u8]> = stream.get(start + 8..start + len)?.split(|byte| *byte == 0).collect();
+pub(crate) fn recognize([client, _]: [&[u8]; 2]) -> Option<Box<dyn Protocol>> {
+    first_message(client).map(|_| Box::new(Postgres::Starting) as _)
+}
+
+impl Protocol for Postgres {
+    fn next(&mut self, side: Side, rest: Rest<'_>) -> Option<(usize, String)> {
+        let (stage, message) = match (&mut *self, side) {
+            (Self::Encrypted(tls), _) => return tls.next(side, rest),
+            (Self::Session(statements), Side::Client) => return from_client(rest.bytes, statements),
+            (Self::Session(_) | Self::Starting, Side::Server) => return from_server(rest.bytes),
+            (Self::Starting, Side::Client) => match first_message(rest.bytes)? {
+                message @ (REQUEST_LEN, _) => (Self::AskedForTls, message),
+                message => (Self::Session(BTreeMap::new()), message),
+            },
+            (Self::AskedForTls, Side::Client) => return None,
+            (Self::AskedForTls, Side::Server) => match rest.bytes[0] {
+                b'S' => (Self::Encrypted(Tls::default()), (1, "accepts TLS".into())),
+                _ => (Self::Starting, (1, "refuses TLS".into())),
+            },
+        };
+        *self = stage;
+        Some(message)
+    }
+}
+
+/// Returns the message with which a client asks for TLS, begins a session or cancels a query.
+fn first_message(bytes: &[u8]) -> Option<(usize, String)> {
+    let (len, code) = (number(bytes, 0, 4).filter(|len| *len <= START_LEN_MAX)?, number(bytes, 4, 4)?);
+    let parameters: Vec<&[u8]> = bytes.get(8..len)?.split(|byte| *byte == 0).collect();
     let value = |name: &str| {
         let pair = parameters.chunks_exact(2).find(|pair| pair[0] == name.as_bytes())?;
         Some(format!(" {name}={}", text(pair[1])))
     };
     let first = match code {
+        SSL_REQUEST => "SSLRequest".to_owned(),
         CANCEL_REQUEST => "CancelRequest".to_owned(),
         _ if code >> 16 == MAJOR_VERSION => {
             format!("Startup{}{}", value("user")?, value("database").unwrap_or_default())
         }
         _ => return None,
     };
-    let mut statements = BTreeMap::new();
-    let rest = messages(stream, start + len, |bytes| from_client(bytes, &mut statements));
-    Some([vec![(start..start + len, first)], rest].concat())
+    Some((len, first))
 }
 
 /// Returns the first message, if it is complete: its type, its length and its body.
@@ -56,7 +77,6 @@ fn complete(bytes: &[u8]) -> Option<&[u8]> {
     bytes.get(..=number(bytes, 1, 4).filter(|len| *len >= 4)?)
 }
 
-/// `statements` has the SQL of the prepared statements, by their names.
 fn from_client(bytes: &[u8], statements: &mut BTreeMap<String, String>) -> Option<(usize, String)> {
     let message = complete(bytes)?;
     let string = |n: usize| sql(message[5..].split(|byte| *byte == 0).nth(n).unwrap_or_default());

@@ -4,45 +4,75 @@ use redis_protocol::resp2::types::OwnedFrame as Frame2;
 use redis_protocol::resp3::types::{OwnedFrame as Frame3, Resp3Frame as _};
 use redis_protocol::{resp2, resp3};
 
-use crate::{Messages, messages, text};
+use crate::{Protocol, Rest, Side, text};
 
 /// Number of the elements of a list that are shown.
 const SHOWN: usize = 64;
-/// The first bytes of values that contain others.
-const AGGREGATES: &[u8] = b"*%~>|";
-/// Maximum number of those in a message. The parsers are recursive, so this limits their stack.
+/// Maximum number of lists and maps in a message that is shown. The parsers are recursive, so this limits their stack.
 const AGGREGATES_MAX: usize = 100;
 
-pub(crate) fn describe([client, server]: [&[u8]; 2]) -> Option<[Messages; 2]> {
-    let (commands, replies) = (values(client, true), values(server, false));
+struct Redis;
+
+pub(crate) fn recognize([client, server]: [&[u8]; 2]) -> Option<Box<dyn Protocol>> {
+    message(client, true)?;
     // Other protocols send lines of text too, so their replies decide.
-    (!commands.is_empty() && (client.starts_with(b"*") || !replies.is_empty())).then_some([commands, replies])
+    (client.starts_with(b"*") || message(server, false).is_some()).then(|| Box::new(Redis) as _)
 }
 
-fn values(stream: &[u8], is_client: bool) -> Messages {
-    let is_aggregate = |at: &usize| stream[at - 1] == b'\n' && AGGREGATES.contains(&stream[*at]);
-    let aggregates: Vec<usize> = (1..stream.len()).filter(is_aggregate).collect();
-    messages(stream, 0, |rest| {
-        let start = stream.len() - rest.len();
-        let end = aggregates.get(aggregates.partition_point(|at| *at <= start) + AGGREGATES_MAX);
-        let rest = &stream[start..*end.unwrap_or(&stream.len())];
-        match rest[0] {
-            // A primary keeps the connection to a new replica alive with these.
-            b'\n' => Some((1, "an empty line".to_owned())),
-            first if is_client && first.is_ascii_alphabetic() => {
-                let line = &rest[..=rest.iter().position(|byte| *byte == b'\n')?];
-                let words = line.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty());
-                Some((line.len(), command(&words.map(|word| Frame2::BulkString(word.into())).collect::<Vec<_>>())))
-            }
-            first if is_client && first != b'*' || first.is_ascii_alphabetic() => None,
-            _ => match resp2::decode::decode(rest) {
-                Ok(Some((Frame2::Array(words), len))) if is_client => Some((len, command(&words))),
-                Ok(Some((frame, len))) => Some((len, value2(&frame))),
-                Ok(None) => None,
-                Err(_) => resp3::decode::complete::decode(rest).ok()?.map(|(frame, len)| (len, value3(&frame))),
-            },
+impl Protocol for Redis {
+    fn next(&mut self, side: Side, rest: Rest<'_>) -> Option<(usize, String)> {
+        message(rest.bytes, side == Side::Client)
+    }
+}
+
+fn message(bytes: &[u8], is_client: bool) -> Option<(usize, String)> {
+    match *bytes.first()? {
+        // A primary keeps the connection to a new replica alive with these.
+        b'\n' => Some((1, "an empty line".to_owned())),
+        first if is_client && first.is_ascii_alphabetic() => {
+            let line = first_line(bytes)?;
+            let words = line.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty());
+            Some((line.len(), command(&words.map(|word| Frame2::BulkString(word.into())).collect::<Vec<_>>())))
         }
-    })
+        first if is_client && first != b'*' || first.is_ascii_alphabetic() => None,
+        _ => {
+            let (len, aggregates) = measure(bytes)?;
+            let value = bytes.get(..len)?;
+            if aggregates > AGGREGATES_MAX {
+                return Some((len, format!("[{len} bytes]")));
+            }
+            match resp2::decode::decode(value) {
+                Ok(Some((Frame2::Array(words), _))) if is_client => Some((len, command(&words))),
+                Ok(frame) => Some((len, value2(&frame?.0))),
+                Err(_) => Some((len, value3(&resp3::decode::complete::decode(value).ok()??.0))),
+            }
+        }
+    }
+}
+
+fn first_line(bytes: &[u8]) -> Option<&[u8]> {
+    Some(&bytes[..=bytes.iter().position(|byte| *byte == b'\n')?])
+}
+
+/// Returns the length of the first value, and the number of lists and maps in it.
+fn measure(bytes: &[u8]) -> Option<(usize, usize)> {
+    let (mut len, mut aggregates, mut values_left) = (0, 0, 1);
+    while values_left > 0 {
+        let (kind, line) = first_line(bytes.get(len..)?)?.split_first()?;
+        // A null has a negative count.
+        let count = str::from_utf8(line).ok().and_then(|it| it.trim_end().parse::<u32>().ok()).map(|it| it as usize);
+        let (skipped, elements) = match (kind, count) {
+            (b'$' | b'=' | b'!', Some(count)) => (count + 2, 0),
+            (b'*' | b'~' | b'>', Some(count)) => (0, count),
+            (b'%', Some(count)) => (0, 2 * count),
+            (b'|', Some(count)) => (0, 2 * count + 1),
+            _ => (0, 0),
+        };
+        len += 1 + line.len() + skipped;
+        aggregates += usize::from(elements > 0);
+        values_left = values_left - 1 + elements;
+    }
+    Some((len, aggregates))
 }
 
 /// Formats a command as `redis-cli` would accept it.
@@ -114,8 +144,8 @@ mod tests {
     }
 
     #[test]
-    fn deep_nesting_ends_the_description() {
+    fn deeply_nested_value_is_only_measured() {
         let nested = [&b"+OK\r\n"[..], &b"*1\r\n".repeat(100_000), b":1\r\n"].concat();
-        assert_eq!(crate::describe([b"PING\r\n", &nested])[1].len(), 1);
+        assert_eq!(crate::describe([b"PING\r\n", &nested])[1][1].1, "[400004 bytes]");
     }
 }

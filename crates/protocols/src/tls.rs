@@ -1,6 +1,6 @@
 //! The records of TLS, by their kind. Nothing is decrypted.
 
-use crate::{Messages, messages, number};
+use crate::{Protocol, Rest, Side, number};
 
 const HEADER_LEN: usize = 5;
 const CHANGE_CIPHER_SPEC: u8 = 20;
@@ -10,27 +10,31 @@ const APPLICATION_DATA: u8 = 23;
 /// The first byte of each version.
 const MAJOR_VERSION: u8 = 3;
 
-pub(crate) fn describe(streams: [&[u8]; 2]) -> Option<[Messages; 2]> {
-    let is_client_hello = matches!(streams[0], [HANDSHAKE, MAJOR_VERSION, _, _, _, 1, ..]);
-    is_client_hello.then(|| streams.map(|stream| records(stream, 0)))
+#[derive(Default)]
+pub(crate) struct Tls {
+    /// For each side, whether its next handshake record is encrypted or continues a message, and so has no type.
+    lacks_type: [bool; 2],
 }
 
-/// Returns the records of one direction from the position `start` on.
-pub(crate) fn records(stream: &[u8], start: usize) -> Messages {
-    // Whether the first byte of a handshake record is the type of a message.
-    let mut has_type = true;
-    messages(stream, start, |bytes| {
+pub(crate) fn recognize([client, _]: [&[u8]; 2]) -> Option<Box<dyn Protocol>> {
+    let is_client_hello = matches!(client, [HANDSHAKE, MAJOR_VERSION, _, _, _, 1, ..]);
+    is_client_hello.then(|| Box::<Tls>::default() as _)
+}
+
+impl Protocol for Tls {
+    fn next(&mut self, side: Side, rest: Rest<'_>) -> Option<(usize, String)> {
+        let (bytes, lacks_type) = (rest.bytes, &mut self.lacks_type[side as usize]);
         let len = number(bytes, 3, 2).filter(|_| bytes[1] == MAJOR_VERSION)?;
-        let body = &bytes[HEADER_LEN..bytes.len().min(HEADER_LEN + len)];
+        let body = &bytes[HEADER_LEN..bytes.len().min(rest.whole(HEADER_LEN + len)?)];
         let kind = match (bytes[0], body) {
             (CHANGE_CIPHER_SPEC, _) => {
-                has_type = false;
+                *lacks_type = true;
                 "ChangeCipherSpec".to_owned()
             }
             (ALERT, [_level, code]) => format!("alert {}", alert(*code)),
             (ALERT, _) => "alert, encrypted".to_owned(),
-            (HANDSHAKE, [kind, ..]) if has_type => {
-                has_type = number(body, 1, 3).is_some_and(|message_len| 4 + message_len <= len);
+            (HANDSHAKE, [kind, ..]) if !*lacks_type => {
+                *lacks_type = number(body, 1, 3).is_none_or(|message_len| 4 + message_len > len);
                 handshake(*kind).to_owned()
             }
             (HANDSHAKE, _) => "handshake".to_owned(),
@@ -39,7 +43,7 @@ pub(crate) fn records(stream: &[u8], start: usize) -> Messages {
             _ => return None,
         };
         Some((HEADER_LEN + len, format!("TLS {kind}")))
-    })
+    }
 }
 
 fn handshake(kind: u8) -> &'static str {

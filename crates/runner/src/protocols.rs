@@ -5,15 +5,7 @@ use std::ops::Range;
 
 use tumult_base::shortened;
 use tumult_kernel::trace::{Kind, Recording, RecordingInternals as _, Transport};
-
-/// The messages of one direction of a connection, in order: the place of each in the stream, and its description.
-type Messages = Vec<(Range<usize>, String)>;
-/// Returns the messages in the bytes that the client and the server have sent.
-pub type Decoder = fn([&[u8]; 2]) -> [Messages; 2];
-
-/// The decoder of the feature `protocols`, if it is enabled.
-#[linkme::distributed_slice]
-pub static DECODERS: [Decoder];
+use tumult_scenario::requests::{DECODERS, Decoder, Messages};
 
 /// Further messages of a segment are only counted once its description has this many characters.
 const TEXT_MAX: usize = 72;
@@ -32,11 +24,7 @@ impl Connection {
     /// Returns the messages of both directions; none if the protocol is unknown.
     pub(crate) fn messages(&self) -> [Messages; 2] {
         let [client, server] = &self.streams;
-        // The bytes are arbitrary, and a defect of a parser must not hide the failure of the run.
-        DECODERS
-            .first()
-            .and_then(|decode| std::panic::catch_unwind(|| decode([client, server])).ok())
-            .unwrap_or_default()
+        Decoder::default().add([client, server], true).unwrap_or_default()
     }
 }
 

@@ -11,6 +11,7 @@ pub mod invariant;
 #[path = "no_linux.rs"]
 pub mod linux;
 pub mod process;
+pub mod requests;
 pub mod sim;
 pub mod verdict;
 

@@ -22,8 +22,8 @@ use tumult_runner::text::visible;
 const REQUEST: &str = "TUMULT_REQUEST";
 
 // The feature `protocols` of tumult-sim does the same, but would also apply to all tests that are built with the command.
-#[linkme::distributed_slice(tumult_runner::protocols::DECODERS)]
-static DECODER: tumult_runner::protocols::Decoder = tumult_protocols::describe;
+#[linkme::distributed_slice(tumult_scenario::requests::DECODERS)]
+static DECODER: fn() -> tumult_protocols::Decode = tumult_protocols::decoder;
 
 /// The result of a request.
 #[derive(Clone, Copy, Debug)]

@@ -5,12 +5,14 @@
 //! process crashes between two steps and does not come back, and losses end some steps before the run does.
 
 mod broadcast;
+mod cancellation;
 mod commit;
 mod crash_points;
 mod engine;
 mod greeting;
 mod primary_backup;
 mod reliable_broadcast;
+mod request_faults;
 mod requests;
 mod retrying_broadcast;
 mod settings;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tumult_sim::net::{TcpListener, TcpStream};
 use tumult_sim::search::{Found, Search};
 use tumult_sim::time::{sleep, timeout};
-use tumult_sim::{Observed, Sim};
+use tumult_sim::{Fault, Observed, Sim};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -31,18 +31,30 @@ async fn ask(request: &str) -> io::Result<()> {
 }
 
 fn payments(sim: &mut Sim, count: usize, is_idempotent: bool) {
+    let requests = (0..count).flat_map(|n| [format!("get {n:02}"), format!("pay {n:02}")]);
+    let paid = declare(sim, requests.collect(), is_idempotent, usize::MAX);
+    sim.run();
+    assert_eq!(paid.get().len(), count);
+}
+
+/// Declares a shop that gives each request this number of `attempts`, and returns the payments.
+fn declare(sim: &mut Sim, requests: Vec<String>, is_idempotent: bool, attempts: usize) -> Observed<Vec<[u8; 6]>> {
     let paid = sim.observe("paid", vec![]);
     let of_bank = paid.clone();
     sim.process("bank", move || bank(of_bank.clone(), is_idempotent));
-    sim.client("shop", move || async move {
-        for request in (0..count).flat_map(|n| [format!("get {n:02}"), format!("pay {n:02}")]) {
-            while !matches!(timeout(SECOND, ask(&request)).await, Ok(Ok(()))) {
-                sleep(SECOND).await;
+    sim.client("shop", move || shop(requests.clone(), attempts));
+    paid
+}
+
+async fn shop(requests: Vec<String>, attempts: usize) {
+    for request in requests {
+        for _ in 0..attempts {
+            if matches!(timeout(SECOND, ask(&request)).await, Ok(Ok(()))) {
+                break;
             }
+            sleep(SECOND).await;
         }
-    });
-    sim.run();
-    assert_eq!(paid.get().len(), count);
+    }
 }
 
 fn search(count: usize, is_idempotent: bool) -> Found {
@@ -50,10 +62,16 @@ fn search(count: usize, is_idempotent: bool) -> Found {
 }
 
 #[test]
-fn lost_and_late_replies_are_separate_causes_of_a_double_payment() {
+fn lost_and_late_replies_are_one_cause_of_a_double_payment() {
     let found = search(3, false);
     let report = found.report().unwrap();
-    for part in ["10 faults at 2 of 2 distinct requests (6 in all)", "cause 2 of 2", "breaks after", "is late for"] {
+    for part in [
+        "10 faults at 2 distinct requests (6 in all)",
+        "cause 1 of 1",
+        "breaks after",
+        "is late for",
+        "then    shop -> bank pay 00",
+    ] {
         assert!(report.contains(part), "{part}\n{report}");
     }
     let conditions: Vec<&str> = report.lines().filter(|line| line.contains("  if the ")).collect();
@@ -82,4 +100,68 @@ fn attribute_selects_the_search(sim: &mut Sim) {
 #[should_panic(expected = "the search has no requests")]
 fn search_without_a_request_does_not_pass() {
     search(0, true).assert_held();
+}
+
+#[test]
+fn trigger_of_a_finding_survives_other_latencies_and_added_requests() {
+    let trigger = r#"on reply "pay" by shop #1 disconnect shop"#;
+    assert!(search(3, false).report().unwrap().contains(&format!("trigger: {trigger}\n")));
+    for (seed, is_idempotent) in (0..10).zip([false, true].repeat(5)) {
+        let mut sim = Sim::new(seed);
+        let paid =
+            declare(&mut sim, ["log in", "get 00", "get 01", "pay 07"].map(String::from).into(), is_idempotent, 9);
+        for line in [trigger, "at 0s delay shop <-> bank 70ms"] {
+            sim.fault(Fault::from_planned(&format!("f {line}").parse().unwrap(), |name| sim.process_named(name)));
+        }
+        sim.run();
+        assert_eq!(paid.get().len(), if is_idempotent { 1 } else { 2 });
+    }
+}
+
+#[test]
+fn second_fault_hits_the_retry() {
+    let search = |max_faults: u32, attempts: usize| {
+        Search::new("attempts").requests().max_faults(max_faults).run(|sim: &mut Sim| {
+            let paid = declare(sim, vec!["pay 00".into()], true, attempts);
+            sim.run();
+            assert_eq!(paid.get().len(), 1);
+        })
+    };
+    search(1, 2).assert_held();
+    search(2, 3).assert_held();
+    let found = search(2, 2);
+    assert_eq!(found.plan().unwrap().len(), 2);
+    assert!(found.report().unwrap().contains("and then the connection breaks before  shop -> bank pay 00"));
+}
+
+#[tumult_sim::test(search = "requests", max_faults = 2)]
+#[should_panic(expected = "pairs of faults")]
+fn attribute_allows_a_second_fault(sim: &mut Sim) {
+    let paid = declare(sim, vec!["pay 00".into()], true, 2);
+    sim.run();
+    assert_eq!(paid.get().len(), 1);
+}
+
+#[test]
+fn interrupted_search_continues_with_its_next_request() {
+    let folder = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("interrupted requests");
+    _ = std::fs::remove_dir_all(&folder);
+    let search = Search::new("interrupted").requests().time(Duration::from_nanos(1)).out(folder);
+    let run = || search.run(|sim: &mut Sim| payments(sim, 1, false));
+    assert!(run().failure().is_none() && run().failure().is_some());
+}
+
+#[test]
+fn other_failure_is_another_cause_with_a_replay_of_its_own() {
+    let test = |sim: &mut Sim| {
+        let paid = declare(sim, vec!["pay 00".into()], false, 9);
+        sim.run();
+        assert!(paid.get().len() == 1, "paid twice");
+        assert!(sim.now().since_start() < SECOND, "too slow");
+    };
+    let found = Search::new("causes").requests().run(test);
+    let (first, second) = found.report().unwrap().split_once("cause 2 of 2: panicked: paid twice").unwrap();
+    assert!(first.contains("cause 1 of 2: panicked: too slow"));
+    let token = second.split('"').find(|it| it.starts_with("tm1:")).unwrap();
+    assert!(Search::new("causes").replay(token).unwrap().run(test).report().unwrap().contains("paid twice"));
 }

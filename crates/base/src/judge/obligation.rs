@@ -133,6 +133,8 @@ obligations! {
     Harness => EveryRun(Warning), Some("early-exits");
     /// The shell can run each command of a script.
     Command => EveryRun(Warning), Some("script-errors");
+    /// A plain test gives up waiting for a very late reply.
+    Timeout => EveryRun(Warning), Some("missing-timeouts");
 
     /// The faults of one kind that took effect.
     Effects => Counted, None;

@@ -26,6 +26,8 @@ pub enum Finding {
     Flaky,
     /// Tests that pass alone fail in one process.
     Together,
+    /// A fault at a request does harm beyond an error.
+    Fragile,
     /// The run that was pinned or asked for fails.
     Repeated,
     /// The simulator itself has failed in a seed.
@@ -177,9 +179,13 @@ impl Finding {
         match self {
             Self::Passed | Self::Slow | Self::Unsupported => denied.contains(&self).then_some(Obligation::Run),
             Self::Inconclusive => Some(Obligation::RealTime),
-            Self::Flaky | Self::Together | Self::Repeated | Self::Broken | Self::Failing | Self::Differs => {
-                Some(Obligation::Run)
-            }
+            Self::Flaky
+            | Self::Together
+            | Self::Fragile
+            | Self::Repeated
+            | Self::Broken
+            | Self::Failing
+            | Self::Differs => Some(Obligation::Run),
         }
     }
 }

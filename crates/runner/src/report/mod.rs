@@ -24,4 +24,4 @@ pub(crate) use how::How;
 pub(crate) use page::{PageData, RunData, page};
 pub(crate) use suspects::{Suspect, Suspects};
 pub(crate) use text::{Details, FailureText};
-pub(crate) use traffic::{Exchange, Story, Traffic};
+pub(crate) use traffic::{Story, Traffic};

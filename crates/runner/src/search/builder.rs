@@ -152,7 +152,9 @@ impl Search {
         search.isolation = env.isolation.unwrap_or(if decl.isolated { Isolation::Process } else { Isolation::Auto });
         search.patience = env.run_time_limit();
         search.snapshots = env.snapshots.unwrap_or(snapshots::BUDGET);
-        search = search.explain(env.explain.unwrap_or(EXPLAIN));
+        let bounds = Bounds::requested(decl, env)?;
+        // A search of requests knows the cause of each of its failures.
+        search = search.explain(env.explain.unwrap_or(if bounds.requests { Duration::ZERO } else { EXPLAIN }));
         if search.explains.is_none() && search.check != Check::All {
             search.confirms = Replays::One;
         }
@@ -176,8 +178,9 @@ impl Search {
             search.logs.filter = "off".parse()?;
         }
         search.explains_replays = env.explain.filter(|budget| !budget.is_zero());
-        if env.seed.is_none() {
-            search.bounds = Bounds::requested(decl, env)?;
+        // A test of requests has no faults of its own, so its single run would pass without having tried anything.
+        if env.seed.is_none() || bounds.requests {
+            search.bounds = bounds;
         }
         if let Some(schedule) = decl.schedule {
             search.config.schedule = schedule.parse()?;

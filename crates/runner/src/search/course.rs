@@ -1,5 +1,6 @@
 //! Describes the course of a failing run from its recording, without further runs.
 
+use super::exhaust::describe_disturbances;
 use crate::report::{Details, How, RunView, Traffic};
 use tumult_base::VariedChoices as _;
 use tumult_kernel::trace::{RecordingInternals as _, TraceHash};
@@ -35,7 +36,7 @@ pub(super) fn describe_causes(
     let last = if how.is_empty() { last_events(&view, LAST, until) } else { vec![] };
     let best = if located.recording.is_some() { located } else { recorded };
     let ExecutablesOutcome { crashes, stuck, output, .. } = best.executables.clone();
-    let cause = if recording.has_places() { view.crash_cause() } else { vec![] };
+    let mut cause = if recording.has_places() { view.crash_cause() } else { vec![] };
     let RunHints { causes: mut hints, start_up: start_up_hints } = best.hints(&config.choices, has_split_message);
     if fails_in_set_up(recorded) {
         hints.push("the test has failed in its set-up, before anything was simulated".to_owned());
@@ -43,6 +44,9 @@ pub(super) fn describe_causes(
     let traffic = if cause.is_empty() { Traffic::of(best) } else { None };
     let story = traffic.as_ref().and_then(Traffic::story).unwrap_or_default();
     let changes = traffic.map(|it| it.changes(&story)).unwrap_or_default();
+    cause.extend(describe_disturbances(best));
+    // These two say all that the single events would, without the work of the servers.
+    let how = if cause.is_empty() || story.lines.is_empty() { how } else { vec![] };
     let needs_fault = !cause.is_empty() || story.has_difference && !story.faults.is_empty();
     Details {
         cause,

@@ -36,6 +36,7 @@ pub enum Check {
 
 /// The settings that the environment variables request.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a variable of its own")]
 pub(crate) struct Environment {
     pub(crate) seed: Option<Seed>,
     pub(crate) seeds: Option<u64>,
@@ -66,6 +67,8 @@ pub(crate) struct Environment {
     pub(crate) snapshots: Option<Bytes>,
     /// The strategy of the search; `None` leaves it to the test's declaration.
     pub(crate) strategy: Option<Strategy>,
+    /// Whether a search of requests replaces the seeds.
+    pub(crate) searches_requests: bool,
     /// Number of states at each crash point, if a search of these replaces the declared one.
     pub(crate) crash_states: Option<u32>,
     /// The model that overrides those of all disks.
@@ -129,10 +132,14 @@ impl Environment {
             isolation: parse(lookup, "TUMULT_ISOLATION", isolation)?,
             patience: parse(lookup, "TUMULT_PATIENCE", duration)?,
             snapshots: parse(lookup, "TUMULT_SNAPSHOTS", snapshots)?,
-            strategy: parse(lookup, "TUMULT_SEARCH", |value| {
-                Strategy::named(value)
-                    .ok_or_else(|| "expected `rates`, `guided`, `portfolio`, `requests` or `seeds`".into())
-            })?,
+            strategy: parse(lookup, "TUMULT_SEARCH", |value| match Strategy::named(value) {
+                None if value != "requests" => {
+                    Err("expected `rates`, `guided`, `portfolio`, `requests` or `seeds`".into())
+                }
+                strategy => Ok(strategy),
+            })?
+            .flatten(),
+            searches_requests: parse(lookup, "TUMULT_SEARCH", |value| Ok(value == "requests"))? == Some(true),
             crash_states: parse(lookup, "TUMULT_CRASH_STATES", crash_states)?,
             realism: parse(lookup, "TUMULT_REALISM", |v| {
                 v.parse().map_err(|_| "expected `typical` or `adversarial`".into())

@@ -65,7 +65,8 @@ pub(crate) struct PassedRun {
 
 impl PassedRun {
     pub(super) fn of(outcome: &RunOutcome) -> Self {
-        let trigger: String = outcome.plan.iter().filter(|it| it.is_trigger()).map(ToString::to_string).collect();
+        let trigger: String =
+            outcome.plan.iter().filter(|it| it.is_trigger() && !it.is_searched()).map(ToString::to_string).collect();
         Self {
             seed: outcome.seed,
             met: outcome.is_triggered,

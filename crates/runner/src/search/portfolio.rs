@@ -30,8 +30,6 @@ pub(crate) enum Strategy {
     Portfolio,
     /// The seeds of an ordinary test take over when its program is loaded.
     Loaded,
-    /// One seed runs with a fault at each of its requests.
-    Requests,
 }
 
 impl Strategy {
@@ -42,7 +40,6 @@ impl Strategy {
             "rates" => Some(Self::Rates),
             "guided" => Some(Self::Guided),
             "portfolio" => Some(Self::Portfolio),
-            "requests" => Some(Self::Requests),
             _ => None,
         }
     }

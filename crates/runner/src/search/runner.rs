@@ -13,6 +13,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use super::debug;
+use super::exhaust::Comparison;
 use super::isolation::{Isolation, Isolator, PATIENCE};
 use super::mode::Symptoms;
 use super::padding::Padding;
@@ -47,6 +48,8 @@ pub(crate) struct Runner<'a> {
     pub(crate) stops_at_failure: bool,
     /// The failures with which a run passes.
     pub(super) symptoms: Option<Symptoms>,
+    /// Judges the disturbed runs of an ordinary test.
+    pub(super) comparison: Option<Arc<Comparison>>,
     /// Makes the runs that need their own process.
     pub(super) isolator: Arc<Isolator>,
 }
@@ -70,13 +73,14 @@ impl<'a> Runner<'a> {
             deadline: None,
             stops_at_failure: false,
             symptoms: None,
+            comparison: None,
             isolator,
         }
     }
 
     /// Returns a copy that does not stop at a failure, but at `deadline`.
-    pub(super) fn without_stopping(&self, deadline: Instant) -> Self {
-        Self { deadline: Some(deadline), stops_at_failure: false, ..self.without_deadline() }
+    pub(super) fn without_stopping(&self, deadline: impl Into<Option<Instant>>) -> Self {
+        Self { deadline: deadline.into(), stops_at_failure: false, ..self.without_deadline() }
     }
 
     /// Returns a copy that makes its runs even if the time budget is spent.
@@ -89,6 +93,7 @@ impl<'a> Runner<'a> {
             deadline: None,
             stops_at_failure: self.stops_at_failure,
             symptoms: self.symptoms,
+            comparison: self.comparison.clone(),
             isolator: Arc::clone(&self.isolator),
         }
     }
@@ -109,9 +114,15 @@ impl<'a> Runner<'a> {
             });
         }
         let mut outcome = outcome.unwrap_or_else(|| self.run_in_worker(config, record, padding));
-        self.symptoms.inspect(|it| it.accept(&mut outcome));
+        self.revise(config, &mut outcome);
         outcome.recording.iter_mut().for_each(protocols::describe_segments);
         outcome
+    }
+
+    /// Changes the verdict of a run, if the search expects its failure or has checks of its own.
+    fn revise(&self, config: &SimConfig, outcome: &mut RunOutcome) {
+        self.symptoms.inspect(|it| it.accept(outcome));
+        self.comparison.as_ref().inspect(|it| it.judge(self, config, outcome));
     }
 
     /// Makes one run on the calling thread, which is new. Returns `None` if this and all further runs need their own
@@ -175,7 +186,7 @@ impl<'a> Runner<'a> {
         let worker = || {
             let mut kept = vec![];
             let mut finish = |run: Claimed, mut outcome: RunOutcome| {
-                self.symptoms.inspect(|it| it.accept(&mut outcome));
+                self.revise(&run.config, &mut outcome);
                 if self.stops_at_failure && outcome.failure.is_some() {
                     failed.fetch_min(run.number, Ordering::Relaxed);
                 }

@@ -70,7 +70,7 @@ impl Session {
         let mut env = Environment::of_process().or_panic();
         announce(&env);
         // The figures of experiments and failure modes refer to the declared rates.
-        if kind == TestKind::Test && decl.search.is_none() {
+        if kind == TestKind::Test && decl.search.is_none() && !env.searches_requests {
             env.strategy.get_or_insert(Strategy::Rates);
         }
         if expected_panic.is_some() {
@@ -78,14 +78,8 @@ impl Session {
             env.progress = Some(Duration::ZERO);
         }
         env.crash_states = env.crash_states.filter(|_| kind == TestKind::Test);
-        if mode.is_some() {
-            env.strategy.take_if(|it| *it == Strategy::Requests);
-            assert!(
-                decl.search != Some("requests"),
-                "failed to run {}: a failure mode needs a trigger; move `search = \"requests\"` to a test",
-                subject.path
-            );
-        }
+        // A failure mode relies on its own trigger.
+        env.searches_requests &= mode.is_none();
         if let Some((_, folder)) = env.package.as_ref().filter(|(name, _)| *name == subject.package) {
             subject.manifest_dir.clone_from(folder);
         }

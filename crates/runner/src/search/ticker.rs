@@ -4,7 +4,7 @@
 //! thread prints them, so that they also appear during one long run.
 
 use std::io::{IsTerminal as _, Write as _};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread::{self, JoinHandle};
@@ -43,6 +43,8 @@ pub(super) struct SearchState {
     ledger: Mutex<Ledger>,
     /// The current work, if its runs are not among the cases.
     activity: Mutex<Option<&'static str>>,
+    /// Whether cases go on after a failure.
+    is_walking: AtomicBool,
     /// The lines about the first failure.
     failure: OnceLock<Vec<String>>,
 }
@@ -62,6 +64,14 @@ impl SearchState {
         *self.activity() = Some(activity);
         let result = work();
         *self.activity() = None;
+        result
+    }
+
+    /// Calls `work`, whose cases go on after a failure.
+    pub(super) fn while_walking<R>(&self, work: impl FnOnce() -> R) -> R {
+        self.is_walking.store(true, Ordering::Relaxed);
+        let result = work();
+        self.is_walking.store(false, Ordering::Relaxed);
         result
     }
 
@@ -140,7 +150,9 @@ impl Lines {
         self.next = elapsed + elapsed.min(self.interval * INTERVALS_MAX);
         let (runs, activity) = (state.runs.load(Ordering::Relaxed), *state.activity());
         let doing = match (activity, self.seeds) {
-            _ if self.has_shown_failure => "examining the failure".to_owned(),
+            _ if self.has_shown_failure && !state.is_walking.load(Ordering::Relaxed) => {
+                "examining the failure".to_owned()
+            }
             (Some(activity), _) => activity.to_owned(),
             (_, Some(seeds @ 2..)) => format!("{runs} of {seeds} seeds done"),
             (_, None) if runs > 1 => format!("{runs} runs done"),

@@ -64,7 +64,7 @@ pub struct Incidents {
     /// The times at which machines have printed a traceback of Python.
     pub tracebacks: Vec<(ProcessId, Time)>,
     /// Number of open requests that are meant to fail. Tracebacks do not count meanwhile.
-    pub provocations: u32,
+    pub deliberate_errors: u32,
     /// The line with which the test runner of another language has said that it found no test.
     pub empty_suite: Option<String>,
     /// Whether a test has passed by the Test Anything Protocol.
@@ -76,7 +76,7 @@ pub struct Incidents {
 impl Incidents {
     /// Examines a line of output.
     pub(super) fn add_line(&mut self, process: ProcessId, at: Time, line: &str) {
-        if line == PYTHON_START && self.provocations == 0 {
+        if line == PYTHON_START && self.deliberate_errors == 0 {
             self.tracebacks.push((process, at));
         }
         if is_uncaught_exception(line) && self.exceptions.len() < LINES_MAX {

@@ -99,6 +99,25 @@ impl Locator {
         })
     }
 
+    /// Returns the lines with an `.await` in the stack with this number: the innermost one of the user, and then those of
+    /// the packages that it has called.
+    pub(super) fn awaiting_lines(&self, stack: u32) -> Vec<String> {
+        let Stack::Own(trace) = &self.traces[stack as usize] else { return vec![] };
+        let frames = interpose::outside(|| stack_frames(trace));
+        let describe = |frame: &StackFrame| {
+            Some(format!(
+                "`{}`   {}",
+                self.code_at(frame).filter(|code| code.contains(".await"))?,
+                self.location(frame)
+            ))
+        };
+        let user = frames.iter().position(|frame| self.is_user_code(frame) && describe(frame).is_some());
+        let called = frames[..user.map_or(frames.len(), |at| at + 1)].iter().rev();
+        let mut lines: Vec<String> = called.filter(|frame| self.is_program(frame)).filter_map(describe).collect();
+        lines.dedup();
+        lines
+    }
+
     /// Returns the frames of a thread's stack that belong to the program, innermost first, one line each. If only
     /// libraries are on the stack, as in the idle thread of a runtime, returns the function that the program has called.
     pub fn program_frames(&self, frames: &[StackFrame]) -> Vec<String> {

@@ -32,6 +32,7 @@ pub mod snapshots;
 mod stack_frames;
 pub mod steps;
 mod stop;
+pub mod suspensions;
 mod taint;
 pub mod tracebacks;
 mod waits;

@@ -159,6 +159,8 @@ pub struct Run {
     pub unpreempted: Cell<u32>,
     /// Whether reports name the lines at which the tasks of the programs' own async runtimes wait.
     pub finds_awaits: Cell<bool>,
+    /// The suspension points of cancellable futures.
+    pub suspensions: RefCell<super::suspensions::Suspensions>,
     /// Records the `tracing` events of the run's threads.
     listening: RefCell<Option<Listening>>,
     /// A buffer for the text of the current event.
@@ -208,6 +210,7 @@ impl Run {
             urgent_step: Cell::new(None),
             unpreempted: Cell::new(0),
             finds_awaits: Cell::new(false),
+            suspensions: RefCell::default(),
             listening: RefCell::default(),
             event_text: Cell::default(),
             last_panic: RefCell::default(),

@@ -78,6 +78,10 @@ impl Fault {
         self.when.is_some()
     }
 
+    pub(crate) fn waits_for_request(&self) -> bool {
+        self.when.as_ref().and_then(When::pattern).is_some()
+    }
+
     /// Returns the fault as data, with process names instead of IDs.
     pub(crate) fn planned(&self, id: impl Into<String>, mut name: impl FnMut(ProcessId) -> String) -> PlannedFault {
         let mut name = |p: &ProcessId| name(*p);

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::{Between, PlannedFault, When};
+use crate::requests::Pattern;
 use tumult_base::{
     DiskChange, DiskChangeInternals as _, Effect, Error, Kind, LinkChange, NameChange, NameId, OverlayId, ProcessId,
     ProcessSet, Reach, RuleId,
@@ -13,6 +14,8 @@ use tumult_kernel::process::Release;
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Compiled {
     pub(super) when: When<ProcessId>,
+    /// The receiver and the words of the request that it waits for.
+    pub(super) request: Option<(Option<ProcessId>, Pattern)>,
     /// The processes that the fault affects.
     pub(super) processes: ProcessSet,
     /// The change that precedes the effects of the injection.
@@ -32,6 +35,12 @@ pub(super) enum Action {
     Install(ProcessId, Release),
     /// Sends the signal with this number to one child whose command line contains `name`.
     SignalChild { machine: ProcessId, name: String, signal: i32 },
+    /// Resets the connection of the request for which the fault has waited.
+    Disconnect(ProcessId),
+    /// Answers that request with an error.
+    Reject(ProcessId),
+    /// Drops the future that is at a suspension point.
+    Cancel(ProcessId),
 }
 
 impl Compiled {
@@ -66,6 +75,7 @@ pub(super) fn compile(
         }))
     };
     let (when, what) = (fault.when.map(&mut find_process), fault.what.map(&mut find_process));
+    let request = fault.when.pattern().map(|pattern| (pattern.to.as_ref().map(find_process), pattern));
     if let Some(error) = unknown {
         return Err(error);
     }
@@ -76,7 +86,7 @@ pub(super) fn compile(
     let named = what.processes();
     let processes = if named.is_empty() { builder.all().collect() } else { named.into_iter().copied().collect() };
     let EffectBuilder { action, inject, later, heal, .. } = builder;
-    Ok(Compiled { when, processes, action, inject, later, heal })
+    Ok(Compiled { when, request, processes, action, inject, later, heal })
 }
 
 /// Returns the index of `name` in `names`. The error lists the known names.
@@ -99,7 +109,7 @@ pub(super) struct EffectBuilder<'a> {
     /// The number of the fault among all of the run.
     pub(super) number: u32,
     next_overlay: &'a mut u32,
-    action: Option<Action>,
+    pub(super) action: Option<Action>,
     pub(super) inject: Vec<Effect>,
     pub(super) later: Vec<(Duration, Effect)>,
     pub(super) heal: Vec<Effect>,

@@ -1,8 +1,9 @@
 //! The injector: arms plans in a world, injects faults when they are due, heals them, and records the outcomes.
 
-mod children;
 mod inspect;
+mod programs;
 mod replan;
+mod requests;
 
 pub(crate) use replan::replaceable_before;
 
@@ -10,11 +11,12 @@ use super::compile::{Action, Compiled, Known, compile};
 use super::layers::{self, Layers};
 use super::moment::Moment;
 use super::outcome::Step;
-use super::{Outcome, OutcomeInternals as _, Plan, What, When};
+use super::{Outcome, OutcomeInternals as _, Plan, PlannedFault, What, When};
+use crate::requests::Log;
 use inspect::{is_met_at_once, obstacle, restoring_effect, uses};
 use tumult_base::{Effect, Error, Incarnation, LinkChange, ProcessId, ProcessSet, Time};
 use tumult_kernel::process::{Exit, State};
-use tumult_kernel::trace::Kind;
+use tumult_kernel::trace::{Kind, NO_EVENT};
 use tumult_kernel::world::World;
 
 /// Bit that marks the injector's cues. Cues without it belong to other components.
@@ -23,6 +25,11 @@ const INJECTOR_CUE: u32 = 1 << 31;
 const HEAL_CUE: u32 = 1 << 30;
 /// Bit that marks a cue for a later step of a fault.
 const STEP_CUE: u32 = 1 << 29;
+/// The cue that follows a write to a connection, while a fault waits for a request.
+const WRITE_CUE: u32 = u32::MAX;
+
+/// The reason for which a fault is skipped that was still waiting.
+pub(crate) const LIFTED: &str = "the faults were lifted before it was due";
 
 /// Injects the faults of plans into a world and records the outcome of each.
 #[derive(Debug, Default)]
@@ -32,9 +39,11 @@ pub(crate) struct Injector {
     unmet: Vec<usize>,
     /// The later steps of injected faults: the index of the fault, and of its entry in [`Compiled::later`].
     steps: Vec<(usize, usize)>,
-    /// A fault of a child that is due, and the event of the point that it has waited for.
-    due_at_child: Option<(usize, Option<u32>)>,
+    /// A fault of a child or a future that is due, and the event of the point that it has waited for.
+    due_in_program: Option<(usize, Option<u32>)>,
     layers: Layers,
+    log: Log,
+    watches: Vec<requests::Watch>,
     next_overlay: u32,
     outcomes: Vec<Outcome>,
     /// Number of active faults, and the end of the last one.
@@ -58,6 +67,8 @@ struct Armed {
     event: u32,
     /// When the fault begins, if it was drawn.
     moment: Option<Moment>,
+    /// The index of the request that has made it due.
+    request: Option<usize>,
 }
 
 impl Injector {
@@ -75,13 +86,15 @@ impl Injector {
         let compiled = {
             let known = known(world);
             let numbered = (self.faults.len()..).zip(plan.iter());
-            numbered.map(|f| compile(f, &known, &mut next_overlay)).collect::<Result<Vec<_>, _>>()?
+            numbered.map(|f| compile_to_arm(f, &known, &mut next_overlay)).collect::<Result<Vec<_>, _>>()?
         };
         self.next_overlay = next_overlay;
         for (fault, compiled) in plan.iter().zip(compiled) {
             let n = self.faults.len();
             let cue = INJECTOR_CUE | n as u32;
+            let waits_for_request = compiled.request.is_some();
             match &compiled.when {
+                _ if waits_for_request => self.watch(world, n),
                 // Faults that are due immediately occur before any other event.
                 When::At(at) if *at <= world.now() => world.cue_now(cue),
                 When::At(at) => world.cue_at(*at, cue),
@@ -92,11 +105,15 @@ impl Injector {
                 compiled,
                 incarnations: vec![],
                 uses: 0,
-                event: world.core.trace.next_event(),
+                event: NO_EVENT,
                 moment: None,
+                request: None,
             });
             self.outcomes.push(Outcome::planned(fault.clone()));
-            note(world, n, Step::Planned, &fault.to_string());
+            if !waits_for_request {
+                self.faults[n].event = world.core.trace.next_event();
+                note(world, n, Step::Planned, &fault.to_string());
+            }
         }
         Ok(())
     }
@@ -110,6 +127,10 @@ impl Injector {
 
     /// Handles a cue. Returns `false` if it does not belong to the injector.
     pub(crate) fn cue(&mut self, world: &mut World, cue: u32) -> bool {
+        if cue == WRITE_CUE {
+            self.read_requests(world);
+            return true;
+        }
         let n = (cue & !(INJECTOR_CUE | HEAL_CUE | STEP_CUE)) as usize;
         let known = if cue & STEP_CUE == 0 { self.faults.len() } else { self.steps.len() };
         if !Self::owns(cue) || n >= known {
@@ -207,13 +228,16 @@ impl Injector {
     /// Cancels a fault that has not occurred yet.
     fn cancel(&mut self, world: &mut World, n: usize) {
         if self.outcomes[n].injected_at.is_none() && self.outcomes[n].skipped.is_none() {
-            self.skip(world, n, "the faults were lifted before it was due".into());
+            self.skip(world, n, LIFTED.into());
         }
     }
 
     fn inject(&mut self, world: &mut World, n: usize) {
         if self.outcomes[n].injected_at.is_some() || self.outcomes[n].skipped.is_some() {
             return;
+        }
+        if self.faults[n].request.is_some() {
+            self.plan_late(world, n);
         }
         if let Some(moment) = self.faults[n].moment.take() {
             self.spare_open_descriptors(world, n);
@@ -263,8 +287,16 @@ impl Injector {
     fn inject_now(&mut self, world: &mut World, n: usize, reached: Option<u32>) {
         let mut done = false;
         match self.faults[n].compiled.action {
-            Some(Action::SignalChild { .. }) => {
-                self.due_at_child = Some((n, reached));
+            Some(Action::Disconnect(sender)) => {
+                let result = self.disconnect(world, n, sender);
+                return self.record_action(world, n, reached, result);
+            }
+            Some(Action::Reject(sender)) => {
+                let result = self.reject(world, n, sender);
+                return self.record_action(world, n, reached, result);
+            }
+            Some(Action::SignalChild { .. } | Action::Cancel(_)) => {
+                self.due_in_program = Some((n, reached));
                 return;
             }
             Some(Action::Install(process, release)) => {
@@ -293,6 +325,14 @@ impl Injector {
             return self.skip(world, n, why_not.unwrap_or_else(|| "it could have no effect as things were".into()));
         }
         self.record_injection(world, n, reached, "");
+    }
+
+    /// Notes the `result` of an action: its detail, or why it is skipped.
+    fn record_action(&mut self, world: &mut World, n: usize, reached: Option<u32>, result: Result<String, &str>) {
+        match result {
+            Ok(detail) => self.record_injection(world, n, reached, &detail),
+            Err(why) => self.skip(world, n, why.to_owned()),
+        }
     }
 
     /// Notes that a fault has begun, and plans its later steps and its end. `detail` follows its text in the trace.
@@ -398,44 +438,16 @@ impl Injector {
             }
         }
     }
+}
 
-    /// Whether an active fault has affected anything.
-    fn has_taken_effect(&self, world: &mut World, n: usize) -> bool {
-        let armed = &self.faults[n];
-        armed.compiled.all().any(|effect| match effect {
-            Effect::Overlay { id, .. } => world.net.overlay_hits(*id).is_some_and(|hits| hits > 0),
-            Effect::Pause(p) => {
-                let process = world.processes.get(*p);
-                process.state == State::Paused && world.core.tasks.any_queued(process.tasks)
-            }
-            _ => uses(world, effect).is_some_and(|uses| uses > armed.uses),
-        })
+/// Compiles a fault. One that waits for a request takes no numbers of overlays yet.
+fn compile_to_arm(fault: (usize, &PlannedFault), known: &Known<'_>, next_overlay: &mut u32) -> Result<Compiled, Error> {
+    let mut next = *next_overlay;
+    let compiled = compile(fault, known, &mut next)?;
+    if compiled.request.is_none() {
+        *next_overlay = next;
     }
-
-    /// Whether a fault affects a process of `core` itself, and not only links.
-    fn affects_process_of(&self, n: usize, core: &ProcessSet) -> bool {
-        self.faults[n].compiled.all().any(|effect| match effect {
-            Effect::Overlay { .. } | Effect::Lift(_) => false,
-            // Rules may decide about any packet, and any process may look up a name.
-            Effect::Rule(..) | Effect::Name(..) => true,
-            Effect::Kill(p)
-            | Effect::PowerLoss(p)
-            | Effect::Restart(p)
-            | Effect::Pause(p)
-            | Effect::Resume(p)
-            | Effect::Shutdown(p, _)
-            | Effect::Signal(p, _)
-            | Effect::Clock(p, _)
-            | Effect::Disk(p, _)
-            | Effect::StealCpu(p, _)
-            | Effect::PressMemory(p, _)
-            | Effect::Revive(p)
-            | Effect::ResetStreams(p)
-            | Effect::SlowThreads(p, _)
-            | Effect::PowerCycle(p, _)
-            | Effect::Descriptors(p, _) => core.contains(*p),
-        })
-    }
+    Ok(compiled)
 }
 
 /// Returns the names that a plan can use.

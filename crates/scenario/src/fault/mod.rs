@@ -5,6 +5,7 @@
 mod amount;
 mod budget;
 mod build;
+mod cancellable;
 mod compile;
 mod continuation;
 mod draw;
@@ -30,7 +31,8 @@ mod when;
 
 pub use budget::Budget;
 pub use build::Fault;
-pub(crate) use injector::{Injector, replaceable_before};
+pub use cancellable::cancellable;
+pub(crate) use injector::{Injector, LIFTED, replaceable_before};
 pub(crate) use kind::Category;
 pub use kinds::{FaultKind, What, ahead, behind};
 pub(crate) use moment::{Moment, moments};

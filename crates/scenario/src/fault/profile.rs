@@ -52,8 +52,8 @@ impl PartialEq for NamedKinds {
 
 impl Default for Profile {
     /// Draws every kind of fault except rules, signals, single lost messages, upgrades, slow threads, power cycles
-    /// and faults of children, on average one every 10 s, each lasting 100 ms to 10 s. At most three faults are active and
-    /// at most one process is down at once.
+    /// and faults of children, requests and futures, on average one every 10 s, each lasting 100 ms to 10 s. At most three
+    /// faults are active and at most one process is down at once.
     ///
     /// Signals need an explicit weight: a signal kills a process that does not handle it, as `kill` does, and
     /// `shutdown` already sends one to ask a process to exit. Disks are corrupted only if [`Budget::replicas`] declares

@@ -2,7 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::text::serde_time;
+use super::text::{parse_pattern, serde_time};
+use crate::requests::Pattern;
 use tumult_base::{ProcessId, Time};
 use tumult_kernel::world::FINISH_POINT;
 
@@ -16,14 +17,16 @@ pub enum When<P = String> {
     On(Condition<P>),
 }
 
-/// A condition that a fault waits for: the code reaches a [`point`](super::point()).
+/// A condition that a fault waits for: the code reaches a [`point`](super::point()), or a process sends a request.
 ///
 /// ```
 /// # use tumult_sim::fault::Condition;
 /// let any_worker_has_the_job = Condition::point("worker.leased").nth(2);
+/// let job_is_taken = Condition::reply("COMMIT").after("DELETE FROM jobs");
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Condition<P = ProcessId> {
+    /// The name of a point, or the text form of a [`Pattern`]. Stored plans have no room for another field.
     pub(super) point: String,
     pub(super) by: Option<P>,
     pub(super) nth: u64,
@@ -35,7 +38,56 @@ impl Condition {
         Self { point: name.into(), by: None, nth: 1 }
     }
 
-    /// Counts only `process`.
+    /// Waits until a process has sent a request with these `words` over TCP. The fault occurs before the request arrives.
+    ///
+    /// The request must have the words in this order, in any case, and may have others between them: `"UPDATE jobs done"`,
+    /// `"POST /orders"`. Binary protocols, such as that of Postgres, need the feature `protocols`.
+    pub fn request(words: &str) -> Self {
+        Self::point(Pattern { request: words.into(), ..Pattern::default() }.to_string())
+    }
+
+    /// Waits until such a [request](Self::request) has been answered. The fault occurs before the reply arrives.
+    pub fn reply(words: &str) -> Self {
+        Self::request(words).with("")
+    }
+
+    /// Waits for a [reply](Self::reply) that has these `words` itself, such as `"DataRow"` for a query that has found a row.
+    ///
+    /// # Panics
+    /// If the condition is a point.
+    #[track_caller]
+    pub fn with(self, words: &str) -> Self {
+        self.narrowed(|pattern| pattern.reply = Some(words.into()))
+    }
+
+    /// Counts a request only if the previous one on its connection, followed by its reply, has these `words`.
+    ///
+    /// # Panics
+    /// If the condition is a point.
+    #[track_caller]
+    pub fn after(self, words: &str) -> Self {
+        self.narrowed(|pattern| pattern.after = Some(words.into()))
+    }
+
+    /// Counts only the requests to the process with this `name`.
+    ///
+    /// # Panics
+    /// If the condition is a point.
+    #[track_caller]
+    pub fn to(self, name: &str) -> Self {
+        self.narrowed(|pattern| pattern.to = Some(name.into()))
+    }
+
+    #[track_caller]
+    fn narrowed(self, change: impl FnOnce(&mut Pattern)) -> Self {
+        let Some(mut pattern) = self.pattern() else {
+            panic!("the point `{}` is no request; begin with `Condition::request` or `Condition::reply`", self.point);
+        };
+        change(&mut pattern);
+        Self { point: pattern.to_string(), ..self }
+    }
+
+    /// Counts only `process`. For a request and for its reply, this is the sender of the request.
     pub fn by(self, process: ProcessId) -> Self {
         Self { by: Some(process), ..self }
     }
@@ -52,7 +104,7 @@ impl Condition {
 }
 
 impl<P> Condition<P> {
-    /// Returns the name of the point.
+    /// Returns the name of the point, or the text form of the request.
     pub fn name(&self) -> &str {
         &self.point
     }
@@ -63,15 +115,38 @@ impl<P> Condition<P> {
 pub trait ConditionInternals<P> {
     /// Waits until `process` finishes for the `nth` time.
     fn finish_of(process: P, nth: u64) -> Self;
+    /// Waits until `process` reaches a point, or sends the request with this text form, for the `nth` time.
+    fn of(point: String, process: P, nth: u64) -> Self;
+    /// Returns the request that it waits for.
+    fn pattern(&self) -> Option<Pattern>;
+    /// Returns the only process that counts.
+    fn process(&self) -> Option<&P>;
 }
 
 impl<P> ConditionInternals<P> for Condition<P> {
     fn finish_of(process: P, nth: u64) -> Self {
-        Self { point: FINISH_POINT.into(), by: Some(process), nth }
+        Self::of(FINISH_POINT.into(), process, nth)
+    }
+
+    fn of(point: String, process: P, nth: u64) -> Self {
+        Self { point, by: Some(process), nth }
+    }
+
+    fn pattern(&self) -> Option<Pattern> {
+        parse_pattern(&self.point)
+    }
+
+    fn process(&self) -> Option<&P> {
+        self.by.as_ref()
     }
 }
 
 impl<P> When<P> {
+    /// Returns the request that it waits for.
+    pub(crate) fn pattern(&self) -> Option<Pattern> {
+        if let Self::On(condition) = self { condition.pattern() } else { None }
+    }
+
     /// Converts the process identifier with `f`.
     pub(crate) fn map<Q>(&self, f: &mut dyn FnMut(&P) -> Q) -> When<Q> {
         match self {

@@ -48,6 +48,11 @@ impl Simulator for CurrentRun {
     }
 }
 
+/// Reaches a named point, and returns whether the task must yield to a fault.
+pub(crate) fn reach_point(name: &str) -> bool {
+    CurrentRun.reach_point(name)
+}
+
 /// Returns the run of this thread, except in the destructors of a process that has ended, which must have no effect.
 fn active_run() -> Option<&'static Run> {
     try_current().filter(|run| !run.is_inert())

@@ -24,6 +24,7 @@ pub use checks::{Violation, ViolationInternals};
 pub use coverage::{Coverage, CoverageInternals, Covered, Gap, SiteCount, SiteCounts};
 pub(crate) use goodput::History;
 pub use goodput::{Goodput, Load, LoadRate, Request};
+pub(crate) use marks::reach_point;
 pub use observed::Observed;
 pub use query::Query;
 pub(crate) use recovery::{Requirement, Window};

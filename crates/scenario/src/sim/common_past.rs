@@ -2,7 +2,7 @@
 
 use super::faults::is_armed_first;
 use super::{SearchOptions, SimConfig};
-use crate::fault::{Style, replaceable_before};
+use crate::fault::{PlannedFault, Style, replaceable_before};
 use tumult_base::{Choices, Time};
 use tumult_runtime::runtime::snapshots::Position;
 
@@ -20,7 +20,8 @@ pub fn common_past(one: &SimConfig, other: &SimConfig) -> Option<Position> {
 
 /// Returns the settings without those that only matter after the start-up, and without the branch.
 fn of_start_up(config: &SimConfig) -> SimConfig {
-    let mut search = SearchOptions { style: Style::AsIs, budgeted: false, ..options(config) };
+    let mut search =
+        SearchOptions { style: Style::AsIs, budgeted: false, lists_requests: config.needs_tap(), ..options(config) };
     search.redraws = search.split_redraws().0.to_vec();
     if std::mem::take(&mut search.keeps_start_up) {
         search.inquiry.random.clear();
@@ -31,7 +32,7 @@ fn of_start_up(config: &SimConfig) -> SimConfig {
 
 /// Returns the options that influence the run before its last fault.
 fn options(config: &SimConfig) -> SearchOptions {
-    SearchOptions { snapshot: None, wants_fingerprint: false, ..config.search.clone() }
+    SearchOptions { snapshot: None, wants_fingerprint: false, request_at: None, ..config.search.clone() }
 }
 
 /// Returns the time up to which the faults of two runs make no difference, or `None` if planning them already does.
@@ -50,8 +51,13 @@ fn last_common_time(one: &SimConfig, other: &SimConfig) -> Option<Time> {
         return None;
     }
     let different = ours.iter().zip(theirs).filter(|(ours, theirs)| ours != theirs);
-    let first =
-        different.map(|(ours, theirs)| replaceable_before(ours, theirs).filter(|_| is_armed_first(ours))).min()??;
+    let last = ours.iter().last();
+    let before = |(ours, theirs): (&PlannedFault, &PlannedFault)| match (one.search.request_at, other.search.request_at)
+    {
+        (Some(a), Some(b)) if Some(ours) == last && ours.id == theirs.id => Some(a.min(b)),
+        _ => replaceable_before(ours, theirs).filter(|_| is_armed_first(ours)),
+    };
+    let first = different.map(before).min()??;
     first.as_nanos().checked_sub(1).map(Time::from_nanos)
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::fault::{Plan, Style};
-use tumult_base::{Choices, Redraw, Seed, VariedChoices as _};
+use tumult_base::{Choices, Redraw, Seed, Time, VariedChoices as _};
 use tumult_kernel::disk::DiskModel;
 use tumult_kernel::task::Schedule;
 use tumult_kernel::trace::LogFilter;
@@ -71,6 +71,10 @@ pub struct SearchOptions {
     pub budgeted: bool,
     /// If the run collects its crash points: the number of states up to which a point lists them.
     pub crash_states: Option<u32>,
+    /// Whether the run belongs to a search of requests, and so lists them.
+    pub lists_requests: bool,
+    /// A time before which the request that the last fault of the plan waits for is known not to come.
+    pub request_at: Option<Time>,
     /// Whether the search only needs the fingerprint of the disk after the last fault, so that the test can end there.
     pub wants_fingerprint: bool,
     /// The number of a workload and its pinned operations, for which the run looks among the workloads of other seeds.

@@ -57,6 +57,7 @@ impl Sim {
         if let Err(name) = chosen {
             return self.refuse_unknown_process(&name);
         }
+        self.tap_if_needed();
         if !self.start_processes() {
             return;
         }

@@ -1,8 +1,10 @@
 //! Methods of [`Sim`] that declare, draw, arm and heal faults, and report their outcome.
 //!
 //! The first letter of a fault's ID tells its origin: `f1` was declared, `g1` was drawn from a profile, `t1` is a
-//! trigger of an experiment, `e1` was added by an exhaustive search. The times of triggers count from the start of phase
-//! DURING. Other faults are declared and drawn with times that count from the end of the start-up, but their plan has the
+//! trigger of an experiment, `e1` was added by an exhaustive search, and `te1` is both. The times of triggers count from
+//! the start of phase DURING.
+//!
+//! Other faults are declared and drawn with times that count from the end of the start-up, but their plan has the
 //! times of the trace. Only after `e0`, the power cycle of a start-up, do they still count from that end, which it moves.
 
 use std::time::Duration;
@@ -30,6 +32,7 @@ pub(super) struct Faults {
     /// Number of faults declared while the run was paused.
     pub(super) injected: u32,
     pub(super) triggers: Triggers,
+    pub(super) period: super::requests::Period,
     pub(super) profiles: Vec<(Profile, Duration)>,
     /// The faults that the system claims to tolerate.
     pub(super) budget: Option<Budget>,
@@ -55,9 +58,9 @@ pub(super) enum Origin {
 }
 
 impl Faults {
-    pub(super) fn origin(&self, PlannedFault { id, .. }: &PlannedFault) -> Origin {
+    pub(super) fn origin(&self, fault @ PlannedFault { id, .. }: &PlannedFault) -> Origin {
         let trigger: Option<usize> = id.strip_prefix(TRIGGER).and_then(|number| number.parse().ok());
-        if self.triggers.plan.is_some() {
+        if self.triggers.plan.is_some() || fault.is_searched() {
             // A shrunk plan may hit only in its pinned run. The failure mode judges it as a whole.
             Origin::Tumult
         } else if id.starts_with(DRAWN)
@@ -176,6 +179,7 @@ impl Sim {
         if let Some(states) = self.config.search.crash_states {
             self.run.world.borrow_mut().disks.collect_crash_points(states);
         }
+        self.begin_period(false);
         let moments = self.moments(&chosen);
         let before = self.run.world.borrow().core.trace.hash();
         self.arm(chosen, self.config.start_up_cycle().map_or(Time::ZERO, |_| self.ready_at()));
@@ -187,10 +191,16 @@ impl Sim {
     pub(super) fn replan(&mut self) {
         let plan: Vec<PlannedFault> =
             self.config.plan.iter().flatten().filter(|f| is_armed_first(f)).cloned().collect();
-        for fault in &plan {
+        let last = self.config.plan.iter().flatten().last();
+        for fault in plan.iter().chain(last) {
             self.faults.plan.replace(fault);
         }
-        let result = self.hooks.injector.borrow_mut().replan(&mut self.run.world.borrow_mut(), &plan);
+        let result = {
+            let (mut injector, mut world) = (self.hooks.injector.borrow_mut(), self.run.world.borrow_mut());
+            injector
+                .replan(&mut world, &plan)
+                .and_then(|()| last.map_or(Ok(()), |it| injector.replace_watching(&world, it)))
+        };
         if let Err(error) = result {
             self.run.fail(Cause::Setup { message: error.to_string() }, None);
         }
@@ -289,6 +299,7 @@ impl Sim {
             Some(plan) => plan.iter().filter(|f| f.id.starts_with(TRIGGER)).cloned().collect(),
             None => (1..).zip(triggers).map(|(n, f)| f.planned(format!("{TRIGGER}{n}"), |p| self.name(p))).collect(),
         };
+        self.begin_period(true);
         self.arm(chosen, self.now());
     }
 
@@ -308,6 +319,7 @@ impl Sim {
 
     /// Ends every active fault and cancels the pending ones.
     pub(crate) fn heal_faults(&mut self) {
+        self.end_period();
         self.hooks.injector.borrow_mut().heal_all(&mut self.run.world.borrow_mut());
     }
 
@@ -324,11 +336,18 @@ impl Sim {
 pub trait PlannedFaultInternals {
     /// Returns whether this is a trigger of an experiment, whose time counts from the start of phase DURING.
     fn is_trigger(&self) -> bool;
+    /// Returns whether an exhaustive search has added it.
+    fn is_searched(&self) -> bool;
 }
 
 impl PlannedFaultInternals for PlannedFault {
     fn is_trigger(&self) -> bool {
         self.id.starts_with(TRIGGER)
+    }
+
+    fn is_searched(&self) -> bool {
+        let id = self.id.strip_prefix(TRIGGER).unwrap_or(&self.id);
+        id.strip_prefix('e').is_some_and(|number| number.parse::<u32>().is_ok())
     }
 }
 

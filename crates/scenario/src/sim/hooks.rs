@@ -145,7 +145,7 @@ impl ExecutorHooks for RunHooks {
         if Injector::owns(cue) {
             let mut injector = self.injector.borrow_mut();
             injector.cue(&mut current().world.borrow_mut(), cue);
-            return injector.inject_at_child(current());
+            return injector.inject_in_program(current());
         }
         let f = self.cues.borrow().get(cue as usize).cloned();
         if let Some(f) = f {

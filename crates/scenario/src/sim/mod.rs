@@ -38,6 +38,7 @@ mod prepared;
 mod progress;
 mod redraws;
 mod report;
+mod requests;
 mod roles;
 mod run_once;
 mod samples;

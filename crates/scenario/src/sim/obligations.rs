@@ -2,7 +2,7 @@
 
 use super::Sim;
 use super::faults::Origin;
-use crate::fault::{Category, FaultKind, Outcome, What, When};
+use crate::fault::{Category, FaultKind, LIFTED, Outcome, What, When};
 use crate::verdict::RESTART;
 use tumult_base::judge::{Ledger, Obligation};
 use tumult_base::{Seed, Time};
@@ -191,6 +191,10 @@ impl Sim {
     }
 
     fn why_unmet(&self, outcome: &Outcome) -> String {
+        if let Some(pattern) = outcome.fault.when.pattern().filter(|_| outcome.injected_at.is_none()) {
+            let skipped = outcome.skipped.as_ref().filter(|why| *why != LIFTED);
+            return skipped.map_or_else(|| self.why_no_request(&pattern), |why| format!("it was skipped: {why}"));
+        }
         let world = self.run.world.borrow();
         match (&outcome.fault.when, &outcome.skipped) {
             _ if outcome.injected_at.is_some() => {

@@ -9,6 +9,7 @@ use super::workload::DrawnWorkload;
 use super::{FaultLimits, HistoryFile, Sim, SimConfig, Surprise};
 use crate::fault::{Outcome, Plan};
 use crate::invariant::{SiteCounts, Violation};
+use crate::requests::Listing;
 use tumult_base::judge::Ledger;
 use tumult_base::{Fired, Redraw, Seed, Time};
 use tumult_journal::Journal;
@@ -68,6 +69,8 @@ pub struct RunOutcome {
     pub crash_points: Option<CrashPoints>,
     /// Those of the start-up, which `crash_points` lacks.
     pub start_up_points: Vec<CrashPoint>,
+    /// The requests and the suspensions, as far as a search or a report needs them.
+    pub listing: Listing,
     /// Whether the faults stayed within the declared budget, in words; `None` without a budget.
     pub budget: Option<String>,
     /// The files of its executables, and the facts about them that a report shows.
@@ -109,6 +112,7 @@ impl RunOutcome {
             roles: Roles::default(),
             crash_points: None,
             start_up_points: vec![],
+            listing: Listing::default(),
             budget: None,
             executables: ExecutablesOutcome::default(),
             recording: None,
@@ -189,7 +193,7 @@ impl Sim {
         self.record_disturbances(&mut ledger, &faults);
         let (is_triggered, limits) = (self.is_triggered(&faults), self.fault_limits());
         let surprises = self.surprises();
-        let roles = self.roles();
+        let (roles, listing) = (self.roles(), self.take_listing());
         let budget = self.budget_verdict();
         let mut executables = self.executables_outcome(failure.as_ref().filter(|_| recording.is_some()));
         executables.stuck = servers.stuck;
@@ -226,6 +230,7 @@ impl Sim {
             roles,
             crash_points,
             start_up_points: std::mem::take(&mut self.startup.crashes.points),
+            listing,
             budget,
             executables,
             recording,

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use tumult_scenario::fault::ConditionInternals as _;
 use tumult_sim::fault::{self, FaultKind, PlannedFault};
 
 use super::definition::{Client, Definition, Estimate, Hypothesis, Machine, Measure, Request, Restart, When, keyed};
@@ -109,8 +110,9 @@ pub(super) fn search(definition: &Definition) -> Result<(), Problem> {
         ("seeds", definition.seeds.is_some()),
         ("random_faults", definition.random_faults.is_some()),
         ("crash_states", definition.crash_states.is_some()),
-        ("failure_mode", definition.failure_mode.is_some()),
     ];
+    let is_valid = definition.max_faults.is_none_or(|it| definition.search.is_some() && (1..=2).contains(&it));
+    require(is_valid, "max_faults", "expected 1 or 2, and `search = \"requests\"`")?;
     excluded.into_iter().try_for_each(|(key, is_set)| require(!is_set || definition.search.is_none(), key, reason))
 }
 
@@ -343,10 +345,24 @@ pub(super) fn request(
 
 fn fault(key: &str, line: &str, definition: &Definition) -> Result<(), Problem> {
     let fault = parse_fault(line).map_err(|reason| Problem::at(key, reason))?;
-    let fault::When::At(at) = fault.when else {
-        return Err(Problem::at(key, "a fault of an experiment file needs a time; write `at` and a time"));
+    let (at, request) = match &fault.when {
+        fault::When::At(at) => (at.since_start(), None),
+        fault::When::On(condition) => {
+            let why = "a fault of an experiment file needs a time or a request; write `at`, `on request` or `on reply`";
+            let pattern = condition.pattern().ok_or_else(|| Problem::at(key, why))?;
+            for name in condition.process().into_iter().chain(&pattern.to) {
+                is_among(name, definition.process_names(), "machine or client", key)?;
+            }
+            (Duration::ZERO, Some(pattern))
+        }
     };
     let kind = fault.what.kind();
+    let needs_request = [FaultKind::Disconnect, FaultKind::Reject].contains(&kind);
+    require(
+        request.is_some() || !needs_request,
+        key,
+        format!("`{kind}` acts on a request; write `on request` and its words"),
+    )?;
     let rules: Vec<String> = definition.servers.iter().flat_map(Server::rules).collect();
     if let (fault::What::Rule(name), [_, ..]) = (&fault.what, &rules[..]) {
         is_among(name, rules.iter().map(String::as_str), "fault of S3", key)?;
@@ -359,7 +375,7 @@ fn fault(key: &str, line: &str, definition: &Definition) -> Result<(), Problem> 
     } else {
         format!("the workloads end after {time:?}, before this fault; move it, or lengthen their `duration`")
     };
-    require(at.since_start() < time, key, reason)?;
+    require(at < time, key, reason)?;
     for name in fault.what.processes() {
         is_among(name, definition.process_names(), "machine or client", key)?;
         let has_release = definition.machines.iter().any(|it| it.upgrade.is_some() && it.name.0.contains(name));
@@ -372,6 +388,7 @@ fn fault(key: &str, line: &str, definition: &Definition) -> Result<(), Problem> 
 pub(super) fn why_unusable(kind: FaultKind) -> Option<&'static str> {
     Some(match kind {
         FaultKind::NameFailure | FaultKind::StaleName | FaultKind::NameChange => "only a Rust test can declare a name",
+        FaultKind::Cancel => "only a Rust test has cancellable futures",
         FaultKind::Rule => "only a Rust test can declare a rule",
         FaultKind::CpuTheft | FaultKind::MemoryPressure => "executables use no simulated processor and memory",
         _ => return None,

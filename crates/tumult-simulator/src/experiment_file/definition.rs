@@ -68,8 +68,13 @@ pub(super) struct Definition {
     pub(super) crash_states: Option<NonZeroU32>,
     /// Whether that search also cuts the power during the start-up. Default: yes.
     pub(super) crash_first_start: Option<bool>,
+    /// The machine of the ordinary test whose servers these are.
+    #[serde(skip)]
+    pub(super) tested: Option<&'static str>,
     /// Replaces the seeds by another search.
     pub(super) search: Option<Search>,
+    /// With 2, a search of requests adds a second fault during each recovery. Default: 1.
+    pub(super) max_faults: Option<u32>,
     /// The clients that put load on the system.
     #[serde(default)]
     pub(super) workload: Vec<Client>,
@@ -114,7 +119,7 @@ impl Definition {
 
     /// Returns the names that faults and links can use.
     pub(super) fn process_names(&self) -> impl Iterator<Item = &str> {
-        self.machine_names().chain(self.clients().map(|(_, client)| &*client.name))
+        self.machine_names().chain(self.clients().map(|(_, client)| &*client.name)).chain(self.tested)
     }
 
     /// Returns each request with its key.

@@ -87,11 +87,11 @@ fn run_each_test(mode: &FailureMode) -> Result<bool, String> {
     })
 }
 
-/// Applies `--search requests`, so that the file is checked for it.
+/// Applies `--search requests`, which replaces the seeds and the random faults of a file.
 fn apply_search(definition: &mut Definition) {
     let is_replaceable = definition.failure_mode.is_none() && definition.crash_states.is_none();
     if is_replaceable && std::env::var("TUMULT_SEARCH").is_ok_and(|kind| kind.trim() == "requests") {
-        (definition.search, definition.seeds) = (Some(Search::Requests), None);
+        (definition.search, definition.seeds, definition.random_faults) = (Some(Search::Requests), None, None);
     }
 }
 
@@ -106,10 +106,9 @@ fn declaration(shown: &str, folder: &Path, definition: &Definition) -> TestDecl 
         manifest_dir: folder.display().to_string().leak(),
         seeds: Some(definition.seeds.map_or(SEEDS, u64::from)),
         schedule: None,
-        search: definition
-            .crash_states
-            .map(|states| &*format!("crash_states = {states}").leak())
-            .or(definition.search.map(|_| "requests")),
+        search: definition.crash_states.map(|states| &*format!("crash_states = {states}").leak()).or(definition
+            .search
+            .map(|_| &*format!("requests, max_faults = {}", definition.max_faults.unwrap_or(1)).leak())),
         isolated: false,
         checked: false,
     }

@@ -150,9 +150,9 @@ pub(super) fn try_unsent_request(results: &Observed<Results>, key: &str, sent: &
     let why = format!("`{key}` of `{name}` may not notice a loss: it succeeds for the unsent request {NEVER_SENT}");
     let run = runtime::current();
     if !run.allows(Obligation::Check, &why) {
-        run.executables.borrow_mut().incidents.provocations += 1;
+        run.executables.borrow_mut().incidents.deliberate_errors += 1;
         let can_fail = !finds(&(NEVER_SENT, captures));
-        run.executables.borrow_mut().incidents.provocations -= 1;
+        run.executables.borrow_mut().incidents.deliberate_errors -= 1;
         run.with_ledger(|ledger| ledger.record(Obligation::Check, &why, can_fail, &|| why.clone()));
     }
 }

@@ -54,8 +54,8 @@ pub(super) fn forbidden(sim: &Sim, definition: &Definition) -> Vec<String> {
         let (obligation, value) = match &surprise {
             Surprise::Crash { process, .. } if definition.machine_names().all(|name| name != process) => continue,
             Surprise::Crash { .. } => (Obligation::Server, "crashes"),
-            // A drawn fault can find its machine down, or take it down before a planned one.
-            _ if definition.random_faults.is_some() => continue,
+            // A drawn or searched fault can find its machine down, or take it down before a planned one.
+            _ if definition.random_faults.is_some() || definition.search.is_some() => continue,
             _ => (Obligation::Fault, "skipped_faults"),
         };
         if !sim.inner().allows(obligation, &surprise.to_string()) {

@@ -42,8 +42,8 @@ pub(crate) struct TestServers {
 }
 
 impl TestServers {
-    /// Checks the settings, and finds their real files.
-    pub(crate) fn new(wanted: &Wanted) -> Result<Self, String> {
+    /// Checks the settings, and finds their real files. A fault can also name the `tested` machine.
+    pub(crate) fn new(wanted: &Wanted, tested: &'static str) -> Result<Self, String> {
         if let ([fault, ..], [], [], []) = (&*wanted.faults, &*wanted.options, &*wanted.servers, &*wanted.machines) {
             return Err(format!("the server fault `{fault}` has no server; add one with `--server`"));
         }
@@ -61,6 +61,7 @@ impl TestServers {
         let invalid = |problem: Problem| format!("{origin}: {problem}");
         let mut definition: Definition = serde_path_to_error::deserialize(keys)
             .map_err(|error| invalid(Problem::at(error.path().to_string(), error.inner().to_string())))?;
+        definition.tested = Some(tested);
         let mut variables = std::collections::BTreeMap::new();
         // The first server that has a variable sets it.
         for server in definition.servers.iter_mut().rev() {
@@ -88,6 +89,10 @@ impl TestServers {
             }
         }
         sim.links().constant_latency(LATENCY).jitter(LATENCY);
+    }
+
+    /// Adds their faults, after the test.
+    pub(crate) fn declare_faults(&self, sim: &mut Sim) {
         for fault in system::planned_faults(sim, &self.definition) {
             sim.fault(fault);
         }

@@ -88,6 +88,14 @@ pub(crate) fn run(request: &str) -> Result<Ended, String> {
     if let Some(variable) = census.other_search() {
         return Err(crate::other_search(variable, if request.is_test { "an ordinary test" } else { "`exec`" }));
     }
+    if census.wants_requests() && request.servers.is_none() {
+        return Err("a search of requests disturbs those to the servers of a test; add `--server`".into());
+    }
+    if let Some(finding) = census.search_requests() {
+        let examined = census.examine();
+        let judged = with_report(&census, finding, examined);
+        return finish(census, &request, judged, request.ledger(), false).map(Ended::from);
+    }
     let has_seeds = !census.is_repetition();
     let mut judged = classified(&mut census, &request)?;
     // Each further run up to the time limit takes seconds.

@@ -92,6 +92,10 @@ impl Request {
         !self.group.is_empty()
     }
 
+    pub(super) const fn machine_name(&self) -> &'static str {
+        if self.is_test { "test" } else { "program" }
+    }
+
     /// Returns whether the program is a test of the standard harness, which alone gets this argument.
     pub(super) fn has_standard_harness(&self) -> bool {
         self.is_test && self.arguments.iter().any(|it| it == "--quiet")

@@ -41,7 +41,7 @@ pub(super) fn machine(request: &Request) -> Result<Machine, String> {
     let cargo = request.variables.iter().find(|(name, _)| name == "CARGO").filter(|_| request.is_test);
     let Tools { readable, variables } = cargo.map(|(_, path)| Tools::beside(path.as_ref())).unwrap_or_default();
     let faults: Result<Vec<OrdinaryFault>, _> = request.faults.iter().map(|name| name.parse()).collect();
-    let servers = request.servers.as_ref().map(TestServers::new).transpose()?;
+    let servers = request.servers.as_ref().map(|it| TestServers::new(it, request.machine_name())).transpose()?;
     let addresses = servers.iter().flat_map(|it| it.variables.clone());
     // The order of the variables must not depend on their source.
     let configured = if request.is_test { cargo_config::variables() } else { vec![] };
@@ -87,8 +87,8 @@ fn declare(sim: &mut Sim, request: &Request, machine: &Machine) -> Process {
     command =
         command.envs(machine.withheld.iter().filter(|it| chosen.contains(&variations::of_variable(&it.0))).cloned());
     command = machine.readable.iter().fold(command, process::Command::read_only);
-    let name = if request.is_test { "test" } else { "program" };
-    let process = sim.client(name, request.user.iter().fold(command, process::Command::user));
+    let process = sim.client(request.machine_name(), request.user.iter().fold(command, process::Command::user));
+    machine.servers.iter().for_each(|servers| servers.declare_faults(sim));
     set_up(sim, process, request, &machine.ordinary);
     sim.apply_variations(process);
     sim.inner().executables.borrow_mut().may_instrument = request.may_instrument && !request.is_group();

@@ -9,6 +9,7 @@ mod effects;
 mod failure_modes;
 mod obligations;
 mod reports;
+mod requests;
 mod searches;
 mod stories;
 mod verdicts;

@@ -118,7 +118,11 @@ impl Side<'_> {
             return wait(self.core, &mut end.writers, waiter());
         }
         let n = data.len().min(room as usize);
-        end.buffer.write(&data[..n]);
+        if self.common.tap.is_some() {
+            self.write_tapped(&data[..n]);
+        } else {
+            end.buffer.write(&data[..n]);
+        }
         self.output();
         if self.common.config.nagle {
             self.record_write();

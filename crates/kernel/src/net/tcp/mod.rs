@@ -8,6 +8,7 @@
 //! | `send.rs` | sending: windows, retransmission, congestion control, timers |
 //! | `receive.rs` | the handling of received segments |
 //! | `sizes.rs` | the growth of buffers, and the sizes that programs set |
+//! | `tap.rs` | copies of the written data; faults of one connection |
 //! | `nagle.rs` | Nagle's algorithm, which is optional |
 //! | `end.rs`, `buffer.rs`, `segment.rs` | one end of a connection; the bytes of one direction; segments in flight |
 //! | `ports.rs`, `config.rs` | port allocation; buffer sizes and timeouts |
@@ -15,7 +16,7 @@
 //! It may deliver a stream late and in other pieces than it was written. It may end a connection: at the request of the
 //! peer, after a timeout, or because the machine of the peer has forgotten it.
 //!
-//! It must never lose, duplicate, reorder or change a byte of a live stream, run without a bound, or make random draws:
+//! It must never lose, duplicate, reorder or change a byte of a live stream by itself, run without a bound, or make random draws:
 //! loss, latency and segmentation are decided by the links.
 //!
 //! A connection holds both of its ends, so a segment refers to it by its slot. Each segment travels as one packet, and
@@ -36,6 +37,7 @@ mod receive;
 mod segment;
 mod send;
 mod sizes;
+mod tap;
 #[cfg(test)]
 mod tests;
 
@@ -48,6 +50,7 @@ pub use ports::Reservation;
 pub use readiness::{Progress, Readiness};
 pub(super) use segment::{ACK, FIN, Outgoing, PROBE, RST, SYN, Segment};
 pub use sizes::Sizes;
+pub use tap::{Tap, Write};
 
 use super::LocalAddress;
 use super::slab::{Id, Slab};
@@ -63,7 +66,7 @@ use tumult_base::{ProcessId, prefetch};
 pub(crate) type Address = (ProcessId, LocalAddress, u16);
 
 /// The id of one end of a connection.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct StreamId {
     /// The slot of the connection and the side in one number, as timers and the trace use it.
     pub(super) end: u32,
@@ -107,6 +110,8 @@ pub struct Common {
     pub realism: crate::Realism,
     /// Whether the next segment with several bytes arrives in two pieces, whatever the configuration says.
     pub splits_next: bool,
+    /// The tap, if a fault or a search needs the requests of the run.
+    pub tap: Option<Box<Tap>>,
     /// The ports of all machines.
     pub ports: Ports,
     listeners: Slab<Listener>,
@@ -239,11 +244,7 @@ impl Tcp {
     /// Resets all connections of a process, as a middlebox can: both ends get an error. Returns `false` if it has none.
     pub(super) fn reset_all(&mut self, core: &mut Core, process: ProcessId) -> bool {
         let concerned = |end: &End| end.process() == process && end.is_live();
-        self.visit_all(core, concerned, |side| {
-            if side.end.is_live() {
-                side.finish(State::Closed, Some(io::ErrorKind::ConnectionReset));
-            }
-        })
+        self.visit_all(core, concerned, |side| _ = side.reset())
     }
 
     /// Returns the number of connections.

@@ -33,7 +33,7 @@ impl Traffic<'_> {
     }
 
     /// Formats one line about a machine.
-    pub(super) fn change(&self, verb: &str, message: &Message, when: &str) -> String {
+    pub(super) fn describe_change(&self, verb: &str, message: &Message, when: &str) -> String {
         let place = message.place.as_ref().map(|place| format!("   {place}")).unwrap_or_default();
         format!("  {verb:<11}  {}  {}   ({when}){place}", self.route(message), self.words(message, &[]))
     }
@@ -66,7 +66,7 @@ impl Traffic<'_> {
             return vec![];
         }
 
-        let line = |verb: &str, message: &Message, when: String| self.change(verb, message, &when);
+        let line = |verb: &str, message: &Message, when: String| self.describe_change(verb, message, &when);
         let mut lines = vec![format!("{}, after the faults:", self.view.name(machine))];
         lines.extend(stopped.iter().map(|it| {
             line("no longer", latest(it), format!("{} times until {}", it.len(), seconds(latest(it).at, 3)))

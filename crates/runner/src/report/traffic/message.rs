@@ -3,13 +3,12 @@
 use std::ops::Range;
 
 use tumult_base::{Time, shortened};
+pub(super) use tumult_scenario::requests::{fixed_words, is_value, words};
 
 /// Number of characters that an excerpt shows of the beginning of a message, of a line of output, and around a value.
 const START_MAX: usize = 72;
 const OUTPUT_MAX: usize = 160;
 const CONTEXT: usize = 16;
-/// A longer word is an ID, even without a digit.
-const WORD_MAX: usize = 19;
 /// Number of words that tell kinds of messages apart, and kinds of output.
 pub(super) const KIND_WORDS: usize = 5;
 pub(super) const KIND_WORDS_OF_OUTPUT: usize = 10;
@@ -110,7 +109,7 @@ impl Message {
     }
 
     /// Returns a reply without its data: its first words or its first character, and whether it has found or changed nothing.
-    pub(super) fn gist(&self) -> String {
+    pub(super) fn kind_of_reply(&self) -> String {
         let text = self.main_part();
         let start: String = if text.starts_with(char::is_alphabetic) {
             let is_row = fixed_words(text).next().is_some_and(|it| it.ends_with("Row"));
@@ -158,45 +157,9 @@ fn around(text: &str, value: Range<usize>) -> String {
     shortened(text, START_MAX - CONTEXT) + &shortened(&rest, 2 * CONTEXT)
 }
 
-/// Returns the places of the words and the values in a text. A time of day, a decimal and a UUID count as one.
-pub(super) fn words(text: &str) -> impl Iterator<Item = Range<usize>> {
-    let bytes = text.as_bytes();
-    let is_inside = move |at: &usize| {
-        let joins = |is: fn(&u8) -> bool| *at > 0 && is(&bytes[at - 1]) && bytes.get(at + 1).is_some_and(is);
-        match bytes[*at] {
-            b'.' | b':' => joins(u8::is_ascii_digit),
-            b'-' => joins(u8::is_ascii_hexdigit),
-            // The letter of an escape such as `\n`.
-            _ if *at > 0 && bytes[at - 1] == b'\\' => false,
-            other => other.is_ascii_alphanumeric(),
-        }
-    };
-    let next = move |from: usize| {
-        let start = (from..bytes.len()).find(is_inside)?;
-        Some(start..(start..bytes.len()).find(|at| !is_inside(at)).unwrap_or(bytes.len()))
-    };
-    std::iter::successors(next(0), move |last| next(last.end))
-}
-
-/// Returns whether a word may be an ID.
-pub(super) fn is_value(word: &str) -> bool {
-    word.len() > WORD_MAX || word.contains(|c: char| c.is_ascii_digit())
-}
-
-/// Returns the words of a text that are no values.
-pub(super) fn fixed_words(text: &str) -> impl Iterator<Item = &str> {
-    words(text).map(|word| &text[word]).filter(|word| !is_value(word))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn parts_of_times_and_uuids_are_no_values_of_their_own() {
-        let text = r"00:00:13.5 q:13 é\n7 ab-13-cd";
-        assert_eq!(words(text).map(|it| &text[it]).collect::<Vec<_>>(), ["00:00:13.5", "q", "13", "7", "ab-13-cd"]);
-    }
 
     #[test]
     fn excerpt_of_a_long_message_has_its_beginning_and_the_value() {

@@ -4,12 +4,10 @@
 //! - `follow` finds those of each request, and `story` compares a failed request with a good one. If the failure names none,
 //!   `writers` finds the requests that have changed the checked data. Both stories consist of `rows`.
 //! - `changes`, `reuse` and `novelties` compare the traffic before and after the faults.
-//! - `distinct` lists the requests for a search.
 //!
 //! *Must never* name an application or a library.
 
 mod changes;
-mod distinct;
 mod follow;
 mod message;
 mod novelties;
@@ -22,7 +20,6 @@ mod writers;
 use std::time::Duration;
 
 use super::RunView;
-pub(crate) use distinct::Exchange;
 use message::Message;
 pub(crate) use story::Story;
 use tumult_base::Time;
@@ -56,6 +53,11 @@ impl<'a> Traffic<'a> {
     fn is_inner(&self, message: &Message) -> bool {
         let launched = &self.run.executables.launched;
         launched.contains(&message.from) && message.link.as_ref().is_none_or(|link| launched.contains(&link.to))
+    }
+
+    /// Returns the time at which a message has arrived, or else was first lost.
+    fn arrival(&self, message: &Message) -> Option<Time> {
+        Some(self.view.recording.get(message.link.as_ref()?.end?)?.at)
     }
 
     /// Returns the sender and the receiver of a message, as in `web -> db`.

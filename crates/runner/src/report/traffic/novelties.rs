@@ -32,7 +32,7 @@ impl Traffic<'_> {
         all.dedup_by_key(|(message, ..)| message.event);
         let line = |(message, verb, previous): &Entry<'_>| {
             let after = previous.map(|it| format!(", after {}", shortened(it.main_part(), PREVIOUS_MAX)));
-            self.change(verb, message, &format!("at {}{}", seconds(message.at, 3), after.unwrap_or_default()))
+            self.describe_change(verb, message, &format!("at {}{}", seconds(message.at, 3), after.unwrap_or_default()))
         };
         let heading = (!all.is_empty()).then(|| format!("other messages around fault {}:", fault.fault.id));
         heading.into_iter().chain(all.iter().map(line)).collect()
@@ -50,13 +50,14 @@ impl Traffic<'_> {
             };
             if message.is_request() && message.is_decoded() {
                 clients.insert(message.from);
-                note("new request", pattern(message), None);
-                if let Some(previous) = latest.insert(message.connection(), message) {
+                let own = pattern(message);
+                note("new request", own.clone(), None);
+                if let Some((previous, earlier)) = latest.insert(message.connection(), (message, own.clone())) {
                     let error = previous.reply().is_some_and(|n| self.messages[n].error().is_some());
-                    note("new order", format!("{} {error} {}", pattern(previous), pattern(message)), Some(previous));
+                    note("new order", format!("{earlier} {error} {own}"), Some(previous));
                 }
             } else if message.is_decoded() {
-                note("new reply", format!("{} {}", message.kind, message.gist()), None);
+                note("new reply", format!("{} {}", message.kind, message.kind_of_reply()), None);
             } else if message.error().is_some() && clients.contains(&message.from) {
                 note("new error", message.kind.clone(), None);
             }

@@ -37,7 +37,7 @@ impl Traffic<'_> {
 
     /// Returns whether a client has stopped waiting for a reply, which it has always got for `earlier` requests of that kind.
     fn is_abandoned(&self, (request, next): Pair<'_>, earlier: &[Pair<'_>]) -> bool {
-        let replied = |it: &Message| Some(self.view.recording.get(self.messages[it.reply()?].link.as_ref()?.end?)?.at);
+        let replied = |it: &Message| self.arrival(&self.messages[it.reply()?]);
         let was_faster =
             |(it, _): &Pair<'_>| replied(it).is_some_and(|at| PATIENCE * (at - it.at) < next.at - request.at);
         // A single word is a heartbeat or a farewell. If no reply ever comes, the client cannot mistake one.
@@ -49,8 +49,9 @@ impl Traffic<'_> {
     }
 
     fn describe_reuse(&self, (request, next): Pair<'_>, earlier: &[Pair<'_>]) -> Vec<String> {
-        let line =
-            |verb: &str, message: &Message| self.change(verb, message, &format!("at {}", seconds(message.at, 3)));
+        let line = |verb: &str, message: &Message| {
+            self.describe_change(verb, message, &format!("at {}", seconds(message.at, 3)))
+        };
         let heading = format!("{} reuses a connection on which a reply is outstanding:", self.view.name(request.from));
         let mut lines = vec![heading, line("no reply to", request), line("then sent", next)];
         if earlier.iter().all(|(_, usual)| usual.kind != next.kind) {

@@ -50,8 +50,7 @@ impl Traffic<'_> {
             return None;
         }
         self.messages.iter().rfind(|message| {
-            let arrival = message.link.as_ref().and_then(|link| recording.get(link.end?));
-            message.is_decoded() && !self.is_inner(message) && arrival.is_some_and(|it| it.at == violation.at)
+            message.is_decoded() && !self.is_inner(message) && self.arrival(message) == Some(violation.at)
         })
     }
 

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use crate::search::builder::Search;
 use crate::search::environment::{self, Environment};
-use crate::search::portfolio::Strategy;
 use crate::search::subject::TestDecl;
 use tumult_base::{Error, Kind, Time, parse_duration};
 
@@ -38,8 +37,7 @@ impl Bounds {
         let bounds =
             env.crash_states.map_or_else(|| Self::of(decl), |states| Ok(Self::of_crash_points(Some(states))))?;
         // `TUMULT_SEARCH` replaces only a search of seeds. Any other one makes the faults of its test.
-        let strategies = [env.strategy, decl.search.and_then(Strategy::named)];
-        Ok(Self { requests: !bounds.is_exhaustive() && strategies.contains(&Some(Strategy::Requests)), ..bounds })
+        Ok(Self { requests: bounds.requests || env.searches_requests && !bounds.is_exhaustive(), ..bounds })
     }
 
     fn of_crash_points(crash_states: Option<u32>) -> Self {
@@ -58,6 +56,7 @@ impl Bounds {
     fn of(decl: &TestDecl) -> Result<Self, Error> {
         let mut bounds = Self::default();
         for bound in decl.search.unwrap_or_default().split(", ") {
+            bounds.requests |= bound == "requests";
             let Some((key, value)) = bound.split_once(" = ") else { continue };
             let error = |fix: String| Error::new(Kind::Environment, format!("read `{bound}`: {fix}"));
             let number = || value.parse().map_err(|_| error("expected a small integer".to_owned()));
@@ -84,11 +83,16 @@ impl Bounds {
     /// crash states.
     #[track_caller]
     pub(in crate::search) fn checked(self) -> Option<CompleteBounds> {
-        let searches = [self.faults.is_some(), self.crash_states.is_some()];
-        assert!(
-            !(self.requests && searches.contains(&true)),
-            "failed to search: `requests` excludes `max_faults` and `crash_states`; remove one of them"
-        );
+        if self.requests {
+            assert!(
+                matches!(
+                    self,
+                    Self { faults: None | Some(1 | 2), crashes: None, losses_until: None, crash_states: None, .. }
+                ),
+                "failed to search: the only limit of a search of requests is `max_faults`, with 1 or 2; remove any other"
+            );
+            return None;
+        }
         let Some(faults) = self.faults else {
             assert!(
                 self.crashes.is_none() && self.losses_until.is_none(),
@@ -143,8 +147,11 @@ impl Search {
     /// Disturbs each distinct request of one run, instead of running many seeds.
     ///
     /// A request is data that a process sends over a TCP connection that it has opened. At each one, the search breaks the
-    /// connection before and after its effect, delays the reply, and kills or pauses the servers among the two processes. It
-    /// continues after a failure, and its report lists the distinct causes.
+    /// connection before and after its effect, delays the reply, answers with a retryable error, and kills or pauses the
+    /// servers among the two processes. It also drops each `cancellable` future at each of its suspension points. It continues
+    /// after a failure, and its report lists the distinct causes.
+    ///
+    /// With [`max_faults(2)`](Self::max_faults), a search that has passed adds a second fault during each recovery.
     pub fn requests(mut self) -> Self {
         self.bounds.requests = true;
         self

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
-use super::walk::Walk;
-use super::{End, with_planned};
+use super::End;
+use super::walk::{Round, Trial, Walk};
 use crate::search::builder::Search;
 use crate::search::found::Found;
 use crate::search::main_loop::RunDigest;
@@ -42,7 +42,11 @@ pub struct CrashStates {
 
 impl CrashStates {
     /// Counts a point, and returns its states.
-    pub(super) fn add_point(&mut self, CrashPoint { pending, .. }: &CrashPoint, ledger: &mut Ledger) -> Vec<Lost> {
+    pub(super) fn add_point<'a>(
+        &mut self,
+        CrashPoint { pending, .. }: &'a CrashPoint,
+        ledger: &mut Ledger,
+    ) -> &'a [Lost] {
         if pending.has_dropped_history {
             ledger.miss(Obligation::PendingChanges, "", &|| {
                 "so many changes were unsynced that no state loses the oldest; use a smaller input".into()
@@ -51,7 +55,7 @@ impl CrashStates {
         self.points += 1;
         self.sampled_points += u64::from(!pending.has_all_states);
         self.states += pending.states.len() as u64;
-        pending.states.clone()
+        &pending.states
     }
 }
 
@@ -95,10 +99,10 @@ impl Search {
         let mut walk = Walk::new((self, runner), (&config, first), "crash points", begun);
         let crashes = CrashSearch { search: self, runner, config, ready_at, process_names };
         let mut extent = CrashStates::default();
-        let states: Vec<Vec<Lost>> =
-            points.iter().map(|it| extent.add_point(&it.at, &mut self.state.ledger())).collect();
-        let counts: Vec<usize> = states.iter().map(Vec::len).collect();
-        let end = walk.run(&counts, &|(point, state)| crashes.config_of(&points[point], states[point][state].clone()));
+        let states: Vec<&[Lost]> = points.iter().map(|it| extent.add_point(&it.at, &mut self.state.ledger())).collect();
+        let counts: Vec<usize> = states.iter().map(|it| it.len()).collect();
+        let config_of = |(point, state): Trial| crashes.config_of(&points[point], states[point][state].clone());
+        let (end, _) = walk.run(Round { faults: 1, can_resume: true }, &counts, &config_of, &|_| ());
         let failed = walk.failures().next().map(|(trial, _)| trial);
         let note = match failed.zip(walk.digests.last_mut()) {
             Some(((point, state), run)) => crashes.shrink(&points[point], &states[point][state], run),
@@ -121,7 +125,11 @@ pub(super) fn with_fault(
         CrashMoment::BeforeWrite(at) | CrashMoment::BeforeSync(at) | CrashMoment::AfterLastChange(at) => When::At(at),
         CrashMoment::Finished(nth) => When::On(Condition::finish_of(process.to_owned(), nth)),
     };
-    with_planned(config, when, what, lasts)
+    let mut config = config.clone();
+    let plan = config.plan.get_or_insert_default();
+    let id = format!("e{}", 1 + plan.iter().filter(|fault| fault.id.starts_with('e')).count());
+    plan.push(PlannedFault { id, when, what, lasts }).expect("only these searches use IDs that begin with `e`");
+    config
 }
 
 /// Returns whether a point is tried after the others, because less is pending there.

@@ -36,11 +36,12 @@ use super::seeds::{Cases, Shard, seed_of};
 pub(super) use bounds::{Bounds, CompleteBounds};
 pub use crash_points::CrashStates;
 use progress::Progress;
+pub(super) use requests::{Comparison, describe_disturbances};
 use step::{Step, extensions, plan, steps};
 use symmetry::{difference, is_least};
 use tumult_base::judge::Obligation;
 use tumult_base::{Choices, Drawn, Seed};
-use tumult_scenario::fault::{Plan, PlannedFault, What, When};
+use tumult_scenario::fault::Plan;
 use tumult_scenario::sim::{RunOutcome, SimConfig};
 
 /// Number of runs between two updates of the progress.
@@ -223,15 +224,6 @@ fn declared_faults(run: &RunOutcome) -> Plan {
     let mut declared = run.plan.clone();
     declared.retain(|fault| !fault.id.starts_with('g'));
     declared
-}
-
-/// Returns the settings with a further fault.
-fn with_planned(config: &SimConfig, when: When, what: What, lasts: Option<Duration>) -> SimConfig {
-    let mut config = config.clone();
-    let plan = config.plan.get_or_insert_default();
-    let id = format!("e{}", 1 + plan.iter().filter(|fault| fault.id.starts_with('e')).count());
-    plan.push(PlannedFault { id, when, what, lasts }).expect("only these searches use IDs that begin with `e`");
-    config
 }
 
 /// Returns choices with which a run depends on its plan alone.

@@ -88,7 +88,7 @@ impl Progress {
         if err.is_terminal() {
             let (seconds, unit) = (self.begun.elapsed().as_secs(), self.unit);
             // Progress output is best effort: write errors are ignored.
-            drop(write!(err, "\r exhaustive: {passed} of {total} {unit} with {faults} faults passed, {seconds} s \r"));
+            drop(write!(err, "\r exhaustive: {passed} of {total} {unit} of round {faults} done, {seconds} s \r"));
             self.shown = true;
         }
         if let Some(path) = self.path.as_ref().filter(|_| saves) {

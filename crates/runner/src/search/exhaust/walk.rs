@@ -20,6 +20,14 @@ pub(super) const BATCH: usize = 128;
 /// The index of a point, and of one of its faults.
 pub(super) type Trial = (usize, usize);
 
+/// The runs with the same number of faults.
+#[derive(Clone, Copy)]
+pub(super) struct Round {
+    pub(super) faults: u32,
+    /// Whether it may skip the points that an interrupted search has tried.
+    pub(super) can_resume: bool,
+}
+
 /// The state of a search over points.
 pub(super) struct Walk<'a> {
     search: &'a Search,
@@ -32,6 +40,7 @@ pub(super) struct Walk<'a> {
     /// Number of points whose faults were all tried, and of all points.
     pub(super) done: usize,
     total: usize,
+    can_resume: bool,
 }
 
 impl Search {
@@ -54,15 +63,26 @@ impl<'a> Walk<'a> {
         let identity = format!("{} {seed} {schedule} {models:?} {:?}", search.subject.id, search.bounds);
         let progress = Progress::new(search.folder.as_deref(), &identity, &first, unit, begun);
         let digests = vec![(0, search.digest(0, config, first))];
-        Self { search, runner, progress, digests, trials: vec![], done: 0, total: 0 }
+        Self { search, runner, progress, digests, trials: vec![], done: 0, total: 0, can_resume: false }
     }
 
-    /// Tries as many faults at each point as its entry of `counts` says, unless the first run has failed.
-    pub(super) fn run(&mut self, counts: &[usize], config_of: &(dyn Fn(Trial) -> SimConfig + Sync)) -> End {
+    /// Tries as many faults at each point as its entry of `counts` says, unless the first run has failed. A further round has
+    /// further points. Also returns the result of `follow` for each run.
+    pub(super) fn run<T: Send + 'static>(
+        &mut self,
+        Round { faults, can_resume }: Round,
+        counts: &[usize],
+        config_of: &(dyn Fn(Trial) -> SimConfig + Sync),
+        follow: &(dyn Fn(&RunOutcome) -> T + Sync),
+    ) -> (End, Vec<(Trial, T)>) {
+        let mut followed = vec![];
         if self.digests[0].1.failure.is_some() {
-            return End::Failed;
+            return (End::Failed, followed);
         }
-        (self.done, self.total) = (self.progress.resume(1, counts.len()), counts.len());
+        (self.total, self.can_resume) = (counts.len(), can_resume);
+        if can_resume {
+            self.done = self.done.max(self.progress.resume(faults, counts.len()));
+        }
         let (resumed, unlimited, mut has_failed) = (self.done, self.runner.without_deadline(), false);
         for (point, count) in counts.iter().enumerate().skip(resumed) {
             self.trials.extend((0..*count).map(|fault| (point, fault)));
@@ -78,24 +98,29 @@ impl<'a> Walk<'a> {
                 if let Some(failure) = outcome.failure.as_ref().filter(|_| !runner.stops_at_failure) {
                     self.search.state.note_failure(&self.search.subject, config, failure);
                 }
-                self.search.digest(before as u64, config, outcome)
+                (follow(&outcome), self.search.digest(before as u64, config, outcome))
             };
-            let made = runner.run_each(before as u64..end as u64, &case, &keep);
-            has_failed |= made.iter().any(|(_, run)| run.failure.is_some());
+            let made = self.search.state.while_walking(|| runner.run_each(before as u64..end as u64, &case, &keep));
+            has_failed |= made.iter().any(|(_, (_, run))| run.failure.is_some());
             // A run may have begun after the first one that the time budget has left out.
             let complete = before + (before as u64..).zip(&made).take_while(|(n, (number, _))| n == number).count();
-            self.digests.extend(made);
+            for (number, (result, digest)) in made {
+                followed.push((self.trials[number as usize - 1], result));
+                self.digests.push((number, digest));
+            }
             self.done = self.trials.get(complete - 1).map_or(point + 1, |(unfinished, _)| *unfinished);
-            self.progress.update(1, self.done, self.total, !has_failed, complete < end);
+            self.progress.update(faults, self.done, self.total, can_resume && !has_failed, complete < end);
             if complete < end || has_failed && self.runner.stops_at_failure {
                 break;
             }
         }
         if !has_failed && self.done < self.total {
-            return End::Interrupted;
+            return (End::Interrupted, followed);
         }
-        self.progress.clear();
-        if has_failed { End::Failed } else { End::Passed }
+        if can_resume || has_failed {
+            self.progress.clear();
+        }
+        (if has_failed { End::Failed } else { End::Passed }, followed)
     }
 
     /// Returns the runs that have failed with a fault of the search.
@@ -106,7 +131,7 @@ impl<'a> Walk<'a> {
 
     /// Reports the first failure with the `note`, or else prints the note of a search that has passed.
     pub(super) fn conclude(self, end: End, note: &str, begun: Instant) -> Found {
-        let Self { search, runner, progress, digests, done, total, .. } = self;
+        let Self { search, runner, progress, digests, done, total, can_resume, .. } = self;
         let mut one = Search { cases: Cases::Given(vec![search.only_case().0]), ..search.clone() };
         one.warnings.extend((end == End::Failed).then(|| note.to_owned()));
         let mut found = one.conclude(runner, &digests, None, begun.elapsed());
@@ -115,10 +140,11 @@ impl<'a> Walk<'a> {
             return found;
         }
         found.ledger.record(Obligation::Search, "", end == End::Passed, &|| {
-            let unit = progress.unit;
-            format!("the time budget ended the search after {done} of {total} {unit}; run the test again to continue")
+            let (unit, fix) =
+                (progress.unit, if can_resume { "run the test again to continue" } else { "allow more time" });
+            format!("the time budget ended the search after {done} of {total} {unit}; {fix}")
         });
-        if search.in_harness && end == End::Passed && total > 0 {
+        if runner.comparison.is_none() && search.in_harness && end == End::Passed && total > 0 {
             // The harness would hide captured output of passing tests.
             _ = std::io::stderr().write_all(format!("note: {}: {note}\n", search.subject.path).as_bytes());
         }

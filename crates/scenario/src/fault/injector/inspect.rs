@@ -1,6 +1,7 @@
 //! Reads the state of the world that an effect concerns.
 
-use tumult_base::{ClockChange, Effect};
+use super::Injector;
+use tumult_base::{ClockChange, Effect, ProcessSet};
 use tumult_kernel::process::{Exit, State};
 use tumult_kernel::world::World;
 
@@ -83,4 +84,44 @@ pub(super) fn obstacle(world: &World, effect: &Effect) -> Option<String> {
         State::Running => "has been asked to end already",
     };
     Some(format!("{} {is}", process.name))
+}
+
+impl Injector {
+    /// Whether an active fault has affected anything.
+    pub(super) fn has_taken_effect(&self, world: &mut World, n: usize) -> bool {
+        let armed = &self.faults[n];
+        armed.compiled.all().any(|effect| match effect {
+            Effect::Overlay { id, .. } => world.net.overlay_hits(*id).is_some_and(|hits| hits > 0),
+            Effect::Pause(p) => {
+                let process = world.processes.get(*p);
+                process.state == State::Paused && world.core.tasks.any_queued(process.tasks)
+            }
+            _ => uses(world, effect).is_some_and(|uses| uses > armed.uses),
+        })
+    }
+
+    /// Whether a fault affects a process of `core` itself, and not only links.
+    pub(super) fn affects_process_of(&self, n: usize, core: &ProcessSet) -> bool {
+        self.faults[n].compiled.all().any(|effect| match effect {
+            Effect::Overlay { .. } | Effect::Lift(_) => false,
+            // Rules may decide about any packet, and any process may look up a name.
+            Effect::Rule(..) | Effect::Name(..) => true,
+            Effect::Kill(p)
+            | Effect::PowerLoss(p)
+            | Effect::Restart(p)
+            | Effect::Pause(p)
+            | Effect::Resume(p)
+            | Effect::Shutdown(p, _)
+            | Effect::Signal(p, _)
+            | Effect::Clock(p, _)
+            | Effect::Disk(p, _)
+            | Effect::StealCpu(p, _)
+            | Effect::PressMemory(p, _)
+            | Effect::Revive(p)
+            | Effect::ResetStreams(p)
+            | Effect::SlowThreads(p, _)
+            | Effect::PowerCycle(p, _)
+            | Effect::Descriptors(p, _) => core.contains(*p),
+        })
+    }
 }

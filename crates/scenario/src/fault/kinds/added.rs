@@ -134,6 +134,48 @@ family! {
         pub fn power_cycle(process: ProcessId, lost: impl IntoIterator<Item = RangeInclusive<u32>>) =>
             What::PowerCycle(process, lost.into_iter().collect());
     }
+
+    /// Resets the connection of one request of the process.
+    Disconnect(process: P) {
+        /// The connection of one request breaks.
+        kind: Disconnect = "disconnect" in Network,
+        text: [PROCESS],
+        instant: "only the program can connect again; remove `for`",
+        weight: 0,
+        draw: |d| What::Disconnect(d.target()),
+        effects: |m| m.action = Some(Action::Disconnect(*process)),
+        /// Resets one connection at both ends: that of the request for which the fault has [waited](super::Condition::request).
+        /// `process` must be its sender.
+        pub fn disconnect(process: ProcessId);
+    }
+
+    /// Answers one request of the process with an error after which it should try again.
+    Reject(process: P) {
+        /// One request gets a retryable error, and has no effect.
+        kind: Reject = "reject" in Network,
+        text: [PROCESS],
+        instant: "one request is rejected; remove `for`",
+        weight: 0,
+        draw: |d| What::Reject(d.target()),
+        effects: |m| m.action = Some(Action::Reject(*process)),
+        /// Answers the request for which the fault has [waited](super::Condition::request) with a retryable error, and keeps it
+        /// from taking effect. `process` must be its sender. A request of HTTP/1.1 gets the status 503, and the commit of a
+        /// serializable transaction of Postgres the error 40001. For any other request, the fault is skipped.
+        pub fn reject(process: ProcessId);
+    }
+
+    /// Drops the cancellable future of the process that is at a suspension point.
+    Cancel(process: P) {
+        /// A future is dropped before it has finished.
+        kind: Cancel = "cancel" in State,
+        text: [PROCESS],
+        instant: "a dropped future stays dropped; remove `for`",
+        weight: 0,
+        draw: |d| What::Cancel(d.target()),
+        effects: |m| m.action = Some(Action::Cancel(*process)),
+        /// Drops a [`cancellable`](super::cancellable()) future of the process. The fault must wait for one of its points.
+        pub fn cancel(process: ProcessId);
+    }
 }
 
 /// The number of SIGKILL on Linux.

@@ -32,7 +32,7 @@ use serde::{Deserialize, Serialize};
 
 use super::amount::Amount;
 use super::build::{Fault, checked};
-use super::compile::EffectBuilder;
+use super::compile::{Action, EffectBuilder};
 use super::draw::{FaultDraw, Needs, whole_ms};
 use super::harm::Harm;
 use super::kind::Category;

@@ -74,7 +74,7 @@ fn unquote(text: &str) -> Result<(String, usize), (String, &'static str)> {
     Err((text.to_owned(), "the closing quote is missing"))
 }
 
-fn quoted(name: &str) -> String {
+pub(super) fn quoted(name: &str) -> String {
     let mut text = String::from('"');
     for c in name.chars() {
         match c {

@@ -16,4 +16,5 @@ mod parse;
 mod print;
 
 pub(super) use duration::{serde_ns, serde_time};
+pub(super) use parse::parse_pattern;
 pub(super) use parse::{ParseError, Tokens};

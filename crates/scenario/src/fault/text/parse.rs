@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::duration;
 use super::lex::{Token, lex};
 use crate::fault::{Condition, FaultKind, Plan, PlannedFault, What, When};
+use crate::requests::Pattern;
 use tumult_base::{Error, Kind, Time};
 
 impl FromStr for Plan {
@@ -66,6 +67,12 @@ fn fault(line: &str) -> Result<PlannedFault, ParseError> {
         None => Ok(fault),
         Some(flaw) => Err((line.to_owned(), flaw.to_owned())),
     }
+}
+
+/// Returns the pattern that has exactly this text form. Its quotes tell it from the name of a point.
+pub(crate) fn parse_pattern(text: &str) -> Option<Pattern> {
+    let all = text.contains('"').then(|| lex(text))?.ok()?;
+    Tokens { all, at: 0, kind: None }.pattern(&mut None).ok().filter(|it| it.to_string() == text)
 }
 
 impl Tokens {
@@ -139,13 +146,48 @@ impl Tokens {
         }
     }
 
-    fn condition(&mut self) -> Result<Condition<String>, ParseError> {
-        const EXPECTED: &str = "`point` and the name of a point";
-        if !self.accept_word("point") {
+    /// Parses a request or a reply. Its clauses can have any order, also that of the sender.
+    fn pattern(&mut self, by: &mut Option<String>) -> Result<Pattern, ParseError> {
+        const EXPECTED: &str = "`point` and the name of a point, or `request` or `reply` and its words";
+        const WORDS: &str = "words in double quotes, such as \"COMMIT\"";
+        let reply = self.accept_word("reply").then(String::new);
+        if reply.is_none() && !self.accept_word("request") {
             return Err((self.next(EXPECTED)?.shown(), format!("expected {EXPECTED}")));
         }
-        let point = self.name("the name of a point")?;
-        let by = if self.accept_word("by") { Some(self.process()?) } else { None };
+        let mut pattern = Pattern { request: self.quoted(WORDS)?, reply, after: None, to: None };
+        loop {
+            if self.accept_word("with") {
+                let why = "a request has no reply yet; write `on reply`";
+                *pattern.reply.as_mut().ok_or_else(|| ("with".into(), why.into()))? = self.quoted(WORDS)?;
+            } else if self.accept_word("after") {
+                pattern.after = Some(self.quoted(WORDS)?);
+            } else if self.accept_word("to") {
+                pattern.to = Some(self.process()?);
+            } else if self.accept_word("by") {
+                *by = Some(self.process()?);
+            } else {
+                return Ok(pattern);
+            }
+        }
+    }
+
+    fn quoted(&mut self, expected: &str) -> Result<String, ParseError> {
+        match self.next(expected)? {
+            Token::Quoted(text) => Ok(text),
+            other => Err((other.shown(), format!("expected {expected}"))),
+        }
+    }
+
+    fn condition(&mut self) -> Result<Condition<String>, ParseError> {
+        let mut by = None;
+        let point = if self.accept_word("point") {
+            self.name("the name of a point")?
+        } else {
+            self.pattern(&mut by)?.to_string()
+        };
+        if self.accept_word("by") {
+            by = Some(self.process()?);
+        }
         let nth = if self.accept_mark("#") {
             self.word("the number of the occurrence, such as #1", |w| {
                 w.parse().map_err(|_| "invalid number: expected the number of the occurrence, such as #1".to_owned())

@@ -3,8 +3,9 @@
 use std::fmt;
 
 use super::duration::print;
-use super::lex::name;
-use crate::fault::{Between, Condition, Plan, PlannedFault, What, When};
+use super::lex::{name, quoted};
+use crate::fault::{Between, Condition, ConditionInternals as _, Plan, PlannedFault, What, When};
+use crate::requests::Pattern;
 use tumult_base::nanos;
 
 impl fmt::Display for Plan {
@@ -31,11 +32,26 @@ impl fmt::Display for When {
 
 impl fmt::Display for Condition<String> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "point {}", name(&self.point))?;
+        match self.pattern() {
+            Some(pattern) => write!(f, "{pattern}")?,
+            None => write!(f, "point {}", name(&self.point))?,
+        }
         if let Some(process) = &self.by {
             write!(f, " by {}", name(process))?;
         }
         write!(f, " #{}", self.nth)
+    }
+}
+
+impl fmt::Display for Pattern {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", if self.reply.is_some() { "reply" } else { "request" }, quoted(&self.request))?;
+        let clauses = [
+            ("with", self.reply.as_deref().filter(|it| !it.is_empty()).map(quoted)),
+            ("after", self.after.as_deref().map(quoted)),
+            ("to", self.to.as_deref().map(name)),
+        ];
+        clauses.into_iter().try_for_each(|(word, text)| text.map_or(Ok(()), |text| write!(f, " {word} {text}")))
     }
 }
 

@@ -5,6 +5,7 @@
 mod echo;
 mod ending;
 mod needs;
+mod requests;
 
 use std::time::{Duration, Instant};
 
@@ -80,7 +81,7 @@ pub struct Census<'a> {
     needs_one_test: bool,
     /// The notes about pinned runs.
     notes: Vec<String>,
-    /// The result of the only run that was asked for, or of a pinned run that fails.
+    /// The result of the only run that was asked for, of a pinned run that fails, or of a search of requests.
     repeated: Option<Found>,
     /// Prints the progress until the report is ready.
     ticker: Option<Ticker>,
@@ -113,7 +114,7 @@ impl<'a> Census<'a> {
             search.config.choices = Choices::varied(&without_stalls((settings.vary)(seed)));
         }
         let position = SearchPosition::next(&search.subject, true);
-        let runner = search.runner(test, position.clone());
+        let runner = Runner { comparison: Some(std::sync::Arc::default()), ..search.runner(test, position.clone()) };
         search.debugs.as_deref().inspect(|folder| crate::search::debug::use_folder(folder));
         assert!(worker_action(&position, &runner).is_none(), "a process takes only one census");
         if let Some(folder) = &search.debugs {
@@ -168,14 +169,14 @@ impl<'a> Census<'a> {
             && (self.failures().filter(is_at_limit).count() as u64) < SLOW_FAILURES_MAX
             && (self.tally.overran == 0 || self.tally.finding().is_none())
             // One seed shows whether the test is a simulation itself, which can make that search.
-            && (self.digests.is_empty() || self.other_search().is_none())
+            && (self.digests.is_empty() || self.other_search().is_none() && !self.search.bounds.requests)
     }
 
     /// Returns the variable that asks for another search than that of seeds, which a census cannot make.
     pub fn other_search(&self) -> Option<&'static str> {
         let asked = [
             (self.search.bounds.crash_states.is_some(), "TUMULT_CRASH_STATES"),
-            (self.search.strategy.learns() || self.search.bounds.requests, "TUMULT_SEARCH"),
+            (self.search.strategy.learns(), "TUMULT_SEARCH"),
         ];
         asked.into_iter().find_map(|(is_asked, variable)| is_asked.then_some(variable))
     }

@@ -216,7 +216,7 @@ impl CauseSearch<'_> {
         let mut all = vec![];
         for (n, point) in survey.points.iter().enumerate() {
             let states = self.extent.add_point(point, &mut self.search.state.ledger());
-            all.extend(states.into_iter().map(|lost| (n, lost)));
+            all.extend(states.iter().map(|lost| (n, lost.clone())));
         }
         all.sort_by_key(|(point, _)| is_tried_late(&survey.points[*point]));
         all.into()

@@ -29,7 +29,7 @@ impl Tried {
             config.search.wants_fingerprint = true;
             (n, config)
         };
-        let all = Runner { deadline: runner.deadline, stops_at_failure: false, ..runner.without_deadline() };
+        let all = runner.without_stopping(runner.deadline);
         let made = all.run_each(0..unknown.len() as u64, &case, &|_, run| run.executables.fingerprint);
         if made.len() < unknown.len() {
             return None;

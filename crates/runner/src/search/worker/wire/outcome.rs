@@ -15,6 +15,7 @@ use tumult_runtime::runtime::executables::ExecutablesOutcome;
 use tumult_runtime::runtime::{Edge, Failure};
 use tumult_scenario::fault::{Outcome, Plan};
 use tumult_scenario::invariant::SiteCounts;
+use tumult_scenario::requests::Listing;
 use tumult_scenario::sim::{DrawnWorkload, FaultLimits, HistoryFile, Roles, RunOutcome, Surprise};
 
 /// A [`RunOutcome`] without its recording.
@@ -42,6 +43,7 @@ struct OutcomeWire {
     roles: Roles,
     crash_points: Option<CrashPoints>,
     start_up_points: Vec<CrashPoint>,
+    listing: Listing,
     budget: Option<String>,
     executables: ExecutablesOutcome,
     ledger: Ledger,
@@ -62,7 +64,7 @@ pub(in crate::search::worker) fn write(to: &mut impl io::Write, outcome: RunOutc
     let wire = OutcomeWire {
         seed, failure, trace, ended_at, process_names, violations, plan, faults, fired, features, edges, workloads,
         histories, journal, recovery_from, sites, roles, crash_points, start_up_points, budget, executables, ledger,
-        surprises, is_triggered: outcome.is_triggered, limits: outcome.limits,
+        surprises, is_triggered: outcome.is_triggered, limits: outcome.limits, listing: outcome.listing,
     };
     link::send(to, &wire)?;
     let recording = recording.map(|recording| postcard::to_allocvec(&recording).expect("the value is serializable"));
@@ -105,6 +107,7 @@ pub(in crate::search::worker) fn read(mut from: &[u8]) -> io::Result<Option<RunO
         roles: wire.roles,
         crash_points: wire.crash_points,
         start_up_points: wire.start_up_points,
+        listing: wire.listing,
         budget: wire.budget,
         executables: wire.executables,
         killed_by: None,

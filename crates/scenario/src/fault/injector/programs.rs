@@ -1,20 +1,41 @@
-//! Faults that hit one child process of a machine. The children belong to the unmodified programs, and not to the world.
+//! Faults that hit one child process or one future. These belong to the programs, and not to the world.
 
 use super::{Injector, caused_by};
 use crate::fault::compile::Action;
+use tumult_base::ProcessId;
 use tumult_runtime::runtime::Run;
 
 impl Injector {
-    /// Injects the fault of a child that the last cue has made due, if any. The world must not be borrowed.
-    pub(crate) fn inject_at_child(&mut self, run: &Run) {
-        let Some((n, reached)) = self.due_at_child.take() else { return };
-        let Some(Action::SignalChild { machine, name, signal }) = self.faults[n].compiled.action.clone() else {
-            return;
-        };
+    /// Injects the fault that the last cue has made due, if any. The world must not be borrowed.
+    pub(crate) fn inject_in_program(&mut self, run: &Run) {
+        let Some((n, reached)) = self.due_in_program.take() else { return };
+        match self.faults[n].compiled.action.clone() {
+            Some(Action::SignalChild { machine, name, signal }) => {
+                self.signal_child(run, (n, reached), machine, &name, signal);
+            }
+            Some(Action::Cancel(process)) => {
+                let why =
+                    "no `cancellable` future is at its point; let the fault wait for `NAME waits` or `NAME wakes`";
+                let result = run.suspensions.borrow_mut().cancel(process).then(String::new).ok_or(why);
+                let world = &mut run.world.borrow_mut();
+                caused_by(world, self.faults[n].event, |world| self.record_action(world, n, reached, result));
+            }
+            _ => {}
+        }
+    }
+
+    fn signal_child(
+        &mut self,
+        run: &Run,
+        (n, reached): (usize, Option<u32>),
+        machine: ProcessId,
+        name: &str,
+        signal: i32,
+    ) {
         let programs = run.programs.borrow().clone();
         let mut children = programs.as_ref().map_or_else(Vec::new, |programs| programs.children(machine));
         let others: Vec<String> =
-            children.extract_if(.., |(_, own)| !own.contains(&name)).map(|(_, own)| format!("`{own}`")).collect();
+            children.extract_if(.., |(_, own)| !own.contains(name)).map(|(_, own)| format!("`{own}`")).collect();
 
         let mut world = run.world.borrow_mut();
         // The choice depends on no other fault, so it stays when a plan is shrunk.

@@ -1,0 +1,63 @@
+//! `--search requests`, with real servers as in `servers`.
+
+use crate::{Ran, User};
+
+/// Searches a script, in which `$CLI` is the client of the server.
+fn search(user: &User, options: &str, script: &str) -> Ran {
+    let program = if options.contains("postgres") { "psql" } else { "redis-cli" };
+    let client = format!("CLI=$(realpath $(command -v {program}))");
+    user.run(&format!("{client}; cargo tumult exec --search requests --env CLI=$CLI --folder ${{CLI%/bin/*}} {options} -- sh -c '{script}'"))
+}
+
+#[test]
+fn retry_is_a_finding_only_if_it_repeats_an_effect() {
+    let user = User::new("requests retry");
+    let retried = |command: &str| {
+        search(&user, "--server redis", &format!("timeout 1 $CLI {command} || {{ sleep 3; $CLI {command}; }}"))
+    };
+    retried("set n 1").has(0, &["1 passed", "not checked: "]);
+    let found = retried("incr n");
+    found.has(1, &["1 fragile", "`incr n` took effect 2 times instead of 1", "trigger: on reply \"incr n\""]);
+    user.run(&found.line("REPLAY ")).has(1, &["DUPLICATE"]);
+    user.run(&found.pin()).has(0, &["pinned in "]);
+    retried("incr n").has(1, &[", pinned in "]);
+}
+
+#[test]
+fn injected_error_is_no_finding_and_a_missing_timeout_fails_on_request() {
+    let user = User::new("requests errors");
+    search(&user, "--server redis --strict", "timeout 1 $CLI incr n").has(0, &["1 passed"]);
+    search(&user, "--server redis", "$CLI incr n").has(0, &["no timeout ends a wait of 65s", "incr n"]);
+    search(&user, "--server redis --strict", "$CLI incr n").has(1, &["missing-timeouts"]);
+    search(&user, "--server redis", "false").has(1, &["1 always failing"]);
+    search(&user, "", "true").has(1, &["add `--server`"]);
+}
+
+#[test]
+fn connection_that_is_reused_within_its_transaction_is_a_finding() {
+    let user = User::new("requests transaction");
+    // The script gives up its transaction if the reply takes a second.
+    let giving_up = |clean_up: &str| {
+        let wait = |file: &str| format!("for n in 1 2; do [ -e {file} ] || sleep 0.5; done; [ -e {file} ]");
+        let (connect, begin) = (wait("/tmp/a"), wait("/tmp/b"));
+        let script = format!(
+            r#"{{ echo "\\! touch /tmp/a"; {connect}; echo "BEGIN; \\! touch /tmp/b"; {begin} && echo "COMMIT;" || echo "{clean_up}"; echo "SELECT now();"; }} | $CLI"#
+        );
+        search(&user, "--server postgres", &script)
+    };
+    giving_up("ROLLBACK;").has(0, &["1 passed"]);
+    giving_up("").has(1, &["`Query SELECT now();` ran within a transaction"]);
+}
+
+#[test]
+fn rejected_commit_is_rolled_back_and_its_session_continues() {
+    let user = User::new("requests reject");
+    for (level, rows) in [("serializable", "0\n"), ("read committed", "1\n")] {
+        let ran = user.run(&format!(
+            "cargo tumult exec --seed 1 --server postgres --server-fault 'on request \"commit\" reject program' -- psql -qAt \
+             -c 'create table t ()' -c 'begin isolation level {level}' -c 'insert into t default values' -c commit \
+             -c 'select count(*) from t'"
+        ));
+        assert_eq!(ran.has(0, if rows == "0\n" { &["could not serialize"] } else { &[] }).stdout, rows);
+    }
+}

@@ -1,0 +1,111 @@
+//! The tap: copies the data that programs write to other machines, and lets a fault act on one connection.
+
+use std::io::ErrorKind::ConnectionReset;
+
+use super::end::State;
+use super::{Side, StreamId, Tcp};
+use crate::core::Core;
+use tumult_base::{ProcessId, Time};
+
+/// The state of the tap, while it is on.
+#[derive(Debug, Default)]
+pub struct Tap {
+    /// The writes that its reader has not taken yet.
+    pub writes: Vec<Write>,
+    /// The cue that is due after a write, before the data can arrive.
+    pub cue: Option<u32>,
+    /// The bytes that replace the next write of an end.
+    replacements: Vec<(StreamId, Vec<u8>)>,
+}
+
+/// One write of a program.
+#[derive(Debug)]
+pub struct Write {
+    /// The end that has opened the connection, which identifies it.
+    pub client: StreamId,
+    /// Whether that end writes.
+    pub is_from_client: bool,
+    /// The process that writes.
+    pub from: ProcessId,
+    /// Its peer.
+    pub to: ProcessId,
+    /// The time of the write.
+    pub at: Time,
+    /// The data.
+    pub bytes: Vec<u8>,
+}
+
+impl Side<'_> {
+    /// Adds data to the send buffer and to the tap.
+    #[cold]
+    pub(super) fn write_tapped(&mut self, data: &[u8]) {
+        let tap = self.common.tap.as_mut().expect("the tap is on");
+        let replacement = tap.replacements.extract_if(.., |(end, _)| *end == self.id).next();
+        let bytes = replacement.map_or_else(|| data.to_vec(), |(_, bytes)| bytes);
+        self.end.buffer.write(&bytes);
+        let (from, to, is_from_client) = (self.end.process(), self.peer.process(), self.id.side() == 0);
+        if from == to {
+            return;
+        }
+        let client = if is_from_client { self.id } else { self.id.peer() };
+        tap.writes.push(Write { client, is_from_client, from, to, at: self.core.now, bytes });
+        if let Some(cue) = tap.cue {
+            self.core.deferred.cues.push(cue);
+            self.core.deferred.agenda.defer();
+        }
+    }
+
+    /// Returns whether the last `len` bytes of this end are still on their way, and nothing of its peer is.
+    fn is_sending(&self, len: usize) -> bool {
+        self.end.is_live()
+            && self.peer.received + len as u64 <= self.end.buffer.end()
+            && self.end.received == self.peer.buffer.end()
+    }
+
+    pub(super) fn reset(&mut self) -> bool {
+        let is_live = self.end.is_live();
+        if is_live {
+            self.finish(State::Closed, Some(ConnectionReset));
+        }
+        is_live
+    }
+}
+
+/// Each of these returns `false` if it is too late.
+impl Tcp {
+    /// Resets a connection at both ends.
+    pub fn disconnect(&mut self, core: &mut Core, client: StreamId) -> bool {
+        let mut was_open = false;
+        for end in [client, client.peer()] {
+            self.visit(core, end, |side| was_open |= side.reset());
+        }
+        was_open
+    }
+
+    /// Gives a client this `reply` and the end of the stream. The server gets a reset in place of the request.
+    pub fn answer_and_close(&mut self, core: &mut Core, client: StreamId, reply: &[u8]) -> bool {
+        let answer = |side: &mut Side<'_>| {
+            side.is_sending(1).then(|| {
+                side.peer.buffer.write(reply);
+                (side.end.received, side.end.finished) = (side.peer.buffer.end(), true);
+                side.finish(State::Closed, None);
+            })
+        };
+        let is_answered = self.visit(core, client, answer).flatten().is_some();
+        if is_answered {
+            self.disconnect(core, client);
+        }
+        is_answered
+    }
+
+    /// Overwrites the last bytes of a client with `request`, and replaces the next write of its server by `reply`.
+    pub fn substitute(&mut self, core: &mut Core, client: StreamId, request: &[u8], reply: Vec<u8>) -> bool {
+        let substitute = |side: &mut Side<'_>| {
+            side.is_sending(request.len()).then(|| {
+                side.end.buffer.overwrite(side.end.buffer.end() - request.len() as u64, request);
+                side.common.tap.get_or_insert_default().replacements.push((client.peer(), reply));
+            })
+        };
+        self.visit(core, client, substitute).flatten().is_some()
+    }
+}

@@ -1,0 +1,23 @@
+//! Replaces the seeds of a census by a search of requests.
+
+use super::{Census, Finding};
+use tumult_scenario::fault::PlannedFault;
+use tumult_scenario::sim::PlannedFaultInternals as _;
+
+impl Census<'_> {
+    /// Returns whether the user has asked for that search.
+    pub const fn wants_requests(&self) -> bool {
+        self.search.bounds.requests
+    }
+
+    /// Makes that search, if the first seed has passed. Returns the finding that its failure would be.
+    pub fn search_requests(&mut self) -> Option<Finding> {
+        if !self.wants_requests() || self.is_repetition() || self.tally.finding() != Some(Finding::Passed) {
+            return None;
+        }
+        let found = self.search.run_all(&self.runner, self.begun);
+        let is_disturbed = found.plan().is_some_and(|plan| plan.iter().any(PlannedFault::is_searched));
+        (self.repeated, self.digests) = (Some(found), vec![]);
+        Some(if is_disturbed { Finding::Fragile } else { Finding::Flaky })
+    }
+}

@@ -1,0 +1,77 @@
+//! Groups the failing runs of the search by their causes, and describes these.
+
+use super::disturbances::{Disturbance, Place};
+use crate::search::main_loop::RunDigest;
+use crate::search::subject::Subject;
+use crate::search::token::Token;
+use tumult_runtime::runtime::Failure;
+use tumult_scenario::fault::What;
+
+/// Number of places that are listed for each fault of a cause.
+const SHOWN: usize = 2;
+
+/// A run that has failed.
+pub(super) struct Finding<'a> {
+    /// The faults of the search, in their order.
+    pub(super) steps: Vec<(&'a Place, &'a Disturbance)>,
+    pub(super) run: &'a RunDigest,
+}
+
+impl Finding<'_> {
+    fn failure(&self) -> &Failure {
+        self.run.failure.as_deref().expect("the run has failed")
+    }
+
+    fn last(&self) -> (&Place, &What) {
+        self.steps.last().map(|(place, it)| (*place, &it.fault.what)).expect("it has a fault")
+    }
+
+    /// Returns whether both have the same failure, by the same fault of the same machines or at the same place.
+    fn is_like(&self, other: &Self) -> bool {
+        let ((place, fault), (other_place, other_fault)) = (self.last(), other.last());
+        (fault == other_fault || std::ptr::eq(place, other_place))
+            && self.failure().signature() == other.failure().signature()
+    }
+
+    fn conditions(&self) -> impl Iterator<Item = String> {
+        let steps = ["if", "  and then"].into_iter().zip(&self.steps);
+        steps.map(|(start, (place, it))| format!("    {start} {}  {}", it.words, place.words))
+    }
+
+    fn triggers(&self) -> impl Iterator<Item = String> {
+        self.steps.iter().map(|(_, it)| format!("  trigger:{}", &it.fault.to_string()[it.fault.id.len()..]))
+    }
+}
+
+/// Describes each cause by its failure, the trigger and the first places of each of its faults, and the command that explains it.
+pub(super) fn describe<'a>(subject: &Subject, findings: impl Iterator<Item = Finding<'a>>) -> Vec<String> {
+    let causes = grouped(findings, Finding::is_like);
+    let mut lines = vec![];
+    for (number, alike) in (1..).zip(&causes) {
+        let failure = alike[0].failure().to_string();
+        lines.push(format!("cause {number} of {}: {}", causes.len(), failure.lines().next().unwrap_or_default()));
+        for same in grouped(alike, |one, other| one.last().1 == other.last().1) {
+            lines.extend(same[0].triggers().chain(same.iter().take(SHOWN).flat_map(|it| it.conditions())));
+            lines.extend((same.len() > SHOWN).then(|| format!("    and {} more", same.len() - SHOWN)));
+        }
+        if let Some(config) = alike[0].run.config.as_deref().filter(|_| number > 1) {
+            lines.push(format!(
+                "  {}",
+                subject.command(&Token { is_unexplained: true, ..Token::of(&subject.id, config) })
+            ));
+        }
+    }
+    lines
+}
+
+/// Puts each item into the first group that has one like it.
+fn grouped<T>(items: impl IntoIterator<Item = T>, are_alike: impl Fn(&T, &T) -> bool) -> Vec<Vec<T>> {
+    let mut groups: Vec<Vec<T>> = vec![];
+    for item in items {
+        match groups.iter_mut().find(|group| group.iter().any(|it| are_alike(it, &item))) {
+            Some(group) => group.push(item),
+            None => groups.push(vec![item]),
+        }
+    }
+    groups
+}

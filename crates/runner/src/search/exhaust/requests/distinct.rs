@@ -1,0 +1,112 @@
+//! [`Requests`]: finds the distinct requests of a run, and for each the condition that recognizes it in other runs.
+
+use std::collections::BTreeSet;
+
+use super::shape::{Shape, WORDS, WORDS_OF_STATEMENT, context, main_message, outline, result};
+use tumult_base::shortened;
+use tumult_scenario::fault::{Condition, ConditionInternals as _};
+use tumult_scenario::requests::{Exchange, Pattern, is_preparation};
+use tumult_scenario::sim::RunOutcome;
+
+/// The moment of a fault, at which a message is on its way.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Moment {
+    Request,
+    Reply,
+}
+
+/// A request of the period in which faults can occur.
+pub(super) struct Request<'a> {
+    /// Its index among all of the run.
+    pub(super) index: usize,
+    pub(super) exchange: &'a Exchange,
+    pub(super) shape: Shape,
+    /// Whether it is the first one of its shape.
+    pub(super) is_first: bool,
+}
+
+/// The requests of that period.
+pub(super) struct Requests<'a> {
+    pub(super) run: &'a RunOutcome,
+    pub(super) all: Vec<Request<'a>>,
+}
+
+impl<'a> Requests<'a> {
+    pub(super) fn of(run: &'a RunOutcome) -> Self {
+        let (exchanges, period, mut known) = (&run.listing.exchanges, &run.listing.period, BTreeSet::new());
+        let request = |index: usize| {
+            let shape = Shape::of(&exchanges[index], exchanges, period.start);
+            Request { index, exchange: &exchanges[index], is_first: known.insert(shape.clone()), shape }
+        };
+        Self { run, all: period.clone().map(request).collect() }
+    }
+
+    pub(super) fn name(&self, process: u32) -> String {
+        self.run.process_names[process as usize].clone()
+    }
+
+    /// Returns the condition that becomes true at this moment of a request.
+    pub(super) fn condition(&self, request: &Request<'_>, moment: Moment) -> Condition<String> {
+        let pattern = self.pattern(request, moment);
+        let position = |it: &Request<'_>| match &it.exchange.reply {
+            Some(reply) if moment == Moment::Reply => reply.order,
+            _ => it.index as u64,
+        };
+        let until = self.all.iter().filter(|it| position(it) <= position(request));
+        let nth = until.filter(|it| self.matches(&pattern, request, it)).count();
+        Condition::of(pattern.to_string(), self.name(request.exchange.sender), nth as u64)
+    }
+
+    /// Returns the shortest pattern of a request that matches the fewest other shapes. It then depends least on their number.
+    fn pattern(&self, request: &Request<'_>, moment: Moment) -> Pattern {
+        let (exchange, main) = (request.exchange, main_message(request.exchange));
+        let replies = [String::new(), main.map(|_| result(exchange)).unwrap_or_default()];
+        let mut candidates = vec![];
+        for count in [WORDS, WORDS_OF_STATEMENT] {
+            for after in [None, context(exchange, &self.run.listing.exchanges)] {
+                for to in [None, Some(self.name(exchange.receiver))] {
+                    candidates.extend(replies.iter().map(|reply| Pattern {
+                        request: outline(main.unwrap_or_default(), count),
+                        reply: (moment == Moment::Reply).then(|| reply.clone()),
+                        after: after.clone(),
+                        to: to.clone(),
+                    }));
+                }
+            }
+        }
+        // Otherwise the previous request is an accident of timing, as on a connection of a pool.
+        candidates.retain(|it| it.after.is_none() || request.shape.context.is_some());
+        let shapes =
+            |pattern: &Pattern| self.all.iter().filter(|it| it.is_first && self.matches(pattern, request, it)).count();
+        let best = candidates.into_iter().filter(|it| self.matches(it, request, request)).min_by_key(shapes);
+        best.unwrap_or_else(|| Pattern { reply: (moment == Moment::Reply).then(String::new), ..Pattern::default() })
+    }
+
+    /// Returns whether the condition with a pattern of `own` counts the `other` request.
+    fn matches(&self, pattern: &Pattern, own: &Request<'_>, other: &Request<'_>) -> bool {
+        own.exchange.sender == other.exchange.sender
+            && (pattern.to.is_none() || own.exchange.receiver == other.exchange.receiver)
+            && pattern.matches(other.exchange, &self.run.listing.exchanges)
+    }
+
+    /// Returns the process that waits for the sender of a request, which probably handles a request of its own.
+    pub(super) fn caller(&self, request: &Request<'_>) -> Option<u32> {
+        let mut earlier = self.run.listing.exchanges[..request.index].iter();
+        let handled = earlier.rfind(|it| it.receiver == request.exchange.sender)?;
+        (handled.reply.as_ref()?.order > request.exchange.reply.as_ref()?.order).then_some(handled.sender)
+    }
+}
+
+/// Describes a request of a run, as in `worker -> db Query COMMIT`.
+pub(super) fn describe(run: &RunOutcome, exchange: &Exchange) -> String {
+    const SHOWN: usize = 72;
+    const MESSAGES_MAX: usize = 4;
+    let [sender, receiver] = [exchange.sender, exchange.receiver].map(|it| &run.process_names[it as usize]);
+    let Some(main) = main_message(exchange) else {
+        return format!("{sender} -> {receiver} {} unreadable bytes", exchange.len);
+    };
+    let has_content = |it: &&String| *it == main || it.contains(' ') && !is_preparation(it);
+    let messages = exchange.request.iter().filter(has_content).take(MESSAGES_MAX);
+    let brief: Vec<String> = messages.map(|it| shortened(it, if it == main { SHOWN } else { SHOWN / 3 })).collect();
+    format!("{sender} -> {receiver} {}", brief.join("; "))
+}

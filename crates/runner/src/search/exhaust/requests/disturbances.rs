@@ -1,0 +1,149 @@
+//! The faults that the search tries at a request, and at a suspension point.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::distinct::{Moment, Request, Requests, describe};
+use super::shape::{ends_session, only_prepares};
+use tumult_base::Time;
+use tumult_scenario::fault::{Between, Condition, ConditionInternals as _, PlannedFault, What, When};
+use tumult_scenario::requests::Rejection;
+use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome};
+
+/// A short delay exceeds many timeouts but few limits of retries, and a long one most timeouts and leases.
+const SHORT: Duration = Duration::from_secs(2);
+pub(super) const LONG: Duration = Duration::from_secs(65);
+/// The time for which a killed machine stays down.
+const DOWNTIME: Duration = Duration::from_secs(1);
+/// Number of waits of one future that are told apart by their order, if they have the same stack.
+const TURNS_MAX: u32 = 64;
+
+/// A request or a suspension point.
+pub(super) struct Place {
+    pub(super) words: String,
+    /// The time at which the request is sent.
+    pub(super) request_at: Option<Time>,
+    pub(super) disturbances: Vec<Disturbance>,
+}
+
+/// One fault at a place.
+pub(super) struct Disturbance {
+    /// Says what happens, before the words of the place.
+    pub(super) words: &'static str,
+    pub(super) fault: PlannedFault,
+}
+
+/// The source of the verdict, which decides the faults that are worth a run.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Judge {
+    /// The checks of a Rust test.
+    Test,
+    /// The clients of an experiment file, which are no part of its system.
+    File,
+    /// The comparison with the undisturbed run.
+    Comparison,
+}
+
+/// Returns the places at the `chosen` requests.
+pub(super) fn at_requests<'a>(
+    requests: &Requests<'_>,
+    chosen: impl Iterator<Item = &'a Request<'a>>,
+    judge: Judge,
+) -> Vec<Place> {
+    let mut sent = BTreeSet::new();
+    let place = |request: &Request<'_>| {
+        let is_new = sent.insert(request.shape.unanswered());
+        let conditions = [Moment::Request, Moment::Reply]
+            .map(|it| std::cell::LazyCell::new(move || requests.condition(request, it)));
+        // Before its reply, a request does not differ from one with another result.
+        let all =
+            faults(requests, request, judge).into_iter().filter(|(_, moment, ..)| is_new || *moment == Moment::Reply);
+        let disturbances = all.map(|(words, moment, what, lasts)| Disturbance {
+            words,
+            fault: planned(requests.run, conditions[moment as usize].clone(), what, lasts),
+        });
+        let exchange = request.exchange;
+        Place {
+            words: describe(requests.run, exchange),
+            request_at: Some(exchange.sent),
+            disturbances: disturbances.collect(),
+        }
+    };
+    chosen.filter(|it| !ends_session(it.exchange)).map(place).filter(|it| !it.disturbances.is_empty()).collect()
+}
+
+/// Returns the words, the moment, the effect and the duration of each fault for a request.
+fn faults(
+    requests: &Requests<'_>,
+    request: &Request<'_>,
+    judge: Judge,
+) -> Vec<(&'static str, Moment, What, Option<Duration>)> {
+    let (run, exchange) = (requests.run, request.exchange);
+    let [sender, receiver] = [exchange.sender, exchange.receiver].map(|it| move || requests.name(it));
+    let end = run.listing.ends_at.unwrap_or(Time::MAX);
+    let has_reply = exchange.reply.as_ref().is_some_and(|it| it.sent < end);
+    let (before, after) = (Moment::Request, if has_reply { Moment::Reply } else { Moment::Request });
+
+    let is_of_system = |process: u32| judge != Judge::File || run.executables.launched.contains(&process);
+    let (is_tested, has_checks) = (is_of_system(exchange.sender), judge != Judge::Comparison);
+    // A crash at a mere preparation equals one at the request before it.
+    let can_stop = |process: u32| {
+        has_checks && is_of_system(process) && run.roles.servers.contains(&process) && !only_prepares(exchange)
+    };
+    let hold = || What::Hold(Between::Two(sender(), receiver()));
+    let mut all = vec![];
+    if is_tested && has_checks {
+        all.push(("the connection breaks before", before, What::Disconnect(sender()), None));
+        if Rejection::of(exchange, &run.listing.exchanges).is_some() {
+            all.push(("a retryable error answers", before, What::Reject(sender()), None));
+        }
+        if let Some(caller) = requests.caller(request) {
+            all.push(("the client disconnects during", before, What::Reset(requests.name(caller)), None));
+        }
+    }
+    if has_reply {
+        all.push(("the connection breaks after", after, What::Disconnect(sender()), None));
+    }
+    if is_tested {
+        all.push(("the reply is late for", after, hold(), Some(SHORT)));
+        if end.saturating_since(exchange.sent) > SHORT {
+            all.push(("the reply is very late for", after, hold(), Some(LONG)));
+        }
+    }
+    if can_stop(exchange.sender) {
+        all.push(("the sender is killed after", after, What::Kill(sender()), Some(DOWNTIME)));
+        all.push(("the sender pauses after", after, What::Pause(sender()), Some(LONG)));
+    }
+    if can_stop(exchange.receiver) {
+        all.push(("the receiver is killed after", after, What::Kill(receiver()), Some(DOWNTIME)));
+    }
+    all
+}
+
+/// Returns the places at the distinct suspension points of a run.
+pub(super) fn at_suspensions(run: &RunOutcome) -> Vec<Place> {
+    let (mut known, mut visits, mut places) = (BTreeSet::new(), BTreeMap::new(), vec![]);
+    for it in &run.listing.suspensions {
+        let nth = visits.entry((it.process, &it.point)).and_modify(|count| *count += 1).or_insert(1);
+        if known.insert((it.process, &it.point, it.stack, it.turn.min(TURNS_MAX))) {
+            let process = &run.process_names[it.process as usize];
+            let fault = planned(
+                run,
+                Condition::of(it.point.clone(), process.clone(), *nth),
+                What::Cancel(process.clone()),
+                None,
+            );
+            let line = it.lines.first().map(|line| format!(" at {line}")).unwrap_or_default();
+            let disturbances = vec![Disturbance { words: "the future is dropped when", fault }];
+            places.push(Place { words: format!("{}{line}", it.point), request_at: None, disturbances });
+        }
+    }
+    places
+}
+
+/// Returns a further fault for the plan of a run, which is armed when the period of its listing begins.
+fn planned(run: &RunOutcome, condition: Condition<String>, what: What, lasts: Option<Duration>) -> PlannedFault {
+    let number = 1 + run.plan.iter().filter(|it| it.is_searched()).count();
+    let id = format!("{}e{number}", if run.listing.begins_with_triggers { "t" } else { "" });
+    PlannedFault { id, when: When::On(condition), what, lasts }
+}

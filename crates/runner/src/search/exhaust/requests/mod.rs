@@ -1,0 +1,179 @@
+//! A search of requests: disturbs each distinct request of one run in several ways, cancels futures at each of their
+//! suspension points, and continues after a failure.
+//!
+//! `distinct` finds a request of each `shape`, `disturbances` has the faults for it, `causes` lists the findings, and
+//! `account` describes one. An ordinary test does not expect faults, so a `comparison` of its `effects` takes the place of
+//! its own verdict.
+
+mod account;
+mod causes;
+mod comparison;
+mod distinct;
+mod disturbances;
+mod effects;
+mod shape;
+
+use std::collections::BTreeSet;
+use std::time::Instant;
+
+use super::End;
+use super::walk::{Round, Trial, Walk};
+use crate::search::builder::Search;
+use crate::search::found::Found;
+use crate::search::padding::Padding;
+use crate::search::runner::Runner;
+pub(in crate::search) use account::describe_disturbances;
+use causes::Finding;
+pub(in crate::search) use comparison::Comparison;
+use distinct::{Request, Requests};
+use disturbances::{Disturbance, Judge, LONG, Place, at_requests, at_suspensions};
+use shape::{Shape, main_message};
+use tumult_base::judge::Obligation;
+use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SimConfig};
+
+const NO_REQUESTS: &str = "the search has no requests: while a fault can occur, no process sends data to another one over \
+                           TCP, and no `cancellable` future waits; add a workload, or use another search";
+
+/// The places of a search. Each of a second fault has the trial in whose run it lies.
+struct Places(Vec<(Option<Trial>, Place)>);
+
+impl Places {
+    fn counts(&self) -> Vec<usize> {
+        self.0.iter().map(|(_, place)| place.disturbances.len()).collect()
+    }
+
+    /// Returns the faults of a trial, in their order.
+    fn steps(&self, trial: Trial) -> Vec<(&Place, &Disturbance)> {
+        let trials = self.0[trial.0].0.into_iter().chain([trial]);
+        trials.map(|(place, fault)| (&self.0[place].1, &self.0[place].1.disturbances[fault])).collect()
+    }
+
+    fn config_of(&self, undisturbed: &SimConfig, trial: Trial) -> SimConfig {
+        let mut config = undisturbed.clone();
+        for (place, it) in self.steps(trial) {
+            config.plan.get_or_insert_default().push(it.fault.clone()).expect("each fault has a new ID");
+            config.search.request_at = place.request_at;
+        }
+        config
+    }
+}
+
+impl Search {
+    /// Tries each disturbance at each place.
+    pub(in crate::search) fn exhaust_requests(&self, runner: &Runner<'_>, begun: Instant) -> Found {
+        let judge = match runner.comparison {
+            Some(_) => Judge::Comparison,
+            None if self.subject.is_standalone => Judge::File,
+            None => Judge::Test,
+        };
+        let mut config = self.plain_settings(runner);
+        config.search.lists_requests = true;
+        let first = runner.run_one(&config, false, Padding::NONE);
+        let requests = Requests::of(&first);
+        let distinct = || requests.all.iter().filter(|it| it.is_first);
+        let (of_requests, of_futures) = (at_requests(&requests, distinct(), judge), at_suspensions(&first));
+        let extent = describe_extent(&requests, &of_requests, of_futures.len());
+        let mut places = Places(of_requests.into_iter().chain(of_futures).map(|it| (None, it)).collect());
+        let usual: BTreeSet<Shape> = distinct().map(|it| it.shape.clone()).collect();
+        self.record_first_run(&first, places.0.is_empty() && judge != Judge::Comparison);
+
+        let (runner, max_faults) = (runner.without_stopping(runner.deadline), self.bounds.faults.unwrap_or(1));
+        let mut walk = Walk::new((self, &runner), (&config, first), "places", begun);
+        let mut end = End::Passed;
+        for faults in 1..=max_faults {
+            let follow = |run: &RunOutcome| {
+                self.record_fault(run);
+                if faults < max_faults { in_recovery(run, &usual, judge) } else { vec![] }
+            };
+            // A failure mode needs the results of all its runs.
+            let round = Round { faults, can_resume: faults == max_faults && self.symptoms.is_none() };
+            let further;
+            (end, further) = walk.run(round, &places.counts(), &|trial| places.config_of(&config, trial), &follow);
+            if end != End::Passed {
+                break;
+            }
+            places
+                .0
+                .extend(further.into_iter().flat_map(|(trial, all)| all.into_iter().map(move |it| (Some(trial), it))));
+        }
+        let note = self.describe_result(&walk, &places, end, &extent);
+        walk.conclude(end, &note, begun)
+    }
+
+    /// Records an undisturbed run that `lacks_places`, or that already shows the bug of its failure mode.
+    fn record_first_run(&self, run: &RunOutcome, lacks_places: bool) {
+        if lacks_places && run.failure.is_none() {
+            self.state.ledger().miss(Obligation::Search, "requests", &|| NO_REQUESTS.into());
+        }
+        if self.symptoms.is_some_and(|it| it.appear_in(run)) {
+            let why = || "the bug also shows without any fault of the search, so no such fault is its cause".into();
+            self.state.ledger().miss(Obligation::Causation, "requests", &why);
+        }
+    }
+
+    /// Records a fault of the search that has not occurred, so that the result does not claim it.
+    fn record_fault(&self, run: &RunOutcome) {
+        for outcome in run.faults.iter().filter(|it| it.fault.is_searched() && it.injected_at.is_none()) {
+            self.state.ledger().meet(
+                Obligation::Omissions,
+                &format!("`{}` {}", outcome.fault.what, outcome.fault.when),
+                1,
+            );
+        }
+    }
+
+    fn describe_result(&self, walk: &Walk<'_>, places: &Places, end: End, extent: &str) -> String {
+        let count = |places: &[(Option<Trial>, Place)], is_pair: bool| -> usize {
+            places.iter().filter(|(first, _)| first.is_some() == is_pair).map(|(_, it)| it.disturbances.len()).sum()
+        };
+        let share = |is_pair| match (count(&places.0[..walk.done], is_pair), count(&places.0, is_pair)) {
+            (done, all) if done < all => format!("{done} of {all}"),
+            (_, all) => all.to_string(),
+        };
+        let pairs =
+            if count(&places.0, true) > 0 { format!(" and {} pairs of faults", share(true)) } else { String::new() };
+        let left = places.0.get(walk.done).map(|(_, next)| {
+            format!("; it has left out the last {} places, from {}", places.0.len() - walk.done, next.words)
+        });
+        let tried = format!("{} faults{pairs} at {extent}{}", share(false), left.unwrap_or_default());
+        let findings = walk.failures().map(|(trial, run)| Finding { steps: places.steps(trial), run });
+        let causes = causes::describe(&self.subject, findings).join("\n");
+        match end {
+            End::Failed if causes.is_empty() => "the run fails without any fault of the search".into(),
+            End::Failed => format!("the search has tried {tried}; this report explains cause 1\n{causes}"),
+            _ if self.symptoms.is_some() => format!("the search for the bug has tried {tried}"),
+            End::Passed | End::Interrupted => format!("no counterexample with {tried}"),
+        }
+    }
+}
+
+/// Returns the places of a run's recovery from its fault: the repetition of the disturbed request, and each later one that
+/// has none of the `usual` shapes.
+fn in_recovery(run: &RunOutcome, usual: &BTreeSet<Shape>, judge: Judge) -> Vec<Place> {
+    let requests = Requests::of(run);
+    let mut later = requests.all.iter().skip_while(|it| Some(it.index) != run.listing.disturbed);
+    let Some(disturbed) = later.next() else { return vec![] };
+    let fault_at = run.faults.last().and_then(|it| it.injected_at);
+    let mut known = BTreeSet::new();
+    let is_of_recovery = |it: &&Request<'_>| {
+        let is_unusual = !usual.contains(&it.shape) || it.shape.unanswered() == disturbed.shape.unanswered();
+        Some(it.exchange.sent) >= fault_at && is_unusual && known.insert(it.shape.clone())
+    };
+    at_requests(&requests, later.filter(is_of_recovery), judge)
+}
+
+/// Describes the `places` at requests, the number of suspension points, and the limits of the search.
+fn describe_extent(requests: &Requests<'_>, places: &[Place], suspensions: usize) -> String {
+    let left = |it: &Place| Some(requests.run.listing.ends_at?.saturating_since(it.request_at?));
+    let longest = places.iter().filter_map(left).max().filter(|it| *it < LONG);
+    let unreadable = requests.all.iter().filter(|it| main_message(it.exchange).is_none()).count();
+    let parts = [
+        (!places.is_empty()).then(|| format!("{} distinct requests ({} in all)", places.len(), requests.all.len())),
+        (suspensions > 0)
+            .then(|| format!("{}{suspensions} suspension points", if places.is_empty() { "" } else { " and " })),
+        longest.map(|it| format!("; the end of DURING limits delays to {it:.1?}")),
+        (unreadable > 0)
+            .then(|| format!("; {unreadable} requests are unreadable, and differ only by their turn on a connection")),
+    ];
+    parts.into_iter().flatten().collect()
+}

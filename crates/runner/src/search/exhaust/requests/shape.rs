@@ -1,0 +1,159 @@
+//! [`Shape`]: a request without its values. The search disturbs one request of each shape.
+
+use std::collections::BTreeSet;
+
+use tumult_scenario::requests::{Exchange, is_preparation, is_value, words};
+
+/// Number of words that tell messages apart, and statements or scripts.
+pub(super) const WORDS: usize = 8;
+pub(super) const WORDS_OF_STATEMENT: usize = 24;
+/// Number of requests on a connection that are told apart by their order, if they cannot be read.
+const TURNS_MAX: usize = 16;
+
+/// Equal for the requests between two processes that differ only in their values.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Shape {
+    route: (u32, u32),
+    /// The words of each message.
+    pub(super) request: BTreeSet<String>,
+    /// Its position on its connection, if it is unreadable.
+    turn: usize,
+    /// For a commit, whose meaning depends on its transaction: the request before it, and its result.
+    pub(super) context: Option<String>,
+    /// The kind of its reply, which tells whether a poll has found anything.
+    result: Option<String>,
+}
+
+impl Shape {
+    /// Returns the shape of one of `all` requests. Its turn counts from the one with the index `first`.
+    pub(super) fn of(exchange: &Exchange, all: &[Exchange], first: usize) -> Self {
+        let route = (exchange.sender, exchange.receiver);
+        let Some(main) = main_message(exchange) else {
+            let earlier = std::iter::successors(exchange.previous, |index| all[*index].previous);
+            let turn = earlier.take_while(|index| *index >= first).take(TURNS_MAX).count();
+            return Self { route, turn, result: exchange.reply.as_ref().map(|_| String::new()), ..Self::default() };
+        };
+        let commits = ["COMMIT", "END", "EXEC"].iter().any(|it| outline(main, 1).eq_ignore_ascii_case(it));
+        // A fault at the preparation of a statement equals one before its execution.
+        let count = if only_prepares(exchange) { 1 } else { WORDS_OF_STATEMENT };
+        Self {
+            route,
+            request: exchange.request.iter().map(|it| outline(it, count)).collect(),
+            turn: 0,
+            context: context(exchange, all).filter(|_| commits),
+            result: exchange.reply.as_ref().map(|_| result(exchange)),
+        }
+    }
+
+    /// Returns the shape before the reply.
+    pub(super) fn unanswered(&self) -> Self {
+        Self { result: None, ..self.clone() }
+    }
+}
+
+/// Returns the message of a request that says most; `None` if it is unreadable.
+pub(super) fn main_message(exchange: &Exchange) -> Option<&str> {
+    let rank = |it: &&String| (it.contains(' '), !is_preparation(it), it.split(' ').take(WORDS).count());
+    exchange.request.iter().rev().max_by_key(rank).map(String::as_str).filter(|it| !it.starts_with("TLS "))
+}
+
+/// Returns whether a request only sets up a session or a statement.
+pub(super) fn only_prepares(exchange: &Exchange) -> bool {
+    let of_sql =
+        ["SSLRequest", "Startup", "Password", "Login", "Parse", "Prepare", "Describe", "Close", "Sync", "Flush"];
+    consists_of(exchange, &of_sql) || consists_of(exchange, &["AUTH", "HELLO", "CLIENT"])
+}
+
+pub(super) fn ends_session(exchange: &Exchange) -> bool {
+    consists_of(exchange, &["Terminate", "Quit"])
+}
+
+fn consists_of(exchange: &Exchange, names: &[&str]) -> bool {
+    let is_among = |message: &String| {
+        names.iter().any(|it| it.eq_ignore_ascii_case(message.split(' ').next().unwrap_or_default()))
+    };
+    !exchange.request.is_empty() && exchange.request.iter().all(is_among)
+}
+
+/// Returns the SQL that a message executes, without its parameters.
+pub(super) fn statement(message: &str) -> Option<&str> {
+    match message.split_once(' ')? {
+        ("Query", sql) => Some(sql),
+        ("Bind" | "Execute", rest) => Some(rest.rsplit_once(" with ").map_or(rest, |(sql, _)| sql)),
+        _ => None,
+    }
+}
+
+/// Returns up to this `count` of the first words of a message, without its values.
+pub(super) fn outline(message: &str, count: usize) -> String {
+    let mut fields = message.split(' ');
+    let name = fields.next().unwrap_or_default();
+    if name.eq_ignore_ascii_case("EVALSHA") {
+        return format!("{name} {}", fields.next().unwrap_or_default());
+    }
+    let is_code = statement(message).is_some() || is_preparation(message) || name.eq_ignore_ascii_case("EVAL");
+    let (text, count) = (statement(message).unwrap_or(message), if is_code { count } else { count.min(WORDS) });
+    let (mut line, mut end) = (String::new(), 0);
+    let is_literal = |at: usize| statement(message).is_some() && text[..at].matches('\'').count() % 2 == 1;
+    for word in words(text).filter(|it| !is_value(&text[it.clone()]) && !is_literal(it.start)).take(count) {
+        let between = Some(&text[end..word.start]).filter(|it| ["_", ".", ":", "-", "/", " /"].contains(it));
+        line.extend([if line.is_empty() { "" } else { between.unwrap_or(" ") }, &text[word.clone()]]);
+        end = word.end;
+    }
+    line
+}
+
+/// Returns the message of a reply that says most.
+pub(super) fn main_reply(exchange: &Exchange) -> Option<&str> {
+    let mut parts = exchange.reply_parts().iter().map(String::as_str);
+    parts
+        .clone()
+        .find(|it| is_error(it))
+        .or_else(|| parts.clone().find(|it| it.contains(' ')))
+        .or_else(|| parts.next_back())
+}
+
+/// Returns the words of a reply that tell its kind: a status, an error, or whether it has found or changed anything.
+pub(super) fn result(exchange: &Exchange) -> String {
+    let Some(main) = main_reply(exchange) else { return String::new() };
+    let (first, last) = (main.split(' ').next().unwrap_or_default(), main.rsplit(' ').next().unwrap_or_default());
+    if exchange.is_http {
+        return main.split(' ').find(|it| it.parse::<u16>().is_ok()).unwrap_or_default().to_owned();
+    }
+    match first {
+        "DataRow" | "Row" | "[]" => first.to_owned(),
+        _ if first.starts_with('[') => outline(main, 1),
+        _ if first.starts_with('"') => String::new(),
+        _ if ["0", "1"].contains(&last) => format!("{} {last}", outline(main, 2)).trim_start().to_owned(),
+        _ => outline(main, 2),
+    }
+}
+
+pub(super) fn is_error(message: &str) -> bool {
+    message.starts_with("error ") || message.starts_with("ErrorResponse ")
+}
+
+/// Returns the words of the request before this one on its connection, and those of its result.
+pub(super) fn context(exchange: &Exchange, all: &[Exchange]) -> Option<String> {
+    let previous = exchange.earlier(all).next()?;
+    let (request, result) = (outline(main_message(previous)?, WORDS), result(previous));
+    Some(if result.is_empty() { request } else { format!("{request}: {result}") })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn outline_has_no_values() {
+        for (message, expected) in [
+            ("Query UPDATE job_list SET owner = 'ann' WHERE id = 7", "UPDATE job_list SET owner WHERE id"),
+            ("Bind INSERT INTO t VALUES ($1) with ann", "INSERT INTO t VALUES"),
+            ("Parse s3 SELECT 1", "Parse SELECT"),
+            ("POST /orders/17/items {\"sku\": 5}", "POST /orders items sku"),
+            ("evalsha 3f1a 1 jobs", "evalsha 3f1a"),
+        ] {
+            assert_eq!(outline(message, WORDS), expected);
+        }
+    }
+}

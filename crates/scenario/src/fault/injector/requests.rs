@@ -1,0 +1,107 @@
+//! Faults that wait for a request, and those that act on it.
+//!
+//! Such a fault leaves nothing in the run until it is due: no event, and no number of an overlay. So a run with another one
+//! can continue from any earlier snapshot.
+
+use std::collections::BTreeSet;
+
+use super::{Injector, WRITE_CUE, known, note};
+use crate::fault::When;
+use crate::fault::compile::{Compiled, compile};
+use crate::fault::outcome::Step;
+use crate::requests::{Exchange, Log, Rejection};
+use tumult_base::ProcessId;
+use tumult_kernel::world::World;
+
+/// A fault that waits.
+#[derive(Debug)]
+pub(super) struct Watch {
+    pub(super) fault: usize,
+    /// The index of the first request after it was armed.
+    since: usize,
+    /// The requests that have matched.
+    counted: BTreeSet<usize>,
+}
+
+impl Watch {
+    /// Counts one of `all` requests if it matches, and returns whether the fault is due.
+    fn count(&mut self, compiled: &Compiled, index: usize, all: &[Exchange]) -> bool {
+        let (When::On(condition), Some((to, pattern))) = (&compiled.when, &compiled.request) else { return false };
+        let is = |wanted: Option<ProcessId>, process: u32| wanted.is_none_or(|it| it.index() == process as usize);
+        let exchange = &all[index];
+        index >= self.since
+            && is(condition.by, exchange.sender)
+            && is(*to, exchange.receiver)
+            && pattern.matches(exchange, all)
+            && self.counted.insert(index)
+            && self.counted.len() as u64 == condition.nth
+    }
+
+    /// Counts the requests so far for the fault that has taken the place of its own.
+    pub(super) fn recount(&mut self, compiled: &Compiled, all: &[Exchange]) {
+        self.counted.clear();
+        let is_due = (self.since..all.len()).any(|index| self.count(compiled, index, all));
+        assert!(!is_due, "a snapshot lies before the request of the fault");
+    }
+}
+
+impl Injector {
+    /// Lets the fault with this index wait for its request.
+    pub(super) fn watch(&mut self, world: &mut World, fault: usize) {
+        let since = self.read_requests(world).exchanges.len();
+        self.watches.push(Watch { fault, since, counted: BTreeSet::new() });
+        world.net.tcp.common.tap.get_or_insert_default().cue = Some(WRITE_CUE);
+    }
+
+    /// Brings the log up to date, and makes the faults due that have waited for its new messages.
+    pub(crate) fn read_requests(&mut self, world: &mut World) -> &mut Log {
+        let Some(tap) = &mut world.net.tcp.common.tap else { return &mut self.log };
+        self.watches.retain(|it| self.outcomes[it.fault].skipped.is_none());
+        tap.cue.take_if(|_| self.watches.is_empty());
+        for write in std::mem::take(&mut tap.writes) {
+            let Some(index) = self.log.add(&write) else { continue };
+            let is_due = |it: &mut Watch| it.count(&self.faults[it.fault].compiled, index, &self.log.exchanges);
+            for Watch { fault, .. } in self.watches.extract_if(.., is_due).collect::<Vec<_>>() {
+                self.faults[fault].request = Some(index);
+                world.cue_now(super::INJECTOR_CUE | fault as u32);
+            }
+        }
+        &mut self.log
+    }
+
+    /// Gives a fault whose request has come the overlays and the event that others get when they are armed.
+    pub(super) fn plan_late(&mut self, world: &mut World, n: usize) {
+        let (armed, fault) = (&mut self.faults[n], &self.outcomes[n].fault);
+        armed.compiled = compile((n, fault), &known(world), &mut self.next_overlay).expect("it has compiled before");
+        armed.event = world.core.trace.next_event();
+        note(world, n, Step::Planned, &fault.to_string());
+    }
+
+    /// Returns the index of the request at which the last fault has occurred.
+    pub(crate) fn disturbed_request(&self) -> Option<usize> {
+        self.faults.last()?.request
+    }
+
+    /// Resets the connection of the request of fault `n`, or returns why that is impossible.
+    pub(super) fn disconnect(&self, world: &mut World, n: usize, sender: ProcessId) -> Result<String, &'static str> {
+        let client = self.log.streams[self.request_of(n, sender)?];
+        let was_open = world.net.streams(&mut world.core, |tcp, core| tcp.disconnect(core, client));
+        was_open.then(String::new).ok_or("the connection is closed already")
+    }
+
+    /// Rejects the request of fault `n`. Returns the error that it gets, or why it gets none.
+    pub(super) fn reject(&self, world: &mut World, n: usize, sender: ProcessId) -> Result<String, &'static str> {
+        let index = self.request_of(n, sender)?;
+        let exchange = &self.log.exchanges[index];
+        let rejection = Rejection::of(exchange, &self.log.exchanges)
+            .ok_or("only HTTP/1.1 and the commit of a serializable transaction of Postgres have such an error")?;
+        let is_in_time = rejection.apply(world, self.log.streams[index], exchange);
+        is_in_time.then(|| format!(" ({})", rejection.name())).ok_or("the request has arrived already")
+    }
+
+    fn request_of(&self, n: usize, sender: ProcessId) -> Result<usize, &'static str> {
+        let index = self.faults[n].request.ok_or("it needs the condition `on request` or `on reply`")?;
+        let is_own = self.log.exchanges[index].sender as usize == sender.index();
+        is_own.then_some(index).ok_or("another process has sent the request; name the sender, also after `by`")
+    }
+}

@@ -1,0 +1,59 @@
+//! [`Pattern`]: the words by which a condition recognizes a request.
+
+use super::{Exchange, words};
+
+/// Describes requests. Each text matches the messages that have its words in the same order, in any case.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Pattern {
+    /// The words of the request.
+    pub request: String,
+    /// The words of its reply, if the condition waits for that.
+    pub reply: Option<String>,
+    /// The words of the previous request on the connection, followed by those of its reply.
+    pub after: Option<String>,
+    /// The name of the receiver.
+    pub to: Option<String>,
+}
+
+impl Pattern {
+    /// Returns whether one of `all` exchanges has the words. The caller compares the processes.
+    pub fn matches(&self, exchange: &Exchange, all: &[Exchange]) -> bool {
+        let follows = |text: &String| {
+            exchange.earlier(all).next().is_some_and(|it| has_words(text, it.request.iter().chain(it.reply_parts())))
+        };
+        (self.reply.as_ref()).is_none_or(|text| exchange.reply.is_some() && has_words(text, exchange.reply_parts()))
+            && has_words(&self.request, &exchange.request)
+            && self.after.as_ref().is_none_or(follows)
+    }
+}
+
+/// Returns whether a message only prepares a statement.
+pub fn is_preparation(message: &str) -> bool {
+    matches!(message.split(' ').next(), Some("Parse" | "Prepare"))
+}
+
+/// Returns whether some `messages` have the words of a text. A statement counts when it is executed.
+pub(super) fn has_words<'a>(text: &str, messages: impl IntoIterator<Item = &'a String>) -> bool {
+    let counted = messages.into_iter().filter(|it| !is_preparation(it) || is_preparation(text));
+    let mut present = counted.flat_map(|message| words(message).map(|word| &message[word]));
+    words(text).all(|wanted| present.any(|word| word.eq_ignore_ascii_case(&text[wanted.clone()])))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn words_match_in_their_order_and_only_as_a_whole() {
+        let matches =
+            |text| has_words(text, &["Bind UPDATE \"jobs\" SET committed = 10".to_owned(), "Sync".to_owned()]);
+        assert!(["", "update jobs", "UPDATE … = 10", "jobs sync"].into_iter().all(matches));
+        assert!(!["jobs UPDATE", "COMMIT", "= 1", "jobs jobs"].into_iter().any(matches));
+    }
+
+    #[test]
+    fn preparation_matches_only_by_its_name() {
+        let parse = ["Parse s1 COMMIT".to_owned()];
+        assert!(!has_words("COMMIT", &parse) && has_words("Parse COMMIT", &parse));
+    }
+}

@@ -1,0 +1,101 @@
+//! Turns the tap on if a run needs its requests, and lists them for a search.
+
+use std::collections::BTreeSet;
+
+use super::{PlannedFaultInternals as _, Sim, SimConfig};
+use crate::fault::{Fault, PlannedFault};
+use crate::requests::{DECODERS, Listing, Pattern, fixed_words};
+use tumult_base::Time;
+
+/// The period in which a search can add a fault.
+#[derive(Debug, Default)]
+pub(super) struct Period {
+    first_request: usize,
+    begins_with_triggers: bool,
+    /// Its end, and the numbers of the requests and of the listed suspensions by then.
+    end: Option<(Time, usize, usize)>,
+}
+
+fn waits_for_request(fault: &PlannedFault) -> bool {
+    fault.when.pattern().is_some()
+}
+
+impl SimConfig {
+    /// Returns whether these settings need the tap, whatever the test declares.
+    pub(super) fn needs_tap(&self) -> bool {
+        self.search.lists_requests || self.plan.iter().flatten().any(waits_for_request)
+    }
+}
+
+impl Sim {
+    /// Turns the tap on before the first connection, since a decoder must see it from its beginning.
+    pub(super) fn tap_if_needed(&self) {
+        let triggers = &self.faults.triggers;
+        if self.config.needs_tap()
+            || self.faults.declared.iter().chain(triggers.plan.iter().flatten()).any(waits_for_request)
+            || triggers.faults.iter().any(Fault::waits_for_request)
+        {
+            self.run.world.borrow_mut().net.tcp.common.tap.get_or_insert_default();
+        }
+    }
+
+    fn count_requests(&self) -> usize {
+        self.hooks.injector.borrow_mut().read_requests(&mut self.run.world.borrow_mut()).exchanges.len()
+    }
+
+    /// Begins the period, because faults are armed now.
+    pub(super) fn begin_period(&mut self, begins_with_triggers: bool) {
+        self.faults.period = Period { first_request: self.count_requests(), begins_with_triggers, end: None };
+        let is_first_of_search = self.config.search.lists_requests && !self.has_searched_fault();
+        if is_first_of_search || self.run.world.borrow().core.trace.locates() {
+            self.run.suspensions.borrow_mut().begin_list();
+        }
+    }
+
+    /// Ends the period, because the faults are lifted.
+    pub(super) fn end_period(&mut self) {
+        let end = (self.now(), self.count_requests(), self.run.suspensions.borrow().listed());
+        self.faults.period.end.get_or_insert(end);
+    }
+
+    fn has_searched_fault(&self) -> bool {
+        self.config.plan.iter().flatten().any(PlannedFault::is_searched)
+    }
+
+    /// Returns the listing of a run that has ended. It has requests only for a search or a report.
+    pub(super) fn take_listing(&self) -> Listing {
+        let mut suspensions = self.run.suspensions.borrow_mut().take_list();
+        if !self.config.search.lists_requests && !self.has_searched_fault() && !self.config.record {
+            return Listing { suspensions, ..Listing::default() };
+        }
+        let mut injector = self.hooks.injector.borrow_mut();
+        let exchanges = std::mem::take(&mut injector.read_requests(&mut self.run.world.borrow_mut()).exchanges);
+        let Period { first_request, begins_with_triggers, end } = self.faults.period;
+        let (_, requests, suspended) = end.unwrap_or((Time::MAX, exchanges.len(), suspensions.len()));
+        suspensions.truncate(suspended);
+        let (ends_at, disturbed) = (end.map(|(at, ..)| at), injector.disturbed_request());
+        Listing { exchanges, period: first_request..requests, ends_at, begins_with_triggers, suspensions, disturbed }
+    }
+
+    /// Says why a fault has waited in vain for a request.
+    pub(super) fn why_no_request(&self, pattern: &Pattern) -> String {
+        const SHOWN: usize = 12;
+        const WORDS: usize = 4;
+        let mut injector = self.hooks.injector.borrow_mut();
+        let all = &injector.read_requests(&mut self.run.world.borrow_mut()).exchanges;
+        if all.iter().any(|it| pattern.matches(it, all)) {
+            return format!("`{pattern}` occurred too rarely while the fault waited, or between other processes");
+        }
+        let messages = all.iter().rev().flat_map(|it| &it.request).filter(|it| it.contains(' '));
+        let mut known = BTreeSet::new();
+        let kinds = messages.map(|it| fixed_words(it).take(WORDS).collect::<Vec<_>>().join(" "));
+        let kinds: Vec<String> = kinds.filter(|it| known.insert(it.clone())).take(SHOWN).collect();
+        let seen = if kinds.is_empty() {
+            "no request was readable".into()
+        } else {
+            format!("the last requests begin with `{}`", kinds.join("`, `"))
+        };
+        let advice = if DECODERS.is_empty() { "; binary protocols need the feature `protocols`" } else { "" };
+        format!("`{pattern}` never occurred; {seen}{advice}")
+    }
+}
