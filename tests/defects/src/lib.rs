@@ -11,6 +11,7 @@
 //! | [`storm`] | the random faults that are injected |
 //! | [`systems`] | the systems |
 //! | [`deep`] | the systems whose defects need three to six rare steps in order |
+//! | [`requests`] | the workers whose defects need a fault at one request |
 //! | [`measure`] | the number of seeds that a search needs |
 //! | [`statistics`] | medians and their confidence intervals |
 
@@ -20,6 +21,7 @@ mod kit;
 pub mod measure;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod programs;
+pub mod requests;
 pub mod statistics;
 pub mod storm;
 pub mod systems;
