@@ -61,3 +61,11 @@ fn rejected_commit_is_rolled_back_and_its_session_continues() {
         assert_eq!(ran.has(0, if rows == "0\n" { &["could not serialize"] } else { &[] }).stdout, rows);
     }
 }
+
+#[test]
+fn test_that_notices_the_second_effect_is_a_finding_unless_that_is_allowed() {
+    let user = User::new("requests noticed");
+    let script = "for n in 1 2 3; do [ $(timeout 1 $CLI incr n || timeout 0.5 $CLI incr n) = $n ] || exit 1; done";
+    search(&user, "--server redis", script).has(1, &["`incr n` ran twice"]);
+    search(&user, "--server redis --allow 'violations: incr n'", script).has(0, &["1 passed"]);
+}

@@ -18,6 +18,7 @@ mod retrying_broadcast;
 mod settings;
 mod simple_broadcast;
 mod three_phase_commit;
+mod transfer;
 mod two_phase_commit;
 
 use std::time::Duration;

@@ -15,6 +15,7 @@ use super::request::Request;
 use super::tools::{Tools, variables_of_shell};
 use super::{cargo_config, variations};
 use crate::experiment_file::test_servers::{TestServers, option_for};
+use tumult_scenario::sim::PlannedFaultInternals as _;
 use tumult_scenario::sim::SimInternals as _;
 
 /// The lines with which std and the test harness continue after the message of a panic.
@@ -131,6 +132,10 @@ pub(super) fn run(sim: &mut Sim, request: &Request, machine: &Machine) {
         sim.inner().with_ledger(|ledger| ledger.miss(Obligation::Harness, "", &why));
     }
     sim.inner().with_ledger(|ledger| record_contacts(ledger, sim, request));
+    // The checks of a request search need the allowances before the verdict does.
+    if sim.fault_outcomes().iter().any(|it| it.fault.is_searched()) {
+        sim.inner().with_ledger(|ledger| ledger.add(request.ledger().only_allowances()));
+    }
     if let Some(cause) = cause {
         sim.fail_at(sim.now(), cause);
     }

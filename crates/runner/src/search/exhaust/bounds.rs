@@ -89,7 +89,7 @@ impl Bounds {
                     self,
                     Self { faults: None | Some(1 | 2), crashes: None, losses_until: None, crash_states: None, .. }
                 ),
-                "failed to search: the only limit of a search of requests is `max_faults`, with 1 or 2; remove any other"
+                "failed to search: the only limit of a request search is `max_faults`, with 1 or 2; remove any other"
             );
             return None;
         }

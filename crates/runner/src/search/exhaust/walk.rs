@@ -1,7 +1,7 @@
 //! [`Walk`]: tries several faults at each point of one plain run. The points are crash points or requests.
 
 use std::io::Write as _;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use super::progress::Progress;
 use super::{End, declared_faults, plain};
@@ -16,6 +16,9 @@ use tumult_scenario::sim::{RunOutcome, SimConfig};
 
 /// A batch of runs has whole points, and at least this many faults.
 pub(super) const BATCH: usize = 128;
+/// The same for each job of a walk that continues after a failure, and its time for that unless it has a time budget.
+const BATCH_PER_JOB: usize = 8;
+const AFTER_FAILURE: Duration = Duration::from_secs(60);
 
 /// The index of a point, and of one of its faults.
 pub(super) type Trial = (usize, usize);
@@ -84,14 +87,16 @@ impl<'a> Walk<'a> {
             self.done = self.done.max(self.progress.resume(faults, counts.len()));
         }
         let (resumed, unlimited, mut has_failed) = (self.done, self.runner.without_deadline(), false);
+        let mut limited = Runner { deadline: self.runner.deadline, ..self.runner.without_deadline() };
+        let batch = if limited.stops_at_failure { BATCH } else { BATCH_PER_JOB.saturating_mul(limited.jobs) };
         for (point, count) in counts.iter().enumerate().skip(resumed) {
             self.trials.extend((0..*count).map(|fault| (point, fault)));
             let (before, end) = (self.digests.len(), 1 + self.trials.len());
-            if point > resumed && end - before < BATCH && point + 1 < counts.len() {
+            if point > resumed && end - before < batch && point + 1 < counts.len() {
                 continue;
             }
             // The first point ignores the time budget, so that each search checks something, and the next one goes on.
-            let runner = if point == resumed { &unlimited } else { self.runner };
+            let runner = if point == resumed { &unlimited } else { &limited };
             let case = |n: u64| (n, config_of(self.trials[n as usize - 1]));
             let keep = |config: &SimConfig, outcome: RunOutcome| {
                 // The report is still far away.
@@ -113,6 +118,7 @@ impl<'a> Walk<'a> {
             if complete < end || has_failed && self.runner.stops_at_failure {
                 break;
             }
+            limited.deadline = limited.deadline.or_else(|| has_failed.then(|| Instant::now() + AFTER_FAILURE));
         }
         if !has_failed && self.done < self.total {
             return (End::Interrupted, followed);

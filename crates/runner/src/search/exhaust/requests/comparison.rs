@@ -5,19 +5,22 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use super::distinct::describe;
+use super::distinct::{Moment, Requests, describe};
 use super::disturbances::LONG;
 use super::effects::applied;
-use super::shape::{WORDS_OF_STATEMENT, main_message, outline, statement};
+use super::shape::{WORDS_OF_STATEMENT, is_error, main_message, main_reply, outline, statement};
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
 use tumult_base::judge::Obligation;
 use tumult_base::{Seed, Time, shortened};
-use tumult_runtime::runtime::{Cause, Failure};
-use tumult_scenario::fault::{ConditionInternals as _, PlannedFault, When};
+use tumult_runtime::runtime::{Cause, Failure, FailureInternals as _};
+use tumult_scenario::fault::{ConditionInternals as _, PlannedFault, What, When};
 use tumult_scenario::requests::Exchange;
 use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SimConfig};
 
+/// The IDs and the titles of the checks.
+const DUPLICATE: (&str, &str) = ("DUPLICATE", "a retry must not repeat a write");
+const TRANSACTION: (&str, &str) = ("TRANSACTION", "a reused connection must not be in a transaction");
 /// The warning of Postgres for a `BEGIN` within a transaction.
 const ACTIVE_TRANSACTION: &str = "NoticeResponse 25001";
 /// Maximum number of characters of a message in a failure.
@@ -41,33 +44,73 @@ impl Comparison {
         if matches!(cause, Some(Cause::Setup { .. } | Cause::Simulator { .. } | Cause::Crashed { .. })) {
             return;
         }
-        let has_passed = run.failure.take().is_none();
+        let own = run.failure.take();
         run.ledger = run.ledger.only_allowances();
         if let Some(disturbed) = run.listing.disturbed {
             let usual = self.undisturbed(runner, config);
-            run.failure = usual.repeated_effect(run, disturbed).or_else(|| usual.open_transaction(run, disturbed));
+            let finding = (usual.repeated_effect(run, disturbed))
+                .or_else(|| own.as_ref().and_then(|_| harmful_retry(runner, config, run, disturbed)))
+                .or_else(|| usual.open_transaction(run, disturbed));
+            if let Some(finding) = finding {
+                run.ledger.miss(Obligation::Invariant, &finding.signature(), &|| finding.to_string());
+                run.failure = Some(finding).filter(|it| !run.ledger.allows(Obligation::Invariant, &it.to_string()));
+            }
             run.ledger.meet(Obligation::Effects, &fault.what.kind().to_string(), 1);
-            if has_passed && fault.lasts == Some(LONG) && usual.has_only_waited(run, disturbed) {
-                let request = describe(run, &run.listing.exchanges[disturbed]);
-                let why = || format!("no timeout ends a wait of {LONG:?} for a reply, for example to {request}");
-                run.ledger.miss(Obligation::Timeout, "", &why);
+            let request = describe(run, &run.listing.exchanges[disturbed]);
+            if own.as_ref().is_some_and(Failure::is_hang) {
+                run.ledger
+                    .miss(Obligation::Timeout, "hang", &|| format!("it hangs after `{}` at {request}", fault.what));
+            } else if own.is_none() && fault.lasts == Some(LONG) && usual.has_only_waited(run, disturbed) {
+                run.ledger
+                    .miss(Obligation::Timeout, "", &|| format!("no timeout ends a wait of {LONG:?} for {request}"));
             }
         } else {
             run.ledger.meet(Obligation::Omissions, &format!("`{}` {}", fault.what, fault.when), 1);
         }
-        run.ledger.close_run(run.seed);
+        if run.failure.is_some() {
+            run.ledger = run.ledger.only_allowances();
+        } else {
+            run.ledger.close_run(run.seed);
+        }
     }
 
     fn undisturbed(&self, runner: &Runner<'_>, config: &SimConfig) -> Arc<Undisturbed> {
         let make = || {
-            let mut config = config.clone();
-            config.plan.get_or_insert_default().retain(|it| !is_disturbance(it));
-            (config.search.lists_requests, config.search.inquiry.echo) = (true, None);
-            let run = runner.run_one(&config, false, Padding::NONE);
+            let run = run_with(runner, config, None);
             Arc::new(Undisturbed { exchanges: run.listing.exchanges, ended_at: run.ended_at })
         };
         Arc::clone(self.0.lock().unwrap_or_else(PoisonError::into_inner).entry(config.seed).or_insert_with(make))
     }
+}
+
+/// Repeats a run with another `fault` in place of its disturbance, and keeps the test's own verdict.
+fn run_with(runner: &Runner<'_>, config: &SimConfig, fault: Option<PlannedFault>) -> RunOutcome {
+    let mut config = config.clone();
+    let others = config.plan.iter().flatten().filter(|it| !is_disturbance(it)).cloned();
+    config.plan = Some(others.chain(fault).collect::<Vec<_>>().try_into().expect("the IDs stay the same"));
+    (config.search.lists_requests, config.search.inquiry.echo) = (true, None);
+    Runner { comparison: None, ..runner.without_deadline() }.run_one(&config, false, Padding::NONE)
+}
+
+/// Finds a write that a failed test has sent again after its reply was lost. The test may have noticed the second effect, and
+/// ended before its usual writes. That is so if it passes when the write itself is lost, which gives it the same error.
+fn harmful_retry(runner: &Runner<'_>, config: &SimConfig, run: &RunOutcome, disturbed: usize) -> Option<Failure> {
+    let fault = config.plan.iter().flatten().find(|it| is_disturbance(it) && matches!(it.what, What::Disconnect(_)))?;
+    let all = &run.listing.exchanges;
+    let (_, write) = applied(all).into_iter().find(|(index, _)| *index == disturbed)?;
+    let has_succeeded = |it: &Exchange| main_reply(it).is_some_and(|it| !is_error(it));
+    let again =
+        (disturbed + 1..all.len()).find(|n| all[*n].request.iter().any(|it| it == write) && has_succeeded(&all[*n]))?;
+    let requests = Requests::of(run);
+    let when = When::On(requests.condition(requests.all.iter().find(|it| it.index == disturbed)?, Moment::Request));
+    let control = run_with(runner, config, Some(PlannedFault { when, ..fault.clone() }));
+    (control.failure.is_none() && control.listing.disturbed == Some(disturbed)).then(|| {
+        let what = format!(
+            "`{}` ran twice, and the test fails; it passes if the first attempt is lost",
+            shortened(write, SHOWN)
+        );
+        violation(run, again, DUPLICATE, what)
+    })
 }
 
 fn is_disturbance(fault: &PlannedFault) -> bool {
@@ -86,7 +129,7 @@ impl Undisturbed {
             (usual > 0 && times.len() == usual + own().filter(|it| *it == write).count()).then(|| {
                 let what =
                     format!("`{}` took effect {} times instead of {usual}", shortened(write, SHOWN), times.len());
-                violation(run, again, ("DUPLICATE", "a retry repeats no effect"), what)
+                violation(run, again, DUPLICATE, what)
             })
         })
     }
@@ -111,13 +154,15 @@ impl Undisturbed {
         })?;
         let message = shortened(main_message(&all[stranger])?, SHOWN);
         let what = format!("`{message}` ran within a transaction that an earlier request had left open");
-        Some(violation(run, stranger, ("TRANSACTION", "a reused connection has no open transaction"), what))
+        Some(violation(run, stranger, TRANSACTION, what))
     }
 
-    /// Returns whether the test has waited for the late reply to the `disturbed` request, and has not sent that again.
+    /// Returns whether the test has waited for the late reply to the `disturbed` request, without a retry or a new connection.
     fn has_only_waited(&self, run: &RunOutcome, disturbed: usize) -> bool {
         let all = &run.listing.exchanges;
-        run.ended_at >= (all[disturbed].sent + LONG).max(self.ended_at + LONG / 2)
+        let connections = |all: &[Exchange]| all.iter().filter(|it| it.previous.is_none()).count();
+        connections(all) == connections(&self.exchanges)
+            && run.ended_at >= (all[disturbed].sent + LONG).max(self.ended_at + LONG / 2)
             && main_message(&all[disturbed]).is_some_and(|it| count(all, it) == count(&self.exchanges, it))
     }
 }

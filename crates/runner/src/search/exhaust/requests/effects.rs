@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use super::shape::{is_error, statement};
 use tumult_scenario::requests::Exchange;
 
-/// The commands of Redis whose repetition changes the data again.
-const COMMANDS: [&str; 15] = [
+/// The commands of Redis that add to a key, that take from it, and the commands and statements that undo an addition.
+const ADDITIONS: [&str; 12] = [
     "APPEND",
     "DECR",
     "DECRBY",
@@ -15,59 +15,83 @@ const COMMANDS: [&str; 15] = [
     "INCR",
     "INCRBY",
     "INCRBYFLOAT",
-    "LPOP",
     "LPUSH",
-    "RPOP",
     "RPUSH",
-    "SPOP",
     "XADD",
     "ZINCRBY",
 ];
+const POPS: [&str; 9] = ["BLMOVE", "BLPOP", "BRPOP", "LMOVE", "LPOP", "RPOP", "RPOPLPUSH", "SPOP", "ZPOPMIN"];
+const RESETS: [&str; 6] = ["DEL", "UNLINK", "LREM", "SET", "DELETE", "TRUNCATE"];
 
 /// Returns each such message that has certainly taken effect, with the index of the request that has committed it.
 pub(super) fn applied(all: &[Exchange]) -> Vec<(usize, &str)> {
-    // The writes of the open transactions, by the latest request of each.
+    // The successful messages of the open transactions, by the latest request of each.
     let (mut open, mut applied) = (BTreeMap::<usize, Vec<&str>>::new(), vec![]);
+    let temporary: Vec<Vec<String>> =
+        all.iter().flat_map(|it| &it.request).map(|it| tokens(it)).filter(|it| creates_temporary(it)).collect();
     for (index, exchange) in all.iter().enumerate() {
         let earlier = exchange.previous.and_then(|previous| open.remove(&previous));
         let has = |command: &str| exchange.request.iter().any(|it| it.eq_ignore_ascii_case(command));
         let replies = exchange.reply_parts();
-        let is_queued = (earlier.is_some() || has("MULTI")) && !has("EXEC") && !has("DISCARD");
         let is_postgres = replies.last().is_some_and(|it| it.starts_with("ReadyForQuery"));
-        let mut writes = earlier.unwrap_or_default();
-        if !replies.iter().any(|it| it.starts_with("CommandComplete") && it.ends_with(" 0")) {
-            let counts = |it: &&str| {
-                if is_postgres { statement(it).is_some_and(is_cumulative) } else { is_cumulative_command(it) }
-            };
-            writes.extend(exchange.request.iter().map(String::as_str).filter(counts));
+        let is_queued = !is_postgres && (earlier.is_some() || has("MULTI")) && !has("EXEC") && !has("DISCARD");
+        let mut messages = earlier.unwrap_or_default();
+        if !replies.iter().any(|it| it.ends_with("INSERT 0 0") || it.ends_with("UPDATE 0")) {
+            messages.extend(
+                exchange.request.iter().map(String::as_str).filter(|it| is_postgres == statement(it).is_some()),
+            );
         }
         let has_failed = |it: &String| is_error(it) || ["nil", "CommandComplete ROLLBACK"].contains(&&**it);
         if replies.is_empty() || replies.iter().any(has_failed) || has("DISCARD") {
-            writes.clear();
+            messages.clear();
         }
-        let stays_open = if is_postgres { exchange.leaves_transaction_open() } else { is_queued };
-        if stays_open {
-            open.insert(index, writes);
-        } else {
-            applied.extend(writes.into_iter().map(|it| (index, it)));
+        if is_queued || exchange.leaves_transaction_open() {
+            open.insert(index, messages);
+            continue;
+        }
+        let may_be_empty = replies.iter().any(|it| ["nil", "[]", "size 0"].iter().any(|empty| it.contains(empty)));
+        let mut resets = temporary.clone();
+        for message in messages {
+            let tokens = tokens(message);
+            if target(&tokens, may_be_empty).is_some_and(|name| resets.iter().all(|it| !it.contains(name)))
+                && !is_shortened(message)
+            {
+                applied.push((index, message));
+            }
+            resets.extend(tokens.first().is_some_and(|it| RESETS.contains(&&**it)).then_some(tokens));
         }
     }
     applied
 }
 
-fn is_cumulative_command(message: &str) -> bool {
-    message.split_once(' ').is_some_and(|(name, _)| COMMANDS.iter().any(|it| it.eq_ignore_ascii_case(name)))
+/// Splits a command or a statement, in upper case, and without quotes, parentheses and a leading comment.
+fn tokens(message: &str) -> Vec<String> {
+    let Some(sql) = statement(message) else { return message.split(' ').map(str::to_ascii_uppercase).collect() };
+    let sql = sql.strip_prefix("/*").and_then(|rest| rest.split_once("*/")).map_or(sql, |(_, rest)| rest);
+    let bare = sql.to_ascii_uppercase().replace('"', "").replace(['(', ')', ',', ';'], " ");
+    let spaced = ['=', '+', '-'].iter().fold(bare, |sql, sign| sql.replace(*sign, &format!(" {sign} ")));
+    spaced.split_whitespace().map(|it| it.rsplit('.').next().unwrap_or(it).to_owned()).collect()
 }
 
-/// Returns whether a statement inserts rows, or adds to a column. The end of a shortened one may say otherwise.
-fn is_cumulative(sql: &str) -> bool {
-    let spaced =
-        ['=', '+', '-'].iter().fold(sql.to_ascii_uppercase(), |sql, sign| sql.replace(*sign, &format!(" {sign} ")));
-    let words: Vec<&str> = spaced.split_whitespace().collect();
-    match words.first() {
-        Some(&"INSERT") => !sql.ends_with('…') && !spaced.contains("DO UPDATE"),
-        Some(&"UPDATE") => words.windows(4).any(|it| matches!(it, [column, "=", same, "+" | "-"] if column == same)),
-        _ => false,
+/// Returns whether the end of a statement is unknown, which may make it idempotent.
+fn is_shortened(message: &str) -> bool {
+    statement(message).is_some_and(|sql| sql.ends_with('…'))
+}
+
+fn creates_temporary(tokens: &[String]) -> bool {
+    matches!(tokens, [first, second, ..] if first == "CREATE" && second.starts_with("TEMP"))
+}
+
+/// Returns the key or the table that each repetition of a message changes. A pop does not count if it `may_be_empty`.
+fn target(tokens: &[String], may_be_empty: bool) -> Option<&String> {
+    let words: Vec<&str> = tokens.iter().map(String::as_str).collect();
+    let adds = |it: &[&str]| matches!(it, [column, "=", same, "+" | "-"] if column == same);
+    match words[..] {
+        ["INSERT", "INTO", ..] if !words.windows(2).any(|it| it == ["DO", "UPDATE"]) => tokens.get(2),
+        ["UPDATE", ..] if words.windows(4).any(adds) => tokens.get(1),
+        [name, .., "0"] if name.contains("BY") => None,
+        [name, ..] if ADDITIONS.contains(&name) || POPS.contains(&name) && !may_be_empty => tokens.get(1),
+        _ => None,
     }
 }
 
@@ -104,10 +128,26 @@ mod tests {
     }
 
     #[test]
+    fn write_that_replaces_its_data_or_changes_nothing_does_not_count() {
+        assert_eq!(
+            of(&["DEL a; RPUSH a 1 => 0; 1", "DEL b; RPUSH a 1 => 0; 1", "INCRBY a 0 => 0", "SPOP a 2 => []"]),
+            [1]
+        );
+        let insert = "Query /* app */ INSERT INTO t(n) VALUES (1) => CommandComplete INSERT 0 1; ReadyForQuery";
+        assert_eq!(of(&[insert]), [0]);
+        assert!(
+            of(&["Query DELETE FROM t => CommandComplete DELETE 0; ReadyForQuery, in a transaction", insert])
+                .is_empty()
+        );
+        assert!(of(&["Query create temp table t (n int) => ReadyForQuery", insert]).is_empty());
+    }
+
+    #[test]
     fn only_writes_that_add_up_count() {
         let counts =
             |sql, result| !of(&[&format!("Query {sql} => CommandComplete {result}; ReadyForQuery")]).is_empty();
         assert!(counts("update t set n=n+1", "UPDATE 1") && !counts("update t set n=m+1", "UPDATE 1"));
+        assert!(counts(r#"UPDATE "t" SET "n" = ("t"."n" + 1)"#, "UPDATE 1"));
         assert!(!counts("INSERT INTO t VALUES (1) ON CONFLICT DO NOTHING", "INSERT 0 0"));
         assert!(!counts("INSERT INTO t VALUES (1) ON CONFLICT (n) DO UPDATE SET m = 1", "INSERT 0 1"));
         assert!(of(&["SET a 1 => OK", "LPOP a => nil", "INCR a => error WRONGTYPE"]).is_empty());

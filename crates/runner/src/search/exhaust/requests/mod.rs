@@ -78,7 +78,7 @@ impl Search {
         self.record_first_run(&first, places.0.is_empty() && judge != Judge::Comparison);
 
         let (runner, max_faults) = (runner.without_stopping(runner.deadline), self.bounds.faults.unwrap_or(1));
-        let mut walk = Walk::new((self, &runner), (&config, first), "places", begun);
+        let mut walk = Walk::new((self, &runner), (&config, first), "requests and suspension points", begun);
         let mut end = End::Passed;
         for faults in 1..=max_faults {
             let follow = |run: &RunOutcome| {
@@ -133,7 +133,11 @@ impl Search {
         let pairs =
             if count(&places.0, true) > 0 { format!(" and {} pairs of faults", share(true)) } else { String::new() };
         let left = places.0.get(walk.done).map(|(_, next)| {
-            format!("; it has left out the last {} places, from {}", places.0.len() - walk.done, next.words)
+            format!(
+                "; its time limit (`--time`) has left out {} of them, from {}",
+                places.0.len() - walk.done,
+                next.words
+            )
         });
         let tried = format!("{} faults{pairs} at {extent}{}", share(false), left.unwrap_or_default());
         let findings = walk.failures().map(|(trial, run)| Finding { steps: places.steps(trial), run });
@@ -168,7 +172,14 @@ fn describe_extent(requests: &Requests<'_>, places: &[Place], suspensions: usize
     let longest = places.iter().filter_map(left).max().filter(|it| *it < LONG);
     let unreadable = requests.all.iter().filter(|it| main_message(it.exchange).is_none()).count();
     let parts = [
-        (!places.is_empty()).then(|| format!("{} distinct requests ({} in all)", places.len(), requests.all.len())),
+        (!places.is_empty()).then(|| {
+            format!(
+                "{} distinct request{} ({} in all)",
+                places.len(),
+                if places.len() == 1 { "" } else { "s" },
+                requests.all.len()
+            )
+        }),
         (suspensions > 0)
             .then(|| format!("{}{suspensions} suspension points", if places.is_empty() { "" } else { " and " })),
         longest.map(|it| format!("; the end of DURING limits delays to {it:.1?}")),

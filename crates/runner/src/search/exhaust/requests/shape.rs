@@ -87,15 +87,15 @@ pub(super) fn statement(message: &str) -> Option<&str> {
 /// Returns up to this `count` of the first words of a message, without its values.
 pub(super) fn outline(message: &str, count: usize) -> String {
     let mut fields = message.split(' ');
-    let name = fields.next().unwrap_or_default();
-    if name.eq_ignore_ascii_case("EVALSHA") {
-        return format!("{name} {}", fields.next().unwrap_or_default());
-    }
-    let is_code = statement(message).is_some() || is_preparation(message) || name.eq_ignore_ascii_case("EVAL");
+    let name = fields.next().unwrap_or_default().to_ascii_uppercase();
+    // The hash of a script changes with each release, so only a long outline has it.
+    let hash = fields.next().filter(|_| name == "EVALSHA" && count > WORDS);
+    let is_fixed = |word: &str| !is_value(word) || Some(word) == hash;
+    let is_code = statement(message).is_some() || is_preparation(message) || name.starts_with("EVAL");
     let (text, count) = (statement(message).unwrap_or(message), if is_code { count } else { count.min(WORDS) });
     let (mut line, mut end) = (String::new(), 0);
     let is_literal = |at: usize| statement(message).is_some() && text[..at].matches('\'').count() % 2 == 1;
-    for word in words(text).filter(|it| !is_value(&text[it.clone()]) && !is_literal(it.start)).take(count) {
+    for word in words(text).filter(|it| is_fixed(&text[it.clone()]) && !is_literal(it.start)).take(count) {
         let between = Some(&text[end..word.start]).filter(|it| ["_", ".", ":", "-", "/", " /"].contains(it));
         line.extend([if line.is_empty() { "" } else { between.unwrap_or(" ") }, &text[word.clone()]]);
         end = word.end;
@@ -105,7 +105,7 @@ pub(super) fn outline(message: &str, count: usize) -> String {
 
 /// Returns the message of a reply that says most.
 pub(super) fn main_reply(exchange: &Exchange) -> Option<&str> {
-    let mut parts = exchange.reply_parts().iter().map(String::as_str);
+    let mut parts = exchange.reply_parts().iter().map(String::as_str).filter(|it| !it.starts_with("ReadyForQuery"));
     parts
         .clone()
         .find(|it| is_error(it))
@@ -151,9 +151,10 @@ mod tests {
             ("Bind INSERT INTO t VALUES ($1) with ann", "INSERT INTO t VALUES"),
             ("Parse s3 SELECT 1", "Parse SELECT"),
             ("POST /orders/17/items {\"sku\": 5}", "POST /orders items sku"),
-            ("evalsha 3f1a 1 jobs", "evalsha 3f1a"),
+            ("evalsha 3f1a 1 jobs", "evalsha jobs"),
         ] {
             assert_eq!(outline(message, WORDS), expected);
         }
+        assert_eq!(outline("evalsha 3f1a 1 jobs", WORDS_OF_STATEMENT), "evalsha 3f1a jobs");
     }
 }
