@@ -32,85 +32,87 @@ pub(crate) struct Cli {
 pub(crate) enum Command {
     /// Find flaky tests: run each test of a package, unchanged, in the simulation with several seeds.
     ///
-    /// The package needs no dependency on tumult. A flaky test gets a report, and a command that replays its failure. A test
-    /// that fails in all seeds runs once without the simulation. See docs/flaky-tests.md.
+    /// The package does not need to depend on tumult. Each flaky test gets a report and a command that replays the
+    /// failure. A test that fails with every seed also runs once outside the simulation. See docs/flaky-tests.md.
     ///
-    /// Exit status: 0 if each test passed, is not supported, or fails only with slow threads; otherwise 1.
+    /// Exit status: 0 if every test passed, is not supported, or fails only with slow threads; otherwise 1.
     Test(Box<Test>),
     /// Run a program in the simulation, with one seed or with many.
     ///
-    /// The program can read the current folder, and its writes stay in the simulation. It never runs natively.
+    /// The program can read the current directory, and its writes stay in the simulation. It never runs outside the
+    /// simulation.
     ///
-    /// Exit status: 0 if the program exited with 0 in each seed, otherwise 1.
+    /// Exit status: 0 if the program exited with 0 for every seed, otherwise 1.
     Exec(Exec),
-    /// Cut the power at each write, sync and rename of a program, and run a check on each state that the disk may have.
+    /// Simulate a power loss at every write, sync and rename of a program, and check each possible disk state.
     ///
-    /// All commands run in the simulation. They can read the current folder, and change no real file. The result is a list of
-    /// distinct causes, each with the lost operation and the missing sync. See docs/crash-points.md.
+    /// All commands run in the simulation. They can read the current directory, but never change real files. The result
+    /// is a list of distinct causes, each with the lost operation and the missing sync. See docs/crash-points.md.
     ///
-    /// Exit status: 0 if the check has passed each time, 1 if it has not, 2 if the search could not begin, and 3 if
-    /// `--time` has ended it without a finding.
+    /// Exit status: 0 if the check always passed, 1 if it failed, 2 if the search could not start, and 3 if `--time`
+    /// ran out before a failure was found.
     Crash(Crash),
     /// Print how cargo starts a test binary, for which `test` names this command as the runner.
     #[command(hide = true)]
     DescribeTest(Passed),
     /// Run all tests, experiments and failure modes, and print a table of the results.
     ///
-    /// In a package's folder, this runs that package. In the workspace's root, it runs the packages that
-    /// `[workspace.metadata.tumult] packages = ["…"]` in Cargo.toml names, or else the default members that depend on
+    /// In a package directory, this runs that package. In the workspace root, it runs the packages listed under
+    /// `[workspace.metadata.tumult] packages = ["…"]` in Cargo.toml, or else the default members that depend on
     /// tumult-sim.
     ///
     /// If FILTER is the name of a campaign, this runs the campaign with the arguments that follow. A campaign is an
-    /// example program whose name begins with `campaign_` or `soak_`. `[package.metadata.tumult.campaigns]` in Cargo.toml
-    /// gives the parts of a campaign names of their own.
+    /// example program whose name begins with `campaign_` or `soak_`. `[package.metadata.tumult.campaigns]` in
+    /// Cargo.toml assigns names to individual parts of a campaign.
     ///
-    /// If FILTER is an experiment file, which ends with `.toml` or `.toon`, this runs it and the files that follow. They
-    /// need no package. See docs/experiment-files.md.
+    /// If FILTER is an experiment file (`.toml` or `.toon`), this runs it and any files that follow. Experiment files
+    /// do not need a package. See docs/experiment-files.md.
     Run(Run),
     /// Create a failure mode, from a failing run or from a template.
     ///
-    /// With `--from`, the test of the token becomes an open failure mode: its run is pinned, and a description is drafted
-    /// from its report. If it only draws faults, the shrunk ones are the trigger.
-    /// The test is copied within its file, or converted if NAME is its own name.
+    /// With `--from`, the test that produced the token becomes an open failure mode: the run is pinned, and a
+    /// description is drafted from its report. If the test uses only random faults, the faults left after shrinking
+    /// become the trigger. The test is copied within its file, or converted in place if NAME is the test's name.
     ///
-    /// The template is a folder with spec.md and mod.rs, next to the package's other failure modes or in the root of its
-    /// library. It compiles, and its tests fail with a list of the missing parts until it is written.
+    /// The template is a directory with spec.md and mod.rs, next to the package's other failure modes or in the root of
+    /// its library. It compiles, but its tests fail and list the missing parts until you fill them in.
     New(New),
     /// Check that fixed failure modes still catch their bugs.
     ///
-    /// For each one with `bug_version`, `bug_revision` or `bug_patch`, this builds a copy of the workspace that has the bug, in
-    /// target/tumult-confirm, and runs today's scenario there. See docs/failure-modes.md.
+    /// For each failure mode with `bug_version`, `bug_revision` or `bug_patch`, this builds a copy of the workspace
+    /// that has the bug, in target/tumult-confirm, and runs the current scenario there. See docs/failure-modes.md.
     ///
-    /// Exit status: 0 if each of them passes today and fails with its symptom in the copy, otherwise 1.
+    /// Exit status: 0 if every failure mode passes on the current code and fails with its symptom in the copy,
+    /// otherwise 1.
     Confirm(Confirm),
-    /// Repeat one run, given by the token of its REPLAY line.
+    /// Replay a run from the token on the REPLAY line of its report.
     Replay(Replay),
     /// Replay a run under gdb, and stop at its failure, at an event or at a time.
     ///
     /// In gdb, `tumult back` and `tumult goto` move through the run by replaying it. An executable is shown as a core
     /// file. See docs/debugging.md.
     Debug(Debugging),
-    /// Write an HTML report of the latest results of all tests, with links to the pages of failing runs.
+    /// Write an HTML report of the latest results of all tests, with links to the reports of failing runs.
     Report,
-    /// Join the results of several machines: one entry for each failure, with how often and where it occurred.
+    /// Merge results from several CI machines, listing each failure once with how often and where it occurred.
     ///
-    /// Each DIR contains the artifacts of a machine (`target/tumult`), or a folder for each machine. The result is a table,
-    /// an HTML page, and JUnit XML for the CI system.
+    /// Each DIR contains one machine's artifacts (`target/tumult`), or one subdirectory per machine. The output is a
+    /// table, an HTML report, and JUnit XML for the CI system.
     ///
     /// Exit status: 0 if all tests passed on all machines, otherwise 1.
     Merge(Merge),
     /// Check histories of client operations, recorded from a real system, for linearizability or transaction isolation.
     ///
-    /// Prints a line for each file, and explains each violation. The formats are JSON lines, EDN as Jepsen writes it, and
+    /// Prints a line for each file, and explains each violation. Supported formats are JSON lines, Jepsen's EDN, and
     /// Jepsen's text log. See docs/consistency.md.
     ///
     /// Exit status: 0 if all histories are consistent; 1 if one is not, even if another file is unreadable; otherwise 2,
     /// if a file is empty or unreadable, or a check is undecided.
     Check(Check),
-    /// Save a failing run as a regression test: its test replays the run before it tries any seed.
+    /// Save a failing run as a regression test, which is replayed before any seeds are tried.
     ///
-    /// The command first repeats the run to check that it fails. It then writes the token, the failure and its cause to
-    /// `tumult-regressions/` in the package's folder, with one file for each test.
+    /// The command first replays the run to check that it fails. It then writes the token, the failure and its cause to
+    /// `tumult-regressions/` in the package's directory, with one file per test.
     Pin(Pin),
     /// Query the journals of all runs with SQL; see `query --help`.
     #[command(disable_help_flag = true)]
@@ -150,7 +152,7 @@ pub(crate) struct Evidence {
 pub(crate) enum Format {
     /// Markdown.
     Md,
-    /// An HTML page.
+    /// An HTML report.
     Html,
     /// JSON.
     Json,
@@ -160,36 +162,38 @@ pub(crate) enum Format {
 #[derive(Debug, Args, Default, PartialEq, Eq)]
 pub(crate) struct Run {
     /// Run only tests whose name contains this text, for example `FM_001`, `"lost wake-up"`, `repro` or `log::tests`.
-    /// Or run this experiment file.
+    /// Alternatively, the experiment file to run.
     pub(crate) filter: Option<String>,
-    /// Number of seeds for each test [default: the number that the test declares].
+    /// Number of seeds per test [default: the number that the test declares].
     ///
-    /// With this option, a failure mode that does not reproduce only warns.
+    /// With this option, a failure mode that does not reproduce is only a warning.
     #[arg(long, value_name = "N", value_parser = at_least_one, allow_negative_numbers = true)]
     pub(crate) seeds: Option<u64>,
-    /// Maximum search time for each test, for example 500ms, 60s, 5m or 1h.
+    /// Maximum search time per test, for example 500ms, 60s, 5m or 1h.
     #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
     pub(crate) time: Option<String>,
-    /// Time for further seeds after the usual run, for all tests together, for example 10m.
+    /// Time to spend on additional seeds after the normal run, shared by all tests, for example 10m.
     ///
-    /// Tests get more of it if they still reach new places, failed in the last week, or differed from their estimate.
+    /// A test gets more time if its coverage is still growing, it failed in the last week, or its outcome differed from
+    /// its estimate.
     #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
     #[arg(alias = "budget", conflicts_with_all = ["seeds", "time"])]
     pub(crate) total_time: Option<String>,
-    /// Number of seeds that run in parallel in each test [default: number of cores].
+    /// Number of seeds to run in parallel per test [default: number of cores].
     #[arg(long, short, value_name = "N", value_parser = at_least_one, allow_negative_numbers = true)]
     pub(crate) jobs: Option<u64>,
-    /// The kind of search; `requests` tries faults at each distinct request of one run [default: as declared].
+    /// Search strategy; `requests` injects faults at each distinct request of one run [default: as declared].
     #[arg(long, value_name = "KIND", value_parser = ["seeds", "rates", "guided", "portfolio", "requests"])]
     pub(crate) search: Option<String>,
-    /// Model of all disks at a power loss [default: as declared, or ext4 for experiment files and posix for tests].
+    /// Disk model, which decides what survives a power loss [default: as declared, or ext4 for experiment files and
+    /// posix for tests].
     #[arg(long, value_name = "MODEL", value_parser = ["ext4", "posix"])]
     pub(crate) disk: Option<String>,
     #[command(flatten)]
     pub(crate) realism: Realism,
     #[command(flatten)]
     pub(crate) strict: Strict,
-    /// Form of the results on standard output.
+    /// Format of the results on standard output.
     #[arg(long, value_name = "FORMAT", value_enum, default_value_t)]
     pub(crate) message_format: messages::Format,
     /// Run only this package of the workspace; can be repeated.
@@ -197,7 +201,7 @@ pub(crate) struct Run {
     pub(crate) packages: Vec<String>,
     #[command(flatten)]
     pub(crate) features: Features,
-    /// Arguments of a campaign, for example `--help`, or further experiment files.
+    /// Arguments for the campaign, for example `--help`, or additional experiment files.
     #[arg(trailing_var_arg = true, allow_hyphen_values = true, requires = "filter", value_name = "ARGUMENTS")]
     pub(crate) arguments: Vec<OsString>,
 }
@@ -205,7 +209,7 @@ pub(crate) struct Run {
 /// The features and the instrumentation with which the tests are built.
 #[derive(Clone, Debug, Args, Default, PartialEq, Eq)]
 pub(crate) struct Features {
-    /// Features to activate, separated by commas; can be repeated.
+    /// Comma-separated list of features to activate; can be repeated.
     #[arg(long = "features", short = 'F', value_name = "FEATURES")]
     named: Vec<String>,
     /// Activate all features.
@@ -214,8 +218,8 @@ pub(crate) struct Features {
     /// Do not activate the `default` feature.
     #[arg(long = "no-default-features")]
     no_default: bool,
-    /// Build with the compiler's instrumentation, in a separate folder: threads also switch at loads and stores, and
-    /// reports name suspect lines. Needs x86-64 Linux. See docs/instrumentation.md.
+    /// Build with compiler instrumentation, in a separate directory: threads also switch at loads and stores, and
+    /// reports name suspect lines. Requires x86-64 Linux. See docs/instrumentation.md.
     #[arg(long)]
     pub(crate) instrument: bool,
 }
@@ -235,13 +239,13 @@ impl Features {
 /// Options of `cargo tumult merge`.
 #[derive(Debug, Args)]
 pub(crate) struct Merge {
-    /// Folders with the artifacts of the machines.
+    /// Directories that contain the machines' artifacts.
     #[arg(required = true, value_name = "DIR")]
     pub(crate) folders: Vec<PathBuf>,
-    /// The `merged.json` of the last night, with which the failures are compared [default: the one in the output folder].
+    /// Previous `merged.json` to compare the failures with [default: the one in the output directory].
     #[arg(long, value_name = "FILE")]
     pub(crate) last: Option<PathBuf>,
-    /// Folder for merged.json, report.html and junit.xml [default: target/tumult-merged].
+    /// Directory for merged.json, report.html and junit.xml [default: target/tumult-merged].
     #[arg(long, value_name = "DIR")]
     pub(crate) output: Option<PathBuf>,
     #[command(flatten)]
@@ -251,7 +255,7 @@ pub(crate) struct Merge {
 /// Options of `cargo tumult new`.
 #[derive(Debug, Args)]
 pub(crate) struct New {
-    /// ID of the failure mode, for example `FM_012`, or `FM_4393` for the number of an issue.
+    /// ID of the failure mode, for example `FM_012`, or `FM_4393` to match an issue number.
     pub(crate) id: Number,
     /// Name of the failure mode, for example "lost wake-up".
     pub(crate) name: Name,
@@ -268,7 +272,7 @@ pub(crate) struct New {
 /// Options of `cargo tumult confirm`.
 #[derive(Debug, Args)]
 pub(crate) struct Confirm {
-    /// ID of a failure mode, or a part of its name [default: all].
+    /// ID of a failure mode, or part of its name [default: all].
     pub(crate) filter: Option<String>,
     /// Check only this package of the workspace; can be repeated.
     #[arg(long = "package", short, value_name = "NAME")]
@@ -289,16 +293,16 @@ pub(crate) struct Pin {
 /// The options that find the test of a token.
 #[derive(Debug, Args)]
 pub(crate) struct Origin {
-    /// Experiment file from which the token was made.
+    /// Experiment file that produced the token.
     #[arg(long, value_name = "FILE", conflicts_with = "exec")]
     pub(crate) file: Option<PathBuf>,
-    /// Command line of `exec` or `crash` from which the token was made, as one argument.
+    /// The `exec` or `crash` command line that produced the token, as a single argument.
     #[arg(long, value_name = "COMMAND")]
     pub(crate) exec: Option<String>,
-    /// The check of `crash`.
+    /// The `--check` script that was passed to `crash`.
     #[arg(long, value_name = "SCRIPT", requires = "exec", allow_hyphen_values = true)]
     pub(crate) check: Option<String>,
-    /// The setup of `crash`.
+    /// The `--setup` script that was passed to `crash`.
     #[arg(long, value_name = "SCRIPT", requires = "check", allow_hyphen_values = true)]
     pub(crate) setup: Option<String>,
     #[command(flatten)]
@@ -320,7 +324,7 @@ impl Origin {
 /// Arguments that are passed on to a separate command.
 #[derive(Debug, Args)]
 pub(crate) struct Passed {
-    /// Arguments of the command, for example `--named recovery-trend`.
+    /// Arguments for the command, for example `--named recovery-trend`.
     #[arg(trailing_var_arg = true, allow_hyphen_values = true, value_name = "ARGUMENTS")]
     pub(crate) args: Vec<OsString>,
 }
@@ -330,10 +334,10 @@ pub(crate) struct Passed {
 pub(crate) struct Replay {
     /// Token from the REPLAY line of a report, `tm1:…`, or the whole line.
     pub(crate) token: Token,
-    /// Print each event of the run on a line of standard output.
+    /// Print the run's events to standard output, one per line.
     #[arg(long)]
     pub(crate) trace: bool,
-    /// Write the packets of the run to this file, for Wireshark.
+    /// Write the run's packets to this file, for Wireshark.
     #[arg(long, value_name = "FILE")]
     pub(crate) pcap: Option<PathBuf>,
     #[command(flatten)]

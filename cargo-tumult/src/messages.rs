@@ -15,7 +15,7 @@ pub(crate) enum Format {
     /// A table.
     #[default]
     Human,
-    /// A line for each test, and a last one for the command.
+    /// One JSON line per test, followed by a summary line.
     Json,
 }
 

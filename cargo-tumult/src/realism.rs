@@ -6,8 +6,8 @@ use clap::Args;
 
 #[derive(Args, Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Realism {
-    /// With `adversarial`, the network and the disks also do what is legal but practically never happens [default: as declared,
-    /// or adversarial for simulation tests in Rust and typical for all others].
+    /// With `adversarial`, the network and the disks also behave in ways that are legal but almost never seen in
+    /// practice [default: as declared, or adversarial for simulation tests in Rust and typical for all others].
     #[arg(long = "realism", value_name = "LEVEL", value_parser = ["typical", "adversarial"])]
     level: Option<String>,
 }

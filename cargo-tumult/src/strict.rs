@@ -9,7 +9,7 @@ const VARIABLE: &str = "TUMULT_STRICT";
 /// Whether warnings fail a test.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Args)]
 pub(crate) struct Strict {
-    /// Fail each test that has a warning, as `TUMULT_STRICT=1` does.
+    /// Treat warnings as test failures, like `TUMULT_STRICT=1`.
     #[arg(long)]
     strict: bool,
 }

@@ -11,27 +11,28 @@ use crate::settings::{Given, Protocol, Settings, Signal};
 
 /// Sends the journals of runs to an OpenTelemetry collector.
 ///
-/// The variables `OTEL_EXPORTER_OTLP_…` of the OpenTelemetry specification set headers, certificates, compression and
-/// everything that is not given here, also for traces and metrics separately.
+/// The standard `OTEL_EXPORTER_OTLP_…` environment variables configure headers, certificates, compression and any
+/// option that is not given here. Their trace-specific and metric-specific variants are supported too.
 #[derive(Debug, Parser)]
 #[command(name = "cargo-tumult-export", bin_name = "cargo tumult export", version)]
 struct Cli {
     /// URL of the collector [default: `OTEL_EXPORTER_OTLP_ENDPOINT`, else localhost with the protocol's standard port].
     #[arg(long, value_name = "URL")]
     endpoint: Option<String>,
-    /// Transport protocol [default: `OTEL_EXPORTER_OTLP_PROTOCOL`, else http/protobuf; grpc at port 4317].
+    /// Transport protocol [default: `OTEL_EXPORTER_OTLP_PROTOCOL`, else http/protobuf; grpc on port 4317].
     #[arg(long)]
     protocol: Option<Protocol>,
-    /// Folder with the artifacts of the runs [default: `TUMULT_OUT`, else target/tumult].
-    #[arg(long, value_name = "FOLDER")]
+    /// Directory that contains the run artifacts [default: `TUMULT_OUT`, else target/tumult].
+    #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     /// Also send runs that were already sent to this collector.
     #[arg(long)]
     again: bool,
-    /// Fail if the collector cannot be reached or rejects a part of a run, instead of printing a warning.
+    /// Fail if the collector cannot be reached or rejects part of a run, instead of printing a warning.
     #[arg(long)]
     strict: bool,
-    /// Timeout of each request and its retries, in seconds; 0 is no limit [default: `OTEL_EXPORTER_OTLP_TIMEOUT` in milliseconds, else 10 s].
+    /// Timeout for each request and its retries, in seconds; 0 means no limit [default: `OTEL_EXPORTER_OTLP_TIMEOUT` in
+    /// milliseconds, else 10 s].
     #[arg(long)]
     timeout: Option<u64>,
 }

@@ -26,15 +26,15 @@ pub(crate) struct Args {
     /// Write the result to a file instead of standard output.
     #[arg(long, short, value_name = "FILE")]
     pub(crate) output: Option<PathBuf>,
-    /// Folder with the journals [default: the artifacts of this workspace].
-    #[arg(long, value_name = "FOLDER")]
+    /// Directory that contains the journals [default: the artifacts of this workspace].
+    #[arg(long, value_name = "DIR")]
     pub(crate) journals: Option<PathBuf>,
 }
 
 /// The output format of a result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Format {
-    /// Aligned columns for reading.
+    /// Human-readable aligned columns.
     Table,
     /// An array with one object for each row.
     Json,

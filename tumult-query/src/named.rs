@@ -7,11 +7,11 @@ use clap::ValueEnum;
 pub(crate) enum Named {
     /// Recovery time by experiment and day, over the last 30 days.
     RecoveryTrend,
-    /// Accuracy of the estimates by the tag `team`.
+    /// Accuracy of the estimates by `team` tag.
     EstimateAccuracy,
-    /// Median change of the recovery time between runs, by system: degrading over 5 s, improving under -5 s.
+    /// Median change in recovery time between runs, by system: degrading over 5 s, improving under -5 s.
     Degrading,
-    /// The 20 runs with a wrong estimated outcome and the largest error of the estimated recovery time.
+    /// The 20 runs with a wrong estimated outcome and the largest error in the estimated recovery time.
     WorstEstimates,
 }
 

@@ -14,10 +14,10 @@ use super::watch::Bounds;
 /// Options of `cargo tumult check`.
 #[derive(Debug, Args)]
 pub(crate) struct Check {
-    /// Files with one history each, or folders of Jepsen's store; `-` reads standard input.
+    /// Files with one history each, or Jepsen store directories; `-` reads standard input.
     #[arg(required = true, value_name = "FILE")]
     pub(super) files: Vec<PathBuf>,
-    /// The object, the kind of transactions or the workload that the operations belong to.
+    /// Model to check against: an object, a transaction type or a workload.
     #[arg(long, short, value_name = "MODEL", value_parser = model())]
     model: Kind,
     /// Initial value of registers, for example 0; for `multi-register` also a JSON map by key [default: null].
@@ -26,25 +26,25 @@ pub(crate) struct Check {
     /// Isolation level that transactions must satisfy, for example `serializable` [default: strict-serializable].
     #[arg(long, value_name = "LEVEL", value_parser = level())]
     level: Option<Isolation>,
-    /// Whether each value is a pair of a key and a value, as Jepsen writes independent keys [default: the values decide].
+    /// Whether each value is a key-value pair, as with Jepsen's independent keys [default: detected from the values].
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     independent: Option<bool>,
     /// Follow Knossos: a read of `nil` matches any value of a register, and any process may release a mutex.
     #[arg(long)]
     knossos: bool,
-    /// Sum of all balances of a `bank` [default: that of the first read].
+    /// Sum of all balances of a `bank` [default: the sum in the first read].
     #[arg(long, value_name = "AMOUNT", allow_negative_numbers = true)]
     total: Option<i64>,
     /// Allow negative balances in a `bank`.
     #[arg(long)]
     negative_balances: bool,
-    /// Require that each read of `set-full` contains all elements that were added before it began.
+    /// Require that every read of `set-full` contains all elements that were added before it began.
     #[arg(long)]
     no_stale_reads: bool,
-    /// Time for the verdict on each history. The explanation of a violation gets a sixth of it in addition.
+    /// Time limit for checking each history. Explaining a violation may take an additional sixth of this time.
     #[arg(long, value_name = "SECONDS", default_value_t = 60, value_parser = value_parser!(u32).range(1..))]
     time_limit: u32,
-    /// Memory for each history, in MiB. A file may have a quarter of this size.
+    /// Memory limit per history, in MiB. Input files are limited to a quarter of this size.
     #[arg(long, value_name = "MIB", default_value_t = 1024, value_parser = value_parser!(u32).range(1..))]
     memory_limit: u32,
 }

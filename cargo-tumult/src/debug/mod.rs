@@ -27,23 +27,23 @@ const LOG: &str = "output";
 pub(crate) struct Debugging {
     /// Token from the REPLAY line of a report, `tm1:…`, or the whole line.
     token: Token,
-    /// Stop at the event with this number, at a virtual time such as 1.25s, at the last `power-loss`, or at the `failure`
-    /// [default: failure; power-loss for the disk of a run of `crash`].
+    /// Stop at the event with this number, at a virtual time such as 1.25s, at the last `power-loss`, or at the
+    /// `failure` [default: failure; power-loss for the disk of a `crash` run].
     #[arg(long, value_name = "MOMENT", value_parser = moment)]
     at: Option<String>,
-    /// Look into this process [default: the one that runs or fails at that moment].
+    /// Process to inspect [default: the one that is running or failing at that moment].
     #[arg(long, value_name = "NAME")]
     process: Option<String>,
-    /// Instead of starting gdb, write the disk of the process to this new folder.
-    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["core", "gdb", "ex"])]
+    /// Instead of starting gdb, write the process's disk to this new directory.
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["core", "gdb", "ex"])]
     disk: Option<PathBuf>,
     /// Instead of starting gdb, write a core file of the process, which must be an executable.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["gdb", "ex"])]
     core: Option<PathBuf>,
-    /// The command line that starts gdb, for example `rust-gdb`, or "gdb -batch" [default: gdb].
+    /// Command line that starts gdb, for example `rust-gdb`, or "gdb -batch" [default: gdb].
     #[arg(long, value_name = "COMMAND")]
     gdb: Option<String>,
-    /// Let gdb execute this command at the stop; can be repeated.
+    /// Run this gdb command after stopping; can be repeated.
     #[arg(long, value_name = "COMMAND")]
     ex: Vec<String>,
     #[command(flatten)]

@@ -31,19 +31,19 @@ pub(crate) struct Test {
     /// Stop starting tests after the first one that does not pass.
     #[arg(long, overrides_with = "no_fail_fast", help_heading = "Search")]
     pub(super) fail_fast: bool,
-    /// Run all tests, which is the default.
+    /// Run all tests regardless of failures (the default).
     #[arg(long, hide = true)]
     no_fail_fast: bool,
-    /// Run no test without the simulation to compare the results.
+    /// Never run a test outside the simulation for comparison.
     #[arg(long, help_heading = "Search")]
     pub(super) no_native: bool,
-    /// File for the results as JUnit XML [default: target/tumult/junit.xml].
+    /// Path of the JUnit XML report [default: target/tumult/junit.xml].
     #[arg(long, value_name = "FILE", help_heading = "Search")]
     pub(super) junit: Option<PathBuf>,
     /// Build the tests and print their names, but do not run them.
     #[arg(long, visible_alias = "no-run", help_heading = "Tests")]
     pub(super) list: bool,
-    /// Run only a part of the tests: `count:1/3` takes turns, and `hash:1/3` divides them by their names.
+    /// Run only one shard of the tests: `count:1/3` assigns tests round-robin, and `hash:1/3` by a hash of their names.
     #[arg(long, value_name = "PART", value_parser = Partition::parse, help_heading = "Tests")]
     pub(super) partition: Option<Partition>,
     #[command(flatten)]
@@ -59,7 +59,7 @@ pub(crate) struct Test {
 /// Options of `cargo tumult exec`.
 #[derive(Debug, Args)]
 pub(crate) struct Exec {
-    /// The program, as a path or a name in the PATH, and its arguments.
+    /// The program to run (a path, or a name in PATH) and its arguments.
     #[arg(required = true, trailing_var_arg = true, value_name = "PROGRAM")]
     pub(super) command: Vec<String>,
     #[command(flatten)]
@@ -72,13 +72,13 @@ pub(crate) struct Exec {
 #[derive(Clone, Copy, Debug, Default, Args)]
 #[command(next_help_heading = "Output")]
 pub(super) struct Shown {
-    /// Show the output of the first seed of each test.
+    /// Show the output of each test's first seed.
     #[arg(long, visible_alias = "no-capture", alias = "show-output")]
     pub(super) nocapture: bool,
-    /// Print only the tests that fail the command, and no messages of cargo.
+    /// Print only the tests that cause the command to fail, and hide cargo's messages.
     #[arg(long, short, conflicts_with = "verbose")]
     pub(super) quiet: bool,
-    /// Print each test and each report in full, and the commands of cargo.
+    /// Print every test, full reports, and the commands that cargo runs.
     #[arg(long, short)]
     pub(super) verbose: bool,
     /// When to use colours.
@@ -128,13 +128,13 @@ impl Partition {
 #[command(next_help_heading = "Tests")]
 #[expect(clippy::struct_excessive_bools, reason = "each is an option of the command")]
 pub(super) struct Filter {
-    /// Run only tests whose name contains one of these texts.
+    /// Run only tests whose name contains one of these strings.
     #[arg(value_name = "FILTER", help_heading = None)]
     names: Vec<String>,
-    /// Match whole names, also with `--skip`.
+    /// Match names exactly, including those given to `--skip`.
     #[arg(long)]
     exact: bool,
-    /// Leave out tests whose name contains this text; can be repeated.
+    /// Skip tests whose name contains this text; can be repeated.
     #[arg(long, value_name = "FILTER")]
     skip: Vec<String>,
     /// Run only ignored tests.
@@ -143,7 +143,7 @@ pub(super) struct Filter {
     /// Run ignored tests too.
     #[arg(long, group = "of_ignored")]
     include_ignored: bool,
-    /// The same two options, as nextest names them.
+    /// Whether to run ignored tests, using nextest's syntax.
     #[arg(long, value_name = "WHICH", group = "of_ignored")]
     run_ignored: Option<Ignored>,
     /// Stands for a `--` that a filter follows.
@@ -193,43 +193,43 @@ impl Filter {
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Search")]
 pub(super) struct Search {
-    /// Number of seeds for each test [default: 20, or as many as `--time` allows].
+    /// Number of seeds per test [default: 20, or as many as `--time` allows].
     #[arg(long, value_name = "N", value_parser = at_least_one, allow_negative_numbers = true)]
     seeds: Option<u64>,
-    /// Maximum search time for each test, for example 500ms, 60s, 5m or 1h.
+    /// Maximum search time per test, for example 500ms, 60s, 5m or 1h.
     #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
     time: Option<String>,
     /// Run only this seed, and show the output.
     #[arg(long, value_parser = seed, conflicts_with_all = ["seeds", "time"])]
     pub(super) seed: Option<Seed>,
-    /// In place of seeds, lose and delay the reply to each distinct request to a `--server`, and look for repeated writes and
-    /// for transactions that stay open.
+    /// Instead of trying seeds, drop and delay the reply to each distinct request to a `--server`, and look for
+    /// duplicate writes and transactions left open.
     #[arg(long = "search", value_name = "KIND", value_parser = ["requests"], conflicts_with_all = ["seeds", "seed", "vary"])]
     pub(super) kind: Option<String>,
-    /// Number of runs in parallel [default: number of cores].
+    /// Number of parallel runs [default: number of cores].
     #[arg(long, short, visible_alias = "test-threads", value_name = "N")]
     #[arg(value_parser = at_least_one, allow_negative_numbers = true)]
     jobs: Option<u64>,
-    /// Fail for each test that the simulation does not support.
+    /// Treat tests that the simulation does not support as failures.
     #[arg(long)]
     pub(super) deny_unsupported: bool,
-    /// Fail for each test that fails only with slow threads.
+    /// Treat tests that fail only with slow threads as failures.
     #[arg(long)]
     pub(super) deny_slow_threads: bool,
-    /// Accept the warning or inconclusive result with this name; can be repeated.
+    /// Allow the warning or inconclusive result with this name; can be repeated.
     #[arg(long, value_name = "NAME[: TEXT]")]
     pub(super) allow: Vec<Allowance>,
     #[command(flatten)]
     pub(super) realism: Realism,
     #[command(flatten)]
     pub(super) strict: Strict,
-    /// Vary these things too, separated by commas [default: all for `test`, none for `exec`].
+    /// Additional conditions to vary between seeds, separated by commas [default: all for `test`, none for `exec`].
     #[arg(long, value_name = "KINDS", value_delimiter = ',')]
     pub(super) vary: Vec<Kind>,
-    /// Do not vary these things.
+    /// Conditions to keep fixed.
     #[arg(long, value_name = "KINDS", value_delimiter = ',', hide_possible_values = true)]
     pub(super) no_vary: Vec<Kind>,
-    /// Form of the results on standard output.
+    /// Format of the results on standard output.
     #[arg(long, value_name = "FORMAT", value_enum, default_value_t, help_heading = "Output")]
     pub(super) message_format: Format,
 }
@@ -259,27 +259,27 @@ impl Search {
     }
 }
 
-/// The options that describe the simulated machine of an ordinary test. A replay needs them too.
+/// The options that describe the simulated machine of a plain test. A replay needs them too.
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Machine")]
 pub(crate) struct Machine {
     /// Faults to inject, separated by commas [default: none].
     #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = fault_names())]
     pub(super) faults: Vec<String>,
-    /// Virtual time after which a run fails as hung, and real time for a native run [default: a run
+    /// Virtual time after which a run fails as hung, or real time for a run outside the simulation [default: a run
     /// hangs if it makes no progress].
     #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
     pub(super) timeout: Option<String>,
-    /// Set an environment variable, or pass on the real one; can be repeated.
+    /// Set an environment variable, or pass through its real value; can be repeated.
     #[arg(long = "env", value_name = "NAME[=VALUE]")]
     pub(super) variables: Vec<String>,
-    /// Make a further real folder readable; can be repeated.
+    /// Make an additional real directory readable; can be repeated.
     #[arg(long = "folder", value_name = "DIR")]
     pub(super) folders: Vec<String>,
-    /// The simulated user: `root`, `daemon`, `www-data`, `nobody` or a number [default: user].
+    /// The simulated user: `root`, `daemon`, `www-data`, `nobody` or a numeric ID [default: user].
     #[arg(long, value_name = "NAME")]
     pub(super) user: Option<String>,
-    /// Virtual time that each read of the clock takes, for a program that measures its own speed [default: 1us].
+    /// Virtual time that each clock read takes, for a program that measures its own speed [default: 1us].
     #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
     pub(super) clock_read: Option<String>,
     #[command(flatten)]
@@ -334,7 +334,7 @@ pub(super) struct Targets {
     /// Test all targets.
     #[arg(long = "all-targets")]
     every: bool,
-    /// Test only the documentation.
+    /// Run only doctests.
     #[arg(long, conflicts_with_all = ["lib", "bin", "bins", "test", "tests", "example", "examples", "bench", "benches", "every"])]
     pub(super) doc: bool,
 }
@@ -362,7 +362,7 @@ pub(crate) struct Build {
     /// Build all packages of the workspace.
     #[arg(long, alias = "all")]
     workspace: bool,
-    /// Leave this package out of `--workspace`; can be repeated.
+    /// Exclude this package from `--workspace`; can be repeated.
     #[arg(long, value_name = "NAME", requires = "workspace")]
     exclude: Vec<String>,
     #[command(flatten)]
@@ -370,19 +370,19 @@ pub(crate) struct Build {
     /// Build with optimisations.
     #[arg(long, short, conflicts_with = "profile")]
     release: bool,
-    /// Build with this profile of cargo.
+    /// Build with this cargo profile.
     #[arg(long, visible_alias = "cargo-profile", value_name = "NAME")]
     profile: Option<String>,
     /// Build for this target, such as x86_64-unknown-linux-musl.
     #[arg(long, value_name = "TRIPLE")]
     pub(super) target: Option<String>,
-    /// Folder for the results of the build.
+    /// Directory for build artifacts.
     #[arg(long, value_name = "DIR")]
     pub(super) target_dir: Option<String>,
-    /// Path of Cargo.toml.
+    /// Path to Cargo.toml.
     #[arg(long, value_name = "PATH")]
     manifest_path: Option<String>,
-    /// Override a value of cargo's configuration; can be repeated.
+    /// Override a cargo configuration value; can be repeated.
     #[arg(long, value_name = "KEY=VALUE|PATH")]
     config: Vec<String>,
     /// Fail if Cargo.lock would change.
@@ -391,7 +391,7 @@ pub(crate) struct Build {
     /// Do not use the network.
     #[arg(long)]
     offline: bool,
-    /// Both `--locked` and `--offline`.
+    /// Equivalent to both `--locked` and `--offline`.
     #[arg(long)]
     frozen: bool,
 }

@@ -32,37 +32,38 @@ const INCOMPLETE_IN_SIMULATOR: i32 = 4;
 #[command(mut_arg("server", |server| server.hide(true)), mut_arg("server_fault", |fault| fault.hide(true)))]
 #[command(mut_arg("timeout", |timeout| timeout.help("Virtual time after which a run fails as hung [default: 1h]")))]
 pub(crate) struct Crash {
-    /// The program, as a path or a name in the PATH, and its arguments.
+    /// The program to run (a path, or a name in PATH) and its arguments.
     #[arg(required = true, trailing_var_arg = true, value_name = "PROGRAM")]
     command: Vec<String>,
-    /// The shell script that runs after each power loss, and must succeed.
+    /// Shell script that runs after each power loss and must succeed.
     ///
     /// It runs with `set -e`. `$PRINTED` is a file with the lines that the program had printed, and `$STATUS`
     /// is the program's exit status, or empty if it was still running.
     #[arg(long, value_name = "SCRIPT", allow_hyphen_values = true)]
     check: String,
-    /// A shell script that runs first. Its results are durable.
+    /// Shell script that runs before the program. Its changes are durable.
     #[arg(long, value_name = "SCRIPT", allow_hyphen_values = true)]
     setup: Option<String>,
-    /// Model of the disk at a power loss; posix also has the states of other file systems [default: ext4].
+    /// Disk model, which decides what survives a power loss; posix also covers other file systems [default: ext4].
     #[arg(long, value_name = "MODEL", value_parser = ["ext4", "posix"])]
     disk: Option<String>,
-    /// Maximum number of states at each crash point.
+    /// Maximum number of crash states per crash point.
     #[arg(long, value_name = "N", default_value_t = STATES, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     states: u32,
-    /// Also cut the power a second time, at each change that the check makes while it recovers.
+    /// Also cut the power a second time, at each change that the check makes during recovery.
     #[arg(long)]
     twice: bool,
-    /// Also let each write and each sync of the program fail, one at a time, and the disk become full at each write.
+    /// Also inject I/O errors, one at a time: fail each of the program's writes and syncs, and fill the disk at each
+    /// write.
     #[arg(long)]
     errors: bool,
-    /// Maximum time of the search, for example 30s or 10m [default: none, and 60s after the first failure].
+    /// Maximum search time, for example 30s or 10m [default: none, and 60s after the first failure].
     #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
     time: Option<String>,
-    /// Number of runs in parallel [default: number of cores].
+    /// Number of parallel runs [default: number of cores].
     #[arg(long, short, value_name = "N", value_parser = at_least_one, allow_negative_numbers = true)]
     jobs: Option<u64>,
-    /// Accept the warning or inconclusive result with this name; can be repeated.
+    /// Allow the warning or inconclusive result with this name; can be repeated.
     #[arg(long, value_name = "NAME[: TEXT]")]
     allow: Vec<Allowance>,
     #[command(flatten)]

@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Kind {
-    /// The tests of a binary also run together.
+    /// Tests in the same binary also run together.
     Tests,
-    /// The time of the start.
+    /// The date and time at which the run starts.
     Clock,
     /// The order in which directories list their entries.
     Directories,

@@ -16,11 +16,11 @@ use crate::summaries;
 /// The options, and the stored settings that only a manifest can have.
 #[derive(Clone, Debug, Default, PartialEq, Args, Serialize)]
 pub(super) struct Servers {
-    /// Start a real server in the simulation, on localhost: postgres, mariadb, redis, etcd, nats or s3, or its URL with a
-    /// user, a password, a port and a database; can be repeated.
+    /// Start a real server in the simulation, on localhost: postgres, mariadb, redis, etcd, nats or s3, or a URL that
+    /// sets its user, password, port and database; can be repeated.
     #[arg(long = "server", id = "server", value_name = "KIND|URL")]
     pub(super) options: Vec<String>,
-    /// A fault of a server, such as 'at 20ms kill postgres for 1s'; can be repeated.
+    /// Inject a server fault, such as 'at 20ms kill postgres for 1s'; can be repeated.
     #[arg(long = "server-fault", id = "server_fault", value_name = "FAULT")]
     pub(super) faults: Vec<String>,
     #[arg(skip)]
@@ -28,7 +28,7 @@ pub(super) struct Servers {
     pub(super) stored: Vec<Map<String, Value>>,
     #[arg(skip)]
     pub(super) machines: Vec<Map<String, Value>>,
-    /// The file with these two lists. Their paths begin in its folder.
+    /// The file with these two lists. Their paths begin in its directory.
     #[arg(skip)]
     pub(super) manifest: Option<PathBuf>,
 }

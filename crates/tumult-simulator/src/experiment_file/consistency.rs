@@ -18,7 +18,7 @@ use super::values::names_of;
 use super::values::{Named, Names, Span};
 use tumult_scenario::sim::SimInternals as _;
 
-/// A ready workload, and the guarantee that its history must show.
+/// A built-in workload, and the guarantee that its history must satisfy.
 #[derive(Debug, Deserialize, PartialEq)]
 #[serde(deny_unknown_fields, expecting = "a table with `workload` and `of`")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -26,49 +26,50 @@ pub(super) struct Consistency {
     /// The kind of workload.
     #[cfg_attr(test, schemars(with = "String", extend("enum" = names_of(Kind::all()))))]
     workload: Named<Kind>,
-    /// The name of an entry of `servers`. With `protocol`, `http` or `commands`, also addresses such as `db:5432`.
+    /// The name of an entry in `servers`. With `protocol`, `http` or `commands`, addresses such as `db:5432` work too.
     of: Names,
-    /// The protocol of these machines.
+    /// The protocol that these machines speak.
     #[cfg_attr(test, schemars(with = "Option<String>", extend("enum" = names_of(Protocol::all()))))]
     protocol: Option<Named<Protocol>>,
-    /// For any other service: the HTTP request of each operation, such as `read = "GET /get/{key}"`.
+    /// For any other service: the HTTP request for each operation, such as `read = "GET /get/{key}"`.
     http: Option<BTreeMap<String, String>>,
-    /// The same as lines of the shell, whose output is the answer.
+    /// Like `http`, but with a shell command for each operation. Its output is the reply.
     pub(super) commands: Option<BTreeMap<String, String>>,
-    /// The real programs with which these lines begin.
+    /// The real programs that `commands` invokes.
     #[serde(skip)]
     pub(super) executables: Vec<String>,
-    /// The guarantee. Each kind of workload has a default.
+    /// The guarantee to check. The default depends on the workload.
     #[cfg_attr(test, schemars(with = "Option<String>", extend("enum" = names_of(Guarantee::all()))))]
     claims: Option<Named<Guarantee>>,
-    /// The name of the history, and the beginning of those of the clients. Default: the kind.
+    /// The name of the history, and the prefix of the client names. Default: the kind of workload.
     #[cfg_attr(test, schemars(with = "Option<String>"))]
     name: Option<StaticName>,
     /// The number of clients. Default: 3.
     clients: Option<u8>,
-    /// The time for which they work. Default: 5 s. In a file with phases, they work until the end of POST instead.
+    /// The duration of the workload. Default: 5 s. In a file with phases, the clients run until the end of POST
+    /// instead.
     duration: Option<Span>,
-    /// The mean time between two operations of a client. Default: 50 ms.
+    /// The mean time between a client's operations. Default: 50 ms.
     pause: Option<Span>,
-    /// The time for which a client waits for an answer. Default: 2 s.
+    /// The timeout for each reply. Default: 2 s.
     timeout: Option<Span>,
-    /// Further time for the required writes, and the time for the last reads. Default: 60 s.
+    /// The extra time allowed to reach `min_writes`, and the time limit for the final reads. Default: 60 s.
     recovery: Option<Span>,
-    /// The wait before the last reads. Default: none.
+    /// The delay before the final reads. Default: none.
     settle: Option<Span>,
     /// The number of writes that must succeed, not counting failed comparisons. Default: 10.
     min_writes: Option<u64>,
     /// The number of registers, lists or accounts. Default: 3.
     keys: Option<u16>,
-    /// Postgres and Mariadb: the level that transactions request. Default: `serializable`.
+    /// Postgres and Mariadb: the isolation level that transactions request. Default: `serializable`.
     #[cfg_attr(test, schemars(with = "Option<String>", extend("enum" = names_of(SqlIsolation::all()))))]
     isolation: Option<Named<SqlIsolation>>,
-    /// etcd: whether reads have the option `serializable`.
+    /// etcd: whether reads use the `serializable` option.
     #[serde(default)]
     serializable_reads: bool,
-    /// Redis: the number of replicas that must confirm a write.
+    /// Redis: the number of replicas that must acknowledge a write.
     wait_for_replicas: Option<usize>,
-    /// NATS: the number of copies of the stream.
+    /// NATS: the number of stream replicas.
     stream_replicas: Option<usize>,
 }
 

@@ -25,7 +25,7 @@ use super::values::{Date, Named, Names, Span, Words};
 #[serde(deny_unknown_fields, expecting = "the keys of an experiment, such as `title`")]
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "Experiment"))]
 pub(super) struct Definition {
-    /// The title. It identifies the experiment, and the seeds follow from it.
+    /// The title. It identifies the experiment, and the seeds are derived from it.
     #[serde(deserialize_with = "super::values::title")]
     pub(super) title: String,
     /// The name of the system under test.
@@ -45,35 +45,36 @@ pub(super) struct Definition {
     /// The date that all clocks show at the start, such as `2027-03-01`. Default: `2026-01-01`.
     #[cfg_attr(test, schemars(with = "Option<String>"))]
     pub(super) start_date: Option<Named<Date>>,
-    /// The model of all disks. Default: `ext4`.
+    /// The disk model for all machines. Default: `ext4`.
     pub(super) disk: Option<Disk>,
-    /// The behaviour of the network and the disks without any fault. Default: `typical`.
+    /// The behaviour of the network and the disks when no fault is active. Default: `typical`.
     pub(super) realism: Option<Realism>,
-    /// The settings of all disks.
+    /// Settings for all disks.
     #[serde(default)]
     pub(super) disks: Disks,
-    /// The settings of links. A later entry overrides an earlier one.
+    /// Settings for network links. A later entry overrides an earlier one.
     #[serde(default)]
     pub(super) links: Vec<Link>,
-    /// Ready servers of the system under test. They start before the machines.
+    /// Server presets in the system under test. They start before the machines.
     #[serde(default)]
     pub(super) servers: Vec<Server>,
     /// The machines of the system under test.
     #[serde(default)]
     pub(super) machines: Vec<Machine>,
-    /// Ready workloads, whose histories are checked.
+    /// Built-in workloads, whose histories are checked.
     #[serde(default)]
     pub(super) consistency: Vec<Consistency>,
-    /// Replaces the seeds by a search of crash points, with this many states at each. With phases, the points lie in DURING.
+    /// Runs a crash-point search instead of seeds, with this many crash states per point. With phases, only DURING is
+    /// searched.
     pub(super) crash_states: Option<NonZeroU32>,
-    /// Whether that search also cuts the power during the start-up. Default: yes.
+    /// Whether the crash-point search also cuts the power during startup. Default: yes.
     pub(super) crash_first_start: Option<bool>,
-    /// The machine of the ordinary test whose servers these are.
+    /// The machine of the plain test whose servers these are.
     #[serde(skip)]
     pub(super) tested: Option<&'static str>,
-    /// Replaces the seeds by another search.
+    /// The search to run instead of seeds.
     pub(super) search: Option<Search>,
-    /// With 2, a search of requests adds a second fault during each recovery. Default: 1.
+    /// If set to 2, a request search adds a second fault during each recovery. Default: 1.
     pub(super) max_faults: Option<u32>,
     /// The clients that put load on the system.
     #[serde(default)]
@@ -81,19 +82,19 @@ pub(super) struct Definition {
     /// The clients that observe the system.
     #[serde(default)]
     pub(super) probes: Vec<Client>,
-    /// The faults in the text form of plans, such as `at 5s kill db for 2s`. Times count from the start of DURING.
+    /// The fault plan in text form, such as `at 5s kill db for 2s`. Times are relative to the start of DURING.
     #[serde(default)]
     pub(super) faults: Vec<String>,
-    /// Further faults, which each seed draws.
+    /// Additional random faults, which differ from seed to seed.
     pub(super) random_faults: Option<RandomFaults>,
     /// The problems that the experiment expects, such as `crashes`, `skipped_faults` or `unused-faults: pause db`.
     #[serde(default)]
     #[cfg_attr(test, schemars(with = "Vec<String>"))]
     pub(super) allow: Vec<Named<Allowed>>,
-    /// The claims about the answers that clients get.
+    /// Claims about the replies that clients receive.
     #[serde(default)]
     pub(super) hypotheses: Vec<Hypothesis>,
-    /// The claims about the data of the system.
+    /// Claims about the system's data.
     #[serde(default)]
     pub(super) invariants: Vec<DataInvariant>,
 }
@@ -173,9 +174,9 @@ pub(super) fn keyed<I: IntoIterator>(key: &str, items: I) -> impl Iterator<Item 
 #[serde(rename_all = "snake_case")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) enum Disk {
-    /// Linux's ext4 with its default options: the sync of a file also makes its name durable.
+    /// Linux's ext4 with its default options: syncing a file also makes its name durable.
     Ext4,
-    /// Only synced data is certain, and a name only after a sync of its directory.
+    /// Only synced data is durable, and a file name only once its directory has been synced.
     Posix,
 }
 
@@ -195,13 +196,13 @@ pub(super) struct Requirement {
 #[serde(default, deny_unknown_fields, expecting = "a table with keys such as `baseline`")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct Phases {
-    /// The time before BASELINE, whose answers are not judged. Default: 5 s.
+    /// The warm-up time before BASELINE, during which replies are not checked. Default: 5 s.
     pub(super) warmup: Span,
     /// The duration of BASELINE, and of POST. Default: 10 s.
     pub(super) baseline: Span,
     /// The duration of DURING. Default: 30 s.
     pub(super) during: Span,
-    /// The time within which the system must recover, for the score. Default: that of the estimate.
+    /// The target recovery time, used for the score. Default: the estimated recovery time.
     pub(super) recovery_target: Option<Span>,
 }
 
@@ -212,7 +213,7 @@ impl Default for Phases {
     }
 }
 
-/// The author's prediction, with the names that it has in the journal.
+/// The author's prediction. The keys have the same names as in the journal.
 #[derive(Debug, Deserialize, PartialEq)]
 #[serde(deny_unknown_fields, expecting = "a table with `expected_outcome`")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -220,7 +221,7 @@ pub(super) struct Estimate {
     /// The impact of the faults.
     #[cfg_attr(test, schemars(with = "String", extend("enum" = Outcome::ALL)))]
     pub(super) expected_outcome: Outcome,
-    /// The time from the end of DURING to the recovery, in seconds.
+    /// The time from the end of DURING until recovery, in seconds.
     #[cfg_attr(test, schemars(range(min = 0)))]
     pub(super) expected_recovery_s: Option<f64>,
     /// The magnitude of the degradation: 0 is none, 1 is complete.
@@ -228,23 +229,23 @@ pub(super) struct Estimate {
     pub(super) expected_degradation: Option<f64>,
     /// Whether data is lost.
     pub(super) expected_data_loss: Option<bool>,
-    /// The certainty of the author: 0 is a guess, 1 is certain.
+    /// The author's confidence: 0 is a guess, 1 is certain.
     #[cfg_attr(test, schemars(range(min = 0, max = 1)))]
     pub(super) confidence: Option<f64>,
     /// The reason for the prediction.
     pub(super) rationale: Option<String>,
 }
 
-/// A machine that runs a command, or several equal ones. `{machine}` in commands and `env` stands for the name.
+/// One or more identical machines that run a command. `{machine}` in commands and `env` expands to the machine's name.
 #[derive(Debug, Deserialize, PartialEq)]
 #[serde(deny_unknown_fields, expecting = "a table with `name` and `command`")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct Machine {
     /// The host name of each machine.
     pub(super) name: Names,
-    /// The command. The program is a name in the real `PATH`, or a path from the folder of this file.
+    /// The command. The program is a name in the real `PATH`, or a path relative to this file.
     pub(super) command: Words,
-    /// The command of a new release, to which the fault `upgrade` changes.
+    /// The new release's command, which the `upgrade` fault switches to.
     pub(super) upgrade: Option<Words>,
     pub(super) guard: Option<Guard>,
     /// Environment variables.
@@ -254,70 +255,70 @@ pub(super) struct Machine {
     pub(super) directory: Option<String>,
     /// The user: `root`, `daemon`, `www-data`, `nobody`, or a number in quotes. Default: `user`, whose ID is 1000.
     pub(super) user: Option<String>,
-    /// For paths on the simulated disk, the real file or folder that is copied there.
+    /// Maps paths on the simulated disk to the real files or directories to copy there.
     #[serde(default)]
     pub(super) files: BTreeMap<String, String>,
-    /// Real files and folders that the command can read at their own paths.
+    /// Real files and directories that the command can read at their original paths.
     #[serde(default)]
     pub(super) read_only: Vec<String>,
-    /// The model of its disk. Default: `disk` of the experiment.
+    /// The machine's disk model. Default: the experiment's `disk`.
     pub(super) disk: Option<Disk>,
-    /// The time that each read of the clock takes, for a program that measures its own speed.
+    /// The time that each clock read takes, for a program that measures its own speed.
     pub(super) clock_read: Option<Span>,
     /// Commands that prepare the disk, in this order, with the same `env`, `directory` and files. The disk is cached.
     #[serde(default)]
     pub(super) prepare: Vec<Words>,
     /// The conditions under which the machine is ready. Later machines, the clients and the phases wait for them.
     pub(super) ready: Option<Ready>,
-    /// Whether the command runs to its end before later entries start, as a migration does.
+    /// Whether the command runs to completion before later entries start, as a migration does.
     #[serde(default)]
     pub(super) one_off: bool,
     #[serde(default)]
     pub(super) restart: Restart,
-    /// The time before such a restart. Default: 1 s.
+    /// The delay before an automatic restart. Default: 1 s.
     pub(super) restart_delay: Option<Span>,
 }
 
-/// The exits after which a command starts again. Default: `no`.
+/// The restart policy for a command that exits. Default: `no`.
 #[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq)]
 #[serde(rename_all = "kebab-case")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) enum Restart {
-    /// None.
+    /// Never restart.
     #[default]
     No,
-    /// Those with an error or by a signal.
+    /// Restart if the command exits with an error or is killed by a signal.
     OnFailure,
-    /// All.
+    /// Always restart.
     Always,
 }
 
-/// The conditions under which a machine is ready. All of them must have held.
+/// The conditions under which a machine is ready. Each must have held at least once.
 #[derive(Debug, Deserialize, PartialEq)]
 #[serde(deny_unknown_fields, expecting = "a table with `port`, `output` or `command`")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct Ready {
-    /// A TCP port at which the machine listens.
+    /// A TCP port on which the machine listens.
     pub(super) port: Option<u16>,
-    /// A part of a line that its command prints.
+    /// Text that must appear in a line of the command's output.
     pub(super) output: Option<String>,
     /// A command that runs on the machine every 100 ms, until it exits with 0.
     pub(super) command: Option<Words>,
-    /// The time after which the run fails instead. Default: 60 s.
+    /// The run fails if the machine is not ready within this time. Default: 60 s.
     pub(super) within: Option<Span>,
 }
 
-/// A process that starts a request at each interval, also while earlier ones wait.
+/// A process that sends requests at a fixed interval, even while earlier ones are pending.
 #[derive(Debug, Deserialize, PartialEq)]
 #[serde(deny_unknown_fields, expecting = "a table with `name` and `request`")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct Client {
     /// The name of the process, and of its probes in the journal.
     pub(super) name: String,
-    /// The time between two requests, and between two samples. Default: 500 ms.
+    /// The interval between requests, and between samples. Default: 500 ms.
     #[serde(default = "Client::usual_interval")]
     pub(super) every: Span,
-    /// Requests that come first, in this order. Each is repeated until it succeeds.
+    /// Requests to send first, in order. Each is retried until it succeeds.
     #[serde(default)]
     pub(super) setup: Vec<Request>,
     /// The request. Its number `{n}` counts from 1.
@@ -326,13 +327,14 @@ pub(super) struct Client {
     pub(super) verify: Option<Request>,
     /// For background jobs: a request whose value is the number of times that job `{n}` has taken effect.
     pub(super) effects: Option<Request>,
-    /// The number of these effects.
+    /// The guarantee for how many times each job takes effect.
     pub(super) claims: Option<Delivery>,
     /// The time after the end of POST within which each job must have taken effect. Default: 1 min.
     pub(super) within: Option<Span>,
-    /// The time after which `effects` or `verify` look again, to find duplicates and late jobs. Default for `effects`: 5 min.
+    /// The delay before `effects` or `verify` runs again, to find duplicates and late jobs. Default for `effects`: 5
+    /// min.
     pub(super) settle: Option<Span>,
-    /// The unit of the value that the answers contain. With it, the journal has a probe of this value.
+    /// The unit of the value in the replies. If set, the journal records the value as a probe.
     #[serde(default)]
     #[cfg_attr(test, schemars(with = "String", extend("enum" = Unit::ALL), skip_serializing))]
     pub(super) unit: Option<Unit>,
@@ -349,8 +351,8 @@ impl Client {
     }
 }
 
-/// A request by `http`, `tcp`, `sql`, `redis` or `command`. Its texts can contain `{machine}`, `{n}`, `{n:08}` for eight
-/// digits, and the named groups of earlier requests.
+/// A request using `http`, `tcp`, `sql`, `redis` or `command`. Its strings can contain `{machine}`, `{n}`, `{n:08}` for
+/// eight digits, and the named groups captured by earlier requests.
 #[derive(Debug, Deserialize, PartialEq)]
 #[serde(deny_unknown_fields, expecting = "a table with `http`, `tcp`, `sql`, `redis` or `command`")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -362,32 +364,32 @@ pub(super) struct Request {
     /// HTTP headers.
     #[serde(default)]
     pub(super) headers: BTreeMap<String, String>,
-    /// The HTTP status of a success. Default: any from 200 to 299.
+    /// The HTTP status that counts as success. Default: any from 200 to 299.
     pub(super) status: Option<u16>,
-    /// For HTTPS: a PEM file with the authorities that the client trusts. Default: it accepts any certificate.
+    /// For HTTPS: a PEM file with the CAs that the client trusts. Default: any certificate is accepted.
     pub(super) ca: Option<String>,
     #[serde(skip)]
     pub(super) ca_contents: Vec<u8>,
-    /// A query for an entry of `servers`. The answer has a line for each row, with `|` between the columns.
+    /// A query for an entry in `servers`. The reply has one line per row, with `|` between the columns.
     pub(super) sql: Option<String>,
-    /// A command for an entry of `servers`. The answer has a line for each element.
+    /// A command for an entry in `servers`. The reply has one line per element.
     pub(super) redis: Option<Words>,
-    /// The name of that entry, if several have the same kind.
+    /// The name of the entry in `servers`, if several are of the same kind.
     pub(super) server: Option<String>,
     #[serde(skip)]
     pub(super) login: OnceLock<Login>,
-    /// The host and the port of a TCP connection.
+    /// The host and port to connect to over TCP.
     pub(super) tcp: Option<String>,
-    /// A command that runs on the machine of the client, and must exit with 0.
+    /// A command that runs on the client's machine and must exit with 0.
     pub(super) command: Option<Words>,
     /// The body of the HTTP request, or the text that is sent over TCP.
     pub(super) send: Option<String>,
-    /// A regular expression that the answer must contain. Its first group is the value; otherwise the whole answer is.
+    /// A regular expression to find in the reply. The value is its first group, or the whole reply if it has none.
     pub(super) expect: Option<String>,
-    /// The values of `{machine}`. Requests begin with them in turn, and each further attempt takes the next one.
+    /// The values of `{machine}`. Requests use them round-robin, and each retry moves on to the next one.
     #[serde(default)]
     pub(super) machines: Names,
-    /// The time limit of one attempt. Default: 1 s.
+    /// The timeout for each attempt. Default: 1 s.
     #[serde(default = "Request::usual_timeout")]
     pub(super) timeout: Span,
     /// The number of attempts. Each begins when `timeout` has passed since the start of the previous one. Default: 1.
@@ -438,41 +440,42 @@ impl Request {
     }
 }
 
-/// A claim about the answers that a client gets.
+/// A claim about the replies that a client receives.
 #[derive(Debug, Deserialize, PartialEq)]
 #[serde(deny_unknown_fields, expecting = "a table with `title`, `of` and a limit")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct Hypothesis {
-    /// The claim in words.
+    /// A description of the claim.
     pub(super) title: String,
-    /// The name of a probe, or of a client of the workload.
+    /// The name of a probe or a workload client.
     pub(super) of: String,
     #[serde(default)]
     pub(super) measure: Measure,
-    /// The lowest number that is accepted.
+    /// The minimum allowed value.
     pub(super) min: Option<f64>,
-    /// The highest number that is accepted.
+    /// The maximum allowed value.
     pub(super) max: Option<f64>,
-    /// The text that the value must be.
+    /// The exact text that the value must equal.
     pub(super) equals: Option<String>,
-    /// Each check judges the requests that have begun within this time before it. Default and minimum: `every` of the client.
+    /// The time window: each check covers the requests that started within it. Default and minimum: the client's
+    /// `every`.
     pub(super) over: Option<Span>,
-    /// The checks. Default: all three.
+    /// The times at which the hypothesis is checked. Default: all three.
     #[serde(default = "When::all")]
     pub(super) when: Vec<When>,
 }
 
-/// The figure that a hypothesis judges. Default: `availability`.
+/// The metric that a hypothesis checks. Default: `availability`.
 #[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq)]
 #[serde(rename_all = "snake_case")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) enum Measure {
-    /// The share of requests that have succeeded, from 0 to 1.
+    /// The fraction of requests that succeeded, from 0 to 1.
     #[default]
     Availability,
-    /// The longest duration of a request, in milliseconds. A failed request violates the hypothesis.
+    /// The maximum request latency, in milliseconds. A failed request violates the hypothesis.
     LatencyMs,
-    /// The value in the latest answer. A failed request violates the hypothesis.
+    /// The value in the latest reply. A failed request violates the hypothesis.
     Value,
 }
 

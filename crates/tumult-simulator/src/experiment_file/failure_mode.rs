@@ -12,14 +12,15 @@ use super::definition::Definition;
 use super::problem::Problem;
 use super::values::{Names, Words};
 
-/// The bug that the experiment shows. It is `open`, `fixed`, or has a guard.
+/// The bug that the experiment reproduces. It is `open`, `fixed`, or has a guard.
 #[derive(Debug, Deserialize, PartialEq)]
 #[serde(deny_unknown_fields, expecting = "a table with `id` and `symptom`")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct FailureMode {
-    /// The name, such as `FM_001`. The seeds follow from it.
+    /// The name, such as `FM_001`. The seeds are derived from it.
     id: String,
-    /// Parts of the line WHAT, such as the ID of an invariant. A failure with any of them is this bug.
+    /// Substrings of the report's WHAT line, such as an invariant ID. A failure that matches any of them counts as this
+    /// bug.
     symptom: Names,
     /// Whether the bug has no fix yet.
     #[serde(default)]
@@ -33,9 +34,9 @@ pub(super) struct FailureMode {
 #[serde(deny_unknown_fields, expecting = "a table with `command` or `env`")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct Guard {
-    /// Another command.
+    /// A replacement command.
     command: Option<Words>,
-    /// Further environment variables, or other values.
+    /// Environment variables to add or override.
     #[serde(default)]
     env: BTreeMap<String, String>,
 }

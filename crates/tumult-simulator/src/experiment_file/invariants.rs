@@ -17,26 +17,26 @@ use super::values::Span;
 
 const WITHIN: Duration = Duration::from_secs(60);
 
-/// A claim about the data of the system. Without `min`, `max` and `equals`, the query lists the violations.
+/// A claim about the system's data. Without `min`, `max` and `equals`, the query lists the violations.
 #[derive(Debug, Deserialize, PartialEq)]
 #[serde(deny_unknown_fields, expecting = "a table with `id`, `title` and `query`")]
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "Invariant"))]
 pub(super) struct DataInvariant {
     /// The name in reports, such as `INV_001`.
     pub(super) id: String,
-    /// The claim in words.
+    /// A description of the claim.
     title: String,
-    /// The request that takes a sample. If it fails, there is none.
+    /// The request that takes a sample. If it fails, the sample is skipped.
     pub(super) query: Request,
-    /// The lowest number that is accepted.
+    /// The minimum allowed value.
     min: Option<f64>,
-    /// The highest number that is accepted.
+    /// The maximum allowed value.
     max: Option<f64>,
-    /// The text that the value must be.
+    /// The exact text that the value must equal.
     equals: Option<String>,
     #[serde(default)]
     holds: Holds,
-    /// The time limit of `eventually`. Default: 1 min.
+    /// The time limit for `eventually`. Default: 1 min.
     within: Option<Span>,
     /// The pause between two samples. Default: 1 s.
     every: Option<Span>,
@@ -47,12 +47,12 @@ pub(super) struct DataInvariant {
 #[serde(rename_all = "kebab-case")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 enum Holds {
-    /// All.
+    /// Every sample.
     #[default]
     Always,
-    /// One after the end of the workload.
+    /// At least one sample after the workload ends.
     Eventually,
-    /// The first after the end of the workload.
+    /// The first sample after the workload ends.
     AtEnd,
 }
 

@@ -11,7 +11,7 @@ use super::definition::Definition;
 use super::problem::Problem;
 use super::values::{Names, Span};
 
-/// Faults that each seed draws for the servers and the machines. They never stop a client.
+/// Random faults for the servers and machines, generated from each seed. They never stop a client.
 #[derive(Debug, Deserialize, PartialEq)]
 #[serde(default, deny_unknown_fields, expecting = "a table with keys such as `kinds`")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -20,15 +20,15 @@ pub(super) struct RandomFaults {
     kinds: Names,
     /// The mean time between two faults. Default: 2 s.
     every: Span,
-    /// The shortest and the longest duration of a fault. Default: 100 ms and 3 s.
+    /// The minimum and maximum duration of a fault. Default: 100 ms and 3 s.
     lasting: [Span; 2],
     /// The grace period of a `shutdown`, which then lasts that much longer. Default: a quarter of its duration.
     grace: Option<Span>,
-    /// Lets half of the seeds end with one fault of up to this duration. DURING then lasts longer, by twice its duration.
+    /// Ends half of the runs with one fault of up to this duration. DURING is extended by twice the fault's duration.
     pub(super) long_outage: Option<Span>,
     /// The number of machines that can be down at once. Default: 1.
     max_down: usize,
-    /// Machines that only faults of the network can affect.
+    /// Machines that are exempt from all faults except network faults.
     spare: Names,
 }
 

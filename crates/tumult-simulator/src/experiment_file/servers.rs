@@ -15,43 +15,43 @@ use super::login::Login;
 use super::problem::Problem;
 use super::s3;
 
-/// A ready server, or a cluster of them.
+/// A server preset: a single server or a cluster.
 #[derive(Debug, Deserialize, PartialEq)]
 #[serde(deny_unknown_fields, expecting = "a table with `name` and `kind`")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct Server {
-    /// The host name, and the beginning of those of further machines.
+    /// The host name, which is also the name prefix for additional machines.
     pub(super) name: String,
     pub(super) kind: ServerKind,
     /// The executable. Default: the installed one.
     pub(super) executable: Option<String>,
-    /// Options of the server, as its manual names them.
+    /// Server options, named as in the server's manual.
     #[serde(default)]
     pub(super) options: BTreeMap<String, Value>,
     /// The options that prevent the failure of a failure mode.
     #[serde(default)]
     pub(super) guard: BTreeMap<String, Value>,
-    /// etcd and NATS: the number of members. Several are called `NAME-1`, `NAME-2` and so on.
+    /// etcd and NATS: the number of members. Multiple members are named `NAME-1`, `NAME-2` and so on.
     nodes: Option<NonZeroU8>,
     /// Postgres: adds the machine `NAME-standby`.
     standby: Option<Standby>,
     /// Postgres and Mariadb: SQL that prepares the database.
     sql: Option<String>,
-    /// Postgres: a file of SQL or a folder of migrations, which runs before `sql`.
+    /// Postgres: an SQL file or a directory of migrations, which runs before `sql`.
     pub(super) migrations: Option<String>,
-    /// Postgres and Mariadb: the user of the application. Default: `postgres` or `root`.
+    /// Postgres and Mariadb: the application's user. Default: `postgres` or `root`.
     user: Option<String>,
     /// Postgres, Mariadb and Redis: the password. Mariadb accepts any.
     password: Option<String>,
-    /// Postgres and Mariadb: the database of the application. Default: `postgres` or `test`. Redis: its number, in quotes.
+    /// Postgres and Mariadb: the application's database. Default: `postgres` or `test`. Redis: its number, in quotes.
     database: Option<String>,
-    /// A port of `localhost` at which all machines reach the server too.
+    /// A port on `localhost` through which every machine can also reach the server.
     pub(super) port: Option<NonZeroU16>,
-    /// Redis: the number of machines `NAME-replica-1` and so on.
+    /// Redis: the number of replicas, named `NAME-replica-1` and so on.
     replicas: Option<u8>,
-    /// Redis: the number of machines `NAME-sentinel-1` and so on.
+    /// Redis: the number of sentinels, named `NAME-sentinel-1` and so on.
     sentinels: Option<u8>,
-    /// Redis: options of the sentinels, such as `down-after-milliseconds`.
+    /// Redis: sentinel options, such as `down-after-milliseconds`.
     #[serde(default)]
     sentinel_options: BTreeMap<String, Value>,
     /// Redis: whether `redis-check-aof --fix` runs before each start.
@@ -63,7 +63,7 @@ pub(super) struct Server {
     machine_names: OnceLock<Vec<String>>,
 }
 
-/// The product. NATS has its streams enabled.
+/// The server to run. NATS has streams enabled.
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
 #[serde(rename_all = "snake_case")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]

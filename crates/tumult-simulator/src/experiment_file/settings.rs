@@ -12,7 +12,7 @@ use super::definition::{Definition, Disk};
 use super::problem::Problem;
 use super::values::Span;
 
-/// The settings of all disks. An operation takes between a half and one and a half times its duration.
+/// Settings for all disks. An operation takes between 0.5 and 1.5 times its mean duration.
 #[derive(Debug, Default, Deserialize, PartialEq)]
 #[serde(deny_unknown_fields, expecting = "a table with keys such as `sync`")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -27,29 +27,29 @@ pub(super) struct Disks {
     capacity_mib: Option<NonZeroU32>,
 }
 
-/// The behaviour of the network and the disks without any fault.
+/// The behaviour of the network and the disks when no fault is active.
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
 #[serde(rename_all = "snake_case")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) enum Realism {
-    /// Only what Linux does in practice.
+    /// Only behaviour that Linux shows in practice.
     Typical,
-    /// Also what is legal but practically never happens, such as a small write that arrives in two pieces.
+    /// Also behaviour that is legal but almost never seen, such as a small write that arrives in two pieces.
     Adversarial,
 }
 
-/// The settings of the link between two machines, or of all links.
+/// Settings for the link between two machines, or for all links.
 #[derive(Debug, Deserialize, PartialEq)]
 #[serde(deny_unknown_fields, expecting = "a table with keys such as `latency`")]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct Link {
     /// The two machines. Default: all.
     between: Option<[String; 2]>,
-    /// The time that a packet takes.
+    /// The one-way latency of a packet.
     latency: Option<Span>,
-    /// The longest random time that is added to it.
+    /// The maximum random delay added to the latency.
     jitter: Option<Span>,
-    /// The share of packets that are lost.
+    /// The fraction of packets that are lost.
     #[cfg_attr(test, schemars(range(min = 0, max = 1)))]
     loss: Option<f64>,
     /// The bandwidth in Mbit/s.

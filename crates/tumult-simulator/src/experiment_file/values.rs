@@ -68,7 +68,7 @@ pub(super) fn title<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String
     Ok(String::deserialize(deserializer)?.split_whitespace().collect::<Vec<_>>().join(" ").nfc().collect())
 }
 
-/// A program and its arguments: a list, or a text that is split into words as a shell does. No shell runs it.
+/// A program and its arguments: a list, or a string that is split using shell rules. It is not run in a shell.
 #[derive(Clone, Debug, PartialEq)]
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "Command"))]
 pub(super) struct Words(#[cfg_attr(test, schemars(with = "TextOrList"))] pub(super) Vec<String>);
