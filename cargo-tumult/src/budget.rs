@@ -42,7 +42,7 @@ impl Suite<'_> {
         let begun = Instant::now();
         records.retain(can_continue);
         if records.is_empty() {
-            say("note: `--total-time` has no effect, because no test that passed can run further seeds");
+            say("note: `--total-time` has no effect, because no passing test can run additional seeds");
         }
         let survey = records.into_iter().map(|record| (record, vec![])).collect();
         let mut records = self.round(survey, begun + budget / SURVEY_DIVISOR, tested)?;

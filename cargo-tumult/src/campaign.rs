@@ -12,7 +12,7 @@ use crate::workspace::{Campaign, Workspace};
 pub(crate) fn run(workspace: &Workspace, campaign: Campaign<'_>, args: &Run, name: &str) -> Result<ExitCode, Error> {
     if let Some(option) = test_option(args) {
         return Err(Error::new(format!(
-            "use `{option}` with `{name}`: it applies to tests; for the options of the campaign, run `cargo tumult run \
+            "use `{option}` with `{name}`: it applies to tests; for the campaign's options, run `cargo tumult run \
              {name} -- --help`"
         )));
     }
@@ -50,7 +50,7 @@ fn test_option(args: &Run) -> Option<&'static str> {
 pub(crate) fn refuse(args: &Run) -> Result<(), Error> {
     let (Some(argument), Some(filter)) = (args.arguments.first(), &args.filter) else { return Ok(()) };
     Err(Error::new(format!(
-        "use the argument `{}`: only campaigns take further arguments, and there is no campaign `{filter}`",
+        "use the argument `{}`: only campaigns take additional arguments, and there is no campaign `{filter}`",
         argument.display()
     )))
 }

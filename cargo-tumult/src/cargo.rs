@@ -57,7 +57,7 @@ fn output(command: &mut Command, what: &str) -> Result<String, Error> {
     }
     let said = String::from_utf8_lossy(&output.stderr);
     let said = said.trim();
-    Err(Error::new(format!("run `cargo {what}` in this folder: {}", said.strip_prefix("error: ").unwrap_or(said))))
+    Err(Error::new(format!("run `cargo {what}` in this directory: {}", said.strip_prefix("error: ").unwrap_or(said))))
 }
 
 /// Runs `cargo test` with these arguments and environment variables, and shows its progress.

@@ -66,7 +66,7 @@ impl Simulator {
     }
 
     pub(crate) fn not_started(error: &std::io::Error) -> Error {
-        Error::new(format!("start the simulator: {error}; repeat the command, or install it again"))
+        Error::new(format!("start the simulator: {error}; retry the command, or reinstall it"))
     }
 }
 

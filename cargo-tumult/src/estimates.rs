@@ -60,7 +60,7 @@ fn advice(runs: &[Stored]) -> String {
     let (ended, cut): (Vec<_>, Vec<_>) =
         estimated.partition(|s| !matches!(s.journal.status, Status::Aborted | Status::Interrupted));
     match (runs.len(), ended.len(), cut.len()) {
-        (0, ..) => format!("there are no runs of experiments yet; run `{} run`", command_name()),
+        (0, ..) => format!("there are no experiment runs yet; run `{} run`", command_name()),
         (_, 0, 0) => {
             format!(
                 "no run has one; declare it with `x.estimate(…)` in the experiment, and run `{} run`",

@@ -75,5 +75,5 @@ fn conclude(descendants: Descendants, status: Option<ExitStatus>) -> ExitCode {
 }
 
 fn failed(error: &std::io::Error) -> Error {
-    Error::new(format!("run this command in a new process: {error}; check the limits of processes and memory"))
+    Error::new(format!("run this command in a new process: {error}; check the process and memory limits"))
 }

@@ -66,7 +66,7 @@ impl Share {
 
 impl fmt::Display for Share {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "share {} of {}", self.index, self.count)
+        write!(f, "shard {} of {}", self.index, self.count)
     }
 }
 
@@ -138,7 +138,8 @@ impl Record {
         if summary.seeds > MOST_SEEDS {
             return Err(damaged(&format_args!("no test runs {} seeds", summary.seeds)));
         }
-        let share = share.map(|text| Share::parse(&text).ok_or_else(|| damaged(&format_args!("`{text}` is no share"))));
+        let share = share
+            .map(|text| Share::parse(&text).ok_or_else(|| damaged(&format_args!("`{text}` is not a valid shard"))));
         Ok(Self {
             summary,
             share: share.transpose()?,

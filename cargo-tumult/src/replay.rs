@@ -152,8 +152,8 @@ impl Token {
         let record = summaries::of_test(&out, package, path, since);
         match &record {
             None if tested.success && !cargo::selects_a_test(&arguments)? => Err(Error::new(format!(
-                "replay: the test `{path}` no longer exists, or needs other features; add `--features`, or check out the \
-                 commit at which the token was created"
+                "replay: the test `{path}` no longer exists, or needs different features; add `--features`, or check \
+                 out the commit at which the token was created"
             ))),
             // A test that did not finish was ended by its run, for example with a stack overflow.
             Some(record) if !record.has_verdict() && !record.is_unfinished => {
@@ -211,7 +211,7 @@ struct Capture<'a> {
 impl<'a> Capture<'a> {
     /// Reports a wrong path before the build. `out` is the folder of artifacts.
     fn begin(file: &'a Path, out: &Path) -> Result<Self, Error> {
-        let failed = || Error::new(format!("use `--pcap {}`: name a file in an existing folder", file.display()));
+        let failed = || Error::new(format!("use `--pcap {}`: name a file in an existing directory", file.display()));
         let is_valid = !file.is_dir() && file.with_file_name(".").is_dir();
         let temporary = std::path::absolute(out.join(format!(".capture-{}", std::process::id())));
         Ok(Self { file, temporary: temporary.ok().filter(|_| is_valid).ok_or_else(failed)? })

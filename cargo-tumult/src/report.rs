@@ -94,8 +94,9 @@ pub(crate) fn report() -> Result<ExitCode, Error> {
     let unfinished: Vec<String> = summaries.read.iter().filter(|s| s.is_unfinished).map(Record::full_name).collect();
     let file = out.join("report.html");
     draw(&out.join(PICTURES), &pictures)?;
-    let text =
-        Page::of(summaries.read, pictures, &out).render().map_err(|e| Error::new(format!("create the page: {e}")))?;
+    let text = Page::of(summaries.read, pictures, &out)
+        .render()
+        .map_err(|e| Error::new(format!("create the HTML report: {e}")))?;
     fs::write(&file, visible(&text)).map_err(|e| Error::new(format!("write {}: {e}", file.display())))?;
     for test in unfinished {
         say(format_args!("note: {test} did not finish: it is still running, or its process was killed or crashed"));

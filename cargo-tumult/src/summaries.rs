@@ -40,9 +40,9 @@ impl Since {
             .and_then(|()| fs::write(&probe, ""))
             .and_then(|()| fs::metadata(&probe)?.modified())
             .and_then(|time| fs::remove_file(&probe).map(|()| time));
-        stamp
-            .map(Self)
-            .map_err(|e| Error::new(format!("write into {}: {e}; set TUMULT_OUT to a writable folder", out.display())))
+        stamp.map(Self).map_err(|e| {
+            Error::new(format!("write into {}: {e}; set TUMULT_OUT to a writable directory", out.display()))
+        })
     }
 
     /// Returns whether the file was written after this time.
@@ -117,7 +117,7 @@ pub(crate) fn revise(record: &mut Record, judgement: Judgement) -> Result<(), Er
         keys.insert("judgement".into(), json!(record.judgement));
         Ok(atomic_file::replace(&file, &serde_json::to_vec_pretty(&keys)?)?)
     };
-    write().map_err(|e| Error::new(format!("update {}: {e}; set TUMULT_OUT to a writable folder", file.display())))
+    write().map_err(|e| Error::new(format!("update {}: {e}; set TUMULT_OUT to a writable directory", file.display())))
 }
 
 /// Returns the file of a failure in a test's folder, else that of an unfinished test, else the summary.

@@ -30,7 +30,7 @@ impl Unfinished {
         let folder = out.display();
         out.join(MARK)
             .is_file()
-            .then(|| format!("the last command for {folder} did not finish, so results are missing or old: repeat it"))
+            .then(|| format!("the last command for {folder} did not finish, so results are missing or stale: rerun it"))
     }
 }
 

@@ -103,7 +103,7 @@ fn unreadable_files_are_errors_with_line_and_fix() {
         assert!(status == 2 && text.contains(&format!("error: failed to check history: {reason}")), "{reason}");
     }
     let (status, text) = files.check(b"// \x68\n\x1f\x8b\xff", "--model register");
-    assert!(status == 2 && text.contains("line 2 is not text in UTF-8: unpack the file"));
+    assert!(status == 2 && text.contains("line 2 is not valid UTF-8: unpack the file"));
 
     // The other files are checked, and a violation determines the exit status.
     fs::write(files.0.join("good"), FRESH_READ).unwrap();
@@ -262,5 +262,5 @@ fn each_test_of_a_store_is_checked_once() {
     write("etcd/3/test.jepsen", "");
     assert_eq!(files.run("store --model register").0, 2);
     write("notes/todo.txt", "");
-    assert!(files.run("store/notes --model register").1.contains("the folder contains no history"));
+    assert!(files.run("store/notes --model register").1.contains("the directory contains no history"));
 }

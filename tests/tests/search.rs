@@ -116,7 +116,7 @@ fn test_writes_its_summary() {
     // The folder was requested but cannot be created.
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("Cargo.toml");
     let (passed, text) = run("sleeping_process_passes", &[("TUMULT_OUT", file.to_str().unwrap())]);
-    assert!(!passed && text.contains("set TUMULT_OUT to a writable folder"), "{text}");
+    assert!(!passed && text.contains("set TUMULT_OUT to a writable directory"), "{text}");
 }
 
 #[ignore = "planted: another test runs it"]

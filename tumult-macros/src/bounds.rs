@@ -61,13 +61,13 @@ impl Bounds {
 
     fn validate_for_requests(&self, seeds: Option<&LitInt>, errors: &mut Errors) {
         if let Some(seeds) = seeds {
-            errors.at(seeds, "a search of requests has one seed: remove `seeds`");
+            errors.at(seeds, "a request search uses a single seed: remove `seeds`");
         }
         let has_other_limits = self.max_crashes.is_some() || self.losses_until.is_some();
         if let Some(faults) =
             self.max_faults.as_ref().filter(|it| has_other_limits || !["1", "2"].contains(&it.base10_digits()))
         {
-            errors.at(faults, "the only limit of a search of requests is `max_faults`, with 1 or 2");
+            errors.at(faults, "a request search accepts only one limit: `max_faults`, set to 1 or 2");
         }
     }
 

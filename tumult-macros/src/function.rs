@@ -84,7 +84,9 @@ fn plain(signature: &Signature, shape: &Shape, errors: &mut Errors) {
     if let Some(token) = &signature.asyncness {
         errors.at(
             token,
-            format!("a function with {attribute} is not async: remove `async`, and use `.await` in process functions"),
+            format!(
+                "a function with {attribute} cannot be async: remove `async`, and use `.await` in process functions"
+            ),
         );
     }
     validate_callable(signature, shape, errors);
@@ -94,18 +96,18 @@ fn plain(signature: &Signature, shape: &Shape, errors: &mut Errors) {
 pub(crate) fn validate_callable(signature: &Signature, shape: &Shape, errors: &mut Errors) {
     let Shape { attribute, example, .. } = shape;
     if let Some(token) = &signature.constness {
-        errors.at(token, format!("a function with {attribute} is not const: write `{example}`"));
+        errors.at(token, format!("a function with {attribute} cannot be const: write `{example}`"));
     }
     if let syn::Safety::Unsafe(token) = &signature.safety {
-        errors.at(token, format!("a function with {attribute} is safe to call: write `{example}`"));
+        errors.at(token, format!("a function with {attribute} cannot be unsafe: write `{example}`"));
     }
     if let Some(token) = &signature.abi {
-        errors.at(token, format!("a function with {attribute} is a Rust function: write `{example}`"));
+        errors.at(token, format!("a function with {attribute} cannot be `extern`: write `{example}`"));
     }
     if let Some(generic) = signature.generics.params.first() {
-        errors.at(generic, format!("a function with {attribute} is not generic: write `{example}`"));
+        errors.at(generic, format!("a function with {attribute} cannot be generic: write `{example}`"));
     } else if let Some(clause) = &signature.generics.where_clause {
-        errors.at(clause.where_token, format!("a function with {attribute} is not generic: write `{example}`"));
+        errors.at(clause.where_token, format!("a function with {attribute} cannot be generic: write `{example}`"));
     }
 }
 
@@ -121,7 +123,7 @@ fn parameter<'a>(signature: &'a Signature, shape: &Shape, errors: &mut Errors) -
             None
         }
         Some(FnArg::Receiver(receiver)) => {
-            let message = format!("a function with {attribute} is not a method: move it out and write `{example}`");
+            let message = format!("a function with {attribute} cannot be a method: move it out and write `{example}`");
             errors.at(receiver.self_token, message);
             None
         }
@@ -156,7 +158,7 @@ fn reference_shape(ty: &Type, shape: &Shape, errors: &mut Errors) {
         errors.at(elem, format!("a function with {attribute} takes `{param}`: change the type; an `Experiment` has all methods of a `Sim`, and needs #[experiment] or #[failure_mode]"));
     }
     if let Type::ImplTrait(generic) = &**elem {
-        errors.at(generic, format!("a function with {attribute} is not generic: name the type, as in `{param}`"));
+        errors.at(generic, format!("a function with {attribute} cannot be generic: name the type, as in `{param}`"));
     }
 }
 
@@ -192,15 +194,16 @@ fn result(signature: &Signature, shape: &Shape, errors: &mut Errors) {
     match (returned(signature), returns) {
         (Some(ty), Some(returns)) if is_named(ty, "bool") => {
             let fix = "and `if condition { Verdict::Holds } else { violated!(\"the reason\") }`";
-            errors.at(ty, format!("a function with {attribute} says why it fails: write `-> {returns}`, {fix}"));
+            errors.at(ty, format!("a function with {attribute} must say why it fails: write `-> {returns}`, {fix}"));
         }
         (None, Some(returns)) => match &signature.output {
             ReturnType::Type(_, unit) => {
-                errors.at(unit, format!("a function with {attribute} returns `{returns}`: write `{example}`"));
+                errors.at(unit, format!("a function with {attribute} must return `{returns}`: write `{example}`"));
             }
             ReturnType::Default => {
                 let parens = signature.paren_token.span.join();
-                let message = format!("a function with {attribute} returns `{returns}`: add `-> {returns}` after this");
+                let message =
+                    format!("a function with {attribute} must return `{returns}`: add `-> {returns}` after this");
                 errors.at_span(parens, message);
             }
         },
@@ -250,14 +253,14 @@ mod tests {
         let of_tests = [
             ("struct X;", "can only be applied to a function"),
             ("fn f(x: &mut X);", "can only be applied to a function"),
-            ("async fn f(x: &mut X) {}", "is not async"),
-            ("const fn f(x: &mut X) {}", "is not const"),
-            ("unsafe fn f(x: &mut X) {}", "is safe to call"),
-            ("extern \"C\" fn f(x: &mut X) {}", "is a Rust function"),
-            ("fn f<T>(x: &mut X) {}", "is not generic"),
-            ("fn f(x: &mut X) where X: Copy {}", "is not generic"),
+            ("async fn f(x: &mut X) {}", "cannot be async"),
+            ("const fn f(x: &mut X) {}", "cannot be const"),
+            ("unsafe fn f(x: &mut X) {}", "cannot be unsafe"),
+            ("extern \"C\" fn f(x: &mut X) {}", "cannot be `extern`"),
+            ("fn f<T>(x: &mut X) {}", "cannot be generic"),
+            ("fn f(x: &mut X) where X: Copy {}", "cannot be generic"),
             ("fn f() {}", "takes one parameter: write"),
-            ("fn f(&self) {}", "is not a method"),
+            ("fn f(&self) {}", "cannot be a method"),
             ("fn f(x: &mut X, y: u8) {}", "remove this one"),
             ("fn f(x: X) {}", "takes a reference"),
             ("fn f(x: &X) {}", "takes `&mut`"),
@@ -271,7 +274,7 @@ mod tests {
             ("fn f(x: &mut X) -> V {}", "takes a shared reference"),
             ("fn f(x: &X) {}", "add `-> V`"),
             ("fn f(x: &X) -> bool {}", "violated!("),
-            ("fn f(x: &X) -> () {}", "returns `V`"),
+            ("fn f(x: &X) -> () {}", "must return `V`"),
         ];
         let of_tests = of_tests.map(|case| (case, &MUTABLE));
         let of_invariants = of_invariants.map(|case| (case, &SHARED));

@@ -113,7 +113,7 @@ fn validate(test: &Ordinary, errors: &mut Errors) {
         errors.at(option, "this is an option of the tokio runtime: remove it, or write `async fn`");
     }
     if let Some(ty) = function::returned(signature).filter(|_| expected_panic(&test.function.attrs).is_some()) {
-        errors.at(ty, "a function with #[should_panic] returns nothing: remove the return type");
+        errors.at(ty, "a function with #[should_panic] cannot return a value: remove the return type");
     }
 }
 
@@ -178,7 +178,7 @@ mod tests {
             ("crate = \"1\"", "async fn f() {}", "is not a path"),
             ("", "#[should_panic] fn f() -> Result<(), ()> {}", "remove the return type"),
             ("", "#[tokio::test] async fn f() {}", "already declares a test"),
-            ("", "fn f<T>() {}", "is not generic"),
+            ("", "fn f<T>() {}", "cannot be generic"),
         ] {
             let mistakes = mistakes(attr, item);
             assert!(mistakes.len() == 1 && mistakes[0].contains(expected), "{attr} {item}: {mistakes:?}");

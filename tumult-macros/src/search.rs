@@ -61,10 +61,10 @@ impl SearchKeys {
         for fault in &self.faults {
             let name = fault.value();
             if name != "slow-threads" {
-                let fix = "the only one here is `slow-threads`; plan others with `sim.fault` or `sim.draw_faults`";
-                errors.at(fault, format!("`{name}` is no option of a test with a simulation: {fix}"));
+                let fix = "only `slow-threads` is; plan other faults with `sim.fault` or `sim.draw_faults`";
+                errors.at(fault, format!("`{name}` is not supported in a simulation test: {fix}"));
             } else if self.bounds.is_exhaustive() {
-                errors.at(fault, "an exhaustive search draws no stalls: remove `faults`");
+                errors.at(fault, "an exhaustive search does not stall threads: remove `faults`");
             }
         }
     }

@@ -142,7 +142,7 @@ impl DataSet {
 
     fn rows(&self, day: &str) -> Result<Vec<RecordBatch>, Error> {
         let path = self.part(day);
-        read(&path, None).map_err(|why| Error::at("read", &path, format!("{why}; delete it and repeat the query")))
+        read(&path, None).map_err(|why| Error::at("read", &path, format!("{why}; delete it and rerun the query")))
     }
 
     fn paths_and_stamps(&self, day: &str) -> Result<Vec<(String, i64)>, String> {
@@ -185,5 +185,5 @@ fn read(path: &Path, only: Option<&[&str]>) -> Result<Vec<RecordBatch>, String> 
 
 fn text<'a>(batch: &'a RecordBatch, name: &str) -> Result<&'a StringArray, Error> {
     let column = batch.column_by_name(name).and_then(|column| column.as_any().downcast_ref());
-    column.ok_or_else(|| Error::new(format!("read the data set: it has no column `{name}` of text")))
+    column.ok_or_else(|| Error::new(format!("read the data set: it has no text column `{name}`")))
 }

@@ -95,5 +95,5 @@ fn explained(error: &DataFusionError) -> Error {
     let names: Vec<&str> = columns::of_view().collect();
     let said = error.strip_backtrace();
     let said = said.trim_end_matches('.');
-    Error::new(format!("answer the query: {said}\nThe view `{VIEW}` has the columns {}", names.join(", ")))
+    Error::new(format!("run the query: {said}\nThe view `{VIEW}` has the columns {}", names.join(", ")))
 }

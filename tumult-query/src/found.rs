@@ -35,7 +35,7 @@ pub(crate) fn journals(below: &Path, except: &Path) -> Result<(BTreeMap<String, 
         Ok(_) => {}
         // There were no runs yet.
         Err(e) if e.kind() == ErrorKind::NotFound => return Ok((found, None)),
-        Err(e) => return Err(Error::at("read the folder", below, e)),
+        Err(e) => return Err(Error::at("read the directory", below, e)),
     }
     let mut level = vec![(below.to_owned(), String::new())];
     for _ in 0..DEPTH_MAX {
@@ -54,7 +54,7 @@ pub(crate) fn journals(below: &Path, except: &Path) -> Result<(BTreeMap<String, 
     }
     let deeper = level.first().map(|(folder, _)| {
         format!(
-            "{}: it is more than {DEPTH_MAX} folders deep; name a folder above it with `--journals`",
+            "{}: it is more than {DEPTH_MAX} directories deep; name a directory above it with `--journals`",
             folder.display()
         )
     });
@@ -150,7 +150,7 @@ mod tests {
         fs::create_dir_all(last.join("run")).unwrap();
         fs::write(last.join("run").join(JOURNAL), "{}").unwrap();
         let (found, deeper) = journals(&out, &out.join("x")).unwrap();
-        assert!(found.is_empty() && deeper.unwrap().contains("more than 32 folders deep"));
+        assert!(found.is_empty() && deeper.unwrap().contains("more than 32 directories deep"));
         assert_eq!(journals(&out.join("a/a"), &out).unwrap().0.len(), 1);
         fs::remove_dir_all(out).unwrap();
     }

@@ -87,7 +87,8 @@ fn out(args: &Args) -> Result<PathBuf, Error> {
     let set = || std::env::var_os("TUMULT_OUT").filter(|out| !out.is_empty()).map(PathBuf::from);
     let Some(out) = args.journals.clone().or_else(set) else {
         return Err(Error::new(
-            "find the journals: run this as `cargo tumult query`, or name their folder with `--journals` or TUMULT_OUT",
+            "find the journals: run this as `cargo tumult query`, or name their directory with `--journals` or \
+             TUMULT_OUT",
         ));
     };
     // Fail if the folder does not exist: loading would otherwise create it, for example after a typing error.
@@ -96,7 +97,7 @@ fn out(args: &Args) -> Result<PathBuf, Error> {
         Err(e) if e.kind() == ErrorKind::NotFound => Err(Error::at(
             "find the journals in",
             &out,
-            "there is no such folder; create it with `cargo tumult run`, or name another with `--journals`",
+            "there is no such directory; create it with `cargo tumult run`, or name another with `--journals`",
         )),
         Err(e) => Err(Error::at("find the journals in", &out, e)),
     }

@@ -27,10 +27,10 @@ pub(crate) fn write(rows: &Rows, format: Format, to: Option<&Path>) -> Result<()
         return Err(Error::new("show Parquet in a terminal: it is binary; name a file with `--output`"));
     }
     let mut bytes = vec![];
-    put(rows, format, &mut bytes).map_err(|why| Error::new(format!("write the answer: {why}")))?;
+    put(rows, format, &mut bytes).map_err(|why| Error::new(format!("write the result: {why}")))?;
     match out.write_all(&bytes).and_then(|()| out.flush()) {
         // A closed pipe is not an error: the reader, such as `head`, has read enough.
-        Err(e) if e.kind() != std::io::ErrorKind::BrokenPipe => Err(Error::new(format!("write the answer: {e}"))),
+        Err(e) if e.kind() != std::io::ErrorKind::BrokenPipe => Err(Error::new(format!("write the result: {e}"))),
         _ => Ok(()),
     }
 }

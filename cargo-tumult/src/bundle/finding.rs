@@ -36,7 +36,7 @@ pub(super) fn new(args: &New, token: &Token) -> Result<ExitCode, Error> {
     let (id, test) = (args.id.to_string(), &token.contents.path);
     let refused = |why: &str| Error::new(format!("create {id} from `{test}`: {why}"));
     let unsuitable =
-        || refused("it is no test function of this workspace that takes a `Sim`; keep the run with `pin` instead");
+        || refused("it is not a test function in this workspace that takes a `Sim`; keep the run with `pin` instead");
     let build = Build::with(args.features.clone());
     let workspace = build.workspace()?;
     let package = workspace.package(&token.contents.package).filter(|_| token.contents.target != census::CRATE);
@@ -84,7 +84,9 @@ pub(super) fn new(args: &New, token: &Token) -> Result<ExitCode, Error> {
     let [file, spec, pins] = [file, spec, new_pins].map(|path| relative_path(&path).display().to_string());
     line(format_args!("wrote the open failure mode `{name}` to {file}\ndrafted {spec}\npinned the run in {pins}"))?;
     if symptom.ends_with("right` failed") {
-        line("warning: the symptom matches each such assertion; give this one a message, and make that the `symptom`")?;
+        line(
+            "warning: the symptom matches every such assertion; give this one a message, and make that the `symptom`",
+        )?;
     }
     if !converts {
         line(format_args!("`{test}` still fails; ignore or remove it until the bug is fixed"))?;

@@ -35,7 +35,7 @@ impl FromStr for Name {
             return Err(format!("unsupported letter `{letter}`: use only letters from a to z"));
         }
         if text.chars().any(char::is_control) {
-            return Err("expected a name in one line, without control characters".to_owned());
+            return Err("expected a single-line name, without control characters".to_owned());
         }
         let words = text.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
         let identifier = words.map(str::to_ascii_lowercase).collect::<Vec<_>>().join("_");
@@ -72,7 +72,7 @@ mod tests {
             ("", "begins with a letter"),
             ("—", "begins with a letter"),
             ("2 leaders", "begins with a letter"),
-            ("two\nlines", "in one line"),
+            ("two\nlines", "single-line"),
             ("Größe", "unsupported letter `ö`"),
             ("Loop", "`loop` is a Rust keyword"),
         ] {

@@ -100,7 +100,7 @@ impl<'a> TestSource<'a> {
             let plan = plan.replace('\n', &format!("\n{indent}        "));
             _ = write!(
                 text,
-                "\n{indent}    // These faults replace the drawn ones.\n{indent}    {receiver}.trigger_plan(\"{plan}\");"
+                "\n{indent}    // These faults replace the random ones.\n{indent}    {receiver}.trigger_plan(\"{plan}\");"
             );
         }
         // Not all borrows of a `Sim` compile through `Deref`.

@@ -15,7 +15,7 @@ pub(super) fn histories(path: &Path) -> Result<Vec<PathBuf>, String> {
     let mut found = vec![];
     search(path, &mut found).map_err(|error| error.to_string())?;
     if found.is_empty() {
-        return Err(format!("the folder contains no history: expected a file `{}`", NAMES.join("`, `")));
+        return Err(format!("the directory contains no history: expected a file `{}`", NAMES.join("`, `")));
     }
     Ok(found)
 }
@@ -68,7 +68,7 @@ pub(super) fn read(file: &Path, bytes_max: u64) -> Result<String, String> {
         _ => String::from_utf8(bytes).map_err(|error| {
             let valid = &error.as_bytes()[..error.utf8_error().valid_up_to()];
             let line = valid.split(|byte| *byte == b'\n').count();
-            format!("line {line} is not text in UTF-8: unpack the file, or save it in UTF-8")
+            format!("line {line} is not valid UTF-8: unpack the file, or save it as UTF-8")
         })?,
     };
     Ok(if text.contains('\n') { text } else { text.replace('\r', "\n") })

@@ -54,7 +54,7 @@ impl Session {
     /// Checks a file and prints the result.
     fn check(&mut self, file: &Path) -> Verdict {
         if self.is_blocked {
-            return refuse(file, "an earlier check is beyond its limits: check this file on its own");
+            return refuse(file, "an earlier check exceeded its limits: check this file on its own");
         }
         let text = match input::read(file, self.bounds.bytes / 4) {
             Ok(text) => text,

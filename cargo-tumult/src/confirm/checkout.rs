@@ -78,7 +78,7 @@ impl Checkout {
                 .env_remove("GIT_WORK_TREE");
             output(command.args(["apply", "--ignore-whitespace"]).args(options).arg(patch))
         };
-        let fix = "write it again with `git diff --relative` in the root of the workspace";
+        let fix = "regenerate it with `git diff --relative` in the workspace root";
         apply(&["--reverse"])
             .or_else(|_| apply(&[]))
             .map(drop)

@@ -43,7 +43,7 @@ pub(super) fn adapt(workspace: &Workspace, copy: &Path, versions: &[String]) -> 
 fn parse(text: &str) -> Result<(&str, Version), Error> {
     let parsed = text.split_once('@').and_then(|(name, version)| Some((name, version.parse().ok()?)));
     parsed.ok_or_else(|| {
-        Error::new(format!("read the `bug_version` `{text}`: expected a whole version, as in `tokio@1.38.0`"))
+        Error::new(format!("read the `bug_version` `{text}`: expected a full version, as in `tokio@1.38.0`"))
     })
 }
 
@@ -118,6 +118,6 @@ mod tests {
         let mut changed = manifest("2");
         for_each_dependency(&mut changed, &mut |name, it| allow_versions(name, it, &[parse("pool@1.0.3").unwrap()]));
         assert_eq!(changed, manifest(">=1.0.3"));
-        assert!(parse("pool@1.0").unwrap_err().to_string().contains("expected a whole version"));
+        assert!(parse("pool@1.0").unwrap_err().to_string().contains("expected a full version"));
     }
 }

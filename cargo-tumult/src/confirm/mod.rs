@@ -61,7 +61,9 @@ fn run_today(args: &Confirm, workspace: &Workspace, manifest: &Path) -> Result<V
     tests.retain(|test| filters.iter().any(|filter| test.contains(filter)));
     if tests.is_empty() {
         let filter = args.filter.as_deref().map(|it| format!(" that matches `{it}`")).unwrap_or_default();
-        return Err(Error::new(format!("confirm: there is no failure mode{filter}; `cargo tumult run` lists all")));
+        return Err(Error::new(format!(
+            "confirm: there is no failure mode{filter}; `cargo tumult run` lists them all"
+        )));
     }
     let mut arguments = args.features.options();
     arguments.extend(workspace.selection(&packages));
@@ -70,7 +72,7 @@ fn run_today(args: &Confirm, workspace: &Workspace, manifest: &Path) -> Result<V
     let out = workspace.out()?;
     let since = Since::now(&out)?;
     if !cargo::test(&arguments, &variables(&out))?.success {
-        return Err(Error::new("confirm: the failure modes do not pass with today's code; see the output above"));
+        return Err(Error::new("confirm: the failure modes do not pass with the current code; see the output above"));
     }
     Ok(Summaries::worst(&out, &packages, since).read)
 }
@@ -101,12 +103,12 @@ fn run_with_bug(
     variables.push(("CARGO_BUILD_BUILD_DIR", checkout.target()));
     variables.extend(std::env::var_os("TUMULT_EXPLAIN").is_none().then(|| ("TUMULT_EXPLAIN", "off".into())));
     if !cargo::failing_test(&arguments, &variables)?.lines.is_built() {
-        return Err(Error::new("build today's scenario with that code: see cargo's message above"));
+        return Err(Error::new("build the current scenario with that code: see cargo's message above"));
     }
     let why = match summaries::of_test(&out, &today.package, &today.test, since).and_then(|it| it.declaration) {
         Some(Declaration { symptom: Some(symptom), shows_bug: true, .. }) => return Ok(symptom),
         Some(Declaration { symptom: Some(other), .. }) => format!("the scenario fails in another way ({other})"),
-        Some(_) => "no run fails; repair the scenario, or name code that has the bug".to_owned(),
+        Some(_) => "no run fails; fix the scenario, or name code that has the bug".to_owned(),
         None => "the test did not run there; keep the scenario in tests/, or use `bug_patch`".to_owned(),
     };
     Err(Error::new(format!("catch the bug: {why}")))

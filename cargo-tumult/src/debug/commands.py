@@ -158,7 +158,7 @@ class Tumult(gdb.Command):
     """Moves through a simulated run by replaying it.
 
     tumult back [COUNT]           goes to an earlier action of the current process, such as a send or a write
-    tumult goto MOMENT [PROCESS]  goes to the number of an event, to a time such as 1.25s, or to `failure`
+    tumult goto MOMENT [PROCESS]  goes to an event number, to a time such as 1.25s, or to `failure`
     tumult events                 lists the events around the last stop"""
 
     def __init__(self, session):

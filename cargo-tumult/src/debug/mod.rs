@@ -121,7 +121,7 @@ fn output(args: &Debugging) -> Result<Output, Error> {
         |path: &Path| std::path::absolute(path).map_err(|e| Error::new(format!("use `{}`: {e}", path.display())));
     match (&args.disk, &args.core) {
         (Some(to), _) if fs::read_dir(to).map_or(to.exists(), |mut entries| entries.next().is_some()) => {
-            Err(Error::new(format!("write the disk to `{}`: it exists; name a new or empty folder", to.display())))
+            Err(Error::new(format!("write the disk to `{}`: it exists; name a new or empty directory", to.display())))
         }
         (Some(to), _) => absolute(to).map(Output::Disk),
         (_, Some(_)) if !args.token.contents.has_executables => {
@@ -129,7 +129,7 @@ fn output(args: &Debugging) -> Result<Output, Error> {
         }
         (_, Some(to)) => absolute(to).map(Output::Core),
         _ if cfg!(target_os = "linux") => Ok(Output::Debugger),
-        _ => Err(Error::new("start a debugger: this needs Linux; `--disk` works on each system")),
+        _ => Err(Error::new("start a debugger: this needs Linux; `--disk` works on every platform")),
     }
 }
 

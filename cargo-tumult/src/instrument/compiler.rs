@@ -16,7 +16,7 @@ const PROBED: [&str; 3] = ["__sanitizer_cov_trace_pc", "__sanitizer_cov_load8", 
 pub(super) fn check_flags() -> Result<(), Error> {
     let refused = |why: &str| {
         Error::new(format!(
-            "use `{OPTION}`: this compiler {why}\nthe options of LLVM's pass `sancov-module` are not stable; use a \
+            "use `{OPTION}`: this compiler {why}\nthe options of LLVM's `sancov-module` pass are not stable; use a \
              toolchain that has them, for example `cargo +1.95.0 tumult …`, or remove `{OPTION}`"
         ))
     };

@@ -173,7 +173,7 @@ impl fmt::Display for Failure {
         let times = if self.times == 1 { "once".to_owned() } else { format!("{} times", self.times) };
         writeln!(f, "        {times}, on {}, in {}", list(&self.machines), list(&self.tests))?;
         if self.nights_unchecked > 0 {
-            writeln!(f, "        in an earlier night; the seeds that found it have not run since")?;
+            writeln!(f, "        in an earlier nightly run; the seeds that found it have not run since")?;
         }
         match self.replay().filter(|_| !self.is_gone()) {
             Some(command) => writeln!(f, "REPLAY  {command}"),

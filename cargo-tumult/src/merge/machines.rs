@@ -65,8 +65,8 @@ pub(super) fn read(folders: &[PathBuf]) -> Result<(Vec<Machine>, Vec<String>), E
     }
     errors.extend(all.extract_if(.., |machine| machine.is_empty()).map(|empty| {
         Error::new(format!(
-            "find the results of the machine `{}`: its folder has none, so its share of the seeds is missing; repeat its \
-             job, or delete the folder",
+            "find the results of the machine `{}`: its directory has none, so its shard is missing; rerun its job, \
+             or delete the directory",
             empty.name
         ))
     }));
@@ -80,7 +80,8 @@ fn in_folder(folder: &Path) -> Result<Vec<Machine>, Error> {
     let found = if own.is_empty() { below.iter().map(|path| Machine::read(path)).collect() } else { vec![own] };
     if found.iter().all(Machine::is_empty) {
         return Err(Error::new(format!(
-            "find test results in {}: expected the folder `target/tumult` of a machine, or a folder with several of them",
+            "find test results in {}: expected a machine's `target/tumult` directory, or a directory with several of \
+             them",
             folder.display()
         )));
     }

@@ -103,7 +103,7 @@ pub(crate) fn write_junit(file: &Path, records: &[Record]) -> Result<(), Error> 
 
 /// Returns the text of a template. XML forbids most control characters even as entities.
 fn rendered(text: askama::Result<String>) -> Result<String, Error> {
-    text.map(|text| visible(&text)).map_err(|e| Error::new(format!("create the page: {e}")))
+    text.map(|text| visible(&text)).map_err(|e| Error::new(format!("create the HTML report: {e}")))
 }
 
 /// Writes a file as a whole, so that a job that is killed leaves the earlier version.

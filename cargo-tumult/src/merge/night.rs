@@ -41,11 +41,11 @@ impl Night {
     /// # Errors
     /// Fails if the file `is_named` by the user and does not exist.
     pub(super) fn read(path: &Path, is_named: bool) -> Result<Option<Self>, Error> {
-        let wrong = |why: String| Error::new(format!("read the last night from {}: {why}", path.display()));
+        let wrong = |why: String| Error::new(format!("read the previous results from {}: {why}", path.display()));
         let night = match fs::read_to_string(path) {
             Err(e) if e.kind() == io::ErrorKind::NotFound && is_named => return Err(wrong(e.to_string())),
             Err(e) if e.kind() == io::ErrorKind::NotFound => {
-                say("note: there are no results of an earlier night, so every failure counts as new");
+                say("note: there are no earlier results to compare with, so every failure counts as new");
                 return Ok(None);
             }
             Err(e) => Err(e.to_string()),

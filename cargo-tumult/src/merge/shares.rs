@@ -40,7 +40,7 @@ pub(super) fn missing(machines: &[Machine]) -> Vec<String> {
         }
     }
     let message = |(share, tests): (Share, Vec<String>)| {
-        format!("{share} has no results of {}: repeat its job", first_of(&tests))
+        format!("{share} has no results for {}: rerun its job", first_of(&tests))
     };
     missing.into_iter().map(message).chain(idle).collect()
 }
@@ -114,9 +114,9 @@ mod tests {
         let first = machine(&[("a", 1, 3), ("b", 1, 3)]);
         let second = machine(&[("a", 2, 3), ("b", 2, 3)]);
         let third = machine(&[("a", 3, 3)]);
-        assert_eq!(missing(&[first, second, third]), ["share 3 of 3 has no results of kv b: repeat its job"]);
+        assert_eq!(missing(&[first, second, third]), ["shard 3 of 3 has no results for kv b: rerun its job"]);
         let same = [machine(&[("a", 1, 2), ("b", 1, 2)]), machine(&[("a", 1, 2), ("b", 1, 2)])];
-        assert_eq!(missing(&same), ["share 2 of 2 has no results of kv a and another test: repeat its job"]);
+        assert_eq!(missing(&same), ["shard 2 of 2 has no results for kv a and another test: rerun its job"]);
     }
 
     #[test]

@@ -98,7 +98,7 @@ pub(super) fn build(
         libraries::shorten_path(&mut start);
         Some(Binary { label: label(workspace.package(&package), &artifact.target), package, start })
     };
-    let unknown = || Error::new("find the target of a test binary in the messages of cargo; please report this");
+    let unknown = || Error::new("find the target of a test binary in cargo's output; please report this");
     starts.into_iter().map(|start| binary(start).ok_or_else(unknown)).collect()
 }
 

@@ -107,7 +107,7 @@ pub(crate) fn crash(args: &Crash) -> ExitCode {
 fn search(args: &Crash) -> Result<ExitCode, Error> {
     let Crash { states, twice, errors, .. } = *args;
     if !args.machine.faults.is_empty() {
-        return Err(Error::new("use `--faults`: `crash` plans its own faults; `--errors` lets writes and syncs fail"));
+        return Err(Error::new("use `--faults`: `crash` plans its own faults; `--errors` makes writes and syncs fail"));
     }
     if !args.machine.servers.is_empty() {
         return Err(Error::new(
@@ -116,7 +116,7 @@ fn search(args: &Crash) -> Result<ExitCode, Error> {
     }
     if args.check.trim().is_empty() {
         return Err(Error::new(
-            "use `--check`: an empty script passes each state; write a command that reads the files",
+            "use `--check`: an empty script accepts every crash state; write a command that reads the files",
         ));
     }
     let search = Search { states, twice, errors, ..Search::of(args.setup.as_ref(), &args.check) };

@@ -76,7 +76,7 @@ impl Display {
         let details = match first.filter(|first| **first != record.test) {
             _ if nocapture => output.to_owned(),
             _ if verbose => report.to_owned(),
-            Some(first) => format!(" SAME    as {first}; `--verbose` prints each report\n"),
+            Some(first) => format!(" SAME    as {first}; `--verbose` prints every report\n"),
             None if record.is_failed() => report.to_owned(),
             None if is_slow && !quiet => {
                 record.failure.iter().map(|it| it.text_of(&[Label::What, Label::Why, Label::Replay])).collect()

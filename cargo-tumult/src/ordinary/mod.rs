@@ -159,7 +159,9 @@ pub(crate) fn replay(
     let crashes = origin.check.as_ref().map(|check| crash::Search::of(origin.setup.as_ref(), check));
     let request = crashes.into_iter().fold(request, Request::with_crashes);
     if request.name != token.path {
-        return Err(Error::new("replay: the token belongs to another command line; copy the options from its report"));
+        return Err(Error::new(
+            "replay: the token belongs to a different command line; copy the options from its report",
+        ));
     }
     Launcher::find(variables)?.run(&request, Stdio::inherit())
 }
@@ -173,8 +175,8 @@ fn find_test(
     let search::Replay { package, path, .. } = token;
     let gone = || {
         Error::new(format!(
-            "replay: this workspace has no test `{path}` in the package `{package}`; use the options of the line REPLAY, \
-             and the commit at which the token was created"
+            "replay: this workspace has no test `{path}` in the package `{package}`; use the options from the REPLAY \
+             line, and the commit at which the token was created"
         ))
     };
     let options = build.options_or(vec!["-p".to_owned(), workspace.spec(workspace.package(package).ok_or_else(gone)?)]);

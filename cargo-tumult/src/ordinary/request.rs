@@ -172,7 +172,7 @@ impl Request {
             options: format!("--exec {quoted} {}", self.options),
             program: program.into(),
             arguments: arguments.to_vec(),
-            directory: std::env::current_dir().map_err(|e| Error::new(format!("use the current folder: {e}")))?,
+            directory: std::env::current_dir().map_err(|e| Error::new(format!("use the current directory: {e}")))?,
             ..self
         })
     }
@@ -200,7 +200,7 @@ fn variable(option: &str) -> Result<(String, String), Error> {
 /// Returns the absolute path of `--folder`.
 fn folder(option: &str) -> Result<PathBuf, Error> {
     let path = std::fs::read_dir(option).and_then(|_| std::path::absolute(option));
-    path.map_err(|e| Error::new(format!("use `--folder {option}`: {e}; name an existing folder")))
+    path.map_err(|e| Error::new(format!("use `--folder {option}`: {e}; name an existing directory")))
 }
 
 /// The executable of the simulator, and the variables that configure its searches.

@@ -84,12 +84,12 @@ pub(super) fn varied(requests: &[Request], records: &[Record], has_groups: bool,
     }
     let has_faults = requests.iter().any(|request| !request.faults.is_empty());
     for (is_on, words) in
-        [(is_instrumented, "races of plain loads and stores (--instrument)"), (has_faults, "faults (--faults)")]
+        [(is_instrumented, "races between plain loads and stores (--instrument)"), (has_faults, "faults (--faults)")]
     {
         if is_on { &mut varied } else { &mut fixed }.push(words.to_owned());
     }
     if !is_instrumented && requests.iter().all(|request| !request.varies.contains(&Kind::Atomics)) {
-        fixed.push("preemption of threads that compute (they switch only at system calls)".to_owned());
+        fixed.push("preemption of CPU-bound threads (they switch only at system calls)".to_owned());
     }
     fixed.push("weak orders of memory".to_owned());
     format!("varied: {}\nnot varied: {}", varied.join(", "), fixed.join(", "))

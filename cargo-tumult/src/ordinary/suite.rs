@@ -57,7 +57,7 @@ impl Suite<'_> {
         }
         if single.is_empty() {
             let why = if tests.is_empty() { "the targets have none" } else { "the filters select none" };
-            return Err(Error::new(format!("find a test: {why}; `--list --include-ignored` prints all")));
+            return Err(Error::new(format!("find a test: {why}; `--list --include-ignored` prints all tests")));
         }
         let selected = tests.iter().filter(|it| is_selected(it)).map(Listed::name_in_harness);
         unused_filters
@@ -66,7 +66,7 @@ impl Suite<'_> {
         let mut single: Vec<Request> =
             single.into_iter().enumerate().filter(is_in_part).map(|(_, request)| request).collect();
         if single.is_empty() {
-            return Err(Error::new("find a test: this part has none; divide the tests into fewer parts"));
+            return Err(Error::new("find a test: this shard is empty; divide the tests into fewer shards"));
         }
         let unused =
             |filter| format!("the filter `{filter}` matches no test that runs; `--list --include-ignored` prints all");

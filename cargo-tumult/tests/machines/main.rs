@@ -107,10 +107,10 @@ fn five_processes_run_each_seed_once_and_merge_to_the_result_of_one() {
     let names: Vec<String> = (1..=5).map(|index| format!("machine-{index}")).collect();
     for (index, name) in (1..).zip(&names) {
         let (passed, text) = folder.machine(name, &ALL, &[("TUMULT_SHARD", &format!("{index}/5"))]);
-        assert!(passed && text.contains(&format!("note: this is share {index} of 5 of the seeds")), "{text}");
+        assert!(passed && text.contains(&format!("note: this is shard {index} of 5")), "{text}");
     }
     let (passed, text) = folder.machine("one", &ALL, &[]);
-    assert!(passed && !text.contains("note: this is share"), "{text}");
+    assert!(passed && !text.contains("note: this is shard"), "{text}");
     let alone = folder.seeds(&["one".to_owned()]);
     assert_eq!(alone.len(), 23);
     assert_eq!(folder.seeds(&names), alone, "each seed runs exactly once");
@@ -138,9 +138,9 @@ fn missing_share_fails_the_merge() {
     }
     let (passed, text) = folder.merge(&["m1", "m3"], "merged");
     assert!(!passed && text.contains("on 2 machines: results are missing"), "{text}");
-    assert!(text.contains("MISSING share 2 of 3 has no results of cargo-tumult planted: repeat its job"), "{text}");
+    assert!(text.contains("MISSING shard 2 of 3 has no results for cargo-tumult planted: rerun its job"), "{text}");
     let page = fs::read_to_string(folder.0.join("merged/report.html")).unwrap();
-    assert!(page.contains("Incomplete") && page.contains("share 2 of 3"), "{page}");
+    assert!(page.contains("Incomplete") && page.contains("shard 2 of 3"), "{page}");
 }
 
 #[test]
@@ -224,7 +224,7 @@ fn machine_without_results_is_an_error() {
     assert!(folder.machine("all/m1", &["planted"], &[]).0);
     fs::create_dir(folder.0.join("all/m2")).unwrap();
     let (passed, text) = folder.merge(&["all"], "merged");
-    assert!(!passed && text.contains("the machine `m2`: its folder has none, so its share of the seeds"), "{text}");
+    assert!(!passed && text.contains("the machine `m2`: its directory has none, so its shard"), "{text}");
     let (passed, text) = folder.merge(&["nowhere"], "merged");
     assert!(!passed && text.contains("failed to read nowhere"), "{text}");
 }

@@ -96,7 +96,7 @@ fn missing_damaged_and_empty_shares_are_errors_in_junit() {
     assert!(code == 1 && text.contains("results are missing"), "{text}");
     let errors = folder.junit("error");
     let expected =
-        ["the machine `3`: its folder has none", "share 2 of 3 has no", "share 3 of 3 has no", "not a summary"];
+        ["the machine `3`: its directory has none", "shard 2 of 3 has no", "shard 3 of 3 has no", "not a summary"];
     assert!(errors.len() == 4 && errors.iter().zip(expected).all(|(e, part)| e.contains(part)), "{errors:?}");
 
     folder.summary("all/2", &[&share("2/3")]);
@@ -120,7 +120,7 @@ fn impossible_numbers_and_shares_count_as_damage() {
     let folder = Folder::new("numbers");
     for (change, reason) in [
         (json!({ "seeds": u64::MAX }), "it is damaged: no test runs 18446744073709551615 seeds"),
-        (share("3/2"), "it is damaged: `3/2` is no share"),
+        (share("3/2"), "it is damaged: `3/2` is not a valid shard"),
         (json!({ "share": 1 }), "it is damaged: invalid type"),
     ] {
         folder.summary("all/1", &[&change]);
@@ -144,7 +144,7 @@ fn repeated_share_is_counted_once_and_hides_no_failure() {
     }
     let (code, text) = folder.merge("all");
     assert!(code == 0 && text.contains("1 test with 20 seeds on 3 machines: all passed"), "{text}");
-    assert!(text.contains("share 1 of 2 of kv store ran on several machines (1, 2) and is counted once"), "{text}");
+    assert!(text.contains("shard 1 of 2 of kv store ran on several machines (1, 2) and is counted once"), "{text}");
     for machine in ["all/2", "all/1"] {
         folder.summary(machine, &[&share("1/2"), &lost()]);
         let (code, text) = folder.merge("all");

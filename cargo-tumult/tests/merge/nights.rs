@@ -34,7 +34,7 @@ fn failure_stays_known_until_its_share_has_run_again() {
     for _ in 0..2 {
         let (code, text) = night(&folder, 2, &[1]);
         assert!(code == 1 && text.contains("KNOWN   panic: lost") && text.contains("have not run since"), "{text}");
-        assert_eq!(folder.junit("error"), ["share 2 of 2 has no results of kv store: repeat its job"]);
+        assert_eq!(folder.junit("error"), ["shard 2 of 2 has no results for kv store: rerun its job"]);
         assert!(folder.read("out/report.html").contains("known</span>, not run again"));
     }
     let (_, text) = night(&folder, 3, &[1]);
@@ -64,10 +64,13 @@ fn damaged_last_night_causes_a_warning_and_is_replaced() {
         folder.write("out/merged.json", damaged);
         folder.write("out/junit.xml", "");
         let (code, text) = folder.merge("1");
-        assert!(code == 0 && text.contains("warning: failed to read the last night from out/merged.json"), "{text}");
+        assert!(
+            code == 0 && text.contains("warning: failed to read the previous results from out/merged.json"),
+            "{text}"
+        );
         assert_eq!(folder.junit("testcase").len(), 1);
         assert!(!folder.merge("1").1.contains("warning"));
     }
     let (code, text) = folder.run(&["merge", "1", "--output", "out", "--last", "typo.json"], "");
-    assert!(code == 1 && text.contains("error: failed to read the last night from typo.json"), "{text}");
+    assert!(code == 1 && text.contains("error: failed to read the previous results from typo.json"), "{text}");
 }

@@ -62,7 +62,7 @@ fn missing_sync_is_listed_beside_a_gap_in_the_same_steps() {
 fn cause_is_no_earlier_entry_of_the_journal() {
     let script = "echo 1 >/tmp/junk; mkdir folder; touch ./folder/new";
     let found = search(&User::new("crash journal"), "", r#"test -z "$STATUS" || test -e folder/new"#, script);
-    found.has(1, &["1 cause", "missing a sync of the folder folder"]);
+    found.has(1, &["1 cause", "missing a sync of the directory folder"]);
 }
 
 #[test]
@@ -81,7 +81,7 @@ fn check_knows_what_the_program_has_promised() {
     search(&user, "", printed, "echo new >>file; sync file; echo saved").has(0, &["passed: "]);
 
     let (ended, script) = (r#"test "$STATUS" != 0 || grep -q new file"#, "echo new >next; sync next; mv next file");
-    search(&user, "", ended, script).has(1, &["1 cause", "exits with 0", "missing a sync of the current folder"]);
+    search(&user, "", ended, script).has(1, &["1 cause", "exits with 0", "missing a sync of the current directory"]);
     search(&user, "", ended, &format!("{script}; sync .")).has(0, &["passed: "]);
 }
 
@@ -90,7 +90,7 @@ fn model_of_the_disk_decides_whether_a_sync_keeps_the_name() {
     let (user, check) = (User::new("crash models"), r#"test -z "$STATUS" || test -s folder/new"#);
     search(&user, "--setup 'mkdir folder'", check, "echo new >folder/new; sync folder/new").has(0, &["passed: "]);
     let found = search(&user, "--setup 'mkdir folder' --disk posix", check, "echo new >folder/new; sync folder/new");
-    found.has(1, &["missing a sync of the folder folder", "only on posix"]);
+    found.has(1, &["missing a sync of the directory folder", "only on posix"]);
     run(&user, found.line("REPLAY ")).has(1, &["fails with seed"]);
 }
 
@@ -131,7 +131,7 @@ fn mistakes_are_no_findings() {
         ("--setup 'echo oops; exit 3' --check true touch a", "the setup exits with 3; correct it\noops"),
         ("--check true true", "the command changes no file"),
         ("--check true missing-program", "no folder of PATH has this executable"),
-        ("--check ' ' touch a", "an empty script passes each state"),
+        ("--check ' ' touch a", "an empty script accepts every crash state"),
         ("--check true --faults slow-disk touch a", "`crash` plans its own faults"),
         ("--check true --states 0 touch a", "--states"),
     ] {

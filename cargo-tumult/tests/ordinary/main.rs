@@ -226,7 +226,7 @@ fn hang_is_flaky_and_replays_with_the_options_of_its_search() {
     found.has(1, &["1 flaky", "time limit: test has not finished at 10"]);
     let replay = found.line("REPLAY ");
     user.run(replay).has(1, &["time limit: test has not finished at 10"]);
-    user.run(&replay.replace("--features more", "")).has(1, &["use the options of the line REPLAY"]);
+    user.run(&replay.replace("--features more", "")).has(1, &["use the options from the REPLAY line"]);
 }
 
 #[test]
@@ -240,7 +240,7 @@ fn shares_of_the_seeds_are_merged() {
     let merged = user.run("cargo tumult merge \"$OWN/machines\" --output \"$OWN/merged\"");
     merged.has(1, &[whole.line("flaky "), "\nnot supported ", "on 2 machines: 1 failed"]);
     user.run(merged.line("REPLAY ")).has(1, &[&format!("{FLAKY} fails with seed")]);
-    user.run("cargo tumult merge \"$OWN/machines/1\" --output \"$OWN/merged\"").has(1, &["MISSING share 2 of 2"]);
+    user.run("cargo tumult merge \"$OWN/machines/1\" --output \"$OWN/merged\"").has(1, &["MISSING shard 2 of 2"]);
 }
 
 #[test]

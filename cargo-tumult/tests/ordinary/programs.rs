@@ -24,7 +24,7 @@ fn flaky_program_is_replayed_and_pinned() {
     let found = user.run(search);
     let replay = found.has(1, &["1 flaky"]).line("REPLAY ");
     user.run(replay).has(1, &["fails with seed"]);
-    user.run(&replay.replace("128", "129")).has(1, &["belongs to another command line"]);
+    user.run(&replay.replace("128", "129")).has(1, &["belongs to a different command line"]);
     user.run(replay.split(" --exec").next().unwrap()).has(1, &["pass its command line with `--exec`"]);
     user.run(found.pin()).has(0, &["pinned in "]);
     user.run(search).has(1, &[", pinned in "]);

@@ -17,8 +17,8 @@ fn seeds_have_the_same_traces_with_and_without_the_snapshot() {
         let run =
             |budget: &str| user.run(&format!("TUMULT_TRACE=hash TUMULT_SNAPSHOTS={budget} cargo tumult {command}"));
         let (shared, from_zero, refused) = (run("1GiB"), run("off"), run("1KiB"));
-        shared.has(0, &["11 of 12 runs have continued from a snapshot"]);
-        refused.has(0, &["runs started from zero, which takes longer: a snapshot needs"]);
+        shared.has(0, &["11 of 12 runs continued from a snapshot"]);
+        refused.has(0, &["runs started from scratch, which takes longer: a snapshot needs"]);
         assert!(!from_zero.text.contains("snapshot"), "{}", from_zero.text);
         assert!(hashes(&shared).len() >= 12);
         assert_eq!((hashes(&shared), hashes(&refused)), (hashes(&from_zero), hashes(&from_zero)));

@@ -47,7 +47,7 @@ fn failed_replay_keeps_an_earlier_capture() {
     let user = User::new("capture");
     let found = user.run(r#"cargo tumult exec --seeds 1 false; echo earlier >"$OWN/packets""#);
     let replay = format!(r#"{} --pcap "$OWN/packets""#, found.line("REPLAY "));
-    user.run(&replay.replace("--exec false", "--exec true")).has(1, &["another command line"]);
+    user.run(&replay.replace("--exec false", "--exec true")).has(1, &["a different command line"]);
     assert_eq!(user.read("packets"), "earlier\n");
     user.run(&format!(r#"{replay}; ! grep earlier "$OWN/packets""#)).has(0, &["wrote the packets"]);
 }

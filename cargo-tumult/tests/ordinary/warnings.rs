@@ -79,7 +79,7 @@ fn search_of_crash_points_warns_about_work_that_it_has_not_seen() {
     }
     search("--strict", "sleep 9 & STATE=$STATUS; echo ${STATE}", "(sleep 1; echo 2 >f) & wait").has(0, &["passed: "]);
     user.run(&format!("cargo tumult exec --strict --seeds 1 -- sh -c ': >f; {insertion}'"))
-        .has(0, &["preemption of threads"]);
+        .has(0, &["preemption of CPU-bound threads"]);
     search("", "sleep infinity", "").has(2, &["without any power loss"]);
 }
 

@@ -52,7 +52,7 @@ pub fn run_ordinary_test(decl: &'static TestDecl, faults: &[&str], once: fn() ->
 /// Runs a test without the simulation, and writes the reason to `notes`.
 #[track_caller]
 fn run_natively(test: &str, reason: &dyn Display, notes: &mut dyn Write, once: fn() -> Result<(), Failed>) {
-    _ = notes.write_all(format!("note: {test} runs natively, and only once: {reason}\n").as_bytes());
+    _ = notes.write_all(format!("note: {test} runs outside the simulation, and only once: {reason}\n").as_bytes());
     if let Err(Failed(why)) = once() {
         panic!("{why}");
     }
@@ -96,7 +96,7 @@ mod tests {
     fn native_run_prints_a_note_and_keeps_the_verdict() {
         let mut notes = vec![];
         run_natively("a::b", &"no support", &mut notes, || must_succeed(()));
-        assert_eq!(notes, b"note: a::b runs natively, and only once: no support\n");
+        assert_eq!(notes, b"note: a::b runs outside the simulation, and only once: no support\n");
         let fails = |once| catch_unwind(|| run_natively("a::b", &"", &mut vec![], once)).is_err();
         assert!(fails(|| must_succeed(Err::<(), _>("wrong"))) && fails(|| must_succeed(ExitCode::FAILURE)));
         assert!(fails(|| must_panic(|| (), "")) && !fails(|| must_panic(|| panic!("planned"), "plan")));

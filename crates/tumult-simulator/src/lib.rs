@@ -74,7 +74,7 @@ fn dispatch(arguments: &[OsString]) -> Result<Ended, String> {
 /// Returns the error for a `variable` that asks for a search which only Rust tests can make.
 fn other_search(variable: &str, subject: &str) -> String {
     format!(
-        "{variable} asks for a search that {subject} cannot have; unset it, or start the program with \
+        "{variable} asks for a search that {subject} does not support; unset it, or start the program with \
          `process::command` in a `#[tumult_sim::test]`"
     )
 }

@@ -155,7 +155,7 @@ fn token_of_another_signature_is_shrunk_by_its_replay() {
 
 #[test]
 fn only_a_panic_before_the_run_is_blamed_on_the_set_up() {
-    let is_blamed = |found: Found| part(found.report().unwrap(), "HINT").concat().contains("in its set-up");
+    let is_blamed = |found: Found| part(found.report().unwrap(), "HINT").concat().contains("during setup");
     assert!(is_blamed(explained("early panic", |_| panic!("no server"))));
     assert!(!is_blamed(explained("late panic", |sim| {
         sim.client::<(), _>("client", async { panic!("no answer") });

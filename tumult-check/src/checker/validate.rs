@@ -27,7 +27,7 @@ pub(super) fn recording(recording: &Recording, kind: Kind, text: &str) -> Result
         let is_request = *is_invocation || !recording.has_invocations;
         if is_request && kind.has_arguments(f) || !is_invocation && kind.has_answer(f) {
             let content = if *is_invocation { "arguments" } else { "answer" };
-            let reason = format!("`{f}` has no `value`: add the field with the {content}, also if it is null");
+            let reason = format!("`{f}` has no `value`: add the field with the {content}, even if it is null");
             return Err(ReadError::new(*line, reason).quoting(text));
         }
     }

@@ -123,8 +123,8 @@ mod tests {
         let expanded = |attr| expand(Kind::Test, attr, quote! { fn f(sim: &mut Sim) {} }).to_string();
         assert!(expanded(quote!(faults = ["slow-threads"])).contains("with_slow_threads"));
         assert!(!expanded(quote!(faults = [])).contains("with_slow_threads"));
-        assert!(expanded(quote!(faults = ["disk-slow"])).contains("`disk-slow` is no option of a test with a"));
-        assert!(expanded(quote!(faults = ["slow-threads"], max_faults = 1)).contains("draws no stalls"));
+        assert!(expanded(quote!(faults = ["disk-slow"])).contains("`disk-slow` is not supported in a"));
+        assert!(expanded(quote!(faults = ["slow-threads"], max_faults = 1)).contains("does not stall threads"));
     }
 
     #[test]

@@ -109,7 +109,7 @@ fn each_mistake_in_the_attribute_gives_one_message() {
         (quote!(id = "FM_001", symptom = []), "`symptom` takes a string, as in `symptom = \"deadlock\"`"),
         (
             quote!(id = "FM_001", symptom = ["x", " "]),
-            "an empty `symptom` would match each failure: copy a part of the line WHAT of the report",
+            "an empty `symptom` would match every failure: copy part of the report's WHAT line",
         ),
         (
             quote!(id = "FM_0001", violates = [INV_001, INV_002], spec = "spec.md"),

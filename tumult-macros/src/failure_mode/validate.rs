@@ -26,7 +26,7 @@ pub(super) fn validate(mode: &FailureMode, errors: &mut Errors) -> bool {
     mode.keys.validate(errors);
     mode.life.validate(mode.recover, errors);
     for symptom in mode.symptoms.iter().filter(|it| it.value().trim().is_empty()) {
-        errors.at(symptom, "an empty `symptom` would match each failure: copy a part of the line WHAT of the report");
+        errors.at(symptom, "an empty `symptom` would match every failure: copy part of the report's WHAT line");
     }
     let before = errors.count();
     validate_violates(mode, errors);

@@ -17,7 +17,7 @@ fn invalid_query_is_rejected_with_the_list_of_columns() {
     ] {
         let refused = folder.query([sql]);
         assert!(!refused.success && refused.out.is_empty(), "{sql}");
-        assert!(refused.err.contains("error: failed to answer the query: "), "{}", refused.err);
+        assert!(refused.err.contains("error: failed to run the query: "), "{}", refused.err);
         assert!(refused.err.contains(why), "{sql}: {}", refused.err);
         let columns = "The view `journals` has the columns experiment_title, experiment_id, started_at, status,";
         assert!(refused.err.contains(columns) && refused.err.contains("journal_path, run_day"), "{}", refused.err);
@@ -84,5 +84,5 @@ fn closed_pipes_and_full_disks_cause_no_panic() {
     let closed = run(writer.into());
     assert!(closed.success, "{}", closed.err);
     let full = run(fs::File::options().write(true).open("/dev/full").unwrap().into());
-    assert!(!full.success && full.err.contains("error: failed to write the answer: No space left"), "{}", full.err);
+    assert!(!full.success && full.err.contains("error: failed to write the result: No space left"), "{}", full.err);
 }

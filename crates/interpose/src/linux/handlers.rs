@@ -95,7 +95,7 @@ pub fn forbid_in_handler(action: &str) {
 #[cold]
 fn abort(action: &str) -> ! {
     IS_IN_HANDLER.set(false);
-    for part in ["tumult: a signal handler of the simulator ", action, "; this is a defect of tumult\n"] {
+    for part in ["tumult: a signal handler of the simulator ", action, "; this is a bug in tumult\n"] {
         // SAFETY: the kernel only reads the text.
         unsafe { real_syscall(libc::SYS_write, [2, part.as_ptr().addr(), part.len(), 0, 0, 0]) };
     }

@@ -39,7 +39,7 @@ pub(super) fn describe_causes(
     let mut cause = if recording.has_places() { view.crash_cause() } else { vec![] };
     let RunHints { causes: mut hints, start_up: start_up_hints } = best.hints(&config.choices, has_split_message);
     if fails_in_set_up(recorded) {
-        hints.push("the test has failed in its set-up, before anything was simulated".to_owned());
+        hints.push("the test failed during setup, before anything was simulated".to_owned());
     }
     let traffic = if cause.is_empty() { Traffic::of(best) } else { None };
     let story = traffic.as_ref().and_then(Traffic::story).unwrap_or_default();

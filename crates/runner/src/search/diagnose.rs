@@ -337,10 +337,10 @@ impl Diagnosis<'_> {
             // A token contains its rate, whatever the test declares.
             let advice =
                 if numbered.is_some() && !subject.is_standalone { "; `search = \"seeds\"` turns that off" } else { "" };
-            noted.push(format!("this seed draws up to {times} times as many faults as declared{advice}"));
+            noted.push(format!("this seed generates up to {times} times as many faults as declared{advice}"));
         }
         if case.is_continuation {
-            noted.push("this run continues another one, so its token repeats it, but its seed does not".into());
+            noted.push("this run continues another one, so its token replays it, but its seed does not".into());
         }
         let mut warnings = noted.clone();
         let pin = trace.filter(|_| self.pinned_at.is_none()).and_then(|_| subject.pin(&token)).unwrap_or_default();

@@ -224,10 +224,11 @@ fn is_strict(value: &str) -> Result<bool, String> {
     match value {
         "1" => Ok(true),
         "0" | "on" | "off" => Ok(false),
-        _ => Err(
-            "expected `1` or `0` to say whether warnings fail a test, or `on` or `off` for the traps of system calls"
-                .into(),
-        ),
+        _ => {
+            Err("expected `1` or `0` to say whether warnings fail a test, or `on` or `off` to control the trapping of \
+             system calls"
+                .into())
+        }
     }
 }
 

@@ -45,9 +45,9 @@ impl Default for Logs {
 }
 
 /// The note for a run that changes when its `tracing` events are recorded.
-const CHANGED_RUN: &str = "`tracing` events are not shown: recording them changes the run, because an expression in a \
-                     `tracing` macro draws random values, waits or sends; move it out of the macro (a program that \
-                     writes uninitialised memory has the same effect)";
+const CHANGED_RUN: &str = "`tracing` events are not shown: recording them changes the run, because an expression in \
+                     a `tracing` macro generates random values, waits or sends; move it out of the macro (a program \
+                     that writes uninitialised memory has the same effect)";
 
 impl Logs {
     /// Returns the filter, unless it selects nothing.

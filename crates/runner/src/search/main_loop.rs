@@ -307,7 +307,7 @@ impl Search {
         }
         let continued = digests.iter().filter(|(_, digest)| runner.isolator.has_continued(digest.seed)).count();
         if continued > 0 {
-            print(format!("{continued} of {} runs have continued from a snapshot", digests.len()));
+            print(format!("{continued} of {} runs continued from a snapshot", digests.len()));
         }
     }
 

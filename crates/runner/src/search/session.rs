@@ -235,7 +235,7 @@ impl Session {
             eprintln!("{}", visible(&format!("covered: {}", judgement.covered)));
         }
         match written {
-            Err(error) if self.env.out.is_some() => panic!("{error}; set TUMULT_OUT to a writable folder"),
+            Err(error) if self.env.out.is_some() => panic!("{error}; set TUMULT_OUT to a writable directory"),
             Err(error) => eprintln!("note: {error}"),
             Ok(()) => {}
         }
@@ -427,8 +427,7 @@ fn announce(env: &Environment) {
     }
     let Shard { index, count } = env.shard;
     // The harness would hide captured output of passing tests.
-    ANNOUNCED
-        .call_once(|| drop(writeln!(std::io::stderr().lock(), "note: this is share {index} of {count} of the seeds")));
+    ANNOUNCED.call_once(|| drop(writeln!(std::io::stderr().lock(), "note: this is shard {index} of {count}")));
 }
 
 fn wall_clock() -> i64 {

@@ -87,8 +87,10 @@ fn assigned(lookup: Lookup<'_>) -> Result<Shard, Error> {
             return Ok(Shard { index: from_zero + 1, count });
         }
         let fix = match first {
-            First::Slurm => "the indexes of the array have unequal distances: use an array such as `0-4`".into(),
-            _ => format!("there are {count} shards by {count_name}: set TUMULT_SHARD, for example to 1/{count}"),
+            First::Slurm => "the array indexes are not evenly spaced: use an array such as `0-4`".into(),
+            _ => format!(
+                "there are {count} shards according to {count_name}: set TUMULT_SHARD, for example to 1/{count}"
+            ),
         };
         return Err(invalid_value(index_name, &index.to_string(), &fix));
     }
@@ -210,7 +212,7 @@ mod tests {
         for indexes in [&[1, 2, 9][..], &[1, 4, 5, 7], &[0, 1, 3], &[0, 2, 3], &[5, 6, 100]] {
             let failed = array(indexes, None).into_iter().filter_map(Result::err).collect::<Vec<_>>();
             assert!(!failed.is_empty(), "{indexes:?}");
-            assert!(failed.iter().all(|e| e.contains("unequal distances: use an array such as `0-4`")), "{failed:?}");
+            assert!(failed.iter().all(|e| e.contains("not evenly spaced: use an array such as `0-4`")), "{failed:?}");
         }
     }
 

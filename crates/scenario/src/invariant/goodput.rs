@@ -24,7 +24,7 @@ pub struct Load {
 
 /// A request of a client. If it is dropped without [`done`](Self::done), it has failed.
 #[derive(Debug)]
-#[must_use = "call `attempt` for each time that the request is sent, and `done` for its answer"]
+#[must_use = "call `attempt` each time the request is sent, and `done` for its reply"]
 pub struct Request {
     history: Observed<History>,
 }

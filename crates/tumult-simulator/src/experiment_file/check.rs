@@ -96,16 +96,16 @@ pub(super) fn is_among<'a>(
 
 fn crash_states(definition: &Definition) -> Result<(), Problem> {
     if definition.crash_states.is_none() {
-        let reason = "this key applies only to a search of crash points; add `crash_states`, or remove it";
+        let reason = "this key applies only to a crash-point search; add `crash_states`, or remove it";
         return require(definition.crash_first_start.is_none(), "crash_first_start", reason);
     }
-    let reason = "a search of crash points has one seed and draws no faults; remove this key, or `crash_states`";
+    let reason = "a crash-point search has one seed and no random faults; remove this key, or `crash_states`";
     require(definition.seeds.is_none(), "seeds", reason)?;
     require(definition.random_faults.is_none(), "random_faults", reason)
 }
 
 pub(super) fn search(definition: &Definition) -> Result<(), Problem> {
-    let reason = "a search of requests has one seed, and chooses the faults itself; remove this key";
+    let reason = "a request search has one seed, and chooses the faults itself; remove this key";
     let excluded = [
         ("seeds", definition.seeds.is_some()),
         ("random_faults", definition.random_faults.is_some()),
@@ -135,7 +135,7 @@ fn names(definition: &Definition) -> Result<(), Problem> {
         let is_valid = name.starts_with(|c: char| c.is_ascii_lowercase())
             && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || "-_.".contains(c))
             && !["everyone", "localhost"].contains(&&**name);
-        let expected = "expected a host name in lower case, such as `db-1`, other than `everyone` and `localhost`";
+        let expected = "expected a lowercase host name, such as `db-1`, other than `everyone` and `localhost`";
         require(is_valid, &key, format!("invalid name `{name}`: {expected}"))?;
         require(!seen.contains(&name), key, format!("the name `{name}` is taken; choose another"))?;
         seen.push(name);
@@ -203,7 +203,9 @@ fn client(key: &str, client: &Client, definition: &Definition) -> Result<(), Pro
     let reason = format!("a run would have more than {REQUESTS_MAX} requests; choose a longer interval");
     require(length.as_nanos() / every.as_nanos() <= REQUESTS_MAX, key_of("every"), reason)?;
     let longest = client.request.longest();
-    let reason = format!("more than {WAITING_MAX} requests could wait at once; choose a longer interval or less time");
+    let reason = format!(
+        "more than {WAITING_MAX} requests could be pending at once; choose a longer interval or a shorter timeout"
+    );
     require(longest.as_nanos() / every.as_nanos() <= WAITING_MAX, key_of("every"), reason)?;
     let reason = "the attempts can take longer than `phases.baseline`, so a hang could go unnoticed; shorten \
                   `timeout`, make fewer `attempts`, or lengthen the phase";
@@ -231,11 +233,10 @@ fn requests_of(key: &str, client: &Client, definition: &Definition) -> Result<()
     request(&format!("{key}.request"), &client.request, (number, &captures), definition)?;
     let Some((name, reader)) = reader else { return Ok(()) };
     let key = format!("{key}.{name}");
-    let reason = "without `expect`, a request over TCP reads no answer, and so verifies nothing; add `expect`";
+    let reason = "without `expect`, a request over TCP reads no reply, and so verifies nothing; add `expect`";
     require(reader.tcp.is_none() || reader.expect.is_some(), &key, reason)?;
     let may_get_two_ids = client.request.attempts() > 1 && reader.uses(&own);
-    let reason =
-        "a further attempt can create the job again under another ID, which would go unnoticed; count by `{n}`";
+    let reason = "a retry can create the job again under a different ID, which would go unnoticed; count by `{n}`";
     require(!may_get_two_ids || client.claims != Some(jobs::Delivery::ExactlyOnce), &key, reason)?;
     let is_boolean = reader.has_redis_command(&["exists", "hexists", "sismember"]);
     let reason = "this command cannot show a second effect; count the effects, as with INCR and GET";
@@ -244,14 +245,14 @@ fn requests_of(key: &str, client: &Client, definition: &Definition) -> Result<()
         require(
             !reader.is_query() || reader.expect.is_some(),
             &key,
-            "a query also succeeds if it finds nothing; add `expect`",
+            "a query succeeds even if it finds nothing; add `expect`",
         )?;
         let pattern = reader.expect.as_ref().and_then(|expect| regex_lite::Regex::new(expect).ok());
         let accepts_all = pattern.is_some_and(|pattern| pattern.is_match("") && pattern.is_match("?"));
         require(
             !accepts_all,
             format!("{key}.expect"),
-            "each answer matches, so this verifies nothing; expect the data",
+            "every reply matches, so this verifies nothing; match the expected data",
         )?;
     }
     request(&key, reader, (number, &[own, captures].concat()), definition)
@@ -276,7 +277,7 @@ fn login(key: &str, request: &Request, definition: &Definition) -> Result<(), Pr
         fitting.retain(|it| it.name == *name);
     }
     require(!fitting.is_empty(), key, format!("`servers` has no {what}; add one, or use `command`"))?;
-    require(fitting.len() == 1, key, "several servers can answer; name one with `server`")?;
+    require(fitting.len() == 1, key, "several servers match; name one with `server`")?;
     request.login.get_or_init(|| fitting[0].login());
     Ok(())
 }
@@ -325,7 +326,7 @@ pub(super) fn request(
         if has_number { Number::Unneeded } else { without_number },
     )?;
     if let Some((name, _)) = request.texts().find(|(name, text)| *name != "command" && text.contains("${n}")) {
-        require(has_number, key_of(name), "`${n}` stays as it is, for shells; write `{n}`")?;
+        require(has_number, key_of(name), "`${n}` is left for the shell to expand; write `{n}`")?;
     }
     let has_machine = request.texts().any(|(_, text)| text.contains(Placeholders::MACHINE));
     let machines = &request.machines.0;
@@ -348,7 +349,7 @@ fn fault(key: &str, line: &str, definition: &Definition) -> Result<(), Problem> 
     let (at, request) = match &fault.when {
         fault::When::At(at) => (at.since_start(), None),
         fault::When::On(condition) => {
-            let why = "a fault of an experiment file needs a time or a request; write `at`, `on request` or `on reply`";
+            let why = "a fault in an experiment file needs a time or a request; write `at`, `on request` or `on reply`";
             let pattern = condition.pattern().ok_or_else(|| Problem::at(key, why))?;
             for name in condition.process().into_iter().chain(&pattern.to) {
                 is_among(name, definition.process_names(), "machine or client", key)?;
@@ -361,7 +362,7 @@ fn fault(key: &str, line: &str, definition: &Definition) -> Result<(), Problem> 
     require(
         request.is_some() || !needs_request,
         key,
-        format!("`{kind}` acts on a request; write `on request` and its words"),
+        format!("`{kind}` acts on a request; write `on request` and the text to match"),
     )?;
     let rules: Vec<String> = definition.servers.iter().flat_map(Server::rules).collect();
     if let (fault::What::Rule(name), [_, ..]) = (&fault.what, &rules[..]) {
@@ -379,7 +380,7 @@ fn fault(key: &str, line: &str, definition: &Definition) -> Result<(), Problem> 
     for name in fault.what.processes() {
         is_among(name, definition.process_names(), "machine or client", key)?;
         let has_release = definition.machines.iter().any(|it| it.upgrade.is_some() && it.name.0.contains(name));
-        let reason = format!("`{name}` has no new release; give its machine the key `upgrade`");
+        let reason = format!("`{name}` has no new release; give its machine an `upgrade` key");
         require(has_release || ![FaultKind::Upgrade, FaultKind::Rollback].contains(&kind), key, reason)?;
     }
     Ok(())
@@ -390,7 +391,7 @@ pub(super) fn why_unusable(kind: FaultKind) -> Option<&'static str> {
         FaultKind::NameFailure | FaultKind::StaleName | FaultKind::NameChange => "only a Rust test can declare a name",
         FaultKind::Cancel => "only a Rust test has cancellable futures",
         FaultKind::Rule => "only a Rust test can declare a rule",
-        FaultKind::CpuTheft | FaultKind::MemoryPressure => "executables use no simulated processor and memory",
+        FaultKind::CpuTheft | FaultKind::MemoryPressure => "executables do not use the simulated processor or memory",
         _ => return None,
     })
 }
@@ -421,15 +422,15 @@ fn hypothesis(key: &str, hypothesis: &Hypothesis, definition: &Definition) -> Re
     let has_limit = min.is_some() || max.is_some();
     require(has_limit != equals.is_some(), key, "expected `min`, `max` or both, or else `equals`")?;
     require(!(has_limit && accepts_all), key_of("min"), "the hypothesis accepts every availability; raise `min`")?;
-    let reason = "only a value is a text; write `min` and `max`, or set `measure` to \"value\"";
+    let reason = "only a value can be compared with text; write `min` and `max`, or set `measure` to \"value\"";
     require(equals.is_none() || *measure == Measure::Value, key_of("equals"), reason)?;
 
     let Some(over) = over else { return Ok(()) };
     is_positive(over.0, key_of("over"))?;
-    let reason = "only the latest value is judged; remove this key";
+    let reason = "only the latest value is checked; remove this key";
     require(*measure != Measure::Value, key_of("over"), reason)?;
     let (baseline, during) = (definition.phases.baseline.0, definition.phases.during.0);
     let available = if when.iter().all(|when| *when == When::After) { 2 * baseline + during } else { baseline };
-    let reason = format!("the first check would reach into the warm-up; choose at most {available:?}");
+    let reason = format!("the first check would overlap the warm-up; choose at most {available:?}");
     require(over.0 <= available, key_of("over"), reason)
 }

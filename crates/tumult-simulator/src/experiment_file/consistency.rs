@@ -98,11 +98,11 @@ impl Consistency {
         require(ways <= 1, key, "expected at most one of `protocol`, `http` and `commands`")?;
         let key = format!("{key}.of");
         let has_workloads = self.server(definition).is_none_or(|n| definition.servers[n].protocol().is_some());
-        require(has_workloads, &key, "S3 has no ready workloads; name the address of the service that uses it")?;
+        require(has_workloads, &key, "S3 has no built-in workloads; name the address of the service that uses it")?;
         if ways == 0 {
             let login = self.server(definition).map(|n| definition.servers[n].login());
             let is_locked = login.is_some_and(|it| it.password.is_some() && ["", "postgres"].contains(&&*it.user));
-            require(!is_locked, &key, "the ready clients send no password; remove it from the server")?;
+            require(!is_locked, &key, "the built-in clients send no password; remove it from the server")?;
             let reason = "expected the name of one entry of `servers`; addresses need `protocol`, `http` or `commands`";
             require(self.of.0.len() == 1 && !self.of.0[0].contains(':'), &key, reason)?;
             return is_among(&self.of.0[0], definition.servers.iter().map(|it| &*it.name), "entry of `servers`", &key);

@@ -15,7 +15,7 @@ pub(super) fn decode(bytes: &[u8]) -> Result<String, (usize, &'static str)> {
     };
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     match text.find('\0').or((!is_whole).then_some(text.len())) {
-        Some(at) => Err((text[..at].matches('\n').count() + 1, "the file is not text in UTF-8; save it as UTF-8")),
+        Some(at) => Err((text[..at].matches('\n').count() + 1, "the file is not valid UTF-8; save it as UTF-8")),
         None => Ok(text),
     }
 }

@@ -49,13 +49,13 @@ pub(super) fn check(definition: &Definition) -> Result<(), Problem> {
         return require(!has_guard, "", "only a failure mode runs with its `guard`; add `failure_mode`");
     };
     let is_id = id.strip_prefix("FM_").is_some_and(|it| it.len() >= 3 && it.bytes().all(|byte| byte.is_ascii_digit()));
-    require(is_id, "failure_mode.id", format!("invalid ID `{id}`: expected one such as `FM_001`"))?;
+    require(is_id, "failure_mode.id", format!("invalid ID `{id}`: expected an ID such as `FM_001`"))?;
     let has_words = symptom.0.iter().all(|text| text.contains(char::is_alphabetic));
-    require(has_words, "failure_mode.symptom", "it matches each failure; copy a part of the line WHAT")?;
+    require(has_words, "failure_mode.symptom", "it matches every failure; copy part of the report's WHAT line")?;
     require(
         definition.crash_states.is_none(),
         "crash_states",
-        "a failure mode runs seeds; write the fault into `faults`",
+        "a failure mode cannot use a crash-point search; add the fault to `faults`",
     )?;
     let states = [*open, fixed.is_some(), has_guard].into_iter().filter(|is_set| *is_set).count();
     require(

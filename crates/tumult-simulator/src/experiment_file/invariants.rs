@@ -72,15 +72,15 @@ impl DataInvariant {
         let Self { id, title, query, min, max, equals, holds, within, every } = self;
         let key_of = |name: &str| format!("{key}.{name}");
         let is_id = id.len() > 4 && id.starts_with("INV_") && id.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
-        require(is_id, key_of("id"), format!("invalid ID `{id}`: expected one such as `INV_001`"))?;
+        require(is_id, key_of("id"), format!("invalid ID `{id}`: expected an ID such as `INV_001`"))?;
         require(!title.trim().is_empty(), key_of("title"), "the title is empty; write the claim")?;
         check::request(&key_of("query"), query, (Number::Unneeded, &[]), definition)?;
-        let reason = "a query is no numbered request; let it look at all of them, or use `verify`";
+        let reason = "a query has no request number; query all requests at once, or use `verify`";
         require(query.texts().all(|(_, text)| !Number::is_in(text)), key_of("query"), reason)?;
-        let reason = "a mismatch would count as a missing sample; put the value into a group, and judge that";
+        let reason = "a mismatch would count as a missing sample; put the value into a group, and check that";
         let has_group = query.expect.as_ref().map_or(query.tcp.is_none(), |expect| expect.contains('('));
         require(has_group, key_of("query.expect"), reason)?;
-        let reason = "it would judge only one row; select the values instead";
+        let reason = "it would check only one row; select the values instead";
         require(query.expect.is_none() || !query.is_query(), key_of("query.expect"), reason)?;
         check::limits(key, *min, *max)?;
         let is_count = query.has_redis_command(&["llen", "hlen", "xlen", "scard", "zcard", "zcount", "exists"])

@@ -44,7 +44,7 @@ pub(super) fn check(key: &str, client: &Client) -> Result<(), Problem> {
     let reason = "`effects` needs a claim; set `claims` to \"at-least-once\" or \"exactly-once\"";
     require(!has_jobs || client.claims.is_some(), format!("{key}.effects"), reason)?;
     let hides_rows = client.effects.as_ref().is_some_and(|it| it.is_query() && it.expect.is_some());
-    require(!hides_rows, format!("{key}.effects.expect"), "it would see only one row; let the query count them")?;
+    require(!hides_rows, format!("{key}.effects.expect"), "it would see only one row; count the rows in the query")?;
     for (name, is_needless) in [
         ("claims", client.claims.is_some()),
         ("within", client.within.is_some()),

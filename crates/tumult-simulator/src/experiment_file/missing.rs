@@ -40,7 +40,10 @@ fn missing_in(line: &str, machine: &Machine, folder: &Path) -> Option<(String, S
             machine.command.0[0] == word || machine.files.values().any(|real| folder.join(name).starts_with(real));
         if path.is_absolute() && path.is_file() && !is_given && !["/usr", "/bin"].iter().any(|it| path.starts_with(it))
         {
-            return Some((format!("{word}, which only the real machine has"), "add its folder to `read_only`".into()));
+            return Some((
+                format!("{word}, which only the real machine has"),
+                "add its directory to `read_only`".into(),
+            ));
         }
         let fix = format!("copy it with `files = {{ \"/{}\" = {name:?} }}`", word.trim_start_matches(['.', '/']));
         (folder.join(name).is_file() && !is_given).then(|| (format!("{name}, which lies beside the experiment"), fix))

@@ -68,15 +68,15 @@ impl RandomFaults {
         }
         is_positive(self.every.0, key("every"))?;
         let is_rare_enough = definition.time_for_faults() <= self.every.0.saturating_mul(10_000);
-        require(is_rare_enough, key("every"), "a run would have more than 10000 faults; choose a longer time")?;
+        require(is_rare_enough, key("every"), "a run would have more than 10000 faults; choose a longer interval")?;
         if let Some(grace) = self.grace {
             let has_shutdowns = self.kinds.0.contains(&FaultKind::Shutdown.to_string());
-            require(has_shutdowns, key("grace"), "no shutdown is drawn; add `shutdown` to `kinds`")?;
+            require(has_shutdowns, key("grace"), "the random faults include no shutdown; add `shutdown` to `kinds`")?;
             let reason = "no such shutdown ends in time; make `phases.during` or the workload several times as long";
             require(grace.0 < definition.time_for_faults(), key("grace"), reason)?;
         }
         let is_longer = self.long_outage.is_none_or(|outage| outage.0 > self.lasting[1].0);
-        require(is_longer, key("long_outage"), "expected a duration above those of `lasting`, such as \"5min\"")?;
+        require(is_longer, key("long_outage"), "expected a duration longer than those in `lasting`, such as \"5min\"")?;
         require(self.lasting[0].0 <= self.lasting[1].0, key("lasting"), "expected the shortest duration first")
     }
 

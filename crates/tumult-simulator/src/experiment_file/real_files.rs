@@ -52,7 +52,7 @@ pub(super) fn resolve(definition: &mut Definition, folder: &Path) -> Result<(), 
             let key = format!("{key}.ca");
             file(&key, path, folder)?;
             request.ca_contents = std::fs::read(&path).unwrap_or_default();
-            let reason = format!("`{path}` has no certificate; name a readable file in the format PEM");
+            let reason = format!("`{path}` has no certificate; name a readable PEM file");
             require(!authorities(&request.ca_contents).is_empty(), key, reason)?;
         }
     }
@@ -72,7 +72,7 @@ fn program(key: &str, name: &mut String, folder: &Path) -> Result<(), Problem> {
     }
     let folders = std::env::var_os("PATH").unwrap_or_default();
     let found = std::env::split_paths(&folders).map(|folder| folder.join(&*name)).find(|path| path.is_file());
-    let missing = || format!("no folder of PATH has the program `{name}`; install it, or write its path");
+    let missing = || format!("cannot find the program `{name}` in PATH; install it, or write its path");
     let found = found.ok_or_else(|| Problem::at(key, missing()))?;
     *name = absolute(key, &behind_shim(&found, folder).unwrap_or(found))?;
     Ok(())

@@ -107,7 +107,7 @@ fn pattern(request: &Request, values: Placeholders<'_>) -> Result<Option<Regex>,
         values.captures.iter().map(|(name, text)| (name.clone(), regex_lite::escape(text))).collect();
     let values = Placeholders { captures: &literal, ..values };
     let compiled = request.expect.as_ref().map(|expect| Regex::new(&values.fill(expect))).transpose();
-    compiled.map_err(|error| format!("invalid regular expression: {error}; put a backslash before a plain ([{{+*?"))
+    compiled.map_err(|error| format!("invalid regular expression: {error}; put a backslash before a literal ([{{+*?"))
 }
 
 fn attempt(request: &Request, values: Placeholders<'_>, deadline: Instant) -> Result<Answer, Failed> {

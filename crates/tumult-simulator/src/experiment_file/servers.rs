@@ -107,7 +107,7 @@ enum Standby {
 
 /// The value of an option.
 #[derive(Clone, Debug, Deserialize, PartialEq)]
-#[serde(untagged, expecting = "expected a text or an integer; write words such as \"yes\" and \"true\" in quotes")]
+#[serde(untagged, expecting = "expected a string or an integer; write words such as \"yes\" and \"true\" in quotes")]
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(inline))]
 pub(super) enum Value {
     Text(String),
@@ -196,7 +196,11 @@ impl Server {
             require(!is_set || kinds.contains(&self.kind), format!("{key}.{name}"), reason)?;
         }
         let has_valid_database = self.kind != Redis || self.database.iter().all(|it| it.parse::<u16>().is_ok());
-        require(has_valid_database, format!("{key}.database"), "Redis numbers its databases; write one such as \"2\"")?;
+        require(
+            has_valid_database,
+            format!("{key}.database"),
+            "Redis databases are numbered; write a number such as \"2\"",
+        )?;
         let is_alone = self.replicas.or(self.sentinels).is_none();
         require(
             self.password.is_none() || is_alone,

@@ -96,7 +96,7 @@ fn of_serde(path: &serde_path_to_error::Path, message: &str) -> Problem {
         ("invalid type: unit variant", "invalid type: text"),
         ("expected a map", "expected a table"),
         ("expected a sequence", "expected a list"),
-        ("expected a string", "expected a text; put it in double quotes"),
+        ("expected a string", "expected a string; put it in double quotes"),
         ("expected a boolean", "expected `true` or `false`, without quotes"),
         ("expected f64", "expected a number such as 0.5, without quotes"),
         ("expected u8", "expected a whole number below 256, without quotes"),
@@ -104,9 +104,9 @@ fn of_serde(path: &serde_path_to_error::Path, message: &str) -> Problem {
         ("expected usize", "expected a whole number, without quotes"),
         ("expected a nonzero u8", "expected a whole number from 1 to 255, without quotes"),
         ("expected u16", "expected a whole number below 65536, without quotes"),
-        ("expected a nonzero u32", "expected a whole number from 1, without quotes"),
-        ("expected a nonzero u64", "expected a whole number from 1, without quotes"),
-        ("expected string only", "expected a text"),
+        ("expected a nonzero u32", "expected a whole number of at least 1, without quotes"),
+        ("expected a nonzero u64", "expected a whole number of at least 1, without quotes"),
+        ("expected string only", "expected a string"),
     ];
     let reason = match message.strip_prefix("missing field ") {
         Some(key) => format!("the key {key} is missing; add it"),
@@ -194,16 +194,16 @@ impl<'a> Toon<'a> {
 /// line as it is.
 fn surprise(line: &str) -> Option<&'static str> {
     if line.starts_with("---") || line.starts_with("```") {
-        return Some("this line belongs to YAML or Markdown; remove it");
+        return Some("this line looks like YAML or Markdown; remove it");
     }
     let value = line.split_once(": ").map_or(line, |(_, value)| value).trim_start();
     match value.chars().next()? {
         '"' => None,
         '“' | '„' | '‘' | '\'' => {
-            Some("these quotation marks would be a part of the value; put it in double quotes")
+            Some("these quotation marks would be part of the value; put it in double quotes")
         }
         _ if !value.contains('"') && (value.contains(" #") || value.starts_with('#')) => {
-            Some("`#` would be a part of the value: comments need their own lines; move it, or put the value in quotes")
+            Some("`#` would be part of the value: comments need their own lines; move it, or put the value in quotes")
         }
         _ => None,
     }

@@ -73,7 +73,7 @@ impl TestServers {
             machine.env = variables.clone().into_iter().chain(std::mem::take(&mut machine.env)).collect();
         }
         if let Some(name) = definition.machine_names().find(|name| ["test", "program"].contains(name)) {
-            return Err(format!("{origin}: `{name}` is the name of the tested machine; give the server another"));
+            return Err(format!("{origin}: `{name}` is the name of the machine under test; rename the server"));
         }
         let folder = wanted.manifest.as_deref().and_then(Path::parent).unwrap_or(Path::new("."));
         check::check_keys(&definition).and_then(|()| real_files::resolve(&mut definition, folder)).map_err(invalid)?;

@@ -75,7 +75,7 @@ pub(super) struct Words(#[cfg_attr(test, schemars(with = "TextOrList"))] pub(sup
 
 impl<'de> Deserialize<'de> for Words {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let words = match deserializer.deserialize_any(Expecting("a command, as a text or a list of texts"))? {
+        let words = match deserializer.deserialize_any(Expecting("a command, as a string or a list of strings"))? {
             TextOrList::List(words) => words,
             TextOrList::Text(text) => split(&text).map_err(de::Error::custom)?,
         };
@@ -90,10 +90,11 @@ fn split(command: &str) -> Result<Vec<String>, String> {
     if let Some(name) = command.chars().find_map(lookalike) {
         return Err(format!("the command contains {name}, or write the command as a list"));
     }
-    let words = shlex::split(command).ok_or("a quotation in the command does not end; add the closing mark")?;
+    let words = shlex::split(command).ok_or("the command has an unclosed quote; add the closing quote")?;
     match operator(command) {
         Some(operator) => Err(format!(
-            "`{operator}` needs a shell, and none runs the command; write `sh -c '…'`, or put the word in quotes"
+            "`{operator}` needs a shell, but the command does not run in one; write `sh -c '…'`, or put the word in \
+             quotes"
         )),
         None => Ok(words),
     }

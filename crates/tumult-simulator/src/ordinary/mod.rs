@@ -86,10 +86,10 @@ pub(crate) fn run(request: &str) -> Result<Ended, String> {
         return Ok(Ended::NeedsInstrumentation);
     }
     if let Some(variable) = census.other_search() {
-        return Err(crate::other_search(variable, if request.is_test { "an ordinary test" } else { "`exec`" }));
+        return Err(crate::other_search(variable, if request.is_test { "a plain test" } else { "`exec`" }));
     }
     if census.wants_requests() && request.servers.is_none() {
-        return Err("a search of requests disturbs those to the servers of a test; add `--server`".into());
+        return Err("a request search injects faults into requests to a test's servers; add `--server`".into());
     }
     if let Some(finding) = census.search_requests() {
         let examined = census.examine();
@@ -298,5 +298,7 @@ fn finish(
     let denied: Vec<Finding> = denied.into_iter().filter_map(|(it, is_denied)| is_denied.then_some(it)).collect();
     let verdict = Verdict { finding, reason, seeds: has_seeds.then(|| census.tally()) };
     let written = census.finish(found.as_ref(), &verdict, report.as_ref(), ledger, &denied);
-    written.map(|judgement| judgement.passes).map_err(|error| format!("{error}; set TUMULT_OUT to a writable folder"))
+    written
+        .map(|judgement| judgement.passes)
+        .map_err(|error| format!("{error}; set TUMULT_OUT to a writable directory"))
 }

@@ -98,7 +98,7 @@ fn crash_points_of_a_file_with_phases_lie_in_the_start_up_and_in_during() {
     // The start-up makes seven changes, and the only item of DURING two. A further point follows each group.
     assert!(passed.code == 0 && passed.report.contains(" at 11 crash points"), "{}", passed.report);
     let found = run("phases.toml", web_store("items", keys), &[]);
-    found.assert_fails_with(&["has succeeded, but `verify` fails", "missing a sync of the folder /items"]);
+    found.assert_fails_with(&["has succeeded, but `verify` fails", "missing a sync of the directory /items"]);
     let journal = found.journal(1);
     assert_eq!((journal.faults.len(), journal.post.unwrap().data_loss_detected), (1, Some(true)));
     run("phases.toml", web_store("format", keys), &[]).assert_fails_with(&["unknown format", "lies in the start-up"]);

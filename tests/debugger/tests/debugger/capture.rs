@@ -83,5 +83,5 @@ fn tshark_decodes_the_capture_without_errors() {
 fn capture_in_a_missing_folder_is_refused() {
     let run = Failing::of("capture::upload_is_refused");
     let (_, text) = run.tumult("replay", &["--pcap", &run.path("missing/run.pcapng")]);
-    assert_in_order(&text, &["failed to use `--pcap ", "name a file in an existing folder"]);
+    assert_in_order(&text, &["failed to use `--pcap ", "name a file in an existing directory"]);
 }

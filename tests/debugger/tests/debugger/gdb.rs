@@ -86,6 +86,6 @@ fn disk_is_written_as_it_was_at_the_moment() {
     assert_eq!(balance("earlier", &["--at", "25ms", "--process", "bank"]), "30");
     assert_eq!(balance("other", &["--process", "other"]), "1");
     let error = |options: &[&str]| run.tumult("debug", options).1;
-    assert_in_order(&error(&["--disk", &run.path("other")]), &["it exists; name a new or empty folder"]);
+    assert_in_order(&error(&["--disk", &run.path("other")]), &["it exists; name a new or empty directory"]);
     assert_in_order(&error(&["--disk", &run.path("new"), "--process", "db"]), &["`db`: the run has other, bank"]);
 }

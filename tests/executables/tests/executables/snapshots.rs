@@ -39,7 +39,7 @@ fn search(name: &str, seeds: u64) -> Search {
 #[track_caller]
 fn assert_passes_with_note(found: &Found, parts: &[&str]) {
     found.assert_held();
-    assert_contains(&found.notes().concat(), &[&["runs started from zero"], parts].concat());
+    assert_contains(&found.notes().concat(), &[&["runs started from scratch"], parts].concat());
 }
 
 #[track_caller]

@@ -25,7 +25,7 @@ fn missing_server_is_named_with_the_command_that_installs_it() {
     let (passed, output) = child::run("workloads::etcd::cluster_keeps_all_guarantees_under_faults", &[("PATH", "")]);
     assert!(!passed);
     assert_contains(&output, &["failed to find `etcd`: no folder of PATH has it", "apt install etcd-server"]);
-    assert_contains(&output, &["HINT    the test has failed in its set-up"]);
+    assert_contains(&output, &["HINT    the test failed during setup"]);
     assert!(!output.contains(" TURN ") && !output.contains(" SUSPECT "), "{output}");
 
     let postgres = refusal(|sim| Postgres::new("db").executable("/missing/postgres").declare(sim));

@@ -126,7 +126,7 @@ impl RunView<'_> {
         lines.extend(later.iter().map(|event| self.row(if lost.is_empty() { "after" } else { "then" }, *event)));
         lines.extend(self.recording.explanation(cycle).map(|state| labelled("state", state)));
         let sync = |(_, file): &(usize, FileChange)| match rename_of(file) {
-            _ if file.is_of_name => format!("a sync of the folder {}", file.folder()),
+            _ if file.is_of_name => format!("a sync of the directory {}", file.folder()),
             Some(_) => format!("a sync of {} before it gets its new name", file.path),
             None => format!("a sync of {}", file.path),
         };
@@ -144,7 +144,7 @@ impl RunView<'_> {
         let end = later.take_while(|(_, r)| !ProcessEvent::Started.matches(r)).find(|(_, r)| is_exit(r));
         let advice = match &end {
             Some((_, end)) if ProcessEvent::Finished.matches(end) => "the handling of this error",
-            _ => "a clean-up after this error",
+            _ => "cleanup after this error",
         };
         let end = end.map(|(event, _)| self.row("then", event));
         ([self.row("error", failed)].into_iter().chain(end).collect(), advice.to_owned())

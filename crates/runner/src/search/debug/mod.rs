@@ -83,8 +83,7 @@ impl FromStr for At {
             _ => text.parse().ok().map(Self::Event),
         };
         moment.or_else(time).ok_or_else(|| {
-            "expected the number of an event, a virtual time such as `1.25s` or `30ms`, `power-loss` or `failure`"
-                .to_owned()
+            "expected an event number, a virtual time such as `1.25s` or `30ms`, `power-loss` or `failure`".to_owned()
         })
     }
 }
@@ -157,7 +156,7 @@ impl Search {
         let (moment, mut position) = position::find(&recorded, &request, self.subject.is_standalone)?;
         position.warnings.clone_from(&self.warnings);
         if self.expected.is_some_and(|expected| expected != recorded.trace) {
-            position.warnings.push("this run differs from that of the token: the code or its build has changed".into());
+            position.warnings.push("this run differs from the token's run: the code or its build has changed".into());
         }
         write(&folder.join(PLAN), &Plan { position, output: request.output })?;
         let search = SearchOptions { stop: Some(moment), ..config.search.clone() };
@@ -205,7 +204,7 @@ mod tests {
             [106_382_663, 2_000_000_000, 1_500_000].map(time)
         );
         for text in ["", "s", "1.5", "-1s", "1.5ns", "1x", "99999999999999999s"] {
-            assert!(At::from_str(text).is_err_and(|error| error.starts_with("expected the number")), "{text}");
+            assert!(At::from_str(text).is_err_and(|error| error.starts_with("expected an event number")), "{text}");
         }
     }
 }

@@ -49,7 +49,8 @@ pub(super) fn find(run: &RunOutcome, request: &Request, is_standalone: bool) -> 
         At::Event(event) => return Err(format!("stop at event {event}: the last one is {}", recording.len() - 1)),
         At::Time(time) => {
             let event = if is_for_disk { events.last_until(time) } else { events.first_from(time, asked) };
-            let late = || format!("stop at {time}: no code runs then or later; the run ends at {}", run.ended_at);
+            let late =
+                || format!("stop at {time}: no code runs at or after that time; the run ends at {}", run.ended_at);
             event.map(|event| (Moment::Event(event as u64), event)).ok_or_else(late)?
         }
     };
@@ -87,7 +88,7 @@ pub(super) fn find(run: &RunOutcome, request: &Request, is_standalone: bool) -> 
 /// Returns the stop for a run that ends its process: a debugger follows it from its start.
 fn until_signal(at: At, request: &Request) -> Result<(Moment, Position), String> {
     if (at, &request.output) != (At::Failure, &Output::Debugger) {
-        return Err("find the moment: the run crashes or never ends, so only the token may be given".into());
+        return Err("find the moment: the run crashes or never ends, so remove `--at`, `--disk` and `--core`".into());
     }
     let text = "the start: the run continues until it crashes, or until you press Ctrl-C".into();
     Ok((Moment::Event(0), Position { text, continues: true, ..Position::default() }))

@@ -69,7 +69,10 @@ fn stop(is_in_simulator: bool) {
             State::Error(position.process.as_ref().map_or_else(
                 || no_process("core file"),
                 |(_, name)| {
-                    format!("write a core file: {name} runs no executable then; choose with `--process` and `--at`")
+                    format!(
+                        "write a core file: {name} is not running an executable at that moment; choose with \
+                        `--process` and `--at`"
+                    )
                 },
             ))
         }),

@@ -62,10 +62,10 @@ pub(in crate::search) fn suspects(
         |outcome: &RunOutcome| outcome.failure.as_ref().is_some_and(|it| it.signature() == failure.signature());
     let first = run(&shrunk.config, vec![]);
     if !is_same(&first) {
-        return Suspects::none("unknown: the run ends differently while its edges are collected".into());
+        return Suspects::none("unknown: the run ends differently while coverage is collected".into());
     }
     if first.killed_by.is_some() {
-        return Suspects::none("unknown: the failure kills the run's process, with its record of edges".into());
+        return Suspects::none("unknown: the failure kills the run's process, so its coverage is lost".into());
     }
     let end = panic_event(&shrunk.outcome).unwrap_or(usize::MAX);
     let mut all = Counts { failing: 1, passing: 0 };

@@ -47,7 +47,7 @@ impl Isolator {
 
     /// Says why runs could not use snapshots.
     pub(in crate::search) fn note(&self) -> Option<String> {
-        self.snapshots().obstacle.as_ref().map(|why| format!("runs started from zero, which takes longer: {why}"))
+        self.snapshots().obstacle.as_ref().map(|why| format!("runs started from scratch, which takes longer: {why}"))
     }
 
     /// Makes a run that may continue from a snapshot, and may take one.

@@ -136,7 +136,7 @@ impl Shrinker<'_> {
         while from < seeds * many && self.replays < OTHER_SEEDS_REPLAYS && self.has_time() && Instant::now() < until {
             let numbers = from..(seeds * many).min(from + OTHER_SEEDS_REPLAYS - self.replays);
             let case = |n| {
-                limit.show_progress(&|| format!("shrinking: {} other seeds with fewer faults tried", n / many));
+                limit.show_progress(&|| format!("shrinking: tried {} additional seeds with fewer faults", n / many));
                 (n, config(n))
             };
             let ends = runner.run_each(numbers, &case, &|_, outcome| outcome.failure);

@@ -99,7 +99,7 @@ impl<Req, Resp> Server<Req, Resp> {
 }
 
 /// Answers one request. When it is dropped unused, no answer is sent and the caller waits until its deadline.
-#[must_use = "a request that is not answered keeps its caller waiting until the deadline"]
+#[must_use = "a request without a reply keeps its caller waiting until the deadline"]
 pub struct Reply<Resp> {
     socket: Rc<UdpSocket>,
     from: SocketAddr,

@@ -64,7 +64,7 @@ fn unreadable_forms_are_reported_with_their_line_and_cause() {
         let latin1: Vec<u8> = format!("\n{text}").chars().map(|c| c as u8).collect();
         let cut = utf16("\u{feff}\ntitle", u16::to_le_bytes).split_last().unwrap().1.to_vec();
         for (bytes, line) in [(latin1, 2), (utf16(text, u16::to_le_bytes), 1), (cut, 2)] {
-            let expected = format!("{name}:{line}: the file is not text in UTF-8; save it as UTF-8");
+            let expected = format!("{name}:{line}: the file is not valid UTF-8; save it as UTF-8");
             assert_eq!(read(name, bytes).unwrap_err(), expected);
         }
         assert!(read(name, "").unwrap_err().ends_with(":1: the key `title` is missing; add it"));
@@ -77,7 +77,7 @@ fn unreadable_forms_are_reported_with_their_line_and_cause() {
         ("x.toml", TOON.into(), [":1: ", "invalid TOML"]),
         ("x.toon", TOML.into(), [":1: ", "expected `key: value`"]),
         ("x.toon", TOON.replace("  confidence", "\tconfidence"), [":8: ", "tabs not allowed"]),
-        ("x.toon", format!("---\n{TOON}"), [":1: ", "belongs to YAML"]),
+        ("x.toon", format!("---\n{TOON}"), [":1: ", "looks like YAML"]),
         ("x.toon", TOON.replace("0.7", "0,7"), [":8: ", "a number such as 0.5"]),
         ("x.toon", TOON.replace("\"db1:6379\"", "“db1:6379”"), [":16: ", "typographic quotation marks"]),
         ("x.toon", TOON.replace("\"PING\\r\\n\"", "“PING”"), [":17: ", "typographic quotation marks"]),

@@ -28,7 +28,7 @@ fn mistakes_in_keys_and_values_of_toml_are_reported() {
         ("seeds = 2", "seeds = ", 2, "invalid TOML"),
         ("seeds = 2", "seeds = 2\nseeds = 3", 3, "duplicate key"),
         ("seeds = 2", "seed = 2", 2, "unknown key `seed`, expected one of `title`, `target`, `seeds`"),
-        ("seeds = 2", "seeds = 0", 2, "a whole number from 1"),
+        ("seeds = 2", "seeds = 0", 2, "a whole number of at least 1"),
         ("seeds = 2", "seeds = \"2\"", 2, "without quotes"),
         ("\"degraded\"", "\"bad\"", 6, "unknown value `bad`, expected one of `no_impact`"),
         ("0.7", "70", 7, "from 0 to 1"),
@@ -38,7 +38,7 @@ fn mistakes_in_keys_and_values_of_toml_are_reported() {
         ("\"1.5s\"", "2", 17, "a number with a unit"),
         ("\"1.5s\"", "\"2\"", 17, "invalid duration `2`"),
         ("\"1.5s\"", "\"99years\"", 17, "at most 365 days"),
-        ("--save ''", "--save '", 11, "add the closing mark"),
+        ("--save ''", "--save '", 11, "add the closing quote"),
         ("--save ''", "> log", 11, "`>` needs a shell"),
         ("--save ''", "--dir $HOME", 11, "`$` needs a shell"),
     ];
@@ -73,7 +73,7 @@ fn contradictions_between_keys_are_reported() {
         ("kill db1", "name-failure db1 timeout", 3, "cannot use `name-failure`: only a Rust test can declare a name"),
         ("kill db1", "upgrade db1", 3, "`db1` has no new release"),
         ("PING", "GET k${n}", 19, "write `{n}`"),
-        ("request.send", "verify = { tcp = 'db1:1', expect = '.*' }\nrequest.send", 19, "each answer matches"),
+        ("request.send", "verify = { tcp = 'db1:1', expect = '.*' }\nrequest.send", 19, "every reply matches"),
         ("PING", "GET k{N}", 19, "unknown placeholder `{N}`"),
         ("--save ''", "--dir {machien}", 11, "unknown placeholder `{machien}`"),
         ("request.send", "verify.tcp = \"db1:6379\"\nrequest.send", 19, "verifies nothing; add `expect`"),
@@ -87,7 +87,7 @@ fn contradictions_between_keys_are_reported() {
         ("\"1.5s\"", "\"0s\"", 17, "above 0"),
         ("\"1.5s\"", "\"11s\"", 17, "longer than `phases.baseline`"),
         ("\"1.5s\"", "\"1us\"", 17, "more than 1000000 requests"),
-        ("\"1.5s\"", "\"1ms\"", 17, "could wait at once"),
+        ("\"1.5s\"", "\"1ms\"", 17, "could be pending at once"),
         (tcp, "request.tcp = \"db1\"", 18, "a machine and a port"),
         (tcp, "request.tcp = \"localhost:6379\"", 18, "no machine `localhost`: expected one of db1, db2"),
         (tcp, "request.http = \"ftp://db1/\"", 18, "invalid URL"),
@@ -118,7 +118,7 @@ fn mistakes_in_servers_workloads_and_settings_are_reported() {
         ("'kill'", "'kill', spare = 'db'", 2, "there is no machine `db`: expected one of db-1, db-2, db-3"),
         ("'kill'", "'kill', lasting = ['2s', '1s']", 2, "the shortest duration first"),
         ("'kill'", "'kill', every = '1ns'", 2, "more than 10000 faults"),
-        ("'a'", "'a'\ncrash_states = 4", 3, "draws no faults"),
+        ("'a'", "'a'\ncrash_states = 4", 3, "no random faults"),
         ("'a'", "'a'\ncrash_first_start = false", 2, "add `crash_states`"),
         ("'a'", "'a'\ndisks.sync = '0s'", 2, "a duration above 0"),
         ("'a'", "'a'\nfaults = ['at 6s kill db-1']", 2, "the workloads end after 5s"),
@@ -173,7 +173,7 @@ fn command_of_a_workload_begins_with_a_program_or_a_word_of_the_shell() {
         read(line).unwrap();
     }
     let missing = read("no-such-client all").unwrap_err();
-    assert!(missing.starts_with("x.toml:7: `consistency[0].commands.read`: no folder of PATH has"), "{missing}");
+    assert!(missing.starts_with("x.toml:7: `consistency[0].commands.read`: cannot find the program"), "{missing}");
     assert!(read("./missing all").unwrap_err().contains("cannot use `/"));
 }
 
@@ -187,5 +187,5 @@ fn real_files_are_found_from_the_folder_of_the_file() {
     assert_eq!(read("./install.sh").unwrap().machines[0].command.0[0], folder.join("install.sh").to_str().unwrap());
     assert!(read("sh").unwrap().machines[0].command.0[0].ends_with("/sh"));
     assert!(read("./missing").unwrap_err().starts_with("x.toml:11: `machines[0].command`: cannot use `/"));
-    assert!(read("no-such-server").unwrap_err().contains("has the program `no-such-server`; install it"));
+    assert!(read("no-such-server").unwrap_err().contains("the program `no-such-server` in PATH; install it"));
 }

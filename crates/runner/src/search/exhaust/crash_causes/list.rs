@@ -117,8 +117,8 @@ impl CauseSearch<'_> {
         let count = if all.len() == 1 { "1 cause".to_owned() } else { format!("{} causes", all.len()) };
         let more = match stop {
             None => "",
-            Some(Stop::Time | Stop::LongRun) => "; there may be more, so allow more time, or repair these",
-            Some(Stop::ManyCauses | Stop::Failure) => "; there may be more, so repair these and search again",
+            Some(Stop::Time | Stop::LongRun) => "; there may be more, so allow more time, or fix these",
+            Some(Stop::ManyCauses | Stop::Failure) => "; there may be more, so fix these and search again",
         };
         let list: String = (1..).zip(&all).map(|(n, failed)| entry(search, (n, all.len()), failed)).collect();
         first.text = visible(&list);
@@ -132,7 +132,7 @@ fn entry(search: &Search, (n, count): (usize, usize), failed: &Failed) -> String
     let folder = format!("{}/", search.subject.manifest_dir.display());
     let relative = |text: &str| {
         let text = text.replace(&format!(" {folder}"), " ");
-        text.replace(&format!("of the folder {}\n", folder.trim_end_matches('/')), "of the current folder\n")
+        text.replace(&format!("of the directory {}\n", folder.trim_end_matches('/')), "of the current directory\n")
     };
     let what = match &failed.failure.cause {
         Cause::Violation { what, .. } => what.clone(),

@@ -294,7 +294,8 @@ impl CauseSearch<'_> {
         if self.runner.deadline.is_none() {
             self.runner.deadline = Some(Instant::now() + FURTHER_TIME);
             let note = format!(
-                "note: a state has failed; the search finds its cause, seeks others for up to {FURTHER_TIME:?}, and replays each"
+                "note: a crash state failed; the search finds its cause, looks for other causes for up to \
+                 {FURTHER_TIME:?}, and replays each"
             );
             self.search.progress_interval.inspect(|_| eprintln!("{note}"));
         }
