@@ -105,7 +105,8 @@ impl fmt::Display for Report {
 
 /// Checks whether a recorded history is linearizable.
 ///
-/// Each `key` is a separate object. A [`Checker`](crate::checker::Checker) also refuses a file that shows nothing.
+/// Each `key` is a separate object. A [`Checker`](crate::checker::Checker) also rejects a file that has nothing to
+/// check.
 ///
 /// # Errors
 ///

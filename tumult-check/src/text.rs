@@ -1,6 +1,7 @@
 //! Keeps the text of a history from acting on a terminal.
 
-/// Returns `text` with an escape such as `\u{1b}` for each character that a terminal would obey, also for line breaks.
+/// Returns `text` with an escape such as `\u{1b}` for each character that a terminal would interpret, including line
+/// breaks.
 ///
 /// ```
 /// assert_eq!(tumult_check::printable("a\u{1b}[2J\n"), r"a\u{1b}[2J\n");

@@ -1,7 +1,7 @@
 //! The attribute macros of tumult-sim: `test`, `experiment`, `invariant` and `failure_mode`.
 //!
 //! This file only dispatches; users reach the macros as `tumult_sim::test` and so on. Each macro is a pure function of
-//! token streams in its own folder, in three steps: `parse` (tokens to a tree that does not change afterwards),
+//! token streams in its own directory, in three steps: `parse` (tokens to a tree that does not change afterwards),
 //! `validate` (all rules, each error at the smallest wrong token) and `expand`. Expansions refer only to `::core::…`
 //! and `::tumult_sim::__private::…`; `crate = path` replaces `::tumult_sim` if the library is renamed or re-exported.
 
@@ -30,32 +30,33 @@ use proc_macro::{Span, TokenStream};
 /// | `seeds = 500` | number of seeds to try, at least 1 | the library's default |
 /// | `faults = ["slow-threads"]` | threads of all unmodified programs sometimes stall for up to 128 ms (`Fault::slow_threads`) | off |
 /// | `schedule = "random"` | order in which ready tasks run: `"random"`, `"fifo"` or `"pct(D)"` with a depth D of at least 1 | `"random"` |
-/// | `search = "seeds"` | how runs are generated: `"seeds"` keeps the rates of drawn faults; `"rates"` multiplies them by up to 16, which finds rare defects sooner; `"guided"` also continues earlier runs that did something rare; `"portfolio"` does that less often, and varies schedules and latencies | `"rates"`, or the value of `TUMULT_SEARCH` |
+/// | `search = "seeds"` | how runs are generated: `"seeds"` keeps the rates of random faults; `"rates"` multiplies them by up to 16, which finds rare bugs sooner; `"guided"` also continues earlier runs that did something rare; `"portfolio"` does that less often, and varies schedules and latencies | `"rates"`, or the value of `TUMULT_SEARCH` |
 /// | `max_faults = 2` | runs every plan with up to this many faults, each a lost message or a crash, instead of many seeds | off |
 /// | `max_crashes = 1` | number of crashes in each of these plans | `max_faults` |
 /// | `losses_until = "300ms"` | virtual time from which these plans lose no message | the end of the run |
-/// | `search = "requests"` | disturbs each distinct request over TCP in one run, and drops each `cancellable` future at each suspension point, instead of many seeds; `max_faults = 2` adds a fault during each recovery | off |
+/// | `search = "requests"` | injects faults at each distinct TCP request in one run, and drops each `cancellable` future at each suspension point, instead of many seeds; `max_faults = 2` adds a fault during each recovery | off |
 /// | `crash_states = 16` | cuts the power at every change of a disk in one run, and tries up to this many states of the disk there, instead of many seeds | off |
-/// | `isolated` | each run has its own operating system process, which may crash and shares no statics | on for tests that run unmodified programs, or whose function asserts a snapshot of insta |
+/// | `isolated` | each run has its own operating system process, which may crash and shares no statics | on for tests that run unmodified programs, or whose function asserts an insta snapshot |
 /// | `checked` | each seed is run again in this process and in a new one, to check determinism; `TUMULT_CHECK` overrides it | a sample of the seeds, in CI |
 /// | `crate = ::path` | path of the library | `::tumult_sim` |
 ///
 /// The function takes `&mut Sim`, and may return a `Result<(), E>`. Other attributes (`#[should_panic]`, `#[ignore]`, `#[cfg]`) are
 /// kept. A failure that `#[should_panic]` expects counts as a pass in the reports of `cargo tumult`.
 ///
-/// # Ordinary tests
+/// # Plain tests
 ///
 /// On a function without parameters, the attribute replaces `#[test]` or `#[tokio::test]`. The unchanged function runs
-/// once for each seed, on an ordinary machine (`process::OrdinaryMachine`). It may be async, may return a `Result`, and
+/// once for each seed, on a default machine (`process::OrdinaryMachine`). It may be async, may return a `Result`, and
 /// with `#[should_panic]` must panic in every run.
 ///
 /// | key | meaning | default |
 /// |---|---|---|
 /// | `seeds`, `schedule`, `search`, `isolated`, `checked`, `crate` | as above | |
 /// | `faults = ["slow-threads"]` | any of `slow-threads`, `short-reads`, `disk-slow`, `disk-errors`, `spurious-wakeups` | none |
-/// | `flavor`, `worker_threads`, `start_paused`, `unhandled_panic`, `name`, `crate = "path"` | for an `async fn`, as in `#[tokio::test]`; the package needs tokio with the features `macros` and `rt` | `flavor = "current_thread"` |
+/// | `flavor`, `worker_threads`, `start_paused`, `unhandled_panic`, `name`, `crate = "path"` | for an `async fn`, as in `#[tokio::test]`; the package needs tokio with the `macros` and `rt` features | `flavor = "current_thread"` |
 ///
-/// This needs the feature `programs`, on Linux with glibc. Elsewhere the test runs natively once, and prints a note.
+/// This needs the `programs` feature, on Linux with glibc. Elsewhere the test runs outside the simulation once, and
+/// prints a note.
 #[proc_macro_attribute]
 pub fn test(attr: TokenStream, item: TokenStream) -> TokenStream {
     match ordinary::recognize(item.clone().into()) {
@@ -93,7 +94,7 @@ pub fn invariant(attr: TokenStream, item: TokenStream) -> TokenStream {
 /// |---|---|---|
 /// | `id = "FM_001"` | name of the generated static: `FM_` and at least three digits | required |
 /// | `violates = [INV_001]` | invariants that the bug violates | this or `symptom` is required |
-/// | `symptom = "deadlock"` | a part of the line WHAT of its report, or a list of alternatives; `#` can stand for all its numbers | |
+/// | `symptom = "deadlock"` | a substring of the report's WHAT line, or a list of alternatives; `#` can stand for all its numbers | |
 /// | `open` | the bug has no fix, so there is no test `prevent` | `x.guarded()` switches the fix |
 /// | `fixed = "0.7.12"` | the bug is gone, so there is no test `repro`; any label | |
 /// | `bug_version = "NAME@VERSION"`, `bug_revision = "v1.2"`, `bug_patch = "FILE"` | the code in which `cargo tumult confirm` finds a fixed bug | none |

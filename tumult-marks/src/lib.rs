@@ -11,7 +11,7 @@
 //! | [`point`], [`blocking_point`] | a fault can occur exactly here |
 //!
 //! The marks also work in an executable that a simulation runs as a process, if `cargo test` has built it. For another
-//! build, enable the feature `executables` of this crate. Outside a simulation, each mark then reads one byte.
+//! build, enable the `executables` feature of this crate. Outside a simulation, each mark then reads one byte.
 //!
 //! `tumult-sim` re-exports all of them, for code that only tests compile.
 

@@ -21,11 +21,11 @@ pub enum S3Fault {
     InternalError,
     /// A request takes effect only after a [delay](crate::S3::slow_delay), even if the client has given up.
     SlowRequest,
-    /// A request takes effect at once, but its answer is [delayed](crate::S3::slow_delay).
+    /// A request takes effect at once, but its response is [delayed](crate::S3::slow_delay).
     SlowAnswer,
-    /// The connection closes in the middle of the body of a successful answer.
+    /// The connection closes in the middle of the body of a successful response.
     CutBody,
-    /// A write takes effect, and the connection closes without an answer.
+    /// A write takes effect, and the connection closes without a response.
     LostAnswer,
     /// A write takes effect, but gets `500 InternalError`.
     ErrorAfterWrite,

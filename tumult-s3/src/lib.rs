@@ -1,7 +1,7 @@
-//! An S3 server for simulations of `tumult-sim`, with faults that can be planned, drawn from the seed and shrunk.
+//! An S3 server for simulations of `tumult-sim`, with faults that can be planned, generated from the seed and shrunk.
 //!
 //! The server speaks HTTP, so clients such as `aws-sdk-s3` and `object_store` need only its
-//! [`endpoint`](S3Server::endpoint). Here a write takes effect, but its answer is lost:
+//! [`endpoint`](S3Server::endpoint). Here a write takes effect, but its response is lost:
 //!
 //! ```
 //! use tumult_s3::{S3, S3Fault};

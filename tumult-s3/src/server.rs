@@ -88,7 +88,7 @@ impl S3 {
 /// An S3 server in a simulation.
 ///
 /// Its objects and unfinished uploads are stored outside the process and its disk, as S3 replicates them before it
-/// answers. So they survive each fault.
+/// replies. So they survive each fault.
 #[derive(Clone, Debug)]
 pub struct S3Server {
     name: String,
@@ -127,7 +127,7 @@ impl S3Server {
     /// Returns a fault for [`Sim::fault`]. While it lasts, it affects each request to which `kind` applies.
     ///
     /// A server named `s3` reaches the point `s3.put` when it has received a `PUT`, and likewise `s3.get`, `s3.head`,
-    /// `s3.post` and `s3.delete`. So this fault refuses only the third `PUT`:
+    /// `s3.post` and `s3.delete`. So this fault rejects only the third `PUT`:
     ///
     /// ```
     /// # use std::time::Duration;
@@ -141,10 +141,10 @@ impl S3Server {
         Fault::rule(kind.rule_name(&self.name))
     }
 
-    /// Lets `profile` also draw each [`S3Fault`] of this server, except [`S3Fault::ErrorInBody`]. This sets the weight
-    /// of [`FaultKind::Rule`] to the number of these kinds; [`Profile::weight`] can change it afterwards.
+    /// Lets `profile` also generate every [`S3Fault`] of this server, except [`S3Fault::ErrorInBody`]. This sets the
+    /// weight of [`FaultKind::Rule`] to the number of these kinds; [`Profile::weight`] can change it afterwards.
     ///
-    /// For a server named `s3`, `s3.with_faults(profile).rule("s3.error-in-body")` draws all kinds.
+    /// For a server named `s3`, `s3.with_faults(profile).rule("s3.error-in-body")` enables all kinds.
     pub fn with_faults(&self, profile: Profile) -> Profile {
         let profile = profile.weight(FaultKind::Rule, S3Fault::DRAWN.len() as u32);
         S3Fault::DRAWN.iter().fold(profile, |profile, kind| profile.rule(kind.rule_name(&self.name)))

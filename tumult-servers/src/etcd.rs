@@ -70,7 +70,7 @@ impl Etcd {
     /// Passes the flag `--name=value` to each member.
     ///
     /// # Panics
-    /// Panics if the flag is malformed, or sets the names, addresses, data folder or log.
+    /// Panics if the flag is malformed, or sets the names, addresses, data directory or log.
     #[track_caller]
     pub fn option(mut self, name: &str, value: impl Display) -> Self {
         self.options.set(name, value, RESERVED);
@@ -80,7 +80,7 @@ impl Etcd {
     /// Adds the members to a simulation.
     ///
     /// # Panics
-    /// Panics if etcd is not installed, if the name is taken or no host name, or if there are no members.
+    /// Panics if etcd is not installed, if the name is taken or is not a valid host name, or if there are no members.
     #[track_caller]
     pub fn declare(&self, sim: &mut Sim) -> Servers {
         let names = member_names(&self.name, self.nodes);

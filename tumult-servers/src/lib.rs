@@ -12,12 +12,13 @@
 //! sim.run();
 //! ```
 //!
-//! [`Postgres`], [`MariaDb`], [`Redis`], [`Etcd`] and [`Nats`] describe a server. Their method `declare` adds its machines to a
-//! simulation, and returns them as [`Servers`]. Processes that are declared later start when the servers are ready, and so
-//! do the faults. Each server keeps its data in `/data` on its simulated disk, and by default asks for no password.
+//! [`Postgres`], [`MariaDb`], [`Redis`], [`Etcd`] and [`Nats`] describe a server. Their `declare` method adds its
+//! machines to a simulation, and returns them as [`Servers`]. Processes that are declared later start when the servers
+//! are ready, and so do the faults. Each server keeps its data in `/data` on its simulated disk, and by default asks
+//! for no password.
 //!
-//! With the feature `workloads`, the module `workloads` adds clients that check the guarantees of a server, and `clients`
-//! has their connections.
+//! With the `workloads` feature, the module `workloads` adds clients that check the guarantees of a server, and
+//! `clients` has their connections.
 //!
 //! The servers must be installed, and the test must run on x86-64 Linux with glibc.
 

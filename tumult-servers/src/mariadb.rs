@@ -35,7 +35,7 @@ const SETTINGS: [&str; 8] = [
 
 /// `MariaDB` 10.5 or later, with the empty database `test`. It is ready when it accepts connections.
 ///
-/// The server has no system tables, so it admits each user, and has no accounts, stored procedures or named time zones.
+/// The server has no system tables, so it accepts any user, and has no accounts, stored procedures or named time zones.
 ///
 /// ```no_run
 /// # let mut sim = tumult_sim::Sim::new(1);
@@ -65,7 +65,7 @@ impl MariaDb {
     /// Passes the flag `--name=value` to the server, also in the preparation.
     ///
     /// # Panics
-    /// Panics if the flag is malformed, or sets the addresses, data folder or log.
+    /// Panics if the flag is malformed, or sets the addresses, data directory or log.
     #[track_caller]
     pub fn option(mut self, name: &str, value: impl Display) -> Self {
         // The server treats `-` and `_` alike.
@@ -82,7 +82,7 @@ impl MariaDb {
     /// Adds the server to a simulation.
     ///
     /// # Panics
-    /// Panics if `MariaDB` is not installed, if the name is taken or no host name, or if a statement fails.
+    /// Panics if `MariaDB` is not installed, if the name is taken or is not a valid host name, or if a statement fails.
     #[track_caller]
     pub fn declare(&self, sim: &mut Sim) -> Servers {
         let found = PACKAGE.find(self.executable.as_deref());

@@ -21,8 +21,8 @@ const ENDPOINT: Endpoint = Endpoint {
 };
 const RESERVED: &[&str] = &["server_name", "listen", "host", "port", "cluster", "log_file", "logfile"];
 
-/// NATS. It is ready when each broker serves clients and has a route to another one. A cluster with `JetStream` elects its
-/// leader later, so clients must repeat their first request.
+/// NATS. It is ready when each broker serves clients and has a route to another one. A cluster with `JetStream` elects
+/// its leader later, so clients must retry their first request.
 ///
 /// ```no_run
 /// # let mut sim = tumult_sim::Sim::new(1);
@@ -73,7 +73,7 @@ impl Nats {
     /// Adds the brokers to a simulation.
     ///
     /// # Panics
-    /// Panics if NATS is not installed, if the name is taken or no host name, or if there are no brokers.
+    /// Panics if NATS is not installed, if the name is taken or is not a valid host name, or if there are no brokers.
     #[track_caller]
     pub fn declare(&self, sim: &mut Sim) -> Servers {
         let names = member_names(&self.name, self.nodes);

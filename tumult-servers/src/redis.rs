@@ -90,7 +90,7 @@ impl Redis {
     /// `include` accumulate, and an empty `save` removes the earlier ones. For other options, the last value applies.
     ///
     /// # Panics
-    /// Panics if the option is malformed, or sets the address, data folder, primary or log.
+    /// Panics if the option is malformed, or sets the address, data directory, primary or log.
     #[track_caller]
     pub fn option(mut self, name: &str, value: impl Display) -> Self {
         self.options.set(name, value, RESERVED);
@@ -111,8 +111,8 @@ impl Redis {
     /// Adds the primary, the replicas and the sentinels to a simulation.
     ///
     /// # Panics
-    /// Panics if Redis is not installed, if the name is taken or no host name, or if there are options for sentinels but no
-    /// sentinels.
+    /// Panics if Redis is not installed, if the name is taken or is not a valid host name, or if there are options for
+    /// sentinels but no sentinels.
     #[track_caller]
     pub fn declare(&self, sim: &mut Sim) -> Servers {
         let executable = PACKAGE.find(self.executable.as_deref());

@@ -13,8 +13,8 @@
 //!
 //! # After a failed sync
 //!
-//! A failed sync leaves the state of all data unknown that was written since the file's last successful sync. Operating
-//! systems differ in this case, and so do the faults:
+//! A failed sync leaves all data written since the file's last successful sync in an unknown state. Operating systems
+//! differ in this case, and so do the faults:
 //!
 //! | fault | reads return | a later sync | a power loss |
 //! |---|---|---|---|

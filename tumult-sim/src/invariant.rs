@@ -2,7 +2,7 @@
 //!
 //! An [`Observed`] value outlives the processes that update it. The invariants over it, declared with
 //! [`always`](crate::Sim::always), [`at_end`](crate::Sim::at_end) or [`eventually`](crate::Sim::eventually), are
-//! checked after each change, at phase boundaries and at the end. Checks only read; they draw no random numbers.
+//! checked after each change, at phase boundaries and at the end. Checks only read; they consume no random numbers.
 //!
 //! A system must also recover once the faults have ended: see [`recovers`](crate::Sim::recovers),
 //! [`progresses`](crate::Sim::progresses), [`replicas_converge`](crate::Sim::replicas_converge) and

@@ -1,12 +1,12 @@
 //! Deterministic simulation testing: runs a distributed system in virtual time and replays any failure from its seed.
 //!
-//! A [`Sim`] contains processes on separate machines, their network, disks and clocks, and the [`Fault`]s that they
-//! meet. A process is an unmodified program, or a model that uses the sockets and timers of this crate.
+//! A [`Sim`] contains processes on separate machines, their network, disks and clocks, and the [`Fault`]s that affect
+//! them. A process is an unmodified program, or a model process that uses the sockets and timers of this crate.
 //!
 //! # Test a tokio service
 //!
-//! With the feature `tokio`, on Linux with glibc, `process::tokio` runs an async function unchanged. This client gets
-//! its answer although packets are lost and the server is down for three seconds:
+//! With the `tokio` feature, on Linux with glibc, `process::tokio` runs an async function unchanged. This client gets
+//! its reply although packets are lost and the server is down for three seconds:
 //!
 //! ```
 //! # #[cfg(all(feature = "tokio", target_os = "linux", target_env = "gnu"))] {
@@ -48,7 +48,7 @@
 //!
 //! # Test a model
 //!
-//! Native processes use [`net`], [`disk`], [`time`] and [`task`]. They run on every platform, and are the fastest:
+//! Model processes use [`net`], [`disk`], [`time`] and [`task`]. They run on every platform, and are the fastest:
 //!
 //! ```
 //! use std::time::Duration;
@@ -70,8 +70,8 @@
 //! # Run many seeds
 //!
 //! In your own crate, a test is a function `#[tumult_sim::test(seeds = 500)] fn name(sim: &mut Sim)`. It runs once for
-//! each seed, and each seed draws other latencies, losses and orders of tasks. The report of a failing seed explains the
-//! cause, and contains the command that replays the run. [`test`](macro@test) lists the options.
+//! each seed, and each seed produces different latencies, packet losses and task orders. The report of a failing seed
+//! explains the cause, and contains the command that replays the run. [`test`](macro@test) lists the options.
 //!
 //! # Modules
 //!
@@ -81,7 +81,7 @@
 //! | [`time`], [`task`] | sleep, timeout, clocks; spawn, join, `select!` |
 //! | [`cpu`], [`mem`] | CPU time on cores that processes share; memory limits |
 //! | [`net`], [`disk`] | sockets, mailboxes, RPC, packet rules; files that lose unsynced data at a power loss |
-//! | [`fault`] | faults, fault plans, and profiles from which faults are drawn |
+//! | [`fault`] | faults, fault plans, and profiles from which faults are generated |
 //! | [`invariant`](mod@invariant) | conditions that must hold over observed state; code sites that must be reached |
 //! | `history` | recorded operations of clients, and checks of their consistency (feature `check`) |
 //! | [`experiments`], [`journal`] | experiments in six phases, and the evidence that they record |
@@ -100,7 +100,7 @@
 //! | `tokio` | includes `programs`, adds `process::tokio`, and implements tokio's I/O traits for streams |
 //! | `futures-io` | implements the I/O traits of futures-io for streams |
 //! | `check` | records histories of clients, and checks them for linearizability and transaction isolation |
-//! | `proptest` | draws workloads from proptest strategies |
+//! | `proptest` | generates workloads from proptest strategies |
 //! | `regex` | lets hypotheses match text against a pattern |
 //! | `protocols` | reports describe the messages of HTTP, gRPC, Redis, PostgreSQL, MySQL, NATS and TLS |
 //! | `toon` | also writes journals as TOON |

@@ -2,7 +2,7 @@
 //!
 //! A process runs a function, which is called again at each restart. There are four kinds:
 //!
-//! - native: any async closure, `|| async { … }` or `async || …`, that uses the time, net and disk modules of
+//! - a model process: any async closure, `|| async { … }` or `async || …`, that uses the time, net and disk modules of
 //!   `tumult_sim`;
 //! - [`program`]: a plain function of unmodified code, such as a `main`, with threads, sockets and files of std and any
 //!   crate;

@@ -1,8 +1,8 @@
 //! Searches many seeds for a failing run, shrinks and explains the failure, and checks that runs are deterministic.
 //!
 //! A search runs the test function once for each seed, each time on a fresh thread. The first failing case, in the
-//! order of the cases, is recorded, replayed, and reported with a token that replays it on any machine.
-//! When no case fails, the search repeats a sample of the runs and compares their traces ([`Check`]).
+//! order of the cases, is recorded, replayed, and reported with a token that replays it on any machine. When no case
+//! fails, the search reruns a sample of the runs and compares their traces ([`Check`]).
 //!
 //! *Must never* pass for the wrong reason. An unreadable variable, a token of another test, a crashed child process and
 //! a nondeterministic run all fail the test.

@@ -165,14 +165,14 @@ pub struct Choices {
     /// The messages that a link may lose, duplicate, damage or reorder at random; `None`: all.
     #[doc(hidden)]
     pub messages: Option<Vec<MessageName>>,
-    /// The period in which message latencies and the segment sizes of streams are drawn.
+    /// The period in which message latencies and the segment sizes of streams are random.
     #[doc(hidden)]
     pub latency: Drawn,
-    /// Whether drawn latencies are only among the shortest or the longest of their link. Races show when one message is
-    /// slow and another is fast.
+    /// Whether random latencies are only among the shortest or the longest of their link. Races show when one message
+    /// is slow and another is fast.
     #[doc(hidden)]
     pub edges: bool,
-    /// The period in which the order of ready tasks is drawn.
+    /// The period in which the order of ready tasks is random.
     #[doc(hidden)]
     pub schedule: Drawn,
     /// The `buggify!` sites that may fire; `None`: all.
@@ -181,7 +181,7 @@ pub struct Choices {
     /// Processes that are never started.
     #[doc(hidden)]
     pub absent: Vec<String>,
-    /// The shrinking steps of each drawn workload, in the order of the draws.
+    /// The shrinking steps of each generated workload, in the order of generation.
     #[doc(hidden)]
     pub workloads: Vec<Vec<Step>>,
     #[doc(hidden)]

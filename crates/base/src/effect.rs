@@ -44,9 +44,9 @@ pub enum Effect {
     Clock(ProcessId, ClockChange),
     /// Changes the disk of a process.
     Disk(ProcessId, DiskChange),
-    /// Takes a share of each core of the process's machine, in parts per million.
+    /// Takes a fraction of each core of the process's machine, in parts per million.
     StealCpu(ProcessId, u32),
-    /// Takes a share of the memory of the process's machine, in parts per million. Processes that no longer fit are
+    /// Takes a fraction of the memory of the process's machine, in parts per million. Processes that no longer fit are
     /// killed.
     PressMemory(ProcessId, u32),
     /// Restarts every process on this process's machine that was killed for lack of memory.

@@ -41,7 +41,7 @@ impl Key {
         Self(child)
     }
 
-    /// Returns a generator that draws in order.
+    /// Returns a generator that produces its values sequentially.
     pub fn stream(&self) -> Stream {
         Stream(ChaCha8Rng::from_seed(self.0))
     }
@@ -70,7 +70,7 @@ pub const fn stable_hash(bytes: &[u8]) -> u64 {
     h
 }
 
-/// A counter-based random number generator: a draw depends only on (key, number, slot).
+/// A counter-based random number generator: a value depends only on (key, number, slot).
 ///
 /// The function is Squares with five rounds and 64-bit output (Widynski 2020, "Squares: A Fast Counter-Based RNG",
 /// arXiv:2004.06278v7). It takes about 2 ns and no memory.
@@ -78,7 +78,7 @@ pub const fn stable_hash(bytes: &[u8]) -> u64 {
 pub struct Counter(u64);
 
 impl Counter {
-    /// Number of slots per number: the draws that are possible for one message or one wake.
+    /// Number of slots per number: the random values available for one message or one wake.
     pub const SLOTS: u64 = 8;
 
     /// Squares requires an odd key with varied digits. ChaCha output has varied digits, so only the last bit is set.

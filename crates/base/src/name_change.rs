@@ -17,9 +17,9 @@ pub struct NameId(pub u32);
 pub enum NameFailure {
     /// The name does not exist (NXDOMAIN).
     NotFound,
-    /// The server cannot answer at the moment (SERVFAIL).
+    /// The server cannot respond at the moment (SERVFAIL).
     Temporary,
-    /// No answer arrives.
+    /// No reply arrives.
     Timeout,
 }
 

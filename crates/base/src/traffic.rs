@@ -87,7 +87,7 @@ impl BurstLoss {
         Self { enter, leave, good: Probability::NEVER, bad: Probability::ALWAYS }
     }
 
-    /// Returns the share of packets that are lost in the long run.
+    /// Returns the fraction of packets that are lost in the long run.
     pub fn mean(&self) -> f64 {
         let both = self.enter.get() + self.leave.get();
         let bad = if both > 0.0 { self.enter.get() / both } else { 0.0 };

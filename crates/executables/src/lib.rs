@@ -49,7 +49,7 @@ pub struct Invocation {
     pub environment: Vec<(String, String)>,
     /// The working directory on the simulated disk.
     pub directory: Option<String>,
-    /// Real files and folders that the process can read, besides its libraries.
+    /// Real files and directories that the process can read, besides its libraries.
     pub read_only: Vec<PathBuf>,
     /// The name or the ID of the user, if it is not the default one.
     pub user: Option<String>,

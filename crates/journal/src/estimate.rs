@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Outcome;
 
-/// The author's prediction, declared before the run. Absent fields were not predicted and are not judged.
+/// The author's prediction, declared before the run. Absent fields were not predicted and are not scored.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]

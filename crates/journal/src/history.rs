@@ -25,7 +25,7 @@ const TRIES: usize = 1000;
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Stored {
-    /// The folder of the run.
+    /// The directory of the run.
     pub folder: PathBuf,
     /// The results of the run.
     pub journal: Journal,
@@ -40,7 +40,7 @@ impl Stored {
     }
 }
 
-/// All runs below a folder.
+/// All runs below a directory.
 #[derive(Debug, Default)]
 #[non_exhaustive]
 pub struct History {
@@ -50,7 +50,7 @@ pub struct History {
     pub skipped: Vec<Error>,
 }
 
-/// Reads all runs below the artifacts folder `out`. Missing or damaged files are skipped and reported.
+/// Reads all runs below the artifacts directory `out`. Missing or damaged files are skipped and reported.
 pub fn history(out: &Path) -> History {
     let mut all = History::default();
     for folder in folders(out) {

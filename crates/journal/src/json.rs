@@ -42,7 +42,7 @@ impl RunRecord {
     /// Parses a record from the output of [`to_json`](Self::to_json).
     ///
     /// # Errors
-    /// Returns an error that names the field and the line if `json` is malformed or has another schema version.
+    /// Returns an error that names the field and the line if `json` is malformed or has a different schema version.
     pub fn from_json(json: &str) -> Result<Self, Error> {
         parse(json, "run record")
     }

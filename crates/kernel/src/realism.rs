@@ -11,11 +11,12 @@ use tumult_base::{Error, Kind};
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum Realism {
-    /// Only what Linux does in practice. The default of experiment files, and of the commands `test`, `exec` and `crash`.
+    /// Only behaviour that Linux shows in practice. The default for experiment files and for the `test`, `exec` and
+    /// `crash` commands.
     Typical,
-    /// Also what is legal but practically never happens: small writes arrive in pieces, the loopback takes time, sockets ignore
-    /// hints such as the sizes of their buffers, unsynced data is never written back, and `/run` survives a power loss. The
-    /// default of tests in Rust.
+    /// Also behaviour that is legal but almost never seen: small writes arrive in pieces, the loopback takes time,
+    /// sockets ignore hints such as the sizes of their buffers, unsynced data is never written back, and `/run`
+    /// survives a power loss. The default for Rust tests.
     #[default]
     Adversarial,
 }

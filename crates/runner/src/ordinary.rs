@@ -22,7 +22,8 @@ impl Debug for Failed {
     }
 }
 
-/// Runs `once` for each seed on an ordinary machine with the named `faults`, or natively if the system cannot do that.
+/// Runs `once` for each seed on a default machine with the named `faults`, or outside the simulation if the system
+/// cannot do that.
 ///
 /// # Panics
 /// Panics if a run fails.

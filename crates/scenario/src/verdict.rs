@@ -14,8 +14,9 @@ pub(crate) const RESTART: Duration = Duration::from_secs(1);
 
 /// Declares that the test expects a problem, which then neither warns nor fails the test.
 ///
-/// `problem` is the name at the end of the message, such as `"panics"`. With a text after a colon, only the messages that
-/// contain this text are allowed. Call it in the test function or in any process. Outside a simulation it does nothing.
+/// `problem` is the name at the end of the message, such as `"panics"`. If a colon and some text follow, only the
+/// messages that contain this text are allowed. Call it in the test function or in any process. Outside a simulation it
+/// does nothing.
 ///
 /// ```
 /// tumult_sim::verdict::allow("unused-faults: pause worker");

@@ -41,13 +41,13 @@ use crate::transactions::{
 pub struct Checker {
     /// The object, the transactions or the workload that the operations belong to.
     pub model: Kind,
-    /// The first value of a register. For `multi-register`, the value of all registers, or a map from keys to values.
+    /// The initial value of a register. For `multi-register`, the value of all registers, or a map from keys to values.
     pub initial: Option<Value>,
     /// The level that transactions must satisfy. `None` stands for strict serializability.
     pub level: Option<Isolation>,
     /// Whether each value is a pair `[key value]`. If `None`, the values decide.
     pub independent: Option<bool>,
-    /// Follows Knossos: a read of `nil` matches each value of a register, and any process may release a mutex.
+    /// Follows Knossos: a read of `nil` matches any value of a register, and any process may release a mutex.
     pub knossos: bool,
     /// The total of a bank. If `None`, the first read defines it.
     pub total: Option<i64>,
@@ -65,7 +65,7 @@ pub struct Checker {
 pub struct Judgement {
     /// The result.
     pub verdict: Verdict,
-    /// The result in one line. The explanation of a violation follows in further lines.
+    /// The result in one line. The explanation of a violation follows on additional lines.
     pub text: String,
 }
 
@@ -127,7 +127,7 @@ impl Checker {
         Err(format!("`--{name}` applies to {} only: remove it", models.join(", ")))
     }
 
-    /// Judges a history in one of the [formats](crate::history). `monitor` follows a search for a linearization.
+    /// Checks a history in one of the [formats](crate::history). `monitor` follows a search for a linearization.
     ///
     /// # Errors
     ///

@@ -81,7 +81,8 @@ impl ReadError {
         self
     }
 
-    /// Returns the number of the line, from 1; 0 if the history comes from no file, or the error concerns all of it.
+    /// Returns the line number, starting at 1; 0 if the history does not come from a file, or the error concerns all of
+    /// it.
     pub fn line(&self) -> usize {
         self.line
     }

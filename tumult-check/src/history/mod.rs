@@ -19,7 +19,7 @@
 //! | `process` | number of the client, which performs one operation at a time; 0 if missing |
 //! | `type` | `invoke`, then `ok` (took effect), `fail` (had no effect) or `info` (outcome unknown) |
 //! | `f` | name of the operation; `txn` if missing |
-//! | `value` | arguments in an `invoke` event, the answer in an `ok` event |
+//! | `value` | arguments in an `invoke` event, the reply in an `ok` event |
 //! | `key` | optional: the part of the object that the operation uses |
 //! | `time` | optional: nanoseconds since the start of the history; -1 stands for none |
 //!
@@ -72,7 +72,7 @@ pub struct History<I, O> {
 }
 
 impl<I, O> History<I, O> {
-    /// Converts the requested operations and the answers.
+    /// Converts the requested operations and the replies.
     pub fn map<J, P>(&self, input: impl Fn(&I) -> J, output: impl Fn(&O) -> P) -> History<J, P> {
         let convert =
             |operation: &Operation<I, O>| operation.with(input(&operation.input), operation.outcome.map(&output));
@@ -113,13 +113,13 @@ pub enum Outcome<O> {
     Ok(O),
     /// The operation certainly had no effect.
     Failed,
-    /// The operation may or may not have taken effect, at any time after its invocation: a time-out, a crash, a
+    /// The operation may or may not have taken effect, at any time after its invocation: a timeout, a crash, a
     /// cancelled future.
     Unknown,
 }
 
 impl<O> Outcome<O> {
-    /// Converts the answer.
+    /// Converts the reply.
     pub fn map<P>(&self, convert: impl FnOnce(&O) -> P) -> Outcome<P> {
         match self {
             Self::Ok(answer) => Outcome::Ok(convert(answer)),
@@ -128,7 +128,7 @@ impl<O> Outcome<O> {
         }
     }
 
-    /// Returns the answer, if the client received one.
+    /// Returns the reply, if the client received one.
     pub fn answer(&self) -> Option<&O> {
         match self {
             Self::Ok(answer) => Some(answer),

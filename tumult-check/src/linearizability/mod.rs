@@ -1,6 +1,6 @@
 //! Decides whether a history is linearizable.
 //!
-//! A history is linearizable if all answers can be explained by one order of the operations in which each operation
+//! A history is linearizable if all replies can be explained by one order of the operations in which each operation
 //! takes effect at one instant between its invocation and its completion. [`check`] looks for such an order with the
 //! algorithm of Wing and Gong, improved as in Lowe's work and in Porcupine: each key is checked on its own, and no
 //! configuration is visited twice.
@@ -8,11 +8,11 @@
 //! # Cost
 //!
 //! The time grows linearly with the length of the history, and exponentially with the number of operations that are
-//! pending at the same time and change the state. Operations with an unknown outcome stay pending until the end, and many
-//! of them make a check expensive. The checker drops those whose effect no answer can depend on (see
-//! [`Model::can_observe`]), treats equal ones as interchangeable, and uses one only where an answer needs it. A register
+//! pending at the same time and change the state. Operations with an unknown outcome stay pending until the end, and
+//! many of them make a check expensive. The checker drops those whose effect no reply can depend on (see
+//! [`Model::can_observe`]), treats equal ones as interchangeable, and uses one only where a reply needs it. A register
 //! with thousands of timed-out writes of few different values is cheap; a queue with more than about 20 timed-out
-//! operations that could each explain an answer may reach the [`Limits`].
+//! operations that could each explain a reply may reach the [`Limits`].
 //!
 //! The result depends on the history, the model and the limits alone, never on the clock. Only a [`Monitor`] can
 //! end a check earlier.
@@ -44,9 +44,9 @@ use window::Window;
 /// The result of a check.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Decision {
-    /// One order of the operations explains all answers.
+    /// One order of the operations explains all replies.
     Linearizable,
-    /// No order explains all answers.
+    /// No order explains all replies.
     Violation(Box<Violation>),
     /// The check was given up at a limit. This is not a pass.
     Unknown(Limit),

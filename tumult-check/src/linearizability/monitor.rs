@@ -2,7 +2,7 @@
 
 use super::Limits;
 
-/// Follows a check, and ends it at a limit of the caller's, such as one of time. All methods do nothing by default.
+/// Observes a check, and can end it at a caller-defined limit such as a timeout. All methods do nothing by default.
 pub trait Monitor {
     /// Returns whether to give up. The check calls it many times a second.
     ///

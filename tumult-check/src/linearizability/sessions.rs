@@ -69,7 +69,7 @@ impl Guarantees {
 
 /// The weaker consistency models that a history satisfies although it is not linearizable.
 ///
-/// The history satisfies a set of session guarantees if one order of all operations explains all answers and respects
+/// The history satisfies a set of session guarantees if one order of all operations explains all replies and respects
 /// the order within each client as far as the guarantees demand it. All four guarantees together are sequential
 /// consistency. They are tried in the order in which [`Guarantee`] lists them; each one that holds together with those
 /// before it is kept.

@@ -17,18 +17,18 @@ use crate::history::Call;
 
 /// A queue: first in, first out. It is empty at first.
 ///
-/// | recorded operation | arguments | answer |
+/// | recorded operation | arguments | reply |
 /// |---|---|---|
 /// | `enqueue` | the element | |
 /// | `dequeue` | | the element, or `null` if the queue is empty |
 ///
-/// [`check_recorded`](crate::check_recorded) also accepts `drain`, whose answer is a list: it stands for a `dequeue` of each
-/// element, and for one that finds the queue empty.
+/// [`check_recorded`](crate::check_recorded) also accepts `drain`, whose reply is a list: it stands for a `dequeue` of
+/// each element, and for one that finds the queue empty.
 pub type Queue<T> = Buffer<T, false>;
 
 /// A stack: last in, first out. It is empty at first.
 ///
-/// | recorded operation | arguments | answer |
+/// | recorded operation | arguments | reply |
 /// |---|---|---|
 /// | `push` | the element | |
 /// | `pop` | | the element, or `null` if the stack is empty |
@@ -57,7 +57,7 @@ pub enum BufferInput<T> {
     Take,
 }
 
-/// The answer of a [`Queue`] or a [`Stack`].
+/// A reply from a [`Queue`] or a [`Stack`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BufferOutput<T> {
     /// The element was added.

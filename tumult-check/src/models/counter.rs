@@ -9,7 +9,7 @@ use crate::history::Call;
 
 /// A number with add and read.
 ///
-/// | recorded operation | arguments | answer |
+/// | recorded operation | arguments | reply |
 /// |---|---|---|
 /// | `add` | the amount; 1 if missing | |
 /// | `add-and-get` | the amount | the sum |
@@ -31,7 +31,7 @@ pub enum CounterInput {
     Read,
 }
 
-/// The answer of a [`Counter`].
+/// A reply from a [`Counter`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CounterOutput {
     /// The amount was added.

@@ -9,15 +9,15 @@ use crate::history::Call;
 
 /// Strings by key, with get, put, append and compare-and-set. A missing key has the empty string as its value.
 ///
-/// For other values than strings, use [`Keyed`](super::Keyed) with a [`Register`](super::Register).
+/// For values other than strings, use [`Keyed`](super::Keyed) with a [`Register`](super::Register).
 ///
-/// | recorded operation | arguments | answer |
+/// | recorded operation | arguments | reply |
 /// |---|---|---|
 /// | `get` | | the value |
 /// | `put`, `append` | the string | |
 /// | `cas` | `[expected, new]` | `false` if the value was not the expected one |
 ///
-/// The key is the `key` of the event. `null` is the empty string, and other values than strings stand for their JSON
+/// The key is the `key` of the event. `null` is the empty string, and values other than strings stand for their JSON
 /// text.
 ///
 /// # Examples
@@ -71,7 +71,7 @@ pub enum KeyValueOperation {
     },
 }
 
-/// The answer of a [`KeyValue`] store.
+/// A reply from a [`KeyValue`] store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum KeyValueOutput {
     /// The value.

@@ -13,7 +13,7 @@ use crate::history::Call;
 /// two clients hold the lease at the same time of that clock. It cannot verify that a refusal was necessary if the
 /// lease had expired by then.
 ///
-/// | recorded operation | arguments | answer |
+/// | recorded operation | arguments | reply |
 /// |---|---|---|
 /// | `acquire` | | `[from, until]`, or `false` if another client is the holder |
 /// | `renew` | | `[from, until]`, or `false` if the client is no longer the holder |
@@ -32,7 +32,7 @@ pub enum LeaseInput {
     Release(ClientId),
 }
 
-/// The answer of a [`Lease`].
+/// A reply from a [`Lease`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LeaseOutput {
     /// The client holds the lease.

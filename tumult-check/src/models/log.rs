@@ -15,7 +15,7 @@ use crate::history::Call;
 
 /// A list that grows at its end and is read from any offset. It is empty at first.
 ///
-/// | recorded operation | arguments | answer |
+/// | recorded operation | arguments | reply |
 /// |---|---|---|
 /// | `append` | the entry | `{"offset": n}`, if the log returns offsets |
 /// | `read` | the first offset; 0 if missing | all entries from there to the end |
@@ -41,7 +41,7 @@ pub enum LogInput<T> {
     },
 }
 
-/// The answer of a [`Log`].
+/// A reply from a [`Log`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LogOutput<T> {
     /// The entry was added.

@@ -84,15 +84,15 @@ pub trait Model {
     type State: Clone + Eq + Hash;
     /// A requested operation with its arguments.
     type Input: Eq + Hash + Debug;
-    /// The answer to an operation.
+    /// The reply to an operation.
     type Output: PartialEq + Debug;
 
     /// Returns the state before the first operation.
     fn initial(&self) -> Self::State;
 
-    /// Applies `input` to `state` and returns the next state, or `None` if the object cannot answer `output`.
+    /// Applies `input` to `state` and returns the next state, or `None` if the object cannot return `output`.
     ///
-    /// `output` is `None` if the client never learned the answer; then the object may give any answer.
+    /// `output` is `None` if the client never learned the reply; then the object may give any reply.
     fn step(&self, state: &Self::State, input: &Self::Input, output: Option<&Self::Output>) -> Option<Self::State>;
 
     /// Returns the independent part of the object that `input` uses, such as the key of a key-value store.
@@ -108,9 +108,9 @@ pub trait Model {
         Access::ReadWrite
     }
 
-    /// Returns whether the answer `output` to `input` could depend on `effect`, an operation with an unknown outcome.
+    /// Returns whether the reply `output` to `input` could depend on `effect`, an operation with an unknown outcome.
     ///
-    /// The checkers ignore each unknown operation whose effect no answer could depend on. `true` is always correct.
+    /// The checkers ignore each unknown operation whose effect no reply could depend on. `true` is always correct.
     fn can_observe(&self, _input: &Self::Input, _output: Option<&Self::Output>, _effect: &Self::Input) -> bool {
         true
     }
@@ -123,11 +123,11 @@ pub trait Model {
         false
     }
 
-    /// Returns whether `input` could get the answer `output` in `state`, or after further operations that do not
+    /// Returns whether `input` could get the reply `output` in `state`, or after more operations that do not
     /// [overwrite](Model::overwrites) it.
     ///
-    /// The search leaves a state as soon as one of the next answers rules it out. `true` is always correct. If `false`, and
-    /// an overwriting operation could help, [`can_observe`](Model::can_observe) must hold for that operation.
+    /// The search leaves a state as soon as one of the next replies rules it out. `true` is always correct. If `false`,
+    /// and an overwriting operation could help, [`can_observe`](Model::can_observe) must hold for that operation.
     fn can_lead_to(&self, _state: &Self::State, _input: &Self::Input, _output: &Self::Output) -> bool {
         true
     }
@@ -143,7 +143,7 @@ pub trait Model {
         size_of::<Self::State>()
     }
 
-    /// Describes an operation for reports. `output` is `None` if the client never learned the answer.
+    /// Describes an operation for reports. `output` is `None` if the client never learned the reply.
     fn describe(&self, input: &Self::Input, output: Option<&Self::Output>) -> String {
         match output {
             Some(output) => format!("{input:?} → {output:?}"),
@@ -152,7 +152,8 @@ pub trait Model {
     }
 }
 
-/// Operations in the order of their invocation: the request, the answer if there was one, and the time of the invocation.
+/// Operations in the order of their invocation: the request, the reply if there was one, and the time of the
+/// invocation.
 pub type Invocations<'i, 'a, I, O> = dyn Iterator<Item = (&'a I, Option<&'a O>, u64)> + 'i;
 
 /// The kind of access of an operation to the state of an object.
@@ -160,14 +161,14 @@ pub type Invocations<'i, 'a, I, O> = dyn Iterator<Item = (&'a I, Option<&'a O>, 
 pub enum Access {
     /// The operation never changes the state.
     Read,
-    /// The operation changes the state, and its answer says nothing about the earlier state.
+    /// The operation changes the state, and its reply says nothing about the earlier state.
     Write,
-    /// The answer depends on the state, and the operation may change the state.
+    /// The reply depends on the state, and the operation may change the state.
     ReadWrite,
 }
 
 impl Access {
-    /// Returns whether the answer depends on the state.
+    /// Returns whether the reply depends on the state.
     pub fn reads(self) -> bool {
         self != Access::Write
     }

@@ -19,7 +19,7 @@ use crate::transactions::RegisterOp;
 /// Unlike [`check_rw_register`](crate::transactions::check_rw_register), a check with this model finds every violation and
 /// allows a value to be written twice. Its time grows exponentially with the number of concurrent transactions.
 ///
-/// | recorded operation | arguments | answer |
+/// | recorded operation | arguments | reply |
 /// |---|---|---|
 /// | any name | a list of `["read", key, null]` and `["write", key, value]`, or `r` and `w` | the list with the values |
 ///

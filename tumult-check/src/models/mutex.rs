@@ -9,7 +9,7 @@ use crate::history::Call;
 
 /// Exclusive ownership by one client, without an expiry time. It is free at first.
 ///
-/// | recorded operation | arguments | answer |
+/// | recorded operation | arguments | reply |
 /// |---|---|---|
 /// | `acquire` | | `false` if another client is the owner |
 /// | `release` | | `false` if the client is not the owner |
@@ -25,7 +25,7 @@ pub enum MutexInput {
     Release(ClientId),
 }
 
-/// The answer of a [`Mutex`].
+/// A reply from a [`Mutex`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MutexOutput {
     /// The mutex was acquired or released.

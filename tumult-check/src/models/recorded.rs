@@ -32,11 +32,11 @@ pub trait Recordable: Model {
         Err(unreadable::<Self>(&call.f))
     }
 
-    /// Converts the recorded answer to `input`.
+    /// Converts the recorded reply to `input`.
     ///
     /// # Errors
     ///
-    /// The answer is invalid.
+    /// The reply is invalid.
     fn output(input: &Self::Input, _answer: &Value) -> Result<Self::Output, String> {
         Err(unreadable::<Self>(&format!("{input:?}")))
     }

@@ -14,7 +14,7 @@ use crate::history::Call;
 
 /// One value with read, write and compare-and-set.
 ///
-/// | recorded operation | arguments | answer |
+/// | recorded operation | arguments | reply |
 /// |---|---|---|
 /// | `read` | | the value |
 /// | `write` | the new value | |
@@ -60,7 +60,7 @@ pub enum RegisterInput<T> {
     },
 }
 
-/// The answer of a [`Register`].
+/// A reply from a [`Register`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RegisterOutput<T> {
     /// The value that a read returned.

@@ -16,7 +16,7 @@ use crate::history::Call;
 
 /// A set, which is empty at first.
 ///
-/// | recorded operation | arguments | answer |
+/// | recorded operation | arguments | reply |
 /// |---|---|---|
 /// | `add`, `remove` | the element | |
 /// | `contains` | the element | `true` or `false` |
@@ -44,7 +44,7 @@ pub enum SetInput<T> {
     Read,
 }
 
-/// The answer of a [`Set`].
+/// A reply from a [`Set`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SetOutput<T: Ord> {
     /// The element was added or removed.

@@ -1,6 +1,6 @@
 //! Shows operations on a time axis, with one row for each client.
 //!
-//! Only the operations of a contradiction are shown, and the latest writes on which their answers can depend. The axis
+//! Only the operations of a contradiction are shown, and the latest writes on which their replies can depend. The axis
 //! shows the order of the events, not their distances.
 
 use std::collections::BTreeMap;

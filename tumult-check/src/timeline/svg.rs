@@ -16,7 +16,8 @@ const LEFT: usize = 8;
 impl Timeline {
     /// Returns the timeline as an SVG element that can stand within an HTML page.
     ///
-    /// Its text has the colour of the page. The classes `operation`, `contradiction` and `source` can be styled.
+    /// Its text inherits the colour of the surrounding page. The classes `operation`, `contradiction` and `source` can
+    /// be styled.
     pub fn to_svg(&self) -> String {
         let label = |bar: &Bar| if bar.role == Role::Last { format!("{} ✗", bar.label) } else { bar.label.clone() };
         let places = self.layout(|bar| label(bar).chars().count() + 2);

@@ -26,7 +26,7 @@ pub(super) enum Problem {
 }
 
 impl HistoryError {
-    /// The index of the refused transaction in [`History::operations`](crate::History::operations).
+    /// The index of the rejected transaction in [`History::operations`](crate::History::operations).
     pub fn transaction(&self) -> usize {
         self.transaction
     }

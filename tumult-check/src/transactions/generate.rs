@@ -9,8 +9,8 @@ use super::{ListOp, RegisterOp};
 /// Each value is written once, and a key is replaced by a new one after [`writes_per_key`](Self::writes_per_key) writes,
 /// so that lists stay short. The same seed gives the same transactions on every machine.
 ///
-/// All clients of a test must draw from one sequence, because the checkers need unique values. Clients that share no
-/// memory can each take their part of it:
+/// All clients of a test must share one sequence, because the checkers need unique values. Clients that share no memory
+/// can each take their part of it:
 ///
 /// ```
 /// use tumult_check::transactions::Workload;

@@ -15,8 +15,8 @@ use crate::{History, Operation};
 ///
 /// # Errors
 ///
-/// A value is not a list of operations such as `["append", 3, 2]` and `["r", 3, [1, 2]]`, or [`check_list_append`] refuses
-/// the history. The error names the line.
+/// A value is not a list of operations such as `["append", 3, 2]` and `["r", 3, [1, 2]]`, or [`check_list_append`]
+/// rejects the history. The error names the line.
 ///
 /// # Examples
 ///
@@ -40,7 +40,7 @@ pub fn check_recorded_list_append(history: &RecordedHistory) -> Result<Report, R
 ///
 /// # Errors
 ///
-/// A value is not a list of operations such as `["w", 3, 1]` and `["r", 3, 1]`, or [`check_rw_register`] refuses the
+/// A value is not a list of operations such as `["w", 3, 1]` and `["r", 3, 1]`, or [`check_rw_register`] rejects the
 /// history. The error names the line.
 pub fn check_recorded_rw_register(history: &RecordedHistory, options: RegisterOptions) -> Result<Report, ReadError> {
     let transactions: History<Vec<RegisterOp<Value, Value>>, _> = transactions(history)?;

@@ -36,7 +36,7 @@
 //!
 //! | workload | checker | detects |
 //! |---|---|---|
-//! | [`ListOp`]: append to lists, read lists | [`check_list_append`] | every violation of serializability that the answers show |
+//! | [`ListOp`]: append to lists, read lists | [`check_list_append`] | every violation of serializability that the replies show |
 //! | [`RegisterOp`]: write and read registers | [`check_rw_register`] | fewer, because a read does not show the order of the earlier writes |
 //!
 //! [`Workload`] generates transactions for both.

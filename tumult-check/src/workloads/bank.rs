@@ -18,7 +18,7 @@ use crate::text::count;
 ///
 /// Snapshot isolation is sufficient for it.
 ///
-/// | recorded operation | arguments | answer |
+/// | recorded operation | arguments | reply |
 /// |---|---|---|
 /// | `transfer` | `{"from": 0, "to": 1, "amount": 5}` | |
 /// | `read` | | a map from each account to its balance |
@@ -57,7 +57,7 @@ pub enum BankInput<A = u64> {
     Read,
 }
 
-/// The answer of a [`Bank`].
+/// A reply from a [`Bank`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BankOutput<A = u64> {
     /// The money was moved.
@@ -67,7 +67,7 @@ pub enum BankOutput<A = u64> {
 }
 
 impl<A: Ord> BankOutput<A> {
-    /// Returns the answer to a read that found each account.
+    /// Returns the reply to a read that found each account.
     pub fn balances(balances: impl IntoIterator<Item = (A, i64)>) -> Self {
         Self::Balances(balances.into_iter().map(|(account, balance)| (account, Some(balance))).collect())
     }

@@ -21,7 +21,7 @@ use crate::{History, Outcome, printable};
 /// In a long fork, one read sees `x` but not `y`, and another one sees `y` but not `x`. Parallel snapshot isolation allows
 /// it, and snapshot isolation does not. The time grows with the square of the number of keys in one read.
 ///
-/// | recorded operation | arguments | answer |
+/// | recorded operation | arguments | reply |
 /// |---|---|---|
 /// | any name | a list of `["w", key, value]` and `["r", key, null]` | the list with the values |
 #[derive(Clone, Debug)]

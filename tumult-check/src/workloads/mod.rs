@@ -47,7 +47,7 @@ use crate::history::Call;
 pub trait Workload {
     /// A requested operation with its arguments.
     type Input;
-    /// The answer to an operation.
+    /// The reply to an operation.
     type Output;
 
     /// The property, as the end of a sentence about a history: `must keep its total`.

@@ -19,7 +19,7 @@ use crate::{History, Operation, Outcome};
 /// An element is *known* once its add, or a read that returns it, has completed. A read that begins after that and lacks
 /// the element is *stale*. The element is *lost* if the last read is stale.
 ///
-/// | recorded operation | arguments | answer |
+/// | recorded operation | arguments | reply |
 /// |---|---|---|
 /// | `add`, `broadcast` | the element | |
 /// | `read` | | all elements |
@@ -56,7 +56,7 @@ pub enum SetFullInput<T = u64> {
     Read,
 }
 
-/// The answer of a [`SetFull`].
+/// A reply from a [`SetFull`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SetFullOutput<T = u64> {
     /// The element was added.

@@ -19,7 +19,7 @@ use crate::{History, Outcome};
 /// The test must end with a drain, or with a dequeue that finds the queue empty. The check is undecided if the missing
 /// elements may still be in the queue, or if dequeues with an unknown outcome may have removed them.
 ///
-/// | recorded operation | arguments | answer |
+/// | recorded operation | arguments | reply |
 /// |---|---|---|
 /// | `enqueue` | the element | |
 /// | `dequeue` | | the element, or `null` if the queue is empty |
@@ -51,7 +51,7 @@ pub enum TotalQueueInput<T = u64> {
     Drain,
 }
 
-/// The answer of a [`TotalQueue`].
+/// A reply from a [`TotalQueue`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TotalQueueOutput<T = u64> {
     /// The element was added.

@@ -14,9 +14,9 @@ use crate::history::Call;
 use crate::models::{call, to_json};
 use crate::text::count;
 
-/// A generator that must never return an ID twice. The request is `()`, and the answer is the ID.
+/// A generator that must never return an ID twice. The request is `()`, and the reply is the ID.
 ///
-/// | recorded operation | arguments | answer |
+/// | recorded operation | arguments | reply |
 /// |---|---|---|
 /// | `generate` | | the ID |
 #[derive(Clone, Debug)]

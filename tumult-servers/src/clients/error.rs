@@ -3,20 +3,20 @@
 use std::str::FromStr;
 use std::{fmt, io};
 
-/// The reason that an operation has no answer, and whether it can have had an effect.
+/// The reason that an operation has no reply, and whether it may have had an effect.
 ///
 /// If in doubt, return [`Unknown`](Self::Unknown), as the conversion from [`io::Error`] does. A checker raises a false
 /// alarm if an operation takes effect after it was reported as aborted or refused.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Error {
-    /// The operation had no effect and the connection is still usable, as after a conflict of transactions.
+    /// The operation had no effect and the connection is still usable, as after a transaction conflict.
     Aborted(String),
     /// The operation had no effect, and the client must connect again, as after a write to a replica.
     Refused(String),
-    /// The operation may have taken effect, or may still do so, as after a time-out. The client must connect again.
+    /// The operation may have taken effect, or may still do so, as after a timeout. The client must connect again.
     Unknown(String),
-    /// No fault explains the answer, such as a text in place of a number. A workload fails the run.
+    /// No fault explains the reply, such as a string in place of a number. A workload fails the run.
     Unexpected(String),
     /// The operation may have taken effect, and the client must connect to another server, as after an HTTP redirect.
     Redirected(String),

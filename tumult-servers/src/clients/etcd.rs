@@ -21,7 +21,7 @@ impl EtcdClient {
         HttpClient::connect(address, timeout).map(Self)
     }
 
-    /// Calls a method such as `kv/put`, and returns its answer. Keys and values are in Base64.
+    /// Calls a method such as `kv/put`, and returns its reply. Keys and values are in Base64.
     ///
     /// # Errors
     /// Returns [`Error::Unknown`] for an error of the member or the connection.

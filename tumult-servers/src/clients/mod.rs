@@ -1,8 +1,8 @@
-//! Small blocking clients of the ready servers, for [`program`](tumult_sim::process::program)s.
+//! Small blocking clients for the server presets, for [`program`](tumult_sim::process::program)s.
 //!
 //! The [workloads](crate::workloads) use them, and a test can use them for requests of its own. Each client is one
-//! connection without TLS and without a password. It never repeats a request, so its [`Error`] states whether the request
-//! can have had an effect.
+//! connection without TLS and without a password. It never retries a request, so its [`Error`] states whether the
+//! request may have had an effect.
 //!
 //! ```no_run
 //! use std::time::Duration;

@@ -28,7 +28,7 @@ pub struct NatsClient {
 pub struct NatsMessage {
     /// The content.
     pub payload: String,
-    /// The subject for an answer or an acknowledgement.
+    /// The subject for a reply or an acknowledgement.
     pub reply: Option<String>,
     /// The status of a message of the broker itself, such as 404 if a consumer has no messages.
     pub status: Option<u16>,
@@ -64,7 +64,7 @@ impl NatsClient {
         Ok(())
     }
 
-    /// Publishes a message, and waits for no answer.
+    /// Publishes a message without waiting for a reply.
     ///
     /// # Errors
     /// Returns [`Error::Unknown`] if the connection is broken.
@@ -80,7 +80,7 @@ impl NatsClient {
         self.receive_for(|_| true)
     }
 
-    /// Publishes a message, and returns the first answer.
+    /// Publishes a message, and returns the first reply.
     ///
     /// # Errors
     /// Returns [`Error::Unknown`] if the subject has no subscriber, and for an error of the broker or the connection.

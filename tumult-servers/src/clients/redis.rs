@@ -38,7 +38,7 @@ impl RedisClient {
         Stream::connect(address, timeout).map(Self)
     }
 
-    /// Sends a command such as `["SET", "key", "1"]`, and returns its answer: a string, a number, an array or `null`.
+    /// Sends a command such as `["SET", "key", "1"]`, and returns its reply: a string, a number, an array or `null`.
     ///
     /// # Errors
     /// Returns [`Error::Refused`] if the server accepts no such commands at present, as a replica does for writes, or

@@ -87,14 +87,14 @@ impl Postgres {
         }
     }
 
-    /// Adds a standby, which is called `NAME-standby` and answers queries that only read. It becomes a primary when a client
+    /// Adds a standby, which is called `NAME-standby` and serves read-only queries. It becomes a primary when a client
     /// sends it `SELECT pg_promote()`.
     pub fn standby(self, replication: Replication) -> Self {
         Self { standby: Some(replication), ..self }
     }
 
-    /// Chooses the executable, instead of the `postgres` in `PATH` or the latest in `/usr/lib/postgresql`. Its folder must
-    /// also contain `initdb`, `pg_ctl` and `psql`.
+    /// Chooses the executable, instead of the `postgres` in `PATH` or the latest in `/usr/lib/postgresql`. Its
+    /// directory must also contain `initdb`, `pg_ctl` and `psql`.
     pub fn executable(self, path: impl Into<PathBuf>) -> Self {
         Self { executable: Some(path.into()), ..self }
     }
@@ -102,20 +102,21 @@ impl Postgres {
     /// Sets an option of `postgresql.conf` for the migrations, the primary and the standby. The value needs no quotes.
     ///
     /// # Panics
-    /// Panics if the option is malformed, or sets the addresses, data folder, replication or destination of the log.
+    /// Panics if the option is malformed, or sets the addresses, data directory, replication or destination of the log.
     #[track_caller]
     pub fn option(mut self, name: &str, value: impl Display) -> Self {
         self.options.set(name, value, RESERVED);
         self
     }
 
-    /// Adds a superuser with this name, as whom the migrations run. [`Servers::url`] keeps naming `postgres`.
+    /// Adds a superuser with this name, which runs the migrations. [`Servers::url`] keeps naming `postgres`.
     pub fn user(mut self, name: impl Into<String>) -> Self {
         self.login.user = name.into();
         self
     }
 
-    /// Lets the server ask that user for this password. It then has the further superuser `tumult_check`, who needs none.
+    /// Makes the server require this password from that user. This also adds the superuser `tumult_check`, which needs
+    /// no password.
     pub fn password(mut self, password: impl Into<String>) -> Self {
         self.login.password = Some(password.into());
         self
@@ -133,11 +134,11 @@ impl Postgres {
         self
     }
 
-    /// Runs a real file of SQL in the preparation, or all migrations of a real folder.
+    /// Runs a real SQL file, or all migrations in a real directory, during preparation.
     ///
-    /// The migrations of a folder are its files `*.sql` except `*.down.sql`, and the `up.sql` of its subfolders, as sqlx,
-    /// refinery and Diesel write them. They run in the order of the numbers in their names. They are not entered into the
-    /// table in which such a tool records its migrations.
+    /// The migrations of a directory are its `*.sql` files except `*.down.sql`, and the `up.sql` of its subdirectories,
+    /// as sqlx, refinery and Diesel write them. They run in the order of the numbers in their names. They are not
+    /// entered into the table in which such a tool records its migrations.
     pub fn migrations(mut self, path: impl Into<PathBuf>) -> Self {
         self.migrations.push(Migration::Path(path.into()));
         self
@@ -146,7 +147,8 @@ impl Postgres {
     /// Adds the server and its standby to a simulation.
     ///
     /// # Panics
-    /// Panics if `PostgreSQL` is not installed, if the name is taken or no host name, or if a migration is missing or fails.
+    /// Panics if `PostgreSQL` is not installed, if the name is taken or is not a valid host name, or if a migration is
+    /// missing or fails.
     #[track_caller]
     pub fn declare(&self, sim: &mut Sim) -> Servers {
         let server = self.prepared_server();

@@ -13,10 +13,10 @@ pub trait RegisterClient {
     /// Sets the register `key` to `value`.
     fn write(&mut self, key: u64, value: u64) -> Result<(), Error>;
 
-    /// Sets the register `key` to `value` if it has the positive value `expected`. Returns whether it had.
+    /// Sets the register `key` to `value` if it has the positive value `expected`. Returns whether the value matched.
     fn compare_and_set(&mut self, key: u64, expected: u64, value: u64) -> Result<bool, Error>;
 
-    /// Creates tables or the like, in the start-up. It is called again after an error.
+    /// Creates tables or the like during startup. It is called again after an error.
     fn prepare(&mut self) -> Result<(), Error> {
         Ok(())
     }
@@ -30,7 +30,7 @@ pub trait SetClient {
     /// Returns all elements, in any order.
     fn read(&mut self) -> Result<Vec<u64>, Error>;
 
-    /// Creates tables or the like, in the start-up. It is called again after an error.
+    /// Creates tables or the like during startup. It is called again after an error.
     fn prepare(&mut self) -> Result<(), Error> {
         Ok(())
     }
@@ -41,7 +41,7 @@ pub trait AppendClient {
     /// Runs the operations in one transaction, and sets the `values` of each read. A list is empty at first.
     fn transact(&mut self, operations: &mut [ListOp]) -> Result<(), Error>;
 
-    /// Creates tables or the like, in the start-up. It is called again after an error.
+    /// Creates tables or the like during startup. It is called again after an error.
     fn prepare(&mut self) -> Result<(), Error> {
         Ok(())
     }
@@ -49,8 +49,8 @@ pub trait AppendClient {
 
 /// A connection to a store of accounts, for [`Target::bank`](super::Target::bank).
 pub trait BankClient {
-    /// Creates the accounts `0..count`, each with `balance`, in the start-up. It is called again after an error, so it must
-    /// not change an account that exists.
+    /// Creates the accounts `0..count`, each with `balance` during startup. It is called again after an error, so it
+    /// must not change an account that exists.
     fn open_accounts(&mut self, count: u64, balance: i64) -> Result<(), Error>;
 
     /// Moves `amount` between two different accounts. Returns [`Error::Aborted`] if `from` has less.
@@ -72,7 +72,7 @@ pub trait QueueClient {
     /// Removes the element that [`receive`](Self::receive) has just returned.
     fn acknowledge(&mut self, element: u64) -> Result<(), Error>;
 
-    /// Creates the queue, in the start-up. It is called again after an error.
+    /// Creates the queue during startup. It is called again after an error.
     fn prepare(&mut self) -> Result<(), Error> {
         Ok(())
     }

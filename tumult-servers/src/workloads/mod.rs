@@ -1,4 +1,4 @@
-//! Ready workloads: clients that use a service, and a checker of their history.
+//! Built-in workloads: clients that use a service, and a checker of their history.
 //!
 //! ```no_run
 //! use tumult_servers::Postgres;
@@ -17,8 +17,8 @@
 //!
 //! A workload has three phases:
 //!
-//! 1. In the start-up of the run, the process `NAME-setup` connects, and creates tables, streams or accounts.
-//! 2. The clients `NAME-1`, `NAME-2` and so on perform random operations. If a server is unreachable or refuses an
+//! 1. During startup, the process `NAME-setup` connects, and creates tables, streams or accounts.
+//! 2. The clients `NAME-1`, `NAME-2` and so on perform random operations. If a server is unreachable or rejects an
 //!    operation, its client takes the next address. Faults can also pause or restart the clients.
 //! 3. The last client reads all data, and the checker judges the history.
 //!

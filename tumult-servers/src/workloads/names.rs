@@ -66,7 +66,7 @@ impl Kind {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Guarantee {
-    /// Register: each operation takes effect at one instant between its request and its answer.
+    /// Register: each operation takes effect at one instant between its request and its reply.
     Linearizable,
     /// Set: the read at the end returns each acknowledged element.
     Durable,

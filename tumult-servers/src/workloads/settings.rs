@@ -6,7 +6,7 @@ use super::{Guarantee, Kind, SqlIsolation};
 
 /// Clients that use a service, and the guarantee that their history must show.
 ///
-/// [`declare`](Self::declare) refuses a setting that does not apply to the kind or to the target.
+/// [`declare`](Self::declare) rejects a setting that does not apply to the kind or to the target.
 ///
 /// ```no_run
 /// # let mut sim = tumult_sim::Sim::new(1);
@@ -102,13 +102,13 @@ impl Workload {
     }
 
     /// Sets the time for which the clients perform operations. Like the times of faults, it counts from the end of the
-    /// start-up. Default: 5 s.
+    /// startup. Default: 5 s.
     pub fn duration(self, duration: Duration) -> Self {
         Self { duration, ..self }
     }
 
-    /// Sets the number of writes that must succeed. The clients continue after the [`duration`](Self::duration) until they
-    /// have. A compare-and-set that finds another value does not count. Default: 10.
+    /// Sets the number of writes that must succeed. The clients continue after the [`duration`](Self::duration) until
+    /// they have. A compare-and-set that finds a different value does not count. Default: 10.
     pub fn min_writes(self, count: u64) -> Self {
         Self { min_writes: count, ..self }
     }
@@ -118,18 +118,18 @@ impl Workload {
         Self { pause: mean, ..self }
     }
 
-    /// Sets the time for which a client waits for a connection or an answer. Default: 2 s.
+    /// Sets the time for which a client waits for a connection or a reply. Default: 2 s.
     pub fn timeout(self, timeout: Duration) -> Self {
         Self { timeout, ..self }
     }
 
-    /// Sets the wait before the last reads, in which a service with stale reads can converge. Default: none.
+    /// Sets the delay before the final reads, during which a service with stale reads can converge. Default: none.
     pub fn settle(self, wait: Duration) -> Self {
         Self { settle: wait, ..self }
     }
 
-    /// Sets the time after the [`duration`](Self::duration) within which the [`min_writes`](Self::min_writes) must succeed.
-    /// The last reads have the same time. Otherwise the run fails. Default: 60 s.
+    /// Sets the time after the [`duration`](Self::duration) within which the [`min_writes`](Self::min_writes) must
+    /// succeed. The final reads have the same time limit. Otherwise the run fails. Default: 60 s.
     pub fn recovery(self, within: Duration) -> Self {
         Self { recovery: within, ..self }
     }
@@ -150,8 +150,8 @@ impl Workload {
         Self { isolation: Some(level), ..self }
     }
 
-    /// etcd: sets whether reads have the option `serializable`, with which a member answers without asking the others.
-    /// The last reads never have it. Default: `false`.
+    /// etcd: sets whether reads use the `serializable` option, with which a member replies without asking the others.
+    /// The final reads never use it. Default: `false`.
     pub fn serializable_reads(self, is_serializable: bool) -> Self {
         Self { has_serializable_reads: is_serializable, ..self }
     }
@@ -161,7 +161,7 @@ impl Workload {
         Self { awaited_replicas: Some(count), ..self }
     }
 
-    /// NATS: sets the number of copies of the stream. Default: one for each address of the target, at most 3.
+    /// NATS: sets the number of stream replicas. Default: one for each address of the target, at most 3.
     pub fn stream_replicas(self, count: usize) -> Self {
         Self { stream_replicas: Some(count), ..self }
     }

@@ -13,11 +13,11 @@ use crate::{Node, Servers};
 /// The service that a workload uses: a [`Servers`], any machines with a known [`Protocol`], or another service with
 /// [requests](Self::http), [commands](Self::commands) or a client of your own.
 ///
-/// Each address has the form `host:port`. The clients begin at different addresses, and take the next one if a server is
-/// unreachable, or refuses or redirects an operation.
+/// Each address has the form `host:port`. The clients begin at different addresses, and take the next one if a server
+/// is unreachable, or rejects or redirects an operation.
 ///
-/// A client of your own is opened by a function that gets an address and the [time-out](super::Workload::timeout). It runs
-/// in a [`program`](tumult_sim::process::program), so it can use std's sockets and any blocking library.
+/// A client of your own is opened by a function that gets an address and the [timeout](super::Workload::timeout). It
+/// runs in a [`program`](tumult_sim::process::program), so it can use std's sockets and any blocking library.
 ///
 /// ```no_run
 /// use tumult_servers::clients::{Error, RedisClient};
@@ -116,9 +116,9 @@ impl Target {
         Self::of(Service::Sentinels(primary.into()), addresses)
     }
 
-    /// Describes a service by the HTTP request of each operation, as `METHOD PATH` or `METHOD PATH BODY`.
+    /// Describes a service by the HTTP request for each operation, as `METHOD PATH` or `METHOD PATH BODY`.
     ///
-    /// | workload | operations and their placeholders | answer |
+    /// | workload | operations and their placeholders | reply |
     /// |---|---|---|
     /// | `register` | `read` `{key}` | the value, or nothing |
     /// | | `write` `{key}` `{value}` | |
@@ -133,8 +133,8 @@ impl Target {
     /// | | `receive` | an element, which stays in the queue, or nothing |
     /// | | `acknowledge` `{element}` | |
     ///
-    /// The optional operation `prepare` runs in the start-up. Each operation can also use `{host}` and `{port}`. Numbers in
-    /// an answer may be JSON or plain text.
+    /// The optional operation `prepare` runs during startup. Each operation can also use `{host}` and `{port}`. Numbers
+    /// in a reply may be JSON or plain text.
     ///
     /// A status from 200 to 299 is a success, and so is 404 for `read` and `receive`. With 409 or 412, the operation had no
     /// effect. With any other status, its outcome is unknown. After a redirect, the client takes the next address.
@@ -146,8 +146,8 @@ impl Target {
         Self::of(Service::Templates(Templates { are_commands: false, operations }), addresses)
     }
 
-    /// Describes a service by the line of the shell for each operation. The operations are those of [`http`](Self::http),
-    /// and the answer is the standard output. If a command times out or does not exit with 0, its outcome is unknown.
+    /// Describes a service by a shell command for each operation. The operations are those of [`http`](Self::http), and
+    /// the reply is the standard output. If a command times out or does not exit with 0, its outcome is unknown.
     pub fn commands(
         addresses: impl IntoIterator<Item = impl Into<String>>,
         commands: impl IntoIterator<Item = (impl Into<String>, impl Into<String>)>,

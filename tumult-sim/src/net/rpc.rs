@@ -3,7 +3,7 @@
 //! A [`Client`] sends a request once and waits for its reply until the deadline. It never retries by itself; the caller
 //! decides about retries. A reply is matched to its call by a [`CallId`] that is unique in the run, so a late reply is
 //! never taken for that of another call. A [`Server`] serves every request that arrives: it serves a request twice when
-//! the network duplicates it or the caller repeats it, so the handler must be idempotent if that matters.
+//! the network duplicates it or the caller retries it, so the handler must be idempotent if that matters.
 //!
 //! ```
 //! use std::time::Duration;

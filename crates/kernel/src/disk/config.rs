@@ -98,7 +98,7 @@ impl DiskConfig {
     }
 
     /// Sets the probability that a pending sector, length or directory entry survives a power loss. The default is ½.
-    /// At 0, a power loss removes all unsynced data, which hides defects of code that relies on its absence.
+    /// At 0, a power loss removes all unsynced data, which hides bugs in code that relies on its absence.
     ///
     /// # Panics
     /// Panics if `p` is not within 0..=1.

@@ -83,7 +83,7 @@ impl Cause {
 
 /// An error of an operation on a simulated disk: the operation, the path and the errno.
 ///
-/// For native processes, it is the inner error of an [`io::Error`] with the kind that std uses.
+/// For model processes, it is the inner error of an [`io::Error`] with the kind that std uses.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DiskError {
     pub(super) cause: Cause,

@@ -18,11 +18,11 @@ use tumult_base::{Error, Kind};
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum DiskModel {
-    /// Linux's ext4 with its default options. The sync of a file also makes its name durable, names survive in their
-    /// order, and appends reach new blocks in their order.
+    /// Linux's ext4 with its default options. Syncing a file also makes its name durable, names survive in their order,
+    /// and appends reach new blocks in their order.
     Ext4,
-    /// Only synced data is certain, and a name only after a sync of its directory. This model can leave each state
-    /// that `Ext4` can leave.
+    /// Only synced data is durable, and a name only once its directory has been synced. This model can leave every
+    /// state that `Ext4` can leave.
     #[default]
     Posix,
 }

@@ -25,7 +25,7 @@ pub struct LinkConfig {
     /// Losses that occur in bursts, in addition to `loss`.
     pub burst_loss: Option<BurstLoss>,
     /// The probability that one to three bits of the payload are flipped. A TCP segment is then lost, because of its
-    /// checksum. A datagram is delivered, because many networks disable the checksum of UDP.
+    /// checksum. A datagram is delivered, because many networks disable the UDP checksum.
     pub corrupt: Probability,
     /// The probability that the header is corrupted. The packet is then lost because of its checksum or, one time in
     /// four, delivered to another port.

@@ -142,7 +142,7 @@ pub struct TcpFlags {
     pub fin: bool,
     /// Resets the connection.
     pub rst: bool,
-    /// Probes whether the peer still answers.
+    /// Probes whether the peer still responds.
     pub probe: bool,
 }
 

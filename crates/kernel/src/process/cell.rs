@@ -166,7 +166,7 @@ impl Process {
         prefetch(&self.clock);
     }
 
-    /// Returns the random key of the current incarnation: each incarnation draws other values.
+    /// Returns the random key of the current incarnation: each incarnation gets different values.
     pub fn incarnation_key(&self) -> Key {
         self.key.numbered(u64::from(self.incarnation.0))
     }

@@ -8,7 +8,7 @@ use tumult_base::{Counter, Error, Key, Kind, Stream};
 /// The policy that chooses the next task among those that are ready.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Schedule {
-    /// Each wake of each task draws a new priority from the seed, keyed by the task's spawn path and its wake count.
+    /// Each wake of each task derives a new priority from the seed, keyed by the task's spawn path and its wake count.
     /// The choice is uniform, and it does not depend on other tasks.
     #[default]
     Random,

@@ -13,8 +13,9 @@ pub struct ClockConfig {
 }
 
 impl ClockConfig {
-    /// Sets the time that each read takes, rounded up to microseconds. Computations take no time, so a program that measures
-    /// its own speed needs this. The default is none, but 1 µs on an ordinary machine and 2 µs with the runtime of .NET.
+    /// Sets the time that each read takes, rounded up to microseconds. Computations take no time, so a program that
+    /// measures its own speed needs this. The default is none, but 1 µs on a default machine and 2 µs with the .NET
+    /// runtime.
     pub fn read(self, takes: Duration) -> Self {
         Self { read_us: Some(u32::try_from(takes.as_nanos().div_ceil(1000)).unwrap_or(u32::MAX)), ..self }
     }

@@ -35,7 +35,7 @@ pub enum Kind {
     Fault = 11,
     /// The code reached a named point: a = process, number of the occurrence; bytes = the name.
     Point = 12,
-    /// A process drew a random number or entropy: a = process, stream; b = the bits.
+    /// A process requested a random number or entropy: a = process, stream; b = the bits.
     Draw = 13,
     /// An observed state was updated: a = state, process.
     Observe = 14,

@@ -53,7 +53,8 @@ impl FailureMode {
     }
 }
 
-/// The further keys of `#[failure_mode]`. Users can construct a [`FailureMode`], so that type cannot get more fields.
+/// The additional keys of `#[failure_mode]`. Users can construct a [`FailureMode`], so that type cannot get more
+/// fields.
 #[derive(Clone, Copy, Debug, Default)]
 #[expect(missing_docs, reason = "the attribute documents its keys")]
 pub struct ModeOptions {

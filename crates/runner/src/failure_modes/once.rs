@@ -31,7 +31,7 @@ pub struct Once {
 /// Runs a scenario once, as in the given test of a failure mode.
 ///
 /// # Panics
-/// Panics like [`Sim::run`] if the run fails for another reason than a violated invariant.
+/// Panics like [`Sim::run`] if the run fails for a reason other than a violated invariant.
 #[track_caller]
 pub fn once(seed: u64, part: Part, scenario: impl FnOnce(&mut Experiment<'_>)) -> Once {
     let role = match part {
@@ -77,7 +77,7 @@ pub fn once(seed: u64, part: Part, scenario: impl FnOnce(&mut Experiment<'_>)) -
 /// ```
 ///
 /// # Panics
-/// Panics like [`Sim::run`] if the run fails for another reason than a violated invariant.
+/// Panics like [`Sim::run`] if the run fails for a reason other than a violated invariant.
 #[track_caller]
 pub fn journal<T, End: FnOnce() -> T>(
     seed: impl Into<Seed>,

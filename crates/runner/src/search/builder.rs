@@ -263,8 +263,8 @@ impl Search {
         self
     }
 
-    /// Sets the memory for the snapshots from which runs with executables continue. Default: 4 GiB. With 0, each run starts
-    /// from zero. The runs are the same either way.
+    /// Sets the memory for the snapshots from which runs with executables continue. Default: 4 GiB. With 0, each run
+    /// starts from scratch. The runs are the same either way.
     pub fn snapshots(mut self, budget: Bytes) -> Self {
         self.snapshots = budget;
         self
@@ -272,31 +272,31 @@ impl Search {
 
     /// Sets whether the search varies how each case is run (a portfolio) instead of running each seed as it is.
     ///
-    /// In a portfolio, most cases inject faults more often than their profile says, some draw latencies from the ends
-    /// of their range, some schedule tasks by PCT, and some [continue](Self::guided) an earlier case. All
-    /// drawn values stay within the profiles. A failing case of a portfolio replays by its token; its seed alone makes
-    /// a different run.
+    /// In a portfolio, most cases inject faults more often than their profile says, some choose latencies from the ends
+    /// of their range, some schedule tasks by PCT, and some [continue](Self::guided) an earlier case. All random values
+    /// stay within the profiles. A failing case of a portfolio replays by its token; its seed alone makes a different
+    /// run.
     pub fn portfolio(mut self, on: bool) -> Self {
         self.strategy = if on { Strategy::Portfolio } else { Strategy::Seeds };
         self
     }
 
-    /// Lets each seed select how frequent drawn faults are: up to 16 times as frequent as their profile says, within
+    /// Lets each seed select how frequent random faults are: up to 16 times as frequent as their profile says, within
     /// its budget. This part of the [portfolio](Self::portfolio) is the default of `#[tumult_sim::test]`.
     ///
-    /// If executables become [ready](Sim::ready_on_port) before the clients start, each 64 seeds share 4 start-ups.
+    /// If executables become [ready](Sim::ready_on_port) before the clients start, every 64 seeds share 4 startups.
     pub fn varied_rates(mut self) -> Self {
         self.strategy = Strategy::Rates;
         self
     }
 
     /// Lets every second case continue an earlier one; the others have [varied rates](Self::varied_rates). This finds
-    /// defects that need several rare steps in order.
+    /// bugs that need several rare steps in order.
     ///
-    /// A continuation repeats a run up to a feature that few runs have reached: a mark such as `sometimes!`, a value of a
-    /// state that [`Sim::show`] can print, a sequence of events, or an edge of instrumented code. From there it draws the
-    /// faults and all other decisions again.
-    /// It replays by its token; its seed alone makes a different run.
+    /// A continuation replays a run up to a feature that few runs have reached: a mark such as `sometimes!`, a value of
+    /// a state that [`Sim::show`] can print, a sequence of events, or an edge of instrumented code. From there it
+    /// chooses new faults and makes new random decisions. It replays by its token; its seed alone makes a different
+    /// run.
     pub fn guided(mut self) -> Self {
         self.strategy = Strategy::Guided;
         self
@@ -308,14 +308,15 @@ impl Search {
     /// inevitable, and what else fails. Tests of the harness do this for 20 s unless `TUMULT_EXPLAIN` says otherwise; a
     /// search in code does it only if this method is called.
     ///
-    /// A run starts only if it can be expected to end in time. Up to seven further runs record and confirm the failure.
+    /// A run starts only if it can be expected to end in time. Up to seven additional runs record and confirm the
+    /// failure.
     pub fn explain(mut self, budget: Duration) -> Self {
         self.explains = (!budget.is_zero()).then_some(budget.min(LONGEST));
         self
     }
 
-    /// Writes the report of a failing case below `folder` as a page for a browser; see [`Found::page`]. Tests of the
-    /// harness always write it.
+    /// Writes the HTML report of a failing case below `folder`; see [`Found::page`]. Tests of the harness always write
+    /// it.
     pub fn out(mut self, folder: impl AsRef<Path>) -> Self {
         self.folder = Some(artifacts::folder(&self.subject, Some(folder.as_ref())));
         self
@@ -324,9 +325,9 @@ impl Search {
     /// Prints the `tracing` events of the code under test that match `filter` to standard error, after the run has
     /// ended.
     ///
-    /// A search of one seed or token prints that run; a search of many seeds prints the failing run that it reports.
-    /// Each line has the virtual time, the seed and the process. Reports always contain these events: those that match
-    /// this filter or, without one, those from level `info` up.
+    /// A search over one seed or token prints that run; a search over many seeds prints the failing run that it
+    /// reports. Each line has the virtual time, the seed and the process. Reports always contain these events: those
+    /// that match this filter or, without one, those from level `info` up.
     pub fn log(mut self, filter: LogFilter) -> Self {
         self.logs = Logs { filter, prints: true, ..self.logs };
         self
@@ -344,7 +345,7 @@ impl Search {
         Self { pinned: vec![], ..silent }.seed(seed).check(Check::Off).explain(Duration::ZERO)
     }
 
-    /// Starts no further seed after this real `time`.
+    /// Stops starting new seeds after this real `time`.
     pub fn time(mut self, time: Duration) -> Self {
         self.time_budget = Some(time.min(LONGEST));
         self
@@ -360,7 +361,7 @@ impl Search {
     /// Runs only the run that `token` identifies.
     ///
     /// # Errors
-    /// Returns an error if the token is damaged, has another format, or belongs to a test other than this search's
+    /// Returns an error if the token is damaged, has a different format, or belongs to a test other than this search's
     /// name.
     pub fn replay(self, token: &str) -> Result<Self, Error> {
         self.replayed(token.parse()?)

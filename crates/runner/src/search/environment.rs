@@ -25,12 +25,12 @@ use tumult_kernel::trace::{LogFilter, LogFilterInternals as _};
 pub enum Check {
     /// No run is repeated.
     Off,
-    /// Repeats one seed in the same process, and only if that costs at most an eighth of the search. This is the
-    /// default outside CI, where people wait for tests.
+    /// Reruns one seed in the same process, and only if that costs at most an eighth of the search. This is the default
+    /// outside CI, where people wait for tests.
     Light,
-    /// Repeats a few seeds, in the same process and in a new one. This is the default in CI.
+    /// Reruns a few seeds, in the same process and in a new one. This is the default in CI.
     Sample,
-    /// Repeats every seed, in the same process and in a new one.
+    /// Reruns every seed, in the same process and in a new one.
     All,
 }
 

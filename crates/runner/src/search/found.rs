@@ -141,8 +141,8 @@ impl Found {
         self.runs
     }
 
-    /// Returns the number of runs that have continued from a [snapshot](super::Search::snapshots), with those of the
-    /// explanation. It depends on the timing of the jobs.
+    /// Returns the number of runs that continued from a [snapshot](super::Search::snapshots), including those made to
+    /// explain a failure. It depends on the timing of the jobs.
     pub fn continued_runs(&self) -> u64 {
         self.continued_runs
     }
@@ -207,8 +207,8 @@ impl Found {
         self.tolerated
     }
 
-    /// Returns the extent of a search of crash points ([`Search::crash_states`](super::Search::crash_states)) that has
-    /// passed all of them. `None` after a failure, after the end of the time budget, and for other searches.
+    /// Returns the extent of a crash-point search ([`Search::crash_states`](super::Search::crash_states)) that passed
+    /// at every point. `None` after a failure, after the end of the time budget, and for other searches.
     pub fn crash_states(&self) -> Option<CrashStates> {
         self.crash_states
     }
@@ -222,7 +222,7 @@ impl Found {
         self.failed.as_ref().map(|failed| &failed.report)
     }
 
-    /// Returns the path of the report page of the first failing case, if the search has a folder for it.
+    /// Returns the path of the HTML report of the first failing case, if the search has a directory for it.
     pub fn page(&self) -> Option<&Path> {
         self.failed.as_ref()?.page.as_deref()
     }

@@ -19,8 +19,8 @@ pub fn command_name() -> &'static str {
 /// The declaration of a test, an experiment or a failure mode, as the macros generate it.
 #[derive(Clone, Copy, Debug)]
 pub struct TestDecl {
-    /// `CARGO_PKG_NAME`. If the package has other features than its default ones, the options of cargo that select them
-    /// follow: `kv-store --features slow`.
+    /// `CARGO_PKG_NAME`. If the package is built with non-default features, the cargo options that select them follow:
+    /// `kv-store --features slow`.
     pub package: &'static str,
     /// `module_path!()`.
     pub module: &'static str,

@@ -83,7 +83,7 @@ pub struct Summary {
     /// The signature of the first failure. Failures with the same signature count as the same.
     #[serde(default)]
     pub signature: Option<String>,
-    /// Path of the report page, relative to the folder of the summary.
+    /// Path of the HTML report, relative to the directory of the summary.
     #[serde(default)]
     pub page: Option<String>,
     /// The sites of the package that no seed reached, one a line.
@@ -100,7 +100,7 @@ impl Summary {
     /// The current version of the file format.
     pub const VERSION: u32 = 1;
 
-    /// Returns the path of a test's summary below the artifacts folder `out`.
+    /// Returns the path of a test's summary below the artifacts directory `out`.
     pub fn path(out: &Path, package: &str, test: &str) -> PathBuf {
         out.join(package).join(test.replace("::", "-")).join("summary.json")
     }

@@ -110,7 +110,7 @@ impl File {
     /// written, which is smaller than `data` when the disk becomes full.
     ///
     /// # Errors
-    /// `StorageFull` when nothing fits; EIO by a fault; EBADF if the file was not opened for writing.
+    /// `StorageFull` when nothing fits; EIO if a fault injects it; EBADF if the file was not opened for writing.
     pub async fn write(&mut self, data: &[u8]) -> io::Result<usize> {
         let n = self.write_at(data, self.position).await?;
         self.position = if self.appends { self.peek_len() } else { self.position + n as u64 };
@@ -178,8 +178,8 @@ impl File {
     /// included: see [`sync_dir`](super::sync_dir).
     ///
     /// # Errors
-    /// EIO by a fault. The state of all data written since the last successful sync is then unknown, and a later
-    /// successful sync does not change that. See [After a failed sync](index.html#after-a-failed-sync).
+    /// EIO if a fault injects it. The state of all data written since the last successful sync is then unknown, and a
+    /// later successful sync does not change that. See [After a failed sync](index.html#after-a-failed-sync).
     pub async fn sync_all(&self) -> io::Result<()> {
         let fd = self.fd;
         perform(self.place.process, At::File(fd), Action::Sync, &[], |d, _| d.sync_all(fd)).await

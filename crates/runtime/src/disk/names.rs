@@ -202,8 +202,8 @@ pub async fn canonicalize(path: impl AsRef<Path>) -> io::Result<PathBuf> {
     Ok(canonical)
 }
 
-/// Removes the name of a file. The content stays available to those who have the file open. Until the directory is
-/// synced, the name can reappear after a power loss.
+/// Removes the name of a file. The content stays available through open handles. Until the directory is synced, the
+/// name can reappear after a power loss.
 ///
 /// # Errors
 /// `NotFound`, `IsADirectory`; EIO by a fault.

@@ -50,7 +50,7 @@ pub fn available() -> Bytes {
     with(|w| w.machines.memory(p).available_to(p))
 }
 
-/// Returns the used share of the memory of the current process's machine, from 0 to 1, including memory that a fault
+/// Returns the fraction of memory in use on the current process's machine, from 0 to 1, including memory that a fault
 /// takes.
 ///
 /// # Panics
@@ -60,7 +60,7 @@ pub fn utilization() -> f64 {
     utilization_of(caller())
 }
 
-/// Returns the used share of the memory of the machine of `process`, from 0 to 1, including memory that a fault takes.
+/// Returns the fraction of memory in use on the machine of `process`, from 0 to 1, including memory that a fault takes.
 /// For probes.
 ///
 /// # Panics

@@ -36,7 +36,7 @@ use tumult_kernel::net::{DNS_ATTEMPTS, DNS_TIMEOUT};
 ///
 /// # Errors
 /// `NotFound` when the name stands for no process, or by a fault. A fault can also cause `TimedOut`, after 10 s without
-/// an answer, and `Other` for a temporary failure of the name server, the kind that std uses for it too.
+/// a reply, and `Other` for a temporary failure of the name server, the kind that std uses for it too.
 ///
 /// # Panics
 /// Panics outside of a simulation.
@@ -84,7 +84,7 @@ pub fn set(name: &str, answers: impl IntoIterator<Item = ProcessId>) {
     }
 }
 
-/// The shortest time after which a lookup without an answer fails.
+/// The shortest time after which a lookup without a reply fails.
 pub const TIMEOUT: Duration = Duration::from_secs(DNS_TIMEOUT.as_secs() * DNS_ATTEMPTS as u64);
 
 /// Returns the addresses that a lookup of `name` would return now.

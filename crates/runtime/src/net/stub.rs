@@ -23,7 +23,7 @@ const REQUEST_MAX: usize = 1 << 20;
 pub enum Answer {
     /// Sends these bytes.
     Bytes(Vec<u8>),
-    /// Waits for the duration, then answers.
+    /// Waits for the duration, then replies.
     After(Duration, Box<Self>),
     /// Sends this number of random bytes.
     Garbage(usize),
@@ -36,7 +36,7 @@ pub enum Answer {
 }
 
 impl Answer {
-    /// Delays this answer by `wait`.
+    /// Delays this reply by `wait`.
     pub fn after(self, wait: Duration) -> Self {
         Self::After(wait, Box::new(self))
     }
@@ -77,9 +77,9 @@ enum Framing {
 
 type Decide = Rc<RefCell<dyn FnMut(&[u8]) -> Answer>>;
 
-/// A service with configured answers: a fixed one, a script, a closure, or random faults.
+/// A service with configured replies: a fixed one, a script, a closure, or random faults.
 ///
-/// Each datagram is one request. In a stream, each line is a request and each answer is sent as a line;
+/// Each datagram is one request. In a stream, each line is a request and each reply is sent as a line;
 /// [`length_delimited`](Self::length_delimited) changes that. A script continues when the stub's process restarts.
 ///
 /// ```
@@ -108,19 +108,19 @@ pub struct Stub {
 }
 
 impl Stub {
-    /// Creates a stub that answers each request with the result of `answer`.
+    /// Creates a stub that replies to each request with the result of `answer`.
     pub fn answering<A: Into<Answer>>(mut answer: impl FnMut(&[u8]) -> A + 'static) -> Self {
         let decide = move |request: &[u8]| answer(request).into();
         Self { decide: Rc::new(RefCell::new(decide)), framing: Framing::Lines }
     }
 
-    /// Creates a stub that always gives the same answer.
+    /// Creates a stub that always gives the same reply.
     pub fn fixed(answer: impl Into<Answer>) -> Self {
         let answer = answer.into();
         Self::answering(move |_| answer.clone())
     }
 
-    /// Creates a stub that gives the answers one after the other, across all clients, and then repeats the last one.
+    /// Creates a stub that gives the replies one after the other, across all clients, and then repeats the last one.
     ///
     /// # Panics
     /// Panics when `answers` is empty.
@@ -136,7 +136,7 @@ impl Stub {
         })
     }
 
-    /// Wraps `stub` so that each request fails with probability `p`: the answer is late, garbage or missing, or the
+    /// Wraps `stub` so that each request fails with probability `p`: the reply is late, garbage or missing, or the
     /// connection is closed or reset. The choice uses the random numbers of the stub's process.
     ///
     /// # Panics
@@ -160,7 +160,7 @@ impl Stub {
         Self { decide: Rc::new(RefCell::new(decide)), framing }
     }
 
-    /// Delimits requests and answers in streams by a length before the data, in four bytes, big-endian.
+    /// Delimits requests and replies in streams by a length before the data, in four bytes, big-endian.
     pub fn length_delimited(self) -> Self {
         Self { framing: Framing::Lengths, ..self }
     }

@@ -27,8 +27,8 @@ pub fn encode<M: Serialize + ?Sized>(message: &M) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Decodes the payload of a datagram. Returns `None` when the bytes are no `M` or when bytes are left over. Rules use
-/// it to look at the content of messages.
+/// Decodes the payload of a datagram. Returns `None` when the bytes are not a valid `M` or when bytes are left over.
+/// Rules use it to look at the content of messages.
 ///
 /// ```
 /// # use tumult_sim::{Sim, net::{self, Mailbox, PacketAction}};

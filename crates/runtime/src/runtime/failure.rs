@@ -111,7 +111,7 @@ pub enum Cause {
         /// The last output of the process; may be empty.
         said: String,
     },
-    /// The separate operating system process of the run was terminated, because it exceeded the limit of real time.
+    /// The separate operating system process of the run was terminated, because it exceeded the real-time limit.
     Hung {
         /// The limit.
         patience: Duration,
@@ -128,7 +128,7 @@ pub enum Cause {
         /// The error, and how to fix it.
         message: String,
     },
-    /// A process did not become ready during the start-up.
+    /// A process did not become ready during the startup.
     NotReady {
         /// The conditions that do not hold, and the reason.
         what: String,

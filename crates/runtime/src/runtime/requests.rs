@@ -23,7 +23,7 @@ pub struct Request {
     pub number: u64,
     /// The time at which the client began it.
     pub begun: Time,
-    /// The time of its answer or its failure.
+    /// The time of its reply or its failure.
     pub ended: Time,
     /// Whether it has succeeded, and has had its effect.
     pub is_good: bool,

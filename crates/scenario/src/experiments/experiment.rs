@@ -247,8 +247,8 @@ impl Experiment<'_> {
         self
     }
 
-    /// Makes a [`Plan`] the trigger, in place of the faults that the scenario draws. `cargo tumult new --from`
-    /// writes this call, with the shrunk faults of a finding.
+    /// Makes a [`Plan`] the trigger, in place of the scenario's random faults. `cargo tumult new --from` writes this
+    /// call, with the shrunk faults of a finding.
     ///
     /// # Panics
     /// Panics if the plan is invalid or empty, if there is another trigger or a declared fault, or if the simulation has started.

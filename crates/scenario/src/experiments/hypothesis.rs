@@ -9,7 +9,7 @@ use tumult_journal::{Epoch, HypothesisCheck, HypothesisRecord, ProbeMode};
 /// Maximum number of failed continuous checks in a record. The first failed check is always among them.
 const FAILED_CHECKS_MAX: usize = 100;
 
-/// A value read by a hypothesis. Converts from numbers, texts, booleans and options: `0.99`, `Some(0.99)`, `true`,
+/// A value read by a hypothesis. Converts from numbers, strings, booleans and options: `0.99`, `Some(0.99)`, `true`,
 /// `"leader"`.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Reading {

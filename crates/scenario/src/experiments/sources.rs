@@ -22,8 +22,9 @@ impl Experiment<'_> {
         self.probe(name, Unit::Milliseconds, interval, move || source().map(|took| took.as_secs_f64() * 1e3))
     }
 
-    /// Adds a probe of the rate of a monotonic counter, in events a second since the previous sample. The first sample
-    /// counts from 0. A total lower than the previous one means that the counter was reset, and the rate counts from 0.
+    /// Adds a probe of the rate of a monotonic counter, in events per second since the previous sample. The first
+    /// sample counts from 0. A total lower than the previous one means that the counter was reset, and the rate counts
+    /// from 0.
     ///
     /// # Panics
     /// If `interval` is zero.

@@ -6,10 +6,10 @@ use std::ops::RangeInclusive;
 use super::Reading;
 use tumult_base::{Error, Kind, OrPanic as _};
 
-/// The readings that a hypothesis accepts. Converts from numbers, ranges, texts and booleans: `1.0`, `0.99..=1.0`,
+/// The readings that a hypothesis accepts. Converts from numbers, ranges, strings and booleans: `1.0`, `0.99..=1.0`,
 /// `"leader"`.
 ///
-/// With the feature `regex`, a pattern is possible too: `Tolerance::pattern("^leader of [0-9]+$")`.
+/// With the `regex` feature, a pattern is possible too: `Tolerance::pattern("^leader of [0-9]+$")`.
 #[derive(Clone, Debug)]
 pub struct Tolerance(Accepts);
 
@@ -23,8 +23,8 @@ enum Accepts {
 }
 
 impl Tolerance {
-    /// Accepts a text that contains a match of the regular expression `pattern`. Numbers are matched as formatted: `3`,
-    /// `0.25`.
+    /// Accepts a string that contains a match of the regular expression `pattern`. Numbers are matched as formatted:
+    /// `3`, `0.25`.
     ///
     /// # Panics
     /// If `pattern` is not a valid regular expression.
@@ -40,7 +40,8 @@ impl Tolerance {
         }
     }
 
-    /// Whether the hypothesis accepts `reading`. A failed reading is never accepted, and a text never equals a number.
+    /// Whether the hypothesis accepts `reading`. A failed reading is never accepted, and a string never equals a
+    /// number.
     pub fn accepts(&self, reading: &Reading) -> bool {
         match (&self.0, reading) {
             #[expect(clippy::float_cmp, reason = "an exact comparison is intended")]

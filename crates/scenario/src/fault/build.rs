@@ -47,7 +47,7 @@ impl Fault {
     /// Sets the time of the fault, from the start of the run. By default, a fault occurs at the start; one that is
     /// declared while the run is paused occurs at once. Replaces a condition that was set before.
     ///
-    /// If the run has a [start-up](crate::sim::Sim::ready_on_port), the time of a fault that is declared before the run
+    /// If the run has a [startup](crate::sim::Sim::ready_on_port), the time of a fault that is declared before the run
     /// counts from its end.
     pub fn at(self, after_start: Duration) -> Self {
         Self { when: Some(When::At(Time::ZERO + after_start)), ..self }
@@ -58,7 +58,7 @@ impl Fault {
         Self { when: Some(When::On(condition)), ..self }
     }
 
-    /// Creates the fault of a line of a plan, without its ID. `process` returns the process that has a name.
+    /// Parses a fault from one line of a plan, without its ID. `process` returns the process with the given name.
     ///
     /// ```
     /// use tumult_sim::{Fault, Sim};

@@ -19,10 +19,10 @@ const DENSE_MAX: u32 = 2_000;
 const DENSE_GAP_MIN: Duration = Duration::from_millis(2);
 
 impl Profile {
-    /// Draws a plan for `processes`. All faults begin and are healed between the start of the run and `horizon`.
+    /// Generates a plan for `processes`. All faults begin and are healed between the start of the run and `horizon`.
     ///
-    /// `key` is the root key of the run; the same key draws the same plan. A fault that would exceed the budget or the
-    /// maximum number of active faults is left out, and its ID (f1, f2, …) is not reused.
+    /// `key` is the root key of the run; the same key generates the same plan. A fault that would exceed the budget or
+    /// the maximum number of active faults is left out, and its ID (f1, f2, …) is not reused.
     ///
     /// # Errors
     /// If the budget or the list of spared processes contains an unknown process.

@@ -97,10 +97,10 @@ impl Profile {
         }
     }
 
-    /// Creates a profile with the default settings in which each seed draws a random subset of the kinds, with random
+    /// Creates a profile with the default settings in which each seed chooses a random subset of the kinds, with random
     /// weights.
     ///
-    /// Leaving kinds out finds more defects than using all of them in every run: faults hide each other, and a run with
+    /// Leaving kinds out finds more bugs than using all of them in every run: faults hide each other, and a run with
     /// few kinds explores their combinations more deeply (Groce, Zhang, Eide, Chen, Regehr: Swarm Testing, ISSTA 2012).
     pub fn swarm() -> Self {
         Self { swarm: true, ..Self::default() }
@@ -151,7 +151,7 @@ impl Profile {
         Self { lasts: (shortest, longest), ..self }
     }
 
-    /// Sets the grace period of shutdowns, which then last that much longer. Default: a quarter of the drawn duration.
+    /// Sets the grace period of shutdowns, which then last that much longer. Default: a quarter of the random duration.
     pub fn grace(self, period: Duration) -> Self {
         Self { grace: Some(period), ..self }
     }
@@ -198,7 +198,7 @@ impl Profile {
     }
 
     /// Allows faults that affect lookups of `name`. The names that a simulation declares are added automatically.
-    /// Without any names, no such fault is drawn.
+    /// Without any names, no such fault is generated.
     pub fn name(mut self, name: impl Into<String>) -> Self {
         let name = name.into();
         if !self.names.contains(&name) {

@@ -85,8 +85,8 @@ pub(super) struct DrawnUpgrade {
 }
 
 impl Profile {
-    /// Adds a rolling upgrade of these processes to each plan. The seed chooses their order, the times and the downtimes.
-    /// The other faults are drawn around it, so that all together keep the budget.
+    /// Adds a rolling upgrade of these processes to each plan. The seed chooses their order, the times and the
+    /// downtimes. The other faults are generated around it, so that together they stay within the budget.
     ///
     /// # Panics
     /// Panics if there is no process, or one is named twice.

@@ -40,13 +40,15 @@ impl Condition {
 
     /// Waits until a process has sent a request with these `words` over TCP. The fault occurs before the request arrives.
     ///
-    /// The request must have the words in this order, in any case, and may have others between them: `"UPDATE jobs done"`,
-    /// `"POST /orders"`. Binary protocols, such as that of Postgres, need the feature `protocols`.
+    /// The request must have the words in this order, ignoring case, and may have others between them:
+    /// `"UPDATE jobs done"`, `"POST /orders"`. Binary protocols, such as that of Postgres, need the `protocols`
+    /// feature.
     pub fn request(words: &str) -> Self {
         Self::point(Pattern { request: words.into(), ..Pattern::default() }.to_string())
     }
 
-    /// Waits until such a [request](Self::request) has been answered. The fault occurs before the reply arrives.
+    /// Waits until the reply to a matching [request](Self::request) has been sent. The fault occurs before the reply
+    /// arrives.
     pub fn reply(words: &str) -> Self {
         Self::request(words).with("")
     }

@@ -18,7 +18,7 @@ pub use recorded::{ListAppend, OfWorkload, ReadWriteRegister, Recorded, Transact
 /// `W` is the model of the object, such as [`KeyValue`](tumult_check::models::KeyValue), or a kind of transactions, such
 /// as [`ListAppend`].
 ///
-/// Native processes, unmodified programs and their threads can record. Each step is a note in the trace. Operations of
+/// Model processes, unmodified programs and their threads can record. Each step is a note in the trace. Operations of
 /// one process that do not overlap count as operations of one client.
 ///
 /// The recorded operations are an [`Observed`] value, so that invariants can be declared over them. This gives a check an
@@ -91,7 +91,7 @@ impl<W: Recorded> fmt::Debug for History<W> {
 /// An operation that was requested and has no outcome yet. Returned by [`History::invoke`].
 ///
 /// If it is dropped, the outcome of the operation is unknown: it may have taken effect, or may still do so. That is
-/// correct for a time-out, a lost connection, a crash of the client and a cancelled future.
+/// correct for a timeout, a lost connection, a crash of the client and a cancelled future.
 #[must_use = "the outcome is unknown unless you call `ok` or `fail`"]
 pub struct Invocation<W: Recorded> {
     history: History<W>,
@@ -111,7 +111,7 @@ impl<W: Recorded> Invocation<W> {
 
     /// Records that the operation had no effect and never will have one, for example because the service rejected it.
     ///
-    /// Drop the value instead if that is not certain, as after a time-out.
+    /// Drop the value instead if that is not certain, as after a timeout.
     #[track_caller]
     pub fn fail(self) {
         let Some(index) = self.index else { return };

@@ -19,13 +19,13 @@ use tumult_check::workloads::Workload;
 pub trait Recorded: 'static {
     /// A requested operation with its arguments.
     type Input: Send + 'static;
-    /// The answer to an operation.
+    /// The reply to an operation.
     type Output: Send + 'static;
 
     /// Returns the event that records a request.
     fn call(input: &Self::Input) -> Call;
 
-    /// Returns the value that records an answer.
+    /// Returns the value that records a reply.
     fn answer(output: &Self::Output) -> Value;
 }
 

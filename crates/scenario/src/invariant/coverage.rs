@@ -128,8 +128,8 @@ impl Coverage {
     }
 
     /// Returns the sites of `among` that were never hit: a `sometimes!` whose condition never held, and a `reachable!`
-    /// or `buggify!` that was never reached. A `buggify!` that was reached but never fired is no gap, because firing is
-    /// random.
+    /// or `buggify!` that was never reached. A `buggify!` that was reached but never fired is not a gap, because firing
+    /// is random.
     pub fn gaps(&self, among: &Catalogue) -> Vec<Gap> {
         self.gaps_among(among.sites())
     }

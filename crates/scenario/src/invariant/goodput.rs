@@ -34,7 +34,7 @@ pub struct Request {
 pub struct LoadRate {
     /// Requests a second.
     pub requests: f64,
-    /// Requests a second that were answered in time.
+    /// Requests per second that got a reply in time.
     pub goodput: f64,
     /// Attempts for each request: 1 without retries.
     pub amplification: f64,
@@ -105,7 +105,7 @@ impl Request {
         self.history.update(|history| history.attempts.push(now));
     }
 
-    /// Records that the request was answered while the answer was still useful to the client.
+    /// Records that the request got a reply while it was still useful to the client.
     pub fn done(self) {
         let now = with(|world| world.now());
         self.history.update(|history| history.answers.push(now));

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 /// A way to read the state of a system from outside, for [`Sim::sample`](crate::sim::Sim::sample).
 ///
-/// By default it runs each second and once more at the end, and the invariant must hold for each answer.
+/// By default it runs every second and once more at the end, and the invariant must hold for every reply.
 #[must_use = "pass it to `Sim::sample`"]
 pub struct Query<T> {
     pub(crate) ask: Box<dyn Fn() -> Result<T, String>>,
@@ -39,7 +39,7 @@ impl<T> Query<T> {
         Self { every: pause, ..self }
     }
 
-    /// Judges only the first answer after the end of the clients, or of an experiment's phases.
+    /// Checks only the first reply after the end of the clients, or of an experiment's phases.
     pub fn at_end(self) -> Self {
         self.eventually(Duration::ZERO)
     }

@@ -31,7 +31,7 @@ use tumult_runtime::runtime::Factory;
 /// # }
 /// ```
 ///
-/// Requires the feature `executables`, on x86-64 Linux with glibc. Elsewhere, or if the executable is missing, the
+/// Requires the `executables` feature, on x86-64 Linux with glibc. Elsewhere, or if the executable is missing, the
 /// declaration of the process panics with an explanation.
 pub fn command(program: impl AsRef<OsStr>) -> Command {
     let invocation = Invocation { program: program.as_ref().into(), ..Invocation::default() };
@@ -79,8 +79,8 @@ impl Command {
         self
     }
 
-    /// Copies the real file or folder `real` to the absolute path `simulated` on the disk of the process, once, when the
-    /// process is declared. The declaration panics if that fails.
+    /// Copies the real file or directory `real` to the absolute path `simulated` on the disk of the process, once, when
+    /// the process is declared. The declaration panics if that fails.
     pub fn file(mut self, simulated: impl Into<String>, real: impl Into<PathBuf>) -> Self {
         self.files.push((simulated.into(), FileSource::Real(real.into())));
         self
@@ -92,15 +92,16 @@ impl Command {
         self
     }
 
-    /// Lets the process read a real file or folder at its own absolute path, such as a folder of libraries. Nothing is
-    /// copied, the process cannot change it, and the faults of the disk do not affect it.
+    /// Lets the process read a real file or directory at its own absolute path, such as a directory of libraries.
+    /// Nothing is copied, the process cannot change it, and the faults of the disk do not affect it.
     pub fn read_only(mut self, real: impl Into<PathBuf>) -> Self {
         self.invocation.read_only.push(real.into());
         self
     }
 
-    /// Runs the process as another user than `user`, whose ID is 1000: `root`, `daemon`, `www-data`, `nobody`, or a number.
-    /// The files of its disk belong to that user. As in a container, root can change owners and users, but not the machine.
+    /// Runs the process as a user other than `user`, whose ID is 1000: `root`, `daemon`, `www-data`, `nobody`, or a
+    /// number. The files of its disk belong to that user. As in a container, root can change owners and users, but not
+    /// the machine.
     pub fn user(mut self, user: impl Into<String>) -> Self {
         self.invocation.user = Some(user.into());
         self
@@ -117,7 +118,7 @@ impl Command {
         self
     }
 
-    /// Makes the process ready once it listens at this TCP port. Clients and faults wait for that, and so do the
+    /// Makes the process ready once it listens on this TCP port. Clients and faults wait for that, and so do the
     /// processes that are declared later; see [`Sim::ready_on_port`](crate::sim::Sim::ready_on_port).
     #[track_caller]
     pub fn ready_on_port(mut self, port: u16) -> Self {
@@ -155,7 +156,7 @@ impl Command {
     /// simulated machine, and must exit with 0. A step inherits only the disk; the files of this command are added after
     /// the last one.
     ///
-    /// A step runs only once: its disk is cached in the target folder until one of its inputs changes.
+    /// A step runs only once: its disk is cached in the target directory until one of its inputs changes.
     /// `docs/reference/executables.md` has the details.
     ///
     /// # Panics

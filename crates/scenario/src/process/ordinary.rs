@@ -18,9 +18,10 @@ const CARGO_VARIABLES: [&str; 5] = ["CARGO_BIN_", "CARGO_CRATE_", "CARGO_MANIFES
 const DISK_DELAY: Duration = Duration::from_millis(20);
 const DISK_ERRORS: f64 = 0.05;
 
-/// A machine as tests expect it that know nothing of the simulation. [`Sim::ordinary_machine`] gives it to a process.
+/// The default machine: the environment expected by tests that know nothing about the simulation.
+/// [`Sim::ordinary_machine`] gives it to a process.
 ///
-/// - Real folders appear at their own paths. Writes, removals and renames there stay on the simulated disk.
+/// - Real directories appear at their own paths. Writes, removals and renames there stay on the simulated disk.
 /// - Each reading of a clock takes a microsecond, so two readings differ.
 /// - One turn of a thread in 16 begins late, by up to 256 µs.
 /// - Nothing fails or stalls, and no read is short, unless an [`OrdinaryFault`] allows it.
@@ -46,13 +47,13 @@ pub struct OrdinaryMachine {
 }
 
 impl OrdinaryMachine {
-    /// Creates a machine without real folders, variables and faults.
+    /// Creates a machine without real directories, variables or faults.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Creates the machine that cargo has prepared for the calling test: its current directory, its workspace, its target
-    /// folder, and the variables that cargo sets.
+    /// Creates the machine that cargo has prepared for the calling test: its current directory, its workspace, its
+    /// target directory, and the variables that cargo sets.
     #[expect(clippy::disallowed_methods, reason = "these variables describe the package, and not the real machine")]
     pub fn of_cargo_test() -> Self {
         let texts =
@@ -69,13 +70,13 @@ impl OrdinaryMachine {
         Self { folders, directory, environment, faults: vec![] }
     }
 
-    /// Shows a real folder at its own path. A file is read when the process first uses it.
+    /// Exposes a real directory at its own path. A file is read when the process first uses it.
     pub fn folder(mut self, real: impl Into<PathBuf>) -> Self {
         self.folders.push(real.into());
         self
     }
 
-    /// Shows a real folder, and makes it the current directory. Default: `/` of the simulated disk.
+    /// Exposes a real directory, and makes it the current directory. Default: `/` of the simulated disk.
     pub fn current_dir(mut self, real: impl Into<PathBuf>) -> Self {
         self.folders.extend(self.directory.replace(real.into()));
         self
@@ -157,7 +158,8 @@ impl Sim {
     /// all processes. To change them, call these methods afterwards.
     ///
     /// # Panics
-    /// Panics if the simulation has started, if a real folder is missing, or on a system without unmodified programs.
+    /// Panics if the simulation has started, if a real directory is missing, or on a system without unmodified
+    /// programs.
     #[track_caller]
     pub fn ordinary_machine(&mut self, process: Process, machine: &OrdinaryMachine) {
         assert!(!self.has_started(), "failed to set an ordinary machine: the simulation has started; set it before");

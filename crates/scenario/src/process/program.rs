@@ -35,7 +35,7 @@ use tumult_runtime::runtime::BoxFuture;
 /// assert_eq!(STARTS.load(Ordering::Relaxed), 0);
 /// ```
 ///
-/// Requires the feature `programs`, on Linux with glibc. Otherwise the declaration of the process panics with an
+/// Requires the `programs` feature, on Linux with glibc. Otherwise the declaration of the process panics with an
 /// explanation.
 pub const fn program<F, T>(main: F) -> Program<F>
 where
@@ -117,8 +117,8 @@ impl<F> Program<F> {
         self
     }
 
-    /// Copies the real file or folder `real` to the absolute path `simulated` on the disk of the process, once, when the
-    /// process is declared. The declaration panics if that fails.
+    /// Copies the real file or directory `real` to the absolute path `simulated` on the disk of the process, once, when
+    /// the process is declared. The declaration panics if that fails.
     pub fn file(mut self, simulated: impl Into<String>, real: impl Into<PathBuf>) -> Self {
         self.files.push((simulated.into(), FileSource::Real(real.into())));
         self
@@ -130,7 +130,7 @@ impl<F> Program<F> {
         self
     }
 
-    /// Makes the process ready once it listens at this TCP port. Clients and faults wait for that, and so do the
+    /// Makes the process ready once it listens on this TCP port. Clients and faults wait for that, and so do the
     /// processes that are declared later; see [`Sim::ready_on_port`](crate::sim::Sim::ready_on_port).
     #[track_caller]
     pub fn ready_on_port(mut self, port: u16) -> Self {

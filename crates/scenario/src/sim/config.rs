@@ -31,16 +31,16 @@ pub struct SimConfig {
     pub epoch_ns: i64,
     /// The limit for work at one instant of virtual time. Default: 100,000.
     ///
-    /// The run fails if native tasks are polled more often. An unmodified program can make this many calls for free;
-    /// further ones take a microsecond each, and the run fails after 1,000 times as many. Half of it is the number of
-    /// yields in a row that take a microsecond each. Further ones take longer and longer, so that an endless loop reaches
-    /// the time limit.
+    /// The run fails if the tasks of model processes are polled more often. An unmodified program can make this many
+    /// calls for free; further ones take a microsecond each, and the run fails after 1,000 times as many. Half of it is
+    /// the number of yields in a row that take a microsecond each. Further ones take longer and longer, so that an
+    /// endless loop reaches the time limit.
     pub microstep_limit: u64,
     /// Whether [`buggify!`](crate::buggify) sites may fire. Default: no.
     pub buggify: bool,
     /// Virtual time by which all client processes must have finished; otherwise the run fails. Default: one day.
     pub time_limit: Duration,
-    /// A saved, edited or shrunk fault plan that replaces the declared and the drawn faults.
+    /// A saved, edited or shrunk fault plan that replaces the declared and the random faults.
     pub plan: Option<Plan>,
     /// Random decisions that are not made by the seed.
     pub choices: Choices,

@@ -138,7 +138,7 @@ impl Sim {
     /// assert_eq!(ticks.read(|ticks| *ticks), 3);
     /// ```
     ///
-    /// The first call runs the [start-up](Self::ready_on_port) before `duration` begins.
+    /// The first call runs the [startup](Self::ready_on_port) before `duration` begins.
     ///
     /// Invariants that are declared with [`at_end`](Self::at_end) are checked by [`run`](Self::run), and at the end of a
     /// test under `#[tumult_sim::test]`.

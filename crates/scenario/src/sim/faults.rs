@@ -139,8 +139,8 @@ impl Sim {
         self.arm(chosen.into_iter().collect(), Time::ZERO);
     }
 
-    /// Draws faults from the seed according to `profile`, for the time from the start of the run until `horizon`. If the
-    /// run has a [start-up](Self::ready_on_port), this time begins at its end.
+    /// Generates faults from the seed according to `profile`, for the time from the start of the run until `horizon`.
+    /// If the run has a [startup](Self::ready_on_port), this time begins at its end.
     ///
     /// Most of them begin just after an affected process has acted, such as between a write and its sync.
     ///
@@ -153,9 +153,9 @@ impl Sim {
         self.faults.profiles.push((profile, horizon));
     }
 
-    /// Returns all faults planned so far, declared and drawn. Most drawn faults wait until an affected process acts; after
-    /// the run, the plan contains the times at which they occurred. The times of `t…` faults count from the start of phase
-    /// DURING.
+    /// Returns all faults planned so far, declared and random. Most random faults wait until an affected process acts;
+    /// after the run, the plan contains the times at which they occurred. The times of `t…` faults count from the start
+    /// of phase DURING.
     pub fn plan(&self) -> &Plan {
         // The test now knows the future, so a run with another plan cannot continue from here.
         self.run.world.borrow_mut().core.trace.drop_tape();

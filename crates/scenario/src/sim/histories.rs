@@ -144,7 +144,7 @@ mod checks {
             history
         }
 
-        /// Requires that the operations of a history are linearizable: that one order of them explains all answers, in
+        /// Requires that the operations of a history are linearizable: that one order of them explains all replies, in
         /// which each operation takes effect between its invocation and its completion. Checked at the end of the run.
         ///
         /// A violation has the history's name as its ID. To choose another ID, declare an invariant over the history, as

@@ -152,9 +152,10 @@ impl Sim {
         replicas
     }
 
-    /// Requires that the goodput recovers after the faults have ended: in the second half of `within`, clients must get at
-    /// least 80 % as many answers a second as before the first fault, with less than twice the attempts for each request.
-    /// A system that stays degraded has a metastable failure. See [`recovers`](Self::recovers) for the end of the faults.
+    /// Requires that the goodput recovers after the faults have ended: in the second half of `within`, clients must get
+    /// at least 80 % as many replies per second as before the first fault, with less than twice the attempts for each
+    /// request. A system that stays degraded has a metastable failure. See [`recovers`](Self::recovers) for the end of
+    /// the faults.
     ///
     /// The clients report their requests to the result, and must make requests during the whole time.
     #[track_caller]
@@ -171,13 +172,14 @@ impl Sim {
         load
     }
 
-    /// Heals only a core of the system, `after` the start of the run: a quorum of the declared [`budget`](Self::budget),
-    /// which the seed chooses, and all processes that belong to no quorum. The simulator repairs these processes and the
-    /// links between them. Everything else stays as faulty as it is, and no further fault begins or ends.
+    /// Heals only a core of the system, `after` the start of the run: a quorum of the declared
+    /// [`budget`](Self::budget), which the seed chooses, and all processes that belong to no quorum. The simulator
+    /// heals these processes and the links between them. Everything else stays as faulty as it is, and no further fault
+    /// begins or ends.
     ///
     /// From then on the core has to fulfil the requirements, such as [`progresses`](Self::progresses), and the run ends
-    /// when that is decided. A run in which the quorum is lost for good is excused: too many members have finished, or
-    /// have lost data of their disks. [`Report::excused`](super::Report::excused) says so.
+    /// when that is decided. A run in which the quorum is lost permanently is excused: too many members have finished,
+    /// or have lost data on their disks. [`Report::excused`](super::Report::excused) says so.
     ///
     /// # Panics
     /// Panics if the simulation has started.

@@ -157,11 +157,11 @@ pub struct Sim {
 impl Sim {
     /// Creates a simulation with this seed and the defaults of [`SimConfig`].
     ///
-    /// The first simulation of a thread runs its native processes on this thread. Each later one runs them on a new
+    /// The first simulation of a thread runs its model processes on this thread. Each later one runs them on a new
     /// thread, so that they do not find the thread-locals of earlier runs.
     ///
-    /// A thread can keep several simulations and run them in any order. The test itself is in the one that it has
-    /// created, run or given an observed value last: only the [`Observed`] values of that one are accessible.
+    /// A thread can keep several simulations and run them in any order. The current simulation is the one that the test
+    /// most recently created, ran or gave an observed value: only the [`Observed`] values of that one are accessible.
     pub fn new(seed: impl Into<Seed>) -> Self {
         Self::with_config(SimConfig { seed: seed.into(), ..SimConfig::default() })
     }

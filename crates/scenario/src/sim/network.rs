@@ -22,8 +22,8 @@ impl Sim {
         LinkSetter::new(&self.run, LinkSelection::All)
     }
 
-    /// Sets whether the network and the disks also do what is legal but practically never happens. `TUMULT_REALISM` overrides
-    /// this setting.
+    /// Sets whether the network and the disks also behave in ways that are legal but almost never seen.
+    /// `TUMULT_REALISM` overrides this setting.
     ///
     /// # Panics
     /// Panics if the simulation has started.

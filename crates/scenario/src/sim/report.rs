@@ -70,7 +70,7 @@ impl Report {
     /// Returns the output of a process function. `None` if the process has not finished.
     ///
     /// # Panics
-    /// Panics if the output has another type than `T`.
+    /// Panics if the output is not of type `T`.
     #[track_caller]
     pub fn output<T: 'static>(&self, process: ProcessId) -> Option<&T> {
         let (actual, output) = self.outputs.get(process.index())?;
@@ -83,7 +83,7 @@ impl Report {
         output
     }
 
-    /// Returns the hash of all events of the run.
+    /// Returns the trace hash, which covers all events of the run.
     pub fn trace(&self) -> TraceHash {
         self.trace
     }

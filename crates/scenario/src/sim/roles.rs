@@ -16,8 +16,8 @@ pub struct Roles {
 }
 
 impl Sim {
-    /// Declares that these processes do the same and can be exchanged for each other, such as the replicas of a store
-    /// that all start in the same state.
+    /// Declares that these processes behave identically and are interchangeable, such as the replicas of a store that
+    /// all start in the same state.
     ///
     /// An exhaustive search (`Search::max_faults`) then skips each plan that
     /// differs from another one only in which of these processes it affects. In other runs this has no effect. The

@@ -30,8 +30,8 @@ pub(super) struct Sampling {
 }
 
 impl Sim {
-    /// Requires that an invariant holds for the answers to a query. A query that fails is no violation, but the result is
-    /// inconclusive unless one succeeds at the end of the run.
+    /// Requires that an invariant holds for the replies to a query. A query that fails is not a violation, but the
+    /// result is inconclusive unless one succeeds at the end of the run.
     ///
     /// Returns the process that asks. Its name is `check-` and the ID of the invariant.
     ///

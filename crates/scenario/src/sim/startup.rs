@@ -31,17 +31,17 @@ pub(super) struct Startup {
 }
 
 impl Sim {
-    /// Makes a process ready once it listens at this TCP port. If a process has several conditions, all must hold.
+    /// Makes a process ready once it listens on this TCP port. If a process has several conditions, all must hold.
     ///
-    /// A run with such conditions begins with a start-up, which ends when all processes are ready:
+    /// A run with such conditions begins with a startup, which ends when all processes are ready:
     ///
-    /// - A process starts when those that were declared before it are ready, and a client without a condition at the end
-    ///   of the start-up. [`start_after`](Self::start_after) changes this order.
-    /// - No fault occurs during the start-up, except in a [search of crash points](Self::crash_first_start). The times of
+    /// - A process starts when those that were declared before it are ready, and a client without a condition at the
+    ///   end of the startup. [`start_after`](Self::start_after) changes this order.
+    /// - No fault occurs during the startup, except in a [crash-point search](Self::crash_first_start). The times of
     ///   faults count from its end.
     /// - The run fails if a process ends before it is ready, or is not ready [in time](Self::ready_within).
     ///
-    /// The conditions apply to the first start of a process, and not to restarts after the start-up.
+    /// The conditions apply to the first start of a process, and not to restarts after the startup.
     ///
     /// ```
     /// use std::time::Duration;

@@ -73,7 +73,7 @@ impl Sim {
     }
 
     /// Plans the steps of a rolling upgrade, each as a [`fault`](Self::fault).
-    /// [`Profile::rolling_upgrade`](crate::fault::Profile::rolling_upgrade) draws one from the seed instead.
+    /// [`Profile::rolling_upgrade`](crate::fault::Profile::rolling_upgrade) generates one from the seed instead.
     ///
     /// ```
     /// use std::{future::pending, time::Duration};

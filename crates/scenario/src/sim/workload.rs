@@ -95,11 +95,11 @@ mod drawn {
     }
 
     impl Sim {
-        /// Draws the operations of this run from the seed, by a `proptest` strategy such as
+        /// Generates the operations of this run from the seed, using a `proptest` strategy such as
         /// `proptest::collection::vec(operation(), 1..50)`. If the run fails, the operations are shrunk as the strategy
         /// defines, and the report lists those that remain.
         ///
-        /// The result depends only on the seed and on the number of workloads drawn before.
+        /// The result depends only on the seed and on the number of workloads generated before.
         ///
         /// # Panics
         /// Panics if the strategy produces no value.
@@ -124,8 +124,9 @@ mod drawn {
             operations
         }
 
-        /// Draws `length` operations like [`workload`](Self::workload), and deals them to a drawn number of clients,
-        /// from one to `most`. So both the length and the concurrency of the workload vary from seed to seed.
+        /// Generates `length` operations like [`workload`](Self::workload), and distributes them among a random number
+        /// of clients, from one to `most`. So both the length and the concurrency of the workload vary from seed to
+        /// seed.
         ///
         /// ```
         /// use tumult_sim::Sim;

@@ -152,9 +152,9 @@ impl TcpConfig {
         Self { delayed_ack_ns: nanos(by), ..self }
     }
 
-    /// Sets whether streams use Nagle's algorithm, as those of Linux do without `TCP_NODELAY`: a small write is held back
-    /// until the previous small one is acknowledged. A peer that answers requests [delays](Self::delayed_ack) this
-    /// acknowledgement, so a request that is written in two parts takes 40 ms longer. Default: no.
+    /// Sets whether streams use Nagle's algorithm, as those of Linux do without `TCP_NODELAY`: a small write is held
+    /// back until the previous small one is acknowledged. A peer that replies to requests [delays](Self::delayed_ack)
+    /// this acknowledgement, so a request that is written in two parts takes 40 ms longer. Default: no.
     ///
     /// A write is small if it is shorter than a [`segment`](Self::segment). Ethernet has segments of 1,460 bytes.
     pub fn nagle(self, on: bool) -> Self {

@@ -115,7 +115,7 @@ impl Search {
     /// A fault is a lost message or the crash of a server that does not start again. The test fails with a minimal
     /// counterexample, that is with a plan with the fewest faults, or no plan with at most `faults` faults makes it
     /// fail. All runs have one seed, and neither random latencies nor a random order of tasks, so use a scenario with
-    /// few messages: each further fault multiplies the number of runs by the number of messages and steps.
+    /// few messages: each additional fault multiplies the number of runs by the number of messages and steps.
     ///
     /// ```
     /// use std::time::Duration;
@@ -146,10 +146,10 @@ impl Search {
 
     /// Disturbs each distinct request of one run, instead of running many seeds.
     ///
-    /// A request is data that a process sends over a TCP connection that it has opened. At each one, the search breaks the
-    /// connection before and after its effect, delays the reply, answers with a retryable error, and kills or pauses the
-    /// servers among the two processes. It also drops each `cancellable` future at each of its suspension points. It continues
-    /// after a failure, and its report lists the distinct causes.
+    /// A request is data that a process sends over a TCP connection that it has opened. At each one, the search breaks
+    /// the connection before and after its effect, delays the reply, replies with a retryable error, and kills or
+    /// pauses the servers among the two processes. It also drops each `cancellable` future at each of its suspension
+    /// points. It continues after a failure, and its report lists the distinct causes.
     ///
     /// With [`max_faults(2)`](Self::max_faults), a search that has passed adds a second fault during each recovery.
     pub fn requests(mut self) -> Self {
@@ -175,10 +175,10 @@ impl Search {
     /// Cuts the power at every crash point of one run instead of running many seeds, and tries up to `states` states of
     /// the disk at each.
     ///
-    /// There is a crash point before each write, sync, rename and other change of a disk, and one after its last change.
-    /// The process starts again at once, and the run continues with its own checks. If a point allows more than `states`
-    /// states, the search tries a sample. It fails with the smallest loss, or returns [`Found::crash_states`]. A start-up has
-    /// points only with [`Sim::crash_first_start`](tumult_scenario::sim::Sim::crash_first_start).
+    /// There is a crash point before each write, sync, rename and other change of a disk, and one after its last
+    /// change. The process starts again at once, and the run continues with its own checks. If a point allows more than
+    /// `states` states, the search tries a sample. It fails with the smallest loss, or returns [`Found::crash_states`].
+    /// A startup has points only with [`Sim::crash_first_start`](tumult_scenario::sim::Sim::crash_first_start).
     ///
     /// ```
     /// use tumult_sim::{Sim, disk, search::Search};

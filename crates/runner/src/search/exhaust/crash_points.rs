@@ -28,7 +28,7 @@ pub(super) const SHRINKING_RUNS: u32 = 300;
 /// Up to this many lost parts are shrunk one by one. More are only shrunk by whole operations.
 const SINGLE_PARTS_MAX: usize = 1_024;
 
-/// The extent of a search of crash points that has found no failure. Its text form is the verdict.
+/// The extent of a crash-point search that found no failure. Its text form is the verdict.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct CrashStates {

@@ -25,10 +25,11 @@ pub enum Isolation {
     /// Only runs with unmodified programs are isolated; the others share the process of the test.
     #[default]
     Auto,
-    /// All runs are: for native code that keeps state in statics or may end its process. Requires Linux with glibc.
+    /// Every run is isolated. Use this for model processes that keep state in statics or may exit the operating system
+    /// process. Requires Linux with glibc.
     Process,
-    /// No run is. Runs with unmodified programs execute one at a time, and see shared statics as the previous run
-    /// left them.
+    /// No run is isolated. Runs with unmodified programs execute one at a time, and see shared statics as the previous
+    /// run left them.
     None,
 }
 

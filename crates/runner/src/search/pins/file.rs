@@ -51,8 +51,8 @@ struct Pinned {
 }
 
 impl Regressions {
-    /// Returns the folder of a package's files: `tumult-regressions` in `package_root`, or the folder `package` below
-    /// `set`, the value of `TUMULT_REGRESSIONS`.
+    /// Returns the directory of a package's files: `tumult-regressions` in `package_root`, or the directory `package`
+    /// below `set`, the value of `TUMULT_REGRESSIONS`.
     pub fn folder(package_root: &Path, package: &str, set: Option<&OsStr>) -> PathBuf {
         match set.filter(|set| !set.is_empty()) {
             Some(set) => Path::new(set).join(package),

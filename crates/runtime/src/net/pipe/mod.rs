@@ -20,7 +20,7 @@ use tumult_kernel::net::{PipeEnd, PipeId, Pipes};
 ///
 /// It buffers 64 KiB; a writer waits while the buffer is full. As on Linux, a write of up to 4,096 bytes is atomic, and
 /// a longer one may be split. When the writer is dropped, the reader gets the end of the stream; when the reader is
-/// dropped, writes fail with `BrokenPipe`. With the feature `tokio` both ends implement tokio's I/O traits, with
+/// dropped, writes fail with `BrokenPipe`. With the `tokio` feature both ends implement tokio's I/O traits, with
 /// `futures-io` those of `futures-io`.
 ///
 /// ```

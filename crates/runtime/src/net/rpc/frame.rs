@@ -26,7 +26,7 @@ pub enum Frame<Req, Resp> {
     },
     /// A reply of a server to a client.
     Reply {
-        /// Identifies the call that is answered.
+        /// Identifies the call that this reply belongs to.
         call: CallId,
         /// The reply itself.
         body: Resp,

@@ -15,7 +15,7 @@ use crate::net::wire::{Shown, Undecodable, encode};
 use crate::net::{Target, UdpSocket, decode};
 use crate::task::Builder;
 
-/// Receives requests and answers them.
+/// Receives requests and replies to them.
 ///
 /// A datagram that is no request of type `Req` is counted, noted in the trace and skipped.
 pub struct Server<Req, Resp> {
@@ -38,8 +38,7 @@ impl<Req: DeserializeOwned, Resp: Serialize> Server<Req, Resp> {
         Ok(Self { socket, undecodable: Undecodable::default(), types: PhantomData })
     }
 
-    /// Waits for the next request and returns it with a [`Reply`], with which it can be answered at any time.
-    /// Cancel-safe.
+    /// Waits for the next request and returns it with a [`Reply`], which can send the reply at any time. Cancel-safe.
     ///
     /// # Errors
     /// Fails when the process of the server has ended.
@@ -60,13 +59,13 @@ impl<Req: DeserializeOwned, Resp: Serialize> Server<Req, Resp> {
         }
     }
 
-    /// Answers each request in a task of its own, until the process ends.
+    /// Handles each request in its own task, until the process ends.
     ///
     /// # Errors
     /// Fails when the process of the server has ended.
     ///
     /// # Panics
-    /// The task of a request panics when the answer cannot be encoded.
+    /// The task of a request panics when the reply cannot be encoded.
     pub async fn serve<F, Answer>(self, mut handler: F) -> io::Result<()>
     where
         F: FnMut(Req, SocketAddr) -> Answer,
@@ -98,7 +97,7 @@ impl<Req, Resp> Server<Req, Resp> {
     }
 }
 
-/// Answers one request. When it is dropped unused, no answer is sent and the caller waits until its deadline.
+/// Replies to one request. When it is dropped unused, no reply is sent and the caller waits until its deadline.
 #[must_use = "a request without a reply keeps its caller waiting until the deadline"]
 pub struct Reply<Resp> {
     socket: Rc<UdpSocket>,
@@ -108,10 +107,10 @@ pub struct Reply<Resp> {
 }
 
 impl<Resp: Serialize> Reply<Resp> {
-    /// Sends the answer, once. It can be lost like any datagram.
+    /// Sends the reply, once. It can be lost like any datagram.
     ///
     /// # Errors
-    /// `InvalidInput` when the answer cannot be encoded, `NotConnected` when the process has ended.
+    /// `InvalidInput` when the reply cannot be encoded, `NotConnected` when the process has ended.
     pub fn send(self, answer: &Resp) -> io::Result<()> {
         let frame = encode(&Frame::<(), &Resp>::Reply { call: self.call, body: answer })?;
         Shown::of("reply", answer).sent_by(|| self.socket.try_send_to(&frame, self.from))

@@ -21,7 +21,7 @@ pub struct TcpListener {
 }
 
 impl TcpListener {
-    /// Listens at a port of the calling process. Port 0 selects the next free port from 32,768 upwards. Up to 1024
+    /// Listens on a port of the calling process. Port 0 selects the next free port from 32,768 upwards. Up to 1024
     /// connections wait to be accepted. Like tokio, it reuses a port that connections of an earlier incarnation still
     /// hold.
     ///

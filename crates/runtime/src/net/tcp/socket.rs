@@ -147,7 +147,7 @@ impl TcpSocket {
     /// Connects to a port of a process. When a name stands for several processes, their addresses are tried in order.
     ///
     /// # Errors
-    /// `ConnectionRefused` when the port has no listener, `TimedOut` when the peer does not answer, `HostUnreachable`
+    /// `ConnectionRefused` when the port has no listener, `TimedOut` when the peer does not respond, `HostUnreachable`
     /// when no process has the address, `NotFound` when no process has the name, `AddrNotAvailable` when the same
     /// connection already exists.
     ///

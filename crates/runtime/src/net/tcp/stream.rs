@@ -56,7 +56,7 @@ impl TcpStream {
     /// Connects to a port of a process.
     ///
     /// # Errors
-    /// `ConnectionRefused` when the port has no listener, `TimedOut` when the peer does not answer (after about two
+    /// `ConnectionRefused` when the port has no listener, `TimedOut` when the peer does not respond (after about two
     /// minutes), `HostUnreachable` when no process has the address, `NotFound` when no process has the name, EMFILE
     /// when the calling process is at its limit of open files and sockets.
     ///

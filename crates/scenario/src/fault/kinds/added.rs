@@ -106,10 +106,10 @@ family! {
         draw: |d| What::SlowThreads(d.target(), d.millis(1, 10_000)),
         effects: |m| m.pair(Effect::SlowThreads(*process, *longest), Effect::SlowThreads(*process, Duration::ZERO)),
         amount: Amount::Delay(longest),
-        /// Lets single threads of an unmodified program stall, as after a page fault or on a busy machine, while the other
-        /// threads pass their sleeps and syncs. A stall lasts from a 128th of `longest` to `longest`, and ends with the
-        /// fault at the latest. It can begin at a switch of threads, before an atomic operation and after a libc call: at
-        /// first often, and then ever less often. Native processes are not affected.
+        /// Makes individual threads of an unmodified program stall, as after a page fault or on a busy machine, while
+        /// the other threads pass their sleeps and syncs. A stall lasts from a 128th of `longest` to `longest`, and
+        /// ends with the fault at the latest. It can begin at a switch of threads, before an atomic operation and after
+        /// a libc call: at first often, and then ever less often. Model processes are not affected.
         pub fn slow_threads(process: ProcessId, longest: Duration);
     }
 
@@ -127,10 +127,10 @@ family! {
         draw: |d| What::PowerCycle(d.target(), vec![1 + d.below(16) as u32..=u32::MAX]),
         effects: |m| m.inject.push(Effect::PowerCycle(*process, lost.clone())),
         harm: Harm::Down(process),
-        /// Cuts the power of the process's machine and restores it immediately, also if the process has finished. Unlike
-        /// [`power_loss`](Self::power_loss), the disk loses exactly the `lost` unsynced parts. A part is one sector of a
-        /// write, one step of a file's length, or one change of a name. `[1..=u32::MAX]` loses all of them; a search of
-        /// crash points (`Search::crash_states`) tries the other combinations.
+        /// Cuts the power of the process's machine and restores it immediately, even if the process has finished.
+        /// Unlike [`power_loss`](Self::power_loss), the disk loses exactly the `lost` unsynced parts. A part is one
+        /// sector of a write, one step of a file's length, or one change of a name. `[1..=u32::MAX]` loses all of them;
+        /// a crash-point search (`Search::crash_states`) tries the other combinations.
         pub fn power_cycle(process: ProcessId, lost: impl IntoIterator<Item = RangeInclusive<u32>>) =>
             What::PowerCycle(process, lost.into_iter().collect());
     }
@@ -149,7 +149,7 @@ family! {
         pub fn disconnect(process: ProcessId);
     }
 
-    /// Answers one request of the process with an error after which it should try again.
+    /// Replies to one request of the process with an error after which it should try again.
     Reject(process: P) {
         /// One request gets a retryable error, and has no effect.
         kind: Reject = "reject" in Network,
@@ -158,9 +158,10 @@ family! {
         weight: 0,
         draw: |d| What::Reject(d.target()),
         effects: |m| m.action = Some(Action::Reject(*process)),
-        /// Answers the request for which the fault has [waited](super::Condition::request) with a retryable error, and keeps it
-        /// from taking effect. `process` must be its sender. A request of HTTP/1.1 gets the status 503, and the commit of a
-        /// serializable transaction of Postgres the error 40001. For any other request, the fault is skipped.
+        /// Replies to the request for which the fault has [waited](super::Condition::request) with a retryable error,
+        /// and keeps it from taking effect. `process` must be its sender. An HTTP/1.1 request gets the status 503, and
+        /// the commit of a serializable transaction of Postgres the error 40001. For any other request, the fault is
+        /// skipped.
         pub fn reject(process: ProcessId);
     }
 

@@ -87,7 +87,7 @@ family! {
         pub fn disk_stall(process: ProcessId);
     }
 
-    /// Takes this share of each core of the process's machine.
+    /// Takes this fraction of each core of the process's machine.
     CpuTheft(process: P, share: Probability) {
         /// A part of each CPU core is taken.
         kind: CpuTheft = "cpu-theft" in Resources,
@@ -96,16 +96,17 @@ family! {
         effects: |m| m.pair(Effect::StealCpu(*process, machine::ppm(*share)), Effect::StealCpu(*process, 0)),
         amount: Amount::Probability(share),
         harm: if share.get() >= 1.0 { Harm::Useless(process) } else { Harm::None },
-        /// Takes this share of each core of the process's machine. At 0.95, [`cpu::work`](tumult_runtime::cpu::work) takes
-        /// twenty times as long; at 1 it makes no progress. The fault takes no whole cores, because that would not slow
-        /// an idle machine. If two such faults affect one machine, the greater share applies.
+        /// Takes this fraction of each core of the process's machine. At 0.95, [`cpu::work`](tumult_runtime::cpu::work)
+        /// takes twenty times as long; at 1 it makes no progress. The fault takes no whole cores, because that would
+        /// not slow an idle machine. If two such faults affect one machine, the greater share applies.
         ///
         /// # Panics
         /// If `share` is not within 0..=1.
         pub fn steal_cpu(process: ProcessId, share: impl TryInto<Probability, Error: fmt::Display>);
     }
 
-    /// Takes this share of the memory of the process's machine. Healing starts the processes that were killed for it.
+    /// Takes this fraction of the memory of the process's machine. Healing starts the processes that were killed for
+    /// it.
     MemoryPressure(process: P, share: Probability) {
         /// A part of the memory is taken.
         kind: MemoryPressure = "memory-pressure" in Resources,
@@ -118,9 +119,9 @@ family! {
         amount: Amount::Probability(share),
         // The fault may kill the named process. The other processes of its machine are not known here.
         harm: Harm::Down(process),
-        /// Takes this share of the memory of the process's machine. While the rest is too small for the memory in use,
-        /// the process that uses most is killed. Healing starts the processes that were killed for this reason. If two
-        /// such faults affect one machine, the greater share applies.
+        /// Takes this fraction of the memory of the process's machine. While the rest is too small for the memory in
+        /// use, the process that uses most is killed. Healing starts the processes that were killed for this reason. If
+        /// two such faults affect one machine, the greater share applies.
         ///
         /// # Panics
         /// If `share` is not within 0..=1.

@@ -197,8 +197,8 @@ family! {
         },
         harm: Harm::Isolated(clog),
         /// Holds the packets of `processes`, adding one process after each `step` in this order. Then releases them one
-        /// by one in the order of `back`. The order in which a network recovers reveals defects that a partition does
-        /// not ("swizzle-clogging" in FoundationDB's simulation).
+        /// by one in the order of `back`. The order in which a network recovers reveals bugs that a partition does not
+        /// ("swizzle-clogging" in FoundationDB's simulation).
         ///
         /// # Panics
         /// If `back` does not contain the same processes, each once, or `step` is zero.

@@ -69,7 +69,7 @@ family! {
         effects: |m| m.pair(Effect::Signal(*process, *signal), Effect::Restart(*process)),
         harm: Harm::Down(process),
         /// Sends a signal to the process. An unmodified program receives it in its handlers, `sigwait` or
-        /// `tokio::signal`; a native process receives it in [`process::signal`](crate::process::signal), which has
+        /// `tokio::signal`; a model process receives it in [`process::signal`](crate::process::signal), which has
         /// precedence in a tokio process too. A process that does not handle the signal is killed, as by
         /// [`kill`](Self::kill). Healing starts the process again if it has ended.
         ///

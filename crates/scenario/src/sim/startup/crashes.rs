@@ -45,7 +45,7 @@ impl SimConfig {
 }
 
 impl Sim {
-    /// Sets whether a search of crash points also cuts the power during the [start-up](Self::ready_on_port). Default: no.
+    /// Sets whether a crash-point search also cuts the power during the [startup](Self::ready_on_port). Default: no.
     ///
     /// The process must then listen, print and pass its probes again, and processes that have not started wait for that.
     ///
