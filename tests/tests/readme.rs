@@ -1,4 +1,4 @@
-//! Compiles and runs the model of `README.md`. The `tidy` test compares the two.
+//! The example of a model, to which `README.md` links.
 
 use std::time::Duration;
 use tumult_sim::{Fault, Sim, net::rpc};

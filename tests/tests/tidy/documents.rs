@@ -159,7 +159,7 @@ pub(crate) fn unlisted_pages(tree: &Tree) -> Vec<String> {
 }
 
 /// Maximum number of words of the first steps and the guides together.
-pub(crate) const GUIDE_WORDS: usize = 18_000;
+pub(crate) const GUIDE_WORDS: usize = 17_000;
 
 /// Returns a finding if the pages directly in `docs/` have more than `limit` words.
 pub(crate) fn long_guide(tree: &Tree, limit: usize) -> Vec<String> {

@@ -1,4 +1,4 @@
-//! The example with Redis of `README.md`. The `tidy` test compares the two.
+//! The example of an executable with Redis, to which `README.md` links.
 
 use std::io::{self, Write as _};
 use std::net::TcpStream;
