@@ -46,9 +46,11 @@ fn report_names_the_await_at_which_a_drop_does_harm() {
     for has_tokio in [false, true] {
         let found = search(3, false, has_tokio);
         let report = found.report().unwrap();
-        for part in
-            ["dropped a future of bank when transfer waits", "at      `sleep(2 * MS).await;`", "4 suspension points"]
-        {
+        for part in [
+            "dropped a future of bank at the point `transfer waits`",
+            "at      `sleep(2 * MS).await;`",
+            "4 suspension points",
+        ] {
             assert!(report.contains(part), "{part}\n{report}");
         }
         assert!(!report.contains("sleep(MS)"), "{report}");

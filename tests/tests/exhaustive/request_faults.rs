@@ -97,3 +97,10 @@ fn unknown_receiver_is_an_error() {
     let found = Search::new("typo").run(|sim: &mut Sim| _ = run(sim, &[], r#"on request "a" to servr kill app"#));
     assert!(found.report().unwrap().contains("unknown process `servr`"));
 }
+
+#[test]
+fn withheld_reply_arrives_when_the_fault_ends() {
+    let mut sim = Sim::new(1);
+    assert_eq!(run(&mut sim, &[(0, "get a"), (0, "get b")], r#"on reply "a" withhold app for 5s"#), "1, 2");
+    assert_eq!(sim.now().since_start().as_secs(), 7);
+}

@@ -66,7 +66,7 @@ fn lost_and_late_replies_are_one_cause_of_a_double_payment() {
     let found = search(3, false);
     let report = found.report().unwrap();
     for part in [
-        "10 faults at 2 distinct requests (6 in all)",
+        "12 faults at 2 distinct requests (6 in all)",
         "cause 1 of 1",
         "breaks after",
         "is late for",
@@ -75,13 +75,13 @@ fn lost_and_late_replies_are_one_cause_of_a_double_payment() {
         assert!(report.contains(part), "{part}\n{report}");
     }
     let conditions: Vec<&str> = report.lines().filter(|line| line.contains("  if the ")).collect();
-    assert!(conditions.len() == 3 && conditions.iter().all(|line| line.contains("pay 00")), "{report}");
+    assert!(conditions.len() == 4 && conditions.iter().all(|line| line.contains("pay 00")), "{report}");
 }
 
 #[test]
 fn further_requests_of_the_same_kinds_need_no_further_runs() {
     for found in [search(3, true), search(30, true)] {
-        assert_eq!((found.failure(), found.runs()), (None, 11));
+        assert_eq!((found.failure(), found.runs()), (None, 13));
     }
 }
 
@@ -164,4 +164,39 @@ fn other_failure_is_another_cause_with_a_replay_of_its_own() {
     assert!(first.contains("cause 1 of 2: panicked: too slow"));
     let token = second.split('"').find(|it| it.starts_with("tm1:")).unwrap();
     assert!(Search::new("causes").replay(token).unwrap().run(test).report().unwrap().contains("paid twice"));
+}
+
+#[test]
+fn withheld_reply_does_not_block_the_retry() {
+    for (fault, payments) in [("withhold shop", 2), ("hold shop <-> bank", 1)] {
+        let mut sim = Sim::new(1);
+        let paid = declare(&mut sim, vec!["pay 00".into()], false, 2);
+        let fault = format!(r#"f on reply "pay" {fault}"#).parse().unwrap();
+        sim.fault(Fault::from_planned(&fault, |name| sim.process_named(name)));
+        sim.run();
+        assert_eq!(paid.get().len(), payments);
+    }
+}
+
+#[test]
+fn reply_counts_even_if_its_request_was_sent_during_the_startup() {
+    let found = Search::new("long poll").requests().run(|sim: &mut Sim| {
+        let is_polled = sim.observe("is polled", false);
+        let of_bank = is_polled.clone();
+        let bank = sim.process("bank", move || {
+            let is_polled = of_bank.clone();
+            async move {
+                let (mut stream, _) = TcpListener::bind("0.0.0.0:1").await?.accept().await?;
+                stream.read_exact(&mut [0; 4]).await?;
+                is_polled.update(|it| *it = true);
+                sleep(SECOND).await;
+                stream.write_all(b"k").await
+            }
+        });
+        let shop = sim.client("shop", || ask("poll"));
+        sim.start_after(shop, [bank]);
+        sim.ready_when(shop, move || is_polled.get());
+        sim.run();
+    });
+    assert_eq!(found.plan().unwrap().to_string(), "e1 on reply \"poll\" by shop #1 disconnect shop\n");
 }

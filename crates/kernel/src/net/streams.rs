@@ -73,6 +73,9 @@ impl Net {
     pub(super) fn deliver_segment(&mut self, core: &mut Core, slot: u32) {
         let p = self.packets.get_mut(slot);
         let Content::Segment(mut s) = p.content else { unreachable!("the caller has found a segment") };
+        if self.tcp.common.tap.as_mut().is_some_and(|tap| tap.keeps(s.to, slot)) {
+            return;
+        }
         if s.len > 0 {
             core.trace.record_stream_arrival(s.to.end);
         }

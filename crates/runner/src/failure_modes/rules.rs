@@ -149,7 +149,7 @@ fn advice(runs: &[PassedRun], usual: &'static str) -> &'static str {
     if triggered(runs) > 0 {
         return usual;
     }
-    "check the condition of the trigger; in phases, it works only in DURING, so let the workload wait with \
+    "check the condition of the trigger; in phases, it works only in DURING, so the workload must be active then; in Rust, it can wait with \
      `phases.reached(Phase::During).await`"
 }
 

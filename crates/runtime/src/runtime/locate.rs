@@ -105,11 +105,8 @@ impl Locator {
         let Stack::Own(trace) = &self.traces[stack as usize] else { return vec![] };
         let frames = interpose::outside(|| stack_frames(trace));
         let describe = |frame: &StackFrame| {
-            Some(format!(
-                "`{}`   {}",
-                self.code_at(frame).filter(|code| code.contains(".await"))?,
-                self.location(frame)
-            ))
+            let code = self.code_at(frame).filter(|code| code.contains(".await"))?;
+            Some(format!("`{}{code}`   {}", if code.starts_with([')', '}']) { "…" } else { "" }, self.location(frame)))
         };
         let user = frames.iter().position(|frame| self.is_user_code(frame) && describe(frame).is_some());
         let called = frames[..user.map_or(frames.len(), |at| at + 1)].iter().rev();

@@ -39,11 +39,18 @@ pub(super) enum Action {
     Disconnect(ProcessId),
     /// Answers that request with an error.
     Reject(ProcessId),
+    /// Holds back its reply until the fault is healed.
+    Withhold(ProcessId),
     /// Drops the future that is at a suspension point.
     Cancel(ProcessId),
 }
 
 impl Compiled {
+    /// Returns whether the fault stays active until it is healed.
+    pub(super) fn needs_healing(&self) -> bool {
+        !self.heal.is_empty() || matches!(self.action, Some(Action::Withhold(_)))
+    }
+
     /// Returns all effects of the fault until it is healed.
     pub(super) fn all(&self) -> impl Iterator<Item = &Effect> {
         self.inject.iter().chain(self.later.iter().map(|later| &later.1))

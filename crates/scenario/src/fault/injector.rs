@@ -291,6 +291,10 @@ impl Injector {
                 let result = self.disconnect(world, n, sender);
                 return self.record_action(world, n, reached, result);
             }
+            Some(Action::Withhold(sender)) => {
+                let result = self.withhold(world, n, sender);
+                return self.record_action(world, n, reached, result);
+            }
             Some(Action::Reject(sender)) => {
                 let result = self.reject(world, n, sender);
                 return self.record_action(world, n, reached, result);
@@ -353,7 +357,7 @@ impl Injector {
         if let Some(lasts) = outcome.fault.lasts {
             self.planned += 1;
             world.cue_at(world.now() + lasts, INJECTOR_CUE | HEAL_CUE | n as u32);
-        } else if self.faults[n].compiled.heal.is_empty() {
+        } else if !self.faults[n].compiled.needs_healing() {
             outcome.healed_at = Some(world.now());
             self.quiet_at = world.now();
         }
@@ -396,6 +400,7 @@ impl Injector {
     }
 
     fn heal_now(&mut self, world: &mut World, n: usize) {
+        self.release_reply(world, n);
         let effects = self.faults[n].compiled.heal.clone();
         for effect in &effects {
             if layers::setting(effect).is_some() {

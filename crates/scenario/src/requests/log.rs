@@ -27,6 +27,8 @@ pub struct Exchange {
     pub previous: Option<usize>,
     /// The time of its first write.
     pub sent: Time,
+    /// The position, among all writes of the run, of the one that completes its first message.
+    pub position: u64,
     /// Its messages in words; none if they are binary data.
     pub request: Vec<String>,
     /// Whether it is a request of HTTP/1.1.
@@ -43,7 +45,7 @@ pub struct Reply {
     /// The time of its first write.
     pub sent: Time,
     /// The position of that write among all of the run.
-    pub order: u64,
+    pub position: u64,
     /// Its messages in words.
     pub parts: Vec<String>,
 }
@@ -87,13 +89,13 @@ pub(crate) struct Log {
     /// The connection of each.
     pub(crate) streams: Vec<StreamId>,
     connections: BTreeMap<StreamId, Connection>,
-    writes: u64,
+    /// Number of all writes, and so the position of the next one.
+    pub(crate) writes: u64,
 }
 
 impl Log {
     /// Adds a write, and returns the index of the exchange that it has changed.
     pub(crate) fn add(&mut self, write: &Write) -> Option<usize> {
-        self.writes += 1;
         let mut connection = self.connections.remove(&write.client).unwrap_or_default();
         let changed = if write.is_from_client {
             self.add_to_request(&mut connection, write)
@@ -101,6 +103,7 @@ impl Log {
             self.add_to_reply(&mut connection, write)
         };
         self.connections.insert(write.client, connection);
+        self.writes += 1;
         changed
     }
 
@@ -121,7 +124,7 @@ impl Log {
             latest.len += new.len;
         } else {
             let previous = connection.latest.replace(self.exchanges.len());
-            self.exchanges.push(Exchange { previous, request, ..new });
+            self.exchanges.push(Exchange { previous, request, position: self.writes, ..new });
             self.streams.push(write.client);
         }
         connection.latest
@@ -137,7 +140,7 @@ impl Log {
         } else if parts.iter().all(is_push) {
             return None;
         }
-        let reply = exchange.reply.get_or_insert(Reply { sent: write.at, order: self.writes, parts: vec![] });
+        let reply = exchange.reply.get_or_insert(Reply { sent: write.at, position: self.writes, parts: vec![] });
         for part in parts.into_iter().filter(|part| !is_push(part)) {
             if reply.parts.len() < ROWS_MAX || !["DataRow ", "Row "].iter().any(|row| part.starts_with(row)) {
                 reply.parts.push(part);

@@ -28,8 +28,8 @@ pub use words::{fixed_words, is_value, words};
 pub struct Listing {
     /// All requests, in their order.
     pub exchanges: Vec<Exchange>,
-    /// The indexes of those after the start-up, or of those in the phase DURING of an experiment.
-    pub period: Range<usize>,
+    /// The positions of the writes after the start-up, or of those in the phase DURING of an experiment.
+    pub period: Range<u64>,
     /// The end of that phase.
     pub ends_at: Option<tumult_base::Time>,
     /// Whether the period begins with the triggers of the test.

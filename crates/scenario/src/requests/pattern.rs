@@ -16,6 +16,11 @@ pub struct Pattern {
 }
 
 impl Pattern {
+    /// Returns the position of the write for which it would wait in an exchange.
+    pub fn position(&self, exchange: &Exchange) -> Option<u64> {
+        if self.reply.is_some() { exchange.reply.as_ref().map(|it| it.position) } else { Some(exchange.position) }
+    }
+
     /// Returns whether one of `all` exchanges has the words. The caller compares the processes.
     pub fn matches(&self, exchange: &Exchange, all: &[Exchange]) -> bool {
         let follows = |text: &String| {

@@ -10,10 +10,10 @@ use tumult_base::Time;
 /// The period in which a search can add a fault.
 #[derive(Debug, Default)]
 pub(super) struct Period {
-    first_request: usize,
+    first_write: u64,
     begins_with_triggers: bool,
-    /// Its end, and the numbers of the requests and of the listed suspensions by then.
-    end: Option<(Time, usize, usize)>,
+    /// Its end, and the numbers of the writes and of the listed suspensions by then.
+    end: Option<(Time, u64, usize)>,
 }
 
 fn waits_for_request(fault: &PlannedFault) -> bool {
@@ -39,13 +39,13 @@ impl Sim {
         }
     }
 
-    fn count_requests(&self) -> usize {
-        self.hooks.injector.borrow_mut().read_requests(&mut self.run.world.borrow_mut()).exchanges.len()
+    fn count_writes(&self) -> u64 {
+        self.hooks.injector.borrow_mut().read_requests(&mut self.run.world.borrow_mut()).writes
     }
 
     /// Begins the period, because faults are armed now.
     pub(super) fn begin_period(&mut self, begins_with_triggers: bool) {
-        self.faults.period = Period { first_request: self.count_requests(), begins_with_triggers, end: None };
+        self.faults.period = Period { first_write: self.count_writes(), begins_with_triggers, end: None };
         let is_first_of_search = self.config.search.lists_requests && !self.has_searched_fault();
         if is_first_of_search || self.run.world.borrow().core.trace.locates() {
             self.run.suspensions.borrow_mut().begin_list();
@@ -54,11 +54,11 @@ impl Sim {
 
     /// Ends the period, because the faults are lifted.
     pub(super) fn end_period(&mut self) {
-        let end = (self.now(), self.count_requests(), self.run.suspensions.borrow().listed());
+        let end = (self.now(), self.count_writes(), self.run.suspensions.borrow().listed());
         self.faults.period.end.get_or_insert(end);
     }
 
-    fn has_searched_fault(&self) -> bool {
+    pub(super) fn has_searched_fault(&self) -> bool {
         self.config.plan.iter().flatten().any(PlannedFault::is_searched)
     }
 
@@ -70,11 +70,11 @@ impl Sim {
         }
         let mut injector = self.hooks.injector.borrow_mut();
         let exchanges = std::mem::take(&mut injector.read_requests(&mut self.run.world.borrow_mut()).exchanges);
-        let Period { first_request, begins_with_triggers, end } = self.faults.period;
-        let (_, requests, suspended) = end.unwrap_or((Time::MAX, exchanges.len(), suspensions.len()));
+        let Period { first_write, begins_with_triggers, end } = self.faults.period;
+        let (_, writes, suspended) = end.unwrap_or((Time::MAX, u64::MAX, suspensions.len()));
         suspensions.truncate(suspended);
         let (ends_at, disturbed) = (end.map(|(at, ..)| at), injector.disturbed_request());
-        Listing { exchanges, period: first_request..requests, ends_at, begins_with_triggers, suspensions, disturbed }
+        Listing { exchanges, period: first_write..writes, ends_at, begins_with_triggers, suspensions, disturbed }
     }
 
     /// Says why a fault has waited in vain for a request.
@@ -83,8 +83,16 @@ impl Sim {
         const WORDS: usize = 4;
         let mut injector = self.hooks.injector.borrow_mut();
         let all = &injector.read_requests(&mut self.run.world.borrow_mut()).exchanges;
-        if all.iter().any(|it| pattern.matches(it, all)) {
-            return format!("`{pattern}` occurred too rarely while the fault waited, or between other processes");
+        let routes: BTreeSet<[u32; 2]> =
+            all.iter().filter(|it| pattern.matches(it, all)).map(|it| [it.sender, it.receiver]).collect();
+        if !routes.is_empty() {
+            let names = self.process_names();
+            let routes: Vec<String> =
+                routes.iter().map(|it| it.map(|process| &*names[process as usize]).join(" to ")).collect();
+            return format!(
+                "`{pattern}` did not occur as specified while the fault waited; it was sent by {}",
+                routes.join(", by ")
+            );
         }
         let messages = all.iter().rev().flat_map(|it| &it.request).filter(|it| it.contains(' '));
         let mut known = BTreeSet::new();

@@ -358,7 +358,7 @@ fn fault(key: &str, line: &str, definition: &Definition) -> Result<(), Problem> 
         }
     };
     let kind = fault.what.kind();
-    let needs_request = [FaultKind::Disconnect, FaultKind::Reject].contains(&kind);
+    let needs_request = [FaultKind::Disconnect, FaultKind::Reject, FaultKind::Withhold].contains(&kind);
     require(
         request.is_some() || !needs_request,
         key,

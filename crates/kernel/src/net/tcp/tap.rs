@@ -5,6 +5,7 @@ use std::io::ErrorKind::ConnectionReset;
 use super::end::State;
 use super::{Side, StreamId, Tcp};
 use crate::core::Core;
+use crate::time::Pending;
 use tumult_base::{ProcessId, Time};
 
 /// The state of the tap, while it is on.
@@ -16,6 +17,29 @@ pub struct Tap {
     pub cue: Option<u32>,
     /// The bytes that replace the next write of an end.
     replacements: Vec<(StreamId, Vec<u8>)>,
+    /// The ends that receive nothing for now, each with the slots of the packets that wait for it.
+    withheld: Vec<(StreamId, Vec<u32>)>,
+}
+
+impl Tap {
+    /// Keeps all packets from an end until it is [released](Self::release).
+    pub fn withhold(&mut self, end: StreamId) {
+        self.withheld.push((end, vec![]));
+    }
+
+    /// Delivers these packets, in their order.
+    pub fn release(&mut self, core: &mut Core, end: StreamId) {
+        let first = self.withheld.extract_if(.., |(it, _)| *it == end).next();
+        for slot in first.into_iter().flat_map(|(_, slots)| slots) {
+            core.queue.push(core.now, Pending::Deliver(slot));
+        }
+    }
+
+    /// Returns whether it keeps a packet that arrives at an end.
+    #[cold]
+    pub(in crate::net) fn keeps(&mut self, end: StreamId, slot: u32) -> bool {
+        self.withheld.iter_mut().find(|(it, _)| *it == end).map(|(_, slots)| slots.push(slot)).is_some()
+    }
 }
 
 /// One write of a program.

@@ -1,6 +1,7 @@
 //! Reads the state of the world that an effect concerns.
 
 use super::Injector;
+use crate::fault::compile::Action;
 use tumult_base::{ClockChange, Effect, ProcessSet};
 use tumult_kernel::process::{Exit, State};
 use tumult_kernel::world::World;
@@ -102,26 +103,27 @@ impl Injector {
 
     /// Whether a fault affects a process of `core` itself, and not only links.
     pub(super) fn affects_process_of(&self, n: usize, core: &ProcessSet) -> bool {
-        self.faults[n].compiled.all().any(|effect| match effect {
-            Effect::Overlay { .. } | Effect::Lift(_) => false,
-            // Rules may decide about any packet, and any process may look up a name.
-            Effect::Rule(..) | Effect::Name(..) => true,
-            Effect::Kill(p)
-            | Effect::PowerLoss(p)
-            | Effect::Restart(p)
-            | Effect::Pause(p)
-            | Effect::Resume(p)
-            | Effect::Shutdown(p, _)
-            | Effect::Signal(p, _)
-            | Effect::Clock(p, _)
-            | Effect::Disk(p, _)
-            | Effect::StealCpu(p, _)
-            | Effect::PressMemory(p, _)
-            | Effect::Revive(p)
-            | Effect::ResetStreams(p)
-            | Effect::SlowThreads(p, _)
-            | Effect::PowerCycle(p, _)
-            | Effect::Descriptors(p, _) => core.contains(*p),
-        })
+        matches!(self.faults[n].compiled.action, Some(Action::Withhold(sender)) if core.contains(sender))
+            || self.faults[n].compiled.all().any(|effect| match effect {
+                Effect::Overlay { .. } | Effect::Lift(_) => false,
+                // Rules may decide about any packet, and any process may look up a name.
+                Effect::Rule(..) | Effect::Name(..) => true,
+                Effect::Kill(p)
+                | Effect::PowerLoss(p)
+                | Effect::Restart(p)
+                | Effect::Pause(p)
+                | Effect::Resume(p)
+                | Effect::Shutdown(p, _)
+                | Effect::Signal(p, _)
+                | Effect::Clock(p, _)
+                | Effect::Disk(p, _)
+                | Effect::StealCpu(p, _)
+                | Effect::PressMemory(p, _)
+                | Effect::Revive(p)
+                | Effect::ResetStreams(p)
+                | Effect::SlowThreads(p, _)
+                | Effect::PowerCycle(p, _)
+                | Effect::Descriptors(p, _) => core.contains(*p),
+            })
     }
 }

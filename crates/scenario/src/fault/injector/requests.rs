@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use super::{Injector, WRITE_CUE, known, note};
 use crate::fault::When;
-use crate::fault::compile::{Compiled, compile};
+use crate::fault::compile::{Action, Compiled, compile};
 use crate::fault::outcome::Step;
 use crate::requests::{Exchange, Log, Rejection};
 use tumult_base::ProcessId;
@@ -17,8 +17,8 @@ use tumult_kernel::world::World;
 #[derive(Debug)]
 pub(super) struct Watch {
     pub(super) fault: usize,
-    /// The index of the first request after it was armed.
-    since: usize,
+    /// The position of the first write after it was armed.
+    since: u64,
     /// The requests that have matched.
     counted: BTreeSet<usize>,
 }
@@ -29,7 +29,7 @@ impl Watch {
         let (When::On(condition), Some((to, pattern))) = (&compiled.when, &compiled.request) else { return false };
         let is = |wanted: Option<ProcessId>, process: u32| wanted.is_none_or(|it| it.index() == process as usize);
         let exchange = &all[index];
-        index >= self.since
+        pattern.position(exchange) >= Some(self.since)
             && is(condition.by, exchange.sender)
             && is(*to, exchange.receiver)
             && pattern.matches(exchange, all)
@@ -40,7 +40,7 @@ impl Watch {
     /// Counts the requests so far for the fault that has taken the place of its own.
     pub(super) fn recount(&mut self, compiled: &Compiled, all: &[Exchange]) {
         self.counted.clear();
-        let is_due = (self.since..all.len()).any(|index| self.count(compiled, index, all));
+        let is_due = (0..all.len()).any(|index| self.count(compiled, index, all));
         assert!(!is_due, "a snapshot lies before the request of the fault");
     }
 }
@@ -48,7 +48,7 @@ impl Watch {
 impl Injector {
     /// Lets the fault with this index wait for its request.
     pub(super) fn watch(&mut self, world: &mut World, fault: usize) {
-        let since = self.read_requests(world).exchanges.len();
+        let since = self.read_requests(world).writes;
         self.watches.push(Watch { fault, since, counted: BTreeSet::new() });
         world.net.tcp.common.tap.get_or_insert_default().cue = Some(WRITE_CUE);
     }
@@ -97,6 +97,20 @@ impl Injector {
             .ok_or("only HTTP/1.1 and the commit of a serializable transaction of Postgres have such an error")?;
         let is_in_time = rejection.apply(world, self.log.streams[index], exchange);
         is_in_time.then(|| format!(" ({})", rejection.name())).ok_or("the request has arrived already")
+    }
+
+    /// Holds back the reply to the request of fault `n`.
+    pub(super) fn withhold(&self, world: &mut World, n: usize, sender: ProcessId) -> Result<String, &'static str> {
+        let client = self.log.streams[self.request_of(n, sender)?];
+        world.net.tcp.common.tap.get_or_insert_default().withhold(client);
+        Ok(String::new())
+    }
+
+    /// Delivers that reply, if fault `n` has held one back.
+    pub(super) fn release_reply(&self, world: &mut World, n: usize) {
+        if let (Some(Action::Withhold(_)), Some(index)) = (&self.faults[n].compiled.action, self.faults[n].request) {
+            world.net.tcp.common.tap.get_or_insert_default().release(&mut world.core, self.log.streams[index]);
+        }
     }
 
     fn request_of(&self, n: usize, sender: ProcessId) -> Result<usize, &'static str> {

@@ -177,6 +177,19 @@ family! {
         /// Drops a [`cancellable`](super::cancellable()) future of the process. The fault must wait for one of its points.
         pub fn cancel(process: ProcessId);
     }
+
+    /// Holds back the reply to one request of the process.
+    Withhold(process: P) {
+        /// The reply to one request is late.
+        kind: Withhold = "withhold" in Network,
+        text: [PROCESS],
+        weight: 0,
+        draw: |d| What::Withhold(d.target()),
+        effects: |m| m.action = Some(Action::Withhold(*process)),
+        /// Holds back everything that `process` would receive on the connection of the request for which the fault has
+        /// [waited](super::Condition::reply). Unlike [`hold`](Self::hold), this lets a retry on another connection succeed.
+        pub fn withhold(process: ProcessId);
+    }
 }
 
 /// The number of SIGKILL on Linux.

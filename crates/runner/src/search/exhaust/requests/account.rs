@@ -15,7 +15,10 @@ const REPLY_MAX: usize = 40;
 pub(in crate::search) fn describe_disturbances(run: &RunOutcome) -> Vec<String> {
     let mut lines = vec![];
     for it in run.listing.suspensions.iter().filter(|it| it.is_cancelled) {
-        lines.push(format!("dropped a future of {} when {}", run.process_names[it.process as usize], it.point));
+        lines.push(format!(
+            "dropped a future of {} at the point `{}`",
+            run.process_names[it.process as usize], it.point
+        ));
         lines.extend(it.lines.iter().map(|line| format!("at      {line}")));
     }
     if let Some((index, outcome)) = run.listing.disturbed.zip(run.faults.last().filter(|it| it.is_met())) {

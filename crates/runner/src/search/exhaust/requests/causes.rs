@@ -64,14 +64,15 @@ pub(super) fn describe<'a>(subject: &Subject, findings: impl Iterator<Item = Fin
     lines
 }
 
-/// Puts each item into the first group that has one like it.
+/// Returns the groups of items that are alike, directly or through others, in the order of their first items.
 fn grouped<T>(items: impl IntoIterator<Item = T>, are_alike: impl Fn(&T, &T) -> bool) -> Vec<Vec<T>> {
     let mut groups: Vec<Vec<T>> = vec![];
     for item in items {
-        match groups.iter_mut().find(|group| group.iter().any(|it| are_alike(it, &item))) {
-            Some(group) => group.push(item),
-            None => groups.push(vec![item]),
-        }
+        let fits = |group: &[T]| group.iter().any(|it| are_alike(it, &item));
+        let first = groups.iter().position(|group| fits(group)).unwrap_or(groups.len());
+        let mut joined: Vec<T> = groups.extract_if(.., |group| fits(group)).flatten().collect();
+        joined.push(item);
+        groups.insert(first, joined);
     }
     groups
 }

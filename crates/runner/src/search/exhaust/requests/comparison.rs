@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use super::distinct::{Moment, Requests, describe};
 use super::disturbances::LONG;
-use super::effects::applied;
+use super::effects::{applied, takes_id};
 use super::shape::{WORDS_OF_STATEMENT, is_error, main_message, main_reply, outline, statement};
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
@@ -57,7 +57,11 @@ impl Comparison {
             }
             run.ledger.meet(Obligation::Effects, &fault.what.kind().to_string(), 1);
             let request = describe(run, &run.listing.exchanges[disturbed]);
-            if own.as_ref().is_some_and(Failure::is_hang) {
+            let is_cut_short = run.ended_at < usual.ended_at + LONG;
+            if is_cut_short && matches!(own, Some(Failure { cause: Cause::TimeLimit { .. }, .. })) {
+                run.ledger
+                    .miss(Obligation::Search, "long", &|| "the test polls for too long for a request search".into());
+            } else if own.as_ref().is_some_and(Failure::is_hang) {
                 run.ledger
                     .miss(Obligation::Timeout, "hang", &|| format!("it hangs after `{}` at {request}", fault.what));
             } else if own.is_none() && fault.lasts == Some(LONG) && usual.has_only_waited(run, disturbed) {
@@ -101,6 +105,9 @@ fn harmful_retry(runner: &Runner<'_>, config: &SimConfig, run: &RunOutcome, dist
     let has_succeeded = |it: &Exchange| main_reply(it).is_some_and(|it| !is_error(it));
     let again =
         (disturbed + 1..all.len()).find(|n| all[*n].request.iter().any(|it| it == write) && has_succeeded(&all[*n]))?;
+    if takes_id(all, again) {
+        return None;
+    }
     let requests = Requests::of(run);
     let when = When::On(requests.condition(requests.all.iter().find(|it| it.index == disturbed)?, Moment::Request));
     let control = run_with(runner, config, Some(PlannedFault { when, ..fault.clone() }));
@@ -126,7 +133,10 @@ impl Undisturbed {
             let times: Vec<usize> = applied.iter().filter(|(_, it)| *it == write).map(|(index, _)| *index).collect();
             let (usual, again) = (count(&self.exchanges, write), *times.iter().find(|index| **index > disturbed)?);
             // A periodic write merely occurs more often in a longer run.
-            (usual > 0 && times.len() == usual + own().filter(|it| *it == write).count()).then(|| {
+            (usual > 0
+                && !takes_id(&run.listing.exchanges, again)
+                && times.len() == usual + own().filter(|it| *it == write).count())
+            .then(|| {
                 let what =
                     format!("`{}` took effect {} times instead of {usual}", shortened(write, SHOWN), times.len());
                 violation(run, again, DUPLICATE, what)
@@ -145,7 +155,8 @@ impl Undisturbed {
         };
         let is_nested = |it: &Exchange| it.reply_parts().iter().any(|it| it.starts_with(ACTIVE_TRANSACTION));
         let stranger = inside.find(|index| {
-            let own = sql(&all[*index]);
+            // A pool may check a connection with `SELECT 1` before it rolls back.
+            let own = sql(&all[*index]).filter(|it| !it.is_empty() && !it.eq_ignore_ascii_case("SELECT"));
             let mut usual = self.exchanges.iter().filter(|it| own.is_some() && sql(it) == own).peekable();
             let differs = |it: &Exchange| {
                 it.reply.is_some() && (!it.leaves_transaction_open() || is_nested(&all[*index]) && !is_nested(it))

@@ -15,12 +15,15 @@ pub(super) enum Moment {
     Reply,
 }
 
-/// A request of the period in which faults can occur.
+/// A request that is sent or answered in the period in which faults can occur.
 pub(super) struct Request<'a> {
     /// Its index among all of the run.
     pub(super) index: usize,
     pub(super) exchange: &'a Exchange,
     pub(super) shape: Shape,
+    /// Whether it is sent in that period, and whether it is answered in it.
+    pub(super) is_sent: bool,
+    pub(super) is_answered: bool,
     /// Whether it is the first one of its shape.
     pub(super) is_first: bool,
 }
@@ -34,11 +37,15 @@ pub(super) struct Requests<'a> {
 impl<'a> Requests<'a> {
     pub(super) fn of(run: &'a RunOutcome) -> Self {
         let (exchanges, period, mut known) = (&run.listing.exchanges, &run.listing.period, BTreeSet::new());
-        let request = |index: usize| {
-            let shape = Shape::of(&exchanges[index], exchanges, period.start);
-            Request { index, exchange: &exchanges[index], is_first: known.insert(shape.clone()), shape }
+        let request = |(index, exchange): (usize, &'a Exchange)| {
+            let is_sent = period.contains(&exchange.position);
+            let is_answered = exchange.reply.as_ref().is_some_and(|it| period.contains(&it.position));
+            let shape = (is_sent || is_answered).then(|| Shape::of(exchange, exchanges, period.start))?;
+            // A request that reaches beyond the period lacks one of its two moments.
+            let is_first = known.insert((shape.clone(), is_sent, is_answered));
+            Some(Request { index, exchange, shape, is_sent, is_answered, is_first })
         };
-        Self { run, all: period.clone().map(request).collect() }
+        Self { run, all: exchanges.iter().enumerate().filter_map(request).collect() }
     }
 
     pub(super) fn name(&self, process: u32) -> String {
@@ -48,11 +55,8 @@ impl<'a> Requests<'a> {
     /// Returns the condition that becomes true at this moment of a request.
     pub(super) fn condition(&self, request: &Request<'_>, moment: Moment) -> Condition<String> {
         let pattern = self.pattern(request, moment);
-        let position = |it: &Request<'_>| match &it.exchange.reply {
-            Some(reply) if moment == Moment::Reply => reply.order,
-            _ => it.index as u64,
-        };
-        let until = self.all.iter().filter(|it| position(it) <= position(request));
+        let counted = Some(self.run.listing.period.start)..=pattern.position(request.exchange);
+        let until = self.all.iter().filter(|it| counted.contains(&pattern.position(it.exchange)));
         let nth = until.filter(|it| self.matches(&pattern, request, it)).count();
         Condition::of(pattern.to_string(), self.name(request.exchange.sender), nth as u64)
     }
@@ -93,7 +97,7 @@ impl<'a> Requests<'a> {
     pub(super) fn caller(&self, request: &Request<'_>) -> Option<u32> {
         let mut earlier = self.run.listing.exchanges[..request.index].iter();
         let handled = earlier.rfind(|it| it.receiver == request.exchange.sender)?;
-        (handled.reply.as_ref()?.order > request.exchange.reply.as_ref()?.order).then_some(handled.sender)
+        (handled.reply.as_ref()?.position > request.exchange.reply.as_ref()?.position).then_some(handled.sender)
     }
 }
 

@@ -50,21 +50,24 @@ pub(super) fn at_requests<'a>(
     chosen: impl Iterator<Item = &'a Request<'a>>,
     judge: Judge,
 ) -> Vec<Place> {
-    let mut sent = BTreeSet::new();
+    let mut known = BTreeSet::new();
     let place = |request: &Request<'_>| {
-        let is_new = sent.insert(request.shape.unanswered());
+        // Before its reply, a request does not differ from one with another result.
+        let is_new = [
+            request.is_sent && known.insert(request.shape.unanswered()),
+            request.is_answered && known.insert(request.shape.clone()),
+        ];
         let conditions = [Moment::Request, Moment::Reply]
             .map(|it| std::cell::LazyCell::new(move || requests.condition(request, it)));
-        // Before its reply, a request does not differ from one with another result.
-        let all =
-            faults(requests, request, judge).into_iter().filter(|(_, moment, ..)| is_new || *moment == Moment::Reply);
+        let all = faults(requests, request, judge).into_iter().filter(|(_, moment, ..)| is_new[*moment as usize]);
         let disturbances = all.map(|(words, moment, what, lasts)| Disturbance {
             words,
             fault: planned(requests.run, conditions[moment as usize].clone(), what, lasts),
         });
         let exchange = request.exchange;
+        let context = request.shape.context.as_ref().map(|it| format!(", after {it}")).unwrap_or_default();
         Place {
-            words: describe(requests.run, exchange),
+            words: describe(requests.run, exchange) + &context,
             request_at: Some(exchange.sent),
             disturbances: disturbances.collect(),
         }
@@ -81,7 +84,7 @@ fn faults(
     let (run, exchange) = (requests.run, request.exchange);
     let [sender, receiver] = [exchange.sender, exchange.receiver].map(|it| move || requests.name(it));
     let end = run.listing.ends_at.unwrap_or(Time::MAX);
-    let has_reply = exchange.reply.as_ref().is_some_and(|it| it.sent < end);
+    let has_reply = request.is_answered;
     let (before, after) = (Moment::Request, if has_reply { Moment::Reply } else { Moment::Request });
 
     let is_of_system = |process: u32| judge != Judge::File || run.executables.launched.contains(&process);
@@ -90,7 +93,7 @@ fn faults(
     let can_stop = |process: u32| {
         has_checks && is_of_system(process) && run.roles.servers.contains(&process) && !only_prepares(exchange)
     };
-    let hold = || What::Hold(Between::Two(sender(), receiver()));
+    let has_time = end.saturating_since(exchange.sent) > SHORT;
     let mut all = vec![];
     if is_tested && has_checks {
         all.push(("the connection breaks before", before, What::Disconnect(sender()), None));
@@ -104,11 +107,12 @@ fn faults(
     if has_reply {
         all.push(("the connection breaks after", after, What::Disconnect(sender()), None));
     }
-    if is_tested {
-        all.push(("the reply is late for", after, hold(), Some(SHORT)));
-        if end.saturating_since(exchange.sent) > SHORT {
-            all.push(("the reply is very late for", after, hold(), Some(LONG)));
-        }
+    if is_tested && has_reply {
+        all.push(("the reply is late for", after, What::Withhold(sender()), Some(SHORT)));
+        all.extend(has_time.then(|| ("the reply is very late for", after, What::Withhold(sender()), Some(LONG))));
+    }
+    if is_tested && has_checks && !only_prepares(exchange) {
+        all.push(("the link stalls after", after, What::Hold(Between::Two(sender(), receiver())), Some(LONG)));
     }
     if can_stop(exchange.sender) {
         all.push(("the sender is killed after", after, What::Kill(sender()), Some(DOWNTIME)));
@@ -133,9 +137,9 @@ pub(super) fn at_suspensions(run: &RunOutcome) -> Vec<Place> {
                 What::Cancel(process.clone()),
                 None,
             );
-            let line = it.lines.first().map(|line| format!(" at {line}")).unwrap_or_default();
-            let disturbances = vec![Disturbance { words: "the future is dropped when", fault }];
-            places.push(Place { words: format!("{}{line}", it.point), request_at: None, disturbances });
+            let line = it.lines.first().map(|line| format!(": {line}")).unwrap_or_default();
+            let disturbances = vec![Disturbance { words: "the future is dropped at", fault }];
+            places.push(Place { words: format!("`{}`{line}", it.point), request_at: None, disturbances });
         }
     }
     places

@@ -64,6 +64,16 @@ pub(super) fn applied(all: &[Exchange]) -> Vec<(usize, &str)> {
     applied
 }
 
+/// Returns whether a request increments a counter whose value then names a key. A repetition only skips an ID.
+pub(super) fn takes_id(all: &[Exchange], index: usize) -> bool {
+    let ([request], [id]) = (&all[index].request[..], all[index].reply_parts()) else { return false };
+    let key = |message: &str| message.split(' ').nth(1).unwrap_or_default().to_owned();
+    let has_id = |name: String| name != key(request) && name.split(|c: char| !c.is_alphanumeric()).any(|it| it == id);
+    let next = all[index..].iter().find(|it| it.previous == Some(index));
+    request.to_ascii_uppercase().starts_with("INCR")
+        && next.is_some_and(|it| it.request.iter().any(|it| has_id(key(it))))
+}
+
 /// Splits a command or a statement, in upper case, and without quotes, parentheses and a leading comment.
 fn tokens(message: &str) -> Vec<String> {
     let Some(sql) = statement(message) else { return message.split(' ').map(str::to_ascii_uppercase).collect() };
@@ -101,18 +111,25 @@ mod tests {
 
     use super::*;
 
-    /// Returns the applied writes of one connection, whose lines have the form `REQUEST => REPLY; REPLY`.
-    fn of(lines: &[&str]) -> Vec<usize> {
+    /// Returns one connection, whose lines have the form `REQUEST => REPLY; REPLY`.
+    fn connection(lines: &[&str]) -> Vec<Exchange> {
         let parts = |text: &str| text.split("; ").map(str::to_owned).collect();
         let exchange = |(index, line): (usize, &&str)| {
             let (request, reply) = line.split_once(" => ").unwrap();
             let reply = Some(Reply { parts: parts(reply), ..Reply::default() });
             Exchange { previous: index.checked_sub(1), request: parts(request), reply, ..Exchange::default() }
         };
-        applied(&lines.iter().enumerate().map(exchange).collect::<Vec<_>>())
-            .into_iter()
-            .map(|(index, _)| index)
-            .collect()
+        lines.iter().enumerate().map(exchange).collect()
+    }
+
+    fn of(lines: &[&str]) -> Vec<usize> {
+        applied(&connection(lines)).into_iter().map(|(index, _)| index).collect()
+    }
+
+    #[test]
+    fn counter_is_an_id_only_if_it_names_the_next_key() {
+        let is_id = |next| takes_id(&connection(&["INCR n:2 => 2", next]), 0);
+        assert!(is_id("HSET user:2 a b => 1") && !is_id("GET n:2 => 2") && !is_id("EXPIRE m 2 => 1"));
     }
 
     #[test]

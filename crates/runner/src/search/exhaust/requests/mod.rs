@@ -32,7 +32,7 @@ use tumult_base::judge::Obligation;
 use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SimConfig};
 
 const NO_REQUESTS: &str = "the search has no requests: while a fault can occur, no process sends data to another one over \
-                           TCP, and no `cancellable` future waits; add a workload, or use another search";
+                           TCP, and no `cancellable` future waits; add a workload, lengthen DURING, or use another search";
 
 /// The places of a search. Each of a second fault has the trial in whose run it lies.
 struct Places(Vec<(Option<Trial>, Place)>);
@@ -73,7 +73,7 @@ impl Search {
         let distinct = || requests.all.iter().filter(|it| it.is_first);
         let (of_requests, of_futures) = (at_requests(&requests, distinct(), judge), at_suspensions(&first));
         let extent = describe_extent(&requests, &of_requests, of_futures.len());
-        let mut places = Places(of_requests.into_iter().chain(of_futures).map(|it| (None, it)).collect());
+        let mut places = Places(of_futures.into_iter().chain(of_requests).map(|it| (None, it)).collect());
         let usual: BTreeSet<Shape> = distinct().map(|it| it.shape.clone()).collect();
         self.record_first_run(&first, places.0.is_empty() && judge != Judge::Comparison);
 
@@ -132,13 +132,10 @@ impl Search {
         };
         let pairs =
             if count(&places.0, true) > 0 { format!(" and {} pairs of faults", share(true)) } else { String::new() };
-        let left = places.0.get(walk.done).map(|(_, next)| {
-            format!(
-                "; its time limit (`--time`) has left out {} of them, from {}",
-                places.0.len() - walk.done,
-                next.words
-            )
-        });
+        let left = places
+            .0
+            .get(walk.done)
+            .map(|(_, next)| format!("; the rest needs more `--time`, starting at {}", next.words));
         let tried = format!("{} faults{pairs} at {extent}{}", share(false), left.unwrap_or_default());
         let findings = walk.failures().map(|(trial, run)| Finding { steps: places.steps(trial), run });
         let causes = causes::describe(&self.subject, findings).join("\n");

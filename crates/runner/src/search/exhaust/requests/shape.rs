@@ -25,12 +25,11 @@ pub(super) struct Shape {
 }
 
 impl Shape {
-    /// Returns the shape of one of `all` requests. Its turn counts from the one with the index `first`.
-    pub(super) fn of(exchange: &Exchange, all: &[Exchange], first: usize) -> Self {
+    /// Returns the shape of one of `all` requests. Its turn counts from the write at the position `first`.
+    pub(super) fn of(exchange: &Exchange, all: &[Exchange], first: u64) -> Self {
         let route = (exchange.sender, exchange.receiver);
         let Some(main) = main_message(exchange) else {
-            let earlier = std::iter::successors(exchange.previous, |index| all[*index].previous);
-            let turn = earlier.take_while(|index| *index >= first).take(TURNS_MAX).count();
+            let turn = exchange.earlier(all).take_while(|it| it.position >= first).take(TURNS_MAX).count();
             return Self { route, turn, result: exchange.reply.as_ref().map(|_| String::new()), ..Self::default() };
         };
         let commits = ["COMMIT", "END", "EXEC"].iter().any(|it| outline(main, 1).eq_ignore_ascii_case(it));
@@ -93,6 +92,8 @@ pub(super) fn outline(message: &str, count: usize) -> String {
     let is_fixed = |word: &str| !is_value(word) || Some(word) == hash;
     let is_code = statement(message).is_some() || is_preparation(message) || name.starts_with("EVAL");
     let (text, count) = (statement(message).unwrap_or(message), if is_code { count } else { count.min(WORDS) });
+    // Binary data contains letters by chance.
+    let text = text.find('·').and_then(|at| text[..at].rsplit_once(' ')).map_or(text, |(before, _)| before);
     let (mut line, mut end) = (String::new(), 0);
     let is_literal = |at: usize| statement(message).is_some() && text[..at].matches('\'').count() % 2 == 1;
     for word in words(text).filter(|it| is_fixed(&text[it.clone()]) && !is_literal(it.start)).take(count) {
@@ -149,6 +150,7 @@ mod tests {
         for (message, expected) in [
             ("Query UPDATE job_list SET owner = 'ann' WHERE id = 7", "UPDATE job_list SET owner WHERE id"),
             ("Bind INSERT INTO t VALUES ($1) with ann", "INSERT INTO t VALUES"),
+            ("HSET job data \"x·k\"", "HSET job data"),
             ("Parse s3 SELECT 1", "Parse SELECT"),
             ("POST /orders/17/items {\"sku\": 5}", "POST /orders items sku"),
             ("evalsha 3f1a 1 jobs", "evalsha jobs"),
