@@ -138,7 +138,7 @@ mod tests {
             seeds = 9,
         )]
         fn lost(sim: &mut sim::Experiment<'_>) -> Outcome {
-            // These faults replace the drawn ones.
+            // These faults replace the random ones.
             sim.trigger_plan("g1 at 1s kill \"a b\"
                 g2 at 2s kill c");
             let sim: &mut Sim = sim;
