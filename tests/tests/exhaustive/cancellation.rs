@@ -2,6 +2,7 @@
 
 use std::cell::Cell;
 use std::convert::Infallible;
+use std::task::Poll;
 use std::time::Duration;
 
 use hyper_util::rt::TokioIo;
@@ -133,4 +134,19 @@ fn client_disconnects_while_the_handler_waits() {
         let is_named = found.report().map(|it| it.contains("if the client disconnects during  web -> db query"));
         assert_eq!(is_named, (!spawns).then_some(true), "{:?}", found.report());
     }
+}
+
+#[test]
+fn combinator_that_polls_twice_does_not_hide_the_cancellation() {
+    let mut sim = Sim::new(1);
+    let app = sim.client("app", || async {
+        let mut nap = std::pin::pin!(cancellable("nap", tumult_sim::time::sleep(MS)));
+        std::future::poll_fn(|cx| match nap.as_mut().poll(cx) {
+            Poll::Pending => nap.as_mut().poll(cx),
+            ready @ Poll::Ready(_) => ready,
+        })
+        .await
+    });
+    sim.fault(Fault::cancel(app).on(Condition::point("nap waits")));
+    assert_eq!(sim.run().output::<Option<()>>(app), Some(&None));
 }

@@ -123,6 +123,9 @@ fn second_fault_hits_the_retry() {
     let search = |max_faults: u32, attempts: usize| {
         Search::new("attempts").requests().max_faults(max_faults).run(|sim: &mut Sim| {
             let paid = declare(sim, vec!["pay 00".into()], true, attempts);
+            // A later fault of the test must not hide that of the search.
+            sim.run_for(Duration::from_nanos(1));
+            sim.fault(Fault::pause(sim.process_named("bank")).lasting(Duration::from_nanos(1)));
             sim.run();
             assert_eq!(paid.get().len(), 1);
         })
@@ -130,7 +133,7 @@ fn second_fault_hits_the_retry() {
     search(1, 2).assert_held();
     search(2, 3).assert_held();
     let found = search(2, 2);
-    assert_eq!(found.plan().unwrap().len(), 2);
+    assert_eq!(found.plan().unwrap().len(), 3);
     assert!(found.report().unwrap().contains("and then the connection breaks before  shop -> bank pay 00"));
 }
 
@@ -199,4 +202,16 @@ fn reply_counts_even_if_its_request_was_sent_during_the_startup() {
         sim.run();
     });
     assert_eq!(found.plan().unwrap().to_string(), "e1 on reply \"poll\" by shop #1 disconnect shop\n");
+}
+
+#[test]
+fn words_of_an_unknown_protocol_exclude_no_fault() {
+    let runs = |request: &str| {
+        let found = Search::new("words").requests().run(|sim: &mut Sim| {
+            declare(sim, vec![request.into()], true, 2);
+            sim.run();
+        });
+        found.runs()
+    };
+    assert_eq!(runs("sync 1"), runs("pay 00"));
 }

@@ -7,7 +7,7 @@ use std::task::Poll;
 use crate::invariant::reach_point;
 use tumult_interpose::outside;
 use tumult_runtime::runtime::suspensions::{Suspension, Suspensions, poll_located};
-use tumult_runtime::runtime::try_current;
+use tumult_runtime::runtime::{current, try_current, with};
 
 /// Awaits a future that a timeout or a `select!` could drop. Returns `None` if a fault has dropped it.
 ///
@@ -50,14 +50,15 @@ async fn visit(point: String, turn: u32, stack: Option<u32>) -> Option<bool> {
     let suspension = Suspension { process, point: point.clone(), turn, stack, lines: vec![], is_cancelled: false };
     let visit = with_suspensions(|all| all.arrive(suspension));
     let must_yield = reach_point(&point);
-    if must_yield {
+    // A combinator may poll this future again before it returns to the executor.
+    while must_yield && with(|world| !world.core.deferred.cues.is_empty()) {
         suspend(true).await;
     }
     (!with_suspensions(|all| all.leave(visit))).then_some(must_yield)
 }
 
 fn with_suspensions<R>(access: impl FnOnce(&mut Suspensions) -> R) -> R {
-    let run = tumult_runtime::runtime::current();
+    let run = current();
     outside(|| access(&mut run.suspensions.borrow_mut()))
 }
 

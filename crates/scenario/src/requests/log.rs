@@ -31,6 +31,8 @@ pub struct Exchange {
     pub position: u64,
     /// Its messages in words; none if they are binary data.
     pub request: Vec<String>,
+    /// Whether a decoder knows its protocol.
+    pub is_decoded: bool,
     /// Whether it is a request of HTTP/1.1.
     pub is_http: bool,
     /// Number of its bytes.
@@ -118,6 +120,7 @@ impl Log {
             connection.begun = Some(new);
             return None;
         }
+        new.is_decoded = decoded.is_some();
         let request = decoded.unwrap_or_else(|| Vec::from_iter(as_text(&write.bytes)));
         if let Some(latest) = latest.filter(|it| it.reply.is_none() && write.at <= it.sent + BURST) {
             latest.request.extend(request);

@@ -15,6 +15,7 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
+use crate::fault::Outcome;
 pub use decoder::{DECODERS, Decoder, Messages};
 pub(crate) use log::Log;
 pub use log::{Exchange, Reply};
@@ -36,6 +37,8 @@ pub struct Listing {
     pub begins_with_triggers: bool,
     /// The suspensions of cancellable futures in the period.
     pub suspensions: Vec<Suspension>,
-    /// The index of the request at which the last fault has occurred.
+    /// The index of the request that a fault has hit.
     pub disturbed: Option<usize>,
+    /// The outcome of that fault.
+    pub fault: Option<Outcome>,
 }

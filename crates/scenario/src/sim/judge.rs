@@ -225,6 +225,7 @@ impl Sim {
         match self.choose_core() {
             Ok(core) => {
                 let members: ProcessSet = core.iter().map(|(p, _)| *p).collect();
+                self.end_period();
                 self.hooks.injector.borrow_mut().heal_core(&mut self.run.world.borrow_mut(), &members);
                 Some(core)
             }

@@ -73,8 +73,10 @@ impl Sim {
         let Period { first_write, begins_with_triggers, end } = self.faults.period;
         let (_, writes, suspended) = end.unwrap_or((Time::MAX, u64::MAX, suspensions.len()));
         suspensions.truncate(suspended);
-        let (ends_at, disturbed) = (end.map(|(at, ..)| at), injector.disturbed_request());
-        Listing { exchanges, period: first_write..writes, ends_at, begins_with_triggers, suspensions, disturbed }
+        let (fault, disturbed) =
+            injector.disturbance().map(|(fault, request)| (injector.outcomes()[fault].clone(), request)).unzip();
+        let ends_at = end.map(|(at, ..)| at);
+        Listing { exchanges, period: first_write..writes, ends_at, begins_with_triggers, suspensions, disturbed, fault }
     }
 
     /// Says why a fault has waited in vain for a request.

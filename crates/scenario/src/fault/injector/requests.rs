@@ -10,6 +10,7 @@ use crate::fault::When;
 use crate::fault::compile::{Action, Compiled, compile};
 use crate::fault::outcome::Step;
 use crate::requests::{Exchange, Log, Rejection};
+use crate::sim::PlannedFaultInternals as _;
 use tumult_base::ProcessId;
 use tumult_kernel::world::World;
 
@@ -77,9 +78,11 @@ impl Injector {
         note(world, n, Step::Planned, &fault.to_string());
     }
 
-    /// Returns the index of the request at which the last fault has occurred.
-    pub(crate) fn disturbed_request(&self) -> Option<usize> {
-        self.faults.last()?.request
+    /// Returns the indexes of a fault that has hit a request, and of that request: the last fault of a search, or else the last one.
+    pub(crate) fn disturbance(&self) -> Option<(usize, usize)> {
+        let searched = self.outcomes.iter().rposition(|it| it.fault.is_searched());
+        let fault = searched.or_else(|| self.faults.iter().rposition(|it| it.request.is_some()))?;
+        Some((fault, self.faults[fault].request?))
     }
 
     /// Resets the connection of the request of fault `n`, or returns why that is impossible.

@@ -21,7 +21,7 @@ pub(in crate::search) fn describe_disturbances(run: &RunOutcome) -> Vec<String> 
         ));
         lines.extend(it.lines.iter().map(|line| format!("at      {line}")));
     }
-    if let Some((index, outcome)) = run.listing.disturbed.zip(run.faults.last().filter(|it| it.is_met())) {
+    if let Some((index, outcome)) = run.listing.disturbed.zip(run.listing.fault.as_ref().filter(|it| it.is_met())) {
         let (disturbed, later) = (&run.listing.exchanges[index], &run.listing.exchanges[index + 1..]);
         let line = |label: &str, it: &Exchange| {
             let reply = main_reply(it).map(|it| format!("; the server sends {}", shortened(it, REPLY_MAX)));

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use super::distinct::{Moment, Requests, describe};
 use super::disturbances::LONG;
-use super::effects::{applied, takes_id};
+use super::effects::{applied, changes_no_row, takes_id};
 use super::shape::{WORDS_OF_STATEMENT, is_error, main_message, main_reply, outline, statement};
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
@@ -102,14 +102,16 @@ fn harmful_retry(runner: &Runner<'_>, config: &SimConfig, run: &RunOutcome, dist
     let fault = config.plan.iter().flatten().find(|it| is_disturbance(it) && matches!(it.what, What::Disconnect(_)))?;
     let all = &run.listing.exchanges;
     let (_, write) = applied(all).into_iter().find(|(index, _)| *index == disturbed)?;
-    let has_succeeded = |it: &Exchange| main_reply(it).is_some_and(|it| !is_error(it));
+    let has_succeeded = |it: &Exchange| main_reply(it).is_some_and(|it| !is_error(it) && !changes_no_row(it));
     let again =
         (disturbed + 1..all.len()).find(|n| all[*n].request.iter().any(|it| it == write) && has_succeeded(&all[*n]))?;
     if takes_id(all, again) {
         return None;
     }
     let requests = Requests::of(run);
-    let when = When::On(requests.condition(requests.all.iter().find(|it| it.index == disturbed)?, Moment::Request));
+    let when = When::On(
+        requests.condition(requests.all.iter().find(|it| it.index == disturbed && it.is_sent)?, Moment::Request),
+    );
     let control = run_with(runner, config, Some(PlannedFault { when, ..fault.clone() }));
     (control.failure.is_none() && control.listing.disturbed == Some(disturbed)).then(|| {
         let what = format!(
@@ -127,16 +129,21 @@ fn is_disturbance(fault: &PlannedFault) -> bool {
 impl Undisturbed {
     /// Finds a write that the `disturbed` request has committed, and that takes effect once more than it is usually sent.
     fn repeated_effect(&self, run: &RunOutcome, disturbed: usize) -> Option<Failure> {
-        let applied = applied(&run.listing.exchanges);
-        let own = || applied.iter().filter(|(index, _)| *index == disturbed).map(|(_, write)| *write);
-        own().find_map(|write| {
-            let times: Vec<usize> = applied.iter().filter(|(_, it)| *it == write).map(|(index, _)| *index).collect();
-            let (usual, again) = (count(&self.exchanges, write), *times.iter().find(|index| **index > disturbed)?);
-            // A periodic write merely occurs more often in a longer run.
-            (usual > 0
-                && !takes_id(&run.listing.exchanges, again)
-                && times.len() == usual + own().filter(|it| *it == write).count())
-            .then(|| {
+        let (all, mut commits) = (&run.listing.exchanges, BTreeMap::<&str, Vec<usize>>::new());
+        for (index, write) in applied(all) {
+            commits.entry(write).or_default().push(index);
+        }
+        let healed_at = run.listing.fault.as_ref()?.healed_at.unwrap_or(Time::MAX);
+        // A periodic write merely occurs more often in a longer run, after its reply has arrived.
+        let has_seen_reply =
+            |it: &Exchange| it.sent >= healed_at && it.earlier(all).any(|it| it.position == all[disturbed].position);
+        commits.into_iter().filter(|(_, times)| times.contains(&disturbed)).find_map(|(write, times)| {
+            let again = *times
+                .iter()
+                .find(|it| **it > disturbed)
+                .filter(|it| !has_seen_reply(&all[**it]) && !takes_id(all, **it))?;
+            let (usual, own) = (count(&self.exchanges, write), times.iter().filter(|it| **it == disturbed).count());
+            (usual > 0 && times.len() == usual + own).then(|| {
                 let what =
                     format!("`{}` took effect {} times instead of {usual}", shortened(write, SHOWN), times.len());
                 violation(run, again, DUPLICATE, what)
@@ -148,8 +155,10 @@ impl Undisturbed {
     fn open_transaction(&self, run: &RunOutcome, disturbed: usize) -> Option<Failure> {
         let all = &run.listing.exchanges;
         let next = |last: &usize| (*last..all.len()).find(|index| all[*index].previous == Some(*last));
-        let mut inside =
-            std::iter::successors(Some(disturbed), next).take_while(|it| all[*it].leaves_transaction_open()).skip(1);
+        // One burst can end a transaction and begin the next.
+        let stays_open =
+            |it: &Exchange| it.leaves_transaction_open() && it.reply_parts().iter().all(|it| it != "ReadyForQuery");
+        let mut inside = std::iter::successors(Some(disturbed), next).take_while(|it| stays_open(&all[*it])).skip(1);
         let sql = |it: &Exchange| {
             main_message(it).filter(|it| statement(it).is_some()).map(|it| outline(it, WORDS_OF_STATEMENT))
         };

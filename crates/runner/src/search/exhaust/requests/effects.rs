@@ -36,7 +36,7 @@ pub(super) fn applied(all: &[Exchange]) -> Vec<(usize, &str)> {
         let is_postgres = replies.last().is_some_and(|it| it.starts_with("ReadyForQuery"));
         let is_queued = !is_postgres && (earlier.is_some() || has("MULTI")) && !has("EXEC") && !has("DISCARD");
         let mut messages = earlier.unwrap_or_default();
-        if !replies.iter().any(|it| it.ends_with("INSERT 0 0") || it.ends_with("UPDATE 0")) {
+        if !replies.iter().any(|it| changes_no_row(it)) {
             messages.extend(
                 exchange.request.iter().map(String::as_str).filter(|it| is_postgres == statement(it).is_some()),
             );
@@ -74,6 +74,10 @@ pub(super) fn takes_id(all: &[Exchange], index: usize) -> bool {
         && next.is_some_and(|it| it.request.iter().any(|it| has_id(key(it))))
 }
 
+pub(super) fn changes_no_row(reply: &str) -> bool {
+    ["CommandComplete INSERT 0 0", "CommandComplete UPDATE 0"].contains(&reply)
+}
+
 /// Splits a command or a statement, in upper case, and without quotes, parentheses and a leading comment.
 fn tokens(message: &str) -> Vec<String> {
     let Some(sql) = statement(message) else { return message.split(' ').map(str::to_ascii_uppercase).collect() };
@@ -85,7 +89,7 @@ fn tokens(message: &str) -> Vec<String> {
 
 /// Returns whether the end of a statement is unknown, which may make it idempotent.
 fn is_shortened(message: &str) -> bool {
-    statement(message).is_some_and(|sql| sql.ends_with('…'))
+    statement(message).is_some_and(|sql| sql.contains('…'))
 }
 
 fn creates_temporary(tokens: &[String]) -> bool {

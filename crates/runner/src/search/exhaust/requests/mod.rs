@@ -154,7 +154,7 @@ fn in_recovery(run: &RunOutcome, usual: &BTreeSet<Shape>, judge: Judge) -> Vec<P
     let requests = Requests::of(run);
     let mut later = requests.all.iter().skip_while(|it| Some(it.index) != run.listing.disturbed);
     let Some(disturbed) = later.next() else { return vec![] };
-    let fault_at = run.faults.last().and_then(|it| it.injected_at);
+    let fault_at = run.listing.fault.as_ref().and_then(|it| it.injected_at);
     let mut known = BTreeSet::new();
     let is_of_recovery = |it: &&Request<'_>| {
         let is_unusual = !usual.contains(&it.shape) || it.shape.unanswered() == disturbed.shape.unanswered();

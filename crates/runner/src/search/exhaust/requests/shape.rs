@@ -71,7 +71,7 @@ fn consists_of(exchange: &Exchange, names: &[&str]) -> bool {
     let is_among = |message: &String| {
         names.iter().any(|it| it.eq_ignore_ascii_case(message.split(' ').next().unwrap_or_default()))
     };
-    !exchange.request.is_empty() && exchange.request.iter().all(is_among)
+    exchange.is_decoded && !exchange.request.is_empty() && exchange.request.iter().all(is_among)
 }
 
 /// Returns the SQL that a message executes, without its parameters.
