@@ -2,8 +2,8 @@
 
 Usage: loopback.py BUG
 
-`worker1` reaches the server through a proxy, which injects one fault into the first job. `worker2` then starts with a direct
-connection, and a second job follows. The exit code is 0 if the second job has one effect, and the first has none or two.
+`worker1` reaches the server through a proxy, which injects one fault. `worker2` then starts with a direct connection,
+unless the fault is a delay. The exit code is 0 if two jobs have the numbers of effects that the bug causes.
 """
 
 import asyncio
@@ -27,17 +27,19 @@ class Bug(NamedTuple):
     markers: list[bytes]
     """The fault occurs at the message with the last of these texts, after messages with the others."""
     fault: str
-    effects: int
+    effects: tuple[int, int]
     state: str
     """A query that shows the state of the jobs."""
 
 
+APALIS = "SELECT status, lock_by FROM apalis.jobs; SELECT id, now() - last_seen FROM apalis.workers"
 UNDERWAY = "SELECT input, state, now() - last_heartbeat_at FROM underway.task"
 BUGS = {
-    "apalis-restart": Bug("target/debug/apalis", [b"INTO effects"], "kill", 0, "SELECT status, lock_by FROM apalis.jobs"),
-    "underway-heartbeat": Bug("target/debug/underway", [b"INTO effects"], "close", 0, UNDERWAY),
-    "underway-zombie": Bug("target/debug/underway", [PAYLOAD, b"COMMIT"], "pause", 2, UNDERWAY),
-    "dramatiq-fetch": Bug(".venv/bin/python dramatiq_app.py", [PAYLOAD], "close", 0, "KEYS *acks*"),
+    "apalis-restart": Bug("target/debug/apalis", [b"INTO effects"], "kill", (0, 1), APALIS),
+    "apalis-wakeup": Bug("target/debug/apalis", [b"get_jobs", b"COMMIT"], "delay", (0, 0), APALIS),
+    "underway-heartbeat": Bug("target/debug/underway", [b"INTO effects"], "close", (0, 1), UNDERWAY),
+    "underway-zombie": Bug("target/debug/underway", [PAYLOAD, b"COMMIT"], "pause", (2, 1), UNDERWAY),
+    "dramatiq-fetch": Bug(".venv/bin/python dramatiq_app.py", [PAYLOAD], "close", (0, 1), "KEYS *acks*"),
 }
 
 
@@ -70,9 +72,11 @@ async def reproduce(bug: Bug, processes: dict[str, asyncio.subprocess.Process]) 
         while data := await reader.read(65536):
             if markers and markers[0] in data and markers.pop(0) and not markers:
                 injected.set()
-                if bug.fault != "close":
+                if bug.fault == "delay":
+                    await asyncio.sleep(12)
+                elif bug.fault != "close":
                     processes["worker1"].send_signal(signal.SIGSTOP if bug.fault == "pause" else signal.SIGKILL)
-                if bug.fault != "pause":
+                if bug.fault in ("close", "kill"):
                     break
             writer.write(data)
         writer.close()
@@ -85,9 +89,13 @@ async def reproduce(bug: Bug, processes: dict[str, asyncio.subprocess.Process]) 
     proxy = (await asyncio.start_server(connect, HOST, 0)).sockets[0].getsockname()[1]
     await start("producer", PORT)
     await start("worker1", proxy)
-    await submit(JOB)
-    await asyncio.wait_for(injected.wait(), 30)
-    await start("worker2", PORT)
+    if bug.fault == "delay":
+        await asyncio.wait_for(injected.wait(), 30)
+        await submit(JOB)
+    else:
+        await submit(JOB)
+        await asyncio.wait_for(injected.wait(), 30)
+        await start("worker2", PORT)
     await asyncio.sleep(1)
     if processes["worker1"].returncode is not None:
         print("worker1 has ended, and starts again")
@@ -98,11 +106,11 @@ async def reproduce(bug: Bug, processes: dict[str, asyncio.subprocess.Process]) 
     await asyncio.sleep(30)
     counts = effects(JOB), effects(2)
     print(f"effects of the two jobs after 60 s: {counts}\n{bug.state}\n{query(bug.state)}")
-    if counts[0] == 0:
+    if counts == (0, 1):
         processes["worker1"].kill()
         await asyncio.sleep(30)
         print(f"effects of the first job 30 s after the end of worker1: {effects(JOB)}")
-    return counts == (bug.effects, 1)
+    return counts == bug.effects
 
 
 async def main() -> int:
