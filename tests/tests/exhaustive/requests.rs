@@ -124,6 +124,7 @@ fn second_fault_hits_the_retry() {
         Search::new("attempts").requests().max_faults(max_faults).run(|sim: &mut Sim| {
             let paid = declare(sim, vec!["pay 00".into()], true, attempts);
             // A later fault of the test must not hide that of the search.
+            tumult_sim::verdict::allow("unused-faults");
             sim.run_for(Duration::from_nanos(1));
             sim.fault(Fault::pause(sim.process_named("bank")).lasting(Duration::from_nanos(1)));
             sim.run();

@@ -181,7 +181,7 @@ fn describe_extent(requests: &Requests<'_>, places: &[Place], suspensions: usize
             .then(|| format!("{}{suspensions} suspension points", if places.is_empty() { "" } else { " and " })),
         longest.map(|it| format!("; the end of DURING limits delays to {it:.1?}")),
         (unreadable > 0)
-            .then(|| format!("; {unreadable} requests are unreadable, and differ only by their turn on a connection")),
+            .then(|| format!("; {unreadable} requests could not be decoded, and were told apart only by their order")),
     ];
     parts.into_iter().flatten().collect()
 }

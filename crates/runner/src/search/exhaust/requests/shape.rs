@@ -9,6 +9,8 @@ pub(super) const WORDS: usize = 8;
 pub(super) const WORDS_OF_STATEMENT: usize = 24;
 /// Number of requests on a connection that are told apart by their order, if they cannot be read.
 const TURNS_MAX: usize = 16;
+/// The empty values of JSON, SQL and Redis.
+const BLANKS: [&str; 7] = ["[]", "{}", "\"\"", "null", "NULL", "nil", "false"];
 
 /// Equal for the requests between two processes that differ only in their values.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,6 +24,10 @@ pub(super) struct Shape {
     pub(super) context: Option<String>,
     /// The kind of its reply, which tells whether a poll has found anything.
     result: Option<String>,
+    /// The empty values in that reply, which tell the same for a row or a body.
+    blanks: Vec<&'static str>,
+    /// Whether its sender makes the same request next, as after a poll that has found nothing.
+    is_repeated: bool,
 }
 
 impl Shape {
@@ -35,18 +41,25 @@ impl Shape {
         let commits = ["COMMIT", "END", "EXEC"].iter().any(|it| outline(main, 1).eq_ignore_ascii_case(it));
         // A fault at the preparation of a statement equals one before its execution.
         let count = if only_prepares(exchange) { 1 } else { WORDS_OF_STATEMENT };
+        let later = &all[all.partition_point(|it| it.position <= exchange.position)..];
+        let next = later.iter().find(|it| it.sender == exchange.sender);
         Self {
             route,
             request: exchange.request.iter().map(|it| outline(it, count)).collect(),
             turn: 0,
+            is_repeated: next.and_then(main_message).is_some_and(|it| outline(it, count) == outline(main, count)),
             context: context(exchange, all).filter(|_| commits),
             result: exchange.reply.as_ref().map(|_| result(exchange)),
+            blanks: BLANKS
+                .into_iter()
+                .filter(|blank| main_reply(exchange).is_some_and(|it| it.contains(blank)))
+                .collect(),
         }
     }
 
     /// Returns the shape before the reply.
     pub(super) fn unanswered(&self) -> Self {
-        Self { result: None, ..self.clone() }
+        Self { result: None, blanks: vec![], is_repeated: false, ..self.clone() }
     }
 }
 
@@ -106,6 +119,9 @@ pub(super) fn outline(message: &str, count: usize) -> String {
 
 /// Returns the message of a reply that says most.
 pub(super) fn main_reply(exchange: &Exchange) -> Option<&str> {
+    if exchange.is_http {
+        return exchange.reply_parts().last().map(String::as_str);
+    }
     let mut parts = exchange.reply_parts().iter().map(String::as_str).filter(|it| !it.starts_with("ReadyForQuery"));
     parts
         .clone()
@@ -119,7 +135,8 @@ pub(super) fn result(exchange: &Exchange) -> String {
     let Some(main) = main_reply(exchange) else { return String::new() };
     let (first, last) = (main.split(' ').next().unwrap_or_default(), main.rsplit(' ').next().unwrap_or_default());
     if exchange.is_http {
-        return main.split(' ').find(|it| it.parse::<u16>().is_ok()).unwrap_or_default().to_owned();
+        // The reason of the status, and the first words of the body.
+        return outline(main, WORDS / 2);
     }
     match first {
         "DataRow" | "Row" | "[]" => first.to_owned(),
@@ -143,7 +160,26 @@ pub(super) fn context(exchange: &Exchange, all: &[Exchange]) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use tumult_scenario::requests::Reply;
+
     use super::*;
+
+    #[test]
+    fn poll_that_finds_something_has_a_shape_of_its_own() {
+        let shape = |body: &str| {
+            let reply =
+                Some(Reply { parts: vec!["HTTP/1.1 200 OK".into(), format!("200 OK {body}")], ..Reply::default() });
+            Shape::of(
+                &Exchange { request: vec!["GET /next".into()], is_http: true, reply, ..Exchange::default() },
+                &[],
+                0,
+            )
+        };
+        assert_eq!(shape("{\"jobs\": [7]}"), shape("{\"jobs\": [8, 9]}"));
+        for empty in ["", "{}", "{\"jobs\": []}", "{\"jobs\": null}"] {
+            assert_ne!(shape("{\"jobs\": [7]}"), shape(empty));
+        }
+    }
 
     #[test]
     fn outline_has_no_values() {
