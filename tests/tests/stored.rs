@@ -95,7 +95,8 @@ fn tokens_reproduce_their_failures() {
         assert_eq!((summary.status, summary.failures), (Status::Failed, 1));
         let token = summary.token.unwrap();
         let replay: Replay = token.parse().unwrap();
-        assert_eq!((&*replay.path, &*replay.token, &replay.warnings[..]), (test, &*token, &[] as &[String]));
+        assert_eq!((&*replay.path, &*replay.token), (test, &*token));
+        assert!(matches!(&replay.warnings[..], [only] if only.contains("made by tumult 0.1.0")), "{replay:?}");
         let (passed, text) = run(test, &[("TUMULT_REPLAY", &token)]);
         assert!(!passed && text.contains("client panicked: an answer is late"), "{text}");
         assert!(!text.contains(" NOTE    the token was made from a run with trace "), "{text}");
@@ -125,5 +126,7 @@ fn journals_and_run_records_are_read_and_repeated() {
         journal
     };
     assert_eq!(without_token(&new.journal), without_token(&old.journal), "the same seed gives the same journal");
-    assert_eq!(new.journal.replay_token, old.journal.replay_token);
+    // A token also names the version that has made it.
+    let [new, old] = [new, old].map(|it| it.journal.replay_token.as_ref().unwrap().parse::<Replay>().unwrap());
+    assert_eq!((new.test, new.seed, new.plan), (old.test, old.seed, old.plan));
 }
