@@ -1,5 +1,4 @@
 //! Compares the search of requests with random faults, on one thread: `cargo run -p tumult-defects --example requests`.
-#![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "it measures searches from outside")]
 
 use std::time::{Duration, Instant};
 

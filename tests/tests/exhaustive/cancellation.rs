@@ -100,9 +100,9 @@ async fn web(running: Observed<u32>, spawns: bool) -> std::io::Result<()> {
     };
     let handler = |_| async {
         if spawns {
-            tokio::spawn(work(running.clone())).await.unwrap()
+            tokio::spawn(work(running.clone())).await.unwrap();
         } else {
-            work(running.clone()).await
+            work(running.clone()).await;
         }
         Ok::<_, Infallible>(hyper::Response::new(String::new()))
     };

@@ -31,7 +31,7 @@ async fn session(mut stream: TcpStream, data: Observed<Data>) -> io::Result<()> 
         match (&*line, &mut transaction) {
             ("BEGIN", _) => transaction = Some(vec![]),
             ("COMMIT", _) => {
-                data.update(|data| transaction.take().iter().flatten().for_each(|it| _ = execute(data, it)))
+                data.update(|data| transaction.take().iter().flatten().for_each(|it| _ = execute(data, it)));
             }
             (_, Some(writes)) if !line.starts_with("GET") => writes.push(line),
             _ => data.update(|data| reply = execute(data, &line)),
