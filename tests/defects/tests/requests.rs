@@ -1,6 +1,7 @@
 //! The search of requests finds each of the ten defects, and its triggers hold them.
 
-use tumult_defects::requests::Bug;
+use tumult_defects::requests::{Bug, WORKLOAD};
+use tumult_sim::fault::Profile;
 use tumult_sim::search::{Found, Search};
 use tumult_sim::{Fault, Sim};
 
@@ -29,8 +30,14 @@ fn each_defect_is_found_and_its_trigger_holds_with_other_latencies() {
 }
 
 #[test]
-fn each_fix_passes() {
+fn each_fix_passes_the_search_and_random_faults() {
     for bug in Bug::ALL {
         search(bug, true).assert_held();
+        let random = Search::new("random").varied_rates().seeds(50).run(|sim: &mut Sim| {
+            bug.install(sim, true);
+            sim.draw_faults(Profile::default().spare("judge"), WORKLOAD);
+            sim.run();
+        });
+        assert_eq!(random.report(), None, "{bug:?}");
     }
 }

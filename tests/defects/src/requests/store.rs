@@ -7,7 +7,7 @@ use std::time::Duration;
 use tumult_sim::Observed;
 use tumult_sim::net::{TcpListener, TcpStream};
 use tumult_sim::task::spawn;
-use tumult_sim::time::timeout;
+use tumult_sim::time::{sleep, timeout};
 
 /// The time for which a client waits for a reply.
 pub(super) const PATIENCE: Duration = Duration::from_secs(1);
@@ -18,7 +18,10 @@ pub(super) type Data = BTreeMap<String, u64>;
 pub(super) async fn serve(data: Observed<Data>) -> io::Result<()> {
     let listener = TcpListener::bind("0.0.0.0:1").await?;
     loop {
-        let Ok((stream, _)) = listener.accept().await else { continue };
+        let Ok((stream, _)) = listener.accept().await else {
+            sleep(PATIENCE).await;
+            continue;
+        };
         let data = data.clone();
         spawn(async move { _ = session(stream, data).await });
     }
