@@ -109,8 +109,8 @@ fn search_of_requests_finds_the_lost_job_without_a_fault_in_the_file() {
     let passed = shop("requests.toml", "worker", &[]);
     passed.journal(0);
     run_in(passed.folder, "requests.toml", &[("TUMULT_SEARCH", "requests")]).assert_fails_with(&[
-        "at 7 distinct requests",
-        "the end of DURING limits delays to 2.",
+        "at 8 distinct requests",
+        "the end of DURING limits delays to 3.",
         "if the sender is killed after  worker -> db BLMOVE jobs",
     ]);
 }
