@@ -18,8 +18,8 @@ fn retry_is_a_finding_only_if_it_repeats_an_effect() {
     retried("set n 1").has(0, &["1 passed", "not checked: "]);
     let found = retried("incr n");
     found.has(1, &["1 fragile", "`incr n` took effect 2 times instead of 1", "trigger: on reply \"incr n\""]);
-    user.run(&found.line("REPLAY ")).has(1, &["DUPLICATE"]);
-    user.run(&found.pin()).has(0, &["pinned in "]);
+    user.run(found.line("REPLAY ")).has(1, &["DUPLICATE"]);
+    user.run(found.pin()).has(0, &["pinned in "]);
     retried("incr n").has(1, &[", pinned in "]);
 }
 
