@@ -6,7 +6,7 @@ use crate::{Ran, User};
 fn search(user: &User, options: &str, script: &str) -> Ran {
     let program = if options.contains("postgres") { "psql" } else { "redis-cli" };
     let client = format!("CLI=$(realpath $(command -v {program}))");
-    user.run(&format!("{client}; cargo tumult exec --search requests --env CLI=$CLI --folder ${{CLI%/bin/*}} {options} -- sh -c '{script}'"))
+    user.run(&format!("{client}; TUMULT_WATCHDOG=1h,1s cargo tumult exec --search requests --env CLI=$CLI --folder ${{CLI%/bin/*}} {options} -- sh -c '{script}'"))
 }
 
 #[test]
@@ -68,4 +68,13 @@ fn test_that_notices_the_second_effect_is_a_finding_unless_that_is_allowed() {
     let script = "for n in 1 2 3; do [ $(timeout 1 $CLI incr n || timeout 0.5 $CLI incr n) = $n ] || exit 1; done";
     search(&user, "--server redis", script).has(1, &["`incr n` ran twice"]);
     search(&user, "--server redis --allow 'violations: incr n'", script).has(0, &["1 passed"]);
+}
+
+#[test]
+fn error_path_that_the_simulation_cannot_finish_does_not_pass() {
+    let user = User::new("requests limits");
+    let on_error = |script: &str| search(&user, "--server redis", &format!("timeout 1 $CLI incr n || {script}"));
+    on_error(r#"perl -e "syscall(39)""#).has(0, &["1 passed"]);
+    on_error(r#"perl -e "syscall(216)""#).has(1, &["inconclusive", "could not be checked", "`remap_file_pages`"]);
+    on_error("while :; do :; done").has(1, &["inconclusive", "could not be checked", "TUMULT_WATCHDOG"]);
 }

@@ -20,7 +20,7 @@ fn measure(bug: Bug, is_random: bool) -> (f64, f64) {
         let search = if is_random {
             search.varied_rates().seeds(SEEDS).explain(Duration::from_secs(20))
         } else {
-            search.requests()
+            search.requests().fail_fast()
         };
         let begun = Instant::now();
         let found = search.run(|sim: &mut Sim| {

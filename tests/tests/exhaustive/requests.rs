@@ -79,6 +79,39 @@ fn lost_and_late_replies_are_one_cause_of_a_double_payment() {
 }
 
 #[test]
+fn fail_fast_reports_the_same_failure_and_skips_the_rest() {
+    let fast = |is_idempotent: bool| {
+        Search::new("payments").requests().fail_fast().run(|sim: &mut Sim| payments(sim, 3, is_idempotent))
+    };
+    let (first, all) = (fast(false), search(3, false));
+    assert_eq!(first.plan().unwrap(), all.plan().unwrap());
+    assert!(first.report().unwrap().contains("the rest was skipped after the first failure"));
+    assert!(first.runs() < all.runs());
+    assert_eq!(fast(true).runs(), 13);
+}
+
+#[test]
+fn requests_after_the_core_is_healed_get_no_fault() {
+    let fails = |healed_after: Duration| {
+        let found = Search::new("core").requests().run(|sim: &mut Sim| {
+            let paid = sim.observe("paid", vec![]);
+            let of_bank = paid.clone();
+            sim.process("bank", move || bank(of_bank.clone(), false));
+            sim.client("shop", || async {
+                shop(vec!["get 00".into()], 9).await;
+                sleep(SECOND * 5).await;
+                shop(vec!["pay 00".into()], 9).await;
+            });
+            sim.heal_core(healed_after);
+            sim.run();
+            assert_eq!(paid.get().len(), 1);
+        });
+        (found.failure().is_some(), found.runs())
+    };
+    assert_eq!([fails(SECOND), fails(SECOND * 6)], [(false, 7), (true, 13)]);
+}
+
+#[test]
 fn further_requests_of_the_same_kinds_need_no_further_runs() {
     for found in [search(3, true), search(30, true)] {
         assert_eq!((found.failure(), found.runs()), (None, 13));

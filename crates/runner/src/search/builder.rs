@@ -71,6 +71,8 @@ pub struct Search {
     pub(super) patience: Duration,
     /// The memory for snapshots.
     pub(super) snapshots: Bytes,
+    /// Whether a search of requests ends at its first failure.
+    pub(super) fails_fast: bool,
     /// Time limit for shrinking and explaining a failing case; `None` disables both.
     pub(super) explains: Option<Duration>,
     /// The same limit for the replay of a token, whose run was shrunk before.
@@ -122,6 +124,7 @@ impl Search {
             isolation: Isolation::Auto,
             patience: PATIENCE,
             snapshots: snapshots::BUDGET,
+            fails_fast: false,
             explains: None,
             confirms: Replays::Three,
             strategy: Strategy::Seeds,
@@ -152,6 +155,7 @@ impl Search {
         search.isolation = env.isolation.unwrap_or(if decl.isolated { Isolation::Process } else { Isolation::Auto });
         search.patience = env.run_time_limit();
         search.snapshots = env.snapshots.unwrap_or(snapshots::BUDGET);
+        search.fails_fast = env.fails_fast;
         let bounds = Bounds::requested(decl, env)?;
         // A search of requests knows the cause of each of its failures.
         search = search.explain(env.explain.unwrap_or(if bounds.requests { Duration::ZERO } else { EXPLAIN }));

@@ -69,6 +69,8 @@ pub(crate) struct Environment {
     pub(crate) strategy: Option<Strategy>,
     /// Whether a search of requests replaces the seeds.
     pub(crate) searches_requests: bool,
+    /// Whether that search ends at its first failure.
+    pub(crate) fails_fast: bool,
     /// Number of states at each crash point, if a search of these replaces the declared one.
     pub(crate) crash_states: Option<u32>,
     /// The model that overrides those of all disks.
@@ -140,6 +142,7 @@ impl Environment {
             })?
             .flatten(),
             searches_requests: parse(lookup, "TUMULT_SEARCH", |value| Ok(value == "requests"))? == Some(true),
+            fails_fast: parse(lookup, "TUMULT_FAIL_FAST", switch)?.unwrap_or(false),
             crash_states: parse(lookup, "TUMULT_CRASH_STATES", crash_states)?,
             realism: parse(lookup, "TUMULT_REALISM", |v| {
                 v.parse().map_err(|_| "expected `typical` or `adversarial`".into())

@@ -8,6 +8,7 @@ use crate::invariant::reach_point;
 use tumult_interpose::outside;
 use tumult_runtime::runtime::suspensions::{Suspension, Suspensions, poll_located};
 use tumult_runtime::runtime::{current, try_current, with};
+use tumult_runtime::task::yield_now;
 
 /// Awaits a future that a timeout or a `select!` could drop. Returns `None` if a fault has dropped it.
 ///
@@ -36,7 +37,7 @@ pub async fn cancellable<F: IntoFuture>(name: &str, future: F) -> Option<F::Outp
         // A yield may have used up the wake of the future.
         let has_yielded = visit(format!("{name} waits"), turn, stack).await?;
         if !has_yielded {
-            suspend(false).await;
+            next_poll().await;
         }
         visit(format!("{name} wakes"), turn, stack).await?;
         turn = turn.saturating_add(1);
@@ -52,7 +53,7 @@ async fn visit(point: String, turn: u32, stack: Option<u32>) -> Option<bool> {
     let must_yield = reach_point(&point);
     // A combinator may poll this future again before it returns to the executor.
     while must_yield && with(|world| !world.core.deferred.cues.is_empty()) {
-        suspend(true).await;
+        yield_now().await;
     }
     (!with_suspensions(|all| all.leave(visit))).then_some(must_yield)
 }
@@ -62,17 +63,8 @@ fn with_suspensions<R>(access: impl FnOnce(&mut Suspensions) -> R) -> R {
     outside(|| access(&mut run.suspensions.borrow_mut()))
 }
 
-/// Returns at the next poll, which it asks for if it `wakes_itself`.
-async fn suspend(wakes_itself: bool) {
+/// Returns at the next poll, without asking for one.
+async fn next_poll() {
     let mut was_polled = false;
-    poll_fn(|cx| {
-        if std::mem::replace(&mut was_polled, true) {
-            return Poll::Ready(());
-        }
-        if wakes_itself {
-            cx.waker().wake_by_ref();
-        }
-        Poll::Pending
-    })
-    .await;
+    poll_fn(|_| if std::mem::replace(&mut was_polled, true) { Poll::Ready(()) } else { Poll::Pending }).await;
 }

@@ -1,11 +1,13 @@
 //! The searches of `cargo tumult test` and `exec`, and their results, which the command also reads without a
 //! simulator.
 
+mod ending;
 #[cfg(feature = "executables")]
 mod runs;
 
+pub use ending::Ending;
 #[cfg(feature = "executables")]
-pub use runs::{Census, Ending, Observation, Settings};
+pub use runs::{Census, Observation, Settings};
 pub use tumult_base::judge::plain::{Finding, Tally, Verdict};
 use tumult_runtime::runtime::{Cause, Failure};
 pub use tumult_scenario::sim::nested::{NESTED_EXIT_CODE, SIMULATED};

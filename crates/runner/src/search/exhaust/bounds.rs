@@ -157,6 +157,12 @@ impl Search {
         self
     }
 
+    /// Stops a [request search](Self::requests) at its first failure, instead of looking for additional causes.
+    pub fn fail_fast(mut self) -> Self {
+        self.fails_fast = true;
+        self
+    }
+
     /// Limits the number of crashes in each plan of an exhaustive search. Default: the maximum number of faults.
     pub fn max_crashes(mut self, crashes: u32) -> Self {
         self.bounds.crashes = Some(crashes);

@@ -3,13 +3,12 @@
 //! A suite has thousands of tests, so a passing test costs only its seeds, and only a flaky one is shrunk.
 
 mod echo;
-mod ending;
 mod needs;
 mod requests;
 
 use std::time::{Duration, Instant};
 
-use super::{Finding, Tally, Verdict, headline};
+use super::{Ending, Finding, Tally, Verdict, headline};
 use crate::search::announce;
 use crate::search::builder::Search;
 use crate::search::environment::Check;
@@ -27,7 +26,6 @@ use crate::search::ticker::Ticker;
 use crate::search::worker::SearchPosition;
 use crate::sections::Report;
 use crate::text::visible;
-pub use ending::Ending;
 pub use needs::Observation;
 use tumult_base::judge::{Judgement, Ledger, Obligation};
 use tumult_base::{Choices, ChoicesInternals as _, Error, Seed, Variation, VariedChoices as _};

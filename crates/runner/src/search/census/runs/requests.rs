@@ -1,6 +1,6 @@
 //! Replaces the seeds of a census by a search of requests.
 
-use super::{Census, Finding};
+use super::{Census, Ending, Finding};
 use tumult_scenario::fault::PlannedFault;
 use tumult_scenario::sim::PlannedFaultInternals as _;
 
@@ -17,7 +17,12 @@ impl Census<'_> {
         }
         let found = self.search.run_all(&self.runner, self.begun);
         let is_disturbed = found.plan().is_some_and(|plan| plan.iter().any(PlannedFault::is_searched));
+        let finding = match Ending::of(found.failure(), None) {
+            Ending::Broken => Finding::Broken,
+            _ if is_disturbed => Finding::Fragile,
+            _ => Finding::Flaky,
+        };
         (self.repeated, self.digests) = (Some(found), vec![]);
-        Some(if is_disturbed { Finding::Fragile } else { Finding::Flaky })
+        Some(finding)
     }
 }

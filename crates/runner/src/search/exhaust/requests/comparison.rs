@@ -8,7 +8,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use super::distinct::{Moment, Requests, describe};
 use super::disturbances::LONG;
 use super::effects::{applied, changes_no_row, takes_id};
+use super::record_omission;
 use super::shape::{WORDS_OF_STATEMENT, is_error, main_message, main_reply, outline, statement};
+use crate::search::census::Ending;
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
 use tumult_base::judge::Obligation;
@@ -36,22 +38,37 @@ struct Undisturbed {
     ended_at: Time,
 }
 
+/// A check that a request has failed.
+struct Violation {
+    /// The index of that request.
+    index: usize,
+    check: (&'static str, &'static str),
+    what: String,
+}
+
 impl Comparison {
     /// Replaces the verdict of a run that has a fault of the search.
     pub(in crate::search) fn judge(&self, runner: &Runner<'_>, config: &SimConfig, run: &mut RunOutcome) {
         let Some(fault) = config.plan.iter().flatten().find(|it| is_disturbance(it)) else { return };
-        let cause = run.failure.as_ref().map(|it| &it.cause);
-        if matches!(cause, Some(Cause::Setup { .. } | Cause::Simulator { .. } | Cause::Crashed { .. })) {
+        let ending = Ending::of(run.failure.as_ref(), run.executables.limit.clone());
+        if ending == Ending::Broken || matches!(run.failure, Some(Failure { cause: Cause::Setup { .. }, .. })) {
             return;
         }
         let own = run.failure.take();
         run.ledger = run.ledger.only_allowances();
+        // The rest of such a run could have had a finding.
+        if let Ending::Unsupported(what) | Ending::Overran(what) = &ending {
+            run.ledger.miss(Obligation::Search, "limit", &|| {
+                format!("the run with `{} {}` could not be checked, because of {what}", fault.when, fault.what)
+            });
+        }
         if let Some(disturbed) = run.listing.disturbed {
             let usual = self.undisturbed(runner, config);
-            let finding = (usual.repeated_effect(run, disturbed))
+            let healed_at = run.listing.fault.as_ref().and_then(|it| it.healed_at).unwrap_or(Time::MAX);
+            let violation = (usual.repeated_effect(&run.listing.exchanges, disturbed, healed_at))
                 .or_else(|| own.as_ref().and_then(|_| harmful_retry(runner, config, run, disturbed)))
-                .or_else(|| usual.open_transaction(run, disturbed));
-            if let Some(finding) = finding {
+                .or_else(|| usual.open_transaction(&run.listing.exchanges, disturbed));
+            if let Some(finding) = violation.map(|it| it.into_failure(run)) {
                 run.ledger.miss(Obligation::Invariant, &finding.signature(), &|| finding.to_string());
                 run.failure = Some(finding).filter(|it| !run.ledger.allows(Obligation::Invariant, &it.to_string()));
             }
@@ -69,7 +86,7 @@ impl Comparison {
                     .miss(Obligation::Timeout, "", &|| format!("no timeout ends a wait of {LONG:?} for {request}"));
             }
         } else {
-            run.ledger.meet(Obligation::Omissions, &format!("`{}` {}", fault.what, fault.when), 1);
+            record_omission(&mut run.ledger, fault);
         }
         if run.failure.is_some() {
             run.ledger = run.ledger.only_allowances();
@@ -98,7 +115,7 @@ fn run_with(runner: &Runner<'_>, config: &SimConfig, fault: Option<PlannedFault>
 
 /// Finds a write that a failed test has sent again after its reply was lost. The test may have noticed the second effect, and
 /// ended before its usual writes. That is so if it passes when the write itself is lost, which gives it the same error.
-fn harmful_retry(runner: &Runner<'_>, config: &SimConfig, run: &RunOutcome, disturbed: usize) -> Option<Failure> {
+fn harmful_retry(runner: &Runner<'_>, config: &SimConfig, run: &RunOutcome, disturbed: usize) -> Option<Violation> {
     let fault = config.plan.iter().flatten().find(|it| is_disturbance(it) && matches!(it.what, What::Disconnect(_)))?;
     let all = &run.listing.exchanges;
     let (_, write) = applied(all).into_iter().find(|(index, _)| *index == disturbed)?;
@@ -118,7 +135,7 @@ fn harmful_retry(runner: &Runner<'_>, config: &SimConfig, run: &RunOutcome, dist
             "`{}` ran twice, and the test fails; it passes if the first attempt is lost",
             shortened(write, SHOWN)
         );
-        violation(run, again, DUPLICATE, what)
+        Violation { index: again, check: DUPLICATE, what }
     })
 }
 
@@ -128,12 +145,11 @@ fn is_disturbance(fault: &PlannedFault) -> bool {
 
 impl Undisturbed {
     /// Finds a write that the `disturbed` request has committed, and that takes effect once more than it is usually sent.
-    fn repeated_effect(&self, run: &RunOutcome, disturbed: usize) -> Option<Failure> {
-        let (all, mut commits) = (&run.listing.exchanges, BTreeMap::<&str, Vec<usize>>::new());
+    fn repeated_effect(&self, all: &[Exchange], disturbed: usize, healed_at: Time) -> Option<Violation> {
+        let mut commits = BTreeMap::<&str, Vec<usize>>::new();
         for (index, write) in applied(all) {
             commits.entry(write).or_default().push(index);
         }
-        let healed_at = run.listing.fault.as_ref()?.healed_at.unwrap_or(Time::MAX);
         // A periodic write merely occurs more often in a longer run, after its reply has arrived.
         let has_seen_reply =
             |it: &Exchange| it.sent >= healed_at && it.earlier(all).any(|it| it.position == all[disturbed].position);
@@ -146,14 +162,13 @@ impl Undisturbed {
             (usual > 0 && times.len() == usual + own).then(|| {
                 let what =
                     format!("`{}` took effect {} times instead of {usual}", shortened(write, SHOWN), times.len());
-                violation(run, again, DUPLICATE, what)
+                Violation { index: again, check: DUPLICATE, what }
             })
         })
     }
 
     /// Finds a statement that has inherited the transaction of the `disturbed` request.
-    fn open_transaction(&self, run: &RunOutcome, disturbed: usize) -> Option<Failure> {
-        let all = &run.listing.exchanges;
+    fn open_transaction(&self, all: &[Exchange], disturbed: usize) -> Option<Violation> {
         let next = |last: &usize| (*last..all.len()).find(|index| all[*index].previous == Some(*last));
         // One burst can end a transaction and begin the next.
         let stays_open =
@@ -163,7 +178,7 @@ impl Undisturbed {
             main_message(it).filter(|it| statement(it).is_some()).map(|it| outline(it, WORDS_OF_STATEMENT))
         };
         let is_nested = |it: &Exchange| it.reply_parts().iter().any(|it| it.starts_with(ACTIVE_TRANSACTION));
-        let stranger = inside.find(|index| {
+        let inheriting = inside.find(|index| {
             // A pool may check a connection with `SELECT 1` before it rolls back.
             let own = sql(&all[*index]).filter(|it| !it.is_empty() && !it.eq_ignore_ascii_case("SELECT"));
             let mut usual = self.exchanges.iter().filter(|it| own.is_some() && sql(it) == own).peekable();
@@ -172,9 +187,9 @@ impl Undisturbed {
             };
             usual.peek().is_some() && usual.all(differs)
         })?;
-        let message = shortened(main_message(&all[stranger])?, SHOWN);
+        let message = shortened(main_message(&all[inheriting])?, SHOWN);
         let what = format!("`{message}` ran within a transaction that an earlier request had left open");
-        Some(violation(run, stranger, TRANSACTION, what))
+        Some(Violation { index: inheriting, check: TRANSACTION, what })
     }
 
     /// Returns whether the test has waited for the late reply to the `disturbed` request, without a retry or a new connection.
@@ -192,10 +207,60 @@ fn count(all: &[Exchange], message: &str) -> usize {
     all.iter().flat_map(|it| &it.request).filter(|it| *it == message).count()
 }
 
-/// Returns a failure at the request with this index.
-fn violation(run: &RunOutcome, index: usize, (id, title): (&'static str, &'static str), what: String) -> Failure {
-    let exchange = &run.listing.exchanges[index];
-    let process = Some(run.process_names[exchange.sender as usize].clone());
-    let at = exchange.reply.as_ref().map_or(exchange.sent, |it| it.sent);
-    Failure { cause: Cause::Violation { id, title, what, site: String::new() }, at, process }
+impl Violation {
+    fn into_failure(self, run: &RunOutcome) -> Failure {
+        let Self { index, check: (id, title), what } = self;
+        let exchange = &run.listing.exchanges[index];
+        let process = Some(run.process_names[exchange.sender as usize].clone());
+        let at = exchange.reply.as_ref().map_or(exchange.sent, |it| it.sent);
+        Failure { cause: Cause::Violation { id, title, what, site: String::new() }, at, process }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tumult_scenario::requests::Reply;
+
+    use super::*;
+
+    /// Returns requests with their replies on one connection, one in each second.
+    fn connection(pairs: &[(&str, &[&str])]) -> Vec<Exchange> {
+        let exchange = |(n, (request, reply)): (usize, &(&str, &[&str]))| Exchange {
+            previous: n.checked_sub(1),
+            position: n as u64,
+            sent: second(n as u64),
+            request: request.split("; ").map(String::from).collect(),
+            reply: Some(Reply { parts: reply.iter().map(ToString::to_string).collect(), ..Reply::default() }),
+            is_decoded: true,
+            ..Exchange::default()
+        };
+        pairs.iter().enumerate().map(exchange).collect()
+    }
+
+    fn second(n: u64) -> Time {
+        Time::ZERO + std::time::Duration::from_secs(n)
+    }
+
+    #[test]
+    fn write_is_repeated_only_if_its_first_reply_has_not_arrived() {
+        let usual = Undisturbed { exchanges: connection(&[("INCR beats", &["1"])]), ended_at: second(1) };
+        let all = connection(&[("INCR beats", &["1"]), ("INCR beats", &["2"])]);
+        assert!(usual.repeated_effect(&all, 0, second(1)).is_none());
+        assert_eq!(usual.repeated_effect(&all, 0, second(2)).map(|it| it.index), Some(1));
+    }
+
+    #[test]
+    fn rollback_in_the_same_burst_ends_the_transaction() {
+        const OPEN: &str = "ReadyForQuery, in a transaction";
+        let usual = Undisturbed {
+            exchanges: connection(&[("Query SELECT a FROM t", &["ReadyForQuery"])]),
+            ended_at: second(1),
+        };
+        let finding = |request: &str, reply: &[&str]| {
+            let all = connection(&[("Query BEGIN", &[OPEN]), (request, reply), ("Query SELECT a FROM t", &[OPEN])]);
+            usual.open_transaction(&all, 0).map(|it| it.index)
+        };
+        assert_eq!(finding("Query ROLLBACK; Query BEGIN", &["ReadyForQuery", OPEN]), None);
+        assert_eq!(finding("Query SELECT 1", &[OPEN]), Some(2));
+    }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::shape::{Shape, WORDS, WORDS_OF_STATEMENT, context, main_message, outline, result};
+use super::shape::{Shape, WORDS, WORDS_OF_STATEMENT, main_message, outline, result};
 use tumult_base::shortened;
 use tumult_scenario::fault::{Condition, ConditionInternals as _};
 use tumult_scenario::requests::{Exchange, Pattern, is_preparation};
@@ -67,7 +67,8 @@ impl<'a> Requests<'a> {
         let replies = [String::new(), main.map(|_| result(exchange)).unwrap_or_default()];
         let mut candidates = vec![];
         for count in [WORDS, WORDS_OF_STATEMENT] {
-            for after in [None, context(exchange, &self.run.listing.exchanges)] {
+            // Except for a commit, the previous request is an accident of timing, as on a connection of a pool.
+            for after in [&None, &request.shape.context] {
                 for to in [None, Some(self.name(exchange.receiver))] {
                     candidates.extend(replies.iter().map(|reply| Pattern {
                         request: outline(main.unwrap_or_default(), count),
@@ -78,8 +79,6 @@ impl<'a> Requests<'a> {
                 }
             }
         }
-        // Otherwise the previous request is an accident of timing, as on a connection of a pool.
-        candidates.retain(|it| it.after.is_none() || request.shape.context.is_some());
         let shapes =
             |pattern: &Pattern| self.all.iter().filter(|it| it.is_first && self.matches(pattern, request, it)).count();
         let best = candidates.into_iter().filter(|it| self.matches(it, request, request)).min_by_key(shapes);

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::distinct::{Moment, Request, Requests, describe};
 use super::shape::{ends_session, only_prepares};
+use crate::search::exhaust::walk::Trial;
 use tumult_base::Time;
 use tumult_scenario::fault::{Between, Condition, ConditionInternals as _, PlannedFault, What, When};
 use tumult_scenario::requests::Rejection;
@@ -24,6 +25,8 @@ pub(super) struct Place {
     /// The time at which the request is sent.
     pub(super) request_at: Option<Time>,
     pub(super) disturbances: Vec<Disturbance>,
+    /// For a second fault, the trial in whose run the place lies.
+    pub(super) follows: Option<Trial>,
 }
 
 /// One fault at a place.
@@ -35,7 +38,7 @@ pub(super) struct Disturbance {
 
 /// The source of the verdict, which decides the faults that are worth a run.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Judge {
+pub(super) enum Oracle {
     /// The checks of a Rust test.
     Test,
     /// The clients of an experiment file, which are no part of its system.
@@ -48,7 +51,7 @@ pub(super) enum Judge {
 pub(super) fn at_requests<'a>(
     requests: &Requests<'_>,
     chosen: impl Iterator<Item = &'a Request<'a>>,
-    judge: Judge,
+    oracle: Oracle,
 ) -> Vec<Place> {
     let mut known = BTreeSet::new();
     let place = |request: &Request<'_>| {
@@ -59,7 +62,7 @@ pub(super) fn at_requests<'a>(
         ];
         let conditions = [Moment::Request, Moment::Reply]
             .map(|it| std::cell::LazyCell::new(move || requests.condition(request, it)));
-        let all = faults(requests, request, judge).into_iter().filter(|(_, moment, ..)| is_new[*moment as usize]);
+        let all = faults(requests, request, oracle).into_iter().filter(|(_, moment, ..)| is_new[*moment as usize]);
         let disturbances = all.map(|(words, moment, what, lasts)| Disturbance {
             words,
             fault: planned(requests.run, conditions[moment as usize].clone(), what, lasts),
@@ -70,6 +73,7 @@ pub(super) fn at_requests<'a>(
             words: describe(requests.run, exchange) + &context,
             request_at: Some(exchange.sent),
             disturbances: disturbances.collect(),
+            follows: None,
         }
     };
     chosen.filter(|it| !ends_session(it.exchange)).map(place).filter(|it| !it.disturbances.is_empty()).collect()
@@ -79,7 +83,7 @@ pub(super) fn at_requests<'a>(
 fn faults(
     requests: &Requests<'_>,
     request: &Request<'_>,
-    judge: Judge,
+    oracle: Oracle,
 ) -> Vec<(&'static str, Moment, What, Option<Duration>)> {
     let (run, exchange) = (requests.run, request.exchange);
     let [sender, receiver] = [exchange.sender, exchange.receiver].map(|it| move || requests.name(it));
@@ -87,8 +91,8 @@ fn faults(
     let has_reply = request.is_answered;
     let (before, after) = (Moment::Request, if has_reply { Moment::Reply } else { Moment::Request });
 
-    let is_of_system = |process: u32| judge != Judge::File || run.executables.launched.contains(&process);
-    let (is_tested, has_checks) = (is_of_system(exchange.sender), judge != Judge::Comparison);
+    let is_of_system = |process: u32| oracle != Oracle::File || run.executables.launched.contains(&process);
+    let (is_tested, has_checks) = (is_of_system(exchange.sender), oracle != Oracle::Comparison);
     // A crash at a mere preparation equals one at the request before it.
     let can_stop = |process: u32| {
         has_checks && is_of_system(process) && run.roles.servers.contains(&process) && !only_prepares(exchange)
@@ -139,7 +143,12 @@ pub(super) fn at_suspensions(run: &RunOutcome) -> Vec<Place> {
             );
             let line = it.lines.first().map(|line| format!(": {line}")).unwrap_or_default();
             let disturbances = vec![Disturbance { words: "the future is dropped at", fault }];
-            places.push(Place { words: format!("`{}`{line}", it.point), request_at: None, disturbances });
+            places.push(Place {
+                words: format!("`{}`{line}", it.point),
+                request_at: None,
+                disturbances,
+                follows: None,
+            });
         }
     }
     places

@@ -2,10 +2,10 @@
 //! suspension points, and continues after a failure.
 //!
 //! `distinct` finds a request of each `shape`, `disturbances` has the faults for it, `causes` lists the findings, and
-//! `account` describes one. An ordinary test does not expect faults, so a `comparison` of its `effects` takes the place of
+//! `cause_lines` describes one. An ordinary test does not expect faults, so a `comparison` of its `effects` takes the place of
 //! its own verdict.
 
-mod account;
+mod cause_lines;
 mod causes;
 mod comparison;
 mod distinct;
@@ -22,30 +22,31 @@ use crate::search::builder::Search;
 use crate::search::found::Found;
 use crate::search::padding::Padding;
 use crate::search::runner::Runner;
-pub(in crate::search) use account::describe_disturbances;
+pub(in crate::search) use cause_lines::describe_disturbances;
 use causes::Finding;
 pub(in crate::search) use comparison::Comparison;
 use distinct::{Request, Requests};
-use disturbances::{Disturbance, Judge, LONG, Place, at_requests, at_suspensions};
+use disturbances::{Disturbance, LONG, Oracle, Place, at_requests, at_suspensions};
 use shape::{Shape, main_message};
-use tumult_base::judge::Obligation;
+use tumult_base::judge::{Ledger, Obligation};
+use tumult_scenario::fault::PlannedFault;
 use tumult_scenario::sim::{PlannedFaultInternals as _, RunOutcome, SimConfig};
 
 const NO_REQUESTS: &str = "the search has no requests: while a fault can occur, no process sends data to another one over \
                            TCP, and no `cancellable` future waits; add a workload, lengthen DURING, or use another search";
 
-/// The places of a search. Each of a second fault has the trial in whose run it lies.
-struct Places(Vec<(Option<Trial>, Place)>);
+/// The places of a search.
+struct Places(Vec<Place>);
 
 impl Places {
     fn counts(&self) -> Vec<usize> {
-        self.0.iter().map(|(_, place)| place.disturbances.len()).collect()
+        self.0.iter().map(|place| place.disturbances.len()).collect()
     }
 
     /// Returns the faults of a trial, in their order.
     fn steps(&self, trial: Trial) -> Vec<(&Place, &Disturbance)> {
-        let trials = self.0[trial.0].0.into_iter().chain([trial]);
-        trials.map(|(place, fault)| (&self.0[place].1, &self.0[place].1.disturbances[fault])).collect()
+        let trials = self.0[trial.0].follows.into_iter().chain([trial]);
+        trials.map(|(place, fault)| (&self.0[place], &self.0[place].disturbances[fault])).collect()
     }
 
     fn config_of(&self, undisturbed: &SimConfig, trial: Trial) -> SimConfig {
@@ -61,29 +62,30 @@ impl Places {
 impl Search {
     /// Tries each disturbance at each place.
     pub(in crate::search) fn exhaust_requests(&self, runner: &Runner<'_>, begun: Instant) -> Found {
-        let judge = match runner.comparison {
-            Some(_) => Judge::Comparison,
-            None if self.subject.is_standalone => Judge::File,
-            None => Judge::Test,
+        let oracle = match runner.comparison {
+            Some(_) => Oracle::Comparison,
+            None if self.subject.is_standalone => Oracle::File,
+            None => Oracle::Test,
         };
         let mut config = self.plain_settings(runner);
         config.search.lists_requests = true;
         let first = runner.run_one(&config, false, Padding::NONE);
         let requests = Requests::of(&first);
         let distinct = || requests.all.iter().filter(|it| it.is_first);
-        let (of_requests, of_futures) = (at_requests(&requests, distinct(), judge), at_suspensions(&first));
+        let (of_requests, of_futures) = (at_requests(&requests, distinct(), oracle), at_suspensions(&first));
         let extent = describe_extent(&requests, &of_requests, of_futures.len());
-        let mut places = Places(of_futures.into_iter().chain(of_requests).map(|it| (None, it)).collect());
+        let mut places = Places(of_futures.into_iter().chain(of_requests).collect());
         let usual: BTreeSet<Shape> = distinct().map(|it| it.shape.clone()).collect();
-        self.record_first_run(&first, places.0.is_empty() && judge != Judge::Comparison);
+        self.record_first_run(&first, places.0.is_empty() && oracle != Oracle::Comparison);
 
-        let (runner, max_faults) = (runner.without_stopping(runner.deadline), self.bounds.faults.unwrap_or(1));
+        let runner = Runner { stops_at_failure: self.fails_fast, ..runner.without_stopping(runner.deadline) };
+        let max_faults = self.bounds.faults.unwrap_or(1);
         let mut walk = Walk::new((self, &runner), (&config, first), "requests and suspension points", begun);
         let mut end = End::Passed;
         for faults in 1..=max_faults {
             let follow = |run: &RunOutcome| {
-                self.record_fault(run);
-                if faults < max_faults { in_recovery(run, &usual, judge) } else { vec![] }
+                self.record_omissions(run);
+                if faults < max_faults { in_recovery(run, &usual, oracle) } else { vec![] }
             };
             // A failure mode needs the results of all its runs.
             let round = Round { faults, can_resume: faults == max_faults && self.symptoms.is_none() };
@@ -92,9 +94,11 @@ impl Search {
             if end != End::Passed {
                 break;
             }
-            places
-                .0
-                .extend(further.into_iter().flat_map(|(trial, all)| all.into_iter().map(move |it| (Some(trial), it))));
+            places.0.extend(
+                further
+                    .into_iter()
+                    .flat_map(|(trial, all)| all.into_iter().map(move |it| Place { follows: Some(trial), ..it })),
+            );
         }
         let note = self.describe_result(&walk, &places, end, &extent);
         walk.conclude(end, &note, begun)
@@ -111,20 +115,15 @@ impl Search {
         }
     }
 
-    /// Records a fault of the search that has not occurred, so that the result does not claim it.
-    fn record_fault(&self, run: &RunOutcome) {
+    fn record_omissions(&self, run: &RunOutcome) {
         for outcome in run.faults.iter().filter(|it| it.fault.is_searched() && it.injected_at.is_none()) {
-            self.state.ledger().meet(
-                Obligation::Omissions,
-                &format!("`{}` {}", outcome.fault.what, outcome.fault.when),
-                1,
-            );
+            record_omission(&mut self.state.ledger(), &outcome.fault);
         }
     }
 
     fn describe_result(&self, walk: &Walk<'_>, places: &Places, end: End, extent: &str) -> String {
-        let count = |places: &[(Option<Trial>, Place)], is_pair: bool| -> usize {
-            places.iter().filter(|(first, _)| first.is_some() == is_pair).map(|(_, it)| it.disturbances.len()).sum()
+        let count = |places: &[Place], is_pair: bool| -> usize {
+            places.iter().filter(|it| it.follows.is_some() == is_pair).map(|it| it.disturbances.len()).sum()
         };
         let share = |is_pair| match (count(&places.0[..walk.done], is_pair), count(&places.0, is_pair)) {
             (done, all) if done < all => format!("{done} of {all}"),
@@ -132,10 +131,12 @@ impl Search {
         };
         let pairs =
             if count(&places.0, true) > 0 { format!(" and {} pairs of faults", share(true)) } else { String::new() };
-        let left = places
-            .0
-            .get(walk.done)
-            .map(|(_, next)| format!("; the rest needs more `--time`, starting at {}", next.words));
+        let reason = if self.fails_fast && end == End::Failed {
+            "was skipped after the first failure"
+        } else {
+            "needs more `--time`"
+        };
+        let left = places.0.get(walk.done).map(|next| format!("; the rest {reason}, starting at {}", next.words));
         let tried = format!("{} faults{pairs} at {extent}{}", share(false), left.unwrap_or_default());
         let findings = walk.failures().map(|(trial, run)| Finding { steps: places.steps(trial), run });
         let causes = causes::describe(&self.subject, findings).join("\n");
@@ -148,9 +149,14 @@ impl Search {
     }
 }
 
+/// Records a fault of the search that has not occurred, so that the result does not claim it.
+fn record_omission(ledger: &mut Ledger, fault: &PlannedFault) {
+    ledger.meet(Obligation::Omissions, &format!("`{}` {}", fault.what, fault.when), 1);
+}
+
 /// Returns the places of a run's recovery from its fault: the repetition of the disturbed request, and each later one that
 /// has none of the `usual` shapes.
-fn in_recovery(run: &RunOutcome, usual: &BTreeSet<Shape>, judge: Judge) -> Vec<Place> {
+fn in_recovery(run: &RunOutcome, usual: &BTreeSet<Shape>, oracle: Oracle) -> Vec<Place> {
     let requests = Requests::of(run);
     let mut later = requests.all.iter().skip_while(|it| Some(it.index) != run.listing.disturbed);
     let Some(disturbed) = later.next() else { return vec![] };
@@ -160,7 +166,7 @@ fn in_recovery(run: &RunOutcome, usual: &BTreeSet<Shape>, judge: Judge) -> Vec<P
         let is_unusual = !usual.contains(&it.shape) || it.shape.unanswered() == disturbed.shape.unanswered();
         Some(it.exchange.sent) >= fault_at && is_unusual && known.insert(it.shape.clone())
     };
-    at_requests(&requests, later.filter(is_of_recovery), judge)
+    at_requests(&requests, later.filter(is_of_recovery), oracle)
 }
 
 /// Describes the `places` at requests, the number of suspension points, and the limits of the search.

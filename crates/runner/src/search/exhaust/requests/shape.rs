@@ -152,7 +152,7 @@ pub(super) fn is_error(message: &str) -> bool {
 }
 
 /// Returns the words of the request before this one on its connection, and those of its result.
-pub(super) fn context(exchange: &Exchange, all: &[Exchange]) -> Option<String> {
+fn context(exchange: &Exchange, all: &[Exchange]) -> Option<String> {
     let previous = exchange.earlier(all).next()?;
     let (request, result) = (outline(main_message(previous)?, WORDS), result(previous));
     Some(if result.is_empty() { request } else { format!("{request}: {result}") })

@@ -25,7 +25,7 @@ pub enum Ending {
 }
 
 impl Ending {
-    pub(super) fn of(failure: Option<&Failure>, limit: Option<Limit>) -> Self {
+    pub(in crate::search) fn of(failure: Option<&Failure>, limit: Option<Limit>) -> Self {
         let Some(failure) = failure else { return Self::Passed };
         match (&failure.cause, limit) {
             (Cause::Error { .. }, Some(Limit::Unsupported(what))) => Self::Unsupported(what),
@@ -44,7 +44,8 @@ impl Ending {
         }
     }
 
-    pub(super) const fn add_to(&self, tally: &mut Tally) {
+    /// Counts this result.
+    pub const fn add_to(&self, tally: &mut Tally) {
         *match self {
             Self::Passed => &mut tally.passed,
             Self::Failed { .. } => &mut tally.failed,
