@@ -67,32 +67,41 @@ impl Assumption {
     /// Returns what a failed examination has found, and what the user loses.
     const fn words(self) -> (&'static str, &'static str) {
         match self {
-            Self::BacktraceText => ("the backtraces of this Rust have an unknown form", "reports lack source lines"),
+            Self::BacktraceText => ("this Rust version has an unknown backtrace format", "reports lack source lines"),
             Self::AtomicFunctions => {
                 ("this program has no known symbols for atomic loads and stores", "threads do not switch at them")
             }
             Self::WakerFunctions => ("this program has no known symbols for wakers", "reports list no async tasks"),
-            Self::StdLocks => ("std's locks have an unknown layout or no known symbols", "reports name no holders"),
-            Self::Parker => ("this Rust parks threads in an unknown way", "`thread::park` never returns spuriously"),
-            Self::PanicLayout => ("the panics of this Rust have an unknown layout", "programs need `shares_statics`"),
+            Self::StdLocks => (
+                "std's locks have an unknown layout or no known symbols",
+                "reports cannot say which thread holds a lock",
+            ),
+            Self::Parker => {
+                ("this Rust version parks threads in an unknown way", "`thread::park` never returns spuriously")
+            }
+            Self::PanicLayout => ("this Rust version has an unknown panic layout", "programs need `shares_statics`"),
             Self::ExitMark => {
-                ("this Rust guards `exit` in an unknown way", "programs with `shares_statics` cannot call it")
+                ("this Rust version guards `exit` in an unknown way", "programs with `shares_statics` cannot call it")
             }
-            Self::LibcLocks => ("the locks of this glibc have an unknown layout", "only executables can use them"),
-            Self::SpawnActions => {
-                ("`posix_spawn` of this glibc has an unknown layout", "only executables can redirect their children")
+            Self::LibcLocks => ("this glibc version's locks have an unknown layout", "only executables can use them"),
+            Self::SpawnActions => (
+                "this glibc version stores `posix_spawn` actions in an unknown way",
+                "only executables can redirect their children's I/O",
+            ),
+            Self::ThreadEnd => {
+                ("this glibc version ends threads in an unknown way", "runs need new threads and are slower")
             }
-            Self::ThreadEnd => ("this glibc ends threads in an unknown way", "runs need new threads and are slower"),
             Self::MallocHeader => (
-                "`malloc` of this glibc has an unknown layout",
+                "this glibc version has an unknown `malloc` layout",
                 "threads do not switch at atomic operations and mutexes",
             ),
-            Self::SignalReturn => {
-                ("this glibc returns from signal handlers in an unknown way", "runs need new processes and are slower")
-            }
+            Self::SignalReturn => (
+                "this glibc version returns from signal handlers in an unknown way",
+                "runs need new processes and are slower",
+            ),
             Self::CallTraps => (
                 "this kernel lacks Syscall User Dispatch (Linux 5.11)",
-                "system calls of programs that bypass libc reach the real system",
+                "unmodified programs' raw system calls reach the real system",
             ),
         }
     }

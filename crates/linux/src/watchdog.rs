@@ -225,8 +225,8 @@ pub fn check_threads() {
             busy_thread::warn(
                 thread,
                 format_args!(
-                    "tumult: {turns} has not yielded for {warn} s: it runs a long computation, waits for something that is not \
-                 simulated, or waits in a loop that needs a `std::thread::yield_now()`; the program is aborted after \
+                    "tumult: {turns} has not yielded for {warn} s: it is in a long computation, blocked on something that is not \
+                 simulated, or spinning in a loop that needs `std::thread::yield_now()`; the program will be aborted after \
                  {abort} s (TUMULT_WATCHDOG)"
                 ),
             );

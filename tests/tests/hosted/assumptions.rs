@@ -98,7 +98,7 @@ fn correct_program_passes_with_a_note_on_the_missing_feature() {
 fn deadlock_is_found_with_a_note_on_the_missing_lines() {
     for (assumption, loss, names_holder) in [
         ("BacktraceText", "reports lack source lines", false),
-        ("StdLocks", "reports name no holders", false),
+        ("StdLocks", "cannot say which thread holds a lock", false),
         ("WakerFunctions", "reports list no async tasks", true),
     ] {
         let (has_passed, notes, report) = without(assumption, DEADLOCK);

@@ -121,7 +121,7 @@ fn short_read_is_named_with_its_setting() {
         sim.tcp(TcpConfig::default().split(1.0));
         one_read(sim);
     });
-    assert_has(&hints, &["a read of client returned only a part", "hosted/hints.rs:", "split(0.0)"]);
+    assert_has(&hints, &["a read by client returned only part", "hosted/hints.rs:", "split(0.0)"]);
 }
 
 #[test]
@@ -226,7 +226,7 @@ fn held_write_is_named_with_its_setting() {
         server(sim, "0.0.0.0:80");
         sim.client("client", program(ask));
     });
-    assert_has(&hints, &["a write of client waited", "`TcpConfig::nagle`", "set_nodelay(true)", "hosted/hints.rs:"]);
+    assert_has(&hints, &["a write by client waited", "`TcpConfig::nagle`", "set_nodelay(true)", "hosted/hints.rs:"]);
 }
 
 fn hints_of_connecting(to: &'static str, server_at: &'static str) -> String {

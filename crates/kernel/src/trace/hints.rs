@@ -135,12 +135,12 @@ impl Entry {
                 "that has no effect in the simulation; see docs/reference/system-calls.md".to_owned(),
             ),
             Hint::ShortRead => (
-                format!("a read of {process} returned only a part of a TCP segment"),
+                format!("a read by {process} returned only part of a TCP segment"),
                 "real networks cause short reads too; `sim.tcp(TcpConfig::default().split(0.0))` turns them off".into(),
             ),
             Hint::HeldWrite => (
-                format!("a write of {process} waited for an acknowledgement (Nagle's algorithm, `TcpConfig::nagle`)"),
-                "write each message at once, or call `set_nodelay(true)`".into(),
+                format!("a write by {process} waited for an acknowledgement (Nagle's algorithm, `TcpConfig::nagle`)"),
+                "send each message in a single write, or call `set_nodelay(true)`".into(),
             ),
             Hint::BoundToLoopback { server, bound, port } => (
                 format!("{process} could not reach port {port} of {}, which listens only on {bound}", name(*server)),
@@ -153,7 +153,7 @@ impl Entry {
             Hint::Missing { what, fix } => return format!("{process} lacks {what}\n  {fix}"),
             Hint::DiskLimit => (
                 format!("{process} has filled its disk"),
-                "a simulated disk stores 2 GiB, unless a Rust test sets `DiskConfig::capacity`".into(),
+                "a simulated disk holds 2 GiB unless a Rust test sets `DiskConfig::capacity`".into(),
             ),
         };
         let times =
@@ -178,7 +178,7 @@ mod tests {
         hints.add(Hint::ShortRead, ProcessId(1), Time::from_nanos(2_000_000), Some(0));
         let lines = hints.describe(&["a".into(), "b".into()], &["src/b.rs:7".into()]);
         let [line] = &lines[..] else { panic!("{lines:?}") };
-        assert!(line.starts_with("a read of b returned"), "{line}");
+        assert!(line.starts_with("a read by b returned"), "{line}");
         assert!(line.contains("(2 such events in the run, the last at 0.002s)   src/b.rs:7\n"), "{line}");
     }
 
