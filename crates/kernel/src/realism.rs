@@ -6,7 +6,7 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 use tumult_base::{Error, Kind};
 
-/// The behaviour of the network and the disks without any fault. `Sim::realism` sets it.
+/// Determines how the network and disks behave in the absence of faults. Set it with `Sim::realism`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
@@ -15,7 +15,7 @@ pub enum Realism {
     /// `crash` commands.
     Typical,
     /// Also behaviour that is legal but almost never seen: small writes arrive in pieces, the loopback takes time,
-    /// sockets ignore hints such as the sizes of their buffers, unsynced data is never written back, and `/run`
+    /// sockets ignore hints such as buffer sizes, unsynced data is never written back, and `/run`
     /// survives a power loss. The default for Rust tests.
     #[default]
     Adversarial,

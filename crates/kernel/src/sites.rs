@@ -4,12 +4,12 @@ use serde::{Deserialize, Serialize};
 
 use tumult_base::{Counter, EARLY_WAKE, Fired, Key, Probability, ProcessId, SPLIT, STALL, SUSPENSION, stable_hash};
 
-/// The counts of a site: the number of times that it was reached and that its condition held.
+/// Counts how often a mark was reached, and how often its condition held.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SiteCount {
-    /// Number of times that execution reached the site.
+    /// The number of times execution reached the mark.
     pub reached: u64,
-    /// Number of times that the condition held; for `buggify!`, that it fired.
+    /// The number of times the condition held or, for `buggify!`, the mark fired.
     pub hits: u64,
 }
 

@@ -10,7 +10,7 @@ use super::DiskModel;
 /// The data that a disk without a capacity can store. All of it is in the memory of the simulator.
 pub(super) const STORED_MAX: Bytes = Bytes::mib(2048);
 
-/// Parameters of a simulated disk: latency, capacity, throughput, and the behaviour at a power loss.
+/// Configuration for a simulated disk: latency, capacity, throughput and behaviour on power loss.
 ///
 /// The duration of an operation is uniformly distributed within a range. An empty range (`d..d`) always gives `d`.
 ///
@@ -38,7 +38,7 @@ pub struct DiskConfig {
 
 impl Default for DiskConfig {
     /// Returns the parameters of a data-centre SSD: 80 to 100 µs for a read, 20 to 25 µs for a write to the page cache,
-    /// and 1 to 1.2 ms for a sync. It stores 2 GiB, at any throughput, and each pending sector survives a power loss
+    /// and 1 to 1.2 ms for a sync. It holds 2 GiB, throughput is unlimited, and each pending sector survives a power loss
     /// with probability ½.
     fn default() -> Self {
         let micros = |low, high| Latency::new(Duration::from_micros(low)..Duration::from_micros(high));
@@ -59,7 +59,8 @@ impl Default for DiskConfig {
 }
 
 impl DiskConfig {
-    /// Sets the rules for a power loss. The default is [`DiskModel::Posix`]. `TUMULT_DISK` overrides this setting.
+    /// Sets the disk model, which determines what survives a power loss. The default is [`DiskModel::Posix`].
+    /// `TUMULT_DISK` overrides this setting.
     pub const fn model(mut self, model: DiskModel) -> Self {
         self.model = model;
         self
@@ -78,7 +79,7 @@ impl DiskConfig {
         self
     }
 
-    /// Sets the duration of a sync, of a file or of a directory.
+    /// Sets the duration of a file or directory sync.
     pub fn sync(mut self, takes: Range<Duration>) -> Self {
         self.sync = Latency::new(takes);
         self
@@ -108,7 +109,7 @@ impl DiskConfig {
         self
     }
 
-    /// Sets whether creations, renames and removals survive a power loss only in their order, as in the journal of ext4 or
+    /// Sets whether creations, renames and removals survive a power loss only in order, as in the journal of ext4 or
     /// XFS. By default, the second of two renames can survive without the first, which POSIX allows.
     /// [`DiskModel::Ext4`] always keeps the order.
     pub const fn ordered_names(mut self, is_ordered: bool) -> Self {
@@ -116,20 +117,20 @@ impl DiskConfig {
         self
     }
 
-    /// Sets the amount of unsynced data of a file beyond which all of it becomes durable. Linux promises no such thing, so
-    /// by default this only bounds the memory: it happens when the unsynced writes exceed the file by 256 MiB.
+    /// Sets how much unsynced data a file can have before all of it becomes durable. Linux makes no such guarantee, so
+    /// by default this only bounds memory use: it happens when unsynced writes exceed the file's size by 256 MiB.
     pub const fn write_back(mut self, bytes: Bytes) -> Self {
         self.write_back = Some(bytes);
         self
     }
 
-    /// Limits the number of reads, writes and syncs per second, to at least 1. Further operations wait.
+    /// Limits the number of reads, writes and syncs per second (minimum 1). Operations over the limit wait.
     pub const fn iops(mut self, operations: u64) -> Self {
         self.iops = Some(operations);
         self
     }
 
-    /// Limits the number of bytes that are read and written per second, to at least 1. Further operations wait.
+    /// Limits the number of bytes read and written per second (minimum 1). Operations over the limit wait.
     pub const fn bandwidth(mut self, bytes_per_second: Bytes) -> Self {
         self.bandwidth = Some(bytes_per_second);
         self

@@ -81,7 +81,7 @@ impl Cause {
     }
 }
 
-/// An error of an operation on a simulated disk: the operation, the path and the errno.
+/// An error from a simulated disk, with the operation, the path and the errno.
 ///
 /// For model processes, it is the inner error of an [`io::Error`] with the kind that std uses.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -101,7 +101,7 @@ impl DiskError {
         self.cause as i32
     }
 
-    /// Returns the path as the program wrote it. For an open file, this is the path by which it was opened.
+    /// Returns the path as the program passed it. For an open file, this is the path by which it was opened.
     pub fn path(&self) -> &str {
         &self.path
     }
@@ -118,7 +118,7 @@ impl std::error::Error for DiskError {}
 
 impl From<DiskError> for io::Error {
     /// Converts the error. EIO, EMFILE, EBADF and ELOOP have no stable [`io::ErrorKind`], and programs recognise them by
-    /// `raw_os_error()`. So they are converted to a plain OS error without the path. All others keep their message.
+    /// `raw_os_error()`, so they are converted to a plain OS error without the path. All others keep their message.
     fn from(error: DiskError) -> Self {
         match error.cause.kind() {
             Some(kind) => Self::new(kind, error),

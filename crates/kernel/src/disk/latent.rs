@@ -50,9 +50,9 @@ pub(crate) struct LatentLayer {
 /// A sector of a file whose content may be wrong. The fault may also have affected only bytes that were lost anyway.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Damage {
-    /// A path of the file.
+    /// One of the file's paths.
     pub path: String,
-    /// The offset at which the sector begins. It has 512 bytes.
+    /// The offset of the 512-byte sector in the file.
     pub offset: u64,
 }
 

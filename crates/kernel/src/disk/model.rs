@@ -18,8 +18,8 @@ use tumult_base::{Error, Kind};
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum DiskModel {
-    /// Linux's ext4 with its default options. Syncing a file also makes its name durable, names survive in their order,
-    /// and appends reach new blocks in their order.
+    /// Linux's ext4 with its default options. Syncing a file also makes its name durable, names survive in order,
+    /// and appends reach new blocks in order.
     Ext4,
     /// Only synced data is durable, and a name only once its directory has been synced. This model can leave every
     /// state that `Ext4` can leave.

@@ -10,7 +10,7 @@ use super::error::Cause;
 use super::memory::Memory;
 use super::nodes::{Dir, Kind, NodeId};
 
-/// The files and directories of a disk at one time, as programs saw them, including unsynced changes.
+/// A point-in-time copy of a disk's files and directories, as programs saw them, including unsynced changes.
 ///
 /// After a restore, everything is durable. Permissions, owners, extended attributes, links and named pipes are preserved.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -58,7 +58,7 @@ impl Snapshot {
         self.entries.iter().filter(is_regular).map(|(path, _)| &**path)
     }
 
-    /// Returns the content of a file, or `None` if `path` is not a regular file of the snapshot.
+    /// Returns the content of a file, or `None` if `path` is not a regular file in the snapshot.
     pub fn read(&self, path: &str) -> Option<&[u8]> {
         let path = format!("/{}", super::path::names(path).ok()?.join("/"));
         match &self.entries.iter().find(|(p, _)| **p == *path)?.1 {

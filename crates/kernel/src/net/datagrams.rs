@@ -15,9 +15,9 @@ const REFUSALS: u64 = 1;
 const REFUSAL_LOSS: u64 = 0;
 const REFUSAL_LATENCY: u64 = 1;
 
-/// Configuration of UDP, for all machines of a run.
+/// UDP configuration for every machine in a run.
 ///
-/// `Sim::udp` sets it, and has an example.
+/// Set it with `Sim::udp`, which has an example.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct UdpConfig {
     longest: usize,

@@ -9,18 +9,18 @@ use tumult_base::{
     Time, VecMap, prefetch, stable_hash,
 };
 
-/// The settings of a link: latency, bandwidth, and random faults of packets.
+/// Configuration for a link: latency, bandwidth and random packet faults.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct LinkConfig {
     /// The latency of packets.
     pub latency: Latency,
-    /// The maximum of an additional, uniformly distributed delay of each packet.
+    /// The upper bound of a uniformly distributed delay that is added to each packet.
     pub jitter: Duration,
     /// The probability that a packet is lost.
     pub loss: Probability,
     /// The probability that a packet arrives twice.
     pub duplicate: Probability,
-    /// The probability that a packet is overtaken by later ones. If it is 0, the link keeps the order of packets.
+    /// The probability that a packet is overtaken by later ones. If it is 0, the link delivers packets in order.
     pub reorder: Probability,
     /// Losses that occur in bursts, in addition to `loss`.
     pub burst_loss: Option<BurstLoss>,
@@ -32,7 +32,7 @@ pub struct LinkConfig {
     pub corrupt_header: Probability,
     /// The bandwidth of the link; `None` is unlimited.
     pub bandwidth: Option<Bandwidth>,
-    /// Maximum number of bytes that wait for the bandwidth. Further packets are dropped.
+    /// The maximum number of bytes queued for transmission. Packets beyond it are dropped.
     pub queue: Bytes,
 }
 
@@ -40,7 +40,7 @@ pub struct LinkConfig {
 const QUEUE: Bytes = Bytes::kib(256);
 
 impl Default for LinkConfig {
-    /// Returns the settings of a local network without losses.
+    /// Returns the settings of a lossless local network.
     fn default() -> Self {
         Self {
             latency: Latency::default(),

@@ -129,7 +129,7 @@ pub enum DropReason {
     Lost = 1,
     /// A fault cut the link.
     Cut = 2,
-    /// The buffer of the receiving socket was full.
+    /// The receiving socket's buffer was full.
     BufferFull = 3,
     /// No socket is bound to its destination port.
     NoListener = 4,
@@ -137,7 +137,7 @@ pub enum DropReason {
     Unreachable = 5,
     /// A rule dropped it.
     Rule = 6,
-    /// The queue for the link's bandwidth was full.
+    /// The link's transmit queue was full.
     QueueFull = 7,
     /// The packet was corrupted in transit, and the checksum detected that.
     Checksum = 8,

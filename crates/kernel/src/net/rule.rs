@@ -24,7 +24,7 @@ pub struct PacketView<'a> {
     pub at: Time,
 }
 
-/// The decision of a rule.
+/// The action that a rule takes on a packet.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum PacketAction {
     /// Leaves the decision to the next rule, and finally to the link.
@@ -34,7 +34,7 @@ pub enum PacketAction {
     Drop,
     /// Delays the packet by this duration, in addition to the latency of the link.
     Delay(Duration),
-    /// Sends this number of extra copies.
+    /// Sends this many extra copies.
     Duplicate(u32),
     /// Replaces the payload.
     Rewrite(Vec<u8>),

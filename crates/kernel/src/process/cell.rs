@@ -9,7 +9,7 @@ use crate::trace::NO_EVENT;
 use tumult_base::collections::HashMap;
 use tumult_base::{Incarnation, Key, ProcessId, Site, Stream, Time, prefetch};
 
-/// The way in which an incarnation of a process ended.
+/// Describes how a process incarnation ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Exit {
@@ -23,7 +23,7 @@ pub enum Exit {
     Panicked = 3,
     /// The process was killed because memory ran out.
     OutOfMemory = 4,
-    /// The process called `exit` with a status other than 0.
+    /// The process called `exit` with a non-zero status.
     Exited(i32) = 5,
     /// The process called `abort`, or raised a fatal signal.
     Aborted = 6,

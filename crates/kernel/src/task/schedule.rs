@@ -8,7 +8,7 @@ use tumult_base::{Counter, Error, Key, Kind, Stream};
 /// The policy that chooses the next task among those that are ready.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Schedule {
-    /// Each wake of each task derives a new priority from the seed, keyed by the task's spawn path and its wake count.
+    /// On every wake, a task gets a new priority from the seed, keyed by the task's spawn path and its wake count.
     /// The choice is uniform, and it does not depend on other tasks.
     #[default]
     Random,
@@ -17,7 +17,7 @@ pub enum Schedule {
     /// Probabilistic concurrency testing with bug depth `d` (Burckhardt et al., ASPLOS 2010). Each task has a fixed
     /// random priority, and at d − 1 random polls the priority of the running task falls below that of all others. In a
     /// run of k polls over n tasks, this finds any bug of depth d with a probability of at least 1 /
-    /// (n·(11.5·k)^(d−1)). This is the bound of the paper, reduced because k is not known in advance.
+    /// (n·(11.5·k)^(d−1)). This is the paper's bound, reduced because k is not known in advance.
     Pct(u32),
 }
 

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-/// Configuration of a process's clock. By default, it shows the true time.
+/// Configuration for a process's clock. By default, it shows the true time.
 ///
-/// `Sim::clock` sets it, and has an example.
+/// Set it with `Sim::clock`, which has an example.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ClockConfig {
     pub(super) offset_ns: i64,
@@ -14,7 +14,7 @@ pub struct ClockConfig {
 
 impl ClockConfig {
     /// Sets the time that each read takes, rounded up to microseconds. Computations take no time, so a program that
-    /// measures its own speed needs this. The default is none, but 1 µs on a default machine and 2 µs with the .NET
+    /// measures its own speed needs this. The default is zero, but 1 µs on a default machine and 2 µs with the .NET
     /// runtime.
     pub fn read(self, takes: Duration) -> Self {
         Self { read_us: Some(u32::try_from(takes.as_nanos().div_ceil(1000)).unwrap_or(u32::MAX)), ..self }
@@ -30,8 +30,8 @@ impl ClockConfig {
         Self { offset_ns: -self.ahead(by).offset_ns, ..self }
     }
 
-    /// Makes the monotonic clock and the wall clock run faster by `ppm` parts in a million, or slower if `ppm` is
-    /// negative. While a fault makes the clock drift, the drift of the fault replaces this one.
+    /// Makes the monotonic clock and the wall clock run faster by `ppm` parts per million, or slower if `ppm` is
+    /// negative. A clock drift fault overrides this value while it is active.
     ///
     /// # Panics
     /// Panics if `ppm` is 1,000,000 or more, or -1,000,000 or less.

@@ -35,7 +35,7 @@ impl LogFilter {
         Self { directives: vec![(String::new(), level.into())] }
     }
 
-    /// Whether events with this target and level are kept.
+    /// Returns whether events with this target and level are kept.
     pub fn keeps(&self, target: &str, level: Level) -> bool {
         let of = self.directives.iter().find(|(prefix, _)| target.starts_with(&**prefix));
         of.is_some_and(|(_, most)| level <= *most)
@@ -48,7 +48,7 @@ impl FromStr for LogFilter {
     /// Parses the directives.
     ///
     /// # Errors
-    /// If a directive is invalid: the error names it and the expected input.
+    /// Returns an error if a directive is invalid. The error names the directive and the expected input.
     fn from_str(text: &str) -> Result<Self, Error> {
         Self::read(text).map_err(|fix| Error::new(Kind::Config, format!("read the log filter `{text}`: {fix}")))
     }

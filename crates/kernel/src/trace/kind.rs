@@ -41,15 +41,15 @@ pub enum Kind {
     Observe = 14,
     /// An invariant was violated: bytes = its ID and message.
     Violation = 15,
-    /// A phase of an experiment began: a = the phase.
+    /// An experiment phase began: a = the phase.
     Phase = 16,
     /// An overlay on a link began (b = 1) or ended (b = 0): a = its ID.
     Overlay = 17,
     /// A process panicked: a = process, task; bytes = the message.
     Panic = 18,
-    /// A note of the code under test: a = process; bytes = the text.
+    /// A note from the code under test: a = process; bytes = the text.
     Note = 19,
-    /// A site of the catalogue was hit (a `sometimes!` whose condition held, a `buggify!` that fired): a = process,
+    /// A mark was hit (a `sometimes!` whose condition held, a `buggify!` that fired): a = process,
     /// number of hits in this run; b = the hash of its name; bytes = its name, at the first hit of a run.
     Site = 20,
     /// The packet sent next is a segment of a stream: a = its ports, from << 16 | to; b = flags << 32 | length.
@@ -63,7 +63,7 @@ pub enum Kind {
     /// Memory: a = process, event (0 reserved, 1 released, 3 pressure changed, 4 refused); b = bytes, or the taken
     /// share in parts per million.
     Memory = 25,
-    /// A limit of a process changed: a = process; b = the maximum number of open files and sockets.
+    /// A process's resource limit changed: a = process; b = the maximum number of open files and sockets.
     Limit = 26,
     /// The target of a name was set: bytes = the name and the processes.
     Name = 27,

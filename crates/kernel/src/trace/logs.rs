@@ -18,7 +18,7 @@ pub enum Mark {
     Ends(u32),
 }
 
-/// One event of `tracing`.
+/// A recorded `tracing` event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Log<'a> {
     /// The virtual time.

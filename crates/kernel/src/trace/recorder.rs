@@ -338,7 +338,7 @@ impl Recording {
         self.records.len()
     }
 
-    /// Whether the recording has no events.
+    /// Returns whether the recording has no events.
     pub fn is_empty(&self) -> bool {
         self.records.is_empty()
     }
@@ -359,7 +359,7 @@ impl Recording {
         Record { at: r.at, kind: r.kind, a: r.a, b: r.b, bytes, hash: r.hash }
     }
 
-    /// Returns the index of the first event in which two runs differ; `None` if they are equal.
+    /// Returns the index of the first event at which two runs differ, or `None` if they are equal.
     pub fn first_difference(&self, other: &Self) -> Option<usize> {
         let common = self.records.len().min(other.records.len());
         // The hash after an event covers all earlier events, so a binary search finds the first difference.

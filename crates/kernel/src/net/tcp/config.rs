@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use tumult_base::{Bytes, Probability, Time, nanos};
 
-/// Configuration of TCP, for all machines of a run. The defaults are those of Linux, except that
+/// TCP configuration for every machine in a run. The defaults match Linux, except that
 /// [Nagle's algorithm](Self::nagle) is off.
 ///
-/// `Sim::tcp` sets it, and has an example.
+/// Set it with `Sim::tcp`, which has an example.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct TcpConfig {
     pub(crate) segment: u64,
@@ -53,7 +53,7 @@ impl Default for TcpConfig {
     /// Returns these settings:
     ///
     /// - segments of up to 65,483 bytes, of which one in ten arrives in two pieces
-    /// - a send buffer and a receive buffer of 128 KiB each; the send buffer has 4 MiB on the loopback
+    /// - a send buffer and a receive buffer of 128 KiB each; the send buffer is 4 MiB on the loopback
     /// - retransmission timeouts from 200 ms to 2 min; at most 15 retransmissions (about 15 min), or 6 for a SYN (about
     ///   2 min)
     /// - acknowledgements delayed by up to 40 ms, and no Nagle's algorithm
@@ -92,7 +92,7 @@ impl TcpConfig {
         Self { segment: bytes.0, ..self }
     }
 
-    /// Sets the send buffer: the maximum amount of written data that is not acknowledged.
+    /// Sets the send buffer size: the maximum amount of unacknowledged data.
     ///
     /// # Panics
     /// Panics if `bytes` is 0.
@@ -103,7 +103,7 @@ impl TcpConfig {
         Self { send_buffer, loopback_buffer: send_buffer, has_fixed_buffers: true, ..self }
     }
 
-    /// Sets the receive buffer: the maximum amount of received data that the program has not read.
+    /// Sets the receive buffer size: the maximum amount of received data that the program has not read.
     ///
     /// # Panics
     /// Panics if `bytes` is 0.
@@ -124,17 +124,17 @@ impl TcpConfig {
         Self { split: tumult_base::OrPanic::or_panic(p.try_into()), ..self }
     }
 
-    /// Sets the maximum number of retransmissions of a segment. After these, the connection fails with `TimedOut`.
+    /// Sets how many times a segment is retransmitted before the connection fails with `TimedOut`.
     pub fn retries(self, n: u32) -> Self {
         Self { retries: n, ..self }
     }
 
-    /// Sets the maximum number of retransmissions of a SYN. After these, connecting fails with `TimedOut`.
+    /// Sets how many times a SYN is retransmitted before connecting fails with `TimedOut`.
     pub fn syn_retries(self, n: u32) -> Self {
         Self { syn_retries: n, ..self }
     }
 
-    /// Sets the minimum and the maximum of the retransmission timeout.
+    /// Sets the minimum and maximum retransmission timeout.
     ///
     /// # Panics
     /// Panics if `shortest` is zero or longer than `longest`.
@@ -152,16 +152,16 @@ impl TcpConfig {
         Self { delayed_ack_ns: nanos(by), ..self }
     }
 
-    /// Sets whether streams use Nagle's algorithm, as those of Linux do without `TCP_NODELAY`: a small write is held
+    /// Sets whether streams use Nagle's algorithm, as they do on Linux without `TCP_NODELAY`: a small write is held
     /// back until the previous small one is acknowledged. A peer that replies to requests [delays](Self::delayed_ack)
-    /// this acknowledgement, so a request that is written in two parts takes 40 ms longer. Default: no.
+    /// this acknowledgement, so a request that is written in two parts takes 40 ms longer. Off by default.
     ///
     /// A write is small if it is shorter than a [`segment`](Self::segment). Ethernet has segments of 1,460 bytes.
     pub fn nagle(self, on: bool) -> Self {
         Self { nagle: on, ..self }
     }
 
-    /// Sets how long the port of the end that closed first is held (`TIME_WAIT`). A listener can take it earlier
+    /// Sets how long the port of the end that closed first is held (`TIME_WAIT`). A listener can bind it earlier
     /// only if both sockets have `SO_REUSEADDR`.
     pub fn time_wait(self, d: Duration) -> Self {
         Self { time_wait: d, ..self }
