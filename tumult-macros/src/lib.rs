@@ -95,8 +95,8 @@ pub fn invariant(attr: TokenStream, item: TokenStream) -> TokenStream {
 /// | `id = "FM_001"` | name of the generated static: `FM_` and at least three digits | required |
 /// | `violates = [INV_001]` | invariants that the bug violates | this or `symptom` is required |
 /// | `symptom = "deadlock"` | a substring of the report's WHAT line, or a list of alternatives; `#` can stand for all its numbers | |
-/// | `open` | the bug has no fix, so there is no test `prevent` | `x.guarded()` switches the fix |
-/// | `fixed = "0.7.12"` | the bug is gone, so there is no test `repro`; any label | |
+/// | `open` | the bug has no fix, so there is no `prevent` test | `x.guarded()` switches the fix |
+/// | `fixed = "0.7.12"` | the bug is gone, so there is no `repro` test; any label | |
 /// | `bug_version = "NAME@VERSION"`, `bug_revision = "v1.2"`, `bug_patch = "FILE"` | the code in which `cargo tumult confirm` finds a fixed bug | none |
 /// | `spec = "spec.md"` | path of the description file, relative to the source file; checked at compile time | the doc comment |
 /// | `recover` | the failure mode has a recovery, which gets a test | off |

@@ -1,4 +1,4 @@
-//! Marks for production code, which simulations of [tumult-sim](https://docs.rs/tumult-sim) use.
+//! Annotations for production code that take effect in [tumult-sim](https://docs.rs/tumult-sim) simulations.
 //!
 //! Make this crate a dependency, and the same version of `tumult-sim` a dev-dependency. In a production build, this crate
 //! has no dependencies and defines no statics: a mark evaluates its arguments and does nothing else.
@@ -59,8 +59,8 @@ pub async fn point(name: &str) {
 
 /// Marks a [`point`] in synchronous code.
 ///
-/// In an unmodified program or an executable, the fault occurs before the next line runs. A task on the executor of the
-/// simulation cannot stop here, so its fault occurs when the task next yields.
+/// In an unmodified program or an executable, the fault occurs before the next line runs. A task on the simulation's
+/// executor cannot stop here, so its fault occurs when the task next yields.
 pub fn blocking_point(name: &str) {
     traced::reach_point(name);
 }

@@ -49,9 +49,9 @@ macro_rules! reachable {
 /// Asserts that this code is never reached, or with a condition, that the condition never holds. Otherwise the run
 /// fails, and the failure names the site.
 ///
-/// Unlike the macro of the standard library, it is a statement that returns `()`. The code after it continues until the
-/// next await of the task, and outside a simulation it does nothing. If the code cannot continue, add the macro of the
-/// standard library after it.
+/// Unlike the standard library's macro, it is a statement that returns `()`. The code after it continues until the next
+/// await of the task, and outside a simulation it does nothing. If the code cannot continue, add the standard library's
+/// macro after it.
 ///
 /// ```
 /// # use tumult_sim::{Cause, Sim};

@@ -53,7 +53,8 @@ impl SiteKind {
     }
 }
 
-/// A site. It is a static of the program, so that sites that were linked but never reached are known too.
+/// The location of a mark in the code. Each site is a static, so that sites that were linked but never reached are
+/// known too.
 #[derive(Debug)]
 pub struct SiteInfo {
     kind: SiteKind,

@@ -1,4 +1,4 @@
-//! The simulated disk of a process: files and directories survive a kill, and a power loss as far as they were synced.
+//! The simulated disk of a process: files and directories survive a kill, and also a power loss if they were synced.
 //!
 //! The functions match those of `std::fs` and `tokio::fs`. Each process has its own disk: `/` is its root, and relative
 //! paths start there too.

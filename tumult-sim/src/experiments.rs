@@ -1,7 +1,7 @@
 //! Experiments: a run in six phases, which measures a system before, during and after its faults.
 //!
 //! [`#[experiment]`](macro@crate::experiment) turns a function that declares an [`Experiment`] into a test. Each run
-//! gives a [`Journal`](crate::journal::Journal).
+//! produces a [`Journal`](crate::journal::Journal).
 //!
 //! ```
 //! use std::time::Duration;

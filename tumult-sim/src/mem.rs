@@ -9,7 +9,7 @@
 //! *May*: kill a process that holds or reserves memory, also at the moment when
 //! [`Fault::memory_pressure`](crate::Fault::memory_pressure) begins. *Must never*: kill a process while all
 //! reservations fit, or one that neither holds nor reserves memory; keep the memory of ended processes reserved. *Why
-//! survivable*: a killed process restarts when the pressure ends, or by a fault that waits for [`OUT_OF_MEMORY`].
+//! survivable*: a killed process restarts when the pressure ends, or through a fault that waits for [`OUT_OF_MEMORY`].
 //!
 //! ```
 //! use tumult_sim::{Bytes, Sim, mem};

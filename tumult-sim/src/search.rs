@@ -4,8 +4,8 @@
 //! order of the cases, is recorded, replayed, and reported with a token that replays it on any machine. When no case
 //! fails, the search reruns a sample of the runs and compares their traces ([`Check`]).
 //!
-//! *Must never* pass for the wrong reason. An unreadable variable, a token of another test, a crashed child process and
-//! a nondeterministic run all fail the test.
+//! *Must never* pass for the wrong reason. An unreadable variable, a token from a different test, a crashed child
+//! process and a nondeterministic run all fail the test.
 
 pub use tumult_runner::search::{
     Check, Choices, CrashStates, Found, Isolation, Regressions, Replay, Search, Status, Summary, TestDecl, TestKind,

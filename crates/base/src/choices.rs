@@ -158,8 +158,8 @@ pub enum Step {
     Complicate,
 }
 
-/// The random decisions that a run does not make by its seed. They are part of a shrunk run's token. By default there
-/// are none.
+/// Overrides for the random decisions that a run would otherwise derive from its seed. They are part of a shrunk run's
+/// token. By default there are none.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Choices {
     /// The messages that a link may lose, duplicate, damage or reorder at random; `None`: all.
@@ -168,7 +168,7 @@ pub struct Choices {
     /// The period in which message latencies and the segment sizes of streams are random.
     #[doc(hidden)]
     pub latency: Drawn,
-    /// Whether random latencies are only among the shortest or the longest of their link. Races show when one message
+    /// Whether random latencies come only from the extremes of their link's range. Races appear when one message
     /// is slow and another is fast.
     #[doc(hidden)]
     pub edges: bool,

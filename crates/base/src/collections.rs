@@ -4,9 +4,9 @@
 
 use std::hash::{BuildHasherDefault, Hasher};
 
-/// A hash map that iterates in the order of insertion.
+/// A hash map that iterates in insertion order.
 pub type HashMap<K, V> = indexmap::IndexMap<K, V, BuildHasherDefault<StableHasher>>;
-/// A hash set that iterates in the order of insertion.
+/// A hash set that iterates in insertion order.
 pub type HashSet<T> = indexmap::IndexSet<T, BuildHasherDefault<StableHasher>>;
 
 /// A hasher without a seed. It returns the same hash on all targets of one pointer width. It does not protect against

@@ -56,7 +56,7 @@ pub enum Latent {
 }
 
 impl Latent {
-    /// All silent faults, in the order of declaration.
+    /// All silent faults, in declaration order.
     pub const ALL: [Self; 6] =
         [Self::BitRot, Self::BitFlip, Self::MisdirectedRead, Self::StaleRead, Self::LostWrite, Self::MisdirectedWrite];
 }

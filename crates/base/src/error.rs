@@ -2,7 +2,8 @@
 
 use std::fmt;
 
-/// An error of the crate. Its message says what failed, why, and how to fix it, and completes the phrase "failed to …".
+/// The error type of this crate. Its message says what failed, why, and how to fix it, and completes the phrase "failed
+/// to …".
 #[derive(Clone, PartialEq, Eq)]
 pub struct Error(Box<Inner>);
 
@@ -41,7 +42,7 @@ impl Error {
     pub fn is_seed(&self) -> bool {
         self.0.kind == Kind::Seed
     }
-    /// Returns whether a replay token is damaged, has another version, or belongs to another test.
+    /// Returns whether a replay token is damaged, has a different version, or belongs to a different test.
     pub fn is_token(&self) -> bool {
         self.0.kind == Kind::Token
     }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 pub struct ProcessId(#[doc(hidden)] pub u32);
 
 impl ProcessId {
-    /// Returns the position of the process in the order of declaration, from 0.
+    /// Returns the position of the process in declaration order, from 0.
     #[inline]
     pub const fn index(self) -> usize {
         self.0 as usize

@@ -6,11 +6,11 @@ use serde::{Deserialize, Serialize};
 
 use super::ProcessId;
 
-/// Identifies a declared name, by the order of declaration.
+/// Identifies a declared name, by declaration order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NameId(pub u32);
 
-/// A kind of failure of a name lookup.
+/// The way in which a name lookup fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]

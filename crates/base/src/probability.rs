@@ -8,8 +8,8 @@ use super::error::{Error, Kind};
 
 /// A probability from 0 to 1.
 ///
-/// Setters accept any value that converts into a `Probability`, such as `.loss(0.01)`. They panic at the line of the
-/// caller if the value is not within 0..=1.
+/// Setters accept any value that converts into a `Probability`, such as `.loss(0.01)`. They panic at the call site if
+/// the value is not within 0..=1.
 #[derive(Clone, Copy, Default, PartialEq, PartialOrd, Serialize, Deserialize)]
 #[serde(try_from = "f64", into = "f64")]
 pub struct Probability(f64);

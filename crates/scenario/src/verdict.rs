@@ -33,7 +33,7 @@ pub fn allow(problem: &str) {
 }
 
 /// Records the result of a workload's operation that changes no data. The test warns if the operation with this `name`
-/// succeeds in no seed, and a pass says how many operations have succeeded during faults.
+/// never succeeds in any seed, and a passing test reports how many operations succeeded during faults.
 ///
 /// # Panics
 /// Panics outside a simulation.

@@ -2,7 +2,7 @@
 //!
 //! A process is reached by its name (`"server:9000"`) or its address. Unspecified and loopback addresses refer to the
 //! calling process. Each directed link has a [`LinkConfig`]: latency, jitter, bandwidth, queue length, loss, burst
-//! loss, duplication, reordering and corruption. A [`rule`] decides the fate of single packets by their content;
+//! loss, duplication, reordering and corruption. A [`rule`] decides the fate of individual packets by their content;
 //! [`packets`] builds one.
 
 pub mod names;

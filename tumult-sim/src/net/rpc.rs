@@ -1,9 +1,9 @@
 //! RPC: requests and replies over datagrams, with deadlines.
 //!
-//! A [`Client`] sends a request once and waits for its reply until the deadline. It never retries by itself; the caller
-//! decides about retries. A reply is matched to its call by a [`CallId`] that is unique in the run, so a late reply is
-//! never taken for that of another call. A [`Server`] serves every request that arrives: it serves a request twice when
-//! the network duplicates it or the caller retries it, so the handler must be idempotent if that matters.
+//! A [`Client`] sends a request once and waits for its reply until the deadline. It never retries by itself; retries
+//! are up to the caller. A reply is matched to its call by a [`CallId`] that is unique in the run, so a late reply is
+//! never mistaken for another call's reply. A [`Server`] serves every request that arrives: it serves a request twice
+//! when the network duplicates it or the caller retries it, so the handler must be idempotent if that matters.
 //!
 //! ```
 //! use std::time::Duration;

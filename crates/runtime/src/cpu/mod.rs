@@ -60,8 +60,8 @@ pub fn utilization() -> f64 {
     utilization_of(caller())
 }
 
-/// Returns the current load of the machine of `process`, from 0 to 1, including CPU time that a fault takes. For
-/// probes.
+/// Returns the current load of the machine of `process`, from 0 to 1, including CPU time that a fault takes. Intended
+/// for probes.
 ///
 /// # Panics
 /// Panics outside a simulation.

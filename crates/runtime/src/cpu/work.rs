@@ -11,7 +11,7 @@ use tumult_base::ProcessId;
 use tumult_kernel::resources::JobKey;
 use tumult_kernel::world::World;
 
-/// Works for `duration` of CPU time. This takes exactly `duration` alone on a core, and longer when other jobs load the
+/// Consumes `duration` of CPU time. This takes exactly `duration` alone on a core, and longer when other jobs load the
 /// machine. The work begins when the future is first polled. Tasks that work at the same time compete.
 ///
 /// The CPU time is virtual time, independent of the process's clock: a slow clock does not slow the machine down.

@@ -7,11 +7,11 @@ use crate::runtime::{waiter, with};
 use tumult_base::{Signal, SignalInternals as _};
 use tumult_kernel::process::Process;
 
-/// Waits for the next such signal to the current process, sent by `Fault::signal`.
+/// Waits until the current process receives the given signal from `Fault::signal`.
 /// Returns at once if the signal arrived since the last call. Several signals that arrive between two calls count as
 /// one.
 ///
-/// A process handles a signal from its first call of this function on. A signal that it does not handle terminates it.
+/// The first call installs a handler for the signal. An unhandled signal terminates the process.
 /// `Fault::shutdown` sends [`Signal::Terminate`].
 ///
 /// # Panics

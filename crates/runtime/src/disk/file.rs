@@ -11,8 +11,8 @@ use tumult_kernel::disk::{Action, At, Fd};
 
 /// An open file, or a directory that was opened to sync it. It is closed when it is dropped and when its process ends.
 ///
-/// Each operation is atomic: it happens completely or not at all. But it is not cancel-safe: after its future was
-/// dropped, the caller does not know which of the two was the case.
+/// Each operation is atomic: it happens completely or not at all. But it is not cancel-safe: if its future is dropped,
+/// the caller cannot tell whether it happened.
 #[derive(Debug)]
 pub struct File {
     place: Descriptor,
@@ -57,7 +57,7 @@ impl File {
     /// end of the file and 0 past it.
     ///
     /// # Errors
-    /// EIO by a fault; EBADF if the file was not opened for reading.
+    /// EIO if a fault injects it; EBADF if the file was not opened for reading.
     pub async fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
         let n = self.read_at(buf, self.position).await?;
         self.position += n as u64;
@@ -168,7 +168,7 @@ impl File {
     /// Truncates the file, or extends it with zeros.
     ///
     /// # Errors
-    /// `StorageFull` when the new length does not fit; EIO by a fault.
+    /// `StorageFull` when the new length does not fit; EIO if a fault injects it.
     pub async fn set_len(&self, len: u64) -> io::Result<()> {
         let (fd, what) = (self.fd, len.to_le_bytes());
         perform(self.place.process, At::File(fd), Action::SetLen, &what, |d, now| d.set_len(fd, len, now)).await
@@ -197,7 +197,7 @@ impl File {
     /// Returns the length and kind of the file.
     ///
     /// # Errors
-    /// Fails when the process of the file has ended.
+    /// Fails if the file's process has ended.
     pub async fn metadata(&self) -> io::Result<Metadata> {
         let fd = self.fd;
         perform(self.place.process, At::File(fd), Action::Metadata, &[], |d, _| d.metadata_of(fd)).await.map(Metadata)

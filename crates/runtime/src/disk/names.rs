@@ -73,7 +73,7 @@ async fn on<R>(
     perform(process, At::Entry(path), action, path.as_bytes(), |disk, now| f(disk, path, now)).await
 }
 
-/// Reads the whole content of a file.
+/// Reads the entire contents of a file.
 ///
 /// # Errors
 /// Same as [`File::open`] and [`File::read`].
@@ -86,7 +86,7 @@ pub async fn read(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Reads the whole content of a file as UTF-8 text.
+/// Reads the entire contents of a file as UTF-8 text.
 ///
 /// # Errors
 /// Same as [`read`]; `InvalidData` when the content is not UTF-8.
@@ -94,7 +94,7 @@ pub async fn read_to_string(path: impl AsRef<Path>) -> io::Result<String> {
     String::from_utf8(read(path).await?).map_err(|e| io::Error::new(io::ErrorKind::InvalidData, e))
 }
 
-/// Writes `data` as the whole content of a file, which is created if it is missing. The file is not synced.
+/// Writes `data` as the entire contents of a file, which is created if it is missing. The file is not synced.
 ///
 /// # Errors
 /// Same as [`File::create`] and [`File::write`].
@@ -105,7 +105,7 @@ pub async fn write(path: impl AsRef<Path>, data: impl AsRef<[u8]>) -> io::Result
 /// Creates a directory.
 ///
 /// # Errors
-/// `AlreadyExists`; `NotFound` when the parent directory is missing; EIO by a fault.
+/// `AlreadyExists`; `NotFound` when the parent directory is missing; EIO if a fault injects it.
 pub async fn create_dir(path: impl AsRef<Path>) -> io::Result<()> {
     on(path.as_ref(), Action::CreateDir, Disk::create_dir).await
 }
@@ -151,7 +151,7 @@ pub async fn try_exists(path: impl AsRef<Path>) -> io::Result<bool> {
 /// the old or the new path, unless the directory was synced.
 ///
 /// # Errors
-/// Same as [`std::fs::rename`]; EIO by a fault.
+/// Same as [`std::fs::rename`]; EIO if a fault injects it.
 pub async fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<()> {
     let (process, from, to) = (owner()?, path_as_str(from.as_ref())?, path_as_str(to.as_ref())?);
     let what = [from, to].join("\0");
@@ -162,7 +162,7 @@ pub async fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<
 /// Creates an additional name for a file. The name is durable once its directory is synced.
 ///
 /// # Errors
-/// Same as [`std::fs::hard_link`]; EIO by a fault.
+/// Same as [`std::fs::hard_link`]; EIO if a fault injects it.
 pub async fn hard_link(file: impl AsRef<Path>, name: impl AsRef<Path>) -> io::Result<()> {
     let (process, file, name) = (owner()?, path_as_str(file.as_ref())?, path_as_str(name.as_ref())?);
     let what = [file, name].join("\0");
@@ -206,7 +206,7 @@ pub async fn canonicalize(path: impl AsRef<Path>) -> io::Result<PathBuf> {
 /// name can reappear after a power loss.
 ///
 /// # Errors
-/// `NotFound`, `IsADirectory`; EIO by a fault.
+/// `NotFound`, `IsADirectory`; EIO if a fault injects it.
 pub async fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
     on(path.as_ref(), Action::RemoveFile, Disk::remove_file).await
 }
@@ -214,13 +214,12 @@ pub async fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
 /// Removes an empty directory.
 ///
 /// # Errors
-/// `NotFound`, `NotADirectory`, `DirectoryNotEmpty`; EIO by a fault.
+/// `NotFound`, `NotADirectory`, `DirectoryNotEmpty`; EIO if a fault injects it.
 pub async fn remove_dir(path: impl AsRef<Path>) -> io::Result<()> {
     on(path.as_ref(), Action::RemoveDir, Disk::remove_dir).await
 }
 
-/// Removes a directory and its content, one entry after the other. A crash during the removal leaves a part of the
-/// entries.
+/// Removes a directory and its content, one entry after the other. A crash during the removal leaves some entries behind.
 ///
 /// # Errors
 /// Same as [`remove_dir`] and [`remove_file`]; what was removed before the error is gone.
@@ -248,7 +247,7 @@ pub async fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
 /// calling [`File::sync_all`].
 ///
 /// # Errors
-/// `NotFound`, `NotADirectory`; EIO by a fault.
+/// `NotFound`, `NotADirectory`; EIO if a fault injects it.
 pub async fn sync_dir(path: impl AsRef<Path>) -> io::Result<()> {
     let (process, path) = (owner()?, path_as_str(path.as_ref())?);
     perform(process, At::Dir(path), Action::SyncDir, path.as_bytes(), |disk, _| disk.sync_dir(path)).await

@@ -17,7 +17,7 @@ pub async fn snapshot() -> io::Result<Snapshot> {
     perform(owner()?, At::Dir("/"), Action::Snapshot, &[], |disk, _| Ok(disk.snapshot())).await
 }
 
-/// Replaces the whole disk contents by those of the snapshot, durably. File handles that are open become invalid.
+/// Durably replaces the contents of the disk with the snapshot. File handles that are open become invalid.
 ///
 /// # Errors
 /// Fails when the process has ended.

@@ -61,7 +61,7 @@ pub fn utilization() -> f64 {
 }
 
 /// Returns the fraction of memory in use on the machine of `process`, from 0 to 1, including memory that a fault takes.
-/// For probes.
+/// Intended for probes.
 ///
 /// # Panics
 /// Panics outside a simulation.

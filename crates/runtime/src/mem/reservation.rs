@@ -68,7 +68,7 @@ impl Reservation {
     /// Grows the reservation by `by` if enough memory is available.
     ///
     /// # Errors
-    /// Returns an error if there is not enough memory. The reservation is unchanged then.
+    /// Returns an error if there is not enough memory. In that case, the reservation is unchanged.
     ///
     /// # Panics
     /// Panics outside a process.
@@ -117,7 +117,7 @@ impl Drop for Reservation {
     }
 }
 
-/// The error of a reservation that exceeds the available memory.
+/// The error returned when a reservation exceeds the available memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OutOfMemory {
     asked: Bytes,

@@ -14,7 +14,7 @@ pub trait Target {
     #[doc(hidden)]
     fn resolve(&self, names: &Names<'_>) -> io::Result<SocketAddr>;
 
-    /// Returns all addresses, for a name that stands for several processes.
+    /// Returns all addresses, for a name that resolves to several processes.
     #[doc(hidden)]
     fn resolve_all(&self, names: &Names<'_>) -> io::Result<Vec<SocketAddr>> {
         self.resolve(names).map(|a| vec![a])
@@ -32,7 +32,7 @@ pub trait Target {
 pub struct Names<'a>(pub(crate) &'a World);
 
 impl Names<'_> {
-    /// Returns the process that `name` stands for; the first one, if there are several. A declared name takes
+    /// Returns the process that `name` resolves to; the first one, if there are several. A declared name takes
     /// precedence over a process of the same name.
     fn find(&self, name: &str) -> io::Result<ProcessId> {
         match self.0.net.directory.named(name) {
@@ -177,7 +177,7 @@ fn unknown(name: &str, why: &str) -> io::Error {
     io::Error::new(io::ErrorKind::NotFound, format!("failed to look up `{name}`: {why}"))
 }
 
-/// Returns the address of the process that `name` stands for, without waiting; see [`lookup_host`](super::lookup_host)
+/// Returns the address of the process that `name` resolves to, without waiting; see [`lookup_host`](super::lookup_host)
 /// for a lookup that takes time.
 ///
 /// # Errors

@@ -87,7 +87,7 @@ impl<M: Serialize + DeserializeOwned> Mailbox<M> {
     /// Waits for the next message and returns it with the address of its sender. Cancel-safe.
     ///
     /// # Errors
-    /// Fails when the process of the mailbox has ended.
+    /// Fails if the mailbox's process has ended.
     pub async fn recv(&self) -> io::Result<(M, SocketAddr)> {
         loop {
             let (bytes, from) = self.socket.recv_datagram().await?;

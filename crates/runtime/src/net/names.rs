@@ -14,7 +14,7 @@ use tumult_base::ProcessId;
 use tumult_kernel::net::{DNS_ATTEMPTS, DNS_TIMEOUT};
 
 /// Resolves a target to addresses, like tokio's `lookup_host`. It waits for the latency of the name and returns the
-/// addresses of all processes that the name stands for, in order.
+/// addresses of all processes that the name resolves to, in order.
 ///
 /// ```
 /// use std::time::Duration;
@@ -35,8 +35,8 @@ use tumult_kernel::net::{DNS_ATTEMPTS, DNS_TIMEOUT};
 /// ```
 ///
 /// # Errors
-/// `NotFound` when the name stands for no process, or by a fault. A fault can also cause `TimedOut`, after 10 s without
-/// a reply, and `Other` for a temporary failure of the name server, the kind that std uses for it too.
+/// `NotFound` when the name resolves to no process, or a fault injects it. A fault can also cause `TimedOut`, after 10
+/// s without a reply, and `Other` for a temporary failure of the name server, the kind that std uses for it too.
 ///
 /// # Panics
 /// Panics outside of a simulation.
@@ -70,8 +70,8 @@ pub(super) async fn resolve(target: &impl Target) -> io::Result<Vec<SocketAddr>>
     unreachable!("the last attempt returns")
 }
 
-/// Changes the processes that a name stands for, from now on. Both the test and a process may call it. Existing
-/// connections stay. An unknown name is declared; a name with an empty list is not found.
+/// Changes the processes that a name resolves to, from now on. Both the test and a process may call it. Existing
+/// connections are unaffected. An unknown name is declared; a name with an empty list is not found.
 ///
 /// # Panics
 /// Panics outside of a simulation.

@@ -97,7 +97,7 @@ impl Packets {
     /// Keeps only the `n`th of the packets selected so far, counted from 1.
     ///
     /// # Panics
-    /// Panics when `n` is 0.
+    /// Panics if `n` is 0.
     #[track_caller]
     pub fn nth(self, n: u64) -> Self {
         assert!(n > 0, "invalid packet number 0: packets are counted from 1");
@@ -117,7 +117,7 @@ impl Packets {
     /// Keeps every `n`th of the packets selected so far.
     ///
     /// # Panics
-    /// Panics when `n` is 0.
+    /// Panics if `n` is 0.
     #[track_caller]
     pub fn every(self, n: u64) -> Self {
         assert!(n > 0, "invalid interval 0: pass 1 for every packet, 2 for every second packet");
@@ -157,7 +157,7 @@ impl Packets {
         self.decide(move |_| PacketAction::Duplicate(copies))
     }
 
-    /// Replaces the payload of the selected packets by the result of `make`.
+    /// Replaces the payload of the selected packets with the result of `make`.
     pub fn rewrite(
         self,
         make: impl Fn(&[u8]) -> Vec<u8> + 'static,

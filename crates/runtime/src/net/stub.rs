@@ -29,7 +29,7 @@ pub enum Answer {
     Garbage(usize),
     /// Sends nothing.
     Silence,
-    /// Closes the connection in order; for a datagram, sends nothing.
+    /// Closes the connection gracefully; for a datagram, sends nothing.
     Close,
     /// Resets the connection; for a datagram, sends nothing.
     Reset,
@@ -123,7 +123,7 @@ impl Stub {
     /// Creates a stub that gives the replies one after the other, across all clients, and then repeats the last one.
     ///
     /// # Panics
-    /// Panics when `answers` is empty.
+    /// Panics if `answers` is empty.
     #[track_caller]
     pub fn scripted<A: Into<Answer>>(answers: impl IntoIterator<Item = A>) -> Self {
         let answers: Vec<Answer> = answers.into_iter().map(Into::into).collect();
@@ -140,7 +140,7 @@ impl Stub {
     /// connection is closed or reset. The choice uses the random numbers of the stub's process.
     ///
     /// # Panics
-    /// Panics when the probability is not within 0..=1.
+    /// Panics if the probability is not within 0..=1.
     #[track_caller]
     pub fn faulty(p: impl TryInto<Probability, Error: fmt::Display>, stub: Self) -> Self {
         let (p, Self { decide: inner, framing }) = (p.try_into().or_panic(), stub);
@@ -160,7 +160,7 @@ impl Stub {
         Self { decide: Rc::new(RefCell::new(decide)), framing }
     }
 
-    /// Delimits requests and replies in streams by a length before the data, in four bytes, big-endian.
+    /// Delimits requests and replies in streams with a four-byte, big-endian length prefix.
     pub fn length_delimited(self) -> Self {
         Self { framing: Framing::Lengths, ..self }
     }

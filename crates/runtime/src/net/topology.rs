@@ -33,7 +33,7 @@ impl Topology {
     /// (<https://www.xkyle.com/Measuring-AWS-Region-and-AZ-Latency/>).
     ///
     /// # Panics
-    /// Panics when `names` is empty or has duplicates.
+    /// Panics if `names` is empty or has duplicates.
     #[track_caller]
     pub fn zones<S: Into<String>>(names: impl IntoIterator<Item = S>) -> Self {
         Self::matrix(names, |from, to| if from == to { WITHIN_ZONE } else { BETWEEN_ZONES })
@@ -42,7 +42,7 @@ impl Topology {
     /// Creates one zone for each region. The latencies between them are measured values, see [`Region`].
     ///
     /// # Panics
-    /// Panics when `regions` is empty or has duplicates.
+    /// Panics if `regions` is empty or has duplicates.
     #[track_caller]
     pub fn regions(regions: impl IntoIterator<Item = Region>) -> Self {
         let regions: Vec<Region> = regions.into_iter().collect();
@@ -54,7 +54,7 @@ impl Topology {
     /// zone `n`, counted from 0. The two directions may differ.
     ///
     /// # Panics
-    /// Panics when `names` is empty or has duplicates.
+    /// Panics if `names` is empty or has duplicates.
     #[track_caller]
     pub fn matrix<S: Into<String>>(
         names: impl IntoIterator<Item = S>,
@@ -113,7 +113,7 @@ const WITHIN_ZONE: Latency = Latency::Uniform(Duration::from_micros(100), Durati
 const BETWEEN_ZONES: Latency = Latency::Uniform(Duration::from_micros(300), Duration::from_micros(1200));
 
 /// A region of a public cloud. The latency between two regions is half of the measured round trip, to the millisecond,
-/// plus up to 10 %. The round trips are averages between AWS regions of 2017
+/// plus up to 10 %. The round trips are 2017 averages between AWS regions
 /// (<https://acomputerscientistlearnsaws.blogspot.com/2017/04/aws-regions.html>).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]

@@ -21,7 +21,7 @@ const EDESTADDRREQ: i32 = 89;
 
 /// A UDP socket with tokio's API. It is closed when it is dropped and when its process ends.
 ///
-/// Datagrams can be lost, duplicated and reordered, as the link between the two processes is configured. A datagram to
+/// Datagrams can be lost, duplicated and reordered, depending on the link between the two processes. A datagram to
 /// a loopback address stays within the process. When a connected socket has sent to a port that no socket is bound to,
 /// its next call fails with `ConnectionRefused`.
 ///
@@ -227,7 +227,7 @@ impl UdpSocket {
     /// of copied bytes and the address of the sender. Cancel-safe.
     ///
     /// # Errors
-    /// Fails when the process of the socket has ended; `ConnectionRefused` as for [`send_to`](Self::send_to).
+    /// Fails if the socket's process has ended; `ConnectionRefused` as for [`send_to`](Self::send_to).
     #[inline]
     pub fn recv_from(&self, buffer: &mut [u8]) -> impl Future<Output = io::Result<(usize, SocketAddr)>> {
         RecvFrom { socket: self, buffer }
@@ -276,7 +276,7 @@ impl UdpSocket {
     /// Waits until there is a datagram or an error.
     ///
     /// # Errors
-    /// Fails when the process of the socket has ended. An error of the socket itself is left for the next call.
+    /// Fails if the socket's process has ended. An error of the socket itself is left for the next call.
     pub fn readable(&self) -> impl Future<Output = io::Result<()>> {
         poll_fn(|cx| {
             let net = &mut current().world.borrow_mut().net;
@@ -338,8 +338,8 @@ impl UdpSocket {
     }
 }
 
-/// The future of [`UdpSocket::recv_from`]. Unlike that of `poll_fn`, it is inlined into the future that awaits it, which
-/// saves about a tenth of the instructions of a `pingpong` message.
+/// The future returned by [`UdpSocket::recv_from`]. Unlike that of `poll_fn`, it is inlined into the future that awaits
+/// it, which saves about a tenth of the instructions of a `pingpong` message.
 struct RecvFrom<'a, 'b> {
     socket: &'a UdpSocket,
     buffer: &'b mut [u8],

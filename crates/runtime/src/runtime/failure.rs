@@ -87,7 +87,7 @@ pub enum Cause {
     },
     /// The system did not recover in time after the faults had ended.
     NotRecovered {
-        /// The behaviour of the system instead.
+        /// The behaviour that the system showed instead.
         how: Stuck,
         /// The requirement, and the events since the faults ended.
         what: String,
@@ -104,21 +104,21 @@ pub enum Cause {
         /// The first event that differs, and the likely cause.
         what: String,
     },
-    /// The separate operating system process of the run ended before the run did.
+    /// The run's own operating system process ended before the run did.
     Crashed {
         /// The signal or call that ended it.
         how: String,
         /// The last output of the process; may be empty.
         said: String,
     },
-    /// The separate operating system process of the run was terminated, because it exceeded the real-time limit.
+    /// The run's own operating system process was terminated, because it exceeded the real-time limit.
     Hung {
         /// The limit.
         patience: Duration,
         /// The last output of the process; may be empty.
         said: String,
     },
-    /// The simulator itself has failed, or the machine that runs it. This says nothing about the code under test.
+    /// The simulator itself or its host machine failed. This says nothing about the code under test.
     Simulator {
         /// The failure.
         what: String,
@@ -128,7 +128,7 @@ pub enum Cause {
         /// The error, and how to fix it.
         message: String,
     },
-    /// A process did not become ready during the startup.
+    /// A process did not become ready during startup.
     NotReady {
         /// The conditions that do not hold, and the reason.
         what: String,
@@ -164,7 +164,7 @@ impl Stuck {
 }
 
 impl Failure {
-    /// Returns a text that is equal for failures of the same kind. Numbers and times are ignored.
+    /// Returns a string that is identical for failures of the same kind. Numbers and times are ignored.
     pub fn signature(&self) -> String {
         // Runs in which different clients wait forever have different causes.
         let process = self.process.as_deref().unwrap_or_default();

@@ -151,7 +151,7 @@ pub const fn yield_now() -> YieldNow {
     YieldNow { yielded: false }
 }
 
-/// The future of [`yield_now`].
+/// The future returned by [`yield_now`].
 #[derive(Debug)]
 #[must_use = "a yield does nothing until it is awaited"]
 pub struct YieldNow {

@@ -34,7 +34,7 @@ pub fn sleep_until(deadline: Instant) -> Sleep {
     sleep(deadline.saturating_duration_since(Instant::now()))
 }
 
-/// A wait until a point of virtual time. Dropping it cancels the wait.
+/// A future that completes at a point in virtual time. Dropping it cancels the wait.
 #[derive(Debug)]
 #[must_use = "a sleep does nothing until it is awaited"]
 pub struct Sleep {

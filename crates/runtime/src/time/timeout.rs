@@ -29,7 +29,7 @@ pub fn timeout<F: Future>(duration: Duration, future: F) -> Timeout<F> {
     Timeout { future, deadline: sleep(duration) }
 }
 
-/// The future of [`timeout`].
+/// The future returned by [`timeout`].
 #[derive(Debug)]
 #[must_use = "a timeout does nothing until it is awaited"]
 pub struct Timeout<F> {
@@ -55,7 +55,7 @@ impl<F: Future> Future for Timeout<F> {
     }
 }
 
-/// The error of a [`timeout`] whose deadline has passed.
+/// The error returned by [`timeout`] when its deadline has elapsed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Elapsed(());
 

@@ -30,11 +30,11 @@ use tumult_kernel::time::Clock;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SystemTime(i64);
 
-/// The start of 1970: [`SystemTime::UNIX_EPOCH`].
+/// The Unix epoch: [`SystemTime::UNIX_EPOCH`].
 pub const UNIX_EPOCH: SystemTime = SystemTime::UNIX_EPOCH;
 
 impl SystemTime {
-    /// The start of 1970, from which [`unix_nanos`](Self::unix_nanos) counts.
+    /// The Unix epoch, from which [`unix_nanos`](Self::unix_nanos) counts.
     pub const UNIX_EPOCH: Self = Self(0);
 
     /// Reads the process's wall clock.
@@ -46,12 +46,12 @@ impl SystemTime {
         Self(with(|w| read_clock(w, Clock::read_wall)))
     }
 
-    /// Returns the time `ns` nanoseconds after the start of 1970.
+    /// Returns the time `ns` nanoseconds after the Unix epoch.
     pub const fn from_unix_nanos(ns: i64) -> Self {
         Self(ns)
     }
 
-    /// Returns the nanoseconds since the start of 1970.
+    /// Returns the nanoseconds since the Unix epoch.
     pub const fn unix_nanos(self) -> i64 {
         self.0
     }
@@ -101,7 +101,7 @@ impl fmt::Debug for SystemTime {
     }
 }
 
-/// The error for two readings in the wrong order: the supposedly earlier one is later.
+/// The error returned when two readings are in the wrong order: the supposedly earlier one is later.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WentBack(Duration);
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tumult_base::{Error, Kind, OrPanic as _};
 use tumult_journal::{EstimateRecord, Outcome, estimate_of};
 
-/// The author's prediction, declared before the run. Unspecified values are not judged.
+/// The author's prediction, declared before the run. Unspecified values are not evaluated.
 ///
 /// ```
 /// use std::time::Duration;
@@ -54,7 +54,7 @@ impl Estimate {
     /// [`recovery`](Self::recovery).
     ///
     /// # Panics
-    /// If `s` is negative or not finite.
+    /// Panics if `s` is negative or not finite.
     #[track_caller]
     pub fn recovery_s(mut self, s: f64) -> Self {
         if !(s >= 0.0 && s.is_finite()) {
@@ -67,7 +67,7 @@ impl Estimate {
     /// Sets the expected magnitude of the degradation: 0 is none, 1 is complete.
     ///
     /// # Panics
-    /// If `magnitude` is not within 0..=1.
+    /// Panics if `magnitude` is not within 0..=1.
     #[track_caller]
     pub fn degradation(mut self, magnitude: f64) -> Self {
         self.0.expected_degradation = Some(part(magnitude, "degradation"));
@@ -83,7 +83,7 @@ impl Estimate {
     /// Sets how sure the author is: 0 is a guess, 1 is certain.
     ///
     /// # Panics
-    /// If `confidence` is not within 0..=1.
+    /// Panics if `confidence` is not within 0..=1.
     #[track_caller]
     pub fn confidence(mut self, confidence: f64) -> Self {
         self.0.confidence = Some(part(confidence, "confidence"));

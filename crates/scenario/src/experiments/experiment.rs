@@ -15,7 +15,7 @@ use crate::sim::{Sim, TriggerStart};
 use tumult_base::OrPanic as _;
 use tumult_journal::{BlastRadius, EstimateRecord, RegulatoryRecord, Severity, Unit};
 
-/// The test of a failure mode as which an experiment runs.
+/// Identifies which of a failure mode's tests an experiment is running.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Role {
     /// An independent experiment.
@@ -34,8 +34,8 @@ pub enum Role {
 
 /// An experiment: a simulation with probes, hypotheses, a prediction, faults, and the durations of its phases.
 ///
-/// It dereferences to [`Sim`], so everything that a simulation can declare can be declared here. The times of triggers
-/// count from the start of DURING.
+/// It dereferences to [`Sim`], so everything that a simulation can declare can be declared here. Trigger times are
+/// relative to the start of DURING.
 #[derive(Debug)]
 pub struct Experiment<'a> {
     sim: &'a mut Sim,
@@ -65,7 +65,7 @@ pub(super) struct Declared {
     pub(super) post: PostRules,
     pub(super) severity: Option<Severity>,
     pub(super) blast_radius: Option<BlastRadius>,
-    /// The actions of the method, in the order of their declaration.
+    /// The actions of the method, in declaration order.
     pub(super) actions: Vec<action::Declared>,
     pub(super) recovery: Option<Recovery>,
     pub(super) rollback: RollbackPolicy,
@@ -164,7 +164,7 @@ impl Experiment<'_> {
     /// reading failed.
     ///
     /// # Panics
-    /// If `interval` is zero.
+    /// Panics if `interval` is zero.
     #[track_caller]
     pub fn probe<V: Into<Option<f64>>>(
         &mut self,
@@ -208,7 +208,7 @@ impl Experiment<'_> {
         self
     }
 
-    /// Sets the minimum number of good samples; a baseline with fewer of a probe is anomalous. Default: 10.
+    /// Sets the minimum number of good samples; the baseline is anomalous if any probe has fewer. Default: 10.
     pub fn min_samples(&mut self, samples: usize) -> &mut Self {
         self.declared.rules.min_samples = samples;
         self
@@ -303,9 +303,9 @@ impl Experiment<'_> {
         self
     }
 
-    /// Adds an action to the rollback. The actions run at the start of POST, before the faults are healed, in the order
-    /// of their declaration, each in a process `rollback NAME`; the [policy](Self::rollback) decides whether they run.
-    /// If an action fails or takes more than 10 s, the experiment fails, and the other actions still run.
+    /// Adds an action to the rollback. The actions run at the start of POST, before the faults are healed, in
+    /// declaration order, each in a process `rollback NAME`; the [policy](Self::rollback) decides whether they run. If
+    /// an action fails or takes more than 10 s, the experiment fails, and the other actions still run.
     pub fn rollback_action<T: ActionOutput>(
         &mut self,
         name: impl Into<String>,

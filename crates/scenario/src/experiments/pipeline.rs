@@ -45,7 +45,7 @@ struct Pipeline<'x, 'a> {
 /// Runs an experiment to its end and hands its journal to the simulation.
 ///
 /// # Panics
-/// If the run fails for a reason other than a violated invariant, as [`Sim::run`] does.
+/// Panics if the run fails for a reason other than a violated invariant, as [`Sim::run`] does.
 #[track_caller]
 pub fn run(experiment: &mut Experiment<'_>) {
     run_with_epilogue(experiment, |_| ());

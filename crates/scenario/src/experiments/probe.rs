@@ -21,7 +21,7 @@ impl Probe {
     /// Creates a probe with the default thresholds.
     ///
     /// # Panics
-    /// If `interval` is zero, because virtual time would not advance.
+    /// Panics if `interval` is zero, because virtual time would not advance.
     #[track_caller]
     pub(crate) fn new(name: impl Into<String>, unit: Unit, interval: Duration) -> Self {
         let name = name.into();
@@ -59,7 +59,7 @@ impl Probe {
     /// Sets the normal range to `n` standard deviations below and above the mean. Suitable for symmetric distributions.
     ///
     /// # Panics
-    /// If `n` is not a finite number greater than zero.
+    /// Panics if `n` is not a finite number greater than zero.
     #[track_caller]
     pub fn mean_stddev(&mut self, n: f64) -> &mut Self {
         if !(n > 0.0 && n.is_finite()) {
@@ -93,7 +93,7 @@ impl Probe {
     /// Sets how much worse than the baseline an error rate or an availability ratio may be and still count as normal.
     ///
     /// # Panics
-    /// If `worse` is not within 0..=1, or if the probe measures neither an error rate nor an availability.
+    /// Panics if `worse` is not within 0..=1, or if the probe measures neither an error rate nor an availability.
     #[track_caller]
     pub fn tolerance(&mut self, worse: f64) -> &mut Self {
         if !(0.0..=1.0).contains(&worse) {

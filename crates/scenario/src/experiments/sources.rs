@@ -11,7 +11,7 @@ impl Experiment<'_> {
     /// Adds a probe of a latency, in milliseconds. `source` returns `None` if the timed operation failed.
     ///
     /// # Panics
-    /// If `interval` is zero.
+    /// Panics if `interval` is zero.
     #[track_caller]
     pub fn latency(
         &mut self,
@@ -27,7 +27,7 @@ impl Experiment<'_> {
     /// from 0.
     ///
     /// # Panics
-    /// If `interval` is zero.
+    /// Panics if `interval` is zero.
     #[track_caller]
     pub fn counter(
         &mut self,
@@ -46,7 +46,7 @@ impl Experiment<'_> {
     /// state of each replica, or a digest of it; an empty list is a failed sample.
     ///
     /// # Panics
-    /// If `interval` is zero.
+    /// Panics if `interval` is zero.
     #[track_caller]
     pub fn state_digest<T: Ord, I: IntoIterator<Item = T>>(
         &mut self,

@@ -27,7 +27,7 @@ impl Tolerance {
     /// `3`, `0.25`.
     ///
     /// # Panics
-    /// If `pattern` is not a valid regular expression.
+    /// Panics if `pattern` is not a valid regular expression.
     #[cfg(feature = "regex")]
     #[track_caller]
     pub fn pattern(pattern: &str) -> Self {
@@ -60,7 +60,7 @@ impl Tolerance {
 /// Accepts exactly this value.
 ///
 /// # Panics
-/// If `value` is NaN, because no reading equals it.
+/// Panics if `value` is NaN, because no reading equals it.
 impl From<f64> for Tolerance {
     #[track_caller]
     fn from(value: f64) -> Self {
@@ -74,7 +74,7 @@ impl From<f64> for Tolerance {
 /// Accepts values within this range, both ends included.
 ///
 /// # Panics
-/// If the range is empty.
+/// Panics if the range is empty.
 impl From<RangeInclusive<f64>> for Tolerance {
     #[track_caller]
     fn from(range: RangeInclusive<f64>) -> Self {

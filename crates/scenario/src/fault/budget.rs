@@ -62,7 +62,7 @@ impl Budget {
     /// Like [`quorum`](Self::quorum), for systems that need `size` members instead of a majority.
     ///
     /// # Panics
-    /// If `size` is 0 or more than the number of members.
+    /// Panics if `size` is 0 or more than the number of members.
     #[track_caller]
     pub fn quorum_of<S: Into<String>>(mut self, size: usize, members: impl IntoIterator<Item = S>) -> Self {
         let quorum = Quorum::of(size, members);
@@ -98,7 +98,7 @@ impl Budget {
     /// blocks.
     ///
     /// # Panics
-    /// If `block` is not a multiple of 512 bytes.
+    /// Panics if `block` is not a multiple of 512 bytes.
     #[track_caller]
     pub fn replicas_by_block<S: Into<String>>(mut self, members: impl IntoIterator<Item = S>, block: Bytes) -> Self {
         assert!(
@@ -113,8 +113,8 @@ impl Budget {
     /// Checks that a plan stays within the budget at every instant.
     ///
     /// # Errors
-    /// If the plan exceeds the budget: the error names the instant, the limit, and the faults responsible. If a quorum
-    /// or a set of replicas contains a process that is not among `processes`.
+    /// Returns an error if the plan exceeds the budget: the error names the instant, the limit, and the faults
+    /// responsible. Also fails if a quorum or a set of replicas contains a process that is not among `processes`.
     pub fn check(&self, plan: &Plan, processes: &[impl AsRef<str>]) -> Result<(), Error> {
         self.check_names(processes)?;
         let faults: Vec<&PlannedFault> = plan.iter().collect();

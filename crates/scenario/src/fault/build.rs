@@ -37,7 +37,7 @@ impl Fault {
     /// Sets the duration after which the fault is healed.
     ///
     /// # Panics
-    /// For a restart or a reset, which are instantaneous, and for a shutdown that would be healed before its grace
+    /// Panics for a restart or a reset, which are instantaneous, and for a shutdown that would be healed before its grace
     /// period is over.
     #[track_caller]
     pub fn lasting(self, lasts: Duration) -> Self {
@@ -53,7 +53,7 @@ impl Fault {
         Self { when: Some(When::At(Time::ZERO + after_start)), ..self }
     }
 
-    /// Lets the fault occur when `condition` becomes true. Replaces a time that was set before.
+    /// Injects the fault when `condition` becomes true. Replaces a time that was set before.
     pub fn on(self, condition: Condition) -> Self {
         Self { when: Some(When::On(condition)), ..self }
     }

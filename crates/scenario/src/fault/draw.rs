@@ -25,7 +25,7 @@ impl Profile {
     /// the maximum number of active faults is left out, and its ID (f1, f2, …) is not reused.
     ///
     /// # Errors
-    /// If the budget or the list of spared processes contains an unknown process.
+    /// Returns an error if the budget or the list of spared processes contains an unknown process.
     pub fn draw(&self, key: &Key, processes: &[impl AsRef<str>], horizon: Duration) -> Result<Plan, Error> {
         self.draw_as(&Style::AsIs, key, processes, horizon)
     }

@@ -59,7 +59,7 @@ impl Plan {
     /// Adds a fault.
     ///
     /// # Errors
-    /// If the plan already contains a fault with this ID, or the fault is invalid.
+    /// Returns an error if the plan already contains a fault with this ID, or the fault is invalid.
     pub fn push(&mut self, fault: PlannedFault) -> Result<(), Error> {
         self.insert(fault)
             .map_err(|(id, why)| Error::new(Kind::Plan, format!("add the fault `{id}` to the plan: {why}")))

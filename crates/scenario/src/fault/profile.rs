@@ -51,7 +51,7 @@ impl PartialEq for NamedKinds {
 }
 
 impl Default for Profile {
-    /// Draws every kind of fault except rules, signals, single lost messages, upgrades, slow threads, power cycles
+    /// Generates every kind of fault except rules, signals, single lost messages, upgrades, slow threads, power cycles
     /// and faults of children, requests and futures, on average one every 10 s, each lasting 100 ms to 10 s. At most three
     /// faults are active and at most one process is down at once.
     ///
@@ -131,17 +131,17 @@ impl Profile {
     /// `search = "seeds"`.
     ///
     /// # Panics
-    /// If `mean` is zero.
+    /// Panics if `mean` is zero.
     #[track_caller]
     pub fn every(self, mean: Duration) -> Self {
         assert!(!mean.is_zero(), "invalid mean time between faults 0 s: expected a duration greater than zero");
         Self { every: mean, ..self }
     }
 
-    /// Sets the range of the duration of faults.
+    /// Sets the minimum and maximum fault duration.
     ///
     /// # Panics
-    /// If `longest` is shorter than `shortest`.
+    /// Panics if `longest` is shorter than `shortest`.
     #[track_caller]
     pub fn lasting(self, shortest: Duration, longest: Duration) -> Self {
         assert!(

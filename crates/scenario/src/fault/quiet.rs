@@ -29,7 +29,7 @@ use tumult_runtime::runtime::current;
 /// ```
 ///
 /// # Panics
-/// If called outside a simulation.
+/// Panics if called outside a simulation.
 #[track_caller]
 pub fn quiet_since() -> Option<Time> {
     let hooks = current().hooks.borrow().clone()?;

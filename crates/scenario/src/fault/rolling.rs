@@ -6,7 +6,7 @@ use super::draw::{log_uniform, whole_ms};
 use super::{Fault, Plan, PlannedFault, Profile, What, When};
 use tumult_base::{Error, Key, Kind, ProcessId, Time};
 
-/// An upgrade of one process after the other, for [`Sim::rolling_upgrade`](crate::sim::Sim::rolling_upgrade).
+/// An upgrade of one process at a time, for [`Sim::rolling_upgrade`](crate::sim::Sim::rolling_upgrade).
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[must_use = "a rolling upgrade does nothing until it is given to a run"]
 pub struct RollingUpgrade {

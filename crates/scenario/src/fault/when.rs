@@ -40,7 +40,7 @@ impl Condition {
 
     /// Waits until a process has sent a request with these `words` over TCP. The fault occurs before the request arrives.
     ///
-    /// The request must have the words in this order, ignoring case, and may have others between them:
+    /// The request must contain the words in this order, ignoring case, and may have others between them:
     /// `"UPDATE jobs done"`, `"POST /orders"`. Binary protocols, such as that of Postgres, need the `protocols`
     /// feature.
     pub fn request(words: &str) -> Self {
@@ -56,7 +56,7 @@ impl Condition {
     /// Waits for a [reply](Self::reply) that has these `words` itself, such as `"DataRow"` for a query that has found a row.
     ///
     /// # Panics
-    /// If the condition is a point.
+    /// Panics if the condition is a point.
     #[track_caller]
     pub fn with(self, words: &str) -> Self {
         self.narrowed(|pattern| pattern.reply = Some(words.into()))
@@ -65,7 +65,7 @@ impl Condition {
     /// Counts a request only if the previous one on its connection, followed by its reply, has these `words`.
     ///
     /// # Panics
-    /// If the condition is a point.
+    /// Panics if the condition is a point.
     #[track_caller]
     pub fn after(self, words: &str) -> Self {
         self.narrowed(|pattern| pattern.after = Some(words.into()))
@@ -74,7 +74,7 @@ impl Condition {
     /// Counts only the requests to the process with this `name`.
     ///
     /// # Panics
-    /// If the condition is a point.
+    /// Panics if the condition is a point.
     #[track_caller]
     pub fn to(self, name: &str) -> Self {
         self.narrowed(|pattern| pattern.to = Some(name.into()))
@@ -97,7 +97,7 @@ impl Condition {
     /// Waits until the point is reached for the `n`th time, starting at 1.
     ///
     /// # Panics
-    /// If `n` is 0.
+    /// Panics if `n` is 0.
     #[track_caller]
     pub fn nth(self, n: u64) -> Self {
         assert!(n > 0, "invalid count 0 for a point: the first time is 1");

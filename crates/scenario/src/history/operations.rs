@@ -56,7 +56,7 @@ impl<W: Recorded> Operations<W> {
         self.name
     }
 
-    /// Returns the operations in the order of their invocation, for the functions of [`check`](tumult_check).
+    /// Returns the operations in invocation order, for the functions of [`check`](tumult_check).
     ///
     /// Their times are nanoseconds of virtual time. Steps at one instant are a nanosecond apart.
     pub fn history(&self) -> &History<W::Input, W::Output> {
@@ -164,7 +164,7 @@ where
 {
     /// Checks whether the operations are linearizable.
     ///
-    /// The text of a violation shows the operations that contradict each other on a time axis. If the check reaches the
+    /// A violation's message shows the operations that contradict each other on a time axis. If the check reaches the
     /// default [`Limits`], the run fails with [`Cause::Undecided`].
     pub fn linearizable(&self, model: &M) -> Verdict {
         self.linearizable_within(model, Limits::default())
@@ -210,7 +210,7 @@ where
 impl<W: Transactional> Operations<W> {
     /// Checks whether the transactions satisfy an isolation level.
     ///
-    /// The text of a violation names the anomalies and explains an example of each. If the history is invalid, for
+    /// A violation's message names the anomalies and explains an example of each. If the history is invalid, for
     /// example because a value was written twice, the run fails with [`Cause::Undecided`].
     pub fn isolation(&self, level: Level) -> Verdict {
         self.provides(level.into())
@@ -235,8 +235,8 @@ impl<W: Transactional> Operations<W> {
 impl<W: Workload<Input: Send, Output: Send> + 'static> Operations<OfWorkload<W>> {
     /// Checks whether the operations have the property that `workload` requires.
     ///
-    /// The text of a violation has an example of each kind. If the operations show too little, for example because no read
-    /// succeeded, the run fails with [`Cause::Undecided`].
+    /// A violation's message has an example of each kind. If the operations provide too little evidence, for example
+    /// because no read succeeded, the run fails with [`Cause::Undecided`].
     pub fn satisfies(&self, workload: &W) -> Verdict {
         let findings = match workload.check(self.history()) {
             Assessment::Holds(_) => return Verdict::Holds,

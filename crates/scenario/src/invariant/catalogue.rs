@@ -33,8 +33,8 @@ impl Catalogue {
     /// Returns all sites that are linked into this program.
     ///
     /// # Errors
-    /// If two sites have the same name: they could not be distinguished, and two `buggify!` sites would make the same
-    /// decisions.
+    /// Returns an error if two sites have the same name: they could not be distinguished, and two `buggify!` sites
+    /// would make the same decisions.
     pub fn linked() -> Result<Self, Error> {
         static SORTED: OnceLock<Result<Catalogue, Error>> = OnceLock::new();
         SORTED.get_or_init(|| Self::of_sites(CATALOGUE.iter())).clone()
@@ -90,8 +90,8 @@ impl Catalogue {
     /// Compares the sites with a committed list, or writes the list if `TUMULT_BLESS=1` is set.
     ///
     /// # Errors
-    /// If the sites differ: the error lists those that vanished and those that are new. If the list cannot be read or
-    /// written.
+    /// Returns an error if the sites differ: the error lists those that vanished and those that are new. Also fails if
+    /// the list cannot be read or written.
     pub fn compare(&self, list: impl AsRef<Path>) -> Result<(), Error> {
         #[expect(clippy::disallowed_methods, reason = "a test reads the real environment, outside any simulation")]
         let bless = std::env::var_os("TUMULT_BLESS").is_some_and(|v| !v.is_empty() && v != "0");

@@ -32,11 +32,11 @@ pub struct Request {
 /// The rates of the requests in a period.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct LoadRate {
-    /// Requests a second.
+    /// Requests per second.
     pub requests: f64,
     /// Requests per second that got a reply in time.
     pub goodput: f64,
-    /// Attempts for each request: 1 without retries.
+    /// Attempts per request: 1 without retries.
     pub amplification: f64,
 }
 
@@ -140,8 +140,8 @@ impl History {
 }
 
 impl Goodput {
-    /// Whether the goodput after the faults is at least 80 % of that before them, with less than twice the attempts for
-    /// each request. Without a request before the faults there is nothing to compare, and the result is `true`.
+    /// Whether the goodput after the faults is at least 80 % of that before them, with fewer than twice as many
+    /// attempts per request. Without a request before the faults there is nothing to compare, and the result is `true`.
     pub fn has_recovered(&self) -> bool {
         let Self { before, after, .. } = self;
         let amplified = before.amplification > 0.0 && after.amplification >= AMPLIFICATION_MAX * before.amplification;

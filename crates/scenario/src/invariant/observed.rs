@@ -111,7 +111,7 @@ impl<T: Send + 'static> Observed<T> {
     /// a value.
     ///
     /// # Panics
-    /// If called outside the state's run, or within another access to the state.
+    /// Panics if called outside the state's run, or within another access to the state.
     #[inline]
     #[track_caller]
     pub fn update(&self, change: impl FnOnce(&mut T)) {
@@ -163,7 +163,7 @@ impl<T: Send + 'static> Observed<T> {
     /// Reads the state.
     ///
     /// # Panics
-    /// If called outside the state's run, or within another access to the state.
+    /// Panics if called outside the state's run, or within another access to the state.
     #[inline]
     #[track_caller]
     pub fn read<R>(&self, read: impl FnOnce(&T) -> R) -> R {

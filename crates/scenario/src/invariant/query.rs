@@ -29,7 +29,7 @@ impl<T> Query<T> {
         }
     }
 
-    /// Sets the pause between two samples.
+    /// Sets the delay between samples.
     ///
     /// # Panics
     /// Panics if it is zero.
@@ -39,12 +39,12 @@ impl<T> Query<T> {
         Self { every: pause, ..self }
     }
 
-    /// Checks only the first reply after the end of the clients, or of an experiment's phases.
+    /// Checks only the first reply after the clients, or the experiment's phases, have finished.
     pub fn at_end(self) -> Self {
         self.eventually(Duration::ZERO)
     }
 
-    /// Continues the run after that end, until the invariant holds. It is violated if it still fails after this time.
+    /// Extends the run past its normal end until the invariant holds. It is violated if it still fails after this time.
     pub fn eventually(self, within: Duration) -> Self {
         Self { within: Some(within), ..self }
     }

@@ -56,7 +56,7 @@ impl Replicas {
     /// `state` is only hashed. Its hash must not depend on the order of a `HashMap`; use a `BTreeMap`.
     ///
     /// # Panics
-    /// If the current process is not one of the replicas.
+    /// Panics if the current process is not one of the replicas.
     #[track_caller]
     pub fn applied(&self, index: u64, operation: impl fmt::Display, state: &(impl Hash + ?Sized)) {
         let current = with(|world| Some(world.processes.get(world.living_actor()?).name.to_string()));

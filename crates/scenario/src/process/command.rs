@@ -59,8 +59,8 @@ impl Command {
         arguments.into_iter().fold(self, Self::arg)
     }
 
-    /// Sets an environment variable of the process. Its environment has a few fixed variables and these, and none of
-    /// the real environment.
+    /// Sets an environment variable of the process. The process sees only these and a few fixed variables; it does not
+    /// inherit the real environment.
     pub fn env(mut self, name: impl Into<String>, value: impl Into<String>) -> Self {
         self.invocation.environment.push((name.into(), value.into()));
         self
@@ -79,7 +79,7 @@ impl Command {
         self
     }
 
-    /// Copies the real file or directory `real` to the absolute path `simulated` on the disk of the process, once, when
+    /// Copies the real file or directory `real` to the absolute path `simulated` on the process's disk, once, when
     /// the process is declared. The declaration panics if that fails.
     pub fn file(mut self, simulated: impl Into<String>, real: impl Into<PathBuf>) -> Self {
         self.files.push((simulated.into(), FileSource::Real(real.into())));
@@ -93,7 +93,7 @@ impl Command {
     }
 
     /// Lets the process read a real file or directory at its own absolute path, such as a directory of libraries.
-    /// Nothing is copied, the process cannot change it, and the faults of the disk do not affect it.
+    /// Nothing is copied, the process cannot change it, and disk faults do not affect it.
     pub fn read_only(mut self, real: impl Into<PathBuf>) -> Self {
         self.invocation.read_only.push(real.into());
         self
@@ -107,18 +107,18 @@ impl Command {
         self
     }
 
-    /// Makes the instruction `cpuid` describe a fixed processor to the executable and its children: x86-64-v2 with AES,
+    /// Makes the `cpuid` instruction report a fixed processor to the executable and its children: x86-64-v2 with AES,
     /// and without AVX and `rdrand`. Programs then select the same code everywhere, so a run replays on another
     /// processor. Each system call gets slower.
     ///
-    /// The run fails with an explanation on a machine that cannot trap the instruction: one without the flag
-    /// `cpuid_fault` in `/proc/cpuinfo`.
+    /// The run fails with an explanation on a machine that cannot trap the instruction: one without the `cpuid_fault`
+    /// flag in `/proc/cpuinfo`.
     pub fn fixed_cpuid(mut self) -> Self {
         self.invocation.has_fixed_cpuid = true;
         self
     }
 
-    /// Makes the process ready once it listens on this TCP port. Clients and faults wait for that, and so do the
+    /// Marks the process as ready once it listens on this TCP port. Clients and faults wait for that, and so do the
     /// processes that are declared later; see [`Sim::ready_on_port`](crate::sim::Sim::ready_on_port).
     #[track_caller]
     pub fn ready_on_port(mut self, port: u16) -> Self {
@@ -126,7 +126,7 @@ impl Command {
         self
     }
 
-    /// Makes the process ready once it has printed a line that contains `text`, to either stream. If there are several
+    /// Marks the process as ready once it has printed a line that contains `text`, to either stream. If there are several
     /// conditions, all must hold.
     #[track_caller]
     pub fn ready_on_output(mut self, text: impl Into<String>) -> Self {
@@ -134,8 +134,8 @@ impl Command {
         self
     }
 
-    /// Makes the process ready once `probe`, such as `pg_isready`, has exited with 0. The probe runs on the machine of the
-    /// process, every 100 ms after the other conditions have held.
+    /// Marks the process as ready once `probe`, such as `pg_isready`, has exited with 0. The probe runs on the machine
+    /// of the process, every 100 ms after the other conditions have held.
     ///
     /// # Panics
     /// Panics if `probe` has a preparation or a readiness condition of its own.

@@ -22,8 +22,8 @@ const DISK_ERRORS: f64 = 0.05;
 /// [`Sim::ordinary_machine`] gives it to a process.
 ///
 /// - Real directories appear at their own paths. Writes, removals and renames there stay on the simulated disk.
-/// - Each reading of a clock takes a microsecond, so two readings differ.
-/// - One turn of a thread in 16 begins late, by up to 256 µs.
+/// - Every clock read takes a microsecond, so two readings differ.
+/// - One time in 16, a thread is scheduled late, by up to 256 µs.
 /// - Nothing fails or stalls, and no read is short, unless an [`OrdinaryFault`] allows it.
 ///
 /// ```
@@ -93,27 +93,27 @@ impl OrdinaryMachine {
         variables.into_iter().fold(self, |machine, (name, value)| machine.env(name, value))
     }
 
-    /// Allows these faults too. The report of a failure names those that it needs.
+    /// Allows these faults too. A failure report names those that it needs.
     pub fn faults(mut self, faults: impl IntoIterator<Item = OrdinaryFault>) -> Self {
         self.faults.extend(faults);
         self
     }
 }
 
-/// A fault that an [`OrdinaryMachine`] has only on request. It prints and parses as the name that
+/// An opt-in fault for an [`OrdinaryMachine`]. It prints and parses as the name that
 /// `faults = […]` and `--faults` take.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum OrdinaryFault {
     /// Threads sometimes stall for 1 to 128 ms, as on a machine under load: [`Fault::slow_threads`].
     SlowThreads,
-    /// One write to a TCP stream in four arrives in two pieces.
+    /// One in four TCP writes arrives in two pieces.
     ShortReads,
-    /// Each operation of the disk takes 20 ms longer.
+    /// Every disk operation takes 20 ms longer.
     SlowDisk,
-    /// One read, write or sync of the disk in 20 fails with `EIO`.
+    /// One in 20 disk reads, writes and syncs fails with `EIO`.
     DiskErrors,
-    /// One wait on a condition in 16 returns without a cause.
+    /// One in 16 waits on a condition variable wakes up spuriously.
     SpuriousWakeups,
 }
 

@@ -17,9 +17,9 @@ use tumult_runtime::runtime::BoxFuture;
 /// of std, or a runtime that it creates itself. The process ends when the function returns, and its other threads end
 /// with it.
 ///
-/// The process has its own statics, and finds them as at program start after each restart. So several processes can
-/// each install a logger or register metrics. A reference to one of these statics must not leave the process, because
-/// a restart makes it invalid. `docs/reference/isolation.md` lists the other limits.
+/// The process has its own statics, which are reset to their initial values at each restart. Several processes can
+/// therefore each install a logger or register metrics. A reference to one of these statics must not leave the process,
+/// because a restart makes it invalid. `docs/reference/isolation.md` lists the other limits.
 ///
 /// ```
 /// use std::sync::atomic::{AtomicU32, Ordering};
@@ -110,14 +110,14 @@ impl<F> Program<F> {
         arguments.into_iter().fold(self, Self::arg)
     }
 
-    /// Sets an environment variable of the process. Its environment has a few fixed variables and these, and none of
-    /// the real environment.
+    /// Sets an environment variable of the process. The process sees only these and a few fixed variables; it does not
+    /// inherit the real environment.
     pub fn env(mut self, name: impl Into<String>, value: impl Into<String>) -> Self {
         self.environment.push((name.into(), value.into()));
         self
     }
 
-    /// Copies the real file or directory `real` to the absolute path `simulated` on the disk of the process, once, when
+    /// Copies the real file or directory `real` to the absolute path `simulated` on the process's disk, once, when
     /// the process is declared. The declaration panics if that fails.
     pub fn file(mut self, simulated: impl Into<String>, real: impl Into<PathBuf>) -> Self {
         self.files.push((simulated.into(), FileSource::Real(real.into())));
@@ -130,7 +130,7 @@ impl<F> Program<F> {
         self
     }
 
-    /// Makes the process ready once it listens on this TCP port. Clients and faults wait for that, and so do the
+    /// Marks the process as ready once it listens on this TCP port. Clients and faults wait for that, and so do the
     /// processes that are declared later; see [`Sim::ready_on_port`](crate::sim::Sim::ready_on_port).
     #[track_caller]
     pub fn ready_on_port(mut self, port: u16) -> Self {
@@ -138,7 +138,7 @@ impl<F> Program<F> {
         self
     }
 
-    /// Makes the process ready once it has printed a line that contains `text`, to either stream. If there are several
+    /// Marks the process as ready once it has printed a line that contains `text`, to either stream. If there are several
     /// conditions, all must hold.
     #[track_caller]
     pub fn ready_on_output(mut self, text: impl Into<String>) -> Self {
@@ -227,7 +227,7 @@ where
 ///
 /// The code can also await everything that the simulation offers, such as [`time::sleep`](tumult_runtime::time::sleep),
 /// [`Mailbox`](tumult_runtime::net::Mailbox) or [`Phases`](crate::experiments::Phases). A task of
-/// [`task::spawn`](tumult_runtime::task::spawn) runs on the executor of the simulation and cannot use tokio; one of
+/// [`task::spawn`](tumult_runtime::task::spawn) runs on the simulation's executor and cannot use tokio; one of
 /// `tokio::spawn` can use both.
 ///
 /// ```

@@ -32,17 +32,17 @@ pub struct SimConfig {
     /// The limit for work at one instant of virtual time. Default: 100,000.
     ///
     /// The run fails if the tasks of model processes are polled more often. An unmodified program can make this many
-    /// calls for free; further ones take a microsecond each, and the run fails after 1,000 times as many. Half of it is
-    /// the number of yields in a row that take a microsecond each. Further ones take longer and longer, so that an
-    /// endless loop reaches the time limit.
+    /// calls for free; additional calls take a microsecond each, and the run fails after 1,000 times as many.
+    /// Consecutive yields take a microsecond each, up to half this limit. Later ones take progressively longer, so that
+    /// an endless loop reaches the time limit.
     pub microstep_limit: u64,
-    /// Whether [`buggify!`](crate::buggify) sites may fire. Default: no.
+    /// Whether [`buggify!`](crate::buggify) sites may fire. Default: `false`.
     pub buggify: bool,
     /// Virtual time by which all client processes must have finished; otherwise the run fails. Default: one day.
     pub time_limit: Duration,
     /// A saved, edited or shrunk fault plan that replaces the declared and the random faults.
     pub plan: Option<Plan>,
-    /// Random decisions that are not made by the seed.
+    /// Overrides for the seed's random decisions.
     pub choices: Choices,
     #[doc(hidden)]
     pub search: SearchOptions,

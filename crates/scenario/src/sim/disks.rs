@@ -21,7 +21,7 @@ impl Sim {
     }
 
     /// Replaces the contents of a process's disk with those of `snapshot`, durably. The snapshot may come from another
-    /// process or another run. Files that are open refer to no file afterwards.
+    /// process or another run. Open file handles become invalid.
     ///
     /// ```
     /// use tumult_sim::{Sim, disk};

@@ -133,7 +133,7 @@ mod checks {
         /// sim.run();
         /// ```
         ///
-        /// If a test fails, its histories are written beside the report page, as `history-NAME.jsonl`.
+        /// If a test fails, its histories are written next to the HTML report, as `history-NAME.jsonl`.
         ///
         /// # Panics
         /// Panics if another history of the same type has the same name.
@@ -144,8 +144,9 @@ mod checks {
             history
         }
 
-        /// Requires that the operations of a history are linearizable: that one order of them explains all replies, in
-        /// which each operation takes effect between its invocation and its completion. Checked at the end of the run.
+        /// Requires that the operations of a history are linearizable: all replies must be explained by a single order
+        /// in which every operation takes effect between its invocation and its completion. Checked at the end of the
+        /// run.
         ///
         /// A violation has the history's name as its ID. To choose another ID, declare an invariant over the history, as
         /// [`History`] shows.
@@ -177,7 +178,7 @@ mod checks {
         /// Requires that the operations of a history have the property of a [workload](tumult_check::workloads), such as
         /// the constant total of a bank. Checked at the end of the run.
         ///
-        /// A violation has the history's name as its ID. A history that shows too little fails the run as undecided.
+        /// A violation has the history's name as its ID. A history with too little evidence fails the run as undecided.
         ///
         /// ```
         /// use tumult_sim::Sim;

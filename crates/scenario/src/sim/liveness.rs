@@ -57,11 +57,11 @@ impl Sim {
     /// Requires that `condition` becomes true at most `within` after the faults have ended. [`run`](Self::run) then lasts
     /// at least until that is decided. The condition can read observed state.
     ///
-    /// The faults have ended when no more fault is due to begin or to end. A fault without a duration stays active, and
+    /// The faults have ended when no more faults are due to begin or end. A fault without a duration stays active, and
     /// the system must recover despite it, unless it breaks a quorum of the declared [`budget`](Self::budget). In an
     /// experiment, the time begins when the last fault is healed, at the latest in POST.
     ///
-    /// The report of a failure distinguishes a deadlock, in which nothing happens, from a livelock, in which events
+    /// A failure report distinguishes a deadlock, in which nothing happens, from a livelock, in which events
     /// continue. It prints the observed states; see [`show`](Self::show).
     ///
     /// ```
@@ -98,9 +98,9 @@ impl Sim {
         self.require(Requirement::progress(within, caller_location(), count));
     }
 
-    /// Requires that the replicas are in the same state after the faults have ended: in the second half of `within`. Each
-    /// replica reports its operations to the result, and a failure names the first operation on which they differ. See
-    /// [`recovers`](Self::recovers) for the end of the faults.
+    /// Requires that the replicas are in the same state after the faults have ended: in the second half of `within`.
+    /// Each replica reports its operations to the returned handle, and a failure names the first operation on which
+    /// they differ. See [`recovers`](Self::recovers) for the end of the faults.
     ///
     /// ```
     /// use std::{collections::BTreeMap, time::Duration};
@@ -125,7 +125,7 @@ impl Sim {
     /// ```
     ///
     /// # Panics
-    /// Panics with less than two replicas.
+    /// Panics if there are fewer than two replicas.
     #[track_caller]
     pub fn replicas_converge(
         &mut self,
@@ -153,11 +153,11 @@ impl Sim {
     }
 
     /// Requires that the goodput recovers after the faults have ended: in the second half of `within`, clients must get
-    /// at least 80 % as many replies per second as before the first fault, with less than twice the attempts for each
+    /// at least 80 % as many replies per second as before the first fault, with fewer than twice as many attempts per
     /// request. A system that stays degraded has a metastable failure. See [`recovers`](Self::recovers) for the end of
     /// the faults.
     ///
-    /// The clients report their requests to the result, and must make requests during the whole time.
+    /// The clients report their requests to the returned handle, and must keep making requests throughout.
     #[track_caller]
     pub fn goodput_recovers(&mut self, within: Duration) -> Load {
         let load = Load::new(self.observe_unnamed(History::default()));
@@ -174,8 +174,8 @@ impl Sim {
 
     /// Heals only a core of the system, `after` the start of the run: a quorum of the declared
     /// [`budget`](Self::budget), which the seed chooses, and all processes that belong to no quorum. The simulator
-    /// heals these processes and the links between them. Everything else stays as faulty as it is, and no further fault
-    /// begins or ends.
+    /// heals these processes and the links between them. All other active faults persist, and no more faults begin or
+    /// end.
     ///
     /// From then on the core has to fulfil the requirements, such as [`progresses`](Self::progresses), and the run ends
     /// when that is decided. A run in which the quorum is lost permanently is excused: too many members have finished,

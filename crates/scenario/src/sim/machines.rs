@@ -3,7 +3,7 @@
 use tumult_base::{Bytes, ProcessId};
 use tumult_runtime::runtime::Run;
 
-/// Sets the machine of some processes. Returned by [`Sim::machine`](super::Sim::machine).
+/// Configures the machine that a group of processes shares. Returned by [`Sim::machine`](super::Sim::machine).
 #[derive(Debug)]
 pub struct MachineSetter<'a> {
     run: &'a Run,
@@ -28,7 +28,7 @@ impl<'a> MachineSetter<'a> {
         self
     }
 
-    /// Sets the size of the memory. Default: 4 GiB.
+    /// Sets the amount of memory. Default: 4 GiB.
     pub fn memory(self, total: Bytes) -> Self {
         if let Some(p) = self.on.first() {
             self.run.world.borrow_mut().machines.set_memory(*p, total);

@@ -385,8 +385,8 @@ impl Sim {
         MachineSetter::new(&self.run, on)
     }
 
-    /// Limits the memory of a process, whatever its machine has. A process that exceeds the limit is killed. Default:
-    /// the memory of the machine.
+    /// Limits the memory of a process, regardless of its machine's memory. A process that exceeds the limit is killed.
+    /// Default: the memory of the machine.
     pub fn memory_limit(&mut self, process: Process, limit: Bytes) {
         self.run.world.borrow_mut().machines.memory(process).limit_own(process, Some(limit));
     }

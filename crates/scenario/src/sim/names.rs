@@ -15,7 +15,7 @@ pub struct AliasSetter<'a> {
 
 impl AliasSetter<'_> {
     /// Sets how long a lookup takes where code waits for one: in [`lookup_host`](tumult_runtime::net::lookup_host) and when it
-    /// connects. Default: no time.
+    /// connects. Default: zero.
     pub fn latency(self, takes: Latency) -> Self {
         self.run.world.borrow_mut().net.directory.set_latency(self.id, takes);
         self

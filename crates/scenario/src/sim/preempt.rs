@@ -33,7 +33,7 @@ impl Sim {
     /// ```
     ///
     /// # Panics
-    /// Panics if the probability is not within 0..=1, or if the program uses another allocator.
+    /// Panics if the probability is not within 0..=1, or if the program uses a different allocator.
     #[track_caller]
     pub fn preempt_at_allocations(&mut self, probability: impl TryInto<Probability, Error: std::fmt::Display>) {
         let probability = probability.try_into().or_panic();

@@ -33,7 +33,7 @@ impl Sim {
     /// Requires that an invariant holds for the replies to a query. A query that fails is not a violation, but the
     /// result is inconclusive unless one succeeds at the end of the run.
     ///
-    /// Returns the process that asks. Its name is `check-` and the ID of the invariant.
+    /// Returns the process that runs the query. Its name is `check-` and the ID of the invariant.
     ///
     /// # Panics
     /// Panics if the invariant already has a query, or on a system without unmodified programs.

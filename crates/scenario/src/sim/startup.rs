@@ -31,17 +31,17 @@ pub(super) struct Startup {
 }
 
 impl Sim {
-    /// Makes a process ready once it listens on this TCP port. If a process has several conditions, all must hold.
+    /// Marks a process as ready once it listens on this TCP port. If a process has several conditions, all must hold.
     ///
     /// A run with such conditions begins with a startup, which ends when all processes are ready:
     ///
     /// - A process starts when those that were declared before it are ready, and a client without a condition at the
     ///   end of the startup. [`start_after`](Self::start_after) changes this order.
-    /// - No fault occurs during the startup, except in a [crash-point search](Self::crash_first_start). The times of
+    /// - No fault occurs during startup, except in a [crash-point search](Self::crash_first_start). The times of
     ///   faults count from its end.
     /// - The run fails if a process ends before it is ready, or is not ready [in time](Self::ready_within).
     ///
-    /// The conditions apply to the first start of a process, and not to restarts after the startup.
+    /// The conditions apply to the first start of a process, and not to restarts after startup.
     ///
     /// ```
     /// use std::time::Duration;
@@ -65,7 +65,7 @@ impl Sim {
         self.conditions_of(process).declared.add_port(port);
     }
 
-    /// Makes a process ready once `condition` is true; see [`ready_on_port`](Self::ready_on_port). The condition is
+    /// Marks a process as ready once `condition` is true; see [`ready_on_port`](Self::ready_on_port). The condition is
     /// evaluated between two instants of virtual time. It can read observed state.
     ///
     /// # Panics
@@ -84,8 +84,8 @@ impl Sim {
         self.conditions_of(process).declared.limit = Some(limit);
     }
 
-    /// Starts `process` when `others` are ready, instead of in the order of the declarations. A process without a
-    /// condition is ready when it has started. Further calls add to `others`.
+    /// Starts `process` when `others` are ready, instead of in declaration order. A process without a
+    /// condition is ready when it has started. Subsequent calls add to `others`.
     ///
     /// Members of a cluster that need each other to become ready must start together: pass an empty list for each.
     ///

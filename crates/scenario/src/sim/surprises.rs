@@ -13,7 +13,7 @@ use tumult_base::Time;
 /// Maximum number of surprises that a run keeps of each kind.
 const SURPRISES_MAX: usize = 8;
 
-/// An event that does not fail a run, although its test has probably not meant it.
+/// An event that does not fail a run, but that the test probably did not intend.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Surprise {
@@ -23,7 +23,7 @@ pub enum Surprise {
         process: String,
         /// The virtual time.
         at: Time,
-        /// The crash in words: `db ended by SIGSEGV`.
+        /// A description of the crash: `db ended by SIGSEGV`.
         what: String,
     },
     /// A fault that the test declares was not injected.

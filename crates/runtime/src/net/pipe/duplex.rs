@@ -23,7 +23,7 @@ pub struct UnixStream {
 }
 
 impl UnixStream {
-    /// Creates two streams that are connected with each other.
+    /// Creates a pair of connected streams.
     ///
     /// ```
     /// use tumult_sim::{Sim, net::UnixStream};

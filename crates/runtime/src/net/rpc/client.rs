@@ -134,7 +134,7 @@ impl<Req, Resp> Client<Req, Resp> {
         self.inner.calls.unclaimed.get()
     }
 
-    /// Returns the number of datagrams that were no replies of the server.
+    /// Returns the number of datagrams that were not replies from the server.
     pub fn undecodable(&self) -> u64 {
         self.inner.calls.undecodable.get()
     }

@@ -17,14 +17,14 @@ use serde::{Deserialize, Serialize};
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Frame<Req, Resp> {
-    /// A request of a client to a server.
+    /// A request from a client to a server.
     Request {
         /// Identifies the call.
         call: CallId,
         /// The request itself.
         body: Req,
     },
-    /// A reply of a server to a client.
+    /// A reply from a server to a client.
     Reply {
         /// Identifies the call that this reply belongs to.
         call: CallId,

@@ -17,7 +17,7 @@ use crate::task::Builder;
 
 /// Receives requests and replies to them.
 ///
-/// A datagram that is no request of type `Req` is counted, noted in the trace and skipped.
+/// A datagram that is not a request of type `Req` is counted, noted in the trace and skipped.
 pub struct Server<Req, Resp> {
     socket: Rc<UdpSocket>,
     undecodable: Undecodable,
@@ -41,7 +41,7 @@ impl<Req: DeserializeOwned, Resp: Serialize> Server<Req, Resp> {
     /// Waits for the next request and returns it with a [`Reply`], which can send the reply at any time. Cancel-safe.
     ///
     /// # Errors
-    /// Fails when the process of the server has ended.
+    /// Fails if the server's process has ended.
     pub async fn next(&self) -> io::Result<(Req, Reply<Resp>)> {
         loop {
             let (bytes, from) = self.socket.recv_datagram().await?;
@@ -62,7 +62,7 @@ impl<Req: DeserializeOwned, Resp: Serialize> Server<Req, Resp> {
     /// Handles each request in its own task, until the process ends.
     ///
     /// # Errors
-    /// Fails when the process of the server has ended.
+    /// Fails if the server's process has ended.
     ///
     /// # Panics
     /// The task of a request panics when the reply cannot be encoded.
@@ -91,7 +91,7 @@ impl<Req, Resp> Server<Req, Resp> {
         self.socket.address()
     }
 
-    /// Returns the number of datagrams that were no requests.
+    /// Returns the number of datagrams that were not requests.
     pub fn undecodable(&self) -> u64 {
         self.undecodable.get()
     }

@@ -50,7 +50,7 @@ impl TcpListener {
     /// Waits for the next connection. Cancel-safe.
     ///
     /// # Errors
-    /// Fails when the process of the listener has ended. EMFILE when the process is at its limit of open files and
+    /// Fails if the listener's process has ended. EMFILE when the process is at its limit of open files and
     /// sockets; the connection then stays in the queue.
     pub async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
         poll_fn(|cx| self.poll_accept(cx)).await

@@ -67,7 +67,7 @@ impl TcpSocket {
     }
 
     /// Enables keepalive probes with `Some((idle, interval, count))`: the first probe is sent after `idle` without data
-    /// from the peer, the next ones each `interval`. After `count` unanswered probes the connection fails with
+    /// from the peer, later ones every `interval`. After `count` unanswered probes the connection fails with
     /// `TimedOut`.
     ///
     /// # Errors
@@ -78,9 +78,9 @@ impl TcpSocket {
         Ok(())
     }
 
-    /// Sets how a drop closes the connection. By default, written data is still sent and the stream ends in order. With
-    /// a time of zero the connection is reset immediately and unsent data is lost. A longer time has no effect, as a
-    /// drop does not wait.
+    /// Sets how a drop closes the connection. By default, written data is still sent and the stream is closed
+    /// gracefully. With a time of zero the connection is reset immediately and unsent data is lost. A longer time has
+    /// no effect, as a drop does not wait.
     ///
     /// # Errors
     /// Never fails: the signature matches tokio's.
@@ -127,7 +127,7 @@ impl TcpSocket {
         Ok(self.bound.get().unwrap_or((Ipv4Addr::UNSPECIFIED, 0).into()))
     }
 
-    /// Starts to listen; up to `backlog` connections wait to be accepted.
+    /// Starts listening; up to `backlog` connections wait to be accepted.
     ///
     /// # Errors
     /// `AddrInUse` when the port is taken, `NotConnected` when the process has ended.
@@ -144,7 +144,7 @@ impl TcpSocket {
         Ok(TcpListener { id, address: SocketAddr::new(bound.ip(), port), place })
     }
 
-    /// Connects to a port of a process. When a name stands for several processes, their addresses are tried in order.
+    /// Connects to a port of a process. If a name resolves to several processes, their addresses are tried in order.
     ///
     /// # Errors
     /// `ConnectionRefused` when the port has no listener, `TimedOut` when the peer does not respond, `HostUnreachable`

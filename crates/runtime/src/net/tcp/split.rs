@@ -28,7 +28,7 @@ pub struct OwnedWriteHalf {
     shuts: bool,
 }
 
-/// The error of [`OwnedReadHalf::reunite`] for halves of different streams; contains both halves.
+/// The error returned by [`OwnedReadHalf::reunite`] for halves of different streams; contains both halves.
 #[derive(Debug)]
 pub struct ReuniteError(pub OwnedReadHalf, pub OwnedWriteHalf);
 
@@ -52,7 +52,7 @@ impl OwnedWriteHalf {
 }
 
 impl OwnedReadHalf {
-    /// Joins both halves to the stream again.
+    /// Reunites the two halves into the original stream.
     ///
     /// # Errors
     /// Fails when the halves belong to different streams.

@@ -16,8 +16,8 @@ use tumult_kernel::net::tcp::{Keepalive, Side, StreamId, StreamOptions};
 
 /// A TCP connection between two processes: bytes arrive completely, in order and exactly once, or the stream fails.
 ///
-/// Lost packets are sent again, so loss costs only time. During a partition, calls fail with `TimedOut` after about 15
-/// minutes, unless [`TcpConfig`](crate::net::TcpConfig) sets another limit. When the peer's process is killed, the
+/// Lost packets are retransmitted, so loss costs only time. During a partition, calls fail with `TimedOut` after about 15
+/// minutes, unless [`TcpConfig`](crate::net::TcpConfig) sets a different limit. When the peer's process is killed, the
 /// stream ends; it is reset if the peer had unread data. A peer whose machine lost power stays silent until the machine
 /// is back, then resets the connection.
 ///
@@ -99,7 +99,7 @@ impl TcpStream {
     /// Waits until a read would return data, the end of the stream or an error.
     ///
     /// # Errors
-    /// Fails when the process of the stream has ended.
+    /// Fails if the stream's process has ended.
     pub async fn readable(&self) -> io::Result<()> {
         // Peeks at one byte; an error is left for the read.
         poll_fn(|cx| ready(self.call(|s| s.readable(|| waiter(cx.waker()))))).await
@@ -115,7 +115,7 @@ impl TcpStream {
     /// Waits until a write would accept data or fail.
     ///
     /// # Errors
-    /// Fails when the process of the stream has ended.
+    /// Fails if the stream's process has ended.
     pub async fn writable(&self) -> io::Result<()> {
         poll_fn(|cx| ready(self.call(|s| s.writable(|| waiter(cx.waker()))))).await
     }
@@ -146,7 +146,7 @@ impl TcpStream {
     /// a stream hold them back.
     ///
     /// # Errors
-    /// Fails when the process of the stream has ended.
+    /// Fails if the stream's process has ended.
     pub fn set_nodelay(&self, nodelay: bool) -> io::Result<()> {
         self.call(|s| {
             s.set_nodelay(nodelay);
@@ -157,7 +157,7 @@ impl TcpStream {
     /// Returns whether `TCP_NODELAY` is set.
     ///
     /// # Errors
-    /// Fails when the process of the stream has ended.
+    /// Fails if the stream's process has ended.
     pub fn nodelay(&self) -> io::Result<bool> {
         self.call(|s| Ok(s.nodelay()))
     }
@@ -165,7 +165,7 @@ impl TcpStream {
     /// Sets how a drop closes the connection; see [`TcpSocket::set_linger`].
     ///
     /// # Errors
-    /// Fails when the process of the stream has ended.
+    /// Fails if the stream's process has ended.
     pub fn set_linger(&self, time: Option<Duration>) -> io::Result<()> {
         self.change_options(|options| options.abortive = time == Some(Duration::ZERO))
     }
@@ -173,7 +173,7 @@ impl TcpStream {
     /// Returns `Some(Duration::ZERO)` when a drop resets the connection.
     ///
     /// # Errors
-    /// Fails when the process of the stream has ended.
+    /// Fails if the stream's process has ended.
     pub fn linger(&self) -> io::Result<Option<Duration>> {
         self.call(|s| Ok(s.options().abortive.then_some(Duration::ZERO)))
     }
@@ -181,7 +181,7 @@ impl TcpStream {
     /// Makes a drop reset the connection: [`set_linger`](Self::set_linger) with a time of zero.
     ///
     /// # Errors
-    /// Fails when the process of the stream has ended.
+    /// Fails if the stream's process has ended.
     pub fn set_zero_linger(&self) -> io::Result<()> {
         self.set_linger(Some(Duration::ZERO))
     }
@@ -189,7 +189,7 @@ impl TcpStream {
     /// Enables keepalive probes, see [`TcpSocket::set_keepalive`]; `None` disables them.
     ///
     /// # Errors
-    /// Fails when the process of the stream has ended.
+    /// Fails if the stream's process has ended.
     pub fn set_keepalive(&self, probes: Option<(Duration, Duration, u32)>) -> io::Result<()> {
         let keepalive = probes.map(|(idle, interval, count)| Keepalive { idle, interval, count });
         self.change_options(|options| options.keepalive = keepalive)

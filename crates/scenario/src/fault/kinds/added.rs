@@ -14,7 +14,7 @@ family! {
         pub fn descriptor_limit(process: ProcessId, descriptors: u32);
     }
 
-    /// Loses the message with this number, counted from 0, from the first process to the second.
+    /// Drops the message with this number, counted from 0, from the first process to the second.
     LoseMessage(from: P, to: P, index: u64) {
         /// One message from one process to another is lost.
         kind: LoseMessage = "lose-message" in Network,
@@ -31,15 +31,15 @@ family! {
             // The message is lost even if the faults are healed before it is sent.
             m.heal.clear();
         },
-        /// Loses the message with this number, counted from 0, that `from` sends to `to`. Reports show the number of
+        /// Drops the message with this number, counted from 0, that `from` sends to `to`. Reports show the number of
         /// each message as `#3`. A segment of a stream counts as a message.
         ///
         /// # Panics
-        /// If `from` and `to` are the same process.
+        /// Panics if `from` and `to` are the same process.
         pub fn lose_message(from: ProcessId, to: ProcessId, number: u64);
     }
 
-    /// Replaces the program of the process by its new release, and keeps its disk.
+    /// Replaces the process's program with its new release, and keeps its disk.
     Upgrade(process: P) {
         /// A process is stopped, and starts with its new release.
         kind: Upgrade = "upgrade" in Termination,
@@ -48,13 +48,13 @@ family! {
         draw: |d| What::Upgrade(d.upgradable()),
         effects: |m| m.install(*process, Release::New)?,
         harm: Harm::Down(process),
-        /// Replaces the program of the process by the one of [`Sim::new_release`](crate::sim::Sim::new_release), and
-        /// keeps its disk. The process is killed, and starts again immediately. With [`lasting`](Self::lasting) it is
-        /// asked to exit instead, as by [`shutdown`](Self::shutdown), and starts again after that time.
+        /// Replaces the process's program with the one declared by [`Sim::new_release`](crate::sim::Sim::new_release),
+        /// and keeps its disk. The process is killed, and starts again immediately. With [`lasting`](Self::lasting) it
+        /// is asked to exit instead, as by [`shutdown`](Self::shutdown), and starts again after that time.
         pub fn upgrade(process: ProcessId);
     }
 
-    /// Replaces the new release of the process by the old one, and keeps its disk.
+    /// Replaces the process's new release with the old one, and keeps its disk.
     Rollback(process: P) {
         /// An upgraded process is stopped, and starts with its old release.
         kind: Rollback = "rollback" in Termination,
@@ -78,7 +78,7 @@ family! {
         effects: |m| m.signal_child(*process, name, added::SIGKILL),
         harm: Harm::Down(process),
         /// Sends SIGKILL to one process that `process` has started, directly or not. The seed chooses among those whose
-        /// command line contains `name`, so `""` stands for any child. If there is none, the fault is skipped.
+        /// command line contains `name`, so `""` matches any child. If there is none, the fault is skipped.
         pub fn kill_child(process: ProcessId, name: &str);
     }
 
@@ -99,7 +99,7 @@ family! {
 
     /// Lets threads of an unmodified program stall, each time for less than this duration.
     SlowThreads(process: P, #[serde(with = "serde_ns")] longest: Duration) {
-        /// Single threads of a process stall, while the others continue.
+        /// Individual threads of a process stall, while the others continue.
         kind: SlowThreads = "slow-threads" in State,
         text: [PROCESS, span("the longest stall, such as 128ms")],
         weight: 0,
@@ -107,9 +107,9 @@ family! {
         effects: |m| m.pair(Effect::SlowThreads(*process, *longest), Effect::SlowThreads(*process, Duration::ZERO)),
         amount: Amount::Delay(longest),
         /// Makes individual threads of an unmodified program stall, as after a page fault or on a busy machine, while
-        /// the other threads pass their sleeps and syncs. A stall lasts from a 128th of `longest` to `longest`, and
-        /// ends with the fault at the latest. It can begin at a switch of threads, before an atomic operation and after
-        /// a libc call: at first often, and then ever less often. Model processes are not affected.
+        /// the other threads complete their sleeps and syncs. A stall lasts from a 128th of `longest` to `longest`, and
+        /// ends with the fault at the latest. It can begin at a thread switch, before an atomic operation or after a
+        /// libc call. Stalls are frequent at first, and become rarer over time. Model processes are not affected.
         pub fn slow_threads(process: ProcessId, longest: Duration);
     }
 
@@ -149,7 +149,7 @@ family! {
         pub fn disconnect(process: ProcessId);
     }
 
-    /// Replies to one request of the process with an error after which it should try again.
+    /// Replies to one request of the process with a retryable error.
     Reject(process: P) {
         /// One request gets a retryable error, and has no effect.
         kind: Reject = "reject" in Network,
@@ -160,7 +160,7 @@ family! {
         effects: |m| m.action = Some(Action::Reject(*process)),
         /// Replies to the request for which the fault has [waited](super::Condition::request) with a retryable error,
         /// and keeps it from taking effect. `process` must be its sender. An HTTP/1.1 request gets the status 503, and
-        /// the commit of a serializable transaction of Postgres the error 40001. For any other request, the fault is
+        /// the commit of a serializable Postgres transaction gets error 40001. For any other request, the fault is
         /// skipped.
         pub fn reject(process: ProcessId);
     }

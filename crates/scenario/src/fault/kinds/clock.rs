@@ -40,7 +40,7 @@ family! {
         /// Makes the process's clocks run faster by `ppm` parts per million, slower if negative.
         ///
         /// # Panics
-        /// If `ppm` is a million or more in either direction.
+        /// Panics if `ppm` is a million or more in either direction.
         pub fn clock_drift(process: ProcessId, ppm: i64);
     }
 
@@ -65,7 +65,7 @@ family! {
         /// [`behind`].
         ///
         /// # Panics
-        /// If `window` is not longer than a second.
+        /// Panics if `window` is not longer than a second.
         pub fn leap_smear(process: ProcessId, window: Duration);
     }
 }

@@ -31,7 +31,7 @@ family! {
         /// is overwritten.
         ///
         /// # Panics
-        /// If `probability` is not within 0..=1.
+        /// Panics if `probability` is not within 0..=1.
         pub fn disk_bit_rot(process: ProcessId, probability: impl TryInto<Probability, Error: fmt::Display>)
             => What::DiskLatent(process, Latent::BitRot, checked(probability), Zone::WHOLE);
 
@@ -39,14 +39,14 @@ family! {
         /// intact.
         ///
         /// # Panics
-        /// If `probability` is not within 0..=1.
+        /// Panics if `probability` is not within 0..=1.
         pub fn disk_bit_flips(process: ProcessId, probability: impl TryInto<Probability, Error: fmt::Display>)
             => What::DiskLatent(process, Latent::BitFlip, checked(probability), Zone::WHOLE);
 
         /// Makes a read from the process's disk return a sector from another location, with this probability.
         ///
         /// # Panics
-        /// If `probability` is not within 0..=1.
+        /// Panics if `probability` is not within 0..=1.
         pub fn disk_misdirected_reads(process: ProcessId, probability: impl TryInto<Probability, Error: fmt::Display>)
             => What::DiskLatent(process, Latent::MisdirectedRead, checked(probability), Zone::WHOLE);
 
@@ -54,21 +54,21 @@ family! {
         /// sectors written since the fault began have previous contents.
         ///
         /// # Panics
-        /// If `probability` is not within 0..=1.
+        /// Panics if `probability` is not within 0..=1.
         pub fn disk_stale_reads(process: ProcessId, probability: impl TryInto<Probability, Error: fmt::Display>)
             => What::DiskLatent(process, Latent::StaleRead, checked(probability), Zone::WHOLE);
 
         /// Discards a write to the process's disk and reports success, with this probability.
         ///
         /// # Panics
-        /// If `probability` is not within 0..=1.
+        /// Panics if `probability` is not within 0..=1.
         pub fn disk_lost_writes(process: ProcessId, probability: impl TryInto<Probability, Error: fmt::Display>)
             => What::DiskLatent(process, Latent::LostWrite, checked(probability), Zone::WHOLE);
 
         /// Writes a sector to the wrong location of the process's disk and reports success, with this probability.
         ///
         /// # Panics
-        /// If `probability` is not within 0..=1.
+        /// Panics if `probability` is not within 0..=1.
         pub fn disk_misdirected_writes(process: ProcessId, probability: impl TryInto<Probability, Error: fmt::Display>)
             => What::DiskLatent(process, Latent::MisdirectedWrite, checked(probability), Zone::WHOLE);
     }
@@ -78,7 +78,7 @@ impl Fault {
     /// Restricts a fault that corrupts a disk to `zone`.
     ///
     /// # Panics
-    /// If the fault does not corrupt a disk, or the zone is invalid.
+    /// Panics if the fault does not corrupt a disk, or the zone is invalid.
     #[track_caller]
     pub fn within(mut self, zone: Zone) -> Self {
         let kind = self.what.kind();

@@ -15,7 +15,7 @@ family! {
         /// Makes reads from the process's disk fail with EIO, with this probability.
         ///
         /// # Panics
-        /// If `probability` is not within 0..=1.
+        /// Panics if `probability` is not within 0..=1.
         pub fn disk_read_errors(process: ProcessId, probability: impl TryInto<Probability, Error: fmt::Display>);
     }
 
@@ -31,7 +31,7 @@ family! {
         /// Makes writes to the process's disk fail with EIO, with this probability.
         ///
         /// # Panics
-        /// If `probability` is not within 0..=1.
+        /// Panics if `probability` is not within 0..=1.
         pub fn disk_write_errors(process: ProcessId, probability: impl TryInto<Probability, Error: fmt::Display>);
     }
 
@@ -47,7 +47,7 @@ family! {
         /// Makes syncs of the process's disk fail with EIO, with this probability. The data stays pending.
         ///
         /// # Panics
-        /// If `probability` is not within 0..=1.
+        /// Panics if `probability` is not within 0..=1.
         pub fn disk_sync_errors(process: ProcessId, probability: impl TryInto<Probability, Error: fmt::Display>);
     }
 
@@ -101,11 +101,11 @@ family! {
         /// not slow an idle machine. If two such faults affect one machine, the greater share applies.
         ///
         /// # Panics
-        /// If `share` is not within 0..=1.
+        /// Panics if `share` is not within 0..=1.
         pub fn steal_cpu(process: ProcessId, share: impl TryInto<Probability, Error: fmt::Display>);
     }
 
-    /// Takes this fraction of the memory of the process's machine. Healing starts the processes that were killed for
+    /// Takes this fraction of the memory of the process's machine. Healing restarts the processes that were killed for
     /// it.
     MemoryPressure(process: P, share: Probability) {
         /// A part of the memory is taken.
@@ -120,11 +120,11 @@ family! {
         // The fault may kill the named process. The other processes of its machine are not known here.
         harm: Harm::Down(process),
         /// Takes this fraction of the memory of the process's machine. While the rest is too small for the memory in
-        /// use, the process that uses most is killed. Healing starts the processes that were killed for this reason. If
+        /// use, the process that uses most is killed. Healing restarts the processes that were killed for this reason. If
         /// two such faults affect one machine, the greater share applies.
         ///
         /// # Panics
-        /// If `share` is not within 0..=1.
+        /// Panics if `share` is not within 0..=1.
         pub fn memory_pressure(process: ProcessId, share: impl TryInto<Probability, Error: fmt::Display>);
     }
 
@@ -143,7 +143,7 @@ family! {
         /// behaviour of ext4 and XFS on Linux.
         ///
         /// # Panics
-        /// If `probability` is not within 0..=1.
+        /// Panics if `probability` is not within 0..=1.
         pub fn disk_sync_drops(process: ProcessId, probability: impl TryInto<Probability, Error: fmt::Display>);
     }
 
@@ -160,7 +160,7 @@ family! {
         /// once: reads return the previous contents.
         ///
         /// # Panics
-        /// If `probability` is not within 0..=1.
+        /// Panics if `probability` is not within 0..=1.
         pub fn disk_sync_reverts(process: ProcessId, probability: impl TryInto<Probability, Error: fmt::Display>);
     }
 
@@ -177,22 +177,22 @@ family! {
         pub fn disk_read_only(process: ProcessId);
     }
 
-    /// Limits the operations a second; excess operations wait.
+    /// Limits the operations per second; excess operations wait.
     DiskIops(process: P, operations: u64) {
-        /// The operations of a disk are limited to a number a second.
+        /// A disk's operations per second are limited.
         kind: DiskIops = "disk-iops" in Resources,
         text: [PROCESS, number()],
         flaw: |_| (*operations == 0).then_some(machine::NO_PROGRESS),
         draw: |d| What::DiskIops(d.target(), 10 << d.below(10)),
         effects: |m| m.disk(*process, DiskChange::Iops(Some(*operations))),
-        /// Limits the process's disk to `operations` reads, writes and syncs a second. Excess operations wait.
+        /// Limits the process's disk to `operations` reads, writes and syncs per second. Excess operations wait.
         ///
         /// # Panics
-        /// If `operations` is 0.
+        /// Panics if `operations` is 0.
         pub fn disk_iops(process: ProcessId, operations: u64);
     }
 
-    /// Limits the bytes a second; excess operations wait.
+    /// Limits the bytes per second; excess operations wait.
     DiskBandwidth(process: P, bytes: Bytes) {
         /// The bandwidth of a disk is limited.
         kind: DiskBandwidth = "disk-bandwidth" in Resources,
@@ -203,7 +203,7 @@ family! {
         /// Limits the bandwidth of the process's disk for reads and writes. Excess operations wait.
         ///
         /// # Panics
-        /// If `bytes_per_second` is 0.
+        /// Panics if `bytes_per_second` is 0.
         pub fn disk_bandwidth(process: ProcessId, bytes_per_second: Bytes);
     }
 }

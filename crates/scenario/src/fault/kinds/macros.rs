@@ -69,7 +69,7 @@ macro_rules! table {
         }
 
         impl FaultKind {
-            /// All kinds, in the order of their declaration.
+            /// All kinds, in declaration order.
             pub const ALL: [Self; [$($($verb,)+)*].len()] = [$($(Self::$kind,)+)*];
 
             /// Returns the kind's verb in the text of a plan.
@@ -200,14 +200,14 @@ macro_rules! constructor {
             $(#[$doc])*
             ///
             /// # Panics
-            /// If `a` and `b` are the same process, or an argument is out of range.
+            /// Panics if `a` and `b` are the same process, or an argument is out of range.
             $two(a: ProcessId, b: ProcessId $(, $arg: $type)*) => What::$name(Between::Two(a, b) $(, checked($arg))*)
         );
         constructor!($name,
             #[doc = concat!("Like [`", stringify!($two), "`](Self::", stringify!($two), "), between all processes.")]
             ///
             /// # Panics
-            /// If an argument is out of range.
+            /// Panics if an argument is out of range.
             $all($($arg: $type),*) => What::$name(Between::Everyone $(, checked($arg))*)
         );
     };

@@ -18,7 +18,7 @@ family! {
         /// [`Sim::alias`](crate::sim::Sim::alias).
         ///
         /// # Panics
-        /// If `name` is empty.
+        /// Panics if `name` is empty.
         pub fn name_failure(name: impl Into<String>, how: NameFailure);
     }
 
@@ -35,7 +35,7 @@ family! {
         /// Makes lookups of `name` return the value from before its last change, like an outdated cache.
         ///
         /// # Panics
-        /// If `name` is empty.
+        /// Panics if `name` is empty.
         pub fn stale_name(name: impl Into<String>);
     }
 
@@ -56,14 +56,14 @@ family! {
         /// set then.
         ///
         /// # Panics
-        /// If `name` or `to` is empty, or `to` contains a process twice.
+        /// Panics if `name` or `to` is empty, or `to` contains a process twice.
         pub fn name_change(name: impl Into<String>, to: impl IntoIterator<Item = ProcessId>)
             => What::NameChange(name.into(), to.into_iter().collect());
     }
 
     /// Applies this rule of the simulation to every packet.
     Rule(name: String) {
-        /// A named rule decides about packets.
+        /// A named rule is applied to packets.
         kind: Rule = "rule" in Network,
         text: [RULE],
         flaw: |_| name.is_empty().then_some("the rule has no name; expected a rule that the simulation declares"),
@@ -73,7 +73,7 @@ family! {
         /// Applies the rule `name` of the simulation to every packet. See [`Sim::rule`](crate::sim::Sim::rule).
         ///
         /// # Panics
-        /// If `name` is empty.
+        /// Panics if `name` is empty.
         pub fn rule(name: impl Into<String>);
     }
 }

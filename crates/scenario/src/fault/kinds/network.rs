@@ -20,7 +20,7 @@ family! {
         /// Blocks all packets between the groups. Processes in no group are unaffected.
         ///
         /// # Panics
-        /// If there are fewer than two groups, a group is empty, or a process is in two groups.
+        /// Panics if there are fewer than two groups, a group is empty, or a process is in two groups.
         pub fn partition(groups: &[&[ProcessId]])
             => What::Partition(groups.iter().map(|g| g.to_vec()).collect());
     }
@@ -55,7 +55,7 @@ family! {
         /// Blocks packets from `from` to `to`. The opposite direction stays open.
         ///
         /// # Panics
-        /// If `from` and `to` are the same process.
+        /// Panics if `from` and `to` are the same process.
         pub fn cut(from: ProcessId, to: ProcessId);
     }
 
@@ -148,7 +148,8 @@ family! {
         /// Blocks all packets between the groups, while `via` stays connected to all of them.
         ///
         /// # Panics
-        /// If there are fewer than two groups, a group is empty, a process is in two groups, or `via` is in a group.
+        /// Panics if there are fewer than two groups, a group is empty, a process is in two groups, or `via` is in a
+        /// group.
         pub fn bridge(via: ProcessId, groups: &[&[ProcessId]])
             => What::Bridge(via, groups.iter().map(|g| g.to_vec()).collect());
     }
@@ -156,7 +157,7 @@ family! {
     /// Holds the packets of these processes, adding one process after each step in the first order, then releasing one
     /// after each step in the second order.
     Swizzle(clog: Vec<P>, unclog: Vec<P>, #[serde(with = "serde_ns")] step: Duration) {
-        /// Processes are disconnected one by one, and reconnected in another order.
+        /// Processes are disconnected one by one, and reconnected in a different order.
         kind: Swizzle = "swizzle" in Network,
         text: [
             GROUP,
@@ -201,7 +202,7 @@ family! {
         /// ("swizzle-clogging" in FoundationDB's simulation).
         ///
         /// # Panics
-        /// If `back` does not contain the same processes, each once, or `step` is zero.
+        /// Panics if `back` does not contain the same processes, each once, or `step` is zero.
         pub fn swizzle(processes: &[ProcessId], back: &[ProcessId], step: Duration);
     }
 

@@ -1,7 +1,7 @@
 //! Faults that end or suspend a process.
 
 family! {
-    /// Kills the process; its machine keeps running. Healing starts it again.
+    /// Kills the process; its machine keeps running. Healing restarts it.
     Kill(process: P) {
         /// A process is killed; its machine keeps running.
         kind: Kill = "kill" in Termination,
@@ -10,8 +10,8 @@ family! {
         draw: |d| What::Kill(d.target()),
         effects: |m| m.pair(Effect::Kill(*process), Effect::Restart(*process)),
         harm: Harm::Down(process),
-        /// Kills the process. Its machine closes the sockets, and completed writes are kept. Healing starts the process
-        /// again.
+        /// Kills the process. Its machine closes the sockets, and completed writes are kept. Healing restarts the
+        /// process.
         pub fn kill(process: ProcessId);
     }
 
@@ -25,11 +25,11 @@ family! {
         effects: |m| m.pair(Effect::PowerLoss(*process), Effect::Restart(*process)),
         harm: Harm::Down(process),
         /// Cuts the power of the process's machine. Peers keep half-open connections, and unsynced data is lost.
-        /// Healing starts the process again.
+        /// Healing restarts the process.
         pub fn power_loss(process: ProcessId);
     }
 
-    /// Kills the process and starts it again immediately.
+    /// Kills the process and restarts it immediately.
     Restart(process: P) {
         /// A process is killed and starts again immediately.
         kind: Restart = "restart" in Termination,
@@ -39,11 +39,11 @@ family! {
         draw: |d| What::Restart(d.target()),
         effects: |m| m.inject.extend([Effect::Kill(*process), Effect::Restart(*process)]),
         harm: Harm::Down(process),
-        /// Kills the process and starts it again immediately.
+        /// Kills the process and restarts it immediately.
         pub fn restart(process: ProcessId);
     }
 
-    /// Asks the process to exit, and kills it after the grace period. Healing starts it again.
+    /// Asks the process to exit, and kills it after the grace period. Healing restarts it.
     Shutdown(process: P, #[serde(with = "serde_ns")] grace: Duration) {
         /// A process is asked to exit, and killed after a grace period.
         kind: Shutdown = "shutdown" in Termination,
@@ -55,11 +55,11 @@ family! {
         effects: |m| m.pair(Effect::Shutdown(*process, *grace), Effect::Restart(*process)),
         harm: Harm::Down(process),
         /// Asks the process to exit (an unmodified program receives SIGTERM), and kills it after `grace`. Healing
-        /// starts it again.
+        /// restarts it.
         pub fn shutdown(process: ProcessId, grace: Duration);
     }
 
-    /// Sends a signal, which kills a process that does not handle it. Healing starts the process again if it has ended.
+    /// Sends a signal, which kills a process that does not handle it. Healing restarts the process if it has ended.
     Signal(process: P, signal: Signal) {
         /// A process receives a signal.
         kind: Signal = "signal" in Termination,
@@ -71,7 +71,7 @@ family! {
         /// Sends a signal to the process. An unmodified program receives it in its handlers, `sigwait` or
         /// `tokio::signal`; a model process receives it in [`process::signal`](crate::process::signal), which has
         /// precedence in a tokio process too. A process that does not handle the signal is killed, as by
-        /// [`kill`](Self::kill). Healing starts the process again if it has ended.
+        /// [`kill`](Self::kill). Healing restarts the process if it has ended.
         ///
         /// ```
         /// use std::time::Duration;

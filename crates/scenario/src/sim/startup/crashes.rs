@@ -45,7 +45,7 @@ impl SimConfig {
 }
 
 impl Sim {
-    /// Sets whether a crash-point search also cuts the power during the [startup](Self::ready_on_port). Default: no.
+    /// Sets whether a crash-point search also cuts the power during the [startup](Self::ready_on_port). Default: `false`.
     ///
     /// The process must then listen, print and pass its probes again, and processes that have not started wait for that.
     ///
