@@ -4,13 +4,14 @@ use std::ffi::OsString;
 use std::num::IntErrorKind;
 use std::path::PathBuf;
 
-use clap::{Args, Parser, Subcommand, ValueEnum};
+use clap::{Arg, Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
 use tumult_runner::search::command_name;
 
 use crate::bundle::{Name, Number};
 use crate::check::Check;
 use crate::copied;
 use crate::debug::Debugging;
+use crate::files;
 use crate::frameworks::Framework;
 use crate::instrument;
 use crate::messages;
@@ -347,7 +348,19 @@ pub(crate) struct Replay {
 impl Cli {
     /// Parses the arguments after the name of the program. Invalid arguments end the process with a message.
     pub(crate) fn of(arguments: &[OsString]) -> Self {
-        Self::parse_from(prepared(std::env::args_os().take(1).chain(arguments.iter().cloned())))
+        Self::try_of(std::env::args_os().take(1).chain(arguments.iter().cloned())).unwrap_or_else(|error| error.exit())
+    }
+
+    fn try_of(command_line: impl IntoIterator<Item = OsString>) -> Result<Self, clap::Error> {
+        let words = prepared(command_line);
+        let parsed = Self::try_parse_from(&words)?;
+        if !matches!(&parsed.command, Command::Run(run) if files::first(run).is_some()) {
+            return Ok(parsed);
+        }
+        // Only a campaign has options of its own. After an experiment file, every option belongs to `run`.
+        let only_files = |arguments: Arg| arguments.trailing_var_arg(false).allow_hyphen_values(false);
+        let command = Self::command().mut_subcommand("run", |run| run.mut_arg("arguments", only_files));
+        Self::from_arg_matches(&command.try_get_matches_from(words)?)
     }
 }
 

@@ -49,8 +49,10 @@ fn test_option(args: &Run) -> Option<&'static str> {
 /// Refuses arguments that no test uses.
 pub(crate) fn refuse(args: &Run) -> Result<(), Error> {
     let (Some(argument), Some(filter)) = (args.arguments.first(), &args.filter) else { return Ok(()) };
+    let is_option = argument.as_encoded_bytes().starts_with(b"-");
+    let fix = if is_option { "if `run --help` lists this option, put it before the filter" } else { "pass one filter" };
     Err(Error::new(format!(
-        "use the argument `{}`: only campaigns take additional arguments, and there is no campaign `{filter}`",
+        "use the argument `{}`: only campaigns take additional arguments, and there is no campaign `{filter}`; {fix}",
         argument.display()
     )))
 }

@@ -12,7 +12,7 @@ pub(crate) const PACKAGE: &str = "experiment-files";
 
 /// Returns the experiment files that the arguments name; none if they select tests.
 pub(crate) fn named(args: &Run) -> Result<Vec<&Path>, Error> {
-    let Some(first) = args.filter.as_deref().map(Path::new).filter(|first| is_file(first)) else { return Ok(vec![]) };
+    let Some(first) = first(args) else { return Ok(vec![]) };
     let set = [
         (args.total_time.is_some(), "--total-time"),
         (!args.packages.is_empty(), "--package"),
@@ -25,11 +25,16 @@ pub(crate) fn named(args: &Run) -> Result<Vec<&Path>, Error> {
     let all: Vec<&Path> = [first].into_iter().chain(args.arguments.iter().map(Path::new)).collect();
     match all.iter().find(|path| !is_file(path)) {
         Some(other) => Err(Error::new(format!(
-            "use the argument `{}`: expected an experiment file; with several files, put the options first",
+            "use the argument `{}`: expected an experiment file (`.toml` or `.toon`); run tests in a separate command",
             other.display()
         ))),
         None => Ok(all),
     }
+}
+
+/// Returns the filter, if it names a file.
+pub(crate) fn first(args: &Run) -> Option<&Path> {
+    args.filter.as_deref().map(Path::new).filter(|first| is_file(first))
 }
 
 /// Returns whether an argument stands for a file. No name of a test contains a dot.
@@ -84,9 +89,7 @@ mod tests {
 
     #[test]
     fn arguments_that_files_do_not_use_are_refused() {
-        assert!(
-            files("a.toml", &["b.toon", "--seeds"]).unwrap_err().contains("`--seeds`: expected an experiment file")
-        );
+        assert!(files("a.toml", &["b.toon", "FM_001"]).unwrap_err().contains("`FM_001`: expected an experiment file"));
         let args = Run { filter: Some("a.toml".into()), packages: vec!["kv".into()], ..Run::default() };
         assert!(named(&args).unwrap_err().to_string().contains("`--package` with an experiment file"));
     }

@@ -4,7 +4,7 @@ use super::*;
 
 fn read(line: &str) -> Result<Cli, String> {
     let args = line.split_whitespace().map(OsString::from);
-    Cli::try_parse_from(prepared(args)).map_err(|e| e.to_string())
+    Cli::try_of(args).map_err(|e| e.to_string())
 }
 
 fn run(line: &str) -> Run {
@@ -16,7 +16,6 @@ fn run(line: &str) -> Run {
 
 #[test]
 fn clap_definition_is_valid() {
-    use clap::CommandFactory as _;
     Cli::command().debug_assert();
 }
 
@@ -27,6 +26,14 @@ fn arguments_after_a_campaign_are_passed_on() {
     assert_eq!(campaign.arguments, ["--nodes", "5", "--fault", "slow_disk", "--seed", "7"]);
     let test = run("cargo-tumult run FM_001 --seeds 5 --package kv");
     assert_eq!((test.seeds, test.arguments.len()), (Some(5), 0));
+}
+
+#[test]
+fn options_can_follow_experiment_files() {
+    let all = run("tumult run a.toml -j1 b.toon --seeds 5 c.toml");
+    assert_eq!((all.filter.as_deref(), all.jobs, all.seeds), (Some("a.toml"), Some(1), Some(5)));
+    assert_eq!(all.arguments, ["b.toon", "c.toml"]);
+    assert!(read("tumult run a.toml --seed 1").unwrap_err().contains("unexpected argument '--seed'"));
 }
 
 #[test]
