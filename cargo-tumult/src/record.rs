@@ -246,6 +246,12 @@ impl Record {
         Some(replay_command(self.token.as_ref()?, self.features.as_deref()))
     }
 
+    /// Returns the noun for the number in `seeds`. A search of plans, crash points or requests counts its runs there.
+    pub(crate) fn unit(&self) -> &'static str {
+        // Only a search of several seeds has a progress. Earlier libraries wrote neither that nor the invocation.
+        if self.progress.is_none() && self.invocation.is_some() && self.seeds > 1 { "run" } else { "seed" }
+    }
+
     /// Returns the number of seeds that ran and, if the time budget ended the search, the number that was asked for.
     pub(crate) fn seeds_of_all(&self) -> String {
         match self.seeds_left {

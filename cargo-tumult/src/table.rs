@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use tumult_runner::search::{State, TestKind};
+use tumult_runner::search::{State, TestKind, problem_line};
 
 use crate::human::{count, duration};
 use crate::record::Record;
@@ -88,10 +88,10 @@ fn role(s: &Record) -> String {
     let verdict = if failed { "FAILED, " } else { "" };
     let violated: Vec<String> = s.violated.iter().map(|(id, seeds)| format!("{id} in {seeds}")).collect();
     let shown = match (s.kind, violated.is_empty()) {
-        (TestKind::Repro, true) => format!("nothing violated in {} seeds", s.seeds),
-        (TestKind::Repro, false) => format!("{} of {} seeds", violated.join(", "), s.seeds),
+        (TestKind::Repro, true) => format!("nothing violated in {} {}s", s.seeds, s.unit()),
+        (TestKind::Repro, false) => format!("{} of {} {}s", violated.join(", "), s.seeds, s.unit()),
         // Violations are shown only if the test failed. Those of a passing one were expected.
-        (_, false) if failed => format!("{} of {} seeds", violated.join(", "), s.seeds),
+        (_, false) if failed => format!("{} of {} {}s", violated.join(", "), s.seeds, s.unit()),
         _ => format!("{} of {} triggered", s.met.unwrap_or(0), s.seeds),
     };
     format!("{}  {verdict}{shown}", s.kind.as_str())
@@ -102,7 +102,7 @@ fn other(s: &Record, with_package: bool) -> Row {
     let name = if with_package { format!("{} {}", s.package, s.test) } else { s.test.clone() };
     let score = s.score.map_or_else(String::new, |score| format!("score {score:.2}"));
     let times = format!("{} = {}", duration(wall_time(s)), duration(Duration::from_nanos(s.virtual_ns)));
-    vec![s.kind.as_str().to_owned(), name, count(s.seeds, "seed"), status(s).to_owned(), score, times]
+    vec![s.kind.as_str().to_owned(), name, count(s.seeds, s.unit()), status(s).to_owned(), score, times]
 }
 
 fn status(s: &Record) -> &'static str {
@@ -120,7 +120,26 @@ fn budgets(summaries: &[Record]) -> String {
 /// Lists the remarks and the problems of the tests.
 pub(crate) fn notes(summaries: &[Record]) -> String {
     let remarks = summaries.iter().flat_map(Record::remarks).map(|remark| format!("note: {remark}"));
-    remarks.chain(summaries.iter().flat_map(Record::problem_lines)).map(|line| one_line(&line) + "\n").collect()
+    remarks.chain(problem_lines(summaries)).map(|line| one_line(&line) + "\n").collect()
+}
+
+/// Lists the problems. A client without a timeout gives most tests of a suite the same warning, so only the first few
+/// of those are listed. Hangs have the same name, and are all listed.
+fn problem_lines(summaries: &[Record]) -> Vec<String> {
+    const NAME: &str = "missing-timeouts";
+    const WAITS_MAX: usize = 3;
+    let (mut lines, mut waits) = (vec![], vec![]);
+    for record in summaries {
+        for problem in record.problems() {
+            let is_wait = problem.name.as_deref() == Some(NAME) && problem.text.starts_with("no timeout");
+            if is_wait { &mut waits } else { &mut lines }.push(problem_line(&record.full_name(), problem));
+        }
+    }
+    if let more @ 2.. = waits.len().saturating_sub(WAITS_MAX) {
+        waits.truncate(WAITS_MAX);
+        waits.push(format!("warning: {more} more tests wait without a timeout (`{NAME}`); see the JUnit report"));
+    }
+    [lines, waits].concat()
 }
 
 /// Says what the passing tests have covered, if they are few. The result files always say it.
@@ -170,7 +189,8 @@ pub(crate) fn columns(mut rows: Vec<Row>) -> String {
 
 #[cfg(test)]
 pub(crate) mod tests {
-    use tumult_runner::search::{Status, Summary};
+    use tumult_base::judge::{Judgement, Problem, Severity};
+    use tumult_runner::search::{Progress, Status, Summary};
 
     use super::*;
 
@@ -296,6 +316,29 @@ pub(crate) mod tests {
             text.contains("prevent  on another machine") && text.contains("0 seeds   on another machine"),
             "{text}"
         );
+    }
+
+    #[test]
+    fn exhaustive_search_counts_runs_instead_of_seeds() {
+        let exhaustive = Record { invocation: Some("1".into()), ..summary().into() };
+        assert_eq!(role(&exhaustive), "repro  INV_001 in 41 of 64 runs");
+        assert_eq!(other(&exhaustive, false)[2], "64 runs");
+        let progress = Some(Progress { last_new_seed: 0, can_be_guided: false });
+        assert_eq!(other(&Record { progress, ..exhaustive }, false)[2], "64 seeds");
+    }
+
+    #[test]
+    fn many_missing_timeouts_are_counted_but_hangs_are_listed() {
+        let warned = |text: &str| {
+            let name = Some("missing-timeouts".into());
+            let problems = vec![Problem { severity: Severity::Warning, name, text: text.into() }];
+            Record { judgement: Some(Judgement { passes: true, problems, covered: String::new() }), ..summary().into() }
+        };
+        let mut all = vec![warned("no timeout ends a wait"); 22];
+        all.push(warned("it hangs"));
+        let text = notes(&all);
+        assert!(text.lines().count() == 5 && text.contains("19 more tests") && text.contains("it hangs"), "{text}");
+        assert_eq!(notes(&all[..4]).matches("no timeout ends").count(), 4);
     }
 
     #[test]
