@@ -1,6 +1,6 @@
 //! `cargo tumult run --total-time`: after the usual run, divides a time among the tests that passed, for further seeds.
 //!
-//! A survey gives each test the same time, to see whether it still reaches new places. The rest of the time is divided by
+//! A survey gives each test the same time, to see whether it coverage still growing. The rest of the time is divided by
 //! weight. The seeds of a test are always the same, so its second search repeats those of the survey.
 
 use std::path::{Path, PathBuf};
@@ -115,7 +115,7 @@ fn reasons(record: &Record, has_missed_estimate: bool) -> Vec<&'static str> {
     let last_failure = std::fs::metadata(record.folder.join(LAST_FAILURE)).and_then(|about| about.modified());
     let last_new = record.progress.as_ref().map_or(0, |progress| progress.last_new_seed);
     let all = [
-        (last_new > record.seeds / 2, "still reaches new places"),
+        (last_new > record.seeds / 2, "coverage still growing"),
         (last_failure.is_ok_and(|at| at.elapsed().unwrap_or_default() < RECENT), "failed recently"),
         (has_missed_estimate, "differed from its estimate"),
     ];
@@ -159,7 +159,7 @@ mod tests {
         let mut record = Record { folder: folder.clone(), ..passed(500) };
         note_failures(std::slice::from_ref(&record));
         assert_eq!(reasons(&record, false), [""; 0]);
-        assert_eq!(reasons(&passed(501), true), ["still reaches new places", "differed from its estimate"]);
+        assert_eq!(reasons(&passed(501), true), ["coverage still growing", "differed from its estimate"]);
 
         record.summary.status = Status::Failed;
         note_failures(std::slice::from_ref(&record));

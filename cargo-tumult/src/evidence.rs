@@ -185,7 +185,7 @@ fn verify(report: &Path, out: &Path) -> Result<ExitCode, Error> {
     let listed = listed(&text);
     if listed.is_empty() {
         return Err(Error::new(format!(
-            "verify {}: it lists no journal with its digest; is it a report of `{} evidence`?",
+            "verify {}: it lists no journal with its digest; was it written by `{} evidence`?",
             report.display(),
             command_name()
         )));

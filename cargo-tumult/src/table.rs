@@ -54,7 +54,7 @@ pub(crate) fn legend(summaries: &[Record]) -> String {
     } else {
         ""
     };
-    format!("times: real time = virtual time that it covers{score}")
+    format!("times: real time taken = virtual time simulated{score}")
 }
 
 /// Returns the row of a failure mode: its ID, name and state, the results of its tests, its score and its times.
@@ -343,7 +343,7 @@ pub(crate) mod tests {
 
     #[test]
     fn legend_explains_the_score_only_if_there_is_one() {
-        assert_eq!(legend(&[summary().into()]), "times: real time = virtual time that it covers");
+        assert_eq!(legend(&[summary().into()]), "times: real time taken = virtual time simulated");
         let scored = Summary { score: Some(0.5), ..summary() };
         assert!(
             legend(&[summary().into(), scored.into()]).ends_with("score: resilience from 0 (outage) to 1 (no effect)")

@@ -25,4 +25,4 @@ def given(path: str) -> Path:
 
 def installed(parser: argparse.ArgumentParser) -> Path:
     """Returns the command in PATH."""
-    return given(shutil.which("tumult") or parser.error("no folder of PATH has `tumult`; pass its path with --tumult"))
+    return given(shutil.which("tumult") or parser.error("`tumult` is not in PATH; pass its path with --tumult"))

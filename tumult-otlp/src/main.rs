@@ -95,7 +95,7 @@ fn problem(signal: Signal, count: Count, is_strict: bool) -> Option<Error> {
             }
             _ => "the next export sends them".to_owned(),
         };
-        return Some(error.and(&format!("{} stay unsent; {fix}", runs(signal, left))));
+        return Some(error.and(&format!("{} remain unsent; {fix}", runs(signal, left))));
     }
     (is_strict && partly + rejected + left > 0).then(|| {
         Error::new(format!(

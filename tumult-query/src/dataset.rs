@@ -173,7 +173,7 @@ fn read(path: &Path, only: Option<&[&str]>) -> Result<Vec<RecordBatch>, String> 
     let file = File::open(path).map_err(|e| e.to_string())?;
     let mut builder = ParquetRecordBatchReaderBuilder::try_new(file).map_err(|e| e.to_string())?;
     if builder.schema().fields() != columns::schema().fields() {
-        return Err("its columns are those of another version".to_owned());
+        return Err("its columns were written by a different version".to_owned());
     }
     if let Some(names) = only {
         let mask = ProjectionMask::columns(builder.parquet_schema(), names.iter().copied());

@@ -40,7 +40,7 @@ impl Rows {
 /// Fails if `sql` is not a valid query or the data set cannot be read.
 pub(crate) fn query(data_set: &DataSet, sql: &str) -> Result<Rows, Error> {
     let runtime = tokio::runtime::Builder::new_multi_thread().build();
-    let runtime = runtime.map_err(|e| Error::new(format!("start the engine: {e}")))?;
+    let runtime = runtime.map_err(|e| Error::new(format!("start the query engine: {e}")))?;
     runtime.block_on(async {
         let session = session(data_set)
             .await

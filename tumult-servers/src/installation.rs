@@ -23,7 +23,7 @@ impl Package {
             (wanted.is_file().then(|| wanted.to_owned()), "there is no such file")
         } else {
             let folders = std::env::split_paths(&path).chain(std::iter::once_with(self.folders).flatten());
-            (folders.map(|folder| folder.join(wanted)).find(|file| file.is_file()), "no folder of PATH has it")
+            (folders.map(|folder| folder.join(wanted)).find(|file| file.is_file()), "it is not in PATH")
         };
         let Some(found) = found else {
             panic!(

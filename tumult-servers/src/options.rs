@@ -27,7 +27,7 @@ impl Options {
         assert!(!value.contains(['\n', '\r']), "invalid value {value:?} of the option `{name}`: expected one line");
         assert!(
             !reserved.iter().any(|reserved| reserved.eq_ignore_ascii_case(name)),
-            "cannot set the option `{name}`: the declaration depends on its value; remove it, or start the server with \
+            "cannot set the option `{name}`: the preset depends on its value; remove it, or start the server with \
              `process::command`"
         );
         let is_repeatable = self.repeatable.iter().any(|repeatable| repeatable.eq_ignore_ascii_case(name));

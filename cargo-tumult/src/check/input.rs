@@ -53,7 +53,7 @@ pub(super) fn read(file: &Path, bytes_max: u64) -> Result<String, String> {
     source.take(bytes_max + 1).read_to_end(&mut bytes).map_err(|error| error.to_string())?;
     if bytes.len() as u64 > bytes_max {
         return Err(format!(
-            "it has more than {} KiB, a quarter of the memory limit: raise `--memory-limit`",
+            "it is larger than {} KiB, a quarter of the memory limit: raise `--memory-limit`",
             bytes_max >> 10
         ));
     }

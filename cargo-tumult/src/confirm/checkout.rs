@@ -88,7 +88,7 @@ impl Checkout {
 
 /// Returns the patch from a revision to the current files, without the tests.
 fn changes_since(root: &Path, revision: &str, scenario: &Path) -> Result<Vec<u8>, Error> {
-    let failed = |why: &str| Error::new(format!("return to the revision `{revision}`: {why}"));
+    let failed = |why: &str| Error::new(format!("restore revision `{revision}`: {why}"));
     let mut command = Command::new("git");
     command.current_dir(root).args(["diff-index", "--binary", "--relative", "--end-of-options", revision, "--", "."]);
     command

@@ -103,13 +103,15 @@ fn run_with_bug(
     variables.push(("CARGO_BUILD_BUILD_DIR", checkout.target()));
     variables.extend(std::env::var_os("TUMULT_EXPLAIN").is_none().then(|| ("TUMULT_EXPLAIN", "off".into())));
     if !cargo::failing_test(&arguments, &variables)?.lines.is_built() {
-        return Err(Error::new("build the current scenario with that code: see cargo's message above"));
+        return Err(Error::new("build the current scenario against the code with the bug: see cargo's message above"));
     }
     let why = match summaries::of_test(&out, &today.package, &today.test, since).and_then(|it| it.declaration) {
         Some(Declaration { symptom: Some(symptom), shows_bug: true, .. }) => return Ok(symptom),
         Some(Declaration { symptom: Some(other), .. }) => format!("the scenario fails in another way ({other})"),
-        Some(_) => "no run fails; fix the scenario, or name code that has the bug".to_owned(),
-        None => "the test did not run there; keep the scenario in tests/, or use `bug_patch`".to_owned(),
+        Some(_) => "no run fails; fix the scenario, or choose a version that has the bug".to_owned(),
+        None => {
+            "the test did not run in the workspace copy; keep the scenario in tests/, or use `bug_patch`".to_owned()
+        }
     };
     Err(Error::new(format!("catch the bug: {why}")))
 }

@@ -138,7 +138,8 @@ fn start_gdb(args: &Debugging, replaying: &Replaying, folder: &Path) -> Result<E
     debug::write(&folder.join("replaying.json"), replaying).map_err(Error::new)?;
     fs::write(&script, SCRIPT).map_err(|e| Error::new(format!("write {}: {e}", script.display())))?;
     let words = split_words(args.gdb.as_deref().unwrap_or("gdb"));
-    let (program, options) = words.split_first().ok_or_else(|| Error::new("use `--gdb`: name a program"))?;
+    let (program, options) =
+        words.split_first().ok_or_else(|| Error::new("use `--gdb`: the value is empty; name a program"))?;
     let mut gdb = Command::new(program);
     gdb.args(options).args(["-quiet", "-x"]).arg(&script).env(debug::FOLDER, folder);
     gdb.args(args.ex.iter().flat_map(|command| [OsString::from("-ex"), command.into()]));

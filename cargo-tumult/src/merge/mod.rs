@@ -71,7 +71,7 @@ pub(crate) fn merge(args: &Merge) -> Result<ExitCode, Error> {
     fs::create_dir_all(&out).map_err(|e| failed("create", &out, &e))?;
     for failure in &mut night.failures {
         if let Err(e) = failure.copy_page(&out) {
-            say(format_args!("warning: {}", failed("copy a page to", &out, &e)));
+            say(format_args!("warning: {}", failed("copy an HTML report to", &out, &e)));
         }
     }
     let merged = Merged {

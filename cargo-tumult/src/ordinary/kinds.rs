@@ -36,9 +36,9 @@ impl Kind {
     pub(super) const fn words(self) -> &'static str {
         match self {
             Self::Tests => "tests in one process",
-            Self::Clock => "the time of the start",
-            Self::Directories => "the order of directories",
-            Self::Atomics => "races of atomic operations",
+            Self::Clock => "start time",
+            Self::Directories => "directory entry order",
+            Self::Atomics => "races between atomic operations",
             Self::SlowThreads => "slow threads",
             Self::All => "everything",
         }

@@ -115,7 +115,7 @@ fn run_suite(
         let instrumented = schedule.display.suspend(|| {
             let tests = count(computing.len() as u64, "test");
             say(format_args!(
-                "note: building with `--instrument`, so that the computations of {tests} take virtual time"
+                "note: building with `--instrument`, so that CPU-bound code in {tests} consumes virtual time"
             ));
             suite.instrumented(&computing, args)
         })?;

@@ -161,7 +161,8 @@ impl Request {
 
     /// Returns the request for a program on this machine, which runs in the current folder.
     pub(super) fn for_program(self, command: &[String]) -> Result<Self, Error> {
-        let (program, arguments) = command.split_first().ok_or_else(|| Error::new("run a program: name one"))?;
+        let (program, arguments) =
+            command.split_first().ok_or_else(|| Error::new("run a program: the command line is empty"))?;
         let line = shlex::try_join(command.iter().map(String::as_str)).expect("an argument has no zero byte");
         let name = Path::new(program).file_name().unwrap_or_default().to_string_lossy();
         let words: Vec<&str> = [&*name].into_iter().chain(arguments.iter().map(String::as_str)).collect();

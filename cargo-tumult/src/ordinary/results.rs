@@ -15,7 +15,7 @@ use crate::table::{columns, notes};
 const REASON_LEN_MAX: usize = 100;
 
 /// Takes the place of [`varied`] in a search of requests.
-pub(super) const OF_REQUESTS: &str = "checked: repeated writes (PostgreSQL, Redis), open transactions (PostgreSQL), timeouts\n\
+pub(super) const OF_REQUESTS: &str = "checked: duplicate writes (PostgreSQL, Redis), open transactions (PostgreSQL), timeouts\n\
                                       not checked: the tests' own results under faults, ignored errors, mixed-up replies, scripts";
 
 /// Returns the table of the tests that did not pass, the most urgent first.
@@ -64,7 +64,7 @@ pub(super) fn closing(records: &[Record], unit: &str) -> String {
 
 /// Returns the lines that say what the seeds of these requests have varied, and what they have not.
 pub(super) fn varied(requests: &[Request], records: &[Record], has_groups: bool, is_instrumented: bool) -> String {
-    let (mut varied, mut fixed) = (vec!["the order of threads".to_owned(), "random bytes".to_owned()], vec![]);
+    let (mut varied, mut fixed) = (vec!["thread scheduling".to_owned(), "random bytes".to_owned()], vec![]);
     for kind in Kind::EACH {
         let has = |it: &&Request| it.varies.contains(&kind) || kind == Kind::SlowThreads && it.has_slow_threads();
         match requests.iter().filter(has).count() {
@@ -91,7 +91,7 @@ pub(super) fn varied(requests: &[Request], records: &[Record], has_groups: bool,
     if !is_instrumented && requests.iter().all(|request| !request.varies.contains(&Kind::Atomics)) {
         fixed.push("preemption of CPU-bound threads (they switch only at system calls)".to_owned());
     }
-    fixed.push("weak orders of memory".to_owned());
+    fixed.push("weak memory ordering".to_owned());
     format!("varied: {}\nnot varied: {}", varied.join(", "), fixed.join(", "))
 }
 

@@ -56,7 +56,8 @@ impl Suite<'_> {
             }
         }
         if single.is_empty() {
-            let why = if tests.is_empty() { "the targets have none" } else { "the filters select none" };
+            let why =
+                if tests.is_empty() { "the selected targets contain no tests" } else { "the filters select none" };
             return Err(Error::new(format!("find a test: {why}; `--list --include-ignored` prints all tests")));
         }
         let selected = tests.iter().filter(|it| is_selected(it)).map(Listed::name_in_harness);

@@ -66,7 +66,7 @@ fn picture(
     let mut svg = String::new();
     let area = SVGBackend::with_string(&mut svg, size).into_drawing_area();
     let drawn = draw(&area).and_then(|()| area.present());
-    drawn.map_err(|e| Error::new(format!("draw the picture of {title}: {e}")))?;
+    drawn.map_err(|e| Error::new(format!("draw the chart `{title}`: {e}")))?;
     drop(area);
     Ok(Picture { svg: with_title_and_style(&svg, &title), title })
 }

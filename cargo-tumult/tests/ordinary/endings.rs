@@ -120,7 +120,7 @@ fn killed_keeper_or_subcommand_fails_the_command_and_leaves_no_process() {
 #[test]
 fn native_run_leaves_no_process() {
     let passes = User::new("native end");
-    passes.run(NATIVE).has(1, &["one run without the simulation passes"]);
+    passes.run(NATIVE).has(1, &["one run outside the simulation passes"]);
     assert!(!is_alive(daemon(&passes).unwrap()));
 
     // On a busy machine, the time can be over before the daemon has started.

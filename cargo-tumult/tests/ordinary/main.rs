@@ -174,7 +174,7 @@ fn each_kind_of_problem_is_classified() {
             " of 20 seeds (",
             "\nalways failing shop::planted::is_broken src/lib.rs:",
             ": assertion `left == right` failed: broken everywhere",
-            "NATIVE one run without the simulation fails too",
+            "NATIVE one run outside the simulation fails too",
             "\nfailing only in the simulation shop::planted::needs_the_shell",
             "\nnot supported shop::planted::needs_a_missing_call the system call `remap_file_pages`",
             "\nnot supported shop::planted::needs_a_refused_flag urgent data (MSG_OOB)",
@@ -189,7 +189,7 @@ fn each_kind_of_problem_is_classified() {
     user.run("cargo tumult test missing_call sleeps --seeds 1").has(0, &["1 not supported, 1 passed"]);
     user.run("cargo tumult test missing_call").has(1, &["failed to simulate any test"]);
     let first = user.run("cargo tumult test --lib needs_the_shell sleeps --seeds 1 -j 1 --fail-fast --no-native");
-    first.has(1, &["1 always failing, 1 not run", "(not run natively)"]);
+    first.has(1, &["1 always failing, 1 not run", "(not run outside the simulation)"]);
 }
 
 #[test]

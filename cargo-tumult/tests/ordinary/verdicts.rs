@@ -86,7 +86,10 @@ fn table_status_junit_and_merge_agree_on_drawn_outcomes() {
 #[test]
 fn sleeping_test_passes_and_one_that_only_wakes_hangs() {
     let ran = User::new("progress").run("cargo tumult test --test outcomes patient wakes --seeds 1 --no-native");
-    ran.has(1, &["\nalways failing outcomes::wakes_without_end (not run natively) time limit", ", 2 passed"]);
+    ran.has(
+        1,
+        &["\nalways failing outcomes::wakes_without_end (not run outside the simulation) time limit", ", 2 passed"],
+    );
 }
 
 #[test]

@@ -85,6 +85,6 @@ fn silent_collector_is_given_up_after_the_timeout() {
         let sent = export_with(&vars, &endpoint, protocol_name(protocol), RUNS.path(), &["--again"]);
         let said = stderr(&sent).to_lowercase();
         assert!(["timeout", "timed out", "deadline"].iter().any(|word| said.contains(word)), "{said}");
-        assert!(said.contains("2 runs stay unsent"), "{said}");
+        assert!(said.contains("2 runs remain unsent"), "{said}");
     }
 }

@@ -169,7 +169,7 @@ fn unreachable_collector_causes_a_warning_and_runs_stay_unsent() {
         assert!(sent.status.success(), "{}", stderr(&sent));
         let said = stderr(&sent);
         assert!(said.starts_with(&format!("warning: failed to send to {}", closed.endpoint())), "{said}");
-        assert!(said.contains("2 runs stay unsent"), "{said}");
+        assert!(said.contains("2 runs remain unsent"), "{said}");
         let strict = export(&closed.endpoint(), protocol, out.path(), &["--strict"]);
         assert!(!strict.status.success());
     }
@@ -212,7 +212,7 @@ fn headers_and_compression_are_those_of_the_variables() {
         let receiver = Receiver::with(&[protocol, "wants-key"]);
         let send = |vars| export_with(vars, &receiver.endpoint(), protocol_name(protocol), out.path(), &[]);
         let without = send(&[]);
-        assert!(stderr(&without).contains(" no key; 2 runs stay unsent"), "{}", stderr(&without));
+        assert!(stderr(&without).contains(" no key; 2 runs remain unsent"), "{}", stderr(&without));
         let sent = send(&[("OTEL_EXPORTER_OTLP_HEADERS", "api-key=s%20e"), ("OTEL_EXPORTER_OTLP_COMPRESSION", "gzip")]);
         assert!(String::from_utf8_lossy(&sent.stdout).starts_with("2 runs sent"), "{}", stderr(&sent));
         assert_eq!(receiver.stop().iter().filter(|(path, _)| path == "/v1/traces").count(), 2);

@@ -43,7 +43,7 @@ fn other_answers_are_not_retried() {
 #[test]
 fn retries_end_after_five_attempts() {
     let (output, got) = exported(&["http", "fails", "503,503,503,503,503,503"], &["--timeout", "0"]);
-    assert!(stderr(&output).contains("503 Service Unavailable; 2 runs stay unsent"), "{output:?}");
+    assert!(stderr(&output).contains("503 Service Unavailable; 2 runs remain unsent"), "{output:?}");
     assert_eq!((count(&got, "failed"), got.len()), (5, 5));
 }
 
@@ -70,7 +70,7 @@ fn collector_without_metrics_gets_each_span_once() {
         for expected in ["2 runs sent", "0 runs sent"] {
             let output = send(&[], &[]);
             assert!(output.status.success() && output.stdout.starts_with(expected.as_bytes()), "{output:?}");
-            let fix = "the metrics of 2 runs stay unsent; check the endpoint, or set OTEL_METRICS_EXPORTER=none";
+            let fix = "the metrics of 2 runs remain unsent; check the endpoint, or set OTEL_METRICS_EXPORTER=none";
             assert!(stderr(&output).contains(fix), "{output:?}");
         }
         assert!(!send(&[], &["--strict"]).status.success());

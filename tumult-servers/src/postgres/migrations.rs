@@ -30,7 +30,7 @@ pub(super) fn step(shell: Command, tools: &Path, migrations: &[Migration]) -> Co
                 let files = match files(path) {
                     Ok(files) => files,
                     Err(error) => panic!(
-                        "failed to read the migrations `{}`: {error}; pass a file of SQL or a folder with such files, \
+                        "failed to read the migrations `{}`: {error}; pass an SQL file or a directory of SQL files, \
                          relative to the package",
                         path.display()
                     ),
@@ -66,7 +66,7 @@ fn files(path: &Path) -> io::Result<Vec<(String, PathBuf)>> {
         }
     }
     if files.is_empty() {
-        return Err(io::Error::other("the folder contains no `*.sql` and no `*/up.sql`"));
+        return Err(io::Error::other("the directory contains no `*.sql` and no `*/up.sql`"));
     }
     files.sort_by_cached_key(|(name, _)| (version(name), name.clone()));
     Ok(files)

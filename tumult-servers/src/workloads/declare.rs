@@ -139,7 +139,7 @@ impl Workload {
         }
         for (setting, duration) in [("timeout", self.timeout), ("recovery", self.recovery)] {
             if duration.is_zero() {
-                return Err(format!("`{setting}` is 0 s: expected a longer time"));
+                return Err(format!("`{setting}` is 0 s: expected a positive duration"));
             }
         }
         let has_port = |address: &str| address.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());

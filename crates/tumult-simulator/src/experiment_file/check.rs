@@ -29,8 +29,12 @@ pub(super) fn check(definition: &Definition) -> Result<(), Problem> {
 
 /// Does the same for a definition that needs no check of its own.
 pub(super) fn check_keys(definition: &Definition) -> Result<(), Problem> {
-    require(definition.title.contains(char::is_alphanumeric), "title", "the title has no words; write one")?;
-    require(definition.machine_names().next().is_some(), "machines", "there is none; add a machine or `servers`")?;
+    require(definition.title.contains(char::is_alphanumeric), "title", "the title needs at least one letter or digit")?;
+    require(
+        definition.machine_names().next().is_some(),
+        "machines",
+        "the experiment has no machines; add a machine or `servers`",
+    )?;
     let count = definition.machine_names().count() + definition.clients().count();
     let reason = format!("there are {count} machines and clients: expected at most {PROCESSES_MAX}");
     require(count <= PROCESSES_MAX, "machines", reason)?;
@@ -43,7 +47,7 @@ pub(super) fn check_keys(definition: &Definition) -> Result<(), Problem> {
         require(
             it.port.is_none_or(|port| ports.insert(port)),
             format!("{key}.port"),
-            "another server has this port; choose a free one",
+            "another server uses this port; choose a free one",
         )?;
     }
     names(definition)?;
@@ -118,7 +122,7 @@ pub(super) fn search(definition: &Definition) -> Result<(), Problem> {
 
 fn estimate(estimate: &Estimate) -> Result<(), Problem> {
     let is_time = estimate.expected_recovery_s.is_none_or(|s| s >= 0.0 && s.is_finite());
-    require(is_time, "estimate.expected_recovery_s", "expected a number of seconds from 0")?;
+    require(is_time, "estimate.expected_recovery_s", "expected a non-negative number of seconds")?;
     is_ratio(estimate.expected_degradation, "estimate.expected_degradation")?;
     is_ratio(estimate.confidence, "estimate.confidence")
 }
@@ -155,16 +159,16 @@ fn machine(key: &str, machine: &Machine) -> Result<(), Problem> {
         "the command is `one_off`; remove one of these keys",
     )?;
     if let Some(delay) = machine.restart_delay {
-        require(restarts, format!("{key}.restart_delay"), "the command never starts again; add `restart`")?;
+        require(restarts, format!("{key}.restart_delay"), "the command is never restarted; add `restart`")?;
         is_positive(delay.0, format!("{key}.restart_delay"))?;
     }
     if let Some(ready) = &machine.ready {
         let has_condition =
             machine.one_off || ready.port.is_some() || ready.output.is_some() || ready.command.is_some();
         require(has_condition, format!("{key}.ready"), "there is no condition; add `port`, `output` or `command`")?;
-        require(ready.port != Some(0), format!("{key}.ready.port"), "expected a port from 1")?;
+        require(ready.port != Some(0), format!("{key}.ready.port"), "expected a port from 1 to 65535")?;
         let is_line = ready.output.as_ref().is_none_or(|text| !text.is_empty() && !text.contains('\n'));
-        require(is_line, format!("{key}.ready.output"), "expected a part of one line")?;
+        require(is_line, format!("{key}.ready.output"), "expected non-empty text without line breaks")?;
         ready.within.map_or(Ok(()), |within| is_positive(within.0, format!("{key}.ready.within")))?;
     }
     let probe = machine.ready.iter().flat_map(|ready| &ready.command).map(|words| ("ready.command", words));
@@ -261,7 +265,7 @@ fn requests_of(key: &str, client: &Client, definition: &Definition) -> Result<()
 /// Finds the server of a request by `sql` or `redis`.
 fn login(key: &str, request: &Request, definition: &Definition) -> Result<(), Problem> {
     let (kinds, what): (&[_], _) = match request {
-        Request { sql: Some(_), .. } => (&[ServerKind::Postgres, ServerKind::Mariadb], "server for SQL"),
+        Request { sql: Some(_), .. } => (&[ServerKind::Postgres, ServerKind::Mariadb], "SQL server"),
         Request { redis: Some(_), .. } => (&[ServerKind::Redis], "Redis"),
         _ => {
             return require(
@@ -315,7 +319,7 @@ pub(super) fn request(
     let reason = "this key applies only to `http` and `tcp`; remove it";
     require(request.send.is_none() || request.http.is_some() || request.tcp.is_some(), key_of("send"), reason)?;
     let is_status = request.status.is_none_or(|status| (100..600).contains(&status));
-    require(is_status, key_of("status"), "expected a status of HTTP, such as 204")?;
+    require(is_status, key_of("status"), "expected an HTTP status code, such as 204")?;
     is_positive(request.timeout.0, key_of("timeout"))?;
 
     let has_number = request.texts().any(|(_, text)| Number::is_in(text));
@@ -366,7 +370,7 @@ fn fault(key: &str, line: &str, definition: &Definition) -> Result<(), Problem> 
     )?;
     let rules: Vec<String> = definition.servers.iter().flat_map(Server::rules).collect();
     if let (fault::What::Rule(name), [_, ..]) = (&fault.what, &rules[..]) {
-        is_among(name, rules.iter().map(String::as_str), "fault of S3", key)?;
+        is_among(name, rules.iter().map(String::as_str), "S3 fault", key)?;
     } else if let Some(why) = why_unusable(kind) {
         return Err(Problem::at(key, format!("an experiment file cannot use `{kind}`: {why}; choose another fault")));
     }

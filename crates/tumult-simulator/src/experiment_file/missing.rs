@@ -32,7 +32,7 @@ fn missing_in(line: &str, machine: &Machine, folder: &Path) -> Option<(String, S
     let variable = |word: &str| {
         let is_withheld =
             word.len() > 1 && word.contains('_') && !machine.env.contains_key(word) && std::env::var_os(word).is_some();
-        is_withheld.then(|| (format!("the variable {word} of your shell"), "set it in `env`".into()))
+        is_withheld.then(|| (format!("your shell's variable {word}"), "set it in `env`".into()))
     };
     let file = |word: &str| {
         let (path, name) = (Path::new(word), Path::new(word).file_name()?.to_str()?);
@@ -46,7 +46,8 @@ fn missing_in(line: &str, machine: &Machine, folder: &Path) -> Option<(String, S
             ));
         }
         let fix = format!("copy it with `files = {{ \"/{}\" = {name:?} }}`", word.trim_start_matches(['.', '/']));
-        (folder.join(name).is_file() && !is_given).then(|| (format!("{name}, which lies beside the experiment"), fix))
+        (folder.join(name).is_file() && !is_given)
+            .then(|| (format!("{name}, which is next to the experiment file"), fix))
     };
     if has(&TOO_EARLY) {
         return Some((

@@ -73,7 +73,7 @@ impl RandomFaults {
         if let Some(grace) = self.grace {
             let has_shutdowns = self.kinds.0.contains(&FaultKind::Shutdown.to_string());
             require(has_shutdowns, key("grace"), "the random faults include no shutdown; add `shutdown` to `kinds`")?;
-            let reason = "no such shutdown ends in time; make `phases.during` or the workload several times as long";
+            let reason = "a shutdown this long cannot finish in time; make `phases.during` or the workload several times as long";
             require(grace.0 < definition.time_for_faults(), key("grace"), reason)?;
         }
         let is_longer = self.long_outage.is_none_or(|outage| outage.0 > self.lasting[1].0);

@@ -205,7 +205,7 @@ impl Server {
         require(
             self.password.is_none() || is_alone,
             format!("{key}.password"),
-            "replicas and sentinels have none; remove it",
+            "a password is not supported with replicas or sentinels; remove it",
         )?;
         let reason = "there are no sentinels; add `sentinels`";
         require(self.sentinel_options.is_empty() || self.sentinels > Some(0), format!("{key}.sentinel_options"), reason)

@@ -168,8 +168,7 @@ fn missing_servers(seen: &Observation) -> Vec<String> {
 /// Describes the variables and the paths that only the real machine has.
 fn missing_parts(census: &Census<'_>, seen: &Observation, machine: &simulation::Machine) -> Vec<String> {
     let variables = decisive_variables(machine.withheld.iter().map(|(name, _)| name), |all| census.passes_with(all));
-    let variables =
-        variables.map(|name| format!("the variable {name} of your shell: the test passes with `--env {name}`"));
+    let variables = variables.map(|name| format!("your shell's variable {name}: the test passes with `--env {name}`"));
     let paths = seen.missing_paths().into_iter().take(PATHS_MAX).map(|path| {
         let folder = Path::new(&path).ancestors().find(|it| it.is_dir()).unwrap_or(Path::new("/")).display();
         format!("{path}, which only the real machine has: `--folder {folder}` makes it readable")
@@ -230,7 +229,7 @@ fn classified(census: &mut Census<'_>, request: &Request) -> Result<Judged, Stri
                 if let Some(section) = comparison {
                     judged.report.get_or_insert_default().sections.push(section);
                 } else if finding == Finding::Failing && request.is_test && request.servers.is_none() {
-                    judged.reason.insert_str(0, "(not run natively) ");
+                    judged.reason.insert_str(0, "(not run outside the simulation) ");
                 }
                 return Ok(judged);
             }

@@ -71,7 +71,7 @@ fn run_and_clean_up(_: &mut Command, _: Option<Duration>) -> io::Result<Option<E
 impl Native {
     /// Returns the part NATIVE of a report.
     pub(super) fn section(&self) -> Section {
-        let first = format!("one run without the simulation {}", self.ending);
+        let first = format!("one run outside the simulation {}", self.ending);
         let lines: Vec<&str> = self.output.lines().filter(|line| !self.has_passed && !line.trim().is_empty()).collect();
         let last = lines[lines.len().saturating_sub(LINES_MAX)..].iter().map(|line| format!("  {line}"));
         Section { label: Label::Native, lines: [first].into_iter().chain(last).collect() }

@@ -77,9 +77,9 @@ fn only_a_long_outage_outlasts_a_lease() {
 #[test]
 fn report_names_the_real_file_or_variable_that_a_machine_lacks() {
     for (script, hint) in [
-        ("cat lacks.toml", "lacks.toml, which lies beside the experiment"),
+        ("cat lacks.toml", "lacks.toml, which is next to the experiment file"),
         (concat!("cat ", env!("CARGO_MANIFEST_DIR"), "/README.md"), "README.md, which only the real machine has"),
-        ("echo ${API_KEY?}", "the variable API_KEY of your shell"),
+        ("echo ${API_KEY?}", "your shell's variable API_KEY"),
     ] {
         let text = file("", CONNECT, &format!("{}\nready.port = 80", serving_after(script)));
         run("lacks.toml", text, &[("API_KEY", "1")]).assert_fails_with(&[hint]);

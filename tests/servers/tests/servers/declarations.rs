@@ -24,7 +24,7 @@ pub(crate) fn refusal<T>(declare: impl FnOnce(&mut Sim) -> T) -> String {
 fn missing_server_is_named_with_the_command_that_installs_it() {
     let (passed, output) = child::run("workloads::etcd::cluster_keeps_all_guarantees_under_faults", &[("PATH", "")]);
     assert!(!passed);
-    assert_contains(&output, &["failed to find `etcd`: no folder of PATH has it", "apt install etcd-server"]);
+    assert_contains(&output, &["failed to find `etcd`: it is not in PATH", "apt install etcd-server"]);
     assert_contains(&output, &["HINT    the test failed during setup"]);
     assert!(!output.contains(" TURN ") && !output.contains(" SUSPECT "), "{output}");
 

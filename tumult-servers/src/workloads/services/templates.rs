@@ -80,7 +80,7 @@ impl Templates {
             }
             if !self.are_commands && split_request(template).is_none() {
                 return Err(format!(
-                    "invalid request `{template}`: expected a method, a path and perhaps a body, such as `PUT /keys/1 7`"
+                    "invalid request `{template}`: expected a method, a path and an optional body, such as `PUT /keys/1 7`"
                 ));
             }
         }
