@@ -23,13 +23,13 @@ pub enum S3Fault {
     SlowRequest,
     /// A request takes effect at once, but its response is [delayed](crate::S3::slow_delay).
     SlowAnswer,
-    /// The connection closes in the middle of the body of a successful response.
+    /// The connection closes partway through a successful response's body.
     CutBody,
     /// A write takes effect, and the connection closes without a response.
     LostAnswer,
     /// A write takes effect, but gets `500 InternalError`.
     ErrorAfterWrite,
-    /// A completion of an upload, or a copy of an object or part, has no effect. It gets the status 200, and
+    /// Completing an upload, or copying an object or part, has no effect. The response has status 200, with
     /// `InternalError` in the body. [`with_faults`](crate::S3Server::with_faults) does not add this kind.
     ErrorInBody,
 }
@@ -50,7 +50,7 @@ impl S3Fault {
     /// The kinds that `with_faults` adds to a profile. A further one would change the faults that each seed draws.
     pub(crate) const DRAWN: &[Self] = Self::ALL.split_at(7).0;
 
-    /// Returns the name under which plans and reports list this fault of a server.
+    /// Returns the name under which plans and reports list this fault for `server`.
     pub fn rule_name(self, server: &str) -> String {
         format!("{server}.{self}")
     }

@@ -1,4 +1,4 @@
-//! An S3 server for simulations of `tumult-sim`, with faults that can be planned, generated from the seed and shrunk.
+//! An S3 server for `tumult-sim` simulations, with faults that can be planned, generated from the seed and shrunk.
 //!
 //! The server speaks HTTP, so clients such as `aws-sdk-s3` and `object_store` need only its
 //! [`endpoint`](S3Server::endpoint). Here a write takes effect, but its response is lost:
@@ -29,7 +29,7 @@
 //! | buckets | `CreateBucket`, `HeadBucket`, `DeleteBucket`, `ListBuckets`, `GetBucketLocation` |
 //!
 //! They support ranges, conditions, metadata and checksums. Other operations return `501 NotImplemented`. The server
-//! accepts any credentials, and checks no signature.
+//! accepts any credentials, and does not verify signatures.
 
 #![forbid(unsafe_code)]
 

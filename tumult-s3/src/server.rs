@@ -11,7 +11,7 @@ use crate::connection::{self, PORT};
 use crate::faults::{ActiveFaults, S3Fault};
 use crate::store::{Content, Limits, Object, Objects, PAGE_SIZE_MAX, REGION, SharedStore};
 
-/// The settings of an S3 server. [`declare`](Self::declare) adds the server to a simulation.
+/// A builder for an S3 server. [`declare`](Self::declare) adds the server to a simulation.
 #[derive(Clone, Debug)]
 #[must_use = "the server does not exist until `declare` is called"]
 pub struct S3 {
@@ -22,7 +22,7 @@ pub struct S3 {
 }
 
 impl S3 {
-    /// Returns the settings of a server without buckets, whose process is called `name`.
+    /// Creates a builder for a server with no buckets, whose process is called `name`.
     pub fn new(name: impl Into<String>) -> Self {
         Self { name: name.into(), buckets: vec![], limits: Limits::default(), delay: Duration::from_secs(40) }
     }
@@ -30,7 +30,7 @@ impl S3 {
     /// Adds an empty bucket.
     ///
     /// # Panics
-    /// Panics if S3 does not allow the name.
+    /// Panics if `name` is not a valid S3 bucket name.
     #[track_caller]
     pub fn bucket(mut self, name: &str) -> Self {
         assert!(
@@ -41,12 +41,12 @@ impl S3 {
         self
     }
 
-    /// Sets the maximum number of entries in a page of a listing. Default: 1,000, as in S3.
+    /// Sets the maximum number of entries per page of a listing. Default: 1,000, as in S3.
     ///
-    /// S3 may return fewer entries than the client asked for. A small page finds a client that reads only the first one.
+    /// S3 may return fewer entries than the client asked for. Small pages expose clients that do not paginate.
     ///
     /// # Panics
-    /// Panics unless `entries` is within 1 to 1,000.
+    /// Panics unless `entries` is between 1 and 1,000.
     #[track_caller]
     pub fn page_size(mut self, entries: usize) -> Self {
         assert!((1..=PAGE_SIZE_MAX).contains(&entries), "invalid page size {entries}: expected 1 to {PAGE_SIZE_MAX}");
@@ -67,7 +67,7 @@ impl S3 {
         Self { delay, ..self }
     }
 
-    /// Declares the process of the server, and a rule for each [`S3Fault`].
+    /// Declares the server's process and a rule for each [`S3Fault`].
     ///
     /// # Panics
     /// Panics if another process has the same name.
@@ -88,7 +88,7 @@ impl S3 {
 /// An S3 server in a simulation.
 ///
 /// Its objects and unfinished uploads are stored outside the process and its disk, as S3 replicates them before it
-/// replies. So they survive each fault.
+/// replies. They therefore survive every fault.
 #[derive(Clone, Debug)]
 pub struct S3Server {
     name: String,
@@ -100,7 +100,7 @@ pub struct S3Server {
 impl S3Server {
     /// Returns the URL of the server, such as `http://10.0.0.1:9000`.
     ///
-    /// It contains an address, because clients then put the bucket into the path, and not into the host name.
+    /// The URL contains an IP address, so that clients put the bucket in the path rather than in the host name.
     pub fn endpoint(&self) -> String {
         self.endpoint.clone()
     }
@@ -119,12 +119,12 @@ impl S3Server {
         variables.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
     }
 
-    /// Returns the process of the server, for kills, partitions and other faults.
+    /// Returns the server's process, for use in kills, partitions and other faults.
     pub fn process(&self) -> Process {
         self.process
     }
 
-    /// Returns a fault for [`Sim::fault`]. While it lasts, it affects each request to which `kind` applies.
+    /// Returns a fault for [`Sim::fault`]. While active, it affects every request to which `kind` applies.
     ///
     /// A server named `s3` reaches the point `s3.put` when it has received a `PUT`, and likewise `s3.get`, `s3.head`,
     /// `s3.post` and `s3.delete`. So this fault rejects only the third `PUT`:
@@ -150,7 +150,7 @@ impl S3Server {
         S3Fault::DRAWN.iter().fold(profile, |profile, kind| profile.rule(kind.rule_name(&self.name)))
     }
 
-    /// Stores an object without a request, for example before the run.
+    /// Stores an object directly, without sending a request, for example before the run.
     ///
     /// # Panics
     /// Panics if the bucket does not exist.
@@ -160,7 +160,7 @@ impl S3Server {
         self.with_bucket(bucket, |objects| objects.insert(key.to_owned(), object));
     }
 
-    /// Returns the data of an object without a request.
+    /// Returns an object's contents without sending a request.
     ///
     /// # Panics
     /// Panics if the bucket does not exist.
@@ -169,7 +169,7 @@ impl S3Server {
         self.with_bucket(bucket, |objects| objects.get(key).map(|object| object.content.data.clone()))
     }
 
-    /// Returns the keys of all objects in a bucket, in ascending order, without a request.
+    /// Returns the keys of all objects in a bucket, in ascending order, without sending a request.
     ///
     /// # Panics
     /// Panics if the bucket does not exist.

@@ -35,7 +35,7 @@ const RESERVED: &[&str] = &[
     "log-outputs",
 ];
 
-/// A cluster of etcd. It is ready when each member has joined and serves clients.
+/// An etcd cluster. It is ready once every member has joined and is serving clients.
 ///
 /// ```no_run
 /// # let mut sim = tumult_sim::Sim::new(1);
@@ -52,17 +52,17 @@ pub struct Etcd {
 }
 
 impl Etcd {
-    /// Describes a single member with this host name.
+    /// Creates a single-member preset with the given host name.
     pub fn new(name: impl Into<String>) -> Self {
         Self { name: name.into(), nodes: 1, executable: None, options: Options::default() }
     }
 
-    /// Sets the number of members. Several are called `NAME-1`, `NAME-2` and so on.
+    /// Sets the number of members. If there are several, they are named `NAME-1`, `NAME-2` and so on.
     pub fn nodes(self, count: usize) -> Self {
         Self { nodes: count, ..self }
     }
 
-    /// Chooses the executable, instead of the `etcd` in `PATH`.
+    /// Sets the executable to use instead of the `etcd` in `PATH`.
     pub fn executable(self, path: impl Into<PathBuf>) -> Self {
         Self { executable: Some(path.into()), ..self }
     }

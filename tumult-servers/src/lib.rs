@@ -1,4 +1,4 @@
-//! The real `PostgreSQL`, `MariaDB`, Redis, etcd and NATS as processes of a [simulation](tumult_sim::Sim).
+//! Runs real `PostgreSQL`, `MariaDB`, Redis, etcd and NATS servers in a [simulation](tumult_sim::Sim).
 //!
 //! ```no_run
 //! use std::time::Duration;
@@ -12,13 +12,13 @@
 //! sim.run();
 //! ```
 //!
-//! [`Postgres`], [`MariaDb`], [`Redis`], [`Etcd`] and [`Nats`] describe a server. Their `declare` method adds its
+//! [`Postgres`], [`MariaDb`], [`Redis`], [`Etcd`] and [`Nats`] are server presets. Their `declare` method adds its
 //! machines to a simulation, and returns them as [`Servers`]. Processes that are declared later start when the servers
-//! are ready, and so do the faults. Each server keeps its data in `/data` on its simulated disk, and by default asks
-//! for no password.
+//! are ready, and so do the faults. Each server keeps its data in `/data` on its simulated disk, and by default needs
+//! no password.
 //!
-//! With the `workloads` feature, the module `workloads` adds clients that check the guarantees of a server, and
-//! `clients` has their connections.
+//! With the `workloads` feature, the `workloads` module adds clients that check a server's guarantees, and
+//! `clients` provides the connections that they use.
 //!
 //! The servers must be installed, and the test must run on x86-64 Linux with glibc.
 

@@ -52,17 +52,17 @@ pub struct MariaDb {
 }
 
 impl MariaDb {
-    /// Describes a server with this host name.
+    /// Creates a preset with the given host name.
     pub fn new(name: impl Into<String>) -> Self {
         Self { name: name.into(), executable: None, options: Options::default(), statements: vec![] }
     }
 
-    /// Chooses the executable, instead of the `mariadbd` in `PATH` or `/usr/sbin`.
+    /// Sets the executable to use instead of the `mariadbd` in `PATH` or `/usr/sbin`.
     pub fn executable(self, path: impl Into<PathBuf>) -> Self {
         Self { executable: Some(path.into()), ..self }
     }
 
-    /// Passes the flag `--name=value` to the server, also in the preparation.
+    /// Passes the flag `--name=value` to the server, including while its disk is being prepared.
     ///
     /// # Panics
     /// Panics if the flag is malformed, or sets the addresses, data directory or log.
@@ -73,7 +73,7 @@ impl MariaDb {
         self
     }
 
-    /// Runs one statement in the database `test`, in the preparation and after the statements that were added before.
+    /// Runs one statement in the `test` database while the disk is being prepared, after any statements added earlier.
     pub fn sql(mut self, statement: impl Into<String>) -> Self {
         self.statements.push(statement.into());
         self

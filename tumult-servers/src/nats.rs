@@ -40,27 +40,27 @@ pub struct Nats {
 }
 
 impl Nats {
-    /// Describes a single broker with this host name.
+    /// Creates a single-broker preset with the given host name.
     pub fn new(name: impl Into<String>) -> Self {
         Self { name: name.into(), nodes: 1, has_jetstream: false, executable: None, options: Options::default() }
     }
 
-    /// Sets the number of brokers. Several form a cluster, and are called `NAME-1`, `NAME-2` and so on.
+    /// Sets the number of brokers. Multiple brokers form a cluster, and are named `NAME-1`, `NAME-2` and so on.
     pub fn nodes(self, count: usize) -> Self {
         Self { nodes: count, ..self }
     }
 
-    /// Enables `JetStream`, which stores streams on the disks.
+    /// Enables `JetStream`, which stores streams on disk.
     pub fn jetstream(self) -> Self {
         Self { has_jetstream: true, ..self }
     }
 
-    /// Chooses the executable, instead of the `nats-server` in `PATH` or `/usr/sbin`.
+    /// Sets the executable to use instead of the `nats-server` in `PATH` or `/usr/sbin`.
     pub fn executable(self, path: impl Into<PathBuf>) -> Self {
         Self { executable: Some(path.into()), ..self }
     }
 
-    /// Adds the line `name: value` to the configuration file of each broker. The value may be a map in braces.
+    /// Adds the line `name: value` to every broker's configuration file. The value may be a map in braces.
     ///
     /// # Panics
     /// Panics if the option is malformed, or sets the name, addresses, cluster or log file.

@@ -27,7 +27,7 @@ const RESERVED: &[&str] = &["port", "bind", "dir", "daemonize", "replicaof", "sl
 const REPEATABLE: &[&str] = &["save", "client-output-buffer-limit", "rename-command", "user", "loadmodule", "include"];
 const SENTINEL_REPEATABLE: &[&str] = &["rename-command", "known-replica", "known-slave", "known-sentinel"];
 
-/// Redis 6.2 or later. It is ready when each replica has the data of the primary, and each sentinel knows all replicas and
+/// Redis 6.2 or later. It is ready once every replica has the primary's data, and every sentinel knows all replicas and
 /// all other sentinels.
 ///
 /// ```no_run
@@ -48,7 +48,7 @@ pub struct Redis {
 }
 
 impl Redis {
-    /// Describes a primary with this host name.
+    /// Creates a preset for a primary with the given host name.
     pub fn new(name: impl Into<String>) -> Self {
         let redis = Self {
             name: name.into(),
@@ -62,24 +62,24 @@ impl Redis {
         redis.option("protected-mode", "no").option("repl-diskless-sync-delay", 0)
     }
 
-    /// Adds replicas, which are called `NAME-replica-1` and so on.
+    /// Adds replicas, named `NAME-replica-1` and so on.
     pub fn replicas(self, count: usize) -> Self {
         Self { replicas: count, ..self }
     }
 
-    /// Adds sentinels, which are called `NAME-sentinel-1` and so on. They know the primary as `NAME`, and their quorum is a
+    /// Adds sentinels, named `NAME-sentinel-1` and so on. They know the primary as `NAME`, and their quorum is a
     /// majority.
     pub fn sentinels(self, count: usize) -> Self {
         Self { sentinels: count, ..self }
     }
 
     /// Runs `redis-check-aof --fix` before each start, as an operator would. A power loss can leave zeros in the unsynced
-    /// end of the append-only file, and Redis does not start until this end is cut off.
+    /// tail of the append-only file, and Redis does not start until that tail is truncated.
     pub fn repair_at_start(self) -> Self {
         Self { repairs_at_start: true, ..self }
     }
 
-    /// Chooses the executable, such as `valkey-server`, instead of the `redis-server` in `PATH`.
+    /// Sets the executable to use, such as `valkey-server`, instead of the `redis-server` in `PATH`.
     pub fn executable(self, path: impl Into<PathBuf>) -> Self {
         Self { executable: Some(path.into()), ..self }
     }
@@ -97,7 +97,7 @@ impl Redis {
         self
     }
 
-    /// Adds the line `sentinel name NAME value` to the configuration file of each sentinel, for example for
+    /// Adds the line `sentinel name NAME value` to every sentinel's configuration file, for example for
     /// `down-after-milliseconds`. The values of `rename-command`, `known-replica` and `known-sentinel` accumulate.
     ///
     /// # Panics

@@ -3,7 +3,7 @@
 use tumult_sim::process::Command;
 use tumult_sim::{Process, Sim};
 
-/// The machines that a call of `declare` has added to a simulation.
+/// The machines that `declare` added to a simulation.
 #[derive(Clone, Debug)]
 pub struct Servers {
     pub(crate) nodes: Vec<Node>,
@@ -15,7 +15,7 @@ impl Servers {
         Self { nodes, sentinels: vec![] }
     }
 
-    /// Returns the process of the first node, for faults. That node begins as the primary of `PostgreSQL` or Redis.
+    /// Returns the first node's process, for use in faults. For `PostgreSQL` and Redis, this is the initial primary.
     pub fn process(&self) -> Process {
         self.nodes[0].process
     }
@@ -35,7 +35,7 @@ impl Servers {
         self.nodes.iter().map(Node::address).collect()
     }
 
-    /// Returns the processes of all nodes, and then those of the sentinels.
+    /// Returns the processes of all nodes, followed by the sentinels' processes.
     pub fn processes(&self) -> Vec<Process> {
         self.nodes.iter().chain(&self.sentinels).map(Node::process).collect()
     }
@@ -45,13 +45,13 @@ impl Servers {
         &self.nodes
     }
 
-    /// Returns the [sentinels](crate::Redis::sentinels) of Redis. Other servers have none.
+    /// Returns the Redis [sentinels](crate::Redis::sentinels). Other servers have none.
     pub fn sentinels(&self) -> &[Node] {
         &self.sentinels
     }
 }
 
-/// One machine with one server.
+/// A machine that runs one server.
 #[derive(Clone, Debug)]
 pub struct Node {
     name: String,
@@ -84,17 +84,17 @@ impl Node {
         &self.name
     }
 
-    /// Returns the process, for faults.
+    /// Returns the node's process, for use in faults.
     pub fn process(&self) -> Process {
         self.process
     }
 
-    /// Returns `host:port` for clients.
+    /// Returns the `host:port` address that clients connect to.
     pub fn address(&self) -> String {
         format!("{}:{}", self.name, self.endpoint.port)
     }
 
-    /// Returns the URL for clients.
+    /// Returns the URL that clients connect to.
     pub fn url(&self) -> String {
         format!("{}{}{}", self.endpoint.prefix, self.address(), self.endpoint.path)
     }

@@ -3,7 +3,7 @@
 use std::str::FromStr;
 use std::{fmt, io};
 
-/// The reason that an operation has no reply, and whether it may have had an effect.
+/// Why an operation did not get a valid reply, and whether it may have had an effect.
 ///
 /// If in doubt, return [`Unknown`](Self::Unknown), as the conversion from [`io::Error`] does. A checker raises a false
 /// alarm if an operation takes effect after it was reported as aborted or refused.
@@ -12,9 +12,9 @@ use std::{fmt, io};
 pub enum Error {
     /// The operation had no effect and the connection is still usable, as after a transaction conflict.
     Aborted(String),
-    /// The operation had no effect, and the client must connect again, as after a write to a replica.
+    /// The operation had no effect, and the client must reconnect, as after a write to a replica.
     Refused(String),
-    /// The operation may have taken effect, or may still do so, as after a timeout. The client must connect again.
+    /// The operation may have taken effect, or may still do so, as after a timeout. The client must reconnect.
     Unknown(String),
     /// No fault explains the reply, such as a string in place of a number. A workload fails the run.
     Unexpected(String),

@@ -13,7 +13,7 @@ use super::stream::malformed;
 pub struct EtcdClient(HttpClient);
 
 impl EtcdClient {
-    /// Connects to `host:port`. Each wait for the member ends after `timeout`.
+    /// Connects to `host:port`. Every wait for the member times out after `timeout`.
     ///
     /// # Errors
     /// Returns an error if the member is unreachable.
@@ -21,10 +21,10 @@ impl EtcdClient {
         HttpClient::connect(address, timeout).map(Self)
     }
 
-    /// Calls a method such as `kv/put`, and returns its reply. Keys and values are in Base64.
+    /// Calls a method such as `kv/put`, and returns its reply. Keys and values are Base64-encoded.
     ///
     /// # Errors
-    /// Returns [`Error::Unknown`] for an error of the member or the connection.
+    /// Returns [`Error::Unknown`] if the member reports an error or the connection fails.
     pub fn call(&mut self, method: &str, request: &Value) -> Result<Value, Error> {
         match self.0.request("POST", &format!("/v3/{method}"), &request.to_string())? {
             (200, body) => serde_json::from_slice(&body).map_err(|error| malformed("etcd", error)),

@@ -21,15 +21,15 @@ const ERROR: u8 = 0xff;
 /// The codes of a changed record, a time-out of a lock and a deadlock.
 const CONFLICTS: [u16; 3] = [1020, 1205, 1213];
 
-/// A session of the user `root` in `MariaDB` or `MySQL`, without a current database.
+/// A connection to `MariaDB` or `MySQL` as `root`, with no database selected.
 #[derive(Debug)]
 pub struct MysqlClient(Stream);
 
 impl MysqlClient {
-    /// Connects to `host:port`. Each wait for the server ends after `timeout`.
+    /// Connects to `host:port`. Every wait for the server times out after `timeout`.
     ///
     /// # Errors
-    /// Returns an error if the server is unreachable, or does not admit `root` without a password.
+    /// Returns an error if the server is unreachable, or does not accept `root` without a password.
     pub fn connect(address: &str, timeout: Duration) -> Result<Self, Error> {
         let mut client = Self(Stream::connect(address, timeout)?);
         client.log_in().map_err(Error::before_commit)?;
@@ -40,7 +40,7 @@ impl MysqlClient {
     ///
     /// # Errors
     /// Returns [`Error::Aborted`] after a conflict with another transaction; an open transaction then needs `ROLLBACK`.
-    /// Other errors of the server or the connection are [`Error::Unknown`].
+    /// Other server and connection errors are [`Error::Unknown`].
     pub fn query(&mut self, sql: &str) -> Result<Vec<Vec<String>>, Error> {
         self.send(0, &[&[QUERY], sql.as_bytes()].concat())?;
         if self.receive()?.first() == Some(&OK) {

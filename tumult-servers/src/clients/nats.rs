@@ -26,16 +26,16 @@ pub struct NatsClient {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct NatsMessage {
-    /// The content.
+    /// The message body.
     pub payload: String,
     /// The subject for a reply or an acknowledgement.
     pub reply: Option<String>,
-    /// The status of a message of the broker itself, such as 404 if a consumer has no messages.
+    /// The status code of a message from the broker itself, such as 404 if a consumer has no messages.
     pub status: Option<u16>,
 }
 
 impl NatsClient {
-    /// Connects to `host:port`. Each wait for the broker ends after `timeout`.
+    /// Connects to `host:port`. Every wait for the broker times out after `timeout`.
     ///
     /// # Errors
     /// Returns an error if the broker is unreachable.
@@ -53,10 +53,10 @@ impl NatsClient {
         Ok(client)
     }
 
-    /// Subscribes to `subject`, and waits until the broker has registered that.
+    /// Subscribes to `subject`, and waits until the broker has registered the subscription.
     ///
     /// # Errors
-    /// Returns [`Error::Unknown`] for an error of the broker or the connection.
+    /// Returns [`Error::Unknown`] on a broker or connection error.
     pub fn subscribe(&mut self, subject: &str) -> Result<(), Error> {
         self.subscriptions += 1;
         self.stream.send(format!("SUB {subject} {}\r\nPING\r\n", self.subscriptions).as_bytes())?;
@@ -72,10 +72,10 @@ impl NatsClient {
         self.stream.send(format!("PUB {subject} {}\r\n{payload}\r\n", payload.len()).as_bytes())
     }
 
-    /// Returns the next message of any subscription.
+    /// Returns the next message from any subscription.
     ///
     /// # Errors
-    /// Returns [`Error::Unknown`] for an error of the broker or the connection.
+    /// Returns [`Error::Unknown`] on a broker or connection error.
     pub fn receive(&mut self) -> Result<NatsMessage, Error> {
         self.receive_for(|_| true)
     }
@@ -83,7 +83,7 @@ impl NatsClient {
     /// Publishes a message, and returns the first reply.
     ///
     /// # Errors
-    /// Returns [`Error::Unknown`] if the subject has no subscriber, and for an error of the broker or the connection.
+    /// Returns [`Error::Unknown`] if the subject has no subscriber, or on a broker or connection error.
     pub fn request(&mut self, subject: &str, payload: &str) -> Result<NatsMessage, Error> {
         self.subscriptions += 1;
         let (id, len) = (self.subscriptions, payload.len());

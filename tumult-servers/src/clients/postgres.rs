@@ -14,12 +14,12 @@ use super::stream::{Stream, malformed};
 /// The codes of a serialization failure, a deadlock and a time-out of a lock.
 const CONFLICTS: [&str; 3] = ["40001", "40P01", "55P03"];
 
-/// A session of the user `postgres` in the database `postgres`.
+/// A connection to the `postgres` database as the user `postgres`.
 #[derive(Debug)]
 pub struct PostgresClient(Stream);
 
 impl PostgresClient {
-    /// Connects to `host:port`. Each wait for the server ends after `timeout`.
+    /// Connects to `host:port`. Every wait for the server times out after `timeout`.
     ///
     /// # Errors
     /// Returns an error if the server is unreachable, does not accept sessions yet, or asks for a password.
@@ -27,10 +27,10 @@ impl PostgresClient {
         Self::connect_with(address, &[("user", "postgres")], timeout)
     }
 
-    /// Connects with these parameters of the session, such as `user` and `database`.
+    /// Connects with the given session parameters, such as `user` and `database`.
     ///
     /// # Errors
-    /// Those of [`connect`](Self::connect).
+    /// Returns the same errors as [`connect`](Self::connect).
     pub fn connect_with(address: &str, parameters: &[(&str, &str)], timeout: Duration) -> Result<Self, Error> {
         let (mut client, mut message) = (Self(Stream::connect(address, timeout)?), BytesMut::new());
         frontend::startup_message(parameters.iter().copied(), &mut message)?;
@@ -42,7 +42,7 @@ impl PostgresClient {
     ///
     /// # Errors
     /// Returns [`Error::Aborted`] after a conflict with another transaction; an open transaction then needs `ROLLBACK`.
-    /// Other errors of the server or the connection are [`Error::Unknown`].
+    /// Other server and connection errors are [`Error::Unknown`].
     pub fn query(&mut self, sql: &str) -> Result<Vec<Vec<String>>, Error> {
         let mut message = BytesMut::new();
         frontend::query(sql, &mut message)?;

@@ -30,7 +30,7 @@ const REFUSALS: [&str; 10] = [
 pub struct RedisClient(Stream);
 
 impl RedisClient {
-    /// Connects to `host:port`. Each wait for the server ends after `timeout`.
+    /// Connects to `host:port`. Every wait for the server times out after `timeout`.
     ///
     /// # Errors
     /// Returns an error if the server is unreachable.
@@ -41,8 +41,8 @@ impl RedisClient {
     /// Sends a command such as `["SET", "key", "1"]`, and returns its reply: a string, a number, an array or `null`.
     ///
     /// # Errors
-    /// Returns [`Error::Refused`] if the server accepts no such commands at present, as a replica does for writes, or
-    /// a node of a cluster for the keys of another node. Other errors of the server or the connection are [`Error::Unknown`].
+    /// Returns [`Error::Refused`] if the server currently rejects such commands, as a replica does for writes, or
+    /// a cluster node for another node's keys. Other server and connection errors are [`Error::Unknown`].
     pub fn call(&mut self, command: impl IntoIterator<Item = impl AsRef<str>>) -> Result<Value, Error> {
         let words = command.into_iter().map(|word| OwnedFrame::BulkString(word.as_ref().into()));
         let command = OwnedFrame::Array(words.collect());

@@ -64,7 +64,7 @@ pub struct Postgres {
     login: Login,
 }
 
-/// The way in which a standby of [`Postgres`] receives commits.
+/// How a [`Postgres`] standby receives commits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Replication {
     /// A commit returns when the standby has it on its disk. Without the standby, commits wait.
@@ -74,7 +74,7 @@ pub enum Replication {
 }
 
 impl Postgres {
-    /// Describes a server with this host name. Its superuser and its database are called `postgres`.
+    /// Creates a preset with the given host name. Its superuser and its database are called `postgres`.
     pub fn new(name: impl Into<String>) -> Self {
         let options = Options::with_repeatable(REPEATABLE);
         Self {
@@ -93,52 +93,52 @@ impl Postgres {
         Self { standby: Some(replication), ..self }
     }
 
-    /// Chooses the executable, instead of the `postgres` in `PATH` or the latest in `/usr/lib/postgresql`. Its
+    /// Sets the executable to use instead of the `postgres` in `PATH` or the latest in `/usr/lib/postgresql`. Its
     /// directory must also contain `initdb`, `pg_ctl` and `psql`.
     pub fn executable(self, path: impl Into<PathBuf>) -> Self {
         Self { executable: Some(path.into()), ..self }
     }
 
-    /// Sets an option of `postgresql.conf` for the migrations, the primary and the standby. The value needs no quotes.
+    /// Sets a `postgresql.conf` option for the migrations, the primary and the standby. The value needs no quotes.
     ///
     /// # Panics
-    /// Panics if the option is malformed, or sets the addresses, data directory, replication or destination of the log.
+    /// Panics if the option is malformed, or sets the addresses, data directory, replication or log destination.
     #[track_caller]
     pub fn option(mut self, name: &str, value: impl Display) -> Self {
         self.options.set(name, value, RESERVED);
         self
     }
 
-    /// Adds a superuser with this name, which runs the migrations. [`Servers::url`] keeps naming `postgres`.
+    /// Adds a superuser with this name, which runs the migrations. [`Servers::url`] still uses `postgres`.
     pub fn user(mut self, name: impl Into<String>) -> Self {
         self.login.user = name.into();
         self
     }
 
-    /// Makes the server require this password from that user. This also adds the superuser `tumult_check`, which needs
+    /// Makes the server require this password from the user. This also adds the superuser `tumult_check`, which needs
     /// no password.
     pub fn password(mut self, password: impl Into<String>) -> Self {
         self.login.password = Some(password.into());
         self
     }
 
-    /// Adds a database with this name, in which the migrations run. [`Servers::url`] keeps naming `postgres`.
+    /// Adds a database with this name, in which the migrations run. [`Servers::url`] still uses `postgres`.
     pub fn database(mut self, name: impl Into<String>) -> Self {
         self.login.database = name.into();
         self
     }
 
-    /// Runs SQL in the preparation, after the migrations and the SQL that were added before.
+    /// Runs SQL while the disk is being prepared, after any migrations and SQL added earlier.
     pub fn sql(mut self, statements: impl Into<String>) -> Self {
         self.migrations.push(Migration::Text(statements.into()));
         self
     }
 
-    /// Runs a real SQL file, or all migrations in a real directory, during preparation.
+    /// Runs a real SQL file, or all migrations in a real directory, while the disk is being prepared.
     ///
-    /// The migrations of a directory are its `*.sql` files except `*.down.sql`, and the `up.sql` of its subdirectories,
+    /// A directory's migrations are its `*.sql` files except `*.down.sql`, and the `up.sql` of its subdirectories,
     /// as sqlx, refinery and Diesel write them. They run in the order of the numbers in their names. They are not
-    /// entered into the table in which such a tool records its migrations.
+    /// recorded in those tools' migration tables.
     pub fn migrations(mut self, path: impl Into<PathBuf>) -> Self {
         self.migrations.push(Migration::Path(path.into()));
         self

@@ -5,7 +5,8 @@ use tumult_sim::check::transactions::ListOp;
 
 use crate::clients::Error;
 
-/// A connection to a store of registers, for [`Target::register`](super::Target::register). Written values are positive.
+/// A connection to a service that stores registers, for [`Target::register`](super::Target::register). Written values
+/// are positive.
 pub trait RegisterClient {
     /// Returns the value of the register `key`, or 0 if it was never written.
     fn read(&mut self, key: u64) -> Result<u64, Error>;
@@ -16,13 +17,13 @@ pub trait RegisterClient {
     /// Sets the register `key` to `value` if it has the positive value `expected`. Returns whether the value matched.
     fn compare_and_set(&mut self, key: u64, expected: u64, value: u64) -> Result<bool, Error>;
 
-    /// Creates tables or the like during startup. It is called again after an error.
+    /// Performs setup, such as creating tables, during startup. It is retried after an error.
     fn prepare(&mut self) -> Result<(), Error> {
         Ok(())
     }
 }
 
-/// A connection to a store of a set, for [`Target::set`](super::Target::set).
+/// A connection to a service that stores a set, for [`Target::set`](super::Target::set).
 pub trait SetClient {
     /// Adds an element. No element is added twice.
     fn add(&mut self, element: u64) -> Result<(), Error>;
@@ -30,30 +31,30 @@ pub trait SetClient {
     /// Returns all elements, in any order.
     fn read(&mut self) -> Result<Vec<u64>, Error>;
 
-    /// Creates tables or the like during startup. It is called again after an error.
+    /// Performs setup, such as creating tables, during startup. It is retried after an error.
     fn prepare(&mut self) -> Result<(), Error> {
         Ok(())
     }
 }
 
-/// A connection to a store of lists with transactions, for [`Target::append`](super::Target::append).
+/// A connection to a transactional list store, for [`Target::append`](super::Target::append).
 pub trait AppendClient {
-    /// Runs the operations in one transaction, and sets the `values` of each read. A list is empty at first.
+    /// Runs the operations in one transaction, and sets the `values` of each read. Lists are initially empty.
     fn transact(&mut self, operations: &mut [ListOp]) -> Result<(), Error>;
 
-    /// Creates tables or the like during startup. It is called again after an error.
+    /// Performs setup, such as creating tables, during startup. It is retried after an error.
     fn prepare(&mut self) -> Result<(), Error> {
         Ok(())
     }
 }
 
-/// A connection to a store of accounts, for [`Target::bank`](super::Target::bank).
+/// A connection to a service that stores accounts, for [`Target::bank`](super::Target::bank).
 pub trait BankClient {
-    /// Creates the accounts `0..count`, each with `balance` during startup. It is called again after an error, so it
-    /// must not change an account that exists.
+    /// Creates the accounts `0..count`, each with `balance` during startup. It is retried after an error, so it
+    /// must not change an existing account.
     fn open_accounts(&mut self, count: u64, balance: i64) -> Result<(), Error>;
 
-    /// Moves `amount` between two different accounts. Returns [`Error::Aborted`] if `from` has less.
+    /// Moves `amount` between two different accounts. Returns [`Error::Aborted`] if `from` has insufficient funds.
     fn transfer(&mut self, from: u64, to: u64, amount: i64) -> Result<(), Error>;
 
     /// Returns each account with its balance, as of one instant.
@@ -72,7 +73,7 @@ pub trait QueueClient {
     /// Removes the element that [`receive`](Self::receive) has just returned.
     fn acknowledge(&mut self, element: u64) -> Result<(), Error>;
 
-    /// Creates the queue during startup. It is called again after an error.
+    /// Creates the queue during startup. It is retried after an error.
     fn prepare(&mut self) -> Result<(), Error> {
         Ok(())
     }

@@ -19,7 +19,7 @@ pub struct Clients {
 }
 
 impl Clients {
-    /// Returns the names of the clients, and then that of the process for the setup.
+    /// Returns the clients' names, followed by the name of the setup process.
     pub fn names(&self) -> &[String] {
         &self.names
     }
@@ -36,10 +36,10 @@ impl Clients {
 }
 
 impl Workload {
-    /// Adds the clients and the checker to a simulation. Declare the processes of the `target` before.
+    /// Adds the clients and the checker to a simulation. Declare the `target`'s processes first.
     ///
     /// # Panics
-    /// Panics with the errors of [`try_declare`](Self::try_declare).
+    /// Panics if [`try_declare`](Self::try_declare) would return an error.
     #[track_caller]
     pub fn declare(&self, sim: &mut Sim, target: impl Into<Target>) -> Clients {
         match self.try_declare(sim, target) {
@@ -48,7 +48,7 @@ impl Workload {
         }
     }
 
-    /// Like [`declare`](Self::declare), for settings that come from a file.
+    /// Like [`declare`](Self::declare), but returns an error instead of panicking, for settings that come from a file.
     ///
     /// # Errors
     /// Returns an error if the target has no client for this kind, if a setting is invalid or applies to another kind or
@@ -106,7 +106,7 @@ impl Workload {
             .map_err(|reason| InvalidWorkload(format!("invalid workload `{}`: {reason}", self.name)))
     }
 
-    /// Returns the names of the clients, and then that of the process for the setup.
+    /// Returns the clients' names, followed by the name of the setup process.
     pub(super) fn process_names(&self) -> Vec<String> {
         let clients = (1..=self.clients).map(|number| format!("{}-{number}", self.name));
         clients.chain([format!("{}-setup", self.name)]).collect()

@@ -1,4 +1,4 @@
-//! Built-in workloads: clients that use a service, and a checker of their history.
+//! Built-in workloads: clients that use a service, and a checker for their history.
 //!
 //! ```no_run
 //! use tumult_servers::Postgres;
@@ -19,10 +19,10 @@
 //!
 //! 1. During startup, the process `NAME-setup` connects, and creates tables, streams or accounts.
 //! 2. The clients `NAME-1`, `NAME-2` and so on perform random operations. If a server is unreachable or rejects an
-//!    operation, its client takes the next address. Faults can also pause or restart the clients.
+//!    operation, its client tries the next address. Faults can also pause or restart the clients.
 //! 3. The last client reads all data, and the checker judges the history.
 //!
-//! The run also fails if too few writes succeed, or if the last reads do not succeed.
+//! The run also fails if too few writes succeed, or if the final reads do not succeed.
 
 mod client;
 mod declare;

@@ -23,7 +23,7 @@ impl std::error::Error for InvalidWorkload {}
 pub enum Kind {
     /// Reads, writes and compare-and-sets of registers.
     Register,
-    /// Adds of elements to a set, and reads of the whole set.
+    /// Insertions into a set, and reads of the whole set.
     Set,
     /// Transactions that append to lists and read them.
     Append,
@@ -68,15 +68,15 @@ impl Kind {
 pub enum Guarantee {
     /// Register: each operation takes effect at one instant between its request and its reply.
     Linearizable,
-    /// Set: the read at the end returns each acknowledged element.
+    /// Set: the final read returns every acknowledged element.
     Durable,
     /// Set: each read returns all elements that were acknowledged or read before. The clients also read while they add.
     NoStaleReads,
     /// Append: the transactions satisfy this level.
     Isolation(Isolation),
-    /// Bank: each read has all accounts, the initial total, and no negative balance.
+    /// Bank: every read returns all accounts, the initial total, and no negative balance.
     ConstantTotal,
-    /// Queue: each acknowledged element is delivered, in any order and perhaps repeatedly.
+    /// Queue: each acknowledged element is delivered, in any order and possibly more than once.
     AtLeastOnce,
 }
 
@@ -157,7 +157,7 @@ impl Protocol {
     }
 }
 
-/// The isolation level that the transactions of a workload request from a database of SQL.
+/// The isolation level that a workload's transactions request from an SQL database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum SqlIsolation {

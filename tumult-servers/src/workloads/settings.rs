@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::{Guarantee, Kind, SqlIsolation};
 
-/// Clients that use a service, and the guarantee that their history must show.
+/// Clients that use a service, and the guarantee that their history must satisfy.
 ///
 /// [`declare`](Self::declare) rejects a setting that does not apply to the kind or to the target.
 ///
@@ -39,7 +39,7 @@ pub struct Workload {
 }
 
 impl Workload {
-    /// Describes a workload that claims the [default guarantee](Kind::default_guarantee) of its kind.
+    /// Creates a workload that claims the [default guarantee](Kind::default_guarantee) of its kind.
     pub fn new(kind: Kind) -> Self {
         Self {
             kind,
@@ -61,32 +61,32 @@ impl Workload {
         }
     }
 
-    /// Describes reads, writes and compare-and-sets of registers, which must be linearizable.
+    /// Creates a workload of reads, writes and compare-and-sets on registers, which must be linearizable.
     pub fn register() -> Self {
         Self::new(Kind::Register)
     }
 
-    /// Describes adds to a set, which must keep each acknowledged element.
+    /// Creates a workload that adds to a set, which must keep every acknowledged element.
     pub fn set() -> Self {
         Self::new(Kind::Set)
     }
 
-    /// Describes transactions that append to lists and read them, which must be serializable.
+    /// Creates a workload of transactions that append to lists and read them, which must be serializable.
     pub fn append() -> Self {
         Self::new(Kind::Append)
     }
 
-    /// Describes transfers between accounts, whose total must be constant.
+    /// Creates a workload of transfers between accounts, whose total must be constant.
     pub fn bank() -> Self {
         Self::new(Kind::Bank)
     }
 
-    /// Describes producers and consumers of a queue, which must deliver each acknowledged element.
+    /// Creates a workload of producers and consumers for a queue, which must deliver every acknowledged element.
     pub fn queue() -> Self {
         Self::new(Kind::Queue)
     }
 
-    /// Sets the guarantee that is checked, such as a [`Level`](tumult_sim::check::transactions::Level) of isolation.
+    /// Sets the guarantee to check, such as an isolation [`Level`](tumult_sim::check::transactions::Level).
     pub fn claims(self, guarantee: impl Into<Guarantee>) -> Self {
         Self { guarantee: guarantee.into(), ..self }
     }
@@ -101,7 +101,7 @@ impl Workload {
         Self { clients: count, ..self }
     }
 
-    /// Sets the time for which the clients perform operations. Like the times of faults, it counts from the end of the
+    /// Sets how long the clients perform operations. Like fault times, it is measured from the end of
     /// startup. Default: 5 s.
     pub fn duration(self, duration: Duration) -> Self {
         Self { duration, ..self }
@@ -113,12 +113,12 @@ impl Workload {
         Self { min_writes: count, ..self }
     }
 
-    /// Sets the mean time between two operations of a client. Default: 50 ms.
+    /// Sets the mean time between a client's operations. Default: 50 ms.
     pub fn pause(self, mean: Duration) -> Self {
         Self { pause: mean, ..self }
     }
 
-    /// Sets the time for which a client waits for a connection or a reply. Default: 2 s.
+    /// Sets how long a client waits for a connection or a reply. Default: 2 s.
     pub fn timeout(self, timeout: Duration) -> Self {
         Self { timeout, ..self }
     }
@@ -140,7 +140,8 @@ impl Workload {
         Self { keys: Some(count), ..self }
     }
 
-    /// Sets the number of writes after which a new register or list replaces one. This keeps the check fast. Default: 16.
+    /// Sets the number of writes after which a register or list is replaced by a new one. This keeps the check fast.
+    /// Default: 16.
     pub fn writes_per_key(self, count: u64) -> Self {
         Self { writes_per_key: Some(count), ..self }
     }

@@ -13,7 +13,7 @@ use crate::{Node, Servers};
 /// The service that a workload uses: a [`Servers`], any machines with a known [`Protocol`], or another service with
 /// [requests](Self::http), [commands](Self::commands) or a client of your own.
 ///
-/// Each address has the form `host:port`. The clients begin at different addresses, and take the next one if a server
+/// Each address has the form `host:port`. The clients start at different addresses, and try the next one if a server
 /// is unreachable, or rejects or redirects an operation.
 ///
 /// A client of your own is opened by a function that gets an address and the [timeout](super::Workload::timeout). It
@@ -84,7 +84,7 @@ macro_rules! connectors {
 
         impl Target {
             $(
-                #[doc = concat!("Describes a service for the workload `", stringify!($constructor), "`, whose")]
+                #[doc = concat!("Creates a target for the workload `", stringify!($constructor), "`, whose")]
                 #[doc = concat!("[`", stringify!($client), "`]s the function `connect` opens.")]
                 pub fn $constructor<C: $client + 'static>(
                     addresses: impl IntoIterator<Item = impl Into<String>>,
@@ -106,17 +106,17 @@ connectors! {
 }
 
 impl Target {
-    /// Describes the servers at these addresses.
+    /// Creates a target for the servers at the given addresses.
     pub fn new(protocol: Protocol, addresses: impl IntoIterator<Item = impl Into<String>>) -> Self {
         Self::of(Service::Known(protocol), addresses)
     }
 
-    /// Describes the Redis that the sentinels at these addresses monitor under the name `primary`.
+    /// Creates a target for the Redis server that the given sentinels monitor under the name `primary`.
     pub fn sentinels(primary: impl Into<String>, addresses: impl IntoIterator<Item = impl Into<String>>) -> Self {
         Self::of(Service::Sentinels(primary.into()), addresses)
     }
 
-    /// Describes a service by the HTTP request for each operation, as `METHOD PATH` or `METHOD PATH BODY`.
+    /// Creates a target from an HTTP request for each operation, as `METHOD PATH` or `METHOD PATH BODY`.
     ///
     /// | workload | operations and their placeholders | reply |
     /// |---|---|---|
@@ -137,7 +137,7 @@ impl Target {
     /// in a reply may be JSON or plain text.
     ///
     /// A status from 200 to 299 is a success, and so is 404 for `read` and `receive`. With 409 or 412, the operation had no
-    /// effect. With any other status, its outcome is unknown. After a redirect, the client takes the next address.
+    /// effect. With any other status, its outcome is unknown. After a redirect, the client tries the next address.
     pub fn http(
         addresses: impl IntoIterator<Item = impl Into<String>>,
         requests: impl IntoIterator<Item = (impl Into<String>, impl Into<String>)>,
@@ -146,7 +146,7 @@ impl Target {
         Self::of(Service::Templates(Templates { are_commands: false, operations }), addresses)
     }
 
-    /// Describes a service by a shell command for each operation. The operations are those of [`http`](Self::http), and
+    /// Creates a target from a shell command for each operation. The operations are those of [`http`](Self::http), and
     /// the reply is the standard output. If a command times out or does not exit with 0, its outcome is unknown.
     pub fn commands(
         addresses: impl IntoIterator<Item = impl Into<String>>,
@@ -156,7 +156,7 @@ impl Target {
         Self::of(Service::Templates(Templates { are_commands: true, operations }), addresses)
     }
 
-    /// Lets the clients start this real executable by its absolute path, besides the programs of the system.
+    /// Lets the clients start this real executable by its absolute path, in addition to the system's programs.
     pub fn executable(mut self, path: impl Into<PathBuf>) -> Self {
         self.executables.push(path.into());
         self
@@ -180,7 +180,7 @@ impl Target {
 }
 
 impl From<&Servers> for Target {
-    /// Describes all nodes of ready servers. If Redis has sentinels, the clients ask them for the primary.
+    /// Targets all nodes of a server preset. If Redis has sentinels, the clients ask them for the primary.
     fn from(servers: &Servers) -> Self {
         let first = &servers.nodes()[0];
         match servers.sentinels() {
