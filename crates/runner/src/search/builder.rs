@@ -71,8 +71,8 @@ pub struct Search {
     pub(super) patience: Duration,
     /// The memory for snapshots.
     pub(super) snapshots: Bytes,
-    /// Whether a search of requests ends at its first failure.
-    pub(super) fails_fast: bool,
+    /// The time for which a search of requests continues after a failure, unless it has a time budget. Zero always ends it.
+    pub(super) after_failure: Duration,
     /// Time limit for shrinking and explaining a failing case; `None` disables both.
     pub(super) explains: Option<Duration>,
     /// The same limit for the replay of a token, whose run was shrunk before.
@@ -124,7 +124,7 @@ impl Search {
             isolation: Isolation::Auto,
             patience: PATIENCE,
             snapshots: snapshots::BUDGET,
-            fails_fast: false,
+            after_failure: Duration::from_secs(60),
             explains: None,
             confirms: Replays::Three,
             strategy: Strategy::Seeds,
@@ -155,7 +155,9 @@ impl Search {
         search.isolation = env.isolation.unwrap_or(if decl.isolated { Isolation::Process } else { Isolation::Auto });
         search.patience = env.run_time_limit();
         search.snapshots = env.snapshots.unwrap_or(snapshots::BUDGET);
-        search.fails_fast = env.fails_fast;
+        if env.fails_fast {
+            search = search.fail_fast();
+        }
         let bounds = Bounds::requested(decl, env)?;
         // A search of requests knows the cause of each of its failures.
         search = search.explain(env.explain.unwrap_or(if bounds.requests { Duration::ZERO } else { EXPLAIN }));

@@ -89,7 +89,7 @@ impl Bounds {
                     self,
                     Self { faults: None | Some(1 | 2), crashes: None, losses_until: None, crash_states: None, .. }
                 ),
-                "failed to search: the only limit of a request search is `max_faults`, with 1 or 2; remove any other"
+                "failed to search: the only limit of a request search is `max_faults`, which must be 1 or 2; remove other limits"
             );
             return None;
         }
@@ -159,7 +159,7 @@ impl Search {
 
     /// Stops a [request search](Self::requests) at its first failure, instead of looking for additional causes.
     pub fn fail_fast(mut self) -> Self {
-        self.fails_fast = true;
+        self.after_failure = Duration::ZERO;
         self
     }
 

@@ -1,7 +1,7 @@
 //! [`Walk`]: tries several faults at each point of one plain run. The points are crash points or requests.
 
 use std::io::Write as _;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use super::progress::Progress;
 use super::{End, declared_faults, plain};
@@ -16,9 +16,8 @@ use tumult_scenario::sim::{RunOutcome, SimConfig};
 
 /// A batch of runs has whole points, and at least this many faults.
 pub(super) const BATCH: usize = 128;
-/// The same for each job of a walk that continues after a failure, and its time for that unless it has a time budget.
+/// The same for each job of a walk that continues after a failure.
 const BATCH_PER_JOB: usize = 8;
-const AFTER_FAILURE: Duration = Duration::from_secs(60);
 
 /// The index of a point, and of one of its faults.
 pub(super) type Trial = (usize, usize);
@@ -118,7 +117,8 @@ impl<'a> Walk<'a> {
             if complete < end || has_failed && self.runner.stops_at_failure {
                 break;
             }
-            limited.deadline = limited.deadline.or_else(|| has_failed.then(|| Instant::now() + AFTER_FAILURE));
+            limited.deadline =
+                limited.deadline.or_else(|| has_failed.then(|| Instant::now() + self.search.after_failure));
         }
         if !has_failed && self.done < self.total {
             return (End::Interrupted, followed);
