@@ -1,6 +1,6 @@
 //! `cargo tumult run --total-time`: after the usual run, divides a time among the tests that passed, for further seeds.
 //!
-//! A survey gives each test the same time, to see whether it coverage still growing. The rest of the time is divided by
+//! A survey gives each test the same time, to see whether it still reaches new places. The rest of the time is divided by
 //! weight. The seeds of a test are always the same, so its second search repeats those of the survey.
 
 use std::path::{Path, PathBuf};
