@@ -82,7 +82,7 @@ pub(super) fn paths() -> impl Iterator<Item = &'static str> {
 }
 
 /// Returns the file at a path without dots, unless the disk has one there.
-pub(super) fn find(me: &Thread, path: &str) -> Option<Location> {
+pub(crate) fn find(me: &Thread, path: &str) -> Option<Location> {
     let further = if me.process.remote.is_some() { OF_EXECUTABLES } else { &[] };
     let (path, text) = COMMON.iter().chain(further).find(|file| file.0 == path)?;
     with_disk(me, |disk| disk.metadata_as(path, Last::Kept)).is_err().then(|| Location::Text(path, text(me)))

@@ -28,7 +28,7 @@
 mod copy;
 mod current;
 mod device;
-mod etc;
+pub(crate) mod etc;
 mod fifo;
 mod file;
 mod flags;

@@ -290,6 +290,7 @@ fn extended_attributes(dir: &Path, log: &mut Log) {
         log.seen(os(libc::lremovexattr(link, name) as isize));
         log.seen(os(libc::removexattr(link, name) as isize));
         log.seen(os(libc::fremovexattr(fd, name) as isize));
+        log.seen(os(libc::getxattr(c"/etc/no-such-file".as_ptr(), name, room.cast(), 32)));
     }
     log.note(bytes);
 }

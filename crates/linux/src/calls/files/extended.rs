@@ -7,7 +7,7 @@ use tumult_kernel::disk::{Attribute, ExtendedAttributes, Of};
 
 use super::attributes::Target;
 use crate::errno::Errno;
-use crate::files::{OpenFile, permissions, with_disk};
+use crate::files::{OpenFile, etc, permissions, with_disk};
 use crate::memory::Ptr;
 use crate::thread::Thread;
 
@@ -43,13 +43,9 @@ three_forms!(removexattr lremovexattr fremovexattr => remove(name: Ptr<u8>) -> (
 fn at(me: &Thread, path: Ptr<u8>, flags: c_int) -> Result<Target, Errno> {
     match Target::at(me, AT_FDCWD, path, flags) {
         Err(Errno(libc::EROFS | libc::EPERM)) => Err(Errno(libc::EOPNOTSUPP)),
-        Ok(Target::Path(path)) if etc_provides(me, &path) => Err(Errno(libc::EOPNOTSUPP)),
+        Ok(Target::Path(path)) if etc::find(me, &path).is_some() => Err(Errno(libc::EOPNOTSUPP)),
         found => found,
     }
-}
-
-fn etc_provides(me: &Thread, path: &str) -> bool {
-    path.starts_with("/etc/") && with_disk(me, |disk| disk.extended_attributes(Of::Path(path)).is_none())
 }
 
 fn set(me: &Thread, file: &Target, name: Ptr<u8>, value: Ptr<u8>, len: usize, flags: c_int) -> Result<(), Errno> {
