@@ -15,7 +15,7 @@ use tumult_sim::fault::Fault;
 use tumult_sim::process::program;
 use tumult_sim::{Process, Sim};
 
-use super::maps::{map, open};
+use super::maps::{map, open, try_map};
 
 /// Runs `first`, injects the fault, and returns the output of `then` in the next incarnation. `survival` is the
 /// probability that unsynced data survives a power loss.
@@ -249,6 +249,32 @@ fn msync_makes_only_its_own_pages_durable() {
         || fs::read("/data/file").map(|bytes| [bytes[0], bytes[4096]]).ok(),
     );
     assert_eq!(kept, Some(*b"-b"));
+}
+
+#[test]
+fn msync_syncs_only_a_file_that_is_open_for_writing() {
+    let kept = |is_writable: bool| {
+        let sync = move || {
+            durable("hello").write_all_at(b"j", 0).unwrap();
+            let file = File::options().read(true).write(is_writable).open("/data/file").unwrap();
+            let memory = try_map(&file, 5, libc::PROT_READ, libc::MAP_SHARED, 0).unwrap();
+            // SAFETY: the memory is mapped.
+            assert_eq!(unsafe { libc::msync(memory, 5, libc::MS_SYNC) }, 0);
+        };
+        after_power_loss(sync, content)
+    };
+    assert_eq!(kept(false).as_deref(), Some("hello"));
+    assert_eq!(kept(true).as_deref(), Some("jello"));
+}
+
+#[test]
+fn writes_to_a_mapped_file_reach_the_disk_before_its_rename() {
+    let rename = || {
+        map(&durable("hello"), 5, libc::MAP_SHARED, 0)[0] = b'j';
+        fs::rename("/data/file", "/data/renamed").unwrap();
+    };
+    let kept = second_incarnation(Fault::power_loss, 1.0, rename, || fs::read_to_string("/data/renamed").ok());
+    assert_eq!(kept.as_deref(), Some("jello"));
 }
 
 #[test]

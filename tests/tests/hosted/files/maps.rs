@@ -42,7 +42,7 @@ fn pages(dir: &Path, count: u8) -> File {
     open(&dir.join("file"))
 }
 
-fn try_map(file: &File, len: usize, protection: i32, flags: i32, offset: i64) -> io::Result<*mut c_void> {
+pub(super) fn try_map(file: &File, len: usize, protection: i32, flags: i32, offset: i64) -> io::Result<*mut c_void> {
     // SAFETY: no existing mapping is replaced.
     let found = unsafe { libc::mmap(std::ptr::null_mut(), len, protection, flags, file.as_raw_fd(), offset) };
     if found == libc::MAP_FAILED { Err(io::Error::last_os_error()) } else { Ok(found) }
