@@ -102,7 +102,7 @@ impl Fired {
             return format!("{} of {by} is suspended between two calls, while the others run", thread());
         }
         if self.site == STALL {
-            return format!("a thread of {by} stalls at switch {} of threads", self.hit);
+            return format!("a thread of {by} stalls at thread switch {}", self.hit);
         }
         if self.site == STALL_IN_TURN {
             return format!("{} of {by} stalls at an atomic operation or a call", thread());

@@ -24,7 +24,7 @@ const UNITS: [(&str, u64); 10] = [
 pub fn parse_duration(text: &str) -> Result<Duration, String> {
     let (mut rest, mut ns) = (text.trim(), 0_u64);
     if rest.starts_with('-') {
-        return Err("negative duration: expected a duration from 0, such as 250ms".into());
+        return Err("negative duration: expected zero or more, such as 250ms".into());
     }
     if rest == "0" {
         return Ok(Duration::ZERO);

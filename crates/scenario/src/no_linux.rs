@@ -14,7 +14,7 @@ pub const IS_AVAILABLE: bool = false;
 /// The message names the platforms that support unmodified programs.
 pub fn check() -> Result<(), Error> {
     let message = "host a program: unmodified programs need 64-bit Linux with glibc, linked dynamically and without a \
-                   sanitizer, and the feature `programs` of tumult-sim; use a native process (an async closure) instead";
+                   sanitizer, and the feature `programs` of tumult-sim; use a model process (an async closure) instead";
     Err(Error::new(Kind::Config, message))
 }
 

@@ -161,7 +161,7 @@ fn spurious_wakeup_is_named_with_its_setting() {
         assert!(begun.elapsed() >= MS, "woken early");
     };
     let hints = hints_after_shrinking("park", |sim| _ = sim.client("app", program(park)));
-    assert_has(&hints, &["a wait of app", "spurious_wakeups(0.0)"]);
+    assert_has(&hints, &["app woke from", "spurious_wakeups(0.0)"]);
 }
 
 #[test]

@@ -40,7 +40,7 @@ impl LifeCycle {
                 errors.at_span(Span::call_site(), "`recover` needs the bug, which is `fixed`: remove `recover`");
             }
             (None, Some(source)) => {
-                errors.at(source, format!("only a fixed bug can be brought back: add `{}`", FIXED.example));
+                errors.at(source, format!("only a fixed bug can be reintroduced: add `{}`", FIXED.example));
             }
             _ => {}
         }

@@ -100,7 +100,7 @@ fn each_mistake_in_the_attribute_gives_one_message() {
         ),
         (
             quote!(id = "FM_001", symptom = "x", bug_patch = "p"),
-            "only a fixed bug can be brought back: add `fixed = \"0.7.12\"`",
+            "only a fixed bug can be reintroduced: add `fixed = \"0.7.12\"`",
         ),
         (
             quote!(id = "FM_001", symptom = "x", fixed = "1", bug_version = "0.1.0"),

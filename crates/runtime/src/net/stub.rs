@@ -127,7 +127,7 @@ impl Stub {
     #[track_caller]
     pub fn scripted<A: Into<Answer>>(answers: impl IntoIterator<Item = A>) -> Self {
         let answers: Vec<Answer> = answers.into_iter().map(Into::into).collect();
-        assert!(!answers.is_empty(), "failed to create a stub: the script is empty; pass at least one answer");
+        assert!(!answers.is_empty(), "failed to create a stub: the script is empty; pass at least one reply");
         let mut next = 0;
         Self::answering(move |_| {
             let answer = answers[next].clone();

@@ -58,7 +58,7 @@ impl Estimate {
     #[track_caller]
     pub fn recovery_s(mut self, s: f64) -> Self {
         if !(s >= 0.0 && s.is_finite()) {
-            refuse(s, "recovery time", "expected a finite number of seconds from 0");
+            refuse(s, "recovery time", "expected a finite, non-negative number of seconds");
         }
         self.0.expected_recovery_s = Some(s + 0.0);
         self

@@ -73,7 +73,7 @@ fn assert_each_once<T: PartialEq>(processes: &[T]) {
     let is_repeated = processes.iter().enumerate().any(|(n, process)| processes[..n].contains(process));
     assert!(
         !processes.is_empty() && !is_repeated,
-        "invalid rolling upgrade: its list of processes is empty or has one twice; name each process once"
+        "invalid rolling upgrade: its list of processes is empty or contains a duplicate; name each process once"
     );
 }
 

@@ -83,7 +83,10 @@ impl Condition {
     #[track_caller]
     fn narrowed(self, change: impl FnOnce(&mut Pattern)) -> Self {
         let Some(mut pattern) = self.pattern() else {
-            panic!("the point `{}` is no request; begin with `Condition::request` or `Condition::reply`", self.point);
+            panic!(
+                "the point `{}` is not a request; begin with `Condition::request` or `Condition::reply`",
+                self.point
+            );
         };
         change(&mut pattern);
         Self { point: pattern.to_string(), ..self }

@@ -35,7 +35,7 @@ impl<T> Query<T> {
     /// Panics if it is zero.
     #[track_caller]
     pub fn every(self, pause: Duration) -> Self {
-        assert!(!pause.is_zero(), "invalid pause of 0 s between two samples: expected a duration greater than zero");
+        assert!(!pause.is_zero(), "invalid delay of 0 s between samples: expected a duration greater than zero");
         Self { every: pause, ..self }
     }
 

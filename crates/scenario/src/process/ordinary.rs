@@ -162,7 +162,10 @@ impl Sim {
     /// programs.
     #[track_caller]
     pub fn ordinary_machine(&mut self, process: Process, machine: &OrdinaryMachine) {
-        assert!(!self.has_started(), "failed to set an ordinary machine: the simulation has started; set it before");
+        assert!(
+            !self.has_started(),
+            "failed to set the machine: the simulation has started; call `ordinary_machine` before the run"
+        );
         let places = (&machine.folders[..], machine.directory.as_deref());
         linux::make_ordinary(self.inner(), process, places, &machine.environment).or_panic();
         self.tcp(TcpConfig::default().split(0.0));

@@ -148,7 +148,10 @@ impl Sim {
     /// Panics if the simulation has started.
     #[track_caller]
     pub fn draw_faults(&mut self, profile: Profile, horizon: Duration) {
-        assert!(!self.started, "failed to draw faults: the simulation has started; call `draw_faults` before the run");
+        assert!(
+            !self.started,
+            "failed to add random faults: the simulation has started; call `draw_faults` before the run"
+        );
         self.faults.named_kinds.extend(profile.named_kinds());
         self.faults.profiles.push((profile, horizon));
     }
@@ -242,7 +245,7 @@ impl Sim {
         let declared = chosen.iter().take_while(|fault| !fault.id.starts_with(DRAWN)).count();
         let exceeds = |n: usize| budget.as_ref().is_some_and(|it| !it.allows_beside(&chosen[..n], &chosen[n]));
         if declared > 0 && (declared..chosen.len()).any(exceeds) {
-            return Err(Error::new(tumult_base::Kind::Config, "plan a drawn fault beside the declared ones"));
+            return Err(Error::new(tumult_base::Kind::Config, "add a random fault to the declared ones"));
         }
         let drawn: Plan = chosen.iter().filter(|f| f.id.starts_with(DRAWN)).cloned().collect::<Vec<_>>().try_into()?;
         self.faults.profiles.iter().try_for_each(|(profile, _)| self.complete(profile).check_budget(&drawn, &names))

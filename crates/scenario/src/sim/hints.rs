@@ -97,7 +97,7 @@ fn spurious_wakeups(fired: &[Fired]) -> Option<String> {
         count => format!(" (the last of {count} such events in the run)"),
     };
     Some(format!(
-        "a wait of {process} on a condition or in `thread::park` returned without a cause{times}\n  real systems have \
+        "{process} woke from a condition variable or `thread::park` without being notified{times}\n  real systems have \
          such spurious wake-ups too; `sim.spurious_wakeups(0.0)` turns them off"
     ))
 }

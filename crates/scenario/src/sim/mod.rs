@@ -371,7 +371,7 @@ impl Sim {
     /// Panics if the simulation has started, if `processes` is empty, or if one of the processes already has a machine.
     #[track_caller]
     pub fn machine(&mut self, processes: impl IntoIterator<Item = Process>) -> MachineSetter<'_> {
-        assert!(!self.started, "failed to declare a machine: the simulation has started; declare it before");
+        assert!(!self.started, "failed to declare a machine: the simulation has started; declare it earlier");
         let on: Vec<Process> = processes.into_iter().collect();
         assert!(!on.is_empty(), "failed to declare a machine: the list of its processes is empty; name at least one");
         let declared = self.run.world.borrow_mut().machines.declare(&on);
@@ -411,7 +411,7 @@ impl Sim {
     /// Panics if the simulation has started.
     #[track_caller]
     pub fn clock(&mut self, process: Process, config: tumult_runtime::time::ClockConfig) {
-        assert!(!self.started, "failed to set a clock: the simulation has started; set it before, or use a fault");
+        assert!(!self.started, "failed to set a clock: the simulation has started; set it earlier, or use a fault");
         let mut world = self.run.world.borrow_mut();
         let (now, epoch_ns) = (world.now(), self.config.epoch_ns);
         world.processes.get_mut(process).clock.configure(now, epoch_ns, config);

@@ -29,7 +29,7 @@ impl Sim {
     /// Panics if the simulation has started.
     #[track_caller]
     pub fn realism(&mut self, realism: tumult_kernel::Realism) {
-        assert!(!self.has_started(), "failed to set the realism: the simulation has started; set it before");
+        assert!(!self.has_started(), "failed to set the realism: the simulation has started; set it earlier");
         self.run.world.borrow_mut().net.tcp.common.realism = self.config.search.realism.unwrap_or(realism);
     }
 

@@ -93,7 +93,7 @@ impl Sim {
     /// Panics if the simulation has started.
     #[track_caller]
     pub fn start_after(&mut self, process: Process, others: impl IntoIterator<Item = Process>) {
-        assert!(!self.started, "failed to order the start-up: the simulation has started; call `start_after` before");
+        assert!(!self.started, "failed to set the startup order: the simulation has started; call `start_after` first");
         self.startup.order.entry(process).or_default().extend(others);
     }
 
@@ -114,7 +114,7 @@ impl Sim {
     fn conditions_of(&mut self, process: Process) -> &mut Conditions {
         assert!(
             !self.started,
-            "failed to declare when `{}` is ready: the start-up is over; declare it before the run, or wait with \
+            "failed to declare when `{}` is ready: startup is over; declare it before the run, or wait with \
              `run_until`",
             self.name(process)
         );

@@ -108,7 +108,7 @@ mod drawn {
             let number = self.workloads.len();
             let mut tree = match draw(&strategy, self.config.seed, number) {
                 Ok(tree) => tree,
-                Err(why) => panic!("failed to draw a workload: {why}; loosen the strategy's filters"),
+                Err(why) => panic!("failed to generate a workload: {why}; loosen the strategy's filters"),
             };
             let drawn = tree.current().len();
             let mut stepped = true;
@@ -147,7 +147,7 @@ mod drawn {
             length: impl Into<SizeRange>,
             operation: impl Strategy<Value = T>,
         ) -> Vec<Vec<T>> {
-            assert!(most > 0, "failed to draw a workload for at most 0 clients: allow at least one");
+            assert!(most > 0, "failed to generate a workload for at most 0 clients: allow at least one");
             let key = Key::root(self.config.seed).child("clients").numbered(self.workloads.len() as u64);
             let count = 1 + key.stream().below(most as u64) as usize;
             let mut clients: Vec<Vec<T>> = (0..count).map(|_| vec![]).collect();

@@ -72,7 +72,7 @@ family! {
         /// One child process of a machine is killed.
         kind: KillChild = "kill-child" in Termination,
         text: [PROCESS, CHILD],
-        instant: "only the program can start its child again; remove `for`",
+        instant: "only the program can restart its child; remove `for`",
         weight: 0,
         draw: |d| What::KillChild(d.target(), String::new()),
         effects: |m| m.signal_child(*process, name, added::SIGKILL),
@@ -140,7 +140,7 @@ family! {
         /// The connection of one request breaks.
         kind: Disconnect = "disconnect" in Network,
         text: [PROCESS],
-        instant: "only the program can connect again; remove `for`",
+        instant: "only the program can reconnect; remove `for`",
         weight: 0,
         draw: |d| What::Disconnect(d.target()),
         effects: |m| m.action = Some(Action::Disconnect(*process)),

@@ -212,11 +212,11 @@ family! {
         kind: Flap = "flap" in Network,
         text: [
             LINKS,
-            span("the time down, such as 200ms").after("down", "a time"),
-            span("the time up, such as 300ms").after("up", "a time"),
+            span("the downtime, such as 200ms").after("down", "a time"),
+            span("the uptime, such as 300ms").after("up", "a time"),
         ],
         flaw: |_| (down.is_zero() || up.is_zero())
-            .then_some("both times of a flapping link must be more than 0 s; for a link that stays down, use `cut`"),
+            .then_some("a flapping link's downtime and uptime must be more than 0 s; for a link that stays down, use `cut`"),
         needs: Needs::Processes(2),
         draw: |d| {
             let (down, up) = (d.millis(10, 1_000), d.millis(10, 1_000));

@@ -66,7 +66,7 @@ fn malformed_plan_fails_naming_line_token_and_fix() {
         ("f2 at 1s", "end of line", "expected a fault"),
         ("f2 at 1s explode a", "explode", "unknown fault: expected one of kill, power-loss, restart"),
         ("f2 at 1 kill a", "1", "missing unit: expected a number with ns, us, ms, s, min, h or d"),
-        ("f2 at -1s kill a", "-1s", "negative duration: expected a duration from 0"),
+        ("f2 at -1s kill a", "-1s", "negative duration: expected zero or more"),
         ("f2 at 1s kill a for -2s", "-2s", "negative duration"),
         ("f2 at 1s kill a for", "end of line", "a duration, such as 2s"),
         ("f2 at 1s kill a b", "b", "expected the end of the line, or `for`"),

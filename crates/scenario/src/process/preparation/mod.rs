@@ -70,7 +70,7 @@ fn describe(step: &Command, key: &mut String) -> Result<(), String> {
         let mut hasher = StableHasher::default();
         match source {
             FileSource::Real(real) => hash_tree(real, &mut hasher).map_err(|error| {
-                format!("cannot read `{}`: {error}; pass an existing file or folder to `file`", real.display())
+                format!("cannot read `{}`: {error}; pass an existing file or directory to `file`", real.display())
             })?,
             other => other.hash(&mut hasher),
         }
