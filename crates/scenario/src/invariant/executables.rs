@@ -68,8 +68,17 @@ pub(crate) fn apply_assertion(run: &Run, line: &[u8]) -> Option<Violation> {
 
 /// Parses JSON with the numbers that only Python writes. They become `null`.
 fn parse_with_infinities(line: &[u8]) -> serde_json::Result<Value> {
-    let text = String::from_utf8_lossy(line).into_owned();
-    serde_json::from_str(&["-Infinity", "Infinity", "NaN"].iter().fold(text, |text, word| text.replace(word, "null")))
+    let (mut json, mut is_string) = (String::new(), false);
+    for part in String::from_utf8_lossy(line).split_inclusive('"') {
+        if is_string {
+            json.push_str(part);
+        } else {
+            json.push_str(&part.replace("-Infinity", "null").replace("Infinity", "null").replace("NaN", "null"));
+        }
+        let is_escaped = part.bytes().rev().skip(1).take_while(|byte| *byte == b'\\').count() % 2 == 1;
+        is_string ^= !is_escaped;
+    }
+    serde_json::from_str(&json)
 }
 
 /// The fields of an `antithesis_assert`.
@@ -131,4 +140,15 @@ fn declare(world: &mut World, foreign: ForeignSite) -> (usize, &'static SiteInfo
 fn fail(run: &Run, message: String) {
     let process = run.world.borrow().living_actor();
     run.fail(Cause::Error { message }, process);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn infinities_become_null_only_outside_strings() {
+        let parsed = parse_with_infinities(br#"["not NaN", NaN, "\"Infinity\\", -Infinity, "", Infinity]"#).unwrap();
+        assert_eq!(parsed, serde_json::json!(["not NaN", null, "\"Infinity\\", null, "", null]));
+    }
 }
