@@ -149,6 +149,18 @@ fn healing_a_core_restarts_a_quorum_and_no_more() {
 }
 
 #[test]
+fn healing_a_core_ends_the_period_of_a_request_search() {
+    let mut sim = Sim::new(1);
+    sim.config.search.lists_requests = true;
+    let (_, count) = counter(&mut sim, "a", Duration::ZERO);
+    sim.budget(Budget::new().quorum(["a"]));
+    sim.heal_core(5 * SECOND);
+    sim.progresses(10 * SECOND, move || count.get());
+    sim.run();
+    assert_eq!(sim.take_listing().ends_at, Some(Time::ZERO + 5 * SECOND));
+}
+
+#[test]
 fn core_without_a_quorum_or_a_requirement_is_rejected() {
     let mut sim = Sim::new(1);
     sim.heal_core(SECOND);
