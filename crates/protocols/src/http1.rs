@@ -12,6 +12,8 @@ const HEADERS_MAX: usize = 128;
 struct Http1 {
     /// For each request without a response, whether its method is `HEAD`.
     unanswered: VecDeque<bool>,
+    /// For each side, the length of the complete chunks of its unfinished message.
+    scanned: [usize; 2],
 }
 
 pub(crate) fn recognize([client, _]: [&[u8]; 2]) -> Option<Box<dyn Protocol>> {
@@ -24,7 +26,9 @@ pub(crate) fn recognize([client, _]: [&[u8]; 2]) -> Option<Box<dyn Protocol>> {
 
 impl Protocol for Http1 {
     fn next(&mut self, side: Side, rest: Rest<'_>) -> Option<(usize, String)> {
-        if side == Side::Client { self.request(rest) } else { self.response(rest) }
+        let message = if side == Side::Client { self.request(rest)? } else { self.response(rest)? };
+        self.scanned[side as usize] = 0;
+        Some(message)
     }
 }
 
@@ -33,7 +37,9 @@ impl Http1 {
         let mut headers = [EMPTY_HEADER; HEADERS_MAX];
         let mut head = Request::new(&mut headers);
         let Status::Complete(start) = head.parse(rest.bytes).ok()? else { return None };
-        let (len, body) = body(head.headers, &rest.bytes[start..]).unwrap_or((Some(0), vec![]));
+        let scanned = &mut self.scanned[Side::Client as usize];
+        let (len, body) =
+            body(head.headers, Rest { bytes: &rest.bytes[start..], ..rest }, scanned).unwrap_or((Some(0), vec![]));
         let len = message_len(rest, start, len)?;
         self.unanswered.push_back(head.method? == "HEAD");
         Some((len, with_body(&format!("{} {}", head.method?, head.path?), &body.concat())))
@@ -45,9 +51,13 @@ impl Http1 {
         let Status::Complete(start) = head.parse(rest.bytes).ok()? else { return None };
         let (code, bytes) = (head.code?, &rest.bytes[start..]);
         let is_empty = code < 200 || self.unanswered.front() == Some(&true) || [204, 304].contains(&code);
+        let scanned = &mut self.scanned[Side::Server as usize];
         // Without a length, the body ends with the connection.
-        let (len, body) =
-            if is_empty { (Some(0), vec![]) } else { body(head.headers, bytes).unwrap_or((None, vec![bytes])) };
+        let (len, body) = if is_empty {
+            (Some(0), vec![])
+        } else {
+            body(head.headers, Rest { bytes, ..rest }, scanned).unwrap_or((None, vec![bytes]))
+        };
         let len = message_len(rest, start, len)?;
         if code >= 200 {
             self.unanswered.pop_front();
@@ -64,13 +74,26 @@ fn message_len(rest: Rest<'_>, head: usize, body: Option<usize>) -> Option<usize
 }
 
 /// Returns the body at the start of `rest`, if the headers announce one.
-fn body<'a>(headers: &[Header<'_>], rest: &'a [u8]) -> Option<Body<'a>> {
+fn body<'a>(headers: &[Header<'_>], rest: Rest<'a>, scanned: &mut usize) -> Option<Body<'a>> {
     let value = |name: &str| str::from_utf8(headers.iter().find(|it| it.name.eq_ignore_ascii_case(name))?.value).ok();
     if value("transfer-encoding").is_some_and(|codings| codings.ends_with("chunked")) {
-        return Some(chunks(rest));
+        let has_ended = rest.is_final || has_last_chunk(rest.bytes, scanned);
+        return Some(if has_ended { chunks(rest.bytes) } else { (None, vec![]) });
     }
     let len = value("content-length")?.parse::<u32>().ok()? as usize;
-    Some((Some(len), vec![&rest[..len.min(rest.len())]]))
+    Some((Some(len), vec![&rest.bytes[..len.min(rest.bytes.len())]]))
+}
+
+/// Returns whether a chunked body is complete. Advances `scanned`, so that the next call reads only the new chunks.
+fn has_last_chunk(bytes: &[u8], scanned: &mut usize) -> bool {
+    while let Ok(Status::Complete((start, len @ 1..))) = httparse::parse_chunk_size(&bytes[*scanned..]) {
+        let end = (*scanned + start + 2).saturating_add(len as usize);
+        if end > bytes.len() {
+            return false;
+        }
+        *scanned = end;
+    }
+    chunks(&bytes[*scanned..]).0.is_some()
 }
 
 fn chunks(bytes: &[u8]) -> Body<'_> {

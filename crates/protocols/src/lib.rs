@@ -30,7 +30,7 @@ enum Side {
     Server,
 }
 
-/// The bytes of one direction that follow its last message; at least one.
+/// The bytes of one direction that follow its last message. [`Protocol::next`] gets at least one.
 #[derive(Clone, Copy)]
 struct Rest<'a> {
     bytes: &'a [u8],
@@ -47,7 +47,8 @@ impl Rest<'_> {
 
 /// The state of a connection whose protocol is known.
 trait Protocol {
-    /// Returns the length and the description of the next message of a side. After `None`, the state is unchanged.
+    /// Returns the length and the description of the next message of a side. After `None`, the next call for that side
+    /// begins with the same bytes.
     fn next(&mut self, side: Side, rest: Rest<'_>) -> Option<(usize, String)>;
 }
 
@@ -186,6 +187,26 @@ fn words(client: &[u8], server: &[u8]) -> [Vec<String>; 2] {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// A decoder that rescans the reply for each piece needs billions of steps for this test.
+    #[test]
+    fn long_reply_in_many_pieces_is_decoded_in_linear_time() {
+        let head = "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n";
+        for [request, start, piece, end] in [
+            ["GET / HTTP/1.1\r\n\r\n", head, "1\r\na\r\n", "0\r\n\r\n"],
+            ["*1\r\n$4\r\nKEYS\r\n", "*100001\r\n", ":1\r\n", ":2\r\n"],
+        ] {
+            let mut decoder = Decoder::default();
+            decoder.add([request.as_bytes(), &[]], false);
+            let mut add = |text: &str| decoder.add([&[], text.as_bytes()], false).unwrap()[1].len();
+            // The second reply must not inherit the progress of the first.
+            for _ in 0..2 {
+                assert_eq!(add(start), 0);
+                assert!((0..100_000).all(|_| add(piece) == 0));
+                assert_eq!(add(end), 1);
+            }
+        }
+    }
 
     #[test]
     fn other_protocols_have_no_messages() {

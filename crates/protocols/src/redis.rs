@@ -11,21 +11,39 @@ const SHOWN: usize = 64;
 /// Maximum number of lists and maps in a message that is shown. The parsers are recursive, so this limits their stack.
 const AGGREGATES_MAX: usize = 100;
 
-struct Redis;
+#[derive(Default)]
+struct Redis {
+    /// For each side, the progress within its unfinished message.
+    scans: [Scan; 2],
+}
+
+/// The part of a value that is already measured, so that a long list is not read again for each of its segments.
+#[derive(Default)]
+struct Scan {
+    len: usize,
+    aggregates: usize,
+    /// Number of values that were read, and of the elements that they have announced.
+    values: usize,
+    elements: usize,
+}
 
 pub(crate) fn recognize([client, server]: [&[u8]; 2]) -> Option<Box<dyn Protocol>> {
-    message(client, true)?;
+    message(client, true, &mut Scan::default())?;
     // Other protocols send lines of text too, so their replies decide.
-    (client.starts_with(b"*") || message(server, false).is_some()).then(|| Box::new(Redis) as _)
+    (client.starts_with(b"*") || message(server, false, &mut Scan::default()).is_some())
+        .then(|| Box::<Redis>::default() as _)
 }
 
 impl Protocol for Redis {
     fn next(&mut self, side: Side, rest: Rest<'_>) -> Option<(usize, String)> {
-        message(rest.bytes, side == Side::Client)
+        let scan = &mut self.scans[side as usize];
+        let message = message(rest.bytes, side == Side::Client, scan)?;
+        *scan = Scan::default();
+        Some(message)
     }
 }
 
-fn message(bytes: &[u8], is_client: bool) -> Option<(usize, String)> {
+fn message(bytes: &[u8], is_client: bool, scan: &mut Scan) -> Option<(usize, String)> {
     match *bytes.first()? {
         // A primary keeps the connection to a new replica alive with these.
         b'\n' => Some((1, "an empty line".to_owned())),
@@ -36,7 +54,7 @@ fn message(bytes: &[u8], is_client: bool) -> Option<(usize, String)> {
         }
         first if is_client && first != b'*' || first.is_ascii_alphabetic() => None,
         _ => {
-            let (len, aggregates) = measure(bytes)?;
+            let (len, aggregates) = measure(bytes, scan)?;
             let value = bytes.get(..len)?;
             if aggregates > AGGREGATES_MAX {
                 return Some((len, format!("[{len} bytes]")));
@@ -55,10 +73,9 @@ fn first_line(bytes: &[u8]) -> Option<&[u8]> {
 }
 
 /// Returns the length of the first value, and the number of lists and maps in it.
-fn measure(bytes: &[u8]) -> Option<(usize, usize)> {
-    let (mut len, mut aggregates, mut values_left) = (0, 0, 1);
-    while values_left > 0 {
-        let (kind, line) = first_line(bytes.get(len..)?)?.split_first()?;
+fn measure(bytes: &[u8], scan: &mut Scan) -> Option<(usize, usize)> {
+    while scan.values <= scan.elements {
+        let (kind, line) = first_line(bytes.get(scan.len..)?)?.split_first()?;
         // A null has a negative count.
         let count = str::from_utf8(line).ok().and_then(|it| it.trim_end().parse::<u32>().ok()).map(|it| it as usize);
         let (skipped, elements) = match (kind, count) {
@@ -68,11 +85,12 @@ fn measure(bytes: &[u8]) -> Option<(usize, usize)> {
             (b'|', Some(count)) => (0, 2 * count + 1),
             _ => (0, 0),
         };
-        len += 1 + line.len() + skipped;
-        aggregates += usize::from(elements > 0);
-        values_left = values_left - 1 + elements;
+        scan.len += 1 + line.len() + skipped;
+        scan.aggregates += usize::from(elements > 0);
+        scan.values += 1;
+        scan.elements += elements;
     }
-    Some((len, aggregates))
+    Some((scan.len, scan.aggregates))
 }
 
 /// Formats a command as `redis-cli` would accept it.
