@@ -99,8 +99,8 @@ impl Snapshots {
     /// Returns the place at which the next run, which has these settings, should take a snapshot.
     pub(super) fn wanted_by(&mut self, config: &SimConfig) -> Option<Wanted> {
         let previous = self.has_executables.then(|| self.previous.replace(config.clone())).flatten();
-        let parting = || common_past(&previous?, config).filter(|past| *past != Position::END).map(Wanted::Within);
-        config.search.snapshot.map(|(wanted, _)| wanted).or_else(parting)
+        let divergence = || common_past(&previous?, config).filter(|past| *past != Position::END).map(Wanted::Within);
+        config.search.snapshot.map(|(wanted, _)| wanted).or_else(divergence)
     }
 
     /// Returns the bytes for a snapshot that replaces others with `freed` bytes.

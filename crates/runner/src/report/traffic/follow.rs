@@ -96,7 +96,7 @@ impl Traffic<'_> {
         let mut numbered: BTreeMap<&str, usize> = BTreeMap::new();
         for (_, message, request) in direct() {
             *numbered.entry(&message.kind).or_default() +=
-                usize::from(has_number(message, requests.all[request].number));
+                usize::from(message.has_number(requests.all[request].number));
         }
         let mut paths = vec![Path::default(); requests.all.len()];
         for (n, message, request) in direct() {
@@ -150,7 +150,7 @@ impl Traffic<'_> {
         let recording = self.view.recording;
         let thread = |it: &Message| Some(recording.get(recording.cause(it.event)?)?.a);
         let rank = |(request, owner): &&(&Message, Owner)| {
-            let is_named = matches!(owner, Owner::Request(it) if has_number(message, requests.all[*it].number));
+            let is_named = matches!(owner, Owner::Request(it) if message.has_number(requests.all[*it].number));
             let has_thread = request.reply().is_some_and(|reply| thread(&self.messages[reply]) == thread(message));
             (!is_named, !has_thread, request.reply().unwrap_or(usize::MAX))
         };
@@ -167,7 +167,7 @@ impl Traffic<'_> {
             let within =
                 sent[sent.partition_point(|it| it.at < request.begun)..].iter().take_while(|it| it.at <= request.ended);
             let mut own: Vec<u64> =
-                within.clone().filter(|it| has_number(it, request.number)).filter_map(|it| it.connection()).collect();
+                within.clone().filter(|it| it.has_number(request.number)).filter_map(|it| it.connection()).collect();
             if own.is_empty() {
                 own.extend(within.filter_map(|it| it.connection()).find(|it| !all.contains_key(it)));
             }
@@ -232,8 +232,4 @@ fn later<'f>(field: &'f Occurrences<'_>, id: &Id<'_>) -> &'f [usize] {
 
 fn is_long(value: &str) -> bool {
     value.len() >= LONG_ID && value.contains(char::is_alphabetic) && !value.contains(':')
-}
-
-fn has_number(message: &Message, number: u64) -> bool {
-    message.parts.iter().any(|part| words(part).any(|word| part[word].parse() == Ok(number)))
 }

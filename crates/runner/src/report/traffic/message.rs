@@ -75,7 +75,16 @@ impl Message {
     }
 
     pub(super) fn has_word(&self, word: &str) -> bool {
-        self.parts.iter().any(|part| words(part).any(|it| part[it] == *word))
+        self.words().any(|it| it == word)
+    }
+
+    /// Returns whether a word has this value, even with leading zeros.
+    pub(super) fn has_number(&self, number: u64) -> bool {
+        self.words().any(|word| word.parse() == Ok(number))
+    }
+
+    fn words(&self) -> impl Iterator<Item = &str> {
+        self.parts.iter().flat_map(|part| words(part).map(move |word| &part[word]))
     }
 
     /// Returns the part that reports an error.
